@@ -23,7 +23,7 @@ use synod_engine::codec::request::{decode_reply, encode_request};
 use synod_engine::config::Config;
 use synod_engine::ids::{ClientAddr, ClusterId, NodeId, Sequence};
 use synod_engine::io::{Input, Output, Outputs};
-use synod_engine::key_value::{KeyValue, Operation, Returned};
+use synod_engine::key_value::{KeyValue, Operation, OperationResult};
 use synod_engine::message::{Outcome, Request};
 use synod_engine::node::Node;
 use synod_engine::time::{Mono, Now, Wall};
@@ -232,7 +232,7 @@ fn main() -> io::Result<()> {
     let Outcome::Read { result, .. } = read else {
         panic!("expected the result of the read, got {read:?}");
     };
-    let found = Returned::decode(&result);
-    assert_eq!(found, Some(Returned::Value(Some(value))));
+    let found = OperationResult::decode(&result);
+    assert_eq!(found, Some(OperationResult::Value(Some(value))));
     fs::remove_dir_all(folder)
 }

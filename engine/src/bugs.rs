@@ -16,7 +16,7 @@
 mod card;
 mod catalog;
 
-pub use card::Card;
+pub use card::BugDescription;
 pub use catalog::Bug;
 
 /// Returns from the enclosing function if a hook reports that its bug has taken over.
@@ -36,6 +36,6 @@ impl Bug {
         Self::ALL
             .iter()
             .copied()
-            .find(|bug| bug.card().name == name)
+            .find(|bug| bug.description().name == name)
     }
 }

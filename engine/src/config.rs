@@ -29,7 +29,7 @@ pub struct Config {
     /// How long the first command of a batch may wait for more commands. Default 0.
     pub batch_delay: Span,
     /// The maximum number of commands that wait for a slot at the leader, and separately of reads
-    /// that wait for a confirmation round. Further requests are answered with `Busy`. At least 1;
+    /// that wait for a confirmation round. Further requests are answered with `SlowStep`. At least 1;
     /// default 1,024.
     pub queue: usize,
     /// The number of records, and of accepts that wait for a promise to be synced, at which the
@@ -94,7 +94,7 @@ pub struct Config {
 ///
 /// Increase it with any change to the result of applying the same commands (batching, sessions,
 /// cached results). Builds with different versions reject each other's files and messages.
-pub(crate) const MEANING: u16 = 0;
+pub(crate) const SEMANTICS_VERSION: u16 = 0;
 
 /// The size of a sector in bytes. Each sector has its own checksum, and a power loss leaves either
 /// all of a sector's write or none of it.
@@ -135,12 +135,13 @@ impl Config {
     /// drop each other's frames.
     #[must_use]
     pub const fn peer_cluster(&self) -> ClusterId {
-        let limits = (MEANING as u64) << 40 | (self.nodes as u64) << 32 | self.sessions as u64;
+        let limits =
+            (SEMANTICS_VERSION as u64) << 40 | (self.nodes as u64) << 32 | self.sessions as u64;
         ClusterId(self.cluster.0 ^ limits.wrapping_mul(0x9e37_79b9_7f4a_7c15))
     }
 
     /// Returns the longest configured timeout, before any backoff.
-    pub(crate) fn patience(&self) -> Span {
+    pub(crate) fn longest_timeout(&self) -> Span {
         self.election_max
             .max(self.heartbeat)
             .max(self.retransmit)

@@ -7,15 +7,15 @@ use crate::time::Span;
 /// A `SplitMix64` generator (Steele, Lea and Flood, OOPSLA '14). It only adds jitter, so it need
 /// not be cryptographically strong.
 #[derive(Clone, Debug)]
-pub struct Dice(u64);
+pub struct TimeoutRng(u64);
 
 /// Hashes nothing, because the RNG's state is not protocol state. A search that compares replicas
 /// by hash must configure timeout ranges of one value, so that no behaviour depends on the RNG.
-impl Hash for Dice {
+impl Hash for TimeoutRng {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
-impl Dice {
+impl TimeoutRng {
     /// Creates a generator from a boot's entropy.
     #[must_use]
     pub fn new(entropy: [u8; 32]) -> Self {

@@ -5,11 +5,11 @@ use crate::ids::{Ballot, ClientAddr, Lsn, NodeId, Slot};
 use crate::io::Halt;
 use crate::message::{Message, Reply};
 use crate::record::Record;
-use crate::snapshot::{Part, Snapshot};
+use crate::snapshot::{Snapshot, SnapshotChunk};
 
 /// The destination of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum To {
+pub enum Destination {
     /// A single peer.
     One(NodeId),
     /// All peers. The node encodes the message only once.
@@ -18,7 +18,7 @@ pub enum To {
 
 /// Describes records that repeat the current state of all uncommitted slots, for log cleaning.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Rewritten {
+pub struct LogRewrite {
     /// The first slot that was rewritten.
     pub from: Slot,
     /// The last of the records. Once it is durable, earlier records of those slots are obsolete.
@@ -29,7 +29,7 @@ pub struct Rewritten {
 #[derive(Clone, Debug, Default)]
 pub struct Effects {
     /// Messages to send now. Any state that they depend on is already durable.
-    pub sends: Vec<(To, Message)>,
+    pub sends: Vec<(Destination, Message)>,
     /// Client replies to send now.
     pub replies: Vec<(ClientAddr, Reply)>,
     /// Records to append to the log, oldest first. Each takes the next [`Lsn`], starting from 1 at
@@ -37,14 +37,14 @@ pub struct Effects {
     pub records: Vec<Record>,
     /// Set if some of `records` make earlier records obsolete. Ignoring this only wastes disk
     /// space.
-    pub rewritten: Option<Rewritten>,
+    pub rewritten: Option<LogRewrite>,
     /// A promise to make durable. It supersedes an earlier promise whose write has not started.
     pub promise: Option<Ballot>,
     /// A snapshot to make durable. It replaces an earlier snapshot that is not durable yet.
     pub snapshot: Option<Snapshot>,
     /// A chunk of a peer's snapshot to store, so that the transfer can resume after a restart.
     /// Correctness does not depend on it.
-    pub part: Option<Part>,
+    pub part: Option<SnapshotChunk>,
     /// If set, the node must halt permanently and discard the other effects.
     pub halt: Option<Halt>,
 }

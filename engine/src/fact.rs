@@ -4,7 +4,7 @@
 use synod_port::files::FileName;
 
 use crate::command::Value;
-use crate::ids::{Ballot, Place, Sequence, SessionId, Slot};
+use crate::ids::{Ballot, CommandPosition, Sequence, SessionId, Slot};
 
 /// An instrumentation event: a protocol step that the replica reports having taken.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -83,7 +83,7 @@ pub enum Fact {
     /// The state machine executed an operation. A reply from the session's cache does not count.
     Executed {
         /// The position of the command in the log.
-        place: Place,
+        place: CommandPosition,
         /// The session.
         session: SessionId,
         /// The sequence number of the request.

@@ -7,7 +7,7 @@ use std::ops::{Deref, DerefMut};
     clippy::disallowed_types,
     reason = "the hasher is unseeded, and callers sort before order can matter"
 )]
-type Map<K, T> = std::collections::HashMap<K, T, BuildHasherDefault<Words>>;
+type Map<K, T> = std::collections::HashMap<K, T, BuildHasherDefault<WordHasher>>;
 
 /// A hash table. Its iteration order can differ between machines, and between replicas in the same
 /// state, so no behaviour may depend on that order.
@@ -51,9 +51,9 @@ impl<K: Copy + Ord + Hash, T: Hash> Hash for Table<K, T> {
 /// A hasher that consumes 8 bytes at a time. It does not resist chosen collisions, so every table
 /// that uses it must have a bounded size.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Words(u64);
+pub(crate) struct WordHasher(u64);
 
-impl Hasher for Words {
+impl Hasher for WordHasher {
     fn write(&mut self, bytes: &[u8]) {
         let (words, rest) = whole_words(self.0, bytes);
         self.0 = step(words, rest);

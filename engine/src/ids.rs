@@ -69,7 +69,7 @@ impl Slot {
 
 /// The position of a command in the log: its slot, and its index in that slot's batch.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct Place {
+pub struct CommandPosition {
     /// The slot that holds the command.
     pub slot: Slot,
     /// The command's index in the batch, from 0.
@@ -85,7 +85,7 @@ impl SessionId {
     /// Returns the id of the session that a registration at `place` opens. It is never 0, which
     /// means "no session".
     #[must_use]
-    pub const fn at(place: Place) -> Self {
+    pub const fn at(place: CommandPosition) -> Self {
         Self(((place.slot.0 + 1) << 16) | place.index as u64)
     }
 }

@@ -4,7 +4,7 @@
 //! changes them. The digest is maintained incrementally, so reading it takes constant time.
 //!
 //! A key has at most 65,535 bytes. An operation that does not decode, or an append that would make
-//! a value longer than [`VALUE_MAX`], returns [`Returned::Malformed`] and changes nothing.
+//! a value longer than [`VALUE_MAX`], returns [`OperationResult::Malformed`] and changes nothing.
 
 mod entry;
 mod parts;
@@ -12,9 +12,9 @@ mod parts;
 use std::hash::{Hash, Hasher};
 
 use entry::{Entry, hash};
-use parts::Parts;
+use parts::ChunkedMap;
 
-use crate::ids::Place;
+use crate::ids::CommandPosition;
 use crate::state_machine::StateMachine;
 
 /// The maximum length in bytes to which an append can grow a value: 16 MiB.
@@ -144,7 +144,7 @@ impl<'a> Operation<'a> {
 
 /// The result of an [`Operation`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Returned<'a> {
+pub enum OperationResult<'a> {
     /// A put, append, compare-and-set or delete succeeded.
     Done,
     /// The value that a get found, or `None` if the key is absent.
@@ -155,7 +155,7 @@ pub enum Returned<'a> {
     Malformed,
 }
 
-impl<'a> Returned<'a> {
+impl<'a> OperationResult<'a> {
     /// Appends the encoded result to `out`: the kind (u8), and then the value, if any.
     pub fn encode(&self, out: &mut Vec<u8>) {
         let (kind, value) = match *self {
@@ -188,7 +188,7 @@ impl<'a> Returned<'a> {
 /// An in-memory key-value store that implements [`StateMachine`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct KeyValue {
-    entries: Parts,
+    entries: ChunkedMap,
     /// The wrapping sum of the entries' hashes, which does not depend on insertion order.
     digest: u64,
 }
@@ -233,33 +233,33 @@ impl KeyValue {
 }
 
 impl StateMachine for KeyValue {
-    fn apply(&mut self, _: Place, operation: &[u8], result: &mut Vec<u8>) {
+    fn apply(&mut self, _: CommandPosition, operation: &[u8], result: &mut Vec<u8>) {
         match Operation::decode(operation) {
             Some(Operation::Get { .. }) | None => return self.read(operation, result),
             Some(Operation::Put { key, value }) => self.put(key, value),
             Some(Operation::Append { key, suffix }) => {
                 let length = self.get(key).map_or(0, <[u8]>::len);
                 if length + suffix.len() > VALUE_MAX {
-                    return Returned::Malformed.encode(result);
+                    return OperationResult::Malformed.encode(result);
                 }
                 self.splice(key, length, suffix);
             }
             Some(Operation::CompareAndSet { key, expected, new }) => {
                 let found = self.get(key);
                 if found != expected {
-                    return Returned::Mismatch(found).encode(result);
+                    return OperationResult::Mismatch(found).encode(result);
                 }
                 self.put(key, new);
             }
             Some(Operation::Delete { key }) => self.delete(key),
         }
-        Returned::Done.encode(result);
+        OperationResult::Done.encode(result);
     }
 
     fn read(&self, operation: &[u8], result: &mut Vec<u8>) {
         match Operation::decode(operation) {
-            Some(Operation::Get { key }) => Returned::Value(self.get(key)).encode(result),
-            _ => Returned::Malformed.encode(result),
+            Some(Operation::Get { key }) => OperationResult::Value(self.get(key)).encode(result),
+            _ => OperationResult::Malformed.encode(result),
         }
     }
 
@@ -271,7 +271,7 @@ impl StateMachine for KeyValue {
     /// value. Entries are sorted by the key's hash and then by the key.
     fn save(&self, piece: u64, out: &mut Vec<u8>) -> bool {
         let number = usize::try_from(piece).unwrap_or(usize::MAX);
-        for (key, value) in self.entries.part(number).iter().map(Entry::pair) {
+        for (key, value) in self.entries.chunk(number).iter().map(Entry::pair) {
             let length = u16::try_from(key.len()).expect("a key is at most 65,535 bytes");
             out.extend_from_slice(&length.to_le_bytes());
             out.extend_from_slice(key);
@@ -306,7 +306,7 @@ mod tests {
         let (mut bytes, mut result) = (Vec::new(), Vec::new());
         operation.encode(&mut bytes);
         assert_eq!(Operation::decode(&bytes), Some(operation));
-        store.apply(Place::default(), &bytes, &mut result);
+        store.apply(CommandPosition::default(), &bytes, &mut result);
         result
     }
 
@@ -316,19 +316,29 @@ mod tests {
         let key = b"x".as_slice();
         let mut check = |operation, returned| {
             let result = apply(&mut store, operation);
-            assert_eq!(Returned::decode(&result), Some(returned), "{operation:?}");
+            assert_eq!(
+                OperationResult::decode(&result),
+                Some(returned),
+                "{operation:?}"
+            );
         };
-        check(Operation::Get { key }, Returned::Value(None));
-        check(Operation::Append { key, suffix: b"1" }, Returned::Done);
-        check(Operation::Append { key, suffix: b"2" }, Returned::Done);
-        check(Operation::Get { key }, Returned::Value(Some(b"12")));
+        check(Operation::Get { key }, OperationResult::Value(None));
+        check(
+            Operation::Append { key, suffix: b"1" },
+            OperationResult::Done,
+        );
+        check(
+            Operation::Append { key, suffix: b"2" },
+            OperationResult::Done,
+        );
+        check(Operation::Get { key }, OperationResult::Value(Some(b"12")));
         check(
             Operation::CompareAndSet {
                 key,
                 expected: None,
                 new: b"3",
             },
-            Returned::Mismatch(Some(b"12")),
+            OperationResult::Mismatch(Some(b"12")),
         );
         check(
             Operation::CompareAndSet {
@@ -336,17 +346,17 @@ mod tests {
                 expected: Some(b"12"),
                 new: b"",
             },
-            Returned::Done,
+            OperationResult::Done,
         );
-        check(Operation::Get { key }, Returned::Value(Some(b"")));
-        check(Operation::Delete { key }, Returned::Done);
+        check(Operation::Get { key }, OperationResult::Value(Some(b"")));
+        check(Operation::Delete { key }, OperationResult::Done);
         check(
             Operation::CompareAndSet {
                 key,
                 expected: Some(b""),
                 new: b"3",
             },
-            Returned::Mismatch(None),
+            OperationResult::Mismatch(None),
         );
         check(
             Operation::CompareAndSet {
@@ -354,18 +364,21 @@ mod tests {
                 expected: None,
                 new: b"3",
             },
-            Returned::Done,
+            OperationResult::Done,
         );
-        check(Operation::Put { key, value: b"4" }, Returned::Done);
-        check(Operation::Get { key }, Returned::Value(Some(b"4")));
+        check(Operation::Put { key, value: b"4" }, OperationResult::Done);
+        check(Operation::Get { key }, OperationResult::Value(Some(b"4")));
     }
 
     #[test]
     fn malformed_operation_returns_an_error_and_changes_nothing() {
         let mut store = KeyValue::new();
         let mut result = Vec::new();
-        store.apply(Place::default(), &[PUT, 9, 0, b'x'], &mut result);
-        assert_eq!(Returned::decode(&result), Some(Returned::Malformed));
+        store.apply(CommandPosition::default(), &[PUT, 9, 0, b'x'], &mut result);
+        assert_eq!(
+            OperationResult::decode(&result),
+            Some(OperationResult::Malformed)
+        );
         assert_eq!(store, KeyValue::new());
     }
 
@@ -412,11 +425,21 @@ mod tests {
             Operation::Append { key: b"x", suffix }.encode(&mut bytes);
             bytes
         };
-        store.apply(Place::default(), &append(&vec![0; VALUE_MAX]), &mut result);
-        assert_eq!(Returned::decode(&result), Some(Returned::Done));
+        store.apply(
+            CommandPosition::default(),
+            &append(&vec![0; VALUE_MAX]),
+            &mut result,
+        );
+        assert_eq!(
+            OperationResult::decode(&result),
+            Some(OperationResult::Done)
+        );
         result.clear();
-        store.apply(Place::default(), &append(&[0]), &mut result);
-        assert_eq!(Returned::decode(&result), Some(Returned::Malformed));
+        store.apply(CommandPosition::default(), &append(&[0]), &mut result);
+        assert_eq!(
+            OperationResult::decode(&result),
+            Some(OperationResult::Malformed)
+        );
         assert_eq!(store.get(b"x").map(<[u8]>::len), Some(VALUE_MAX));
     }
 
@@ -435,7 +458,7 @@ mod tests {
                 });
             }
             let mut rebuilt = KeyValue::new();
-            for entry in store.entries.part(0).iter().rev() {
+            for entry in store.entries.chunk(0).iter().rev() {
                 rebuilt.put(entry.key(), entry.value());
             }
             prop_assert_eq!(rebuilt.digest(), store.digest());
@@ -467,8 +490,8 @@ mod tests {
         #[test]
         fn arbitrary_bytes_produce_a_valid_result(bytes in prop::collection::vec(any::<u8>(), 0..20)) {
             let mut result = Vec::new();
-            KeyValue::new().apply(Place::default(), &bytes, &mut result);
-            prop_assert!(Returned::decode(&result).is_some());
+            KeyValue::new().apply(CommandPosition::default(), &bytes, &mut result);
+            prop_assert!(OperationResult::decode(&result).is_some());
         }
     }
 }

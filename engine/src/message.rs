@@ -4,7 +4,7 @@
 use synod_port::files::Bytes;
 
 use crate::command::Value;
-use crate::ids::{Ballot, Place, Sequence, SessionId, Slot};
+use crate::ids::{Ballot, CommandPosition, Sequence, SessionId, Slot};
 
 /// A message between replicas. The enclosing frame carries the sender's id and incarnation.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -202,7 +202,7 @@ pub enum RequestId {
 
 /// The result of a request.
 ///
-/// `NotLeader`, `Busy` and `TooLarge` mean that *this* attempt was not proposed. An earlier attempt
+/// `NotLeader`, `SlowStep` and `TooLarge` mean that *this* attempt was not proposed. An earlier attempt
 /// of the same request may still take effect.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Outcome {
@@ -211,7 +211,7 @@ pub enum Outcome {
     /// The operation was applied, by this attempt or an earlier one.
     Done {
         /// The operation's position in the log.
-        place: Place,
+        place: CommandPosition,
         /// The state machine's result.
         result: Bytes,
     },

@@ -7,23 +7,23 @@ use crate::codec::{message, request};
 use crate::command::Value;
 use crate::config::Config;
 use crate::contract;
-use crate::effects::{Effects, To};
+use crate::effects::{Destination, Effects};
 use crate::ids::{ClientAddr, Incarnation, NodeId};
 use crate::io::{Halt, Input, Output, Sink, Unsupported};
-use crate::log::disk::{Disk, Ops};
+use crate::log::disk::{Disk, DiskState};
 use crate::log::segment::VALUE_MAX;
-use crate::log::store::{self, Store, Told};
+use crate::log::store::{self, Store, StoreEvent};
 use crate::message::Message;
 use crate::probe::Probe;
 use crate::recovered::Recovered;
 use crate::replica::Replica;
 use crate::state_machine::StateMachine;
 use crate::time::{Mono, Now, earlier};
-use halting::Halting;
+use halting::PendingHalt;
 
 /// The number of frames that a node has dropped in this boot, by reason.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Drops {
+pub struct DropCounts {
     /// Frames that arrived before recovery had finished.
     pub early: u64,
     /// Frames that failed their checksum, did not decode, or held a value too large for the log.
@@ -49,7 +49,7 @@ pub struct Drops {
 /// 4. It drops the node after [`Output::Halt`] or at any other time. No shutdown is needed.
 ///
 /// A node never blocks. It sends nothing until it has recovered its files and made its new
-/// incarnation durable. It drops invalid frames and counts them in [`Drops`].
+/// incarnation durable. It drops invalid frames and counts them in [`DropCounts`].
 ///
 /// `M` is the replicated state machine. `P` is the [`Probe`] for tests; production code uses `()`.
 /// A clone is an independent node in the same state, and shares the immutable buffers.
@@ -57,21 +57,21 @@ pub struct Drops {
 pub struct Node<M: StateMachine, P: Probe> {
     config: Config,
     /// The state machine and the probe, until recovery has finished and the replica takes them.
-    parts: Option<(M, P)>,
+    before_recovery: Option<(M, P)>,
     replica: Option<Replica<M, P>>,
     /// `None` until [`Input::Boot`].
     store: Option<Store>,
     halted: bool,
     /// Set while the node writes the `halt-` file, after which it halts.
-    halting: Option<Halting>,
+    halting: Option<PendingHalt>,
     /// The corruption that recovery found, if accepts may have been lost with it.
-    damage: Option<Halt>,
+    corruption: Option<Halt>,
     entropy: [u8; 32],
     incarnation: Incarnation,
     /// The highest incarnation received from each node in this boot.
-    heard: Vec<Incarnation>,
-    ops: Ops,
-    drops: Drops,
+    peer_incarnations: Vec<Incarnation>,
+    ops: DiskState,
+    drops: DropCounts,
     /// Empty between steps, as is `buffer`.
     effects: Effects,
     buffer: Vec<u8>,
@@ -87,17 +87,17 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
     pub fn new(config: Config, machine: M, probe: P) -> Self {
         assert_eq!(config.validate(), Ok(()), "the configuration is invalid");
         Self {
-            parts: Some((machine, probe)),
+            before_recovery: Some((machine, probe)),
             replica: None,
             store: None,
             halted: false,
             halting: None,
-            damage: None,
+            corruption: None,
             entropy: [0; 32],
             incarnation: Incarnation(0),
-            heard: vec![Incarnation(0); usize::from(config.nodes)],
-            ops: Ops::default(),
-            drops: Drops::default(),
+            peer_incarnations: vec![Incarnation(0); usize::from(config.nodes)],
+            ops: DiskState::default(),
+            drops: DropCounts::default(),
             effects: Effects::default(),
             buffer: Vec::new(),
             config,
@@ -147,10 +147,10 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             }
             Input::Deadline => self.on_deadline(now, out),
             Input::Disk { op, result } => {
-                let event = self.files(out, |store, disk, probe| {
+                let event = self.with_store(out, |store, disk, probe| {
                     store.on_disk(now, op, result, disk, probe)
                 });
-                self.on_told(now, event, out);
+                self.on_store_event(now, event, out);
             }
         }
         self.flush(now, out);
@@ -167,12 +167,12 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             return Some(halting.until);
         }
         earlier(
-            self.files_deadline(),
+            self.store_deadline(),
             self.replica.as_ref().and_then(Replica::deadline),
         )
     }
 
-    fn files_deadline(&self) -> Option<Mono> {
+    fn store_deadline(&self) -> Option<Mono> {
         let store = self.store.as_ref().and_then(Store::deadline);
         earlier(store, self.ops.deadline())
     }
@@ -180,7 +180,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
     /// Returns the probe.
     #[must_use]
     pub fn probe(&self) -> &P {
-        match (&self.replica, &self.parts) {
+        match (&self.replica, &self.before_recovery) {
             (Some(replica), _) => replica.probe(),
             (None, Some((_, probe))) => probe,
             (None, None) => {
@@ -191,7 +191,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
 
     /// Returns the probe mutably.
     pub fn probe_mut(&mut self) -> &mut P {
-        probe_mut(&mut self.replica, &mut self.parts)
+        probe_mut(&mut self.replica, &mut self.before_recovery)
     }
 
     /// Returns the replica, or `None` until recovery has finished.
@@ -202,7 +202,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
 
     /// Returns the number of frames dropped in this boot.
     #[must_use]
-    pub const fn drops(&self) -> Drops {
+    pub const fn drops(&self) -> DropCounts {
         self.drops
     }
 
@@ -213,7 +213,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
     #[must_use]
     pub fn repairs(&self) -> Option<Halt> {
         let replica = self.replica.as_ref()?;
-        self.damage.filter(|_| replica.has_lost_votes())
+        self.corruption.filter(|_| replica.is_repairing())
     }
 
     /// Whether the disk is so full that the node takes no new commands. This lasts until the node
@@ -225,7 +225,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
     }
 
     /// Returns the log record or committed command that this version cannot decode, if one caused
-    /// [`Halt::Foreign`].
+    /// [`Halt::UnknownFormat`].
     #[must_use]
     pub fn unsupported(&self) -> Option<Unsupported> {
         let command = self.replica.as_ref().and_then(Replica::unsupported);
@@ -276,13 +276,14 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             self.drops.misdirected += 1;
             return;
         }
-        let heard = &mut self.heard[usize::from(from.0)];
+        let heard = &mut self.peer_incarnations[usize::from(from.0)];
         if incarnation < *heard {
             self.drops.stale += 1;
             return;
         }
         let message = message::get(&frame).ok();
-        let Some(message) = message.filter(|message| bytes.len() <= VALUE_MAX || fits(message))
+        let Some(message) =
+            message.filter(|message| bytes.len() <= VALUE_MAX || values_fit_log(message))
         else {
             contract!(
                 replica.probe(),
@@ -294,7 +295,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             return;
         };
         *heard = incarnation;
-        let credible = replica.is_credible(from, &message);
+        let credible = replica.is_valid_message(from, &message);
         contract!(
             replica.probe(),
             PeersKeepToTheProtocol,
@@ -324,8 +325,8 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
 
     fn on_deadline(&mut self, now: Now, out: &mut impl Sink) {
         let due = |deadline: Option<Mono>| deadline.is_some_and(|deadline| deadline <= now.mono);
-        if due(self.files_deadline()) {
-            self.files(out, |store, disk, probe| {
+        if due(self.store_deadline()) {
+            self.with_store(out, |store, disk, probe| {
                 store.on_deadline(now, disk, probe);
                 None
             });
@@ -340,30 +341,38 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
     }
 
     /// Passes an event from the store to the replica.
-    fn on_told(&mut self, now: Now, event: Option<Told>, out: &mut impl Sink) {
+    fn on_store_event(&mut self, now: Now, event: Option<StoreEvent>, out: &mut impl Sink) {
         let fx = &mut self.effects;
         match (event, &mut self.replica) {
             (None, _) => (),
-            (Some(Told::Halt(halt)), _) => {
+            (Some(StoreEvent::Halt(halt)), _) => {
                 self.halt(halt, out);
             }
-            (Some(Told::Ready(recovered)), _) => self.on_ready(now, recovered, out),
-            (Some(Told::Durable(lsn)), Some(replica)) => replica.on_durable(now, lsn, fx),
-            (Some(Told::Promised(ballot)), Some(replica)) => {
+            (Some(StoreEvent::Ready(recovered)), _) => self.on_ready(now, recovered, out),
+            (Some(StoreEvent::Durable(lsn)), Some(replica)) => replica.on_durable(now, lsn, fx),
+            (Some(StoreEvent::PromiseDurable(ballot)), Some(replica)) => {
                 replica.on_promise_durable(now, ballot, fx)
             }
-            (Some(Told::Saved(below)), Some(replica)) => replica.on_saved(now.mono, below, fx),
-            (Some(Told::Damaged(below)), Some(replica)) => replica.on_damage(below, fx),
-            (Some(Told::Crowded), Some(replica)) => replica.clean(fx),
-            (Some(Told::Begun(of, bytes)), Some(replica)) => replica.on_begun(of, bytes),
-            (Some(Told::Reread { snapshot, records }), Some(replica)) => {
+            (Some(StoreEvent::Saved(below)), Some(replica)) => {
+                replica.on_saved(now.mono, below, fx)
+            }
+            (Some(StoreEvent::Corruption(below)), Some(replica)) => {
+                replica.on_corruption(below, fx)
+            }
+            (Some(StoreEvent::RewriteDue), Some(replica)) => replica.clean_log(fx),
+            (Some(StoreEvent::PartialSnapshot(of, bytes)), Some(replica)) => {
+                replica.resume_download(of, bytes)
+            }
+            (Some(StoreEvent::Reread { snapshot, records }), Some(replica)) => {
                 replica.on_reread(now.mono, snapshot, records, fx);
             }
-            (Some(Told::Space(level)), Some(replica)) => replica.on_space(now.mono, level, fx),
-            (Some(Told::Compact), Some(replica)) => replica.on_compact(fx),
-            (Some(Told::MeasureOpenSlots), Some(replica)) => {
+            (Some(StoreEvent::Space(level)), Some(replica)) => {
+                replica.on_space(now.mono, level, fx)
+            }
+            (Some(StoreEvent::Compact), Some(replica)) => replica.on_compact(fx),
+            (Some(StoreEvent::MeasureOpenSlots), Some(replica)) => {
                 if let Some(store) = &mut self.store {
-                    store.on_open_bytes(replica.open_bytes());
+                    store.on_open_bytes(replica.uncommitted_bytes());
                 }
             }
             (Some(_), None) => {
@@ -374,11 +383,11 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
 
     fn on_ready(&mut self, now: Now, recovered: Recovered, out: &mut impl Sink) {
         let (machine, probe) = self
-            .parts
+            .before_recovery
             .take()
             .expect("the store becomes ready only once");
         self.incarnation = recovered.incarnation;
-        self.damage = recovered.lost;
+        self.corruption = recovered.lost;
         out.push(Output::Ready);
         let config = self.config.clone();
         let replica = Replica::unrecovered(config, self.entropy, &recovered, machine, probe, now);
@@ -400,55 +409,55 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             if let Some(halt) = self.effects.halt.take() {
                 self.effects = Effects::default();
                 let mut disk = Disk::new(&mut self.ops, out);
-                self.halting = Halting::begin(halt, now.mono, &mut disk);
+                self.halting = PendingHalt::begin(halt, now.mono, &mut disk);
                 if self.halting.is_none() {
                     self.halt(halt, out);
                 }
                 return;
             }
             if !self.effects.sends.is_empty() || !self.effects.replies.is_empty() {
-                self.speak(out);
+                self.send_frames(out);
             }
             if let Some((rewritten, store)) = self.effects.rewritten.take().zip(self.store.as_mut())
             {
-                store.rewrites(rewritten);
+                store.begin_rewrite(rewritten);
             }
             if !self.effects.records.is_empty() {
                 let mut records = std::mem::take(&mut self.effects.records);
-                self.files(out, |store, disk, probe| {
+                self.with_store(out, |store, disk, probe| {
                     store.append(records.drain(..), disk, probe);
                     None
                 });
                 self.effects.records = records;
             }
             if let Some(snapshot) = self.effects.snapshot.take() {
-                self.files(out, |store, disk, probe| {
-                    store.save(snapshot, disk, probe);
+                self.with_store(out, |store, disk, probe| {
+                    store.save_snapshot(snapshot, disk, probe);
                     None
                 });
             }
             if let Some(part) = self.effects.part.take() {
-                self.files(out, |store, disk, _| {
-                    store.keep(&part, disk);
+                self.with_store(out, |store, disk, _| {
+                    store.save_chunk(&part, disk);
                     None
                 });
             }
             let event = match self.effects.promise.take() {
                 Some(ballot) => {
-                    self.files(out, |store, disk, probe| store.promise(ballot, disk, probe))
+                    self.with_store(out, |store, disk, probe| store.promise(ballot, disk, probe))
                 }
-                None => match self.poll_files(out) {
-                    None => return self.holds_together(now.mono),
+                None => match self.poll_store(out) {
+                    None => return self.check_invariants(now.mono),
                     event => event,
                 },
             };
-            self.on_told(now, event, out);
+            self.on_store_event(now, event, out);
         }
     }
 
     /// Lets the store act on the replica's current state.
     #[inline]
-    fn poll_files(&mut self, out: &mut impl Sink) -> Option<Told> {
+    fn poll_store(&mut self, out: &mut impl Sink) -> Option<StoreEvent> {
         let (store, replica) = (self.store.as_mut()?, self.replica.as_mut()?);
         let disk = &mut Disk::new(&mut self.ops, out);
         store.poll(replica.compaction(), disk, replica.probe_mut())
@@ -456,20 +465,20 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
 
     /// Asserts the invariants that hold between steps: those of the replica, and that the store is
     /// working on everything that the replica waits for.
-    fn holds_together(&self, now: Mono) {
+    fn check_invariants(&self, now: Mono) {
         let Some(store) = &self.store else {
             return;
         };
-        store.wakes_in_time(now, self.probe());
+        store.check_deadlines(now, self.probe());
         let Some(replica) = &self.replica else {
             return;
         };
-        replica.holds_together();
-        replica.wakes_in_time(now);
+        replica.assert_invariants();
+        replica.assert_deadlines_bounded(now);
         contract!(
             replica.probe(),
             DamageIsMadeUpFor,
-            replica.awaits_snapshot() || replica.has_lost_votes() || !store.needs_snapshot(),
+            replica.awaits_snapshot() || replica.is_repairing() || !store.needs_snapshot(),
             "a snapshot is corrupt, but no replacement snapshot is pending"
         );
         contract!(
@@ -481,12 +490,12 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         contract!(
             replica.probe(),
             ASnapshotThatIsWaitedForIsSaved,
-            !replica.is_saving() || store.saves(),
+            !replica.is_saving() || store.is_saving_snapshot(),
             "the replica waits for a snapshot to become durable, but the store is not writing one"
         );
     }
 
-    fn speak(&mut self, out: &mut impl Sink) {
+    fn send_frames(&mut self, out: &mut impl Sink) {
         let Config {
             cluster,
             node,
@@ -498,8 +507,8 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         for (to, message) in self.effects.sends.drain(..) {
             let bytes = message::encode(buffer, peer_cluster, node, incarnation, &message);
             match to {
-                To::One(to) => out.push(Output::Send { to, bytes }),
-                To::Peers => {
+                Destination::One(to) => out.push(Output::Send { to, bytes }),
+                Destination::Peers => {
                     for to in (0..nodes).map(NodeId).filter(|to| *to != node) {
                         let bytes = bytes.clone();
                         out.push(Output::Send { to, bytes });
@@ -516,16 +525,16 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
     }
 
     /// Calls `act` with the store, a disk and the probe, and then checks the store's invariants.
-    fn files(
+    fn with_store(
         &mut self,
         out: &mut impl Sink,
-        act: impl FnOnce(&mut Store, &mut Disk<'_>, &mut P) -> Option<Told>,
-    ) -> Option<Told> {
-        let probe = probe_mut(&mut self.replica, &mut self.parts);
+        act: impl FnOnce(&mut Store, &mut Disk<'_>, &mut P) -> Option<StoreEvent>,
+    ) -> Option<StoreEvent> {
+        let probe = probe_mut(&mut self.replica, &mut self.before_recovery);
         let store = self.store.as_mut()?;
         let event = act(store, &mut Disk::new(&mut self.ops, out), probe);
         if probe.contracts() {
-            store.holds_together(probe);
+            store.check_invariants(probe);
         }
         event
     }
@@ -543,7 +552,7 @@ fn probe_mut<'a, M: StateMachine, P: Probe>(
 }
 
 /// Whether every value in `message` fits in a log record.
-fn fits(message: &Message) -> bool {
+fn values_fit_log(message: &Message) -> bool {
     let fits = |value: &Value| value.0.len() <= VALUE_MAX;
     match message {
         Message::Accept { value, .. } => fits(value),

@@ -36,7 +36,7 @@ pub enum AfterPromise {
 
 impl AfterPromise {
     /// Whether `other` is a retransmission or a newer version of this action.
-    fn is_again(&self, other: &Self) -> bool {
+    fn is_duplicate_of(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Campaign, Self::Campaign) => true,
             (Self::Promise(to, _), Self::Promise(other, _)) => to == other,
@@ -65,17 +65,17 @@ pub struct Outbox {
     promise: Ballot,
     after_promise: VecDeque<(Ballot, AfterPromise)>,
     acks: VecDeque<(Lsn, Ack)>,
-    owing: Owing,
+    stall: DiskStallTracker,
 }
 
-/// The current disk stall, as sampled by [`Outbox::owed_for`]. Excluded from the hash, because a
+/// The current disk stall, as sampled by [`Outbox::stall_duration`]. Excluded from the hash, because a
 /// stall affects only which replica leads, never safety.
 #[derive(Clone, Debug, Default)]
-struct Owing(Option<Debt>);
+struct DiskStallTracker(Option<DiskStall>);
 
 /// A period in which writes were pending and none became durable.
 #[derive(Clone, Copy, Debug)]
-struct Debt {
+struct DiskStall {
     durable: (Lsn, Ballot),
     /// When the stall was first observed.
     since: Mono,
@@ -83,7 +83,7 @@ struct Debt {
     last: Lsn,
 }
 
-impl Hash for Owing {
+impl Hash for DiskStallTracker {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
@@ -111,26 +111,26 @@ impl Outbox {
 
     /// Whether the durable promise is at least `ballot`.
     #[must_use]
-    pub fn has_promise(&self, ballot: Ballot) -> bool {
+    pub fn is_promise_durable(&self, ballot: Ballot) -> bool {
         ballot <= self.promise
     }
 
     /// Whether the record `lsn` is durable.
     #[must_use]
-    pub fn has_record(&self, lsn: Lsn) -> bool {
+    pub fn is_record_durable(&self, lsn: Lsn) -> bool {
         lsn <= self.durable
     }
 
     /// Whether the unsynced records and the actions that wait for a promise number at least
     /// `backlog`.
     #[must_use]
-    pub fn holds(&self, backlog: usize) -> bool {
-        self.owed() as usize + self.after_promise.len() >= backlog
+    pub fn has_backlog_of(&self, backlog: usize) -> bool {
+        self.unsynced_records() as usize + self.after_promise.len() >= backlog
     }
 
     /// The number of records that are appended but not durable yet.
     #[must_use]
-    pub const fn owed(&self) -> u64 {
+    pub const fn unsynced_records(&self) -> u64 {
         self.appended.0 - self.durable.0
     }
 
@@ -142,23 +142,23 @@ impl Outbox {
 
     /// Returns how long writes have been pending without any becoming durable. Only calls of this
     /// method sample the state. `more` says that a write outside the outbox is pending too.
-    pub fn owed_for(&mut self, now: Mono, more: bool) -> Span {
+    pub fn stall_duration(&mut self, now: Mono, more: bool) -> Span {
         let is_pending = more || self.durable < self.appended || !self.after_promise.is_empty();
         let (durable, last) = ((self.durable, self.promise), self.appended);
-        let same = |stall: &Debt| is_pending && stall.durable == durable;
-        let stall = self.owing.0.filter(same).unwrap_or(Debt {
+        let same = |stall: &DiskStall| is_pending && stall.durable == durable;
+        let stall = self.stall.0.filter(same).unwrap_or(DiskStall {
             durable,
             since: now,
             last,
         });
-        self.owing.0 = is_pending.then_some(stall);
+        self.stall.0 = is_pending.then_some(stall);
         now - stall.since
     }
 
     /// The slots of the unsynced accepts that were made after the current disk stall was first
     /// observed.
-    pub fn cast_meanwhile(&self) -> impl Iterator<Item = Slot> {
-        let last = self.owing.0.map(|stall| stall.last);
+    pub fn accepted_during_stall(&self) -> impl Iterator<Item = Slot> {
+        let last = self.stall.0.map(|stall| stall.last);
         let later = move |(lsn, _): &&(Lsn, Ack)| last.is_some_and(|last| *lsn > last);
         self.acks.iter().filter(later).map(|(_, ack)| ack.slot)
     }
@@ -187,7 +187,7 @@ impl Outbox {
         let place = self
             .after_promise
             .iter_mut()
-            .find(|(held, old)| *held == ballot && old.is_again(&action));
+            .find(|(held, old)| *held == ballot && old.is_duplicate_of(&action));
         match place {
             Some((_, old)) => *old = action,
             None => self.after_promise.push_back((ballot, action)),
@@ -286,7 +286,7 @@ impl Outbox {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::probe::Full;
+    use crate::probe::FullProbe;
 
     const LOW: Ballot = Ballot {
         round: 1,
@@ -304,7 +304,8 @@ mod tests {
 
     #[test]
     fn acknowledgements_wait_for_their_records() {
-        let (mut outbox, mut probe, mut ready) = (Outbox::default(), Full::default(), Vec::new());
+        let (mut outbox, mut probe, mut ready) =
+            (Outbox::default(), FullProbe::default(), Vec::new());
         let acks = [0, 1, 2].map(|slot| Ack {
             slot: Slot(slot),
             ..ACK
@@ -322,10 +323,10 @@ mod tests {
 
     #[test]
     fn action_is_released_only_by_its_own_ballot() {
-        let (mut outbox, mut probe) = (Outbox::default(), Full::default());
+        let (mut outbox, mut probe) = (Outbox::default(), FullProbe::default());
         outbox.after_promise(HIGH, AfterPromise::Campaign, &mut probe);
         assert!(outbox.on_promise_durable(LOW, &mut probe).is_empty());
-        assert!(outbox.awaits_promise() && !outbox.has_promise(HIGH));
+        assert!(outbox.awaits_promise() && !outbox.is_promise_durable(HIGH));
         assert_eq!(outbox.on_promise_durable(HIGH, &mut probe).len(), 1);
 
         let mut outbox = Outbox::default();
@@ -339,7 +340,7 @@ mod tests {
 
     #[test]
     fn retransmitted_action_is_queued_once() {
-        let (mut outbox, mut probe) = (Outbox::default(), Full::default());
+        let (mut outbox, mut probe) = (Outbox::default(), FullProbe::default());
         for slot in [0, 0, 1].map(Slot) {
             let (from, value) = (NodeId(1), Value::noop());
             let accept = AfterPromise::Accept { from, slot, value };
@@ -354,18 +355,18 @@ mod tests {
 
     #[test]
     fn backlog_counts_records_and_actions() {
-        let (mut outbox, mut probe) = (Outbox::default(), Full::default());
+        let (mut outbox, mut probe) = (Outbox::default(), FullProbe::default());
         let lsn = outbox.append();
         outbox.after_promise(LOW, AfterPromise::Campaign, &mut probe);
-        assert!(outbox.holds(2) && !outbox.holds(3));
+        assert!(outbox.has_backlog_of(2) && !outbox.has_backlog_of(3));
         outbox.on_durable(lsn, &mut Vec::new(), &mut probe);
-        assert!(!outbox.holds(2));
+        assert!(!outbox.has_backlog_of(2));
     }
 
     #[test]
     #[should_panic(expected = "contract AwaitedPromiseIsNotDurable")]
     fn waiting_for_a_durable_promise_fails_an_assertion() {
-        Outbox::new(HIGH).after_promise(LOW, AfterPromise::Campaign, &mut Full::default());
+        Outbox::new(HIGH).after_promise(LOW, AfterPromise::Campaign, &mut FullProbe::default());
     }
 
     #[test]
@@ -375,24 +376,24 @@ mod tests {
             after_promise: [(LOW, AfterPromise::Campaign)].into(),
             ..Outbox::new(LOW)
         };
-        outbox.after_promise(HIGH, AfterPromise::Campaign, &mut Full::default());
+        outbox.after_promise(HIGH, AfterPromise::Campaign, &mut FullProbe::default());
     }
 
     #[test]
     fn hung_disk_queues_one_campaign_and_reports_the_stall() {
-        let (mut outbox, mut probe) = (Outbox::default(), Full::default());
+        let (mut outbox, mut probe) = (Outbox::default(), FullProbe::default());
         for ballot in [LOW, HIGH] {
             outbox.after_promise(ballot, AfterPromise::Campaign, &mut probe);
         }
         assert_eq!(outbox.len(), 1);
         assert_eq!(
-            [0, 7].map(|at| outbox.owed_for(Mono(at), false)),
+            [0, 7].map(|at| outbox.stall_duration(Mono(at), false)),
             [0, 7].map(Span)
         );
         assert_eq!(outbox.on_promise_durable(HIGH, &mut probe).len(), 1);
-        assert_eq!(outbox.owed_for(Mono(9), false), Span(0));
+        assert_eq!(outbox.stall_duration(Mono(9), false), Span(0));
         assert_eq!(
-            [9, 12].map(|at| outbox.owed_for(Mono(at), true)),
+            [9, 12].map(|at| outbox.stall_duration(Mono(at), true)),
             [0, 3].map(Span)
         );
     }
@@ -400,25 +401,25 @@ mod tests {
     #[test]
     #[should_panic(expected = "contract AckWaitsForItsRecord")]
     fn waiting_for_an_unappended_record_fails_an_assertion() {
-        Outbox::default().after_record(Lsn(1), ACK, &mut Full::default());
+        Outbox::default().after_record(Lsn(1), ACK, &mut FullProbe::default());
     }
 
     #[test]
     #[should_panic(expected = "contract DurablePromisesIncrease")]
     fn falling_durable_promise_fails_an_assertion() {
-        Outbox::new(HIGH).on_promise_durable(LOW, &mut Full::default());
+        Outbox::new(HIGH).on_promise_durable(LOW, &mut FullProbe::default());
     }
 
     #[test]
     #[should_panic(expected = "contract DurableRecordWasAppended")]
     fn durable_record_that_was_never_appended_fails_an_assertion() {
-        Outbox::default().on_durable(Lsn(1), &mut Vec::new(), &mut Full::default());
+        Outbox::default().on_durable(Lsn(1), &mut Vec::new(), &mut FullProbe::default());
     }
 
     #[test]
     #[should_panic(expected = "contract DurabilityMonotonic")]
     fn falling_durable_record_fails_an_assertion() {
-        let (mut outbox, mut probe) = (Outbox::default(), Full::default());
+        let (mut outbox, mut probe) = (Outbox::default(), FullProbe::default());
         outbox.append();
         outbox.append();
         for lsn in [2, 1] {

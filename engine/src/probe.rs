@@ -58,12 +58,12 @@ pub struct BugCount {
 
 /// A probe that injects at most one bug, without assertions or instrumentation events.
 #[derive(Clone, Debug, Default)]
-pub struct BugsOnly {
+pub struct BugInjector {
     bug: Option<Bug>,
     count: BugCount,
 }
 
-impl BugsOnly {
+impl BugInjector {
     /// Creates a probe that injects `bug`, if given.
     #[must_use]
     pub const fn new(bug: Option<Bug>) -> Self {
@@ -77,7 +77,7 @@ impl BugsOnly {
     }
 }
 
-impl Probe for BugsOnly {
+impl Probe for BugInjector {
     #[inline(always)]
     fn contracts(&self) -> bool {
         false
@@ -105,37 +105,37 @@ impl Probe for BugsOnly {
 /// A probe that evaluates assertions and collects instrumentation events until they are drained.
 /// The inner probe `B` injects bugs; with `()`, the bug hooks compile to nothing.
 #[derive(Clone, Debug)]
-pub struct Full<B = BugsOnly> {
+pub struct FullProbe<B = BugInjector> {
     bugs: B,
     facts: Vec<Fact>,
     /// Whether assertions are skipped, so that a run continues past a violation.
     lenient: bool,
 }
 
-impl Full {
+impl FullProbe {
     /// Creates a probe that injects `bug`, if given.
     #[must_use]
     pub const fn new(bug: Option<Bug>) -> Self {
-        Self::beside(BugsOnly::new(bug))
+        Self::with_bugs(BugInjector::new(bug))
     }
 
     /// Creates a probe that injects `bug`, if given, and skips assertions.
     #[must_use]
-    pub const fn without_contracts(bug: Option<Bug>) -> Self {
-        Self::new(bug).lenient()
+    pub const fn without_assertions(bug: Option<Bug>) -> Self {
+        Self::new(bug).skip_assertions()
     }
 }
 
-impl Default for Full {
+impl Default for FullProbe {
     fn default() -> Self {
         Self::new(None)
     }
 }
 
-impl<B> Full<B> {
+impl<B> FullProbe<B> {
     /// Creates a probe that leaves bug injection to `bugs`.
     #[must_use]
-    pub const fn beside(bugs: B) -> Self {
+    pub const fn with_bugs(bugs: B) -> Self {
         Self {
             bugs,
             facts: Vec::new(),
@@ -145,7 +145,7 @@ impl<B> Full<B> {
 
     /// Turns assertions off.
     #[must_use]
-    pub const fn lenient(mut self) -> Self {
+    pub const fn skip_assertions(mut self) -> Self {
         self.lenient = true;
         self
     }
@@ -157,11 +157,11 @@ impl<B> Full<B> {
 }
 
 /// Hashes nothing, because counters and events are not part of a replica's state.
-impl<B> Hash for Full<B> {
+impl<B> Hash for FullProbe<B> {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
-impl<B: Probe> Probe for Full<B> {
+impl<B: Probe> Probe for FullProbe<B> {
     #[inline]
     fn contracts(&self) -> bool {
         !self.lenient

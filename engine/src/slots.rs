@@ -11,7 +11,7 @@ const CHUNK: usize = 64;
 
 /// One item for each slot of a contiguous range.
 #[derive(Clone, Hash, Debug)]
-pub struct Slots<T> {
+pub struct SlotVec<T> {
     first: Slot,
     /// The slot at which the first chunk starts. Items below `first` are hidden, and are freed with
     /// their chunk.
@@ -20,7 +20,7 @@ pub struct Slots<T> {
     chunks: Vec<Arc<Vec<T>>>,
 }
 
-impl<T: Clone> Slots<T> {
+impl<T: Clone> SlotVec<T> {
     /// Creates an empty vector whose first item will have the slot `first`.
     #[must_use]
     pub const fn starting_at(first: Slot) -> Self {
@@ -65,7 +65,7 @@ impl<T: Clone> Slots<T> {
     }
 
     /// Removes the items below `slot`. Memory is freed in whole chunks.
-    pub fn forget_below(&mut self, slot: Slot) {
+    pub fn remove_below(&mut self, slot: Slot) {
         self.first = slot.clamp(self.first, self.end());
         let freed = self.first.since(self.base) as usize / CHUNK;
         self.chunks.drain(..freed);
@@ -87,16 +87,16 @@ mod tests {
 
     #[test]
     fn removing_a_prefix_keeps_the_slots_of_other_items() {
-        let mut run = Slots::starting_at(Slot(5));
+        let mut run = SlotVec::starting_at(Slot(5));
         (0..300).for_each(|n| run.push(n));
-        run.forget_below(Slot(5 + 130));
+        run.remove_below(Slot(5 + 130));
         assert_eq!((run.first(), run.end()), (Slot(135), Slot(305)));
         assert_eq!((run.get(Slot(134)), run.get(Slot(135))), (None, Some(&130)));
-        run.forget_below(Slot(7));
+        run.remove_below(Slot(7));
         assert_eq!((run.first(), run.chunks.len()), (Slot(135), 3));
         run.push(300);
         assert_eq!(run.get(Slot(305)), Some(&300));
-        run.forget_below(Slot(1000));
+        run.remove_below(Slot(1000));
         assert_eq!((run.first(), run.end()), (Slot(306), Slot(306)));
         assert_eq!(run.get(Slot(305)), None);
         run.push(301);
@@ -105,7 +105,7 @@ mod tests {
 
     #[test]
     fn clones_are_independent() {
-        let mut one = Slots::starting_at(Slot(5));
+        let mut one = SlotVec::starting_at(Slot(5));
         (0..100).for_each(|n| one.push(n));
         let mut two = one.clone();
         two.push(7);

@@ -23,7 +23,7 @@ pub struct Snapshot {
 /// Replicas take their periodic snapshots at the same slots, and equal states serialise to equal
 /// bytes, so several replicas usually hold the same snapshot.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct Name {
+pub struct SnapshotId {
     /// The first slot that is not in the snapshot.
     pub below: Slot,
     /// The length of the state in bytes.
@@ -34,9 +34,9 @@ pub struct Name {
 
 /// A chunk of a snapshot that a peer is sending.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Part {
+pub struct SnapshotChunk {
     /// The snapshot that the chunk belongs to.
-    pub of: Name,
+    pub of: SnapshotId,
     /// The chunk's byte offset in the snapshot.
     pub at: u64,
     /// The chunk, which is not empty.

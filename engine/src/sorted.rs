@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 
 use crate::ids::{NodeId, Sequence, Slot};
 
-/// A key of a [`Sorted`] map.
+/// A key of a [`SortedDeque`] map.
 pub trait Key: Copy + Ord {
     /// Returns a number that has the same order as the key.
     fn number(self) -> u64;
@@ -36,17 +36,17 @@ impl Key for NodeId {
 
 /// A map that is stored as a deque, sorted by key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Sorted<K, T> {
+pub struct SortedDeque<K, T> {
     entries: VecDeque<(K, T)>,
 }
 
-impl<K, T> Default for Sorted<K, T> {
+impl<K, T> Default for SortedDeque<K, T> {
     fn default() -> Self {
         Self::new()
     }
 }
 
-impl<K, T> Sorted<K, T> {
+impl<K, T> SortedDeque<K, T> {
     /// Creates an empty map.
     #[must_use]
     pub const fn new() -> Self {
@@ -73,7 +73,7 @@ impl<K, T> Sorted<K, T> {
     }
 }
 
-impl<K: Key, T> Sorted<K, T> {
+impl<K: Key, T> SortedDeque<K, T> {
     /// Returns the value of `key`.
     #[must_use]
     pub fn get(&self, key: K) -> Option<&T> {
@@ -212,7 +212,7 @@ mod tests {
         fn behaves_like_a_btree_map(
             steps in prop::collection::vec((0u8..6, 0u64..12, any::<u8>()), 0..80),
         ) {
-            let (mut sorted, mut map) = (Sorted::new(), BTreeMap::new());
+            let (mut sorted, mut map) = (SortedDeque::new(), BTreeMap::new());
             for (action, key, value) in steps {
                 let key = Slot(key);
                 match action {

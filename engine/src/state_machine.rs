@@ -1,6 +1,6 @@
 //! The trait that an application implements to be replicated.
 
-use crate::ids::Place;
+use crate::ids::CommandPosition;
 
 /// A deterministic state machine that the engine replicates.
 /// [`KeyValue`](crate::key_value::KeyValue) is an example.
@@ -22,7 +22,7 @@ pub trait StateMachine: Clone {
     ///
     /// An invalid operation must still produce a result, the same on every replica. A result must
     /// be shorter than 4 GiB. Sessions cache results, so clients should fetch large data in parts.
-    fn apply(&mut self, place: Place, operation: &[u8], result: &mut Vec<u8>);
+    fn apply(&mut self, place: CommandPosition, operation: &[u8], result: &mut Vec<u8>);
 
     /// Answers a read-only operation from the current state, and appends its result to `result`.
     ///

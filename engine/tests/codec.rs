@@ -10,7 +10,8 @@ use synod_engine::codec::frame::{self, Class, Header};
 use synod_engine::codec::{Malformed, message, record, request};
 use synod_engine::command::{Command, Value};
 use synod_engine::ids::{
-    Ballot, ClientAddr, ClusterId, Incarnation, NodeId, Origin, Place, Sequence, SessionId, Slot,
+    Ballot, ClientAddr, ClusterId, CommandPosition, Incarnation, NodeId, Origin, Sequence,
+    SessionId, Slot,
 };
 use synod_engine::message::{Message, Outcome, Reply, Request, RequestId, Vote};
 use synod_engine::record::Record;
@@ -163,7 +164,7 @@ fn any_reply() -> impl Strategy<Value = Reply> {
     let outcome = prop_oneof![
         any::<u64>().prop_map(|session| Outcome::Registered(SessionId(session))),
         (slot(), any::<u16>(), bytes()).prop_map(|(slot, index, result)| Outcome::Done {
-            place: Place { slot, index },
+            place: CommandPosition { slot, index },
             result
         }),
         (slot(), bytes()).prop_map(|(below, result)| Outcome::Read { below, result }),
@@ -390,7 +391,7 @@ fn batch_and_frame_encodings_are_stable() {
     let expected = b"\x01\x04\0\0\0\0\0\0\0\x01\x02\0\0\0\0\0\0\0\x03\0\0\0\0\0\0\0\
         \x02\x05\0\0\0\0\0\0\0\x06\0\0\0\0\0\0\0\x07\0\0\0\0\0\0\0\x02\0\0\0op";
     assert_eq!(*batch.finish().0, *expected);
-    let place = Place {
+    let place = CommandPosition {
         slot: Slot(9),
         index: 10,
     };

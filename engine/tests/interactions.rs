@@ -23,11 +23,13 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use synod_engine::config::Config;
-use synod_engine::effects::{Effects, To};
-use synod_engine::ids::{Ballot, ClientAddr, ClusterId, Lsn, NodeId, Place, Sequence, SessionId};
+use synod_engine::effects::{Destination, Effects};
+use synod_engine::ids::{
+    Ballot, ClientAddr, ClusterId, CommandPosition, Lsn, NodeId, Sequence, SessionId,
+};
 use synod_engine::io::Halt;
 use synod_engine::message::{Message, Outcome, Reply, Request, RequestId};
-use synod_engine::probe::Full;
+use synod_engine::probe::FullProbe;
 use synod_engine::record::Record;
 use synod_engine::recovered::Recovered;
 use synod_engine::replica::Replica;
@@ -41,7 +43,7 @@ use synod_port::files::Bytes;
 struct Concat(Vec<u8>);
 
 impl StateMachine for Concat {
-    fn apply(&mut self, _: Place, operation: &[u8], result: &mut Vec<u8>) {
+    fn apply(&mut self, _: CommandPosition, operation: &[u8], result: &mut Vec<u8>) {
         self.0.extend_from_slice(operation);
         result.extend_from_slice(&self.0);
     }
@@ -68,7 +70,7 @@ impl StateMachine for Concat {
 
 struct Host {
     config: Config,
-    replica: Option<Replica<Concat, Full>>,
+    replica: Option<Replica<Concat, FullProbe>>,
     fx: Effects,
     written: Vec<Record>,
     promised: Option<Ballot>,
@@ -283,7 +285,7 @@ impl TestCluster {
     fn step(
         &mut self,
         node: usize,
-        act: impl FnOnce(&mut Replica<Concat, Full>, Now, &mut Effects),
+        act: impl FnOnce(&mut Replica<Concat, FullProbe>, Now, &mut Effects),
     ) {
         let now = self.now();
         let host = &mut self.hosts[node];
@@ -324,8 +326,8 @@ impl TestCluster {
         host.promised = host.fx.promise.take().or(host.promised);
         for (to, message) in host.fx.sends.drain(..) {
             match to {
-                To::One(to) => self.wire.push_back((me, to, message)),
-                To::Peers => self
+                Destination::One(to) => self.wire.push_back((me, to, message)),
+                Destination::Peers => self
                     .wire
                     .extend(host.config.peers().map(|to| (me, to, message.clone()))),
             }
@@ -343,7 +345,7 @@ impl Host {
         self.synced = 0;
         self.promised = None;
         self.saving = None;
-        let probe = Full::new(None);
+        let probe = FullProbe::new(None);
         let replica = Replica::new(
             self.config.clone(),
             [7; 32],

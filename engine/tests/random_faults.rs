@@ -10,13 +10,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use synod_engine::bugs::Bug;
 use synod_engine::command::Value;
 use synod_engine::config::Config;
-use synod_engine::effects::{Effects, To};
+use synod_engine::effects::{Destination, Effects};
 use synod_engine::fact::Fact;
 use synod_engine::ids::{
-    Ballot, ClientAddr, ClusterId, Lsn, NodeId, Place, Sequence, SessionId, Slot,
+    Ballot, ClientAddr, ClusterId, CommandPosition, Lsn, NodeId, Sequence, SessionId, Slot,
 };
 use synod_engine::message::{Message, Outcome, Reply, Request, RequestId};
-use synod_engine::probe::Full;
+use synod_engine::probe::FullProbe;
 use synod_engine::record::Record;
 use synod_engine::recovered::Recovered;
 use synod_engine::replica::Replica;
@@ -28,7 +28,7 @@ use synod_engine::time::{Mono, Now, Span, Wall};
 struct Sum(u64);
 
 impl StateMachine for Sum {
-    fn apply(&mut self, _: Place, operation: &[u8], result: &mut Vec<u8>) {
+    fn apply(&mut self, _: CommandPosition, operation: &[u8], result: &mut Vec<u8>) {
         self.0 = operation.iter().fold(self.0, |sum, byte| {
             sum.wrapping_mul(31).wrapping_add(u64::from(*byte))
         });
@@ -71,7 +71,7 @@ struct FaultyCluster {
     rng_state: u64,
     now: Mono,
     configs: Vec<Config>,
-    replicas: Vec<Option<Replica<Sum, Full>>>,
+    replicas: Vec<Option<Replica<Sum, FullProbe>>>,
     durable: Vec<Recovered>,
     written: Vec<Vec<Record>>,
     synced: Vec<usize>,
@@ -80,7 +80,7 @@ struct FaultyCluster {
     installed: u64,
     wire: Vec<(NodeId, NodeId, Message)>,
     applied: BTreeMap<Slot, (Value, u64)>,
-    executed: BTreeMap<(SessionId, Sequence), Place>,
+    executed: BTreeMap<(SessionId, Sequence), CommandPosition>,
     /// The expected state after each slot that changed it.
     sums: BTreeMap<Slot, Sum>,
     client: Client,
@@ -149,7 +149,7 @@ impl FaultyCluster {
             mono: self.now,
             wall: Wall(0),
         };
-        let probe = Full::new(self.bug);
+        let probe = FullProbe::new(self.bug);
         self.replicas[node] = Some(Replica::new(
             self.configs[node].clone(),
             entropy,
@@ -162,7 +162,11 @@ impl FaultyCluster {
         self.effects(node, fx);
     }
 
-    fn step(&mut self, node: usize, act: impl FnOnce(&mut Replica<Sum, Full>, Now, &mut Effects)) {
+    fn step(
+        &mut self,
+        node: usize,
+        act: impl FnOnce(&mut Replica<Sum, FullProbe>, Now, &mut Effects),
+    ) {
         let now = Now {
             mono: self.now,
             wall: Wall(0),
@@ -178,7 +182,7 @@ impl FaultyCluster {
     fn effects(&mut self, node: usize, fx: Effects) {
         let me = NodeId(u8::try_from(node).expect("a node index fits in a u8"));
         if let Some(replica) = &mut self.replicas[node] {
-            replica.holds_together();
+            replica.assert_invariants();
             for fact in replica.probe_mut().drain() {
                 match fact {
                     Fact::Applied { slot, value, state } => {
@@ -201,7 +205,11 @@ impl FaultyCluster {
                         if before.is_none() {
                             let last = self.sums.last_key_value();
                             let mut sum = last.map_or(Sum(0), |(_, sum)| sum.clone());
-                            sum.apply(Place::default(), &sequence.0.to_le_bytes(), &mut Vec::new());
+                            sum.apply(
+                                CommandPosition::default(),
+                                &sequence.0.to_le_bytes(),
+                                &mut Vec::new(),
+                            );
                             self.sums.insert(place.slot, sum);
                         }
                     }
@@ -221,8 +229,8 @@ impl FaultyCluster {
         self.promising[node] = fx.promise.or(self.promising[node]);
         for (to, message) in fx.sends {
             match to {
-                To::One(to) => self.wire.push((me, to, message)),
-                To::Peers => self.wire.extend(
+                Destination::One(to) => self.wire.push((me, to, message)),
+                Destination::Peers => self.wire.extend(
                     self.configs[node]
                         .peers()
                         .map(|to| (me, to, message.clone())),
@@ -493,7 +501,8 @@ fn injected_bugs_fail_the_expected_assertion() {
         ),
         (Bug::ReadNamesItsIndex, "a read's result differs"),
     ];
-    let results = bugs.map(|(bug, expected)| (bug.card().name, expected, first_failure(bug)));
+    let results =
+        bugs.map(|(bug, expected)| (bug.description().name, expected, first_failure(bug)));
     let missed = results
         .iter()
         .filter(|(_, expected, message)| !message.starts_with(expected));

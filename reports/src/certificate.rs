@@ -6,8 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::ablation::{Ablation, Part};
-use crate::hunt::{HuntRow, Share};
+use crate::ablation::{Ablation, AblationCounts};
+use crate::hunt::{DetectionCounts, HuntRow};
 use crate::markdown_escape::{markdown_text, text_table};
 use crate::table;
 
@@ -126,7 +126,7 @@ fn found_by(row: &HuntRow) -> Option<Vec<String>> {
 
 fn contribution(
     rows: &[HuntRow],
-    parts: fn(&Ablation) -> &BTreeMap<String, Part>,
+    parts: fn(&Ablation) -> &BTreeMap<String, AblationCounts>,
 ) -> Vec<Contribution> {
     let ablations: Vec<(&String, &Ablation)> = rows
         .iter()
@@ -137,14 +137,14 @@ fn contribution(
         .flat_map(|(_, ablation)| parts(ablation).keys())
         .collect();
     let of = |name: &String| {
-        let some: Vec<(&String, u64, Part)> = ablations
+        let some: Vec<(&String, u64, AblationCounts)> = ablations
             .iter()
             .filter_map(|(bug, ablation)| {
                 let part = parts(ablation).get(name)?;
                 Some((*bug, ablation.detections, *part))
             })
             .collect();
-        let needs = |(bug, detections, part): &(&String, u64, Part)| {
+        let needs = |(bug, detections, part): &(&String, u64, AblationCounts)| {
             (part.needed == *detections && *detections > 0).then(|| format!("{bug} ({detections})"))
         };
         Contribution {
@@ -161,7 +161,10 @@ fn contribution(
 }
 
 /// Evaluates a property of which each run has exactly one value: its scenario or its strategy.
-fn shares(rows: &[HuntRow], shares: fn(&HuntRow) -> &BTreeMap<String, Share>) -> Vec<Contribution> {
+fn shares(
+    rows: &[HuntRow],
+    shares: fn(&HuntRow) -> &BTreeMap<String, DetectionCounts>,
+) -> Vec<Contribution> {
     let names: BTreeSet<&String> = rows.iter().flat_map(|row| shares(row).keys()).collect();
     let found =
         |row: &HuntRow, name: &String| shares(row).get(name).map_or(0, |share| share.detections);
@@ -184,10 +187,10 @@ fn shares(rows: &[HuntRow], shares: fn(&HuntRow) -> &BTreeMap<String, Share>) ->
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::hunt::{BugCard, Count};
+    use crate::hunt::{HuntCounters, HuntedBug};
 
     fn row(bug: &str, checks: &[(&str, u64, u64)], faults: &[(&str, u64, u64)]) -> HuntRow {
-        let card = BugCard {
+        let card = HuntedBug {
             name: bug.to_owned(),
             component: String::new(),
             class: String::new(),
@@ -197,12 +200,12 @@ mod tests {
         };
         let parts = |parts: &[(&str, u64, u64)]| {
             let part = |&(name, present, needed): &(&str, u64, u64)| {
-                (name.to_owned(), Part { present, needed })
+                (name.to_owned(), AblationCounts { present, needed })
             };
             parts.iter().map(part).collect()
         };
-        let share = |runs, detections| Share { runs, detections };
-        let count = Count {
+        let share = |runs, detections| DetectionCounts { runs, detections };
+        let count = HuntCounters {
             runs: 40,
             detections: 4,
             scenarios: [
@@ -220,7 +223,7 @@ mod tests {
                 checks: parts(checks),
                 faults: parts(faults),
             }),
-            ..Count::default()
+            ..HuntCounters::default()
         };
         HuntRow::new(&card, count)
     }

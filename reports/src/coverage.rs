@@ -28,7 +28,7 @@ pub struct Coverage {
     /// a message. Every phase lists all message types that were delivered in any phase.
     pub cells: BTreeMap<String, BTreeMap<String, Deliveries>>,
     /// Statistics on the abstract cluster states that the runs visited.
-    pub states: States,
+    pub states: StateCoverage,
 }
 
 /// Statistics on the abstract cluster states that runs reported.
@@ -36,7 +36,7 @@ pub struct Coverage {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default)]
 #[cfg_attr(test, schemars(rename = "States"))]
-pub struct States {
+pub struct StateCoverage {
     /// The number of runs that reported any state.
     pub runs: u64,
     /// The number of distinct states.
@@ -58,7 +58,7 @@ pub struct States {
 
 /// Accumulates the [`Coverage`] of runs.
 #[derive(Default)]
-pub struct Reached {
+pub struct CoverageTally {
     fault_pairs: BTreeMap<String, BTreeMap<String, u64>>,
     cells: BTreeMap<String, BTreeMap<String, Deliveries>>,
     states: StateSample<STATES_MAX>,
@@ -68,7 +68,7 @@ pub struct Reached {
 
 impl Coverage {
     /// Iterates over the pairs of fault kinds that both took effect, but never in the same run.
-    pub fn never_met(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub fn uncovered_fault_pairs(&self) -> impl Iterator<Item = (&str, &str)> {
         let pairs = self.fault_pairs.iter().flat_map(|(one, met)| {
             met.iter()
                 .map(move |(other, runs)| (one.as_str(), other.as_str(), *runs))
@@ -86,7 +86,7 @@ impl Coverage {
     }
 }
 
-impl Reached {
+impl CoverageTally {
     /// Adds a run.
     pub fn add(&mut self, record: &RunRecord) {
         let effective = record.faults.iter().filter(|(_, times)| **times > 0);
@@ -101,7 +101,7 @@ impl Reached {
         for (phase, kinds) in &record.cells {
             let cells = entry(&mut self.cells, phase);
             for (kind, roles) in kinds {
-                entry(cells, kind).add(&Deliveries::of_initials(roles));
+                entry(cells, kind).add(&Deliveries::from_initials(roles));
             }
         }
         self.runs += u64::from(!record.states.is_empty());
@@ -151,12 +151,12 @@ impl<const MOST: usize> StateSample<MOST> {
         }
     }
 
-    fn states(&self, runs: u64) -> States {
+    fn states(&self, runs: u64) -> StateCoverage {
         let one_in = 1 << self.zeros;
         let seen = |times| self.runs.values().filter(|seen| **seen == times).count() as u64;
         let (distinct, once, twice) = (self.runs.len() as u64, seen(1), seen(2));
         let unseen = once * once.saturating_sub(1) / (2 * (twice + 1));
-        States {
+        StateCoverage {
             runs,
             distinct: distinct * one_in,
             per_thousand_runs: (distinct * one_in * 1000).checked_div(runs).unwrap_or(0),
@@ -182,7 +182,7 @@ mod tests {
     }
 
     fn coverage(records: &[RunRecord]) -> Coverage {
-        let mut reached = Reached::default();
+        let mut reached = CoverageTally::default();
         records.iter().for_each(|record| reached.add(record));
         reached.coverage()
     }
@@ -252,7 +252,7 @@ mod tests {
         // Five states occur in one run, one state in two runs, and one state in three runs.
         assert_eq!(
             total.states,
-            States {
+            StateCoverage {
                 runs: 3,
                 distinct: 7,
                 per_thousand_runs: 2333,

@@ -6,13 +6,13 @@ use std::fmt::{self, Display, Formatter};
 
 use serde::Serialize;
 
-use crate::record::{Costs, RunRecord, Service, Verdict};
+use crate::record::{Costs, RunRecord, ServiceMetrics, Verdict};
 use crate::table::{count, grouped, rounded};
-use crate::waits::Collected;
+use crate::waits::LatencyHistogram;
 
 /// A run whose verdict or client-visible results differ between the two sides.
 #[derive(Clone, PartialEq, Debug, Serialize)]
-pub struct Parted {
+pub struct DivergentRun {
     /// The scenario.
     pub scenario: String,
     /// The seed.
@@ -26,7 +26,7 @@ pub struct Parted {
 
 /// The totals of one side. Times are microseconds of simulated time.
 #[derive(Clone, PartialEq, Debug, Default, Serialize)]
-pub struct Side {
+pub struct ComparisonSide {
     /// The name of the system under test or build.
     pub name: String,
     /// The number of runs that passed.
@@ -55,7 +55,7 @@ pub struct Side {
 
 /// A comparison of two sides, whose runs are paired by scenario and seed.
 #[derive(Clone, PartialEq, Debug, Serialize)]
-pub struct Difference {
+pub struct Comparison {
     /// The number of runs that exist on both sides.
     pub runs: u64,
     /// The number of runs that exist on one side only.
@@ -67,15 +67,15 @@ pub struct Difference {
     /// The number of runs for each change of outcome, such as `pass -> safety (agreement)`.
     pub ends: BTreeMap<String, u64>,
     /// The totals of each side.
-    pub sides: [Side; 2],
+    pub sides: [ComparisonSide; 2],
     /// The runs that differ most, at most five.
-    pub worst: Vec<Parted>,
+    pub worst: Vec<DivergentRun>,
 }
 
-/// The maximum length of [`Difference::worst`].
+/// The maximum length of [`Comparison::worst`].
 const WORST_MAX: usize = 5;
 
-impl Difference {
+impl Comparison {
     /// Compares the runs of two sides. The runs may be in any order.
     #[must_use]
     pub fn of(names: [&str; 2], runs: [&[RunRecord]; 2]) -> Self {
@@ -104,7 +104,7 @@ impl Difference {
                 service.map(|service| service.answers.clone())
             };
             if ended[0] != ended[1] || answers(one) != answers(other) {
-                parted.push(Parted {
+                parted.push(DivergentRun {
                     scenario: one.scenario.clone(),
                     seed: one.seed,
                     distance: distance(one, other),
@@ -148,7 +148,7 @@ fn distance(one: &RunRecord, other: &RunRecord) -> f64 {
     if one.verdict != other.verdict {
         return f64::INFINITY;
     }
-    let none = Service::default();
+    let none = ServiceMetrics::default();
     let of = |record: &RunRecord| {
         let service = record.service.as_ref().unwrap_or(&none);
         [service.costs.answered, service.longest_silence].map(|it| as_float(it + 1))
@@ -164,10 +164,10 @@ fn distance(one: &RunRecord, other: &RunRecord) -> f64 {
 struct SideTotals {
     passed: u64,
     costs: Costs,
-    medians: Collected,
-    tails: Collected,
-    silences: Collected,
-    recoveries: Collected,
+    medians: LatencyHistogram,
+    tails: LatencyHistogram,
+    silences: LatencyHistogram,
+    recoveries: LatencyHistogram,
 }
 
 impl SideTotals {
@@ -183,11 +183,12 @@ impl SideTotals {
         self.silences.add(&[service.longest_silence]);
     }
 
-    fn side(&self, name: &str) -> Side {
-        let [messages, bytes, syncs] = self.costs.of_an_operation();
+    fn side(&self, name: &str) -> ComparisonSide {
+        let [messages, bytes, syncs] = self.costs.per_operation();
         let [medians, tails, silences, recoveries] =
-            [&self.medians, &self.tails, &self.silences, &self.recoveries].map(Collected::waits);
-        Side {
+            [&self.medians, &self.tails, &self.silences, &self.recoveries]
+                .map(LatencyHistogram::percentiles);
+        ComparisonSide {
             name: name.to_owned(),
             passed: self.passed,
             answered: self.costs.answered,
@@ -212,7 +213,7 @@ const fn as_float(number: u64) -> f64 {
     number as f64
 }
 
-impl Display for Difference {
+impl Display for Comparison {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let [one, other] = &self.sides;
         writeln!(f, "A is {}, B is {}", one.name, other.name)?;
@@ -303,7 +304,7 @@ impl Display for Difference {
         if !self.worst.is_empty() {
             writeln!(f, "\nLargest differences:")?;
         }
-        for Parted {
+        for DivergentRun {
             scenario,
             seed,
             ended,
@@ -329,7 +330,7 @@ mod tests {
     fn run(seed: u64, verdict: Verdict, answers: &str, answered: u64) -> RunRecord {
         let mut record = RunRecord::blank("a/b", seed, verdict);
         record.first_answers = vec![1000 * answered];
-        record.service = Some(Service {
+        record.service = Some(ServiceMetrics {
             answers: answers.to_owned(),
             wait_p50: 10 * answered,
             costs: Costs {
@@ -337,7 +338,7 @@ mod tests {
                 messages: 6 * answered,
                 ..Costs::default()
             },
-            ..Service::default()
+            ..ServiceMetrics::default()
         });
         record
     }
@@ -345,7 +346,7 @@ mod tests {
     #[test]
     fn equal_sides_have_no_differences() {
         let runs = [1, 2].map(|seed| run(seed, Verdict::Pass, "x", 10));
-        let difference = Difference::of(["a", "b"], [&runs, &runs]);
+        let difference = Comparison::of(["a", "b"], [&runs, &runs]);
         assert_eq!(
             (difference.runs, difference.parted, difference.unpaired),
             (2, 0, 0)
@@ -369,7 +370,7 @@ mod tests {
             run(1, Verdict::Pass, "x", 10),
         ];
         other[2].check = Some("agreement".to_owned());
-        let difference = Difference::of(["a", "b"], [&one, &other]);
+        let difference = Comparison::of(["a", "b"], [&one, &other]);
         assert_eq!(
             (difference.runs, difference.parted, difference.unpaired),
             (3, 2, 2)

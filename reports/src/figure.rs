@@ -6,7 +6,7 @@ use crate::table::{self, rounded};
 
 /// A quantity that was measured several times.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct Figure {
+pub struct Measurement {
     /// The name of the quantity.
     pub name: String,
     /// The unit of the measurements.
@@ -21,7 +21,7 @@ pub struct Figure {
     pub runs: u64,
 }
 
-impl Figure {
+impl Measurement {
     /// Summarises `samples`. All statistics are 0 if there are no samples.
     #[must_use]
     pub fn new(name: &str, unit: &str, samples: &[f64]) -> Self {
@@ -42,7 +42,7 @@ impl Figure {
 
 /// Renders the results as a table for a terminal.
 #[must_use]
-pub fn text(figures: &[Figure]) -> String {
+pub fn text(figures: &[Measurement]) -> String {
     let rows: Vec<_> = figures
         .iter()
         .map(|figure| {
@@ -65,11 +65,14 @@ mod tests {
 
     #[test]
     fn median_handles_odd_even_and_empty_samples() {
-        assert_eq!(Figure::new("a", "s", &[3.0, 1.0, 2.0]).median, 2.0);
-        assert_eq!(Figure::new("a", "s", &[4.0, 1.0, 2.0, 3.0]).median, 2.5);
+        assert_eq!(Measurement::new("a", "s", &[3.0, 1.0, 2.0]).median, 2.0);
         assert_eq!(
-            Figure::new("a", "s", &[]),
-            Figure {
+            Measurement::new("a", "s", &[4.0, 1.0, 2.0, 3.0]).median,
+            2.5
+        );
+        assert_eq!(
+            Measurement::new("a", "s", &[]),
+            Measurement {
                 name: "a".into(),
                 unit: "s".into(),
                 median: 0.0,
@@ -79,7 +82,7 @@ mod tests {
             }
         );
         assert_eq!(
-            text(&[Figure::new("speed", "seeds", &[5.0])]),
+            text(&[Measurement::new("speed", "seeds", &[5.0])]),
             "figure  median   min   max  runs  unit\nspeed     5.00  5.00  5.00     1  seeds\n"
         );
     }

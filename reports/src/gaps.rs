@@ -4,7 +4,7 @@
 use std::cmp::Reverse;
 
 use crate::fault_entry::FaultEntry;
-use crate::summary::{Ending, FLOOR_RUNS, Summary};
+use crate::summary::{Summary, SweepOutcome, VACUITY_RUNS_MIN};
 use crate::table::count;
 
 /// The most milestones, and the most entries, that a note names.
@@ -20,7 +20,10 @@ struct Gap<'a> {
 /// Returns one line for unreached milestones and one for entries without effect, if there are any.
 pub(crate) fn notes(summary: &Summary) -> Vec<String> {
     // A failing run ends early, so it misses milestones and faults for that reason.
-    if matches!(summary.ending(), Ending::Failed | Ending::Nondeterministic) {
+    if matches!(
+        summary.ending(),
+        SweepOutcome::Failed | SweepOutcome::Nondeterministic
+    ) {
         return Vec::new();
     }
     let (mut milestones, mut entries) = (Vec::new(), Vec::new());
@@ -50,7 +53,7 @@ pub(crate) fn notes(summary: &Summary) -> Vec<String> {
 }
 
 fn note(title: &str, mut gaps: Vec<Gap<'_>>) -> Option<String> {
-    gaps.retain(|gap| gap.runs < FLOOR_RUNS);
+    gaps.retain(|gap| gap.runs < VACUITY_RUNS_MIN);
     gaps.sort_by_key(|gap| Reverse(gap.runs));
     let named = gaps.iter().take(NAMED_MAX);
     let mut named: Vec<String> = named
@@ -71,7 +74,7 @@ fn note(title: &str, mut gaps: Vec<Gap<'_>>) -> Option<String> {
     }
     (!gaps.is_empty()).then(|| {
         format!(
-            "{title} (vacuous from {FLOOR_RUNS} runs on): {}",
+            "{title} (vacuous from {VACUITY_RUNS_MIN} runs on): {}",
             named.join("; ")
         )
     })
@@ -84,7 +87,7 @@ mod tests {
     use super::*;
     use crate::line::tests::line;
     use crate::record::Verdict;
-    use crate::summary::{Cost, Demand};
+    use crate::summary::{ResourceUsage, ScenarioRequirements};
     use crate::tally::Tally;
 
     const FIRES: &str = "kill (step 1, line 5)";
@@ -99,18 +102,18 @@ mod tests {
             line.record.faults.insert(FIRES.to_owned(), 2);
             tally.add(&line);
         }
-        let demand = Demand {
+        let demand = ScenarioRequirements {
             milestones: ["leader-changed", "repaired"].map(str::to_owned).into(),
-            ..Demand::default()
+            ..ScenarioRequirements::default()
         };
         let demands = BTreeMap::from([("a".to_owned(), demand)]);
-        tally.finish(&demands, Cost::default(), false)
+        tally.finish(&demands, ResourceUsage::default(), false)
     }
 
     #[test]
     fn short_sweep_passes_and_lists_its_gaps() {
         let summary = sweep(30, Verdict::Pass);
-        assert_eq!(summary.ending(), Ending::Passed);
+        assert_eq!(summary.ending(), SweepOutcome::Passed);
         for text in [
             crate::text::verdict(&summary, "a"),
             // Markdown quotes names with apostrophes.
@@ -129,7 +132,7 @@ mod tests {
 
     #[test]
     fn a_long_sweep_is_vacuous_instead() {
-        let summary = sweep(FLOOR_RUNS, Verdict::Pass);
+        let summary = sweep(VACUITY_RUNS_MIN, Verdict::Pass);
         let names: Vec<&str> = summary.vacuous.iter().map(|it| it.name.as_str()).collect();
         assert_eq!(names, [IDLE, "repaired"]);
         assert!(notes(&summary).is_empty());

@@ -12,7 +12,7 @@ const ANNOTATIONS_MAX: usize = 10;
 /// the repository's root, if the scenario is in the repository.
 #[must_use]
 pub fn annotations(summary: &Summary, file_of: impl Fn(&str) -> Option<String>) -> Vec<String> {
-    let is_new = |failure: &&Failure| !failure.is_among(&summary.known, &failure.scenario);
+    let is_new = |failure: &&Failure| !failure.is_known(&summary.known, &failure.scenario);
     let failures = summary.failures.iter().filter(is_new).map(|failure| {
         let file = file_of(&failure.scenario).map_or_else(String::new, |file| {
             format!("file={},line=1,", property(&file))

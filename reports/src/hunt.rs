@@ -12,7 +12,7 @@ use crate::table::{self, rounded};
 
 /// The description of an injectable bug.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct BugCard {
+pub struct HuntedBug {
     /// The bug's name on the command line.
     pub name: String,
     /// The protocol component that contains the bug.
@@ -29,7 +29,7 @@ pub struct BugCard {
 
 /// The raw counters of a hunt for one bug.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct Count {
+pub struct HuntCounters {
     /// The number of runs with the bug injected.
     pub runs: u64,
     /// The number of failing runs in which the bug took effect, excluding lost runs.
@@ -40,9 +40,9 @@ pub struct Count {
     /// The scenario and seed of the first failure counted in `unsound`.
     pub unsound_run: Option<(String, u64)>,
     /// The runs and detections of each scenario.
-    pub scenarios: BTreeMap<String, Share>,
+    pub scenarios: BTreeMap<String, DetectionCounts>,
     /// The runs and detections of each strategy, excluding lost runs.
-    pub strategies: BTreeMap<String, Share>,
+    pub strategies: BTreeMap<String, DetectionCounts>,
     /// The ablation results, if requested.
     pub ablation: Option<Ablation>,
     /// The number of runs that hung, crashed their worker or ran out of memory.
@@ -63,7 +63,7 @@ pub struct Count {
 
 /// The counters of one scenario or strategy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct Share {
+pub struct DetectionCounts {
     /// The number of runs.
     pub runs: u64,
     /// The number of runs that detected the bug.
@@ -114,16 +114,16 @@ pub struct HuntRow {
     pub unsound: u64,
     /// The runs and detections of each scenario.
     #[serde(default)]
-    pub scenarios: BTreeMap<String, Share>,
+    pub scenarios: BTreeMap<String, DetectionCounts>,
     /// The runs and detections of each strategy, excluding lost runs.
     #[serde(default)]
-    pub strategies: BTreeMap<String, Share>,
+    pub strategies: BTreeMap<String, DetectionCounts>,
     /// The ablation results, if requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ablation: Option<Ablation>,
 }
 
-impl Count {
+impl HuntCounters {
     /// Counts a failure that the bug does not explain.
     pub fn add_unsound(&mut self, record: &RunRecord) {
         self.unsound += 1;
@@ -163,7 +163,7 @@ impl Count {
 impl HuntRow {
     /// Computes the statistics of a bug from its counters.
     #[must_use]
-    pub fn new(card: &BugCard, count: Count) -> Self {
+    pub fn new(card: &HuntedBug, count: HuntCounters) -> Self {
         #[expect(clippy::cast_precision_loss, reason = "counts are far below 2^53")]
         let [runs, detections] = [count.runs as f64, count.detections as f64];
         let median_seeds = median_runs(count.detections, count.runs);
@@ -257,9 +257,9 @@ pub fn markdown(rows: &[HuntRow]) -> String {
 mod tests {
     use super::*;
 
-    fn card() -> BugCard {
+    fn card() -> HuntedBug {
         let text = |text: &str| text.to_owned();
-        BugCard {
+        HuntedBug {
             name: text("a-bug"),
             component: text("acceptor"),
             class: text("safety"),
@@ -273,11 +273,11 @@ mod tests {
     fn an_undetected_bug_has_no_median() {
         let row = HuntRow::new(
             &card(),
-            Count {
+            HuntCounters {
                 runs: 100,
                 reached: 90,
                 cpu_seconds: 2.0,
-                ..Count::default()
+                ..HuntCounters::default()
             },
         );
         assert_eq!(
@@ -291,7 +291,7 @@ mod tests {
 
     #[test]
     fn row_renders_as_text_and_markdown() {
-        let count = Count {
+        let count = HuntCounters {
             runs: 100,
             detections: 10,
             lost: 3,
@@ -301,7 +301,7 @@ mod tests {
             first_check: Some("agreement".to_owned()),
             first_run: Some(("a".to_owned(), 5)),
             client_visible: true,
-            ..Count::default()
+            ..HuntCounters::default()
         };
         let rows = [HuntRow::new(&card(), count)];
         assert_eq!(
@@ -319,12 +319,12 @@ mod tests {
     #[test]
     fn miss_reports_whether_the_bug_was_reached_and_triggered() {
         let miss = |reached, triggered| {
-            let count = Count {
+            let count = HuntCounters {
                 runs: 200,
                 reached,
                 triggered,
                 cpu_seconds: 2.0,
-                ..Count::default()
+                ..HuntCounters::default()
             };
             count.describe_miss("a-bug")
         };

@@ -15,7 +15,7 @@ use crate::text::vacuity;
 
 /// The parts of a command that replays a failure from the sweep's working directory.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Again {
+pub struct ReplayCommand {
     /// The command that starts Synod.
     pub program: String,
     /// The results directory, quoted for a shell.
@@ -26,7 +26,7 @@ pub struct Again {
     pub options: String,
 }
 
-impl Again {
+impl ReplayCommand {
     /// Returns the arguments that select the first run of `failure`.
     #[must_use]
     pub fn run(&self, failure: &Failure) -> String {
@@ -46,7 +46,7 @@ impl Again {
 /// The part of a sweep that a summary covers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub enum Part<'a> {
+pub enum SweepPart<'a> {
     /// The whole sweep.
     Whole,
     /// Shard K of N. Names end with `(shard K/N)`, since CI systems that read the files of all
@@ -58,17 +58,17 @@ pub enum Part<'a> {
 
 /// Renders the summary of a whole sweep as `junit.xml`.
 #[must_use]
-pub fn summary(summary: &Summary, again: &Again) -> String {
-    summary_of(summary, again, Part::Whole)
+pub fn summary(summary: &Summary, again: &ReplayCommand) -> String {
+    summary_of(summary, again, SweepPart::Whole)
 }
 
 /// Renders the summary of part of a sweep as `junit.xml`.
 #[must_use]
-pub fn summary_of(summary: &Summary, again: &Again, part: Part<'_>) -> String {
+pub fn summary_of(summary: &Summary, again: &ReplayCommand, part: SweepPart<'_>) -> String {
     let (suffix, missing) = match part {
-        Part::Whole => (String::new(), &[][..]),
-        Part::Shard(index, of) => (format!(" (shard {index}/{of})"), &[][..]),
-        Part::Without(missing) => (String::new(), missing),
+        SweepPart::Whole => (String::new(), &[][..]),
+        SweepPart::Shard(index, of) => (format!(" (shard {index}/{of})"), &[][..]),
+        SweepPart::Without(missing) => (String::new(), missing),
     };
     let mut cases = String::new();
     let (mut failed, mut errors) = (summary.vacuous.len(), missing.len());
@@ -136,14 +136,14 @@ fn outcome<'a>(
     summary: &'a Summary,
     scenario: &str,
     totals: &ScenarioTotals,
-    again: &Again,
+    again: &ReplayCommand,
 ) -> Option<(&'static str, &'a Failure, String)> {
     let of = |failures: &'a [Failure]| -> Vec<(&'a Failure, u64)> {
         let with_runs =
             |failure: &'a Failure| Some((failure, *totals.failures.get(&failure.fingerprint)?));
         failures.iter().filter_map(with_runs).collect()
     };
-    let is_known = |(failure, _): &(&Failure, u64)| failure.is_among(&summary.known, scenario);
+    let is_known = |(failure, _): &(&Failure, u64)| failure.is_known(&summary.known, scenario);
     let (known, failures): (Vec<_>, Vec<_>) = of(&summary.failures).into_iter().partition(is_known);
     let undecided = of(&summary.undecided);
     let element = match (failures.is_empty(), undecided.is_empty()) {
@@ -173,10 +173,10 @@ fn outcome<'a>(
 mod tests {
     use std::collections::BTreeMap;
 
-    use crate::known::Known;
+    use crate::known::KnownFailure;
     use crate::line::tests::line;
     use crate::record::Verdict;
-    use crate::summary::{Cost, Vacuity};
+    use crate::summary::{ResourceUsage, Vacuity};
     use crate::tally::Tally;
 
     #[test]
@@ -199,21 +199,21 @@ mod tests {
         unsure.record.message = Some("the budget ran out".to_owned());
         tally.add(&unsure);
         tally.add(&line("smoke/well", 5));
-        let cost = Cost {
+        let cost = ResourceUsage {
             by_scenario: BTreeMap::from([("smoke/well".to_owned(), 0.25)]),
-            ..Cost::default()
+            ..ResourceUsage::default()
         };
         let mut summary = tally.finish(&BTreeMap::new(), cost, false);
         summary.failures[0].repro = Some("failures/x/repro.toml".to_owned());
         let mut known = summary.clone();
-        known.known = vec![Known {
+        known.known = vec![KnownFailure {
             fingerprint: known.failures[0].fingerprint.clone(),
             scenarios: Vec::new(),
             reason: "#7".to_owned(),
             until: "2030-01-01".to_owned(),
             runs: 2,
         }];
-        let again = super::Again {
+        let again = super::ReplayCommand {
             program: "synod".to_owned(),
             folder: "'my results'".to_owned(),
             scenarios: BTreeMap::from([("smoke/unsure".to_owned(), "my/unsure.toml".to_owned())]),

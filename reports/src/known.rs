@@ -8,7 +8,7 @@ use crate::record::Verdict;
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[cfg_attr(test, schemars(rename = "Known"))]
-pub struct Known {
+pub struct KnownFailure {
     /// The failure's fingerprint, as shown in a summary. If `scenarios` is not empty, this may be a
     /// check's name, which matches all of that check's failures except safety violations.
     pub fingerprint: String,
@@ -31,10 +31,10 @@ pub fn is_fingerprint(text: &str) -> bool {
     hash.len() == 8 && u32::from_str_radix(hash, 16).is_ok()
 }
 
-impl Known {
+impl KnownFailure {
     /// Returns whether this entry matches a failure in `scenario`. `class` is the verdict's name.
     #[must_use]
-    pub fn is(&self, fingerprint: &str, class: &str, scenario: &str) -> bool {
+    pub fn matches(&self, fingerprint: &str, class: &str, scenario: &str) -> bool {
         if self.scenarios.is_empty() {
             return self.fingerprint == fingerprint;
         }
@@ -48,7 +48,7 @@ impl Known {
 
     /// Describes the entry in one line.
     #[must_use]
-    pub fn sentence(&self) -> String {
+    pub fn describe(&self) -> String {
         let Self {
             fingerprint,
             scenarios,
@@ -81,8 +81,8 @@ impl Known {
 mod tests {
     use super::*;
 
-    fn known(fingerprint: &str, scenarios: &[&str]) -> Known {
-        Known {
+    fn known(fingerprint: &str, scenarios: &[&str]) -> KnownFailure {
+        KnownFailure {
             fingerprint: fingerprint.to_owned(),
             scenarios: scenarios.iter().map(ToString::to_string).collect(),
             reason: "#7".to_owned(),
@@ -94,16 +94,16 @@ mod tests {
     #[test]
     fn check_name_matches_only_in_listed_scenarios() {
         let slow = "recovery-time-1b9c2d05";
-        assert!(known("recovery-time", &["slow"]).is(slow, "liveness", "slow"));
-        assert!(!known("recovery-time", &["slow"]).is(slow, "liveness", "weather"));
-        assert!(!known("progress", &["slow"]).is(slow, "liveness", "slow"));
-        assert!(!known("recovery-time", &[]).is(slow, "liveness", "slow"));
+        assert!(known("recovery-time", &["slow"]).matches(slow, "liveness", "slow"));
+        assert!(!known("recovery-time", &["slow"]).matches(slow, "liveness", "weather"));
+        assert!(!known("progress", &["slow"]).matches(slow, "liveness", "slow"));
+        assert!(!known("recovery-time", &[]).matches(slow, "liveness", "slow"));
     }
 
     #[test]
     fn safety_violation_matches_only_by_fingerprint() {
         let lost = "last-quorum-audit-1b9c2d05";
-        assert!(!known("last-quorum-audit", &["slow"]).is(lost, "safety", "slow"));
-        assert!(known(lost, &["slow"]).is(lost, "safety", "slow"));
+        assert!(!known("last-quorum-audit", &["slow"]).matches(lost, "safety", "slow"));
+        assert!(known(lost, &["slow"]).matches(lost, "safety", "slow"));
     }
 }

@@ -21,7 +21,7 @@
 //!     tally.add(&ResultLine::new(record));
 //! }
 //! let summary = tally.finish(&BTreeMap::new(), Cost::default(), false);
-//! assert_eq!(summary.ending(), Ending::Failed);
+//! assert_eq!(summary.ending(), Ending::CommandError);
 //! assert_eq!((summary.failures.len(), summary.failures[0].count), (1, 2));
 //!
 //! let markdown = synod_reports::markdown::summary(&summary, "the example");

@@ -56,7 +56,7 @@ pub fn summary(summary: &Summary, title: &str) -> String {
     if !summary.known.is_empty() {
         out.push_str("\n## Known failures\n\n");
         for known in &summary.known {
-            out.push_str(&format!("- {}\n", markdown_text(&known.sentence())));
+            out.push_str(&format!("- {}\n", markdown_text(&known.describe())));
         }
     }
     let gaps = crate::gaps::notes(summary);
@@ -201,14 +201,14 @@ mod tests {
 
     #[test]
     fn user_text_is_never_markup() {
-        use crate::known::Known;
-        use crate::summary::{Clean, Vacuity};
+        use crate::known::KnownFailure;
+        use crate::summary::{FailureRateBound, Vacuity};
 
         let evil = || "x\r# <b>[link](y)</b> | `".to_owned();
         let mut summary = crate::text::tests::example();
         let failure = &mut summary.failures[0];
         (failure.check, failure.scenario, failure.message) = (evil(), evil(), evil().repeat(9_999));
-        summary.known = vec![Known {
+        summary.known = vec![KnownFailure {
             fingerprint: evil(),
             scenarios: vec![evil()],
             reason: evil(),
@@ -222,7 +222,7 @@ mod tests {
             runs: 200,
         }];
         summary.scenarios.insert(evil(), Default::default());
-        let clean = Clean {
+        let clean = FailureRateBound {
             runs: 200,
             residual_risk: 0.01,
         };

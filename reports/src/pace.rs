@@ -5,14 +5,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::record::Service;
+use crate::record::ServiceMetrics;
 
 /// Sums over runs of `ln(t) * 1,000,000`, where `t` is in microseconds of simulated time. The terms
 /// are rounded to integers, so the sums are independent of the order of runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[cfg_attr(test, schemars(rename = "Pace"))]
-pub struct Pace {
+pub struct TypicalLatency {
     /// The number of runs.
     pub runs: u64,
     /// The sum for each run's median latency.
@@ -23,9 +23,9 @@ pub struct Pace {
     pub silence: u64,
 }
 
-impl Pace {
+impl TypicalLatency {
     /// Adds a run.
-    pub fn add(&mut self, service: &Service) {
+    pub fn add(&mut self, service: &ServiceMetrics) {
         self.runs += 1;
         self.half += logarithm(service.wait_p50);
         self.most += logarithm(service.wait_p99);
@@ -39,7 +39,7 @@ impl Pace {
         clippy::cast_precision_loss,
         reason = "times are shown with three digits"
     )]
-    pub fn typical(&self) -> Option<[f64; 3]> {
+    pub fn geometric_means_ms(&self) -> Option<[f64; 3]> {
         let runs = self.runs as f64 * 1e6;
         let mean = |sum: u64| (sum as f64 / runs).exp() / 1e3;
         (self.runs > 0).then(|| [self.half, self.most, self.silence].map(mean))
@@ -62,15 +62,15 @@ mod tests {
 
     #[test]
     fn one_slow_run_does_not_dominate_the_mean() {
-        let mut pace = Pace::default();
-        assert_eq!(pace.typical(), None);
+        let mut pace = TypicalLatency::default();
+        assert_eq!(pace.geometric_means_ms(), None);
         for half in [10_000, 10_000, 10_000, 160_000] {
-            pace.add(&Service {
+            pace.add(&ServiceMetrics {
                 wait_p50: half,
-                ..Service::default()
+                ..ServiceMetrics::default()
             });
         }
-        let [half, most, silence] = pace.typical().expect("there are runs");
+        let [half, most, silence] = pace.geometric_means_ms().expect("there are runs");
         assert!((half - 20.0).abs() < 1e-3, "{half}");
         assert!((most - 1e-3).abs() < 1e-9 && (silence - most).abs() < 1e-9);
     }

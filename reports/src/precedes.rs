@@ -9,7 +9,7 @@ use crate::counts::entry;
 use crate::fault_entry::FaultEntry;
 use crate::fingerprint::fingerprint;
 use crate::record::{RunRecord, Verdict};
-use crate::tally::said;
+use crate::tally::check_and_message;
 
 /// A feature of all failing runs is reported if at most this percentage of passing runs have it.
 const COMMON_PERCENT_MAX: u64 = 90;
@@ -22,7 +22,7 @@ const PASSING_RUNS_MIN: u64 = 10;
 
 /// A fault or milestone, and its frequency in passing runs.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Thing {
+pub struct FeatureFrequency {
     /// The fault's kind or the milestone's name.
     pub name: String,
     /// The number of passing runs in which it occurred.
@@ -31,7 +31,7 @@ pub struct Thing {
     pub of: u64,
 }
 
-impl Thing {
+impl FeatureFrequency {
     const fn percent(&self) -> u64 {
         self.passing * 100 / self.of
     }
@@ -39,7 +39,7 @@ impl Thing {
 
 /// The faults and milestones that correlate with one failure.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Preceded {
+pub struct FailureCorrelations {
     /// The failure's fingerprint.
     pub fingerprint: String,
     /// The number of failing runs.
@@ -51,9 +51,9 @@ pub struct Preceded {
     /// The number of failing runs in which no fault took effect.
     pub without_fault: u64,
     /// The features of every failing run, rarest in passing runs first.
-    pub in_all: Vec<Thing>,
+    pub in_all: Vec<FeatureFrequency>,
     /// The features of no failing run, most frequent in passing runs first.
-    pub in_none: Vec<Thing>,
+    pub in_none: Vec<FeatureFrequency>,
 }
 
 /// The frequencies of faults and milestones in a group of runs.
@@ -87,14 +87,14 @@ struct FailingRuns {
 
 /// Accumulates the counters for the correlations, without storing the runs.
 #[derive(Default)]
-pub struct Precedes {
+pub struct CorrelationTally {
     /// The passing runs, by scenario.
     passing: BTreeMap<String, RunGroup>,
     /// The failing runs, by fingerprint, in order of first occurrence.
     failing: Vec<(String, FailingRuns)>,
 }
 
-impl Precedes {
+impl CorrelationTally {
     /// Adds a run.
     pub fn add(&mut self, record: &RunRecord) {
         if record.verdict == Verdict::Pass {
@@ -103,7 +103,7 @@ impl Precedes {
         if !record.verdict.is_failure() && record.verdict != Verdict::Nondeterministic {
             return;
         }
-        let (check, message) = said(record);
+        let (check, message) = check_and_message(record);
         let name = fingerprint(check, message);
         let known = self.failing.iter().position(|(known, _)| *known == name);
         let place = known.unwrap_or_else(|| {
@@ -119,17 +119,17 @@ impl Precedes {
 
     /// Returns the correlations of each failure, in order of first occurrence.
     #[must_use]
-    pub fn found(&self) -> Vec<Preceded> {
+    pub fn correlations(&self) -> Vec<FailureCorrelations> {
         let all = self.failing.iter();
         all.map(|(name, failing)| self.of(name, failing)).collect()
     }
 
-    fn of(&self, name: &str, failing: &FailingRuns) -> Preceded {
+    fn of(&self, name: &str, failing: &FailingRuns) -> FailureCorrelations {
         let scenarios = failing.scenarios.iter();
         let passing: Vec<&RunGroup> = scenarios.filter_map(|one| self.passing.get(one)).collect();
         let (here, runs) = (&failing.all.occurrences, failing.all.runs);
         let of = passing.iter().map(|one| one.runs).sum();
-        let thing = |name: &String| Thing {
+        let thing = |name: &String| FeatureFrequency {
             name: name.clone(),
             passing: passing
                 .iter()
@@ -138,7 +138,7 @@ impl Precedes {
             of,
         };
         let compares = of >= PASSING_RUNS_MIN;
-        let mut in_all: Vec<Thing> = here
+        let mut in_all: Vec<FeatureFrequency> = here
             .iter()
             .filter(|(_, times)| compares && **times == runs)
             .map(|(name, _)| thing(name))
@@ -149,14 +149,14 @@ impl Precedes {
             .iter()
             .flat_map(|one| one.occurrences.keys())
             .collect();
-        let mut in_none: Vec<Thing> = there
+        let mut in_none: Vec<FeatureFrequency> = there
             .into_iter()
             .filter(|name| compares && runs >= FAILING_RUNS_MIN && !here.contains_key(*name))
             .map(thing)
             .filter(|thing| thing.percent() >= ABSENT_PERCENT_MIN)
             .collect();
         in_none.sort_by_key(|thing| std::cmp::Reverse(thing.passing));
-        Preceded {
+        FailureCorrelations {
             fingerprint: name.to_owned(),
             runs,
             seeds: failing.seeds.len() as u64,
@@ -168,7 +168,7 @@ impl Precedes {
     }
 }
 
-impl Preceded {
+impl FailureCorrelations {
     /// Describes the correlations, one sentence per line.
     #[must_use]
     pub fn sentences(&self) -> Vec<String> {
@@ -179,9 +179,9 @@ impl Preceded {
                 self.without_fault, self.runs
             ));
         }
-        let named = |things: &[Thing]| {
-            let one = |thing: &Thing| {
-                let Thing { name, passing, of } = thing;
+        let named = |things: &[FeatureFrequency]| {
+            let one = |thing: &FeatureFrequency| {
+                let FeatureFrequency { name, passing, of } = thing;
                 let percent = thing.percent();
                 format!("{name} ({passing} of {of} passing runs, {percent} %)")
             };
@@ -209,12 +209,12 @@ mod tests {
     use crate::line::ResultLine;
     use crate::line::tests::line;
 
-    fn preceded(lines: &[ResultLine]) -> Vec<Preceded> {
-        let mut precedes = Precedes::default();
+    fn preceded(lines: &[ResultLine]) -> Vec<FailureCorrelations> {
+        let mut precedes = CorrelationTally::default();
         for line in lines {
             precedes.add(&line.record);
         }
-        precedes.found()
+        precedes.correlations()
     }
 
     #[test]

@@ -98,7 +98,7 @@ impl Deliveries {
 
     /// Returns a count of 1 for each role whose initial (`l`, `c` or `f`) is in `roles`.
     #[must_use]
-    pub fn of_initials(roles: &str) -> Self {
+    pub fn from_initials(roles: &str) -> Self {
         let one = |initial| u64::from(roles.contains(initial));
         Self {
             leader: one('l'),
@@ -176,7 +176,7 @@ impl Costs {
         clippy::cast_precision_loss,
         reason = "ratios are shown with three digits"
     )]
-    pub fn of_an_operation(&self) -> [f64; 3] {
+    pub fn per_operation(&self) -> [f64; 3] {
         let answered = self.answered.max(1) as f64;
         [self.messages, self.bytes, self.syncs].map(|sum| sum as f64 / answered)
     }
@@ -187,7 +187,7 @@ impl Costs {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[cfg_attr(test, schemars(rename = "Service"))]
-pub struct Service {
+pub struct ServiceMetrics {
     /// A hash of each client's operations and results in program order, ignoring their times, as 16
     /// hexadecimal digits.
     pub answers: String,
@@ -268,7 +268,7 @@ pub struct RunRecord {
     pub later_answers: Vec<u64>,
     /// The client-visible service and its cost. Absent if the run did not finish.
     #[serde(skip_serializing_if = "Option::is_none", default)]
-    pub service: Option<Service>,
+    pub service: Option<ServiceMetrics>,
     /// The branches and overrides of the plan whose target was never reached.
     #[serde(skip_serializing_if = "Vec::is_empty", default)]
     pub unmatched: Vec<String>,

@@ -6,20 +6,20 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::coverage::Coverage;
-use crate::known::Known;
-use crate::pace::Pace;
+use crate::known::KnownFailure;
+use crate::pace::TypicalLatency;
 use crate::record::{Costs, Deliveries, Operations, Verdict};
-use crate::waits::Waits;
+use crate::waits::LatencyPercentiles;
 
 /// The version of `summary.json`, `run.json` and `results.jsonl`.
 pub const FORMAT: u32 = 1;
 
 /// The number of runs from which a missing milestone or an ineffective fault makes a sweep vacuous.
-pub const FLOOR_RUNS: u64 = 200;
+pub const VACUITY_RUNS_MIN: u64 = 200;
 
-/// From [`FLOOR_RUNS`] runs on, a sweep is also vacuous if a check made comparisons in at most one
+/// From [`VACUITY_RUNS_MIN`] runs on, a sweep is also vacuous if a check made comparisons in at most one
 /// in this many runs.
-pub const CHECKS_IN: u64 = 100;
+pub const CHECK_ACTIVITY_ONE_IN: u64 = 100;
 
 /// The number of runs with each verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -95,10 +95,10 @@ pub struct Failure {
 impl Failure {
     /// Returns whether an entry of `known` matches this failure in `scenario`.
     #[must_use]
-    pub fn is_among(&self, known: &[Known], scenario: &str) -> bool {
+    pub fn is_known(&self, known: &[KnownFailure], scenario: &str) -> bool {
         known
             .iter()
-            .any(|known| known.is(&self.fingerprint, &self.class, scenario))
+            .any(|known| known.matches(&self.fingerprint, &self.class, scenario))
     }
 }
 
@@ -149,7 +149,7 @@ pub struct ScenarioTotals {
     pub milestones: BTreeMap<String, u64>,
     /// The activity of each check. Assertions in the engine are not counted.
     #[serde(default)]
-    pub checks: BTreeMap<String, Checked>,
+    pub checks: BTreeMap<String, CheckActivity>,
     /// The deliveries between replicas, by message type and receiver role.
     #[serde(default)]
     pub deliveries: BTreeMap<String, Deliveries>,
@@ -161,17 +161,17 @@ pub struct ScenarioTotals {
     pub operated: BTreeMap<String, u64>,
     /// The time from the heal to the reply to each client's first write.
     #[serde(default)]
-    pub first_answers: Waits,
+    pub first_answers: LatencyPercentiles,
     /// The latency of the later writes after the heal.
     #[serde(default)]
-    pub later_answers: Waits,
+    pub later_answers: LatencyPercentiles,
 }
 
 /// The activity of one check.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[cfg_attr(test, schemars(rename = "Checked"))]
-pub struct Checked {
+pub struct CheckActivity {
     /// The number of passing runs in which the check was enabled.
     pub judged: u64,
     /// The number of those runs in which the check made at least one comparison.
@@ -180,7 +180,7 @@ pub struct Checked {
     pub times: u64,
 }
 
-impl Checked {
+impl CheckActivity {
     /// Adds the counts of `other`.
     pub const fn add(&mut self, other: &Self) {
         self.judged += other.judged;
@@ -193,7 +193,7 @@ impl Checked {
 #[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[cfg_attr(test, schemars(rename = "Clean"))]
-pub struct Clean {
+pub struct FailureRateBound {
     /// The number of runs that reached a verdict.
     pub runs: u64,
     /// The upper 95 % confidence bound on the failure rate per seed.
@@ -206,15 +206,15 @@ pub struct Clean {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct WithoutFailure {
     /// The bounds by scenario.
-    pub scenarios: BTreeMap<String, Clean>,
+    pub scenarios: BTreeMap<String, FailureRateBound>,
     /// The bounds by search strategy: `random`, `priorities` or `branching`. Empty if a run was
     /// lost, because its strategy is unknown.
-    pub strategies: BTreeMap<String, Clean>,
+    pub strategies: BTreeMap<String, FailureRateBound>,
 }
 
 /// The requirements that a scenario places on its runs as a whole.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct Demand {
+pub struct ScenarioRequirements {
     /// The milestones that at least one run must reach.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub milestones: Vec<String>,
@@ -228,7 +228,7 @@ pub struct Demand {
 
 /// The resources that a sweep used. No other part of a summary depends on the machine or the clock.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
-pub struct Cost {
+pub struct ResourceUsage {
     /// The user and system CPU time of all processes, in seconds.
     pub cpu_seconds: f64,
     /// The wall-clock time in seconds. For merged shards, it is the sum over the shards.
@@ -239,7 +239,7 @@ pub struct Cost {
     pub by_scenario: BTreeMap<String, f64>,
 }
 
-impl Cost {
+impl ResourceUsage {
     /// Adds CPU seconds per scenario.
     pub fn add_by_scenario(&mut self, other: &BTreeMap<String, f64>) {
         for (scenario, seconds) in other {
@@ -250,7 +250,7 @@ impl Cost {
 
 /// The overall result of a sweep. The first variant that applies is used.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Ending {
+pub enum SweepOutcome {
     /// Two executions of a run differed.
     Nondeterministic,
     /// A run failed, and the failure is not known.
@@ -265,7 +265,7 @@ pub enum Ending {
     Passed,
 }
 
-impl Ending {
+impl SweepOutcome {
     /// Returns the result's name in lower case.
     #[must_use]
     pub const fn word(self) -> &'static str {
@@ -294,7 +294,7 @@ pub struct Summary {
     pub failures: Vec<Failure>,
     /// The known failures, which do not fail the sweep. Those that did not occur are listed too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub known: Vec<Known>,
+    pub known: Vec<KnownFailure>,
     /// The distinct reasons for inconclusive runs, in order of first occurrence.
     #[serde(default)]
     pub undecided: Vec<Failure>,
@@ -327,7 +327,7 @@ pub struct Summary {
     pub costs: Costs,
     /// The client latency of a typical run.
     #[serde(default)]
-    pub pace: Pace,
+    pub pace: TypicalLatency,
     /// The number of forks that the last-quorum audit checked.
     pub audits: u64,
     /// The peak resident set size of any process. Null if the operating system does not report it.
@@ -345,7 +345,7 @@ pub struct Summary {
     pub milestones: BTreeMap<String, u64>,
     /// The activity of each check. Assertions in the engine are not counted.
     #[serde(default)]
-    pub checks: BTreeMap<String, Checked>,
+    pub checks: BTreeMap<String, CheckActivity>,
     /// The deliveries between replicas, by message type and receiver role.
     #[serde(default)]
     pub deliveries: BTreeMap<String, Deliveries>,
@@ -354,10 +354,10 @@ pub struct Summary {
     pub coverage: Coverage,
     /// The time from the heal to the reply to each client's first write.
     #[serde(default)]
-    pub first_answers: Waits,
+    pub first_answers: LatencyPercentiles,
     /// The latency of the later writes after the heal.
     #[serde(default)]
-    pub later_answers: Waits,
+    pub later_answers: LatencyPercentiles,
     /// The results of the determinism check.
     pub determinism: Determinism,
     /// A hash of all runs' digests in seed order, as 16 hexadecimal digits.
@@ -382,8 +382,8 @@ impl Summary {
 
     /// Returns the resources that the sweep used.
     #[must_use]
-    pub fn cost(&self) -> Cost {
-        Cost {
+    pub fn cost(&self) -> ResourceUsage {
+        ResourceUsage {
             cpu_seconds: self.cpu_seconds,
             wall_seconds: self.wall_seconds,
             peak_rss_bytes: self.peak_rss_bytes,
@@ -399,20 +399,20 @@ impl Summary {
 
     /// Returns the overall result. Known failures do not fail the sweep.
     #[must_use]
-    pub fn ending(&self) -> Ending {
+    pub fn ending(&self) -> SweepOutcome {
         let verdicts = &self.verdicts;
         if verdicts.nondeterministic > 0 || self.determinism.mismatched > 0 {
-            Ending::Nondeterministic
+            SweepOutcome::Nondeterministic
         } else if verdicts.failed() > self.known_runs() {
-            Ending::Failed
+            SweepOutcome::Failed
         } else if self.interrupted {
-            Ending::Interrupted
+            SweepOutcome::Interrupted
         } else if self.runs == 0 || verdicts.vacuous > 0 || !self.vacuous.is_empty() {
-            Ending::Vacuous
+            SweepOutcome::Vacuous
         } else if verdicts.inconclusive > 0 {
-            Ending::Inconclusive
+            SweepOutcome::Inconclusive
         } else {
-            Ending::Passed
+            SweepOutcome::Passed
         }
     }
 

@@ -9,19 +9,20 @@ use std::collections::BTreeMap;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::counts::entry;
-use crate::coverage::Reached;
+use crate::coverage::CoverageTally;
 use crate::fault_entry::FaultEntry;
 use crate::fingerprint::fingerprint;
 use crate::interval::upper95;
-use crate::known::Known;
+use crate::known::KnownFailure;
 use crate::line::ResultLine;
-use crate::pace::Pace;
+use crate::pace::TypicalLatency;
 use crate::record::{Costs, Deliveries, Operations, RunRecord, Verdict};
 use crate::summary::{
-    CHECKS_IN, Checked, Clean, Cost, Demand, Determinism, FLOOR_RUNS, FORMAT, Failure,
-    ScenarioTotals, Summary, Vacuity, Verdicts, WithoutFailure,
+    CHECK_ACTIVITY_ONE_IN, CheckActivity, Determinism, FORMAT, Failure, FailureRateBound,
+    ResourceUsage, ScenarioRequirements, ScenarioTotals, Summary, VACUITY_RUNS_MIN, Vacuity,
+    Verdicts, WithoutFailure,
 };
-use crate::waits::Collected;
+use crate::waits::LatencyHistogram;
 
 /// The check name reported when a scenario's expected failure is too rare.
 pub const EXPECTED_FAILURE: &str = "expected-failure";
@@ -33,7 +34,7 @@ const BENIGN: [Verdict; 2] = [Verdict::Pass, Verdict::Excused];
 /// failure rate.
 const UNJUDGED: [Verdict; 3] = [Verdict::Inconclusive, Verdict::Vacuous, Verdict::Excused];
 
-/// With fewer than [`FLOOR_RUNS`] runs, the rate of an expected failure is checked only if at least
+/// With fewer than [`VACUITY_RUNS_MIN`] runs, the rate of an expected failure is checked only if at least
 /// this many occurrences are expected.
 const EXPECTED_OCCURRENCES_MIN: u128 = 20;
 
@@ -43,7 +44,7 @@ pub struct Tally {
     runs: u64,
     verdicts: Verdicts,
     failures: Vec<Failure>,
-    known: Vec<Known>,
+    known: Vec<KnownFailure>,
     undecided: Vec<Failure>,
     first_runs: BTreeMap<String, ResultLine>,
     virtual_seconds: f64,
@@ -51,7 +52,7 @@ pub struct Tally {
     events: u64,
     client_operations: u64,
     costs: Costs,
-    pace: Pace,
+    pace: TypicalLatency,
     audits: u64,
     accounted_bytes_max: u64,
     determinism: Determinism,
@@ -60,8 +61,8 @@ pub struct Tally {
     /// The runs that lack their expected failure, by scenario.
     missed: BTreeMap<String, MissingFailure>,
     /// The latencies of the first and of the later writes after the heal, by scenario.
-    waits: BTreeMap<String, [Collected; 2]>,
-    reached: Reached,
+    waits: BTreeMap<String, [LatencyHistogram; 2]>,
+    reached: CoverageTally,
     /// The runs that count towards the bound on the failure rate, by scenario.
     judged: BTreeMap<String, DecidedRuns>,
     by_strategy: BTreeMap<String, DecidedRuns>,
@@ -78,8 +79,8 @@ struct DecidedRuns {
 
 impl DecidedRuns {
     /// Returns the bound on the failure rate, if there are enough runs and none failed.
-    fn clean(self) -> Option<Clean> {
-        (self.failed == 0 && self.runs >= FLOOR_RUNS).then(|| Clean {
+    fn clean(self) -> Option<FailureRateBound> {
+        (self.failed == 0 && self.runs >= VACUITY_RUNS_MIN).then(|| FailureRateBound {
             runs: self.runs,
             residual_risk: upper95(0, self.runs),
         })
@@ -104,11 +105,11 @@ impl Tally {
     /// Creates an empty tally that tolerates the `known` failures. Nondeterminism is never
     /// tolerated.
     #[must_use]
-    pub fn knowing(known: &[Known]) -> Self {
+    pub fn with_known_failures(known: &[KnownFailure]) -> Self {
         let fresh = known
             .iter()
             .cloned()
-            .map(|known| Known { runs: 0, ..known });
+            .map(|known| KnownFailure { runs: 0, ..known });
         Self {
             known: fresh.collect(),
             ..Self::default()
@@ -174,7 +175,7 @@ impl Tally {
     /// Records that the representative run of a failure gave a different result when re-run.
     /// Returns its previous line, or `None` if the fingerprint is unknown or the mismatch is
     /// already recorded.
-    pub fn came_otherwise(&mut self, fingerprint: &str) -> Option<ResultLine> {
+    pub fn record_replay_mismatch(&mut self, fingerprint: &str) -> Option<ResultLine> {
         let first = self.first_runs.get_mut(fingerprint)?;
         let was = (!first.otherwise).then(|| first.clone())?;
         first.otherwise = true;
@@ -196,7 +197,7 @@ impl Tally {
         totals.runs += 1;
         totals.failed += u64::from(record.verdict.is_failure());
         if !BENIGN.contains(&record.verdict) {
-            let (check, message) = said(record);
+            let (check, message) = check_and_message(record);
             *totals
                 .failures
                 .entry(fingerprint(check, message))
@@ -228,7 +229,7 @@ impl Tally {
         // A failing run ends early, so its checks may have had no chance to compare anything.
         let judged_whole = record.verdict == Verdict::Pass && line.expected != Some(true);
         for (name, times) in &record.checks {
-            entry(&mut totals.checks, name).add(&Checked {
+            entry(&mut totals.checks, name).add(&CheckActivity {
                 judged: u64::from(judged_whole),
                 compared: u64::from(judged_whole && *times > 0),
                 times: *times,
@@ -266,13 +267,13 @@ impl Tally {
         let record = &line.record;
         let new = failure_of(record);
         if let Some(known) = self.known.iter_mut().find(|known| {
-            known.is(&new.fingerprint, &new.class, &record.scenario)
+            known.matches(&new.fingerprint, &new.class, &record.scenario)
                 && record.verdict != Verdict::Nondeterministic
         }) {
             known.runs += 1;
         }
         let failure = count_failure(&mut self.failures, record);
-        let is_known = |scenario| new.is_among(&self.known, scenario);
+        let is_known = |scenario| new.is_known(&self.known, scenario);
         let is_first =
             failure.count == 1 || is_known(&failure.scenario) && !is_known(&record.scenario);
         if is_first {
@@ -291,8 +292,8 @@ impl Tally {
     #[must_use]
     pub fn finish(
         &self,
-        demands: &BTreeMap<String, Demand>,
-        cost: Cost,
+        demands: &BTreeMap<String, ScenarioRequirements>,
+        cost: ResourceUsage,
         interrupted: bool,
     ) -> Summary {
         let mut verdicts = self.verdicts;
@@ -309,8 +310,8 @@ impl Tally {
             let totals = entry(&mut scenarios, &failure.scenario);
             totals.failed += failure.count;
             *entry(&mut totals.failures, &failure.fingerprint) += failure.count;
-            let matches = |known: &&mut Known| {
-                known.is(&failure.fingerprint, &failure.class, &failure.scenario)
+            let matches = |known: &&mut KnownFailure| {
+                known.matches(&failure.fingerprint, &failure.class, &failure.scenario)
             };
             if let Some(known) = known.iter_mut().find(matches) {
                 known.runs += failure.count;
@@ -323,7 +324,7 @@ impl Tally {
         }
         let mut faults = BTreeMap::new();
         let mut milestones = BTreeMap::new();
-        let mut checks: BTreeMap<String, Checked> = BTreeMap::new();
+        let mut checks: BTreeMap<String, CheckActivity> = BTreeMap::new();
         let mut deliveries: BTreeMap<String, Deliveries> = BTreeMap::new();
         let mut operations: BTreeMap<String, Operations> = BTreeMap::new();
         for totals in self.scenarios.values() {
@@ -352,12 +353,13 @@ impl Tally {
                 totals.milestones.entry(milestone.clone()).or_insert(0);
             }
         }
-        let [mut first, mut later] = <[Collected; 2]>::default();
+        let [mut first, mut later] = <[LatencyHistogram; 2]>::default();
         for (name, waits) in &self.waits {
-            first.join(&waits[0]);
-            later.join(&waits[1]);
+            first.merge(&waits[0]);
+            later.merge(&waits[1]);
             let totals = entry(&mut scenarios, name);
-            (totals.first_answers, totals.later_answers) = (waits[0].waits(), waits[1].waits());
+            (totals.first_answers, totals.later_answers) =
+                (waits[0].percentiles(), waits[1].percentiles());
         }
         let passed: u64 = self.judged.values().map(|of| of.runs - of.failed).sum();
         let failed = verdicts.failed() + verdicts.nondeterministic;
@@ -399,8 +401,8 @@ impl Tally {
             coverage: self.reached.coverage(),
             determinism: self.determinism,
             digest: format!("{:016x}", self.digest.digest()),
-            first_answers: first.waits(),
-            later_answers: later.waits(),
+            first_answers: first.percentiles(),
+            later_answers: later.percentiles(),
             scenarios,
             interrupted,
         }
@@ -411,7 +413,7 @@ impl Tally {
     /// failed by itself.
     fn rare_expected_failures<'a>(
         &'a self,
-        demands: &'a BTreeMap<String, Demand>,
+        demands: &'a BTreeMap<String, ScenarioRequirements>,
     ) -> impl Iterator<Item = (&'a MissingFailure, Failure)> {
         demands.iter().filter_map(|(scenario, demand)| {
             let check = demand.expect_failure.as_deref()?;
@@ -421,7 +423,7 @@ impl Tally {
             let enough = u128::from(occurred) * 1_000_000
                 >= u128::from(totals.runs) * u128::from(demand.at_least_ppm)
                 && occurred > 0;
-            let judged = totals.runs >= FLOOR_RUNS
+            let judged = totals.runs >= VACUITY_RUNS_MIN
                 || u128::from(totals.runs) * u128::from(demand.at_least_ppm)
                     >= EXPECTED_OCCURRENCES_MIN * 1_000_000;
             if enough || demand.at_least_ppm >= 1_000_000 || !judged {
@@ -448,7 +450,7 @@ impl Tally {
 
     /// Returns the faults, milestones, checks and operations that enough runs required but did not
     /// exercise, per scenario and for all scenarios combined.
-    fn vacuities(&self, demands: &BTreeMap<String, Demand>) -> Vec<Vacuity> {
+    fn vacuities(&self, demands: &BTreeMap<String, ScenarioRequirements>) -> Vec<Vacuity> {
         let mut found = Vec::new();
         let mut all: BTreeMap<(&str, &str), (u64, u64)> = BTreeMap::new();
         for (scenario, totals) in &self.scenarios {
@@ -511,7 +513,7 @@ impl Tally {
 }
 
 /// Returns the bounds on the failure rate of the groups with enough runs and no failure.
-fn clean(groups: &BTreeMap<String, DecidedRuns>) -> BTreeMap<String, Clean> {
+fn clean(groups: &BTreeMap<String, DecidedRuns>) -> BTreeMap<String, FailureRateBound> {
     let clean = |(name, judged): (&String, &DecidedRuns)| Some((name.clone(), judged.clean()?));
     groups.iter().filter_map(clean).collect()
 }
@@ -531,7 +533,7 @@ fn count_failure<'f>(failures: &'f mut Vec<Failure>, record: &RunRecord) -> &'f 
 /// Returns a group for this run's failure, with a count of zero.
 #[must_use]
 pub fn failure_of(record: &RunRecord) -> Failure {
-    let (check, message) = said(record);
+    let (check, message) = check_and_message(record);
     Failure {
         fingerprint: fingerprint(check, message),
         class: record.verdict.name().to_owned(),
@@ -546,7 +548,7 @@ pub fn failure_of(record: &RunRecord) -> Failure {
 
 /// Returns a run's failed check, or else its verdict's name, and its failure message.
 #[must_use]
-pub fn said(record: &RunRecord) -> (&str, &str) {
+pub fn check_and_message(record: &RunRecord) -> (&str, &str) {
     (
         record.check.as_deref().unwrap_or(record.verdict.name()),
         record.message.as_deref().unwrap_or_default(),
@@ -554,10 +556,14 @@ pub fn said(record: &RunRecord) -> (&str, &str) {
 }
 
 /// Returns whether a requirement was exercised too rarely in `runs` runs. A fault, milestone or
-/// reply must occur once. A check must make a comparison in more than one in [`CHECKS_IN`] runs.
+/// reply must occur once. A check must make a comparison in more than one in [`CHECK_ACTIVITY_ONE_IN`] runs.
 fn is_below_floor(what: &str, runs: u64, occurred: u64) -> bool {
-    let floor = if what == "check" { runs / CHECKS_IN } else { 0 };
-    runs >= FLOOR_RUNS && occurred <= floor
+    let floor = if what == "check" {
+        runs / CHECK_ACTIVITY_ONE_IN
+    } else {
+        0
+    };
+    runs >= VACUITY_RUNS_MIN && occurred <= floor
 }
 
 #[cfg(test)]

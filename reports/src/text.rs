@@ -8,9 +8,9 @@ use crate::coverage::Coverage;
 use crate::fault_entry::FaultEntry;
 use crate::interval::upper95;
 use crate::record::{Deliveries, Verdict};
-use crate::summary::{CHECKS_IN, Ending, Summary, Vacuity};
+use crate::summary::{CHECK_ACTIVITY_ONE_IN, Summary, SweepOutcome, Vacuity};
 use crate::table::{bytes, count, duration, grouped, rounded};
-use crate::waits::Waits;
+use crate::waits::LatencyPercentiles;
 
 /// Renders a sweep's result and failures in a few lines. `title` describes the sweep, such as "the
 /// default suite, seeds 0..2000".
@@ -40,7 +40,7 @@ pub fn verdict(summary: &Summary, title: &str) -> String {
         lines.extend(shown.map(|text| format!("    {}", text.trim_end())));
     }
     for known in &summary.known {
-        lines.push(format!("  {}", known.sentence()));
+        lines.push(format!("  {}", known.describe()));
     }
     for vacuity in &summary.vacuous {
         lines.push(format!("  vacuous: {}", self::vacuity(vacuity)));
@@ -54,7 +54,7 @@ pub fn verdict(summary: &Summary, title: &str) -> String {
     }
     let idle = idle_faults(summary);
     // A failing run ends before most of its faults are injected.
-    if !idle.is_empty() && summary.ending() == Ending::Passed {
+    if !idle.is_empty() && summary.ending() == SweepOutcome::Passed {
         lines.push(format!("  {} took effect in no run", idle.join(", ")));
     }
     lines.extend(
@@ -72,7 +72,7 @@ pub fn verdict(summary: &Summary, title: &str) -> String {
         summary.determinism.mismatched,
         summary.digest
     ));
-    if summary.ending() == Ending::Passed && summary.residual_risk < 1.0 {
+    if summary.ending() == SweepOutcome::Passed && summary.residual_risk < 1.0 {
         lines.push(format!(
             "  failure rate per seed: below {} % (95 % confidence)",
             rounded(summary.residual_risk * 100.0)
@@ -187,7 +187,7 @@ pub fn verdicts(summary: &Summary) -> String {
 pub fn coverage(coverage: &Coverage, most: usize) -> Vec<String> {
     let mut lines = Vec::new();
     let apart: Vec<String> = coverage
-        .never_met()
+        .uncovered_fault_pairs()
         .map(|(one, other)| format!("{one} + {other}"))
         .collect();
     if coverage.pairs() > 0 {
@@ -264,7 +264,7 @@ pub fn undelivered(deliveries: &BTreeMap<String, Deliveries>) -> Vec<String> {
 
 /// Formats latency percentiles, such as `p50 0.0610 s, p99 2.01 s, max 3.70 s`.
 #[must_use]
-pub fn waits(waits: &Waits) -> String {
+pub fn waits(waits: &LatencyPercentiles) -> String {
     let shown = |micros: u64| duration(Duration::from_micros(micros).as_secs_f64());
     format!(
         "p50 {}, p99 {}, max {}",
@@ -289,7 +289,7 @@ pub fn vacuity(vacuity: &Vacuity) -> String {
             count(vacuity.runs, "run")
         ),
         "check" => format!(
-            "check `{}` was enabled in {} {place} but had input in at most 1 in {CHECKS_IN}",
+            "check `{}` was enabled in {} {place} but had input in at most 1 in {CHECK_ACTIVITY_ONE_IN}",
             vacuity.name,
             count(vacuity.runs, "run")
         ),
@@ -336,7 +336,7 @@ fn counts<'a>(counts: impl Iterator<Item = (&'a String, &'a u64)>) -> String {
 pub(crate) mod tests {
     use super::*;
     use crate::line::tests::line;
-    use crate::summary::{Cost, Demand};
+    use crate::summary::{ResourceUsage, ScenarioRequirements};
     use crate::tally::Tally;
 
     /// Returns the summary of three runs with one failure, for the renderers' tests.
@@ -349,13 +349,17 @@ pub(crate) mod tests {
         bad.record.message = Some("key \"x\": read <2> & found 1".to_owned());
         tally.add(&bad);
         tally.add(&line("smoke/one", 2));
-        let cost = Cost {
+        let cost = ResourceUsage {
             cpu_seconds: 0.5,
             wall_seconds: 0.25,
             peak_rss_bytes: Some(12_345_678),
             by_scenario: BTreeMap::new(),
         };
-        let mut summary = tally.finish(&BTreeMap::<String, Demand>::new(), cost, false);
+        let mut summary = tally.finish(
+            &BTreeMap::<String, ScenarioRequirements>::new(),
+            cost,
+            false,
+        );
         summary.failures[0].repro = Some("failures/x/repro.toml".to_owned());
         summary
     }
@@ -449,7 +453,7 @@ pub(crate) mod tests {
 
     #[test]
     fn empty_sweep_reports_that_nothing_ran() {
-        let nothing = Tally::new().finish(&BTreeMap::new(), Cost::default(), false);
+        let nothing = Tally::new().finish(&BTreeMap::new(), ResourceUsage::default(), false);
         assert!(
             verdict(&nothing, "the default suite")
                 .starts_with("0 runs of the default suite: nothing ran\n")

@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::pace::Pace;
+use crate::pace::TypicalLatency;
 use crate::record::Costs;
 use crate::summary::Summary;
 use crate::table::rounded;
 
 /// The results of one sweep at one commit.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Mark {
+pub struct TrackEntry {
     /// The commit.
     pub commit: String,
     /// A description of the sweep. Only entries with equal descriptions are compared.
@@ -26,7 +26,7 @@ pub struct Mark {
     pub costs: Costs,
     /// The client latency of a typical run. It has zero runs if the line lacks this field.
     #[serde(default)]
-    pub pace: Pace,
+    pub pace: TypicalLatency,
 }
 
 /// The labels of the compared metrics.
@@ -39,7 +39,7 @@ const METRICS: [&str; 6] = [
     "longest outage (ms)",
 ];
 
-impl Mark {
+impl TrackEntry {
     /// Creates the entry for a sweep at `commit`. `what` describes the sweep.
     #[must_use]
     pub fn of(summary: &Summary, commit: &str, what: &str) -> Self {
@@ -73,7 +73,7 @@ impl Mark {
     /// Returns the baseline for this entry: the last of `lines` for the same sweep at another
     /// commit.
     #[must_use]
-    pub fn before<'a>(&self, lines: &'a [Self]) -> Option<&'a Self> {
+    pub fn baseline<'a>(&self, lines: &'a [Self]) -> Option<&'a Self> {
         let is_before = |line: &&Self| {
             line.what == self.what && line.runs == self.runs && line.commit != self.commit
         };
@@ -83,8 +83,8 @@ impl Mark {
     /// Describes each metric that differs from `before` by more than `bound_ppm` parts per million.
     #[must_use]
     pub fn drift(&self, before: &Self, bound_ppm: u32) -> Vec<String> {
-        let costs = [before, self].map(|mark| mark.costs.of_an_operation());
-        let times = [before, self].map(|mark| mark.pace.typical());
+        let costs = [before, self].map(|mark| mark.costs.per_operation());
+        let times = [before, self].map(|mark| mark.pace.geometric_means_ms());
         let pairs = |[was, is]: [[f64; 3]; 2]| was.into_iter().zip(is);
         let times = times[0].zip(times[1]);
         let times = times.into_iter().flat_map(|(was, is)| pairs([was, is]));
@@ -118,10 +118,10 @@ impl Mark {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::record::Service;
+    use crate::record::ServiceMetrics;
 
-    fn mark(commit: &str, messages: u64) -> Mark {
-        Mark {
+    fn mark(commit: &str, messages: u64) -> TrackEntry {
+        TrackEntry {
             commit: commit.to_owned(),
             what: "the default suite, seeds 0..10".to_owned(),
             runs: 10,
@@ -132,7 +132,7 @@ mod tests {
                 bytes: 5000,
                 syncs: 0,
             },
-            pace: Pace::default(),
+            pace: TypicalLatency::default(),
         }
     }
 
@@ -140,9 +140,9 @@ mod tests {
     fn higher_latency_is_reported() {
         let at = |commit, wait_p50| {
             let mut mark = mark(commit, 1000);
-            mark.pace.add(&Service {
+            mark.pace.add(&ServiceMetrics {
                 wait_p50,
-                ..Service::default()
+                ..ServiceMetrics::default()
             });
             mark
         };
@@ -176,16 +176,16 @@ mod tests {
         let mut other = mark("d", 1);
         other.what = "another".to_owned();
         let lines = [mark("a", 1), mark("b", 2), other, mark("c", 3)];
-        let text: String = lines.iter().map(Mark::to_json).collect();
-        let read = Mark::read(&format!("{text}\n")).expect("lines");
+        let text: String = lines.iter().map(TrackEntry::to_json).collect();
+        let read = TrackEntry::read(&format!("{text}\n")).expect("lines");
         assert_eq!(read, lines);
         let now = mark("c", 9);
-        assert_eq!(now.before(&read).map(|line| &line.commit[..]), Some("b"));
+        assert_eq!(now.baseline(&read).map(|line| &line.commit[..]), Some("b"));
         let mut short = mark("e", 9);
         short.runs = 9;
-        assert_eq!(short.before(&read), None);
+        assert_eq!(short.baseline(&read), None);
         assert!(
-            Mark::read("{}")
+            TrackEntry::read("{}")
                 .expect_err("the line is invalid")
                 .starts_with("line 1: ")
         );

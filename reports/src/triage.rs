@@ -7,7 +7,7 @@ use crate::fingerprint::without_fork;
 use crate::markdown_escape::{
     code_span, fenced_block, indented_block, markdown_text, one_line, shortened,
 };
-use crate::precedes::Preceded;
+use crate::precedes::FailureCorrelations;
 use crate::summary::Failure;
 use crate::table::count;
 
@@ -25,7 +25,7 @@ const PHRASE_MAX: usize = 500;
 
 /// The description of the sweep that found a failure.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Sweep<'a> {
+pub struct SweepDescription<'a> {
     /// The scenarios and seeds, such as `the default suite, seeds 0..2000`.
     pub title: &'a str,
     /// The number of runs.
@@ -70,9 +70,9 @@ pub fn marker(fingerprint: &str) -> String {
 #[must_use]
 pub fn issue(
     failure: &Failure,
-    preceded: Option<&Preceded>,
+    preceded: Option<&FailureCorrelations>,
     shrunk: Option<&str>,
-    sweep: &Sweep<'_>,
+    sweep: &SweepDescription<'_>,
 ) -> Issue {
     let Failure {
         fingerprint,
@@ -159,7 +159,7 @@ mod tests {
     fn issue_has_its_marker_command_and_reproducer() {
         let summary = crate::text::tests::example();
         let mut failure = summary.failures[0].clone();
-        let sweep = Sweep {
+        let sweep = SweepDescription {
             title: "the default suite, seeds 0..3",
             runs: 3,
             build: "synod 1, commit abc",
@@ -204,7 +204,7 @@ mod tests {
             scenario: text.to_owned(),
             ..crate::text::tests::example().failures.remove(0)
         };
-        let sweep = Sweep {
+        let sweep = SweepDescription {
             title: text,
             runs: 3,
             build: text,

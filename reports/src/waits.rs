@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default)]
 #[cfg_attr(test, schemars(rename = "Waits"))]
-pub struct Waits {
+pub struct LatencyPercentiles {
     /// The number of samples.
     pub count: u64,
     /// The median.
@@ -23,29 +23,29 @@ pub struct Waits {
 
 /// A histogram of latencies.
 #[derive(Clone)]
-pub struct Collected(Histogram<u64>);
+pub struct LatencyHistogram(Histogram<u64>);
 
-impl Default for Collected {
+impl Default for LatencyHistogram {
     fn default() -> Self {
         Self(Histogram::new(3).expect("three digits are allowed"))
     }
 }
 
-impl Collected {
+impl LatencyHistogram {
     /// Records latencies, in microseconds.
     pub fn add(&mut self, waits: &[u64]) {
         waits.iter().for_each(|wait| self.0 += *wait);
     }
 
     /// Merges another histogram into this one.
-    pub fn join(&mut self, other: &Self) {
+    pub fn merge(&mut self, other: &Self) {
         self.0 += &other.0;
     }
 
     /// Returns the percentiles of the recorded latencies.
     #[must_use]
-    pub fn waits(&self) -> Waits {
-        Waits {
+    pub fn percentiles(&self) -> LatencyPercentiles {
+        LatencyPercentiles {
             count: self.0.len(),
             p50: self.0.value_at_quantile(0.5),
             p99: self.0.value_at_quantile(0.99),
@@ -61,20 +61,20 @@ mod tests {
 
     #[test]
     fn percentiles_cover_merged_histograms() {
-        let [mut one, mut two] = [Collected::default(), Collected::default()];
-        assert_eq!(one.waits(), Waits::default());
+        let [mut one, mut two] = [LatencyHistogram::default(), LatencyHistogram::default()];
+        assert_eq!(one.percentiles(), LatencyPercentiles::default());
         one.add(&(1..=500).collect::<Vec<_>>());
         two.add(&(501..=1000).collect::<Vec<_>>());
-        one.join(&two);
-        let expected = Waits {
+        one.merge(&two);
+        let expected = LatencyPercentiles {
             count: 1000,
             p50: 500,
             p99: 990,
             p999: 999,
             max: 1000,
         };
-        assert_eq!(one.waits(), expected);
+        assert_eq!(one.percentiles(), expected);
         one.add(&[60_000_000]);
-        assert!((60_000_000..=60_060_000).contains(&one.waits().max));
+        assert!((60_000_000..=60_060_000).contains(&one.percentiles().max));
     }
 }

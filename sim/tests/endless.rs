@@ -70,7 +70,7 @@ impl Subject for Endless {
         })
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
+    fn dialect(&self) -> &'static dyn ClientCodec {
         Abd.dialect()
     }
 

@@ -13,7 +13,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn commands(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("commands");
-    let (many, one) = (Workload::many(100_000), Workload::one_by_one(20_000));
+    let (many, one) = (Workload::saturating(100_000), Workload::sequential(20_000));
     for (name, run, workload) in [
         ("typed, window 100", typed::run as fn(&_) -> _, many),
         ("typed, one by one", typed::run, one),

@@ -10,8 +10,8 @@ fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
     let workload = match words.get(1) {
-        Some(&"one") => Workload::one_by_one(20_000),
-        _ => Workload::many(100_000),
+        Some(&"one") => Workload::sequential(20_000),
+        _ => Workload::saturating(100_000),
     };
     let counts = match words.first() {
         Some(&"bytes") => bytes::run(&workload),

@@ -121,10 +121,10 @@ pub struct Log {
 }
 
 impl Log {
-    /// Builds the log by running [`Workload::many`] with this many commands.
+    /// Builds the log by running [`Workload::saturating`] with this many commands.
     #[must_use]
     pub fn of(commands: u64) -> Self {
-        let workload = Workload::many(commands);
+        let workload = Workload::saturating(commands);
         let config = Config {
             nodes: 1,
             snapshot_slots: 0,
@@ -149,7 +149,7 @@ impl Log {
     /// If the node becomes idle before it is ready.
     pub fn boot(&mut self) {
         let host = Host::with(self.config.clone(), std::mem::take(&mut self.files));
-        let mut cluster = Cluster::booted(vec![host], &Workload::many(0));
+        let mut cluster = Cluster::booted(vec![host], &Workload::saturating(0));
         let host = cluster.hosts.swap_remove(0);
         assert!(host.node.replica().is_some(), "the node must be ready");
         self.files = host.files;

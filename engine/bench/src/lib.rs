@@ -28,7 +28,7 @@ pub struct Workload {
 impl Workload {
     /// Returns a saturating load: 64 clients with 16 outstanding commands each.
     #[must_use]
-    pub const fn many(commands: u64) -> Self {
+    pub const fn saturating(commands: u64) -> Self {
         Self {
             window: 100,
             clients: 64,
@@ -39,7 +39,7 @@ impl Workload {
 
     /// Returns the load of one client that waits for each reply, so each command takes one slot.
     #[must_use]
-    pub const fn one_by_one(commands: u64) -> Self {
+    pub const fn sequential(commands: u64) -> Self {
         Self {
             window: 1,
             clients: 1,

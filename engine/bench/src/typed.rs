@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use synod_engine::effects::{Effects, To};
+use synod_engine::effects::{Destination, Effects};
 use synod_engine::ids::{ClientAddr, Lsn, NodeId};
 use synod_engine::key_value::KeyValue;
 use synod_engine::message::{Message, Request};
@@ -141,8 +141,8 @@ impl Cluster {
         let from = NodeId(u8::try_from(node).expect("a node index fits in a u8"));
         for (to, message) in fx.sends.drain(..) {
             match to {
-                To::One(to) => self.wire.push_back((from, to, message)),
-                To::Peers => {
+                Destination::One(to) => self.wire.push_back((from, to, message)),
+                Destination::Peers => {
                     let peers = (0..NODES).map(NodeId).filter(|to| *to != from);
                     self.wire
                         .extend(peers.map(|to| (from, to, message.clone())));

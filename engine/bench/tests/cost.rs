@@ -44,7 +44,7 @@ fn cost_of_replicas_under_saturating_load() {
         syncs: 7,
         allocations: 563,
     };
-    assert_cost(typed::run, Workload::many(20_000), expected);
+    assert_cost(typed::run, Workload::saturating(20_000), expected);
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn cost_of_replicas_under_sequential_load() {
         syncs: 3_001,
         allocations: 4_384,
     };
-    assert_cost(typed::run, Workload::one_by_one(5_000), expected);
+    assert_cost(typed::run, Workload::sequential(5_000), expected);
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn cost_of_nodes_under_saturating_load() {
         syncs: 12,
         allocations: 5_017,
     };
-    assert_cost(bytes::run, Workload::many(20_000), expected);
+    assert_cost(bytes::run, Workload::saturating(20_000), expected);
 }
 
 #[test]
@@ -77,5 +77,5 @@ fn cost_of_nodes_under_sequential_load() {
         syncs: 3_053,
         allocations: 18_517,
     };
-    assert_cost(bytes::run, Workload::one_by_one(5_000), expected);
+    assert_cost(bytes::run, Workload::sequential(5_000), expected);
 }

@@ -6,7 +6,7 @@ use synod_bench::{Workload, bytes};
 
 /// Returns the peak heap size of three nodes in bytes, including their in-memory files.
 fn peak_bytes(slots: u64) -> u64 {
-    let run = || assert_eq!(bytes::run(&Workload::one_by_one(slots)).commands, slots);
+    let run = || assert_eq!(bytes::run(&Workload::sequential(slots)).commands, slots);
     measure(run).bytes_max
 }
 

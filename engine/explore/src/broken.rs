@@ -8,7 +8,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 /// # Errors
 /// The error of `act`, or the panic message. A failed engine assertion keeps its `contract NAME: `
 /// prefix, and any other panic gets the prefix `panic: `.
-pub(crate) fn judged<T>(act: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
+pub(crate) fn catch_violation<T>(act: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
     catch_unwind(AssertUnwindSafe(act)).unwrap_or_else(|panic| Err(panic_message(panic)))
 }
 

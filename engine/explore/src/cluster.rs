@@ -8,23 +8,23 @@ use std::sync::Arc;
 
 use synod_engine::bugs::Bug;
 use synod_engine::config::Config;
-use synod_engine::effects::{Effects, To};
+use synod_engine::effects::{Destination, Effects};
 use synod_engine::fact::Fact;
 use synod_engine::ids::{Ballot, ClientAddr, ClusterId, Lsn, NodeId};
 use synod_engine::key_value::KeyValue;
 use synod_engine::message::{Message, Request};
-use synod_engine::probe::Full;
+use synod_engine::probe::FullProbe;
 use synod_engine::recovered::Recovered;
 use synod_engine::replica::Replica;
-use synod_engine::roles::elector::Stand;
+use synod_engine::roles::elector::ElectionState;
 use synod_engine::time::{Mono, Now, Wall};
 
-use crate::ledger::{Cast, Ledger, digest};
-use crate::sort::{CATCH_UP_REPLY, is_idle, sort, supersedes};
+use crate::ledger::{AcceptRecord, ReferenceModel, digest};
+use crate::sort::{CATCH_UP_REPLY, is_low_priority, message_kind, supersedes};
 
 /// The configuration of a [`Cluster`].
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Setup {
+pub struct ClusterConfig {
     /// The number of replicas, at most 32.
     pub nodes: u8,
     /// The maximum number of slots that a leader keeps in flight.
@@ -32,14 +32,14 @@ pub struct Setup {
     /// The limit on the accepts or values in one message, in bytes.
     pub message_bytes: u32,
     /// Whether the engine's assertions are evaluated. A failed assertion ends the search.
-    pub contracts: bool,
+    pub assertions: bool,
     /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
 /// A message in flight.
 #[derive(Clone, Debug)]
-pub struct Flight {
+pub struct InFlightMessage {
     /// The sender.
     pub from: NodeId,
     /// The recipient.
@@ -48,7 +48,7 @@ pub struct Flight {
     pub message: Arc<Message>,
 }
 
-/// One step of a schedule. A message is identified by its index in [`Cluster::flights`].
+/// One step of a schedule. A message is identified by its index in [`Cluster::in_flight`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Action {
     /// Delivers a message and removes it from the network.
@@ -60,28 +60,28 @@ pub enum Action {
     /// Advances the clock to a replica's deadline and fires its timer.
     Deadline(NodeId),
     /// Submits a new command to a replica.
-    Ask(NodeId),
+    Command(NodeId),
     /// Submits a read to a replica.
     Read(NodeId),
     /// Makes a replica's pending promise durable.
-    Promised(NodeId),
+    SyncPromise(NodeId),
     /// Makes all of a replica's appended log records durable.
-    Logged(NodeId),
+    SyncLog(NodeId),
     /// Makes a replica's oldest unsynced log record durable.
-    LoggedOne(NodeId),
+    SyncOneRecord(NodeId),
 }
 
 /// A replica's state, as observed through its instrumentation events and messages.
 #[derive(Clone, Debug, Default)]
-pub struct Seen {
+pub struct ObservedReplica {
     /// The highest ballot promised.
     pub promised: Ballot,
     /// Whether the replica is running a pre-vote.
-    pub canvasses: bool,
+    pub in_pre_vote: bool,
     /// The replica's ballot, if it is a candidate.
-    pub campaigns: Option<Ballot>,
+    pub candidate_ballot: Option<Ballot>,
     /// The replica's ballot, if it is a leader.
-    pub leads: Option<Ballot>,
+    pub leader_ballot: Option<Ballot>,
     /// The first slot that is not applied.
     pub applied: u64,
     /// How the replica has learned chosen values since its role last changed. Bit 0 is set for a
@@ -96,7 +96,7 @@ pub struct Seen {
 
 /// A replica's writes that are not yet durable.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Unsynced {
+pub struct PendingWrites {
     /// The promise that is being written.
     pub promise: Option<Ballot>,
     /// The promise to write after that one.
@@ -107,7 +107,7 @@ pub struct Unsynced {
     appended: u64,
 }
 
-impl Unsynced {
+impl PendingWrites {
     /// Returns whether any appended record is not yet durable.
     #[must_use]
     pub const fn has_records(&self) -> bool {
@@ -119,27 +119,27 @@ impl Unsynced {
 #[derive(Clone, Debug)]
 pub struct Cluster {
     /// The configuration.
-    pub setup: Arc<Setup>,
-    replicas: Vec<Arc<Replica<KeyValue, Full>>>,
+    pub setup: Arc<ClusterConfig>,
+    replicas: Vec<Arc<Replica<KeyValue, FullProbe>>>,
     /// The unsynced writes, indexed by node.
-    pub unsynced: Vec<Unsynced>,
+    pub unsynced: Vec<PendingWrites>,
     /// The messages in flight, oldest first.
-    pub flights: Vec<Flight>,
+    pub in_flight: Vec<InFlightMessage>,
     /// The observed replica states, indexed by node.
-    pub seen: Vec<Seen>,
-    ledger: Ledger,
+    pub observed: Vec<ObservedReplica>,
+    model: ReferenceModel,
     now: Mono,
-    asked: u64,
+    requests: u64,
 }
 
 /// The maximum number of messages in flight. At the limit, the oldest message for which [`is_idle`]
 /// holds is dropped, or else the oldest message.
-const FLIGHTS_MAX: usize = 200;
+const MAX_IN_FLIGHT: usize = 200;
 
 impl Cluster {
     /// Creates a cluster of replicas with empty disks.
     #[must_use]
-    pub fn new(setup: Arc<Setup>) -> Self {
+    pub fn new(setup: Arc<ClusterConfig>) -> Self {
         let nodes = usize::from(setup.nodes);
         let now = Now {
             mono: Mono(1_000_000_000),
@@ -152,10 +152,10 @@ impl Cluster {
                 batch_count: 1,
                 ..Config::new(ClusterId(1), NodeId(node), setup.nodes)
             };
-            let probe = if setup.contracts {
-                Full::new(setup.bug)
+            let probe = if setup.assertions {
+                FullProbe::new(setup.bug)
             } else {
-                Full::without_contracts(setup.bug)
+                FullProbe::without_assertions(setup.bug)
             };
             let mut entropy = [0; 32];
             entropy[0] = node + 1;
@@ -174,12 +174,12 @@ impl Cluster {
         };
         Self {
             replicas: (0..setup.nodes).map(boot).collect(),
-            unsynced: vec![Unsynced::default(); nodes],
-            flights: Vec::new(),
-            seen: vec![Seen::default(); nodes],
-            ledger: Ledger::new(setup.nodes),
+            unsynced: vec![PendingWrites::default(); nodes],
+            in_flight: Vec::new(),
+            observed: vec![ObservedReplica::default(); nodes],
+            model: ReferenceModel::new(setup.nodes),
             now: now.mono,
-            asked: 0,
+            requests: 0,
             setup,
         }
     }
@@ -193,8 +193,8 @@ impl Cluster {
     /// not archive states in which either is large.
     #[must_use]
     pub fn size(&self) -> (u64, u64) {
-        let rounds = self.seen.iter().map(|seen| seen.promised.round);
-        (self.asked, rounds.max().unwrap_or(0))
+        let rounds = self.observed.iter().map(|seen| seen.promised.round);
+        (self.requests, rounds.max().unwrap_or(0))
     }
 
     /// Returns the node with the earliest deadline among those in the bit set `of`.
@@ -211,7 +211,7 @@ impl Cluster {
     /// If an engine assertion fails.
     ///
     /// # Errors
-    /// The violation that the [`Ledger`] reports.
+    /// The violation that the [`ReferenceModel`] reports.
     pub fn step(&mut self, action: Action) -> Result<Option<NodeId>, String> {
         let mut fx = Effects::default();
         let mut learned_bit = 0;
@@ -221,16 +221,16 @@ impl Cluster {
         };
         let node = match action {
             Action::Drop(at) => {
-                self.flights.remove(at);
+                self.in_flight.remove(at);
                 return Ok(None);
             }
             Action::Deliver(at) | Action::DeliverCopy(at) => {
                 let flight = if matches!(action, Action::Deliver(_)) {
-                    self.flights.remove(at)
+                    self.in_flight.remove(at)
                 } else {
-                    self.flights[at].clone()
+                    self.in_flight[at].clone()
                 };
-                learned_bit = self.hear(&flight);
+                learned_bit = self.record_delivery(&flight);
                 let message = Arc::unwrap_or_clone(flight.message);
                 let now = now(self.now);
                 self.replica(flight.to)
@@ -244,7 +244,7 @@ impl Cluster {
                 self.replica(node).on_deadline(now, &mut fx);
                 node
             }
-            Action::Promised(node) => {
+            Action::SyncPromise(node) => {
                 let unsynced = &mut self.unsynced[usize::from(node.0)];
                 let next = unsynced.next.take();
                 if let Some(ballot) = std::mem::replace(&mut unsynced.promise, next) {
@@ -253,11 +253,11 @@ impl Cluster {
                 }
                 node
             }
-            Action::Logged(node) | Action::LoggedOne(node) => {
+            Action::SyncLog(node) | Action::SyncOneRecord(node) => {
                 let unsynced = &mut self.unsynced[usize::from(node.0)];
                 if unsynced.has_records() {
                     unsynced.logged = match action {
-                        Action::LoggedOne(_) => unsynced.logged + 1,
+                        Action::SyncOneRecord(_) => unsynced.logged + 1,
                         _ => unsynced.appended,
                     };
                     let lsn = Lsn(unsynced.logged);
@@ -266,11 +266,11 @@ impl Cluster {
                 }
                 node
             }
-            Action::Ask(node) | Action::Read(node) => {
-                self.asked += 1;
-                let nonce = self.asked;
+            Action::Command(node) | Action::Read(node) => {
+                self.requests += 1;
+                let nonce = self.requests;
                 let request = match action {
-                    Action::Ask(_) => Request::Register { nonce },
+                    Action::Command(_) => Request::Register { nonce },
                     _ => Request::Read {
                         nonce,
                         operation: Arc::from([]),
@@ -282,36 +282,36 @@ impl Cluster {
                 node
             }
         };
-        self.settle(node, learned_bit, fx)?;
+        self.apply_effects(node, learned_bit, fx)?;
         Ok(Some(node))
     }
 
-    fn replica(&mut self, node: NodeId) -> &mut Replica<KeyValue, Full> {
+    fn replica(&mut self, node: NodeId) -> &mut Replica<KeyValue, FullProbe> {
         Arc::make_mut(&mut self.replicas[usize::from(node.0)])
     }
 
-    /// Records the delivery of a message. Returns the bit of [`Seen::learned`] to set if the
+    /// Records the delivery of a message. Returns the bit of [`ObservedReplica::learned`] to set if the
     /// message makes its recipient commit a slot.
-    fn hear(&mut self, flight: &Flight) -> u8 {
-        let to = &mut self.seen[usize::from(flight.to.0)];
+    fn record_delivery(&mut self, flight: &InFlightMessage) -> u8 {
+        let to = &mut self.observed[usize::from(flight.to.0)];
         match &*flight.message {
             Message::Promise { ballot, next, .. } => {
-                if next.is_none() && Some(*ballot) == to.campaigns {
+                if next.is_none() && Some(*ballot) == to.candidate_ballot {
                     to.promisers |= 1 << flight.from.0;
                 }
                 1
             }
-            message if sort(message) == CATCH_UP_REPLY => 2,
+            message if message_kind(message) == CATCH_UP_REPLY => 2,
             _ => 0,
         }
     }
 
     /// Checks a replica after its step, and carries out the step's effects.
-    fn settle(&mut self, node: NodeId, learned_bit: u8, fx: Effects) -> Result<(), String> {
-        self.replicas[usize::from(node.0)].holds_together();
+    fn apply_effects(&mut self, node: NodeId, learned_bit: u8, fx: Effects) -> Result<(), String> {
+        self.replicas[usize::from(node.0)].assert_invariants();
         self.observe(node, learned_bit)?;
         for (to, message) in fx.sends {
-            self.ledger.says(node, &message)?;
+            self.model.check_message(node, &message)?;
             if let Message::Accept {
                 ballot,
                 slot,
@@ -319,14 +319,14 @@ impl Cluster {
                 ..
             } = &message
             {
-                let seen = &self.seen;
+                let seen = &self.observed;
                 let promised = |node: NodeId| seen[usize::from(node.0)].promised;
                 let value = digest(&value.0);
-                self.ledger.propose(*ballot, slot.0, value, promised)?;
+                self.model.propose(*ballot, slot.0, value, promised)?;
             }
             let message = Arc::new(message);
             for peer in self.nodes().filter(|peer| *peer != node) {
-                if to == To::Peers || to == To::One(peer) {
+                if to == Destination::Peers || to == Destination::One(peer) {
                     self.send(node, peer, &message);
                 }
             }
@@ -341,31 +341,31 @@ impl Cluster {
     }
 
     fn send(&mut self, from: NodeId, to: NodeId, message: &Arc<Message>) {
-        let old = |flight: &Flight| {
+        let old = |flight: &InFlightMessage| {
             (flight.from, flight.to) == (from, to) && supersedes(message, &flight.message)
         };
-        if let Some(at) = self.flights.iter().position(old) {
-            self.flights.remove(at);
+        if let Some(at) = self.in_flight.iter().position(old) {
+            self.in_flight.remove(at);
         }
-        if self.flights.len() == FLIGHTS_MAX {
-            let idle = |flight: &Flight| is_idle(&flight.message);
-            let at = self.flights.iter().position(idle).unwrap_or(0);
-            self.flights.remove(at);
+        if self.in_flight.len() == MAX_IN_FLIGHT {
+            let idle = |flight: &InFlightMessage| is_low_priority(&flight.message);
+            let at = self.in_flight.iter().position(idle).unwrap_or(0);
+            self.in_flight.remove(at);
         }
-        self.flights.push(Flight {
+        self.in_flight.push(InFlightMessage {
             from,
             to,
             message: message.clone(),
         });
     }
 
-    /// Processes a replica's instrumentation events. `learned_bit` comes from [`Self::hear`].
+    /// Processes a replica's instrumentation events. `learned_bit` comes from [`Self::record_delivery`].
     fn observe(&mut self, node: NodeId, learned_bit: u8) -> Result<(), String> {
         let at = usize::from(node.0);
         let facts: Vec<Fact> = self.replica(node).probe_mut().drain().collect();
-        let stand = self.replicas[at].stand();
-        let seen = &mut self.seen[at];
-        let before = seen.campaigns.or(seen.leads);
+        let stand = self.replicas[at].election_state();
+        let seen = &mut self.observed[at];
+        let before = seen.candidate_ballot.or(seen.leader_ballot);
         for fact in facts {
             match fact {
                 Fact::Promised(ballot) => seen.promised = seen.promised.max(ballot),
@@ -373,9 +373,9 @@ impl Cluster {
                     slot,
                     ballot,
                     value,
-                } => self.ledger.vote(Cast {
+                } => self.model.record_accept(AcceptRecord {
                     slot: slot.0,
-                    voter: node,
+                    acceptor: node,
                     ballot,
                     value: digest(&value.0),
                     lost: false,
@@ -384,50 +384,54 @@ impl Cluster {
                     let value = digest(&value.0);
                     seen.learned |= learned_bit;
                     if let Some(ballot) = before
-                        && self.ledger.is_above(ballot, slot.0, value)
+                        && self.model.is_accepted_only_above(ballot, slot.0, value)
                     {
                         seen.overtaken = true;
                     }
-                    self.ledger.take(node, slot.0, value)?;
+                    self.model.record_commit(node, slot.0, value)?;
                 }
                 Fact::Applied { slot, .. } => seen.applied = slot.0 + 1,
                 _ => {}
             }
         }
         let (campaigns, leads) = match stand {
-            Stand::Campaigning(ballot) => (Some(ballot), None),
-            Stand::Leading(ballot) => (None, Some(ballot)),
-            Stand::Following | Stand::Canvassing { .. } => (None, None),
+            ElectionState::Campaigning(ballot) => (Some(ballot), None),
+            ElectionState::Leading(ballot) => (None, Some(ballot)),
+            ElectionState::Following | ElectionState::Canvassing { .. } => (None, None),
         };
-        seen.canvasses = matches!(stand, Stand::Canvassing { .. });
-        if (campaigns, leads) != (seen.campaigns, seen.leads) {
+        seen.in_pre_vote = matches!(stand, ElectionState::Canvassing { .. });
+        if (campaigns, leads) != (seen.candidate_ballot, seen.leader_ballot) {
             seen.learned = 0;
             if campaigns.or(leads) != before {
                 (seen.overtaken, seen.promisers) = (false, 0);
             }
         }
-        (seen.campaigns, seen.leads) = (campaigns, leads);
+        (seen.candidate_ballot, seen.leader_ballot) = (campaigns, leads);
         Ok(())
     }
 
     /// Returns whether a message could still affect its recipient, assuming a correct engine.
     #[must_use]
-    pub fn is_useful(&self, flight: &Flight) -> bool {
-        let to = &self.seen[usize::from(flight.to.0)];
-        let is_active = |ballot: Ballot| Some(ballot) == to.leads || Some(ballot) == to.campaigns;
+    pub fn is_useful(&self, flight: &InFlightMessage) -> bool {
+        let to = &self.observed[usize::from(flight.to.0)];
+        let is_active = |ballot: Ballot| {
+            Some(ballot) == to.leader_ballot || Some(ballot) == to.candidate_ballot
+        };
         match &*flight.message {
             Message::Canvass { ballot } => *ballot > to.promised,
-            Message::CanvassReply { ballot, .. } => *ballot > to.promised && to.leads.is_none(),
+            Message::CanvassReply { ballot, .. } => {
+                *ballot > to.promised && to.leader_ballot.is_none()
+            }
             Message::Prepare { ballot, .. } => {
-                let from = &self.seen[usize::from(flight.from.0)];
-                *ballot >= to.promised && from.campaigns == Some(*ballot)
+                let from = &self.observed[usize::from(flight.from.0)];
+                *ballot >= to.promised && from.candidate_ballot == Some(*ballot)
             }
             Message::Promise { ballot, .. } => is_active(*ballot),
             Message::Accept { ballot, slot, .. } => {
                 *ballot > to.promised || (*ballot == to.promised && slot.0 >= to.applied)
             }
             Message::Accepted { ballot, slots } => {
-                Some(*ballot) == to.leads && slots.iter().any(|slot| slot.0 >= to.applied)
+                Some(*ballot) == to.leader_ballot && slots.iter().any(|slot| slot.0 >= to.applied)
             }
             Message::Reject { promised, .. } => *promised > to.promised,
             Message::Heartbeat {
@@ -449,14 +453,14 @@ impl Cluster {
     /// Returns the bit set of peers whose last promise page has reached this candidate or is in
     /// flight to it.
     #[must_use]
-    pub fn within_reach(&self, node: NodeId) -> u32 {
-        let seen = &self.seen[usize::from(node.0)];
+    pub fn available_promises(&self, node: NodeId) -> u32 {
+        let seen = &self.observed[usize::from(node.0)];
         let mut from = seen.promisers;
-        for flight in self.flights.iter().filter(|flight| flight.to == node) {
+        for flight in self.in_flight.iter().filter(|flight| flight.to == node) {
             if let Message::Promise {
                 ballot, next: None, ..
             } = &*flight.message
-                && Some(*ballot) == seen.campaigns
+                && Some(*ballot) == seen.candidate_ballot
             {
                 from |= 1 << flight.from.0;
             }

@@ -8,27 +8,27 @@ use std::cmp::Ordering;
 
 use synod_engine::ids::NodeId;
 
-use crate::cluster::{Cluster, Seen};
-use crate::sort::{CATCH_UP, matter, sort};
+use crate::cluster::{Cluster, ObservedReplica};
+use crate::sort::{CATCH_UP, category, message_kind};
 
 /// A coverage feature of a state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Feature {
     /// The feature without the incoming messages.
     pub class: u32,
-    /// A hash of the whole feature, less than [`FEATURES`].
+    /// A hash of the whole feature, less than [`FEATURE_BUCKETS`].
     pub index: u32,
 }
 
 /// The size of the feature table. Features with the same hash count as one.
-pub const FEATURES: usize = 1 << 16;
+pub const FEATURE_BUCKETS: usize = 1 << 16;
 
 /// Encodes a replica's role: follower (0), candidate (1), leader (2) or pre-candidate (3).
-fn phase(seen: &Seen) -> u32 {
-    match (seen.leads, seen.campaigns) {
+fn role_code(seen: &ObservedReplica) -> u32 {
+    match (seen.leader_ballot, seen.candidate_ballot) {
         (Some(_), _) => 2,
         (None, Some(_)) => 1,
-        (None, None) if seen.canvasses => 3,
+        (None, None) if seen.in_pre_vote => 3,
         (None, None) => 0,
     }
 }
@@ -42,7 +42,7 @@ const fn order(order: Ordering) -> u32 {
 }
 
 /// Packs `(value, width in bits)` fields into one word, starting at the least significant bit.
-fn word(fields: &[(u32, u32)]) -> u32 {
+fn pack_bits(fields: &[(u32, u32)]) -> u32 {
     let mut word = 0;
     let mut at = 0;
     for (field, bits) in fields {
@@ -65,34 +65,38 @@ fn feature(class: u32, waiting: u32) -> Feature {
 
 /// Appends the features of `node` to `into`: one for the replica itself, and one for each peer.
 pub fn features(cluster: &Cluster, node: NodeId, into: &mut Vec<Feature>) {
-    let me = &cluster.seen[usize::from(node.0)];
-    let farthest = cluster.seen.iter().map(|seen| seen.applied).max();
-    let leader = cluster.seen.iter().filter_map(|seen| seen.leads).max();
+    let me = &cluster.observed[usize::from(node.0)];
+    let farthest = cluster.observed.iter().map(|seen| seen.applied).max();
+    let leader = cluster
+        .observed
+        .iter()
+        .filter_map(|seen| seen.leader_ballot)
+        .max();
     let mut asks = 0;
     let mut waiting = [0_u32; 32];
-    for flight in &cluster.flights {
+    for flight in &cluster.in_flight {
         if flight.to != node && flight.from != node || !cluster.is_useful(flight) {
             continue;
         }
         if flight.to == node {
-            if let Some(matter) = matter(&flight.message) {
+            if let Some(matter) = category(&flight.message) {
                 waiting[usize::from(flight.from.0)] |= 1 << matter as u32;
             }
-        } else if sort(&flight.message) == CATCH_UP {
+        } else if message_kind(&flight.message) == CATCH_UP {
             asks = 1;
         }
     }
-    let reach = match me.campaigns {
-        Some(_) => cluster.within_reach(node).count_ones().min(3),
+    let reach = match me.candidate_ballot {
+        Some(_) => cluster.available_promises(node).count_ones().min(3),
         None => 0,
     };
     let mine = [
-        (phase(me), 2),
+        (role_code(me), 2),
         (u32::from(me.learned), 2),
         (u32::from(me.overtaken), 1),
         (asks, 1),
     ];
-    let class = word(&[
+    let class = pack_bits(&[
         mine[0],
         mine[1],
         mine[2],
@@ -106,18 +110,18 @@ pub fn features(cluster: &Cluster, node: NodeId, into: &mut Vec<Feature>) {
         class,
         waiting.iter().fold(0, |all, from| all | from),
     ));
-    for (other, seen) in cluster.seen.iter().enumerate() {
+    for (other, seen) in cluster.observed.iter().enumerate() {
         if other == usize::from(node.0) {
             continue;
         }
-        let class = word(&[
+        let class = pack_bits(&[
             mine[0],
             mine[1],
             mine[2],
             mine[3],
             (order(me.promised.cmp(&seen.promised)), 2),
             (order(me.applied.cmp(&seen.applied)), 2),
-            (phase(seen), 2),
+            (role_code(seen), 2),
             (me.promisers >> other & 1, 1),
             (1, 4),
         ]);

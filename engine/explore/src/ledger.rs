@@ -7,11 +7,11 @@ use synod_engine::message::Message;
 
 /// An acceptor's acceptance of a value (phase 2b).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct Cast {
+pub struct AcceptRecord {
     /// The slot.
     pub slot: u64,
     /// The acceptor.
-    pub voter: NodeId,
+    pub acceptor: NodeId,
     /// The ballot of the proposal.
     pub ballot: Ballot,
     /// A digest of the value.
@@ -23,9 +23,9 @@ pub struct Cast {
 
 /// The accepts, proposals and committed values so far.
 #[derive(Clone, Debug)]
-pub struct Ledger {
+pub struct ReferenceModel {
     nodes: u8,
-    casts: Vec<Cast>,
+    accepts: Vec<AcceptRecord>,
     proposed: Vec<(Ballot, u64, u64)>,
     taken: Vec<Option<u64>>,
 }
@@ -36,13 +36,13 @@ pub fn digest(bytes: &[u8]) -> u64 {
     xxhash_rust::xxh3::xxh3_64(bytes)
 }
 
-impl Ledger {
+impl ReferenceModel {
     /// Creates an empty model of a cluster with `nodes` replicas.
     #[must_use]
     pub const fn new(nodes: u8) -> Self {
         Self {
             nodes,
-            casts: Vec::new(),
+            accepts: Vec::new(),
             proposed: Vec::new(),
             taken: Vec::new(),
         }
@@ -53,13 +53,13 @@ impl Ledger {
     }
 
     /// Records an accept.
-    pub fn vote(&mut self, cast: Cast) {
-        self.casts.push(cast);
+    pub fn record_accept(&mut self, cast: AcceptRecord) {
+        self.accepts.push(cast);
     }
 
     /// Returns the digest of the value committed in `slot`, if any replica has committed one.
     #[must_use]
-    pub fn taken(&self, slot: u64) -> Option<u64> {
+    pub fn committed(&self, slot: u64) -> Option<u64> {
         *self.taken.get(usize::try_from(slot).ok()?)?
     }
 
@@ -73,7 +73,7 @@ impl Ledger {
     ///
     /// # Errors
     /// If no quorum accepted the value at one ballot, or a different value was committed earlier.
-    pub fn take(&mut self, node: NodeId, slot: u64, value: u64) -> Result<(), String> {
+    pub fn record_commit(&mut self, node: NodeId, slot: u64, value: u64) -> Result<(), String> {
         if !self.is_chosen(slot, Some(value)) {
             return Err(format!(
                 "agreement: {node} committed a value in slot {slot} that no quorum accepted"
@@ -93,9 +93,9 @@ impl Ledger {
 
     /// Returns whether every accept of `value` in `slot` has a ballot higher than `ballot`.
     #[must_use]
-    pub fn is_above(&self, ballot: Ballot, slot: u64, value: u64) -> bool {
-        let same = |cast: &&Cast| cast.slot == slot && cast.value == value;
-        self.casts
+    pub fn is_accepted_only_above(&self, ballot: Ballot, slot: u64, value: u64) -> bool {
+        let same = |cast: &&AcceptRecord| cast.slot == slot && cast.value == value;
+        self.accepts
             .iter()
             .filter(same)
             .all(|cast| cast.ballot > ballot)
@@ -105,10 +105,10 @@ impl Ledger {
     #[must_use]
     pub fn is_chosen(&self, slot: u64, value: Option<u64>) -> bool {
         let casts = || {
-            let same = move |cast: &&Cast| {
+            let same = move |cast: &&AcceptRecord| {
                 cast.slot == slot && value.is_none_or(|value| cast.value == value)
             };
-            self.casts.iter().filter(same)
+            self.accepts.iter().filter(same)
         };
         casts().any(|cast| {
             let same =
@@ -142,11 +142,12 @@ impl Ledger {
             };
         }
         self.proposed.push((ballot, slot, value));
-        let lower = |cast: &&Cast| cast.slot == slot && cast.ballot < ballot && cast.value != value;
-        for other in self.casts.iter().filter(lower) {
+        let lower =
+            |cast: &&AcceptRecord| cast.slot == slot && cast.ballot < ballot && cast.value != value;
+        for other in self.accepts.iter().filter(lower) {
             let can = |node: &NodeId| {
-                let voted = self.casts.iter().any(|cast| {
-                    (cast.slot, cast.voter, cast.ballot) == (slot, *node, other.ballot)
+                let voted = self.accepts.iter().any(|cast| {
+                    (cast.slot, cast.acceptor, cast.ballot) == (slot, *node, other.ballot)
                 });
                 voted || promised(*node) <= other.ballot
             };
@@ -166,7 +167,7 @@ impl Ledger {
     /// # Errors
     /// If the message omits one of the sender's accepts, acknowledges an accept that did not
     /// happen, or reports a slot or value as chosen that is not.
-    pub fn says(&self, sender: NodeId, message: &Message) -> Result<(), String> {
+    pub fn check_message(&self, sender: NodeId, message: &Message) -> Result<(), String> {
         match message {
             Message::Promise {
                 ballot,
@@ -176,10 +177,10 @@ impl Ledger {
                 chosen_below,
             } => {
                 for vote in votes.iter().filter(|vote| vote.chosen) {
-                    self.teaches(sender, vote.slot.0, &vote.value.0)?;
+                    self.check_chosen_value(sender, vote.slot.0, &vote.value.0)?;
                 }
                 let page = from.0..next.map_or(u64::MAX, |next| next.0);
-                let is_reported = |cast: &&Cast| {
+                let is_reported = |cast: &&AcceptRecord| {
                     votes.iter().any(|vote| {
                         vote.slot.0 == cast.slot
                             && (vote.chosen
@@ -188,14 +189,14 @@ impl Ledger {
                                     && digest(&vote.value.0) == cast.value))
                     })
                 };
-                let must_report = |cast: &&Cast| {
-                    cast.voter == sender
+                let must_report = |cast: &&AcceptRecord| {
+                    cast.acceptor == sender
                         && !cast.lost
                         && cast.ballot < *ballot
                         && page.contains(&cast.slot)
                 };
                 match self
-                    .casts
+                    .accepts
                     .iter()
                     .filter(must_report)
                     .find(|cast| !is_reported(cast))
@@ -205,13 +206,13 @@ impl Ledger {
                          at ballot {}",
                         cast.slot, cast.ballot
                     )),
-                    None => self.all_chosen(sender, *chosen_below),
+                    None => self.check_commit_index(sender, *chosen_below),
                 }
             }
             Message::Accepted { ballot, slots } => {
                 let voted = |slot: &Slot| {
-                    self.casts.iter().any(|cast| {
-                        (cast.slot, cast.voter, cast.ballot) == (slot.0, sender, *ballot)
+                    self.accepts.iter().any(|cast| {
+                        (cast.slot, cast.acceptor, cast.ballot) == (slot.0, sender, *ballot)
                     })
                 };
                 match slots.iter().find(|slot| !voted(slot)) {
@@ -225,7 +226,7 @@ impl Ledger {
             Message::Accept { chosen_below, .. }
             | Message::Heartbeat { chosen_below, .. }
             | Message::HeartbeatReply { chosen_below, .. } => {
-                self.all_chosen(sender, *chosen_below)
+                self.check_commit_index(sender, *chosen_below)
             }
             Message::CatchUpReply {
                 from,
@@ -233,15 +234,15 @@ impl Ledger {
                 chosen_below,
             } => {
                 for (slot, value) in (from.0..).zip(values) {
-                    self.teaches(sender, slot, &value.0)?;
+                    self.check_chosen_value(sender, slot, &value.0)?;
                 }
-                self.all_chosen(sender, *chosen_below)
+                self.check_commit_index(sender, *chosen_below)
             }
             _ => Ok(()),
         }
     }
 
-    fn teaches(&self, sender: NodeId, slot: u64, value: &[u8]) -> Result<(), String> {
+    fn check_chosen_value(&self, sender: NodeId, slot: u64, value: &[u8]) -> Result<(), String> {
         if self.is_chosen(slot, Some(digest(value))) {
             return Ok(());
         }
@@ -250,7 +251,7 @@ impl Ledger {
         ))
     }
 
-    fn all_chosen(&self, sender: NodeId, below: Slot) -> Result<(), String> {
+    fn check_commit_index(&self, sender: NodeId, below: Slot) -> Result<(), String> {
         match (0..below.0).find(|slot| !self.is_chosen(*slot, None)) {
             Some(slot) => Err(format!(
                 "claim: {sender} reports slot {slot} as chosen, but it is not"
@@ -272,12 +273,12 @@ mod tests {
     }
 
     /// Returns a model in which three of five replicas accepted 7 in slot 0 at ballot 1.
-    fn chosen() -> Ledger {
-        let mut ledger = Ledger::new(5);
+    fn chosen() -> ReferenceModel {
+        let mut ledger = ReferenceModel::new(5);
         for voter in 0..3 {
-            ledger.vote(Cast {
+            ledger.record_accept(AcceptRecord {
                 slot: 0,
-                voter: NodeId(voter),
+                acceptor: NodeId(voter),
                 ballot: ballot(1, 0),
                 value: 7,
                 lost: false,
@@ -289,10 +290,13 @@ mod tests {
     #[test]
     fn commit_without_a_quorum_is_rejected() {
         let mut ledger = chosen();
-        assert_eq!(ledger.take(NodeId(4), 0, 7), Ok(()));
-        assert!(ledger.take(NodeId(4), 0, 8).is_err());
-        assert!(ledger.take(NodeId(4), 1, 7).is_err());
-        assert!(ledger.is_above(ballot(0, 4), 0, 7) && !ledger.is_above(ballot(1, 0), 0, 7));
+        assert_eq!(ledger.record_commit(NodeId(4), 0, 7), Ok(()));
+        assert!(ledger.record_commit(NodeId(4), 0, 8).is_err());
+        assert!(ledger.record_commit(NodeId(4), 1, 7).is_err());
+        assert!(
+            ledger.is_accepted_only_above(ballot(0, 4), 0, 7)
+                && !ledger.is_accepted_only_above(ballot(1, 0), 0, 7)
+        );
     }
 
     #[test]
@@ -301,8 +305,8 @@ mod tests {
         let promised = |_: NodeId| ballot(2, 0);
         assert_eq!(ledger.propose(ballot(2, 0), 0, 7, promised), Ok(()));
         assert!(ledger.propose(ballot(2, 1), 0, 8, promised).is_err());
-        let mut few = Ledger::new(5);
-        few.casts = chosen().casts[..2].to_vec();
+        let mut few = ReferenceModel::new(5);
+        few.accepts = chosen().accepts[..2].to_vec();
         assert_eq!(few.propose(ballot(2, 0), 0, 8, promised), Ok(()));
         assert!(
             few.propose(ballot(2, 1), 0, 8, |_| ballot(1, 0)).is_err(),
@@ -320,10 +324,17 @@ mod tests {
             next,
             chosen_below: Slot(0),
         };
-        assert!(ledger.says(NodeId(0), &promise(vec![], None)).is_err());
-        assert_eq!(ledger.says(NodeId(3), &promise(vec![], None)), Ok(()));
+        assert!(
+            ledger
+                .check_message(NodeId(0), &promise(vec![], None))
+                .is_err()
+        );
         assert_eq!(
-            ledger.says(NodeId(0), &promise(vec![], Some(Slot(0)))),
+            ledger.check_message(NodeId(3), &promise(vec![], None)),
+            Ok(())
+        );
+        assert_eq!(
+            ledger.check_message(NodeId(0), &promise(vec![], Some(Slot(0)))),
             Ok(())
         );
         let beat = |below| Message::Heartbeat {
@@ -332,7 +343,7 @@ mod tests {
             chosen_below: Slot(below),
             reported_below: Slot(0),
         };
-        assert_eq!(ledger.says(NodeId(0), &beat(1)), Ok(()));
-        assert!(ledger.says(NodeId(0), &beat(2)).is_err());
+        assert_eq!(ledger.check_message(NodeId(0), &beat(1)), Ok(()));
+        assert!(ledger.check_message(NodeId(0), &beat(2)).is_err());
     }
 }

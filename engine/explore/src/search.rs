@@ -12,17 +12,17 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
 use synod_engine::ids::NodeId;
 
-use crate::broken::judged;
-use crate::cluster::{Action, Cluster, Setup};
-use crate::features::{FEATURES, Feature, features};
-use crate::mood::{Dice, Mood};
+use crate::broken::catch_violation;
+use crate::cluster::{Action, Cluster, ClusterConfig};
+use crate::features::{FEATURE_BUCKETS, Feature, features};
+use crate::mood::{ActionWeights, SearchRng};
 
 /// How a search chooses the states from which it resumes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Strategy {
     /// Random walks from the initial state, with no archive. The weights change every 40 steps.
     Walk,
-    /// An archive keyed by one hash of all features of a state, with [`FEATURES`] buckets.
+    /// An archive keyed by one hash of all features of a state, with [`FEATURE_BUCKETS`] buckets.
     Whole,
     /// An archive keyed by the features of single replicas and of pairs.
     Local,
@@ -30,48 +30,48 @@ pub enum Strategy {
 
 /// A violation and the schedule that leads to it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Found {
+pub struct Counterexample {
     /// The description of the violation.
-    pub what: String,
+    pub violation: String,
     /// The schedule, from the initial state.
     pub actions: Vec<Action>,
 }
 
 /// A schedule as a linked list from its last action backwards, so that states share prefixes.
 #[derive(Debug)]
-struct Way {
+struct ScheduleNode {
     action: Action,
     before: Option<Arc<Self>>,
 }
 
 /// An archived state.
 #[derive(Debug)]
-struct Kept {
+struct ArchivedState {
     cluster: Cluster,
-    way: Option<Arc<Way>>,
+    way: Option<Arc<ScheduleNode>>,
     feature: Feature,
     picked: u32,
 }
 
 /// The maximum number of client requests in an archived state. Bugs tend to need only a few.
-const ASKED_MAX: u64 = 4;
+const MAX_REQUESTS: u64 = 4;
 /// The highest ballot round in an archived state.
-const ROUND_MAX: u64 = 4;
+const MAX_ROUND: u64 = 4;
 /// The capacity of the archive. Local features fill a few thousand entries.
-const KEPT_MAX: usize = 10_000;
+const MAX_ARCHIVED: usize = 10_000;
 /// The number of steps in one random walk.
-const WALK: u32 = 400;
+const WALK_STEPS: u32 = 400;
 
 /// A search in progress. Its result depends only on its arguments and the number of steps.
 #[derive(Debug)]
 pub struct Search {
-    rng: Dice,
-    setup: Arc<Setup>,
+    rng: SearchRng,
+    setup: Arc<ClusterConfig>,
     strategy: Strategy,
     /// One more than the number of times each feature has been seen.
-    times: Vec<u32>,
-    kept: Vec<Kept>,
-    places: BTreeMap<u32, usize>,
+    feature_counts: Vec<u32>,
+    archive: Vec<ArchivedState>,
+    archive_index: BTreeMap<u32, usize>,
     classes: Vec<Vec<usize>>,
     class_of: BTreeMap<u32, usize>,
     steps: u64,
@@ -80,21 +80,21 @@ pub struct Search {
 impl Search {
     /// Creates a search whose archive holds only the initial state.
     #[must_use]
-    pub fn new(setup: Setup, strategy: Strategy, seed: u64) -> Self {
+    pub fn new(setup: ClusterConfig, strategy: Strategy, seed: u64) -> Self {
         let setup = Arc::new(setup);
         let beginning = Feature { class: 0, index: 0 };
         let mut search = Self {
-            rng: Dice(ChaCha8Rng::seed_from_u64(seed)),
+            rng: SearchRng(ChaCha8Rng::seed_from_u64(seed)),
             strategy,
-            times: vec![1; FEATURES],
-            kept: Vec::new(),
-            places: BTreeMap::new(),
+            feature_counts: vec![1; FEATURE_BUCKETS],
+            archive: Vec::new(),
+            archive_index: BTreeMap::new(),
             classes: Vec::new(),
             class_of: BTreeMap::new(),
             steps: 0,
             setup: setup.clone(),
         };
-        search.keep(&Cluster::new(setup), None, beginning);
+        search.archive_state(&Cluster::new(setup), None, beginning);
         search
     }
 
@@ -105,10 +105,10 @@ impl Search {
     }
 
     /// Searches for `steps` more steps, rounded up to a whole episode. Returns the first violation.
-    pub fn run(&mut self, steps: u64) -> Option<Found> {
+    pub fn run(&mut self, steps: u64) -> Option<Counterexample> {
         let until = self.steps.saturating_add(steps);
         while self.steps < until {
-            if let Some(found) = self.excursion() {
+            if let Some(found) = self.run_episode() {
                 return Some(found);
             }
         }
@@ -116,14 +116,14 @@ impl Search {
     }
 
     /// Runs one episode from a rarely visited state.
-    fn excursion(&mut self) -> Option<Found> {
+    fn run_episode(&mut self) -> Option<Counterexample> {
         let from = self.pick();
-        self.kept[from].picked += 1;
-        let mut cluster = self.kept[from].cluster.clone();
-        let mut way = self.kept[from].way.clone();
-        let mut mood = Mood::draw(self.setup.nodes, &mut self.rng);
+        self.archive[from].picked += 1;
+        let mut cluster = self.archive[from].cluster.clone();
+        let mut way = self.archive[from].way.clone();
+        let mut mood = ActionWeights::draw(self.setup.nodes, &mut self.rng);
         let length = if self.strategy == Strategy::Walk {
-            WALK
+            WALK_STEPS
         } else {
             8 + u32::try_from(self.rng.below(60)).unwrap_or(0)
         };
@@ -131,14 +131,14 @@ impl Search {
         for step in 1..=length {
             let action = mood.choose(&cluster, &mut self.rng);
             self.steps += 1;
-            way = Some(Arc::new(Way {
+            way = Some(Arc::new(ScheduleNode {
                 action,
                 before: way,
             }));
-            let node = match step_of(&mut cluster, action) {
+            let node = match checked_step(&mut cluster, action) {
                 Err(what) => {
-                    return Some(Found {
-                        what,
+                    return Some(Counterexample {
+                        violation: what,
                         actions: actions(way.as_ref()),
                     });
                 }
@@ -146,7 +146,7 @@ impl Search {
             };
             if self.strategy == Strategy::Walk {
                 if step % 40 == 0 {
-                    mood = Mood::draw(self.setup.nodes, &mut self.rng);
+                    mood = ActionWeights::draw(self.setup.nodes, &mut self.rng);
                 }
                 continue;
             }
@@ -162,7 +162,7 @@ impl Search {
                 merge(&mut fresh);
             }
             if let Some(feature) = self.rarest(&fresh) {
-                self.keep(&cluster, way.clone(), feature);
+                self.archive_state(&cluster, way.clone(), feature);
             }
         }
         None
@@ -173,7 +173,7 @@ impl Search {
     fn rarest(&mut self, fresh: &[Feature]) -> Option<Feature> {
         let mut rarest: Option<(u32, Feature)> = None;
         for feature in fresh {
-            let times = &mut self.times[feature.index as usize];
+            let times = &mut self.feature_counts[feature.index as usize];
             let seen = *times;
             *times = times.saturating_add(1);
             if seen.is_power_of_two() && seen <= 64 && rarest.is_none_or(|(least, _)| seen < least)
@@ -192,8 +192,8 @@ impl Search {
         for _ in 0..8 {
             let other = self.rng.pick(class);
             let cost = |at: usize| {
-                let kept: &Kept = &self.kept[at];
-                4 * kept.picked + self.times[kept.feature.index as usize]
+                let kept: &ArchivedState = &self.archive[at];
+                4 * kept.picked + self.feature_counts[kept.feature.index as usize]
             };
             if cost(other) < cost(best) {
                 best = other;
@@ -202,31 +202,36 @@ impl Search {
         best
     }
 
-    fn keep(&mut self, cluster: &Cluster, way: Option<Arc<Way>>, feature: Feature) {
+    fn archive_state(
+        &mut self,
+        cluster: &Cluster,
+        way: Option<Arc<ScheduleNode>>,
+        feature: Feature,
+    ) {
         let (asked, round) = cluster.size();
-        if asked > ASKED_MAX || round > ROUND_MAX {
+        if asked > MAX_REQUESTS || round > MAX_ROUND {
             return;
         }
-        let place = self.places.get(&feature.index).copied();
-        let kept = Kept {
+        let place = self.archive_index.get(&feature.index).copied();
+        let kept = ArchivedState {
             cluster: cluster.clone(),
             way,
             feature,
-            picked: place.map_or(0, |at| self.kept[at].picked),
+            picked: place.map_or(0, |at| self.archive[at].picked),
         };
         if let Some(at) = place {
-            self.kept[at] = Kept {
-                feature: self.kept[at].feature,
+            self.archive[at] = ArchivedState {
+                feature: self.archive[at].feature,
                 ..kept
             };
             return;
         }
-        let at = self.kept.len();
-        if at == KEPT_MAX {
+        let at = self.archive.len();
+        if at == MAX_ARCHIVED {
             return;
         }
-        self.places.insert(feature.index, at);
-        self.kept.push(kept);
+        self.archive_index.insert(feature.index, at);
+        self.archive.push(kept);
         let next = self.classes.len();
         let class = *self.class_of.entry(feature.class).or_insert(next);
         if class == next {
@@ -252,12 +257,15 @@ fn merge(features: &mut Vec<Feature>) {
 ///
 /// # Errors
 /// The violation or the failed assertion.
-pub(crate) fn step_of(cluster: &mut Cluster, action: Action) -> Result<Option<NodeId>, String> {
-    judged(|| cluster.step(action))
+pub(crate) fn checked_step(
+    cluster: &mut Cluster,
+    action: Action,
+) -> Result<Option<NodeId>, String> {
+    catch_violation(|| cluster.step(action))
 }
 
 /// Returns the actions of a schedule in execution order.
-fn actions(mut way: Option<&Arc<Way>>) -> Vec<Action> {
+fn actions(mut way: Option<&Arc<ScheduleNode>>) -> Vec<Action> {
     let mut actions = Vec::new();
     while let Some(here) = way {
         actions.push(here.action);

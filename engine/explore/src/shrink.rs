@@ -6,14 +6,14 @@ use std::sync::Arc;
 use synod_engine::ids::NodeId;
 use synod_engine::message::Message;
 
-use crate::cluster::{Action, Cluster, Flight, Setup};
-use crate::search::{Found, step_of};
-use crate::sort::sort;
+use crate::cluster::{Action, Cluster, ClusterConfig, InFlightMessage};
+use crate::search::{Counterexample, checked_step};
+use crate::sort::message_kind;
 
 /// An action that identifies its message independently of unrelated messages in flight. It keeps
 /// its meaning when other actions are removed from the schedule.
 #[derive(Clone, Copy, Debug)]
-enum Named {
+enum StableAction {
     /// Delivers, duplicates or drops the message of this link and kind that has `older` such
     /// messages ahead of it.
     Message {
@@ -26,7 +26,7 @@ enum Named {
     Other(Action),
 }
 
-impl Named {
+impl StableAction {
     /// Converts an action that is about to be performed on `cluster`.
     fn of(cluster: &Cluster, action: Action) -> Self {
         let (at, fate): (usize, fn(usize) -> Action) = match action {
@@ -35,10 +35,11 @@ impl Named {
             Action::Drop(at) => (at, Action::Drop),
             other => return Self::Other(other),
         };
-        let flight = &cluster.flights[at];
-        let name = |flight: &Flight| (flight.from, flight.to, sort(&flight.message));
+        let flight = &cluster.in_flight[at];
+        let name =
+            |flight: &InFlightMessage| (flight.from, flight.to, message_kind(&flight.message));
         let (from, to, sort) = name(flight);
-        let older = cluster.flights[..at].iter();
+        let older = cluster.in_flight[..at].iter();
         let older = older.filter(|other| name(other) == (from, to, sort));
         Self::Message {
             from,
@@ -50,7 +51,7 @@ impl Named {
     }
 
     /// Returns the action on `cluster`, or `None` if the message is not in flight.
-    fn here(self, cluster: &Cluster) -> Option<Action> {
+    fn resolve(self, cluster: &Cluster) -> Option<Action> {
         match self {
             Self::Other(action) => Some(action),
             Self::Message {
@@ -60,8 +61,8 @@ impl Named {
                 older,
                 fate,
             } => {
-                let mut alike = cluster.flights.iter().enumerate().filter(|(_, flight)| {
-                    (flight.from, flight.to, sort(&flight.message)) == (from, to, of)
+                let mut alike = cluster.in_flight.iter().enumerate().filter(|(_, flight)| {
+                    (flight.from, flight.to, message_kind(&flight.message)) == (from, to, of)
                 });
                 alike.nth(older).map(|(at, _)| fate(at))
             }
@@ -73,7 +74,7 @@ impl Named {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Event {
     /// A message was delivered.
-    Heard {
+    Delivered {
         /// The sender.
         from: NodeId,
         /// The recipient.
@@ -82,23 +83,23 @@ pub enum Event {
         message: Arc<Message>,
     },
     /// Any other action.
-    Did(Action),
+    Other(Action),
 }
 
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Heard { from, to, message } => {
+            Self::Delivered { from, to, message } => {
                 write!(f, "{to} receives from {from}: {message:?}")
             }
-            Self::Did(Action::Deadline(node)) => write!(f, "{node}'s timer fires"),
-            Self::Did(Action::Ask(node)) => write!(f, "{node} receives a command"),
-            Self::Did(Action::Read(node)) => write!(f, "{node} receives a read"),
-            Self::Did(Action::Promised(node)) => write!(f, "{node} persists its promise"),
-            Self::Did(Action::Logged(node)) => write!(f, "{node} persists its log"),
-            Self::Did(Action::LoggedOne(node)) => write!(f, "{node} persists one log record"),
-            Self::Did(Action::Drop(_)) => write!(f, "a message is lost"),
-            Self::Did(other) => write!(f, "{other:?}"),
+            Self::Other(Action::Deadline(node)) => write!(f, "{node}'s timer fires"),
+            Self::Other(Action::Command(node)) => write!(f, "{node} receives a command"),
+            Self::Other(Action::Read(node)) => write!(f, "{node} receives a read"),
+            Self::Other(Action::SyncPromise(node)) => write!(f, "{node} persists its promise"),
+            Self::Other(Action::SyncLog(node)) => write!(f, "{node} persists its log"),
+            Self::Other(Action::SyncOneRecord(node)) => write!(f, "{node} persists one log record"),
+            Self::Other(Action::Drop(_)) => write!(f, "a message is lost"),
+            Self::Other(other) => write!(f, "{other:?}"),
         }
     }
 }
@@ -115,20 +116,20 @@ pub struct Outcome {
 
 /// Replays a schedule from the initial state, stopping at the first violation.
 #[must_use]
-pub fn replay(setup: &Setup, actions: &[Action]) -> Outcome {
+pub fn replay(setup: &ClusterConfig, actions: &[Action]) -> Outcome {
     let names: Vec<Step> = actions.iter().map(|action| Step::Exact(*action)).collect();
-    again(setup, &names).0
+    run_steps(setup, &names).0
 }
 
 #[derive(Clone, Copy)]
 enum Step {
     Exact(Action),
-    Named(Named),
+    Named(StableAction),
 }
 
 /// Runs the steps, skipping those whose message is not in flight. Also returns the performed steps
-/// as [`Named`] actions.
-fn again(setup: &Setup, steps: &[Step]) -> (Outcome, Vec<Named>) {
+/// as [`StableAction`] actions.
+fn run_steps(setup: &ClusterConfig, steps: &[Step]) -> (Outcome, Vec<StableAction>) {
     let mut cluster = Cluster::new(Arc::new(setup.clone()));
     let mut outcome = Outcome {
         broken: None,
@@ -139,25 +140,25 @@ fn again(setup: &Setup, steps: &[Step]) -> (Outcome, Vec<Named>) {
     for step in steps {
         let action = match step {
             Step::Exact(action) => Some(*action),
-            Step::Named(name) => name.here(&cluster),
+            Step::Named(name) => name.resolve(&cluster),
         };
         let Some(action) = action else {
             continue;
         };
         outcome.done.push(action);
-        names.push(Named::of(&cluster, action));
+        names.push(StableAction::of(&cluster, action));
         outcome.events.push(match action {
             Action::Deliver(at) | Action::DeliverCopy(at) => {
-                let flight = &cluster.flights[at];
-                Event::Heard {
+                let flight = &cluster.in_flight[at];
+                Event::Delivered {
                     from: flight.from,
                     to: flight.to,
                     message: flight.message.clone(),
                 }
             }
-            other => Event::Did(other),
+            other => Event::Other(other),
         });
-        if let Err(what) = step_of(&mut cluster, action) {
+        if let Err(what) = checked_step(&mut cluster, action) {
             outcome.broken = Some(what);
             break;
         }
@@ -168,14 +169,14 @@ fn again(setup: &Setup, steps: &[Step]) -> (Outcome, Vec<Named>) {
 /// Removes actions from a failing schedule while it still causes the same kind of violation. Uses
 /// delta debugging (Zeller and Hildebrandt, 2002), down to single actions.
 #[must_use]
-pub fn shrink(setup: &Setup, found: &Found) -> Found {
-    let same = |what: &str| kind(what) == kind(&found.what);
+pub fn shrink(setup: &ClusterConfig, found: &Counterexample) -> Counterexample {
+    let same = |what: &str| kind(what) == kind(&found.violation);
     let exact: Vec<Step> = found
         .actions
         .iter()
         .map(|action| Step::Exact(*action))
         .collect();
-    let mut best = again(setup, &exact);
+    let mut best = run_steps(setup, &exact);
     let mut chunk = best.1.len().max(2) / 2;
     loop {
         let mut smaller = false;
@@ -184,7 +185,7 @@ pub fn shrink(setup: &Setup, found: &Found) -> Found {
             let rest = best.1.iter().enumerate();
             let rest = rest.filter(|(place, _)| !(at..at + chunk).contains(place));
             let rest: Vec<Step> = rest.map(|(_, name)| Step::Named(*name)).collect();
-            let next = again(setup, &rest);
+            let next = run_steps(setup, &rest);
             if next.0.broken.as_deref().is_some_and(same) {
                 (best, smaller) = (next, true);
             } else {
@@ -196,8 +197,8 @@ pub fn shrink(setup: &Setup, found: &Found) -> Found {
         }
         chunk = chunk.div_ceil(2);
     }
-    Found {
-        what: best.0.broken.unwrap_or_else(|| found.what.clone()),
+    Counterexample {
+        violation: best.0.broken.unwrap_or_else(|| found.violation.clone()),
         actions: best.0.done,
     }
 }

@@ -3,11 +3,11 @@
 use synod_engine::message::Message;
 
 /// The number of message kinds.
-pub const SORTS: usize = 17;
+pub const MESSAGE_KINDS: usize = 17;
 
-/// Returns the kind of a message, as an index less than [`SORTS`].
+/// Returns the kind of a message, as an index less than [`MESSAGE_KINDS`].
 #[must_use]
-pub fn sort(message: &Message) -> usize {
+pub fn message_kind(message: &Message) -> usize {
     match message {
         Message::Canvass { .. } => 0,
         Message::CanvassReply { granted: false, .. } => 1,
@@ -42,37 +42,37 @@ pub const CATCH_UP_REPLY: usize = 16;
 
 /// Returns the category of a message, or `None` if coverage features ignore the message.
 #[must_use]
-pub fn matter(message: &Message) -> Option<Matter> {
+pub fn category(message: &Message) -> Option<MessageCategory> {
     match message {
-        Message::Prepare { .. } => Some(Matter::Prepare),
-        Message::Promise { .. } => Some(Matter::Promise),
-        Message::Accept { .. } | Message::Heartbeat { .. } => Some(Matter::Lead),
-        Message::Accepted { .. } => Some(Matter::Vote),
-        Message::CatchUpReply { .. } => Some(Matter::Teach),
+        Message::Prepare { .. } => Some(MessageCategory::Prepare),
+        Message::Promise { .. } => Some(MessageCategory::Promise),
+        Message::Accept { .. } | Message::Heartbeat { .. } => Some(MessageCategory::FromLeader),
+        Message::Accepted { .. } => Some(MessageCategory::Accepted),
+        Message::CatchUpReply { .. } => Some(MessageCategory::CatchUpReply),
         _ => None,
     }
 }
 
 /// A coarse message category, used in coverage features.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Matter {
+pub enum MessageCategory {
     /// A prepare (phase 1a).
     Prepare,
     /// A promise (phase 1b).
     Promise,
     /// A proposal (phase 2a) or a heartbeat.
-    Lead,
+    FromLeader,
     /// The acknowledgement of a proposal (phase 2b).
-    Vote,
+    Accepted,
     /// A catch-up reply.
-    Teach,
+    CatchUpReply,
 }
 
 /// Returns whether a message has little effect. Such messages are dropped first when the network is
 /// full.
 #[must_use]
-pub fn is_idle(message: &Message) -> bool {
-    matches!(sort(message), 0..=2 | 11 | 13 | 14 | CATCH_UP)
+pub fn is_low_priority(message: &Message) -> bool {
+    matches!(message_kind(message), 0..=2 | 11 | 13 | 14 | CATCH_UP)
 }
 
 /// Returns whether `old` carries no information beyond `new`, so that `new` can replace it.

@@ -1,16 +1,16 @@
 //! The randomised search finds injected bugs within a step budget, and finds nothing without them.
 
 use synod_engine::bugs::Bug;
-use synod_explore::cluster::Setup;
+use synod_explore::cluster::ClusterConfig;
 use synod_explore::search::{Search, Strategy};
 use synod_explore::shrink::{replay, shrink};
 
-fn setup(bug: Option<Bug>, contracts: bool) -> Setup {
-    Setup {
+fn setup(bug: Option<Bug>, contracts: bool) -> ClusterConfig {
+    ClusterConfig {
         nodes: 5,
         window: 4,
         message_bytes: 100,
-        contracts,
+        assertions: contracts,
         bug,
     }
 }
@@ -32,11 +32,15 @@ fn injected_bugs_are_found_shrunk_and_replayed() {
             (0..8).find_map(|seed| Search::new(setup.clone(), Strategy::Local, seed).run(STEPS));
         let found = found.unwrap_or_else(|| panic!("{bug:?} was not found"));
         let outcome = replay(&setup, &found.actions);
-        assert_eq!(outcome.broken.as_deref(), Some(&*found.what), "{bug:?}");
+        assert_eq!(
+            outcome.broken.as_deref(),
+            Some(&*found.violation),
+            "{bug:?}"
+        );
         let few = shrink(&setup, &found);
         assert!(few.actions.len() < found.actions.len(), "{bug:?}");
         let outcome = replay(&setup, &few.actions);
-        assert_eq!(outcome.broken, Some(few.what), "{bug:?}");
+        assert_eq!(outcome.broken, Some(few.violation), "{bug:?}");
         assert_eq!(outcome.events.len(), few.actions.len());
     }
 }

@@ -4,17 +4,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use synod_engine::bugs::Bug;
-use synod_explore::worlds::bounds::{Bounds, Judges, Plan, Reductions, World};
+use synod_explore::worlds::bounds::{Bounds, CheckDepth, Reductions, SearchConfig, World};
 use synod_explore::worlds::way::replay;
-use synod_explore::worlds::{Broken, Counts, End, Taken, search, taken};
+use synod_explore::worlds::{
+    CommittedValues, Counterexample, Counts, SearchEnd, reachable_commits, search,
+};
 
-const fn plan(bounds: Bounds) -> Plan {
-    Plan {
+const fn plan(bounds: Bounds) -> SearchConfig {
+    SearchConfig {
         bounds,
-        judges: Judges::Contracts,
+        checks: CheckDepth::Assertions,
         bug: None,
         reductions: Reductions::ALL,
-        bytes_max: 1 << 30,
+        max_bytes: 1 << 30,
     }
 }
 
@@ -31,7 +33,7 @@ fn correct_engine_passes_exhaustive_search() {
     let restart = with_a_restart();
     let pages = Bounds {
         message_bytes: 1,
-        beats: 1,
+        heartbeats: 1,
         ..Bounds::new(3, 1, 2)
     };
     let read = Bounds {
@@ -47,7 +49,7 @@ fn correct_engine_passes_exhaustive_search() {
         (read, 1_000),
     ] {
         let (end, counts) = search(plan(bounds), &mut |_| true);
-        assert!(matches!(end, End::Complete), "{bounds}: {end:?}");
+        assert!(matches!(end, SearchEnd::Complete), "{bounds}: {end:?}");
         assert!(counts.states >= least, "{bounds}: {counts:?}");
     }
 }
@@ -59,20 +61,20 @@ fn search_is_deterministic_and_stops_at_its_limits() {
     let large = plan(Bounds::new(3, 3, 2));
     let cut = |keep_going: &mut dyn FnMut(&Counts) -> bool| search(large, keep_going);
     let (end, counts) = cut(&mut |counts| counts.states < 100_000);
-    assert!(matches!(end, End::Told) && counts.states >= 100_000);
-    let small = Plan {
-        bytes_max: 4 << 20,
+    assert!(matches!(end, SearchEnd::Stopped) && counts.states >= 100_000);
+    let small = SearchConfig {
+        max_bytes: 4 << 20,
         ..large
     };
     let (end, counts) = search(small, &mut |_| true);
-    assert!(matches!(end, End::Memory) && counts.bytes >= 4 << 20);
+    assert!(matches!(end, SearchEnd::MemoryLimit) && counts.bytes >= 4 << 20);
 }
 
 /// The committed slots of each node, with values numbered in order of first appearance.
 type Shape = [Vec<(u64, usize)>; 3];
 
 /// Returns the reachable combinations of committed values, up to renaming of replicas and values.
-fn shapes(plan: Plan) -> BTreeSet<Shape> {
+fn shapes(plan: SearchConfig) -> BTreeSet<Shape> {
     const ORDERS: [[usize; 3]; 6] = [
         [0, 1, 2],
         [0, 2, 1],
@@ -81,7 +83,7 @@ fn shapes(plan: Plan) -> BTreeSet<Shape> {
         [2, 0, 1],
         [2, 1, 0],
     ];
-    let shape = |taken: &Taken, order: [usize; 3]| {
+    let shape = |taken: &CommittedValues, order: [usize; 3]| {
         let mut names = BTreeMap::new();
         let mut node = |at: usize| {
             let mut slots = Vec::new();
@@ -93,8 +95,8 @@ fn shapes(plan: Plan) -> BTreeSet<Shape> {
         };
         order.map(&mut node)
     };
-    let least = |taken: &Taken| ORDERS.map(|order| shape(taken, order)).into_iter().min();
-    taken(plan).iter().filter_map(least).collect()
+    let least = |taken: &CommittedValues| ORDERS.map(|order| shape(taken, order)).into_iter().min();
+    reachable_commits(plan).iter().filter_map(least).collect()
 }
 
 #[test]
@@ -102,24 +104,27 @@ fn reductions_preserve_the_reachable_commits() {
     const ALL: Reductions = Reductions::ALL;
     let each = [
         Reductions {
-            candidates: false,
+            symmetry: false,
             ..ALL
         },
         Reductions {
-            durable: false,
-            ..ALL
-        },
-        Reductions { idle: false, ..ALL },
-        Reductions {
-            answers: false,
+            instant_sync: false,
             ..ALL
         },
         Reductions {
-            spent: false,
+            omit_no_ops: false,
+            ..ALL
+        },
+        Reductions {
+            instant_replies: false,
+            ..ALL
+        },
+        Reductions {
+            discard_obsolete: false,
             ..ALL
         },
     ];
-    let without = |bounds, reductions| Plan {
+    let without = |bounds, reductions| SearchConfig {
         reductions,
         ..plan(bounds)
     };
@@ -133,7 +138,7 @@ fn reductions_preserve_the_reachable_commits() {
     // With pre-vote messages, one campaign has as many states as two campaigns without them.
     let still = Bounds::new(3, 1, 2);
     let canvass = Reductions {
-        canvass: false,
+        instant_pre_vote: false,
         ..ALL
     };
     let all = shapes(plan(still));
@@ -142,20 +147,25 @@ fn reductions_preserve_the_reachable_commits() {
 }
 
 /// Finds `bug` and checks that its trace replays. Returns the violation and the number of states.
-fn found(bug: Bug, judges: Judges, bounds: Bounds, reductions: Reductions) -> (Broken, u64) {
-    let plan = Plan {
-        judges,
+fn found(
+    bug: Bug,
+    judges: CheckDepth,
+    bounds: Bounds,
+    reductions: Reductions,
+) -> (Counterexample, u64) {
+    let plan = SearchConfig {
+        checks: judges,
         bug: Some(bug),
         reductions,
         ..plan(bounds)
     };
     let (end, counts) = search(plan, &mut |counts| counts.states < 4_000_000);
-    let End::Broken(broken) = end else {
+    let SearchEnd::Violation(broken) = end else {
         panic!("{bug:?} by {judges:?}: {end:?}, {counts:?}");
     };
     assert_eq!(
-        replay(&plan, &broken.way),
-        Ok(Some(broken.what.clone())),
+        replay(&plan, &broken.trace),
+        Ok(Some(broken.violation.clone())),
         "{bug:?}"
     );
     (broken, counts.states)
@@ -169,7 +179,7 @@ fn world(name: &str) -> Bounds {
 fn injected_bugs_violate_agreement_within_the_bounds() {
     let two = Bounds::new(3, 2, 2);
     let pages = Bounds {
-        asks_each: 2,
+        commands_per_replica: 2,
         message_bytes: 1,
         ..Bounds::new(3, 2, 3)
     };
@@ -191,11 +201,15 @@ fn injected_bugs_violate_agreement_within_the_bounds() {
         (Bug::PromiseBeforeFsync, restart),
         (Bug::HardstateFileUnsynced, restart),
     ] {
-        let (alone, states) = found(bug, Judges::Agreement, bounds, Reductions::ALL);
-        assert!(alone.what.starts_with("agreement: "), "{}", alone.what);
-        let (sooner, fewer) = found(bug, Judges::Ledger, bounds, Reductions::ALL);
+        let (alone, states) = found(bug, CheckDepth::Agreement, bounds, Reductions::ALL);
         assert!(
-            sooner.way.len() < alone.way.len() && fewer < states,
+            alone.violation.starts_with("agreement: "),
+            "{}",
+            alone.violation
+        );
+        let (sooner, fewer) = found(bug, CheckDepth::ReferenceModel, bounds, Reductions::ALL);
+        assert!(
+            sooner.trace.len() < alone.trace.len() && fewer < states,
             "{bug:?}"
         );
     }
@@ -206,40 +220,62 @@ fn bugs_that_need_five_replicas_or_stronger_checks_are_found() {
     let (two, five) = (Bounds::new(3, 2, 2), Bounds::new(5, 2, 1));
     let damaged = Bounds {
         restarts: 1,
-        damages: 1,
+        corruptions: 1,
         ..two
     };
     for (bug, judges, bounds, kind) in [
-        (Bug::CommitOverHole, Judges::Ledger, two, "claim: "),
+        (
+            Bug::CommitOverHole,
+            CheckDepth::ReferenceModel,
+            two,
+            "claim: ",
+        ),
         (
             Bug::CommitAppliesStaleBallotEntry,
-            Judges::Ledger,
-            Bounds { beats: 1, ..two },
+            CheckDepth::ReferenceModel,
+            Bounds {
+                heartbeats: 1,
+                ..two
+            },
             "agreement: ",
         ),
-        (Bug::ReplyBeforeQuorum, Judges::Ledger, five, "agreement: "),
-        (Bug::LostVotesAreNone, Judges::Ledger, damaged, "safety: "),
+        (
+            Bug::ReplyBeforeQuorum,
+            CheckDepth::ReferenceModel,
+            five,
+            "agreement: ",
+        ),
+        (
+            Bug::LostVotesAreNone,
+            CheckDepth::ReferenceModel,
+            damaged,
+            "safety: ",
+        ),
         (
             Bug::RepairedByTheSameLeader,
-            Judges::Ledger,
+            CheckDepth::ReferenceModel,
             damaged,
             "safety: ",
         ),
         (
             Bug::PromiseCountedTwice,
-            Judges::Contracts,
+            CheckDepth::Assertions,
             five,
             "contract LeadsWithQuorumOfPromises",
         ),
         (
             Bug::AcceptDoesNotRaisePromise,
-            Judges::Contracts,
+            CheckDepth::Assertions,
             two,
             "contract VotePrecedesMaxBal",
         ),
     ] {
         let (broken, _) = found(bug, judges, bounds, Reductions::ALL);
-        assert!(broken.what.starts_with(kind), "{bug:?}: {}", broken.what);
+        assert!(
+            broken.violation.starts_with(kind),
+            "{bug:?}: {}",
+            broken.violation
+        );
     }
 }
 
@@ -247,12 +283,16 @@ fn bugs_that_need_five_replicas_or_stronger_checks_are_found() {
 fn bug_hidden_by_a_reduction_is_found_without_it() {
     // A correct engine ignores acknowledgements of an old ballot, so the reduction discards them.
     let reductions = Reductions {
-        spent: false,
+        discard_obsolete: false,
         ..Reductions::ALL
     };
     let (bug, five) = (Bug::AckBallotUnchecked, Bounds::new(5, 2, 1));
-    let (broken, _) = found(bug, Judges::Ledger, five, reductions);
-    assert!(broken.what.starts_with("agreement: "), "{}", broken.what);
+    let (broken, _) = found(bug, CheckDepth::ReferenceModel, five, reductions);
+    assert!(
+        broken.violation.starts_with("agreement: "),
+        "{}",
+        broken.violation
+    );
 }
 
 #[test]
@@ -264,7 +304,11 @@ fn stale_reads_are_found() {
         Bug::ReadConfirmedByLateAnswer,
         Bug::ReadLeaseFromAckReceipt,
     ] {
-        let (broken, _) = found(bug, Judges::Agreement, world("read"), Reductions::ALL);
-        assert!(broken.what.starts_with("reads: "), "{}", broken.what);
+        let (broken, _) = found(bug, CheckDepth::Agreement, world("read"), Reductions::ALL);
+        assert!(
+            broken.violation.starts_with("reads: "),
+            "{}",
+            broken.violation
+        );
     }
 }

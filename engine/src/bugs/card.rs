@@ -1,6 +1,6 @@
 //! The description of an injected bug, and the macro that declares the bugs.
 
-/// Declares the `Bug` enum, with a [`Card`] for each variant.
+/// Declares the `Bug` enum, with a [`BugInfo`] for each variant.
 macro_rules! bugs {
     ($(
         $variant:ident = $name:literal,
@@ -23,9 +23,9 @@ macro_rules! bugs {
 
             /// Returns the description of the bug.
             #[must_use]
-            pub const fn card(self) -> Card {
+            pub const fn description(self) -> BugDescription {
                 match self {
-                    $(Self::$variant => Card {
+                    $(Self::$variant => BugDescription {
                         name: $name,
                         component: $component,
                         class: $class,
@@ -41,7 +41,7 @@ macro_rules! bugs {
 
 /// The description of an injected bug.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Card {
+pub struct BugDescription {
     /// The bug's name on the command line.
     pub name: &'static str,
     /// The part of the engine that contains the bug.

@@ -1,6 +1,6 @@
-//! The list of injected bugs. Each entry has the fields of a [`Card`], in order.
+//! The list of injected bugs. Each entry has the fields of a [`BugInfo`], in order.
 
-use super::Card;
+use super::BugDescription;
 
 bugs! {
     AcceptBelowPromise = "accept-below-promise",

@@ -15,7 +15,7 @@ use crate::message::{Message, Vote};
 pub const CATCH_UP_REPLY: u8 = 11;
 
 /// The minimum encoded size of a [`Vote`]: slot, ballot, flag and length.
-const VOTE_LEAST: usize = 8 + 9 + 1 + 4;
+const MIN_VOTE_BYTES: usize = 8 + 9 + 1 + 4;
 
 /// Returns the number that identifies the message's kind on the wire.
 #[must_use]
@@ -260,7 +260,7 @@ pub(crate) fn get(frame: &Frame<'_>) -> Result<Message, Malformed> {
             length: from.u64()?,
             sum: from.u32()?,
             at: from.u64()?,
-            bytes: from.shared()?,
+            bytes: from.owned_bytes()?,
         },
         _ => return Err(Malformed::Unknown("kind of message")),
     };
@@ -275,7 +275,7 @@ fn promise(from: &mut Reader<'_>) -> Result<Message, Malformed> {
         return Err(Malformed::Unknown("next page"));
     }
     let chosen_below = from.slot()?;
-    let count = from.count(VOTE_LEAST)?;
+    let count = from.count(MIN_VOTE_BYTES)?;
     let mut votes = Vec::with_capacity(count);
     for _ in 0..count {
         let (slot, ballot, chosen) = (from.slot()?, from.ballot()?, from.flag()?);

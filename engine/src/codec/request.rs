@@ -5,7 +5,7 @@ use synod_port::files::Bytes;
 use crate::codec::Malformed;
 use crate::codec::frame::{self, Class, Frame, Header};
 use crate::codec::wire::{Reader, put_bytes, put_slot, put_u8, put_u64, put_u64s};
-use crate::ids::{ClusterId, Incarnation, NodeId, Place, Sequence, SessionId};
+use crate::ids::{ClusterId, CommandPosition, Incarnation, NodeId, Sequence, SessionId};
 use crate::message::{Outcome, Reply, Request, RequestId};
 
 /// Encodes a request as a frame. `buffer` is scratch space.
@@ -59,11 +59,11 @@ pub fn decode_request(bytes: &[u8]) -> Result<(Header, Request), Malformed> {
             session: SessionId(from.u64()?),
             sequence: sequence(&mut from)?,
             answered_below: sequence(&mut from)?,
-            operation: from.shared()?,
+            operation: from.owned_bytes()?,
         },
         3 => Request::Read {
             nonce: from.u64()?,
-            operation: from.shared()?,
+            operation: from.owned_bytes()?,
         },
         _ => return Err(Malformed::Unknown("kind of request")),
     };
@@ -146,13 +146,13 @@ pub fn decode_reply(bytes: &[u8]) -> Result<(Header, Reply), Malformed> {
             let slot = from.slot()?;
             let index = u16::from_le_bytes([from.u8()?, from.u8()?]);
             Outcome::Done {
-                place: Place { slot, index },
-                result: from.shared()?,
+                place: CommandPosition { slot, index },
+                result: from.owned_bytes()?,
             }
         }
         3 => Outcome::Read {
             below: from.slot()?,
-            result: from.shared()?,
+            result: from.owned_bytes()?,
         },
         4 => match (from.flag()?, from.node()?) {
             (true, node) => Outcome::NotLeader { hint: Some(node) },

@@ -180,12 +180,12 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a length-prefixed byte string into a new buffer.
-    pub(crate) fn shared(&mut self) -> Result<Bytes, Malformed> {
+    pub(crate) fn owned_bytes(&mut self) -> Result<Bytes, Malformed> {
         self.bytes().map(Arc::from)
     }
 
     pub(crate) fn value(&mut self) -> Result<Value, Malformed> {
-        self.shared().map(Value)
+        self.owned_bytes().map(Value)
     }
 
     /// Reads a number of items that take at least `least` bytes each. Fails if that many cannot fit

@@ -6,31 +6,31 @@ use std::sync::Arc;
 use super::entry::Entry;
 
 /// The maximum number of entries in a chunk, unless their keys have equal hashes.
-const MOST: usize = 64;
+const MAX_CHUNK_ENTRIES: usize = 64;
 
 /// Entries sorted by key hash, which is fast to compare, and then by key. Colliding keys therefore
 /// still cost only a binary search.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Parts {
-    all: Vec<Part>,
+pub(super) struct ChunkedMap {
+    chunks: Vec<Chunk>,
     /// Chunk indexes by the hash's highest byte, which is enough to tell a few dozen chunks apart.
     hints: Hints<7>,
 }
 
 #[derive(Clone, Debug, Default)]
-struct Part {
+struct Chunk {
     /// The lower bound of the chunk's hashes, which is above every hash of the previous chunk. It
     /// is 0 in the first chunk.
     first: u64,
-    pairs: Arc<Pairs>,
+    content: Arc<ChunkEntries>,
 }
 
 /// The entries of a chunk. The key hashes have their own vector, so that a search touches less
 /// memory.
 #[derive(Clone, Debug, Default)]
-struct Pairs {
+struct ChunkEntries {
     hashes: Vec<u64>,
-    all: Vec<Entry>,
+    entries: Vec<Entry>,
     /// Entry indexes by a middle byte of the hash. The high bytes are similar within a chunk, and
     /// the low bytes are poorly mixed.
     hints: Hints<4>,
@@ -48,63 +48,66 @@ impl<const BYTE: usize> Default for Hints<BYTE> {
 }
 
 impl<const BYTE: usize> Hints<BYTE> {
-    fn of(&self, hash: u64) -> usize {
+    fn get(&self, hash: u64) -> usize {
         self.0[usize::from(hash.to_le_bytes()[BYTE])].into()
     }
 
-    fn note(&mut self, hash: u64, place: usize) {
+    fn set(&mut self, hash: u64, place: usize) {
         self.0[usize::from(hash.to_le_bytes()[BYTE])] = place as u8;
     }
 }
 
-impl Parts {
+impl ChunkedMap {
     /// Returns the entry of `key`, whose hash is `hash`.
     pub(super) fn get(&self, hash: u64, key: &[u8]) -> Option<&Entry> {
-        let pairs = &self.all[self.part_of(hash)?].pairs;
+        let pairs = &self.chunks[self.chunk_index(hash)?].content;
         let at = pairs.find(hash, key).ok()?;
-        Some(&pairs.all[at])
+        Some(&pairs.entries[at])
     }
 
     /// Returns the entry of `key`, after inserting an empty one if the key is absent.
     #[inline]
     pub(super) fn entry(&mut self, hash: u64, key: &[u8]) -> &mut Entry {
-        let mut part = self.part_of(hash).unwrap_or_else(|| {
-            self.all.push(Part::default());
+        let mut part = self.chunk_index(hash).unwrap_or_else(|| {
+            self.chunks.push(Chunk::default());
             0
         });
-        let parts = &mut self.all;
-        let at = parts[part].pairs.find(hash, key).unwrap_or_else(|mut at| {
-            if parts[part].pairs.all.len() >= MOST
-                && let Some(upper) = parts[part].split()
-            {
-                if hash >= upper.first {
-                    at -= parts[part].pairs.all.len();
-                    part += 1;
-                    parts.insert(part, upper);
-                } else {
-                    parts.insert(part + 1, upper);
+        let parts = &mut self.chunks;
+        let at = parts[part]
+            .content
+            .find(hash, key)
+            .unwrap_or_else(|mut at| {
+                if parts[part].content.entries.len() >= MAX_CHUNK_ENTRIES
+                    && let Some(upper) = parts[part].split()
+                {
+                    if hash >= upper.first {
+                        at -= parts[part].content.entries.len();
+                        part += 1;
+                        parts.insert(part, upper);
+                    } else {
+                        parts.insert(part + 1, upper);
+                    }
                 }
-            }
-            let pairs = Arc::make_mut(&mut parts[part].pairs);
-            pairs.hashes.insert(at, hash);
-            pairs.all.insert(at, Entry::new(key));
-            at
-        });
-        self.hints.note(hash, part);
-        let pairs = Arc::make_mut(&mut parts[part].pairs);
-        pairs.hints.note(hash, at);
-        &mut pairs.all[at]
+                let pairs = Arc::make_mut(&mut parts[part].content);
+                pairs.hashes.insert(at, hash);
+                pairs.entries.insert(at, Entry::new(key));
+                at
+            });
+        self.hints.set(hash, part);
+        let pairs = Arc::make_mut(&mut parts[part].content);
+        pairs.hints.set(hash, at);
+        &mut pairs.entries[at]
     }
 
     /// Removes and returns the entry of `key`.
     pub(super) fn remove(&mut self, hash: u64, key: &[u8]) -> Option<Entry> {
-        let part = self.part_of(hash)?;
-        let parts = &mut self.all;
-        let at = parts[part].pairs.find(hash, key).ok()?;
-        let pairs = Arc::make_mut(&mut parts[part].pairs);
+        let part = self.chunk_index(hash)?;
+        let parts = &mut self.chunks;
+        let at = parts[part].content.find(hash, key).ok()?;
+        let pairs = Arc::make_mut(&mut parts[part].content);
         pairs.hashes.remove(at);
-        let removed = pairs.all.remove(at);
-        if pairs.all.is_empty() {
+        let removed = pairs.entries.remove(at);
+        if pairs.entries.is_empty() {
             parts.remove(part);
             if let Some(first) = parts.first_mut() {
                 first.first = 0;
@@ -115,68 +118,70 @@ impl Parts {
 
     /// Returns the number of chunks.
     pub(super) fn len(&self) -> usize {
-        self.all.len()
+        self.chunks.len()
     }
 
     /// Returns the entries of chunk `number`, or an empty slice if there is no such chunk.
-    pub(super) fn part(&self, number: usize) -> &[Entry] {
-        self.all.get(number).map_or(&[], |part| &part.pairs.all)
+    pub(super) fn chunk(&self, number: usize) -> &[Entry] {
+        self.chunks
+            .get(number)
+            .map_or(&[], |part| &part.content.entries)
     }
 
     /// Returns all entries in order.
     fn iter(&self) -> impl Iterator<Item = &Entry> {
-        self.all.iter().flat_map(|part| &part.pairs.all)
+        self.chunks.iter().flat_map(|part| &part.content.entries)
     }
 
     /// Returns the index of the chunk for `hash`, or `None` if the map is empty.
-    fn part_of(&self, hash: u64) -> Option<usize> {
-        let reaches = |part: &Part| part.first <= hash;
-        let hinted = self.hints.of(hash);
-        if self.all.get(hinted).is_some_and(reaches)
-            && !self.all.get(hinted + 1).is_some_and(reaches)
+    fn chunk_index(&self, hash: u64) -> Option<usize> {
+        let reaches = |part: &Chunk| part.first <= hash;
+        let hinted = self.hints.get(hash);
+        if self.chunks.get(hinted).is_some_and(reaches)
+            && !self.chunks.get(hinted + 1).is_some_and(reaches)
         {
             return Some(hinted);
         }
-        self.all.partition_point(reaches).checked_sub(1)
+        self.chunks.partition_point(reaches).checked_sub(1)
     }
 }
 
 /// Compares only the entries, because chunk boundaries depend on insertion order.
-impl PartialEq for Parts {
+impl PartialEq for ChunkedMap {
     fn eq(&self, other: &Self) -> bool {
         self.iter().eq(other.iter())
     }
 }
 
-impl Eq for Parts {}
+impl Eq for ChunkedMap {}
 
-impl Part {
+impl Chunk {
     /// Splits off the upper half. Returns `None` if all hashes up to the middle are equal.
     fn split(&mut self) -> Option<Self> {
-        let hashes = &self.pairs.hashes;
+        let hashes = &self.content.hashes;
         let first = hashes[hashes.len() / 2];
         let at = hashes.partition_point(|hash| *hash < first);
         if at == 0 {
             return None;
         }
-        let pairs = Arc::make_mut(&mut self.pairs);
-        let upper = Pairs {
+        let pairs = Arc::make_mut(&mut self.content);
+        let upper = ChunkEntries {
             hashes: pairs.hashes.split_off(at),
-            all: pairs.all.split_off(at),
+            entries: pairs.entries.split_off(at),
             hints: Hints::default(),
         };
         Some(Self {
             first,
-            pairs: Arc::new(upper),
+            content: Arc::new(upper),
         })
     }
 }
 
-impl Pairs {
+impl ChunkEntries {
     /// Returns the index of `key`, or as the error the index at which to insert it.
     fn find(&self, hash: u64, key: &[u8]) -> Result<usize, usize> {
-        let hinted = self.hints.of(hash);
-        if self.hashes.get(hinted) == Some(&hash) && self.all[hinted].key() == key {
+        let hinted = self.hints.get(hash);
+        if self.hashes.get(hinted) == Some(&hash) && self.entries[hinted].key() == key {
             return Ok(hinted);
         }
         let at = self.hashes.partition_point(|other| *other < hash);
@@ -184,11 +189,11 @@ impl Pairs {
             return Err(at);
         }
         // Usually only one key has this hash.
-        if self.all[at].key() == key {
+        if self.entries[at].key() == key {
             return Ok(at);
         }
         let end = self.hashes.partition_point(|other| *other <= hash);
-        let place = self.all[at..end].binary_search_by_key(&key, Entry::key);
+        let place = self.entries[at..end].binary_search_by_key(&key, Entry::key);
         place.map(|place| at + place).map_err(|place| at + place)
     }
 }
@@ -201,10 +206,14 @@ mod tests {
     use proptest::prelude::*;
 
     /// Whether the keys are sorted, and every chunk is non-empty and within its bounds.
-    fn is_sound(parts: &Parts) -> bool {
-        let in_place = parts.all.iter().enumerate().all(|(at, part)| {
-            let next = parts.all.get(at + 1).map_or(u64::MAX, |next| next.first);
-            let Pairs { hashes, all, .. } = &*part.pairs;
+    fn is_sound(parts: &ChunkedMap) -> bool {
+        let in_place = parts.chunks.iter().enumerate().all(|(at, part)| {
+            let next = parts.chunks.get(at + 1).map_or(u64::MAX, |next| next.first);
+            let ChunkEntries {
+                hashes,
+                entries: all,
+                ..
+            } = &*part.content;
             (at > 0 || part.first == 0)
                 && !all.is_empty()
                 && hashes.len() == all.len()
@@ -213,8 +222,8 @@ mod tests {
         in_place && keys(parts).is_sorted_by(|one, next| one < next)
     }
 
-    fn keys(parts: &Parts) -> impl Iterator<Item = (u64, &[u8])> {
-        let hashes = parts.all.iter().flat_map(|part| &part.pairs.hashes);
+    fn keys(parts: &ChunkedMap) -> impl Iterator<Item = (u64, &[u8])> {
+        let hashes = parts.chunks.iter().flat_map(|part| &part.content.hashes);
         hashes.copied().zip(parts.iter().map(Entry::key))
     }
 
@@ -223,7 +232,7 @@ mod tests {
         fn behaves_like_a_btree_map(
             steps in prop::collection::vec((0u8..4, 0u64..300, 0u8..3), 0..2000),
         ) {
-            let (mut parts, mut map) = (Parts::default(), BTreeMap::new());
+            let (mut parts, mut map) = (ChunkedMap::default(), BTreeMap::new());
             for (at, (action, hash, key)) in steps.into_iter().enumerate() {
                 // A few hashes have many keys.
                 let (hash, key) = if hash < 4 { (hash, [key, at as u8]) } else { (hash, [key, 0]) };
@@ -245,17 +254,17 @@ mod tests {
 
     #[test]
     fn clone_shares_unchanged_chunks() {
-        let mut parts = Parts::default();
+        let mut parts = ChunkedMap::default();
         for hash in 0..1000 {
             parts.entry(hash, b"x");
         }
         let copy = parts.clone();
         parts.entry(500, b"x").hash = 1;
         assert_eq!(copy.get(500, b"x").map(|entry| entry.hash), Some(0));
-        let mut both = parts.all.iter().zip(&copy.all);
+        let mut both = parts.chunks.iter().zip(&copy.chunks);
         let unshared = both
             .by_ref()
-            .filter(|(one, other)| !Arc::ptr_eq(&one.pairs, &other.pairs));
+            .filter(|(one, other)| !Arc::ptr_eq(&one.content, &other.content));
         assert_eq!(unshared.count(), 1);
     }
 }

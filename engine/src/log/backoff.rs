@@ -2,26 +2,26 @@
 
 use crate::time::{Mono, Span};
 
-const FIRST: Span = Span::from_millis(1);
+const MIN_DELAY: Span = Span::from_millis(1);
 /// The maximum delay between two attempts.
-pub(crate) const LONGEST: Span = Span::from_millis(250);
+pub(crate) const MAX_DELAY: Span = Span::from_millis(250);
 
 /// A retry timer whose delay doubles from 1 ms to 250 ms. The number of attempts is unlimited.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Backoff {
-    last: Span,
+    delay: Span,
     until: Option<Mono>,
 }
 
 impl Backoff {
     /// Starts the timer after a failed attempt, with twice the previous delay.
-    pub(crate) fn wait(&mut self, now: Mono) {
-        self.last = self.last.twice().clamp(FIRST, LONGEST);
-        self.until = Some(now + self.last);
+    pub(crate) fn start(&mut self, now: Mono) {
+        self.delay = self.delay.twice().clamp(MIN_DELAY, MAX_DELAY);
+        self.until = Some(now + self.delay);
     }
 
     /// Returns whether the timer has expired, and stops it if so.
-    pub(crate) fn over(&mut self, now: Mono) -> bool {
+    pub(crate) fn take_expired(&mut self, now: Mono) -> bool {
         let over = self.until.is_some_and(|until| until <= now);
         if over {
             self.until = None;
@@ -30,7 +30,7 @@ impl Backoff {
     }
 
     /// Stops the timer but keeps the current delay.
-    pub(crate) const fn interrupt(&mut self) {
+    pub(crate) const fn cancel(&mut self) {
         self.until = None;
     }
 

@@ -6,14 +6,14 @@ use synod_port::files::FileName;
 
 /// A file that should be intact, and its expected content.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Cold {
+pub(crate) struct ScrubTarget {
     pub file: FileName,
-    pub holds: Holds,
+    pub content: ExpectedContent,
 }
 
 /// The expected content of a file.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Holds {
+pub(crate) enum ExpectedContent {
     /// A segment: its number and the groups that it holds.
     Segment(u64, Range<u64>),
     /// A snapshot: its number and the groups that it holds.

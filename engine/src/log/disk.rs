@@ -11,18 +11,18 @@ use crate::time::Mono;
 ///
 /// Nothing waits for a removal, and a failed one is retried until it succeeds.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Ops {
-    last: u64,
+pub(crate) struct DiskState {
+    last_id: u64,
     /// Files to remove once the given operation has completed. Removing one earlier could let that
     /// operation create it again.
-    given_up: Vec<(OpId, FileName)>,
+    deferred_removals: Vec<(OpId, FileName)>,
     removing: Vec<(OpId, FileName)>,
     /// Files whose removal failed and awaits a retry.
-    left: Vec<FileName>,
+    failed_removals: Vec<FileName>,
     backoff: Backoff,
 }
 
-impl Ops {
+impl DiskState {
     /// Returns the time at which failed removals are retried.
     pub(crate) const fn deadline(&self) -> Option<Mono> {
         self.backoff.until()
@@ -31,19 +31,19 @@ impl Ops {
 
 /// Submits disk operations by appending them to the outputs of the current step.
 pub(crate) struct Disk<'a> {
-    ops: &'a mut Ops,
+    ops: &'a mut DiskState,
     out: &'a mut dyn Sink,
 }
 
 impl<'a> Disk<'a> {
-    pub(crate) const fn new(ops: &'a mut Ops, out: &'a mut dyn Sink) -> Self {
+    pub(crate) const fn new(ops: &'a mut DiskState, out: &'a mut dyn Sink) -> Self {
         Self { ops, out }
     }
 
     /// Submits an operation and returns its id.
     pub(crate) fn submit(&mut self, operation: DiskOp) -> OpId {
-        self.ops.last += 1;
-        let op = OpId(self.ops.last);
+        self.ops.last_id += 1;
+        let op = OpId(self.ops.last_id);
         self.out.push(Output::Disk {
             op,
             what: operation,
@@ -59,7 +59,7 @@ impl<'a> Disk<'a> {
 
     /// Abandons `script`, and removes the `files` that it may have created once its running
     /// operation has completed.
-    pub(crate) fn give_up(&mut self, script: &Script, files: impl IntoIterator<Item = FileName>) {
+    pub(crate) fn abandon(&mut self, script: &Script, files: impl IntoIterator<Item = FileName>) {
         for file in files {
             self.remove_after(script.op, file);
         }
@@ -68,48 +68,48 @@ impl<'a> Disk<'a> {
     /// Removes `file` once the `running` operation, if any, has completed.
     pub(crate) fn remove_after(&mut self, running: Option<OpId>, file: FileName) {
         match running {
-            Some(running) => self.ops.given_up.push((running, file)),
+            Some(running) => self.ops.deferred_removals.push((running, file)),
             None => self.remove(file),
         }
     }
 
     /// Updates the pending removals. Must be called for every completion.
-    pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, result: &Ended) {
+    pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, result: &DiskResult) {
         let removing = &mut self.ops.removing;
         if let Some(at) = removing.iter().position(|(running, _)| *running == op) {
             let (_, file) = removing.swap_remove(at);
             if !is_gone(result) {
-                self.ops.left.push(file);
+                self.ops.failed_removals.push(file);
                 if self.ops.backoff.until().is_none() {
-                    self.ops.backoff.wait(now);
+                    self.ops.backoff.start(now);
                 }
-            } else if self.ops.left.is_empty() {
+            } else if self.ops.failed_removals.is_empty() {
                 self.ops.backoff.reset();
             }
         }
         let is_unblocked = |given_up: &(OpId, FileName)| given_up.0 == op;
-        while let Some(at) = self.ops.given_up.iter().position(is_unblocked) {
-            let (_, file) = self.ops.given_up.remove(at);
+        while let Some(at) = self.ops.deferred_removals.iter().position(is_unblocked) {
+            let (_, file) = self.ops.deferred_removals.remove(at);
             self.remove(file);
         }
     }
 
     /// Retries the failed removals if their backoff has expired.
     pub(crate) fn on_deadline(&mut self, now: Mono) {
-        if self.ops.backoff.over(now) {
-            let left = std::mem::take(&mut self.ops.left);
+        if self.ops.backoff.take_expired(now) {
+            let left = std::mem::take(&mut self.ops.failed_removals);
             left.into_iter().for_each(|file| self.remove(file));
         }
     }
 }
 
 /// Whether a removal with this result leaves the file absent.
-const fn is_gone(result: &Ended) -> bool {
+const fn is_gone(result: &DiskResult) -> bool {
     matches!(result, Ok(_) | Err(DiskError::NotFound))
 }
 
 /// The result of a disk operation.
-pub(crate) type Ended = Result<DiskOk, DiskError>;
+pub(crate) type DiskResult = Result<DiskOk, DiskError>;
 
 /// A sequence of disk operations. Each is submitted when the previous one has succeeded.
 #[derive(Clone, Debug)]
@@ -149,7 +149,7 @@ impl Script {
     pub(crate) fn on_disk(
         &mut self,
         op: OpId,
-        result: &Ended,
+        result: &DiskResult,
         disk: &mut Disk<'_>,
     ) -> Option<Progress> {
         self.op.take_if(|running| *running == op)?;
@@ -174,10 +174,12 @@ mod tests {
     use crate::log::segment::log_name;
 
     /// Returns the files whose removal is pending.
-    fn pending_removals(ops: &Ops) -> Vec<FileName> {
+    fn pending_removals(ops: &DiskState) -> Vec<FileName> {
         let removing = ops.removing.iter().map(|(_, file)| *file);
-        let given_up = ops.given_up.iter().map(|(_, file)| *file);
-        let all = removing.chain(given_up).chain(ops.left.iter().copied());
+        let given_up = ops.deferred_removals.iter().map(|(_, file)| *file);
+        let all = removing
+            .chain(given_up)
+            .chain(ops.failed_removals.iter().copied());
         all.collect()
     }
 
@@ -195,7 +197,7 @@ mod tests {
 
     #[test]
     fn failed_removal_is_retried() {
-        let (mut ops, mut out) = (Ops::default(), Outputs::new());
+        let (mut ops, mut out) = (DiskState::default(), Outputs::new());
         let mut disk = Disk::new(&mut ops, &mut out);
         disk.remove(log_name(1));
         disk.on_disk(Mono(5), OpId(1), &Err(DiskError::Io));
@@ -210,11 +212,11 @@ mod tests {
 
     #[test]
     fn removal_waits_for_the_running_operation() {
-        let (mut ops, mut out) = (Ops::default(), Outputs::new());
+        let (mut ops, mut out) = (DiskState::default(), Outputs::new());
         let mut disk = Disk::new(&mut ops, &mut out);
         let script = Script::start(vec![DiskOp::Create(log_name(1))], &mut disk);
         let files = [log_name(1), log_name(2)];
-        disk.give_up(&script, files);
+        disk.abandon(&script, files);
         assert_eq!(removed(&out), []);
         assert_eq!(pending_removals(&ops), files);
         Disk::new(&mut ops, &mut out).on_disk(Mono(0), OpId(1), &Ok(DiskOk::Done));

@@ -8,10 +8,10 @@ use crate::config::SECTOR;
 
 /// A small RNG (SplitMix64), so that a test is a function of its seed.
 #[derive(Clone, Debug)]
-pub(crate) struct Dice(pub u64);
+pub(crate) struct TestRng(pub u64);
 
-impl Dice {
-    pub(crate) fn roll(&mut self, sides: u64) -> u64 {
+impl TestRng {
+    pub(crate) fn below(&mut self, sides: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let n = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         let n = (n ^ (n >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -19,21 +19,21 @@ impl Dice {
     }
 
     pub(crate) fn flip(&mut self) -> bool {
-        self.roll(2) == 0
+        self.below(2) == 0
     }
 }
 
 #[derive(Clone, Debug, Default)]
 struct File {
     /// The content that a read returns.
-    seen: Vec<u8>,
+    visible: Vec<u8>,
     /// The durable content.
-    media: Vec<u8>,
+    durable: Vec<u8>,
     /// The sectors that the next fsync makes durable.
     dirty: BTreeSet<usize>,
     /// The sectors that a failed fsync dropped. They read back as new, but are not durable, and no
     /// later fsync writes them.
-    lied: BTreeSet<usize>,
+    dropped: BTreeSet<usize>,
 }
 
 #[derive(Clone, Debug)]
@@ -67,8 +67,8 @@ impl FakeDisk {
         let mut disk = Self::default();
         for (at, (name, bytes)) in files.into_iter().enumerate() {
             disk.files.push(File {
-                seen: bytes.clone(),
-                media: bytes,
+                visible: bytes.clone(),
+                durable: bytes,
                 ..File::default()
             });
             disk.names.insert(name, at);
@@ -81,7 +81,7 @@ impl FakeDisk {
     pub(crate) fn image(&self) -> Vec<(FileName, Vec<u8>)> {
         self.names
             .iter()
-            .map(|(name, at)| (*name, self.files[*at].seen.clone()))
+            .map(|(name, at)| (*name, self.files[*at].visible.clone()))
             .collect()
     }
 
@@ -89,13 +89,13 @@ impl FakeDisk {
     pub(crate) fn run(&mut self, op: &DiskOp) -> Result<DiskOk, DiskError> {
         match op {
             DiskOp::List => Ok(DiskOk::Names(self.names.keys().copied().collect())),
-            DiskOp::Length(file) => Ok(DiskOk::Length(self.file(*file)?.seen.len() as u64)),
+            DiskOp::Length(file) => Ok(DiskOk::Length(self.file(*file)?.visible.len() as u64)),
             DiskOp::Read {
                 file,
                 offset,
                 length,
             } => {
-                let bytes = &self.file(*file)?.seen;
+                let bytes = &self.file(*file)?.visible;
                 let start = (*offset as usize).min(bytes.len());
                 let end = (start + *length as usize).min(bytes.len());
                 Ok(DiskOk::Data(bytes[start..end].into()))
@@ -149,11 +149,11 @@ impl FakeDisk {
                 let file = self.file(*file)?;
                 let dirty = std::mem::take(&mut file.dirty);
                 if fail {
-                    file.lied.extend(dirty);
+                    file.dropped.extend(dirty);
                     return Err(DiskError::Io);
                 }
-                file.media.resize(file.seen.len(), 0);
-                dirty.into_iter().for_each(|sector| file.keep(sector));
+                file.durable.resize(file.visible.len(), 0);
+                dirty.into_iter().for_each(|sector| file.persist(sector));
                 Ok(DiskOk::Done)
             }
             DiskOp::SyncDir => {
@@ -161,7 +161,7 @@ impl FakeDisk {
                     return Err(DiskError::Io);
                 }
                 let pending = std::mem::take(&mut self.pending);
-                pending.into_iter().for_each(|op| self.link(op));
+                pending.into_iter().for_each(|op| self.persist_name(op));
                 Ok(DiskOk::Done)
             }
         }
@@ -169,7 +169,7 @@ impl FakeDisk {
 
     /// Applies an operation that was running when the process crashed. A write leaves any subset of
     /// its sectors, and any other operation may or may not take effect.
-    pub(crate) fn tear(&mut self, op: &DiskOp, dice: &mut Dice) {
+    pub(crate) fn tear(&mut self, op: &DiskOp, dice: &mut TestRng) {
         let DiskOp::Write { file, offset, data } = op else {
             if dice.flip() {
                 let _ = self.run(op);
@@ -187,27 +187,27 @@ impl FakeDisk {
     }
 
     /// Simulates a power loss: a random subset of the unsynced changes survives.
-    pub(crate) fn cut_power(&mut self, dice: &mut Dice) {
+    pub(crate) fn cut_power(&mut self, dice: &mut TestRng) {
         for file in &mut self.files {
             if dice.flip() {
-                file.media.resize(file.seen.len(), 0);
+                file.durable.resize(file.visible.len(), 0);
             }
             if self.block > 1 {
-                file.lose_beside_dirty(self.block, dice);
+                file.tear_blocks(self.block, dice);
             }
-            let unsynced: Vec<_> = file.dirty.iter().chain(&file.lied).copied().collect();
+            let unsynced: Vec<_> = file.dirty.iter().chain(&file.dropped).copied().collect();
             for sector in unsynced {
-                if dice.flip() && sector * SECTOR < file.media.len() {
-                    file.keep(sector);
+                if dice.flip() && sector * SECTOR < file.durable.len() {
+                    file.persist(sector);
                 }
             }
-            file.seen = file.media.clone();
+            file.visible = file.durable.clone();
             file.dirty.clear();
-            file.lied.clear();
+            file.dropped.clear();
         }
         for op in std::mem::take(&mut self.pending) {
             if dice.flip() {
-                self.link(op);
+                self.persist_name(op);
             }
         }
         self.names = self.durable.clone();
@@ -215,13 +215,13 @@ impl FakeDisk {
     }
 
     /// Flips a bit of byte `at`, in both the readable and the durable content.
-    pub(crate) fn rot(&mut self, name: FileName, at: usize) {
+    pub(crate) fn corrupt(&mut self, name: FileName, at: usize) {
         let file = self.file(name).expect("the file exists");
-        file.seen[at] ^= 1;
-        file.media[at] ^= 1;
+        file.visible[at] ^= 1;
+        file.durable[at] ^= 1;
     }
 
-    fn link(&mut self, op: NameOp) {
+    fn persist_name(&mut self, op: NameOp) {
         match op {
             NameOp::Link(name, at) => {
                 self.durable.insert(name, at);
@@ -249,36 +249,38 @@ impl File {
         if data.is_empty() {
             return;
         }
-        if self.seen.len() < offset + data.len() {
-            self.seen.resize(offset + data.len(), 0);
+        if self.visible.len() < offset + data.len() {
+            self.visible.resize(offset + data.len(), 0);
         }
-        self.seen[offset..offset + data.len()].copy_from_slice(data);
+        self.visible[offset..offset + data.len()].copy_from_slice(data);
         self.dirty
             .extend(offset / SECTOR..(offset + data.len()).div_ceil(SECTOR));
     }
 
     fn resize(&mut self, length: usize) {
-        self.seen.resize(length, 0);
+        self.visible.resize(length, 0);
     }
 
     /// Randomly zeroes the clean sectors that share a block with a dirty sector.
-    fn lose_beside_dirty(&mut self, block: usize, dice: &mut Dice) {
+    fn tear_blocks(&mut self, block: usize, dice: &mut TestRng) {
         let blocks: BTreeSet<_> = self.dirty.iter().map(|sector| sector / block).collect();
         for torn in blocks.into_iter().filter(|_| dice.flip()) {
             let beside = torn * block..(torn + 1) * block;
             for sector in beside.filter(|sector| !self.dirty.contains(sector)) {
-                let end = ((sector + 1) * SECTOR).min(self.media.len());
-                self.media[end.min(sector * SECTOR)..end].fill(0);
+                let end = ((sector + 1) * SECTOR).min(self.durable.len());
+                self.durable[end.min(sector * SECTOR)..end].fill(0);
             }
         }
     }
 
     /// Makes a sector durable.
-    fn keep(&mut self, sector: usize) {
+    fn persist(&mut self, sector: usize) {
         let start = sector * SECTOR;
-        let end = (start + SECTOR).min(self.seen.len()).min(self.media.len());
+        let end = (start + SECTOR)
+            .min(self.visible.len())
+            .min(self.durable.len());
         if start < end {
-            self.media[start..end].copy_from_slice(&self.seen[start..end]);
+            self.durable[start..end].copy_from_slice(&self.visible[start..end]);
         }
     }
 }

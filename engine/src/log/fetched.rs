@@ -9,55 +9,55 @@ use synod_port::files::{DiskOk, DiskOp, FileName, OpId};
 use crate::config::SECTOR;
 use crate::ids::Slot;
 use crate::log::archive::write;
-use crate::log::disk::{Disk, Ended, Progress, Script};
+use crate::log::disk::{Disk, DiskResult, Progress, Script};
 use crate::log::identity::Identity;
-use crate::log::sector::{self, GROUP_MAX, PAYLOAD, Sector, u64_at};
-use crate::log::segment::name;
-use crate::snapshot::{Name, Part};
+use crate::log::sector::{self, MAX_GROUP_SECTORS, PAYLOAD_BYTES, Sector, u64_at};
+use crate::log::segment::numbered_name;
+use crate::snapshot::{SnapshotChunk, SnapshotId};
 
 pub(crate) const PREFIX: &str = "part-";
 /// The bit that distinguishes this file's number from a segment's or a snapshot's in sector
 /// checksums.
-const PLACE: u64 = 1 << 62;
+const POSITION_TAG: u64 = 1 << 62;
 /// The maximum bytes in one read. Small in tests.
-const PIECE: u32 = if cfg!(test) { 700 } else { 1 << 30 };
+const READ_BYTES: u32 = if cfg!(test) { 700 } else { 1 << 30 };
 
 /// The maximum bytes that are buffered for a slow disk. Beyond it, the file is abandoned.
-const WAITING_MAX: usize = if cfg!(test) { 1_500 } else { 1 << 22 };
+const MAX_BUFFERED_BYTES: usize = if cfg!(test) { 1_500 } else { 1 << 22 };
 
 /// Maintains the `part-` file of at most one snapshot transfer.
 #[derive(Clone, Debug)]
-pub(crate) struct Fetched {
+pub(crate) struct PartialSnapshot {
     identity: Identity,
     /// The number of the next file.
     number: u64,
     /// The current file and its number.
-    file: Option<(u64, File)>,
+    file: Option<(u64, FileState)>,
     /// The first slot that is not in the newest durable snapshot.
     durable: Slot,
 }
 
 #[derive(Clone, Debug)]
-enum File {
+enum FileState {
     /// An earlier boot's file is being read: the bytes so far, and the running read.
-    Old(Vec<u8>, OpId),
+    Reading(Vec<u8>, OpId),
     /// Received chunks are appended to the file.
-    New(Growing),
+    Appending(Appender),
 }
 
 #[derive(Clone, Debug)]
-struct Growing {
-    of: Name,
+struct Appender {
+    snapshot: SnapshotId,
     /// The next sector to write.
     sector: u32,
     /// The number of snapshot bytes that are written or buffered.
     length: u64,
     /// The bytes that are buffered until the running write has completed.
-    waiting: Vec<u8>,
+    buffer: Vec<u8>,
     script: Option<Script>,
 }
 
-impl Fetched {
+impl PartialSnapshot {
     /// Starts without a file. `number` must be above the number of every existing file.
     pub(crate) const fn new(identity: Identity, number: u64) -> Self {
         Self {
@@ -70,33 +70,33 @@ impl Fetched {
 
     /// Starts to read file `number`, which an earlier boot left.
     pub(crate) fn read(&mut self, number: u64, disk: &mut Disk<'_>) {
-        let op = disk.submit(piece(number, 0));
-        self.file = Some((number, File::Old(Vec::new(), op)));
+        let op = disk.submit(read_op(number, 0));
+        self.file = Some((number, FileState::Reading(Vec::new(), op)));
     }
 
     /// Appends a received chunk. The first chunk of a snapshot replaces the current file, unless
     /// that file is still being read and so may hold the same snapshot.
-    pub(crate) fn keep(&mut self, part: &Part, disk: &mut Disk<'_>) {
-        if part.at == 0 && !matches!(self.file, Some((_, File::Old(..)))) {
+    pub(crate) fn append(&mut self, part: &SnapshotChunk, disk: &mut Disk<'_>) {
+        if part.at == 0 && !matches!(self.file, Some((_, FileState::Reading(..)))) {
             self.remove(disk);
-            let growing = Growing {
-                of: part.of,
+            let growing = Appender {
+                snapshot: part.of,
                 sector: 0,
                 length: 0,
-                waiting: Vec::new(),
+                buffer: Vec::new(),
                 script: None,
             };
-            self.file = Some((self.number, File::New(growing)));
+            self.file = Some((self.number, FileState::Appending(growing)));
             self.number += 1;
         }
-        if let Some((_, File::New(growing))) = &mut self.file
-            && (growing.of, growing.length) == (part.of, part.at)
+        if let Some((_, FileState::Appending(growing))) = &mut self.file
+            && (growing.snapshot, growing.length) == (part.of, part.at)
         {
             growing.length += part.bytes.len() as u64;
-            growing.waiting.extend_from_slice(&part.bytes);
+            growing.buffer.extend_from_slice(&part.bytes);
             self.write(disk);
         }
-        if matches!(&self.file, Some((_, File::New(growing))) if growing.waiting.len() > WAITING_MAX)
+        if matches!(&self.file, Some((_, FileState::Appending(growing))) if growing.buffer.len() > MAX_BUFFERED_BYTES)
         {
             self.remove(disk);
         }
@@ -106,46 +106,48 @@ impl Fetched {
     pub(crate) fn on_disk(
         &mut self,
         op: OpId,
-        result: &Ended,
+        result: &DiskResult,
         disk: &mut Disk<'_>,
-    ) -> Option<(Name, Vec<u8>)> {
+    ) -> Option<(SnapshotId, Vec<u8>)> {
         match self.file.as_mut()? {
-            (number, File::Old(read, running)) if *running == op => {
+            (number, FileState::Reading(read, running)) if *running == op => {
                 if let Ok(DiskOk::Data(bytes)) = result {
                     read.extend_from_slice(bytes);
-                    if bytes.len() == PIECE as usize {
-                        *running = disk.submit(piece(*number, read.len()));
+                    if bytes.len() == READ_BYTES as usize {
+                        *running = disk.submit(read_op(*number, read.len()));
                         return None;
                     }
                     if let Some((growing, found)) = parse(&self.identity, *number, read)
-                        && growing.of.below > self.durable
+                        && growing.snapshot.below > self.durable
                     {
-                        let of = growing.of;
-                        self.file = Some((*number, File::New(growing)));
+                        let of = growing.snapshot;
+                        self.file = Some((*number, FileState::Appending(growing)));
                         return Some((of, found));
                     }
                 }
                 self.remove(disk);
             }
-            (_, File::Old(..)) => {}
-            (_, File::New(growing)) => match growing.script.as_mut()?.on_disk(op, result, disk)? {
-                Progress::Step(_) => {}
-                Progress::Failed(_) => self.remove(disk),
-                Progress::Done => {
-                    growing.script = None;
-                    self.write(disk);
+            (_, FileState::Reading(..)) => {}
+            (_, FileState::Appending(growing)) => {
+                match growing.script.as_mut()?.on_disk(op, result, disk)? {
+                    Progress::Step(_) => {}
+                    Progress::Failed(_) => self.remove(disk),
+                    Progress::Done => {
+                        growing.script = None;
+                        self.write(disk);
+                    }
                 }
-            },
+            }
         }
         None
     }
 
     /// Notes that a snapshot of the slots below `below` is durable, and removes the file if that
     /// makes it obsolete.
-    pub(crate) fn forget_below(&mut self, below: Slot, disk: &mut Disk<'_>) {
+    pub(crate) fn on_snapshot_durable(&mut self, below: Slot, disk: &mut Disk<'_>) {
         self.durable = below;
-        if let Some((_, File::New(growing))) = &self.file
-            && growing.of.below <= below
+        if let Some((_, FileState::Appending(growing))) = &self.file
+            && growing.snapshot.below <= below
         {
             self.remove(disk);
         }
@@ -153,26 +155,28 @@ impl Fetched {
 
     /// Returns the file that exists or is being created.
     pub(crate) fn file(&self) -> Option<FileName> {
-        self.file.as_ref().map(|(number, _)| name(PREFIX, *number))
+        self.file
+            .as_ref()
+            .map(|(number, _)| numbered_name(PREFIX, *number))
     }
 
     /// Returns the number of buffered bytes.
     pub(crate) fn accounted_bytes(&self) -> u64 {
         match &self.file {
-            Some((_, File::Old(read, _))) => read.len() as u64,
-            Some((_, File::New(growing))) => growing.waiting.len() as u64,
+            Some((_, FileState::Reading(read, _))) => read.len() as u64,
+            Some((_, FileState::Appending(growing))) => growing.buffer.len() as u64,
             None => 0,
         }
     }
 
     fn write(&mut self, disk: &mut Disk<'_>) {
-        let Some((number, File::New(growing))) = &mut self.file else {
+        let Some((number, FileState::Appending(growing))) = &mut self.file else {
             return;
         };
-        if growing.script.is_some() || growing.waiting.is_empty() {
+        if growing.script.is_some() || growing.buffer.is_empty() {
             return;
         }
-        let (file, is_new) = (name(PREFIX, *number), growing.sector == 0);
+        let (file, is_new) = (numbered_name(PREFIX, *number), growing.sector == 0);
         let data = growing.sectors(&self.identity, *number);
         let sectors =
             u32::try_from(data.len() / SECTOR).expect("a snapshot has less than 2^40 bytes");
@@ -190,36 +194,47 @@ impl Fetched {
     /// Removes the file and discards the buffered bytes.
     pub(crate) fn remove(&mut self, disk: &mut Disk<'_>) {
         match self.file.take() {
-            Some((number, File::New(growing))) if growing.script.is_some() => {
+            Some((number, FileState::Appending(growing))) if growing.script.is_some() => {
                 let script = growing.script.expect("the match guard checked it");
-                disk.give_up(&script, [name(PREFIX, number)]);
+                disk.abandon(&script, [numbered_name(PREFIX, number)]);
             }
-            Some((number, _)) => disk.remove(name(PREFIX, number)),
+            Some((number, _)) => disk.remove(numbered_name(PREFIX, number)),
             None => {}
         }
     }
 }
 
-impl Growing {
+impl Appender {
     /// Drains the buffer and encodes it as the next sectors of the file.
     fn sectors(&mut self, identity: &Identity, number: u64) -> Vec<u8> {
         let mut out = Vec::new();
         if self.sector == 0 {
             out.resize(SECTOR, 0);
-            out[4..8].copy_from_slice(sector::PART);
-            let numbers = [self.of.below.0, self.of.length, self.of.sum.into()];
+            out[4..8].copy_from_slice(sector::PARTIAL_SNAPSHOT_MAGIC);
+            let numbers = [
+                self.snapshot.below.0,
+                self.snapshot.length,
+                self.snapshot.sum.into(),
+            ];
             for (field, number) in out[16..40].chunks_exact_mut(8).zip(numbers) {
                 field.copy_from_slice(&number.to_le_bytes());
             }
             identity.put(&mut out);
-            sector::seal(&mut out);
+            sector::write_checksum(&mut out);
         }
-        let bytes = std::mem::take(&mut self.waiting);
+        let bytes = std::mem::take(&mut self.buffer);
         let mut at = self.length - bytes.len() as u64 + 1;
-        for piece in bytes.chunks(GROUP_MAX as usize * PAYLOAD) {
+        for piece in bytes.chunks(MAX_GROUP_SECTORS as usize * PAYLOAD_BYTES) {
             let first =
                 u32::try_from(out.len() / SECTOR).expect("the buffer has less than 2^40 bytes");
-            sector::put_group(&mut out, PLACE | number, self.sector + first, at, 0, piece);
+            sector::put_group(
+                &mut out,
+                POSITION_TAG | number,
+                self.sector + first,
+                at,
+                0,
+                piece,
+            );
             at += piece.len() as u64;
         }
         out
@@ -227,43 +242,44 @@ impl Growing {
 }
 
 /// Returns the operation that reads file `number` from `offset`.
-fn piece(number: u64, offset: usize) -> DiskOp {
+fn read_op(number: u64, offset: usize) -> DiskOp {
     DiskOp::Read {
-        file: name(PREFIX, number),
+        file: numbered_name(PREFIX, number),
         offset: offset as u64,
-        length: PIECE,
+        length: READ_BYTES,
     }
 }
 
 /// Decodes file `number` up to its first corrupt or stale sector. Returns `None` if no snapshot
 /// bytes precede that sector.
-fn parse(identity: &Identity, number: u64, bytes: &[u8]) -> Option<(Growing, Vec<u8>)> {
+fn parse(identity: &Identity, number: u64, bytes: &[u8]) -> Option<(Appender, Vec<u8>)> {
     let (header, rest) = bytes.split_at_checked(SECTOR)?;
-    let is_sound = sector::is_sealed(header) && &header[4..8] == sector::PART;
+    let is_sound =
+        sector::has_valid_checksum(header) && &header[4..8] == sector::PARTIAL_SNAPSHOT_MAGIC;
     if !is_sound || Identity::read(header) != *identity {
         return None;
     }
     let (mut found, mut sector) = (Vec::new(), 1);
     for bytes in rest.chunks(SECTOR) {
-        let Sector::Sound(head, piece) = Sector::read(PLACE | number, sector, bytes) else {
+        let Sector::Valid(head, piece) = Sector::read(POSITION_TAG | number, sector, bytes) else {
             break;
         };
-        let place = head.group - 1 + u64::from(head.index) * PAYLOAD as u64;
+        let place = head.group - 1 + u64::from(head.index) * PAYLOAD_BYTES as u64;
         if place != found.len() as u64 {
             break;
         }
         found.extend_from_slice(piece);
         sector += 1;
     }
-    let growing = Growing {
-        of: Name {
+    let growing = Appender {
+        snapshot: SnapshotId {
             below: Slot(u64_at(header, 16)),
             length: u64_at(header, 24),
             sum: u32::try_from(u64_at(header, 32)).ok()?,
         },
         sector,
         length: found.len() as u64,
-        waiting: Vec::new(),
+        buffer: Vec::new(),
         script: None,
     };
     (!found.is_empty()).then_some((growing, found))
@@ -273,29 +289,29 @@ fn parse(identity: &Identity, number: u64, bytes: &[u8]) -> Option<(Growing, Vec
 mod tests {
     use super::*;
     use crate::io::{Output, Outputs};
-    use crate::log::disk::Ops;
+    use crate::log::disk::DiskState;
     use crate::log::fake_disk::FakeDisk;
     use crate::time::Mono;
 
-    const NAME: Name = Name {
+    const NAME: SnapshotId = SnapshotId {
         below: Slot(9),
         length: 10_000,
         sum: 3,
     };
 
     struct Host {
-        fetched: Fetched,
+        fetched: PartialSnapshot,
         files: FakeDisk,
-        ops: Ops,
+        ops: DiskState,
         out: Outputs,
     }
 
     impl Host {
         fn new() -> Self {
             Self {
-                fetched: Fetched::new(Identity::SOME, 1),
+                fetched: PartialSnapshot::new(Identity::EXAMPLE, 1),
                 files: FakeDisk::with(Vec::new()),
-                ops: Ops::default(),
+                ops: DiskState::default(),
                 out: Outputs::new(),
             }
         }
@@ -303,7 +319,8 @@ mod tests {
         fn keep(&mut self, at: u64, bytes: &[u8]) {
             let (of, bytes) = (NAME, bytes.into());
             let mut disk = Disk::new(&mut self.ops, &mut self.out);
-            self.fetched.keep(&Part { of, at, bytes }, &mut disk);
+            self.fetched
+                .append(&SnapshotChunk { of, at, bytes }, &mut disk);
         }
 
         /// Completes all disk operations. Returns the bytes of an earlier boot's file, if one was
@@ -328,9 +345,9 @@ mod tests {
 
         /// Returns the snapshot bytes that a boot recovers from a file with this content.
         fn found_in(&mut self, bytes: &[u8]) -> Option<Vec<u8>> {
-            let file = name(PREFIX, 1);
+            let file = numbered_name(PREFIX, 1);
             self.files = FakeDisk::with(vec![(file, bytes.to_vec())]);
-            self.fetched = Fetched::new(Identity::SOME, 2);
+            self.fetched = PartialSnapshot::new(Identity::EXAMPLE, 2);
             let mut disk = Disk::new(&mut self.ops, &mut self.out);
             self.fetched.read(1, &mut disk);
             self.settle()
@@ -381,13 +398,13 @@ mod tests {
         host.settle();
         let below = |host: &mut Host, below| {
             let mut disk = Disk::new(&mut host.ops, &mut host.out);
-            host.fetched.forget_below(Slot(below), &mut disk);
+            host.fetched.on_snapshot_durable(Slot(below), &mut disk);
             host.settle();
             host.files.image().len()
         };
         assert_eq!(below(&mut host, 8), 1);
         host.keep(0, &[2; 100]);
-        assert_eq!(host.fetched.file(), Some(name(PREFIX, 2)));
+        assert_eq!(host.fetched.file(), Some(numbered_name(PREFIX, 2)));
         host.settle();
         assert_eq!(below(&mut host, 8), 1, "the new file replaces the old");
         host.keep(100, &[2; 100]);

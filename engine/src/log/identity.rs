@@ -1,7 +1,7 @@
 //! The identity in every file header: the node that owns the file, and the settings that determine
 //! how the log is interpreted.
 
-use crate::config::{Config, MEANING};
+use crate::config::{Config, SEMANTICS_VERSION};
 use crate::ids::{ClusterId, NodeId};
 use crate::io::Halt;
 use crate::log::sector::u64_at;
@@ -15,19 +15,19 @@ pub(crate) struct Identity {
     pub nodes: u8,
     /// The session limit, which determines evictions and so which logged commands execute.
     pub sessions: u32,
-    /// The version of the log's semantics. See [`MEANING`].
-    pub meaning: u16,
+    /// The version of the log's semantics. See [`SEMANTICS_VERSION`].
+    pub semantics_version: u16,
 }
 
 impl Identity {
     /// An arbitrary identity for tests.
     #[cfg(test)]
-    pub(crate) const SOME: Self = Self {
+    pub(crate) const EXAMPLE: Self = Self {
         cluster: ClusterId(1),
         node: NodeId(2),
         nodes: 3,
         sessions: 256,
-        meaning: MEANING,
+        semantics_version: SEMANTICS_VERSION,
     };
 
     /// The identity in the placeholder for a lost header. It matches no node.
@@ -36,11 +36,11 @@ impl Identity {
         node: NodeId(0),
         nodes: 0,
         sessions: 0,
-        meaning: MEANING,
+        semantics_version: SEMANTICS_VERSION,
     };
 
     /// The byte offset of the identity in the first sector of a file.
-    const PLACE: usize = 56;
+    const OFFSET: usize = 56;
 
     pub(crate) fn of(config: &Config) -> Self {
         Self {
@@ -48,38 +48,38 @@ impl Identity {
             node: config.node,
             nodes: config.nodes,
             sessions: config.sessions,
-            meaning: MEANING,
+            semantics_version: SEMANTICS_VERSION,
         }
     }
 
     /// Whether the other nodes form a quorum without this node.
-    pub(crate) const fn others_elect(&self) -> bool {
+    pub(crate) const fn others_form_quorum(&self) -> bool {
         self.nodes > 2
     }
 
     pub(crate) fn put(&self, sector: &mut [u8]) {
-        let place = &mut sector[Self::PLACE..];
+        let place = &mut sector[Self::OFFSET..];
         place[..8].copy_from_slice(&self.cluster.0.to_le_bytes());
         place[8..12].copy_from_slice(&self.sessions.to_le_bytes());
         place[12..14].copy_from_slice(&[self.node.0, self.nodes]);
-        place[14..16].copy_from_slice(&self.meaning.to_le_bytes());
+        place[14..16].copy_from_slice(&self.semantics_version.to_le_bytes());
     }
 
     pub(crate) fn read(sector: &[u8]) -> Self {
-        let limits = u64_at(sector, Self::PLACE + 8).to_le_bytes();
+        let limits = u64_at(sector, Self::OFFSET + 8).to_le_bytes();
         let [a, b, c, d, node, nodes, meaning @ ..] = limits;
         Self {
-            cluster: ClusterId(u64_at(sector, Self::PLACE)),
+            cluster: ClusterId(u64_at(sector, Self::OFFSET)),
             node: NodeId(node),
             nodes,
             sessions: u32::from_le_bytes([a, b, c, d]),
-            meaning: u16::from_le_bytes(meaning),
+            semantics_version: u16::from_le_bytes(meaning),
         }
     }
 
     /// Checks that a file with the identity `found` belongs to this node and configuration.
-    pub(crate) fn accept(&self, found: Self) -> Result<(), Halt> {
-        let of = |it: &Self| (it.cluster, it.node, it.meaning);
+    pub(crate) fn check_matches(&self, found: Self) -> Result<(), Halt> {
+        let of = |it: &Self| (it.cluster, it.node, it.semantics_version);
         if of(&found) != of(self) {
             Err(Halt::Foreign)
         } else if found == *self {

@@ -1,6 +1,6 @@
 //! The two on-disk copies of the promise: their names, their format and their writer.
 //!
-//! [`Keeper`] overwrites the copies in place, A before B, and reports a promise only when both are
+//! [`PromiseWriter`] overwrites the copies in place, A before B, and reports a promise only when both are
 //! synced. At boot and after every I/O error it creates a new pair and durably removes the older
 //! ones, so no intact copy is ever lower than a promise that was sent.
 
@@ -13,29 +13,29 @@ use crate::config::SECTOR;
 use crate::contract;
 use crate::ids::{Ballot, Incarnation, NodeId};
 use crate::log::backoff::Backoff;
-use crate::log::cold::{Cold, Holds};
-use crate::log::disk::{Disk, Ended, Progress, Script};
+use crate::log::cold::{ExpectedContent, ScrubTarget};
+use crate::log::disk::{Disk, DiskResult, Progress, Script};
 use crate::log::identity::Identity;
 use crate::log::sector::{self, u64_at};
-use crate::log::segment::{Foreign, name, number_in};
+use crate::log::segment::{UnknownFormat, number_in, numbered_name};
 use crate::probe::Probe;
 use crate::time::{Mono, Now};
 
 const PREFIXES: [&str; 2] = ["promise-a-", "promise-b-"];
 
 /// The copies, in the order in which they are written.
-const COPIES: &[Which] = &[Which::A, Which::B];
+const COPIES: &[CopyId] = &[CopyId::A, CopyId::B];
 
 /// Identifies one of the two copies.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Which {
+pub(crate) enum CopyId {
     A,
     B,
 }
 
 /// The content of a promise copy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Copy {
+pub(crate) struct PromiseCopy {
     pub identity: Identity,
     pub generation: u64,
     pub incarnation: Incarnation,
@@ -55,11 +55,11 @@ pub(crate) struct SyncedEnd {
     pub segment: u64,
 }
 
-impl Copy {
+impl PromiseCopy {
     /// Encodes the copy.
-    pub(crate) fn sector(&self, which: Which) -> [u8; SECTOR] {
+    pub(crate) fn sector(&self, which: CopyId) -> [u8; SECTOR] {
         let mut sector = [0; SECTOR];
-        sector[4..8].copy_from_slice(sector::PROMISE);
+        sector[4..8].copy_from_slice(sector::PROMISE_MAGIC);
         sector[8..16].copy_from_slice(&self.synced.group.to_le_bytes());
         sector[72..80].copy_from_slice(&self.synced.segment.to_le_bytes());
         self.identity.put(&mut sector);
@@ -70,7 +70,7 @@ impl Copy {
         sector[48] = self.promised.node.0;
         // Only earlier versions read this byte.
         sector[50] = which as u8;
-        sector::seal(&mut sector);
+        sector::write_checksum(&mut sector);
         sector
     }
 
@@ -79,13 +79,13 @@ impl Copy {
     ///
     /// Either copy is valid under either name, because a misdirected write of one over the other
     /// may be the only record of the latest promise.
-    pub(crate) fn read(file: FileName, bytes: &[u8]) -> Option<Result<Self, Foreign>> {
+    pub(crate) fn read(file: FileName, bytes: &[u8]) -> Option<Result<Self, UnknownFormat>> {
         let generation = generation_in(file)?;
-        if !sector::is_sealed(bytes) {
+        if !sector::has_valid_checksum(bytes) {
             return None;
         }
-        if &bytes[4..8] != sector::PROMISE {
-            return sector::is_foreign(bytes).then_some(Err(Foreign));
+        if &bytes[4..8] != sector::PROMISE_MAGIC {
+            return sector::has_unknown_magic(bytes).then_some(Err(UnknownFormat));
         }
         let copy = Self {
             identity: Identity::read(bytes),
@@ -106,13 +106,13 @@ impl Copy {
 }
 
 /// Returns the file name of a copy.
-pub(crate) fn copy_name(which: Which, generation: u64) -> FileName {
-    name(PREFIXES[which as usize], generation)
+pub(crate) fn copy_name(which: CopyId, generation: u64) -> FileName {
+    numbered_name(PREFIXES[which as usize], generation)
 }
 
 /// Returns the file names of both copies.
 fn pair(generation: u64) -> [FileName; 2] {
-    [Which::A, Which::B].map(|which| copy_name(which, generation))
+    [CopyId::A, CopyId::B].map(|which| copy_name(which, generation))
 }
 
 /// Returns the generation in `file`, if it is the name of a copy.
@@ -122,52 +122,52 @@ pub(crate) fn generation_in(file: FileName) -> Option<u64> {
 
 /// Makes promises durable in both copies.
 #[derive(Clone, Debug)]
-pub(crate) struct Keeper {
+pub(crate) struct PromiseWriter {
     /// The content of the copies once the running write has completed.
-    copy: Copy,
+    copy: PromiseCopy,
     /// The cached file names of the current pair.
     pair: [FileName; 2],
     /// The highest promise that is durable and may be sent.
     durable: Ballot,
     /// The highest promise that was requested during another write.
-    wanted: Option<Ballot>,
+    requested: Option<Ballot>,
     /// The end of the synced log, for the next write of the copies.
     synced: SyncedEnd,
     /// The value of `synced` that is durable in every copy.
-    noted: SyncedEnd,
-    work: Work,
+    recorded_end: SyncedEnd,
+    state: WriterState,
     /// The files that stay valid until a new pair is durable, and are then removed.
     old: Vec<FileName>,
     /// The files of a failed attempt to create a pair. The next attempt removes them first, so
     /// there are at most two.
-    litter: Vec<FileName>,
+    leftovers: Vec<FileName>,
     backoff: Backoff,
 }
 
 #[derive(Clone, Debug)]
-enum Work {
-    Nothing,
+enum WriterState {
+    Idle,
     /// Overwriting the current pair.
-    Raising(Script),
+    Updating(Script),
     /// Creating a new pair.
     Renewing(Script),
     /// Backing off after a failed attempt to create a pair.
     AwaitingRenewal,
     /// Removing the older pairs, now that the new pair is durable.
-    Clearing(Script),
+    RemovingOld(Script),
     /// Backing off after a failed attempt to remove the older pairs.
-    AwaitingClearing,
+    AwaitingRemoval,
 }
 
 /// Reports that this promise is durable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Kept(pub Ballot);
+pub(crate) struct DurablePromise(pub Ballot);
 
-impl Keeper {
+impl PromiseWriter {
     /// Starts to create this boot's pair from `copy`, with the next generation, to replace the
     /// `old` files. [`on_disk`](Self::on_disk) reports when that is durable.
     pub(crate) fn open<P: Probe>(
-        copy: Copy,
+        copy: PromiseCopy,
         old: Vec<FileName>,
         disk: &mut Disk<'_>,
         probe: &mut P,
@@ -177,12 +177,12 @@ impl Keeper {
             copy,
             pair: pair(copy.generation),
             durable: Ballot::ZERO,
-            wanted: None,
+            requested: None,
             synced: copy.synced,
-            noted: SyncedEnd::default(),
-            work: Work::Nothing,
+            recorded_end: SyncedEnd::default(),
+            state: WriterState::Idle,
             old,
-            litter,
+            leftovers: litter,
             backoff,
         };
         keeper.renew(disk, probe);
@@ -197,7 +197,7 @@ impl Keeper {
         synced: SyncedEnd,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<Kept> {
+    ) -> Option<DurablePromise> {
         contract!(
             probe,
             PromiseMonotonic,
@@ -207,36 +207,41 @@ impl Keeper {
             self.durable
         );
         if ballot <= self.durable {
-            return Some(Kept(self.durable));
+            return Some(DurablePromise(self.durable));
         }
-        self.wanted = self.wanted.max(Some(ballot));
+        self.requested = self.requested.max(Some(ballot));
         self.synced = synced;
-        if matches!(self.work, Work::Nothing) {
-            self.raise(disk, probe);
+        if matches!(self.state, WriterState::Idle) {
+            self.start_update(disk, probe);
         }
         None
     }
 
     /// Records a new end of the synced log in the copies.
-    pub(crate) fn note<P: Probe>(&mut self, synced: SyncedEnd, disk: &mut Disk<'_>, probe: &mut P) {
+    pub(crate) fn record_log_end<P: Probe>(
+        &mut self,
+        synced: SyncedEnd,
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) {
         self.synced = synced;
-        if matches!(self.work, Work::Nothing) {
-            self.raise(disk, probe);
+        if matches!(self.state, WriterState::Idle) {
+            self.start_update(disk, probe);
         }
     }
 
     /// Whether every copy durably records that the log is synced up to `end`.
-    pub(crate) fn has_noted(&self, end: SyncedEnd) -> bool {
-        self.noted >= end
+    pub(crate) fn has_recorded(&self, end: SyncedEnd) -> bool {
+        self.recorded_end >= end
     }
 
     /// Returns the copies to scrub: both, or none while they are being written.
-    pub(crate) fn cold(&self) -> impl Iterator<Item = Cold> + use<> {
-        let holds = Holds::Promise(self.copy.writes);
+    pub(crate) fn scrub_targets(&self) -> impl Iterator<Item = ScrubTarget> + use<> {
+        let holds = ExpectedContent::Promise(self.copy.writes);
         let files = self.is_idle().then_some(self.pair);
-        files.into_iter().flatten().map(move |file| Cold {
+        files.into_iter().flatten().map(move |file| ScrubTarget {
             file,
-            holds: holds.clone(),
+            content: holds.clone(),
         })
     }
 
@@ -262,49 +267,49 @@ impl Keeper {
         &mut self,
         now: Now,
         op: OpId,
-        result: &Ended,
+        result: &DiskResult,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<Kept> {
-        match &mut self.work {
-            Work::Raising(script) => match script.on_disk(op, result, disk)? {
+    ) -> Option<DurablePromise> {
+        match &mut self.state {
+            WriterState::Updating(script) => match script.on_disk(op, result, disk)? {
                 Progress::Step(step) => return injected::promise_before_fsync(self, step, probe),
-                Progress::Done => return self.settle(disk, probe),
+                Progress::Done => return self.on_durable(disk, probe),
                 Progress::Failed(_) => self.renew(disk, probe),
             },
-            Work::Renewing(script) => match script.on_disk(op, result, disk)? {
+            WriterState::Renewing(script) => match script.on_disk(op, result, disk)? {
                 Progress::Step(_) => (),
                 Progress::Done => {
-                    self.litter.clear();
-                    self.clear(disk);
+                    self.leftovers.clear();
+                    self.remove_old_pairs(disk);
                 }
                 Progress::Failed(at) => {
                     self.on_renewal_failed(at);
-                    self.backoff.wait(now.mono);
+                    self.backoff.start(now.mono);
                 }
             },
-            Work::Clearing(script) => match script.on_disk(op, result, disk)? {
+            WriterState::RemovingOld(script) => match script.on_disk(op, result, disk)? {
                 Progress::Step(_) => (),
                 Progress::Done => {
                     self.old = self.pair.to_vec();
                     self.backoff.reset();
-                    return self.settle(disk, probe);
+                    return self.on_durable(disk, probe);
                 }
                 Progress::Failed(_) => {
-                    self.work = Work::AwaitingClearing;
-                    self.backoff.wait(now.mono);
+                    self.state = WriterState::AwaitingRemoval;
+                    self.backoff.start(now.mono);
                 }
             },
-            Work::Nothing | Work::AwaitingRenewal | Work::AwaitingClearing => (),
+            WriterState::Idle | WriterState::AwaitingRenewal | WriterState::AwaitingRemoval => (),
         }
         None
     }
 
     /// Retries a failed step if its backoff has expired.
     pub(crate) fn on_deadline<P: Probe>(&mut self, now: Now, disk: &mut Disk<'_>, probe: &mut P) {
-        if self.backoff.over(now.mono) {
-            match self.work {
-                Work::AwaitingClearing => self.clear(disk),
+        if self.backoff.take_expired(now.mono) {
+            match self.state {
+                WriterState::AwaitingRemoval => self.remove_old_pairs(disk),
                 _ => self.renew(disk, probe),
             }
         }
@@ -316,13 +321,16 @@ impl Keeper {
 
     /// Whether no write is running or awaiting a retry.
     pub(crate) const fn is_idle(&self) -> bool {
-        matches!(self.work, Work::Nothing)
+        matches!(self.state, WriterState::Idle)
     }
 
     /// Asserts the invariants that hold between steps. `first_group` is the first group of the last
     /// segment that has a synced group; the copies must record at least that group.
-    pub(crate) fn holds_together<P: Probe>(&self, first_group: u64, probe: &P) {
-        let is_backing_off = matches!(self.work, Work::AwaitingRenewal | Work::AwaitingClearing);
+    pub(crate) fn check_invariants<P: Probe>(&self, first_group: u64, probe: &P) {
+        let is_backing_off = matches!(
+            self.state,
+            WriterState::AwaitingRenewal | WriterState::AwaitingRemoval
+        );
         contract!(
             probe,
             APromiseIsTriedAgain,
@@ -332,9 +340,9 @@ impl Keeper {
         contract!(
             probe,
             FailedPairsGoFirst,
-            self.litter.len() <= 2,
+            self.leftovers.len() <= 2,
             "{} promise files of failed attempts remain, more than one pair",
-            self.litter.len()
+            self.leftovers.len()
         );
         contract!(
             probe,
@@ -346,7 +354,11 @@ impl Keeper {
     }
 
     /// Marks the completed write as durable, and starts the next one if a request is waiting.
-    fn settle<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) -> Option<Kept> {
+    fn on_durable<P: Probe>(
+        &mut self,
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) -> Option<DurablePromise> {
         let settled = self.copy.promised;
         contract!(
             probe,
@@ -364,19 +376,19 @@ impl Keeper {
             self.pair
         );
         self.durable = self.copy.promised;
-        self.noted = self.copy.synced;
-        self.work = Work::Nothing;
-        self.wanted = self.wanted.filter(|ballot| *ballot > self.durable);
-        if self.wanted.is_some() || self.copy.synced < self.synced {
-            self.raise(disk, probe);
+        self.recorded_end = self.copy.synced;
+        self.state = WriterState::Idle;
+        self.requested = self.requested.filter(|ballot| *ballot > self.durable);
+        if self.requested.is_some() || self.copy.synced < self.synced {
+            self.start_update(disk, probe);
         }
-        Some(Kept(self.durable))
+        Some(DurablePromise(self.durable))
     }
 
     /// Updates `copy` with the waiting promise and log end, for the next write.
-    fn load(&mut self) {
+    fn stage_next_write(&mut self) {
         self.copy.promised = self
-            .wanted
+            .requested
             .take()
             .unwrap_or(Ballot::ZERO)
             .max(self.copy.promised);
@@ -384,14 +396,14 @@ impl Keeper {
         self.copy.synced = self.synced;
     }
 
-    fn raise<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
+    fn start_update<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
         contract!(
             probe,
             OneWriteAtATime,
-            matches!(self.work, Work::Nothing),
+            matches!(self.state, WriterState::Idle),
             "a promise write started while the promise files were being written or removed"
         );
-        self.load();
+        self.stage_next_write();
         let mut ops = Vec::with_capacity(4);
         for which in injected::redundant_copies_one_write(COPIES, probe) {
             if injected::promise_raises_one_copy(*which, probe) {
@@ -402,15 +414,15 @@ impl Keeper {
                 ops.push(DiskOp::Sync(self.pair[*which as usize]));
             }
         }
-        self.work = Work::Raising(Script::start(ops, disk));
+        self.state = WriterState::Updating(Script::start(ops, disk));
     }
 
     fn renew<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
         self.copy.generation += 1;
         self.pair = pair(self.copy.generation);
         self.copy.writes = 0;
-        self.load();
-        let mut ops: Vec<_> = self.litter.iter().copied().map(DiskOp::Remove).collect();
+        self.stage_next_write();
+        let mut ops: Vec<_> = self.leftovers.iter().copied().map(DiskOp::Remove).collect();
         for which in injected::redundant_copies_one_write(COPIES, probe) {
             let file = self.pair[*which as usize];
             ops.extend([DiskOp::Create(file), self.write(*which), DiskOp::Sync(file)]);
@@ -418,33 +430,33 @@ impl Keeper {
         if probe.flip(Bug::PromisePairUnnamed, true, false) {
             ops.push(DiskOp::SyncDir);
         }
-        self.work = Work::Renewing(Script::start(ops, disk));
+        self.state = WriterState::Renewing(Script::start(ops, disk));
     }
 
     /// Notes the files that a failure at step `at` left behind, for the next attempt to remove. The
     /// older pairs must stay until a new pair is durable.
     fn on_renewal_failed(&mut self, at: usize) {
-        let leftover_count = self.litter.len();
-        self.litter.drain(..at.min(leftover_count));
+        let leftover_count = self.leftovers.len();
+        self.leftovers.drain(..at.min(leftover_count));
         if at >= leftover_count {
-            self.litter.extend(self.pair);
+            self.leftovers.extend(self.pair);
         }
-        self.work = Work::AwaitingRenewal;
+        self.state = WriterState::AwaitingRenewal;
     }
 
-    fn clear(&mut self, disk: &mut Disk<'_>) {
+    fn remove_old_pairs(&mut self, disk: &mut Disk<'_>) {
         let mut ops: Vec<_> = self.old.iter().copied().map(DiskOp::Remove).collect();
         ops.push(DiskOp::SyncDir);
-        self.work = Work::Clearing(Script::start(ops, disk));
+        self.state = WriterState::RemovingOld(Script::start(ops, disk));
     }
 
     /// Returns the promise files that exist or may exist.
     pub(crate) fn all_files(&self) -> impl Iterator<Item = FileName> {
-        let others = self.old.iter().chain(&self.litter).copied();
+        let others = self.old.iter().chain(&self.leftovers).copied();
         self.pair.into_iter().chain(others)
     }
 
-    fn write(&self, which: Which) -> DiskOp {
+    fn write(&self, which: CopyId) -> DiskOp {
         DiskOp::Write {
             file: self.pair[which as usize],
             offset: 0,
@@ -459,13 +471,13 @@ mod injected;
 mod tests {
     use super::*;
     use crate::io::Output;
-    use crate::log::disk::Ops;
-    use crate::probe::Full;
+    use crate::log::disk::DiskState;
+    use crate::probe::FullProbe;
     use crate::time::Wall;
     use synod_port::files::DiskOk;
 
-    const COPY: Copy = Copy {
-        identity: Identity::SOME,
+    const COPY: PromiseCopy = PromiseCopy {
+        identity: Identity::EXAMPLE,
         generation: 3,
         incarnation: Incarnation(4),
         promised: Ballot {
@@ -481,31 +493,38 @@ mod tests {
 
     #[test]
     fn copy_is_valid_under_either_name_of_its_generation() {
-        let bytes = COPY.sector(Which::B);
-        assert_eq!(Copy::read(copy_name(Which::B, 3), &bytes), Some(Ok(COPY)));
-        assert_eq!(Copy::read(copy_name(Which::A, 3), &bytes), Some(Ok(COPY)));
-        assert_eq!(Copy::read(copy_name(Which::B, 4), &bytes), None);
+        let bytes = COPY.sector(CopyId::B);
+        assert_eq!(
+            PromiseCopy::read(copy_name(CopyId::B, 3), &bytes),
+            Some(Ok(COPY))
+        );
+        assert_eq!(
+            PromiseCopy::read(copy_name(CopyId::A, 3), &bytes),
+            Some(Ok(COPY))
+        );
+        assert_eq!(PromiseCopy::read(copy_name(CopyId::B, 4), &bytes), None);
     }
 
     #[test]
     fn bit_flip_or_wrong_length_is_detected() {
-        let mut bytes = COPY.sector(Which::A).to_vec();
-        let file = copy_name(Which::A, 3);
+        let mut bytes = COPY.sector(CopyId::A).to_vec();
+        let file = copy_name(CopyId::A, 3);
         for at in 0..SECTOR * 8 {
             bytes[at / 8] ^= 1 << (at % 8);
-            assert_eq!(Copy::read(file, &bytes), None, "bit {at}");
+            assert_eq!(PromiseCopy::read(file, &bytes), None, "bit {at}");
             bytes[at / 8] ^= 1 << (at % 8);
         }
-        assert_eq!(Copy::read(file, &bytes[..SECTOR - 1]), None);
+        assert_eq!(PromiseCopy::read(file, &bytes[..SECTOR - 1]), None);
         bytes.push(0);
-        assert_eq!(Copy::read(file, &bytes), None);
+        assert_eq!(PromiseCopy::read(file, &bytes), None);
     }
 
     #[test]
     fn promise_requested_during_a_write_is_written_next() {
-        let (mut ops, mut out, mut probe) = (Ops::default(), Vec::new(), Full::default());
+        let (mut ops, mut out, mut probe) =
+            (DiskState::default(), Vec::new(), FullProbe::default());
         let mut disk = Disk::new(&mut ops, &mut out);
-        let mut keeper = Keeper::open(COPY, Vec::new(), &mut disk, &mut probe);
+        let mut keeper = PromiseWriter::open(COPY, Vec::new(), &mut disk, &mut probe);
         let now = Now {
             mono: Mono(0),
             wall: Wall(0),
@@ -518,8 +537,8 @@ mod tests {
             let mut disk = Disk::new(&mut ops, &mut out);
             let done = Ok(DiskOk::Done);
             let event = keeper.on_disk(now, op, &done, &mut disk, &mut probe);
-            kept.extend(event.map(|Kept(ballot)| ballot.round));
-            if event == Some(Kept(COPY.promised)) {
+            kept.extend(event.map(|DurablePromise(ballot)| ballot.round));
+            if event == Some(DurablePromise(COPY.promised)) {
                 for round in [6, 7] {
                     let ballot = Ballot {
                         round,
@@ -532,25 +551,26 @@ mod tests {
         assert_eq!(kept, [5, 6, 7]);
     }
 
-    /// Runs `act` on a [`Keeper`] that has just started to create its pair.
-    fn keeper(act: impl FnOnce(&mut Keeper, &mut Disk<'_>, &mut Full)) {
-        let (mut ops, mut out, mut probe) = (Ops::default(), Vec::new(), Full::default());
+    /// Runs `act` on a [`PromiseWriter`] that has just started to create its pair.
+    fn keeper(act: impl FnOnce(&mut PromiseWriter, &mut Disk<'_>, &mut FullProbe)) {
+        let (mut ops, mut out, mut probe) =
+            (DiskState::default(), Vec::new(), FullProbe::default());
         let mut disk = Disk::new(&mut ops, &mut out);
-        let mut keeper = Keeper::open(COPY, Vec::new(), &mut disk, &mut probe);
+        let mut keeper = PromiseWriter::open(COPY, Vec::new(), &mut disk, &mut probe);
         act(&mut keeper, &mut disk, &mut probe);
     }
 
     #[test]
     #[should_panic(expected = "contract OneWriteAtATime")]
     fn concurrent_promise_writes_fail_an_assertion() {
-        keeper(Keeper::raise);
+        keeper(PromiseWriter::start_update);
     }
 
     #[test]
     #[should_panic(expected = "contract ThePresentPairIsReplaced")]
     fn pair_not_marked_for_replacement_fails_an_assertion() {
         keeper(|keeper, disk, probe| {
-            keeper.settle(disk, probe);
+            keeper.on_durable(disk, probe);
         });
     }
 
@@ -558,9 +578,9 @@ mod tests {
     #[should_panic(expected = "contract APromiseIsTriedAgain")]
     fn failed_write_without_a_retry_fails_an_assertion() {
         keeper(|keeper, _, probe| {
-            keeper.holds_together(7, probe);
-            keeper.work = Work::AwaitingRenewal;
-            keeper.holds_together(7, probe);
+            keeper.check_invariants(7, probe);
+            keeper.state = WriterState::AwaitingRenewal;
+            keeper.check_invariants(7, probe);
         });
     }
 
@@ -568,15 +588,15 @@ mod tests {
     #[should_panic(expected = "contract FailedPairsGoFirst")]
     fn two_leftover_pairs_fail_an_assertion() {
         keeper(|keeper, _, probe| {
-            keeper.litter = [keeper.pair, keeper.pair].concat();
-            keeper.holds_together(7, probe);
+            keeper.leftovers = [keeper.pair, keeper.pair].concat();
+            keeper.check_invariants(7, probe);
         });
     }
 
     #[test]
     #[should_panic(expected = "contract TheLastSegmentIsMissed")]
     fn segment_not_recorded_in_the_promise_fails_an_assertion() {
-        keeper(|keeper, _, probe| keeper.holds_together(8, probe));
+        keeper(|keeper, _, probe| keeper.check_invariants(8, probe));
     }
 
     #[test]
@@ -587,7 +607,7 @@ mod tests {
                 round: 6,
                 node: NodeId(0),
             };
-            keeper.settle(disk, probe);
+            keeper.on_durable(disk, probe);
         });
     }
 }

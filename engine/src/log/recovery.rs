@@ -1,4 +1,4 @@
-//! Reads a node's files at boot, several at a time and with retries. [`Recovery::conclude`] then
+//! Reads a node's files at boot, several at a time and with retries. [`Recovery::evaluate`] then
 //! evaluates their content.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -10,23 +10,23 @@ use crate::config::SECTOR;
 use crate::contract;
 use crate::ids::Slot;
 use crate::io::{Halt, Unsupported};
-use crate::log::archive::{self, Filed};
+use crate::log::archive::{self, SnapshotFile};
 use crate::log::backoff::Backoff;
-use crate::log::disk::{Disk, Ended, Progress, Script};
+use crate::log::disk::{Disk, DiskResult, Progress, Script};
 use crate::log::fetched;
 use crate::log::identity::Identity;
-use crate::log::promise::{Copy, generation_in};
-use crate::log::replay::{Replayed, UNHEARD_OF, undecodable_record};
+use crate::log::promise::{PromiseCopy, generation_in};
+use crate::log::replay::{REPAIR_GROUP_GAP, Replayed, undecodable_record};
 use crate::log::reserve;
-use crate::log::segment::{Header, log_name, name, number_in};
+use crate::log::segment::{SegmentHeader, log_name, number_in, numbered_name};
 use crate::probe::Probe;
 use crate::time::{Mono, Now};
 
 /// The prefix of the file that keeps a node halted after it found two values chosen in one slot.
 /// The slot's number follows the prefix.
-pub(crate) const HALTED: &str = "halt-";
+pub(crate) const HALT_PREFIX: &str = "halt-";
 /// The maximum number of concurrent reads.
-const PARALLEL: usize = 16;
+const MAX_CONCURRENT_READS: usize = 16;
 /// The number of attempts for each read. With backoff they span just over one second.
 const ATTEMPTS: u32 = 12;
 /// A file counts as corrupt once it has been unreadable for this many rounds of attempts, each
@@ -34,26 +34,26 @@ const ATTEMPTS: u32 = 12;
 /// until it ends, and keeps retrying the file.
 const ROUNDS: u32 = 2;
 /// The maximum bytes in one read of a snapshot. Small in tests.
-const PIECE: u32 = if cfg!(test) { 700 } else { 1 << 30 };
+const READ_BYTES: u32 = if cfg!(test) { 700 } else { 1 << 30 };
 
 /// The result of recovery.
 #[derive(Clone, Debug)]
-pub(crate) struct Found {
+pub(crate) struct RecoveredFiles {
     /// The highest intact promise, with the highest generation in any file name and the highest
     /// incarnation in any copy.
-    pub copy: Copy,
+    pub promise: PromiseCopy,
     /// All promise files.
-    pub promises: Vec<FileName>,
+    pub promise_files: Vec<FileName>,
     pub log: Replayed,
     /// The intact snapshots, oldest first.
-    pub snapshots: Vec<Filed>,
+    pub snapshots: Vec<SnapshotFile>,
     /// Segments of unfinished boots and repairs. They can be removed once all names are durable.
-    pub spent: Vec<FileName>,
+    pub superseded_segments: Vec<FileName>,
     /// Files to remove once this boot's first segment and promise pair are durable.
-    pub litter: Vec<FileName>,
+    pub obsolete_files: Vec<FileName>,
     /// The files of a corrupt log, and unusable snapshots while fewer than two are intact. They
     /// stay until a new snapshot is durable, so that the next boot still detects the corruption.
-    pub ruins: Vec<FileName>,
+    pub corrupt_files: Vec<FileName>,
     /// The corruption that forces a repair with a new log, if any.
     pub lost: Option<Halt>,
     /// Whether every lost record was for a chosen slot. If so, `log` has the salvaged records. If
@@ -69,13 +69,13 @@ pub(crate) struct Found {
     pub number: u64,
 }
 
-impl Found {
+impl RecoveredFiles {
     /// Whether the directory must be synced before this boot writes or removes anything. The
     /// superseded files are obsolete only because other files exist, and a repair is complete only
     /// because its snapshot exists, so those names must be durable.
     pub(crate) fn needs_durable_names(&self) -> bool {
-        let is_new_log = self.log.synced >= self.copy.synced.group + UNHEARD_OF;
-        is_new_log || !self.spent.is_empty()
+        let is_new_log = self.log.synced >= self.promise.synced.group + REPAIR_GROUP_GAP;
+        is_new_log || !self.superseded_segments.is_empty()
     }
 }
 
@@ -86,22 +86,22 @@ pub(crate) struct Recovery {
     /// The length of the first read of a segment: the configured segment length plus one byte, to
     /// detect a longer file.
     segment_bytes: u32,
-    waiting: VecDeque<Job>,
-    running: Vec<(OpId, Job)>,
-    failed: Vec<Job>,
+    waiting: VecDeque<ReadJob>,
+    running: Vec<(OpId, ReadJob)>,
+    failed: Vec<ReadJob>,
     backoff: Backoff,
     segments: BTreeMap<u64, Bytes>,
-    snapshots: BTreeMap<u64, Filed>,
+    snapshots: BTreeMap<u64, SnapshotFile>,
     /// The bytes read so far of the snapshots that are not fully read.
-    begun: BTreeMap<u64, Vec<u8>>,
+    partly_read: BTreeMap<u64, Vec<u8>>,
     /// Snapshots that are corrupt, or that are unreadable and treated as corrupt.
-    ruined: Vec<FileName>,
+    corrupt_snapshots: Vec<FileName>,
     /// Segments and snapshots that could not be read.
-    unread: Vec<What>,
+    unread: Vec<ReadTarget>,
     /// A running test of whether the disk works. An outage of the whole disk must not count as
     /// corruption, which would force a repair. The test includes an fsync, because a cache can
     /// serve reads.
-    trial: Option<Script>,
+    disk_test: Option<Script>,
     /// The number of rounds of attempts after which the disk passed the test.
     rounds: u32,
     /// While a repair retries the `unread` files: their number at the last evaluation.
@@ -109,25 +109,25 @@ pub(crate) struct Recovery {
     /// The highest number of any snapshot file, whether or not it is intact.
     newest_snapshot: u64,
     promises: Vec<FileName>,
-    copies: Vec<Copy>,
+    copies: Vec<PromiseCopy>,
     /// Promise copies that could not be read.
-    unreadable: Vec<FileName>,
+    unreadable_promises: Vec<FileName>,
     part: Option<u64>,
     reserve: Option<u64>,
     /// The slot in the name of a `halt-` file, if one exists.
-    contradicted: Option<Slot>,
+    halted_at: Option<Slot>,
     number: u64,
     generation: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Job {
-    what: What,
+struct ReadJob {
+    target: ReadTarget,
     attempts: u32,
 }
 
 #[derive(Clone, Copy, Debug)]
-enum What {
+enum ReadTarget {
     List,
     /// Reads a segment: its number and the maximum length in bytes.
     Segment(u64, u32),
@@ -136,10 +136,10 @@ enum What {
     Promise(FileName),
 }
 
-impl What {
-    const fn job(self) -> Job {
-        Job {
-            what: self,
+impl ReadTarget {
+    const fn job(self) -> ReadJob {
+        ReadJob {
+            target: self,
             attempts: 0,
         }
     }
@@ -151,25 +151,25 @@ impl Recovery {
         let mut recovery = Self {
             identity,
             segment_bytes: bytes_of(sectors) + 1,
-            waiting: VecDeque::from([What::List.job()]),
+            waiting: VecDeque::from([ReadTarget::List.job()]),
             running: Vec::new(),
             failed: Vec::new(),
             backoff: Backoff::default(),
             segments: BTreeMap::new(),
             snapshots: BTreeMap::new(),
-            begun: BTreeMap::new(),
-            ruined: Vec::new(),
+            partly_read: BTreeMap::new(),
+            corrupt_snapshots: Vec::new(),
             unread: Vec::new(),
-            trial: None,
+            disk_test: None,
             rounds: 0,
             rereading: None,
             newest_snapshot: 0,
             promises: Vec::new(),
             copies: Vec::new(),
-            unreadable: Vec::new(),
+            unreadable_promises: Vec::new(),
             part: None,
             reserve: None,
-            contradicted: None,
+            halted_at: None,
             number: 1,
             generation: 0,
         };
@@ -182,34 +182,35 @@ impl Recovery {
         &mut self,
         now: Now,
         op: OpId,
-        result: Ended,
+        result: DiskResult,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<Result<Found, Halt>> {
-        if let Some(slot) = self.contradicted {
+    ) -> Option<Result<RecoveredFiles, Halt>> {
+        if let Some(slot) = self.halted_at {
             return Some(Err(Halt::TwoValuesChosen(slot)));
         }
-        if let Some(trial) = &mut self.trial {
+        if let Some(trial) = &mut self.disk_test {
             match trial.on_disk(op, &result, disk)? {
                 Progress::Step(_) => return None,
                 Progress::Failed(_) => {
-                    disk.remove(name("tmp-", self.number - 1));
+                    disk.remove(numbered_name("tmp-", self.number - 1));
                     // The next boot needs room for this test.
                     if let Some(number) =
                         self.reserve.take_if(|_| result == Err(DiskError::NoSpace))
                     {
-                        disk.remove(name(reserve::PREFIX, number));
+                        disk.remove(numbered_name(reserve::PREFIX, number));
                     }
-                    return Some(self.conclude(probe));
+                    return Some(self.evaluate(probe));
                 }
                 Progress::Done => {}
             }
-            self.trial = None;
+            self.disk_test = None;
             self.rounds += 1;
-            if self.is_damage() {
-                return Some(self.conclude(probe));
+            if self.unreadable_means_corrupt() {
+                return Some(self.evaluate(probe));
             }
-            self.waiting.extend(self.unread.drain(..).map(What::job));
+            self.waiting
+                .extend(self.unread.drain(..).map(ReadTarget::job));
             self.submit(disk);
             return None;
         }
@@ -223,9 +224,9 @@ impl Recovery {
                 if probe.flip(Bug::GoodReadCancelsRetry, self.failed.is_empty(), true) {
                     self.backoff.reset();
                 }
-                self.take(job.what, ok, disk)
+                self.on_read(job.target, ok, disk)
             }
-            Err(_) => self.again(now, job),
+            Err(_) => self.on_read_failed(now, job),
         };
         if let Err(halt) = handled {
             return Some(Err(halt));
@@ -242,13 +243,13 @@ impl Recovery {
             return None;
         }
         if self.unread.is_empty() {
-            return Some(self.conclude(probe));
+            return Some(self.evaluate(probe));
         }
         if let Some(before) = self.rereading {
             self.reread_later(now.mono);
-            return (self.unread.len() < before).then(|| self.conclude(probe));
+            return (self.unread.len() < before).then(|| self.evaluate(probe));
         }
-        self.try_disk(disk);
+        self.test_disk(disk);
         None
     }
 
@@ -256,16 +257,16 @@ impl Recovery {
     /// [`on_disk`](Self::on_disk) returns a new result whenever one of them becomes readable.
     pub(crate) fn reread_later(&mut self, now: Mono) {
         self.rereading = Some(self.unread.len());
-        self.backoff.wait(now);
+        self.backoff.start(now);
     }
 
     /// Tests the disk: reads the promise copies that were readable, then writes and syncs a
     /// temporary file.
-    fn try_disk(&mut self, disk: &mut Disk<'_>) {
-        let file = name("tmp-", self.number);
+    fn test_disk(&mut self, disk: &mut Disk<'_>) {
+        let file = numbered_name("tmp-", self.number);
         self.number += 1;
         let mut readable = self.promises.clone();
-        readable.retain(|promise| !self.unreadable.contains(promise));
+        readable.retain(|promise| !self.unreadable_promises.contains(promise));
         let readable = readable.into_iter().map(|file| DiskOp::Read {
             file,
             offset: 0,
@@ -278,15 +279,16 @@ impl Recovery {
             DiskOp::Sync(file),
             DiskOp::Remove(file),
         ];
-        self.trial = Some(Script::start(readable.chain(ops).collect(), disk));
+        self.disk_test = Some(Script::start(readable.chain(ops).collect(), disk));
     }
 
     /// Retries the failed reads if their backoff has expired.
     pub(crate) fn on_deadline(&mut self, now: Now, disk: &mut Disk<'_>) {
-        if self.backoff.over(now.mono) {
+        if self.backoff.take_expired(now.mono) {
             self.waiting.extend(self.failed.drain(..));
             if self.rereading.is_some() {
-                self.waiting.extend(self.unread.drain(..).map(What::job));
+                self.waiting
+                    .extend(self.unread.drain(..).map(ReadTarget::job));
             }
             self.submit(disk);
         }
@@ -309,24 +311,24 @@ impl Recovery {
     }
 
     fn submit(&mut self, disk: &mut Disk<'_>) {
-        while self.running.len() < PARALLEL {
+        while self.running.len() < MAX_CONCURRENT_READS {
             let Some(job) = self.waiting.pop_front() else {
                 return;
             };
-            let op = disk.submit(match job.what {
-                What::List => DiskOp::List,
-                What::Segment(number, length) => DiskOp::Read {
+            let op = disk.submit(match job.target {
+                ReadTarget::List => DiskOp::List,
+                ReadTarget::Segment(number, length) => DiskOp::Read {
                     file: log_name(number),
                     offset: 0,
                     length,
                 },
-                What::Snapshot(number, offset) => DiskOp::Read {
-                    file: name(archive::PREFIX, number),
+                ReadTarget::Snapshot(number, offset) => DiskOp::Read {
+                    file: numbered_name(archive::PREFIX, number),
                     offset,
-                    length: PIECE,
+                    length: READ_BYTES,
                 },
                 // One extra byte detects a file that is too long.
-                What::Promise(file) => DiskOp::Read {
+                ReadTarget::Promise(file) => DiskOp::Read {
                     file,
                     offset: 0,
                     length: SECTOR as u32 + 1,
@@ -336,80 +338,87 @@ impl Recovery {
         }
     }
 
-    fn again(&mut self, now: Now, job: Job) -> Result<(), Halt> {
+    fn on_read_failed(&mut self, now: Now, job: ReadJob) -> Result<(), Halt> {
         let attempts = job.attempts + 1;
-        match job.what {
+        match job.target {
             _ if attempts < ATTEMPTS && self.rereading.is_none() => {
-                self.failed.push(Job { attempts, ..job });
+                self.failed.push(ReadJob { attempts, ..job });
                 if self.backoff.until().is_none() {
-                    self.backoff.wait(now.mono);
+                    self.backoff.start(now.mono);
                 }
                 Ok(())
             }
             // The other copy may suffice.
-            What::Promise(file) => {
-                self.unreadable.push(file);
+            ReadTarget::Promise(file) => {
+                self.unreadable_promises.push(file);
                 Ok(())
             }
             // Another snapshot may suffice, and the segment may no longer be needed.
-            What::Snapshot(..) | What::Segment(..) => {
-                self.unread.push(job.what);
+            ReadTarget::Snapshot(..) | ReadTarget::Segment(..) => {
+                self.unread.push(job.target);
                 Ok(())
             }
-            What::List => Err(Halt::Unreadable),
+            ReadTarget::List => Err(Halt::Unreadable),
         }
     }
 
-    fn take(&mut self, target: What, ok: DiskOk, disk: &mut Disk<'_>) -> Result<(), Halt> {
+    fn on_read(&mut self, target: ReadTarget, ok: DiskOk, disk: &mut Disk<'_>) -> Result<(), Halt> {
         match (target, ok) {
-            (What::List, DiskOk::Names(names)) => {
+            (ReadTarget::List, DiskOk::Names(names)) => {
                 for name in names {
-                    self.name(name, disk);
+                    self.on_listed(name, disk);
                 }
                 Ok(())
             }
-            (What::Segment(number, asked), DiskOk::Data(bytes)) => {
-                if let Some(length) = longer(&bytes, asked) {
-                    self.waiting.push_back(What::Segment(number, length).job());
+            (ReadTarget::Segment(number, asked), DiskOk::Data(bytes)) => {
+                if let Some(length) = longer_read_length(&bytes, asked) {
+                    self.waiting
+                        .push_back(ReadTarget::Segment(number, length).job());
                 } else {
                     self.segments.insert(number, bytes);
                 }
                 Ok(())
             }
-            (What::Snapshot(number, _), DiskOk::Data(bytes)) => {
-                let read = self.begun.entry(number).or_default();
+            (ReadTarget::Snapshot(number, _), DiskOk::Data(bytes)) => {
+                let read = self.partly_read.entry(number).or_default();
                 read.extend_from_slice(&bytes);
-                if bytes.len() == PIECE as usize {
-                    let more = What::Snapshot(number, read.len() as u64);
+                if bytes.len() == READ_BYTES as usize {
+                    let more = ReadTarget::Snapshot(number, read.len() as u64);
                     self.waiting.push_back(more.job());
                     return Ok(());
                 }
-                let read = self.begun.remove(&number).unwrap_or_default();
-                match Filed::read(number, &read) {
+                let read = self.partly_read.remove(&number).unwrap_or_default();
+                match SnapshotFile::read(number, &read) {
                     Some(Ok((identity, filed))) => {
-                        self.identity.accept(identity)?;
+                        self.identity.check_matches(identity)?;
                         self.snapshots.insert(number, filed);
                     }
                     Some(Err(_)) => return Err(Halt::Foreign),
-                    None => self.ruined.push(name(archive::PREFIX, number)),
+                    None => self
+                        .corrupt_snapshots
+                        .push(numbered_name(archive::PREFIX, number)),
                 }
                 Ok(())
             }
-            (What::Promise(file), DiskOk::Data(bytes)) => match Copy::read(file, &bytes) {
-                Some(Ok(copy)) => {
-                    self.identity.accept(copy.identity)?;
-                    self.copies.push(copy);
-                    Ok(())
+            (ReadTarget::Promise(file), DiskOk::Data(bytes)) => {
+                match PromiseCopy::read(file, &bytes) {
+                    Some(Ok(copy)) => {
+                        self.identity.check_matches(copy.identity)?;
+                        self.copies.push(copy);
+                        Ok(())
+                    }
+                    Some(Err(_)) => Err(Halt::Foreign),
+                    None => Ok(()),
                 }
-                Some(Err(_)) => Err(Halt::Foreign),
-                None => Ok(()),
-            },
+            }
             _ => Err(Halt::Unreadable),
         }
     }
 
-    fn name(&mut self, file: FileName, disk: &mut Disk<'_>) {
-        if let Some(number) = number_in(file, "tmp-").or_else(|| number_in(file, archive::NEW)) {
+    fn on_listed(&mut self, file: FileName, disk: &mut Disk<'_>) {
+        if let Some(number) =
+            number_in(file, "tmp-").or_else(|| number_in(file, archive::TEMPORARY_PREFIX))
+        {
             self.number = self.number.max(number + 1);
             disk.remove(file);
         } else if let Some(number) = number_in(file, fetched::PREFIX) {
@@ -421,17 +430,18 @@ impl Recovery {
         } else if let Some(number) = number_in(file, archive::PREFIX) {
             self.number = self.number.max(number + 1);
             self.newest_snapshot = self.newest_snapshot.max(number);
-            self.waiting.push_back(What::Snapshot(number, 0).job());
+            self.waiting
+                .push_back(ReadTarget::Snapshot(number, 0).job());
         } else if let Some(number) = number_in(file, "log-") {
             self.number = self.number.max(number + 1);
             self.waiting
-                .push_back(What::Segment(number, self.segment_bytes).job());
-        } else if let Some(slot) = number_in(file, HALTED) {
-            self.contradicted = Some(Slot(slot));
+                .push_back(ReadTarget::Segment(number, self.segment_bytes).job());
+        } else if let Some(slot) = number_in(file, HALT_PREFIX) {
+            self.halted_at = Some(Slot(slot));
         } else if let Some(generation) = generation_in(file) {
             self.generation = self.generation.max(generation);
             self.promises.push(file);
-            self.waiting.push_back(What::Promise(file).job());
+            self.waiting.push_back(ReadTarget::Promise(file).job());
         }
     }
 }
@@ -440,18 +450,18 @@ impl Recovery {
 /// other.
 fn keep_newest(newest: &mut Option<u64>, prefix: &str, found: u64, disk: &mut Disk<'_>) {
     if let Some(other) = *newest {
-        disk.remove(name(prefix, other.min(found)));
+        disk.remove(numbered_name(prefix, other.min(found)));
     }
     *newest = Some(found).max(*newest);
 }
 
 /// Returns the length with which to read a segment again, if an earlier configuration made it
 /// longer than the `asked` bytes.
-fn longer(bytes: &[u8], asked: u32) -> Option<u32> {
+fn longer_read_length(bytes: &[u8], asked: u32) -> Option<u32> {
     if bytes.len() < asked as usize {
         return None;
     }
-    let header = Header::read(bytes)?.ok()?;
+    let header = SegmentHeader::read(bytes)?.ok()?;
     Some(bytes_of(header.sectors) + 1).filter(|length| *length > asked)
 }
 

@@ -17,10 +17,10 @@ use crate::codec::record;
 use crate::config::SECTOR;
 use crate::ids::Slot;
 use crate::io::{Halt, Unsupported};
-use crate::log::archive::Base;
+use crate::log::archive::LogPosition;
 use crate::log::identity::Identity;
-use crate::log::sector::{Head, Sector, is_zero};
-use crate::log::segment::{Header, NO_CUT};
+use crate::log::sector::{Sector, SectorHeader, is_zero};
+use crate::log::segment::{NO_CUT, SegmentHeader};
 use crate::probe::Probe;
 use crate::record::Record;
 
@@ -34,29 +34,29 @@ pub(crate) struct Replayed {
     /// The cut for the header of the next segment.
     pub cut: u64,
     /// The payload of the group above the watermark if that group is complete, and otherwise empty.
-    pub above: Vec<u8>,
+    pub tail_payload: Vec<u8>,
     /// Whether the group above the watermark is torn.
     pub torn: bool,
     /// A summary of each segment, oldest first.
-    pub extents: Vec<Extent>,
+    pub segments: Vec<SegmentSummary>,
 }
 
 /// The gap in group numbers between a corrupt log and the new log of its repair. No log loses this
 /// many groups to corruption.
-pub(crate) const UNHEARD_OF: u64 = 1 << 32;
+pub(crate) const REPAIR_GROUP_GAP: u64 = 1 << 32;
 
 impl Replayed {
     /// Returns the empty log that replaces a corrupt log whose highest group is `group`. The gap in
     /// group numbers keeps a later boot from reading the new log as a continuation of the old one.
-    pub(crate) const fn nothing_above(group: u64) -> Self {
-        let synced = group + UNHEARD_OF;
+    pub(crate) const fn empty_after(group: u64) -> Self {
+        let synced = group + REPAIR_GROUP_GAP;
         Self {
             records: Vec::new(),
             synced,
             cut: synced,
-            above: Vec::new(),
+            tail_payload: Vec::new(),
             torn: false,
-            extents: Vec::new(),
+            segments: Vec::new(),
         }
     }
 }
@@ -67,10 +67,10 @@ pub(crate) fn highest_group(segments: &BTreeMap<u64, Bytes>) -> u64 {
         let sectors = (1..).zip(bytes.chunks_exact(SECTOR).skip(1));
         let groups =
             sectors.filter_map(|(index, bytes)| match Sector::read(*number, index, bytes) {
-                Sector::Sound(head, _) => Some(head.group.max(head.synced)),
+                Sector::Valid(head, _) => Some(head.group.max(head.synced)),
                 _ => None,
             });
-        let synced = Header::read(bytes)
+        let synced = SegmentHeader::read(bytes)
             .and_then(Result::ok)
             .map(|header| header.synced);
         groups.chain(synced).max().unwrap_or(0)
@@ -82,15 +82,15 @@ pub(crate) fn highest_group(segments: &BTreeMap<u64, Bytes>) -> u64 {
 /// not be intact.
 pub(crate) fn undecodable_record(number: u64, bytes: &[u8]) -> Option<Unsupported> {
     let segment = Segment {
-        header: Header::unknown(number),
+        header: SegmentHeader::unknown(number),
         limit: NO_CUT,
-        sectors: sectors(number, bytes, &mut ()),
+        sectors: decode_sectors(number, bytes, &mut ()),
     };
     (1..segment.end()).find_map(|start| {
-        let Sector::Sound(head, _) = segment.sector(start) else {
+        let Sector::Valid(head, _) = segment.sector(start) else {
             return None;
         };
-        let payload = segment.payload(start..whole(&segment, start, head.group)?);
+        let payload = segment.payload(start..complete_group_end(&segment, start, head.group)?);
         let cause = record::records(&payload).find_map(Result::err)?;
         Some(Unsupported::Record {
             segment: number,
@@ -102,32 +102,32 @@ pub(crate) fn undecodable_record(number: u64, bytes: &[u8]) -> Option<Unsupporte
 
 /// A summary of a segment, which determines when the segment can be removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Extent {
+pub(crate) struct SegmentSummary {
     /// The segment's number and its first group.
-    pub base: Base,
+    pub start: LogPosition,
     /// One past the highest slot for which the segment holds an accept or a learned value, ignoring
     /// records that have been rewritten in this boot.
     pub end: Slot,
     /// Whether a boot or an I/O error started the segment, rather than a full predecessor.
-    pub early: bool,
+    pub started_early: bool,
     /// The encoded size of the segment's accepts and learned values, in bytes.
     pub record_bytes: u64,
 }
 
-impl Extent {
+impl SegmentSummary {
     /// Returns the summary of a segment that was not replayed, because the newest snapshot covers
     /// it.
-    pub(crate) const fn of(segment: u64) -> Self {
+    pub(crate) const fn unreplayed(segment: u64) -> Self {
         Self {
-            base: Base { segment, group: 0 },
+            start: LogPosition { segment, group: 0 },
             end: Slot(0),
-            early: false,
+            started_early: false,
             record_bytes: 0,
         }
     }
 
     /// Adds a record to the summary.
-    pub(crate) fn hold(&mut self, record: &Record) {
+    pub(crate) fn add_record(&mut self, record: &Record) {
         if let Record::Vote { slot, .. } | Record::Learned { slot, .. } = record {
             self.end = self.end.max(slot.next());
             self.record_bytes += record::encoded_len(record) as u64;
@@ -139,22 +139,22 @@ impl Extent {
 /// up to `known` were synced.
 ///
 /// # Errors
-/// [`Halt::LogDamaged`], [`Halt::Foreign`] or [`Halt::Reconfigured`].
+/// [`Halt::LogDamaged`], [`Halt::UnknownFormat`] or [`Halt::Reconfigured`].
 pub(crate) fn replay<P: Probe>(
     identity: Identity,
     segments: &[(u64, Bytes)],
-    base: Base,
+    base: LogPosition,
     known: u64,
     probe: &mut P,
 ) -> Result<Replayed, Halt> {
-    let segments = open(identity, segments, probe)?;
+    let segments = decode_segments(identity, segments, probe)?;
     let watermark = segments.iter().map(Segment::watermark).max().unwrap_or(0);
-    let mut walk = Walk {
+    let mut walk = Replayer {
         watermark: watermark.max(base.group - 1).max(known),
         next: base.group,
-        extents: Vec::with_capacity(segments.len()),
+        summaries: Vec::with_capacity(segments.len()),
         records: Vec::new(),
-        above: Vec::new(),
+        tail_payload: Vec::new(),
         torn: false,
         missing: (base.segment, 0),
     };
@@ -169,15 +169,15 @@ pub(crate) fn replay<P: Probe>(
         records: walk.records,
         synced,
         cut,
-        above: walk.above,
+        tail_payload: walk.tail_payload,
         torn: walk.torn,
-        extents: walk.extents,
+        segments: walk.summaries,
     })
 }
 
 /// A decoded segment.
 struct Segment<'a> {
-    header: Header,
+    header: SegmentHeader,
     /// The lowest cut of any later segment. Groups above it are void.
     limit: u64,
     /// The sectors from index 1 to the last one that is not all zeros.
@@ -188,7 +188,7 @@ impl Segment<'_> {
     /// Returns the highest group that the header and the non-void sectors prove to be synced.
     fn watermark(&self) -> u64 {
         let heads = self.sectors.iter().filter_map(|sector| match sector {
-            Sector::Sound(head, _) if head.group <= self.limit => Some(head.synced),
+            Sector::Valid(head, _) if head.group <= self.limit => Some(head.synced),
             _ => None,
         });
         heads
@@ -205,7 +205,7 @@ impl Segment<'_> {
     /// Returns the payload of a complete group. Most groups have one sector and need no copy.
     fn payload(&self, sectors: Range<usize>) -> Cow<'_, [u8]> {
         let piece = |at| {
-            if let Sector::Sound(_, piece) = self.sector(at) {
+            if let Sector::Valid(_, piece) = self.sector(at) {
                 piece
             } else {
                 &[]
@@ -220,7 +220,7 @@ impl Segment<'_> {
 
     /// Rounds `at` up to the next sector at which a group may start.
     fn align(&self, at: usize) -> usize {
-        self.header.grid.from(index(at)) as usize
+        self.header.alignment.align(index(at)) as usize
     }
 
     /// Returns the index after the last sector that is not all zeros.
@@ -229,29 +229,35 @@ impl Segment<'_> {
     }
 }
 
-fn open<'a, P: Probe>(
+fn decode_segments<'a, P: Probe>(
     identity: Identity,
     segments: &'a [(u64, Bytes)],
     probe: &mut P,
 ) -> Result<Vec<Segment<'a>>, Halt> {
     let newest_first = segments.iter().rev();
     let with_headers = newest_first.map(|(number, bytes)| {
-        let header = header(identity, *number, bytes)?;
+        let header = decode_header(identity, *number, bytes)?;
         Ok((header, &**bytes))
     });
-    Ok(behind(with_headers.collect::<Result<_, _>>()?, probe))
+    Ok(decode_bodies(
+        with_headers.collect::<Result<_, _>>()?,
+        probe,
+    ))
 }
 
 /// Decodes the sectors of segments that are given newest first, and returns the segments oldest
 /// first.
-fn behind<'a, P: Probe>(with_headers: Vec<(Header, &'a [u8])>, probe: &mut P) -> Vec<Segment<'a>> {
+fn decode_bodies<'a, P: Probe>(
+    with_headers: Vec<(SegmentHeader, &'a [u8])>,
+    probe: &mut P,
+) -> Vec<Segment<'a>> {
     let mut opened = Vec::with_capacity(with_headers.len());
     let mut limit = NO_CUT;
     for (header, bytes) in with_headers {
         opened.push(Segment {
             header,
             limit,
-            sectors: sectors(header.number, bytes, probe),
+            sectors: decode_sectors(header.number, bytes, probe),
         });
         limit = limit.min(header.cut);
     }
@@ -260,15 +266,15 @@ fn behind<'a, P: Probe>(with_headers: Vec<(Header, &'a [u8])>, probe: &mut P) ->
 }
 
 /// Decodes a segment's header, and checks the identity, the number and the file's length.
-fn header(identity: Identity, number: u64, bytes: &[u8]) -> Result<Header, Halt> {
+fn decode_header(identity: Identity, number: u64, bytes: &[u8]) -> Result<SegmentHeader, Halt> {
     let damaged = |sector| Halt::LogDamaged {
         segment: number,
         sector,
     };
-    let header = Header::read(bytes)
+    let header = SegmentHeader::read(bytes)
         .ok_or(damaged(0))?
         .map_err(|_| Halt::Foreign)?;
-    identity.accept(header.identity)?;
+    identity.check_matches(header.identity)?;
     if header.number != number || header.sectors == 0 {
         return Err(damaged(0));
     }
@@ -283,7 +289,7 @@ fn header(identity: Identity, number: u64, bytes: &[u8]) -> Result<Header, Halt>
 }
 
 /// Decodes the sectors from index 1 to the last one that is not all zeros.
-fn sectors<'a, P: Probe>(number: u64, bytes: &'a [u8], probe: &mut P) -> Vec<Sector<'a>> {
+fn decode_sectors<'a, P: Probe>(number: u64, bytes: &'a [u8], probe: &mut P) -> Vec<Sector<'a>> {
     let unused = bytes.rchunks(SECTOR).take_while(|sector| is_zero(sector));
     let used = bytes.len().saturating_sub(unused.count() * SECTOR);
     let mut sectors: Vec<_> = (1..)
@@ -333,23 +339,23 @@ impl Corruption {
 }
 
 /// The state of a replay, which visits the groups in order.
-struct Walk {
+struct Replayer {
     watermark: u64,
     /// The next expected group.
     next: u64,
-    extents: Vec<Extent>,
+    summaries: Vec<SegmentSummary>,
     records: Vec<Record>,
-    above: Vec<u8>,
+    tail_payload: Vec<u8>,
     torn: bool,
     /// The segment and sector at which the next group was expected, for the error if it is missing.
     missing: (u64, u32),
 }
 
-impl Walk {
+impl Replayer {
     /// Replays all segments, and checks that the log reaches the watermark.
     fn run<P: Probe>(&mut self, segments: &[Segment<'_>], probe: &mut P) -> Result<(), Corruption> {
         for segment in segments {
-            self.segment(segment, probe)?;
+            self.replay_segment(segment, probe)?;
             if injected::replay_stops_before_last_segment(self, segment, segments, probe) {
                 break;
             }
@@ -362,32 +368,32 @@ impl Walk {
     }
 
     /// Replays the groups of one segment that no later segment voids.
-    fn segment<P: Probe>(
+    fn replay_segment<P: Probe>(
         &mut self,
         segment: &Segment<'_>,
         probe: &mut P,
     ) -> Result<(), Corruption> {
-        self.extents.push(Extent {
-            base: Base {
+        self.summaries.push(SegmentSummary {
+            start: LogPosition {
                 segment: segment.header.number,
                 group: self.next,
             },
             end: Slot(0),
-            early: segment.header.cuts(),
+            started_early: segment.header.cuts(),
             record_bytes: 0,
         });
         let mut at = segment.align(1);
         while at < segment.end() && self.next <= segment.limit {
-            let Some(end) = whole(segment, at, self.next) else {
+            let Some(end) = complete_group_end(segment, at, self.next) else {
                 if injected::pass_incomplete_group(self, segment, &mut at, probe) {
                     continue;
                 }
-                return self.tail(segment, at);
+                return self.check_tail(segment, at);
             };
             if self.torn {
                 return Err(CorruptionKind::MissingGroup.at(segment.header.number, index(at)));
             }
-            self.take(segment, at..end)?;
+            self.take_group(segment, at..end)?;
             at = segment.align(end);
         }
         self.missing = (segment.header.number, index(at));
@@ -395,21 +401,25 @@ impl Walk {
     }
 
     /// Collects the records of a complete group.
-    fn take(&mut self, segment: &Segment<'_>, sectors: Range<usize>) -> Result<(), Corruption> {
+    fn take_group(
+        &mut self,
+        segment: &Segment<'_>,
+        sectors: Range<usize>,
+    ) -> Result<(), Corruption> {
         let invalid = CorruptionKind::InvalidGroup.at(segment.header.number, index(sectors.start));
         let payload = segment.payload(sectors);
         for record in record::records(&payload) {
             let record = record.map_err(|_| invalid)?;
-            if let Some(extent) = self.extents.last_mut() {
-                extent.hold(&record);
+            if let Some(extent) = self.summaries.last_mut() {
+                extent.add_record(&record);
             }
             self.records.push(record);
         }
         if self.next > self.watermark {
-            if !self.above.is_empty() || self.next > self.watermark + 1 {
+            if !self.tail_payload.is_empty() || self.next > self.watermark + 1 {
                 return Err(invalid);
             }
-            self.above = payload.into_owned();
+            self.tail_payload = payload.into_owned();
         }
         self.next += 1;
         Ok(())
@@ -417,24 +427,24 @@ impl Walk {
 
     /// Classifies the rest of a segment as unused, torn or corrupt, when the expected group is not
     /// complete at sector `start`.
-    fn tail(&mut self, segment: &Segment<'_>, start: usize) -> Result<(), Corruption> {
+    fn check_tail(&mut self, segment: &Segment<'_>, start: usize) -> Result<(), Corruption> {
         let number = segment.header.number;
         let (mut is_partial, mut has_stray) = (false, false);
         for at in start..segment.end() {
             match segment.sector(at) {
                 Sector::Zero => (),
-                Sector::Bad => return Err(CorruptionKind::InvalidSector.at(number, index(at))),
-                Sector::Sound(head, _)
+                Sector::Invalid => return Err(CorruptionKind::InvalidSector.at(number, index(at))),
+                Sector::Valid(head, _)
                     if head.group == self.next && at == start + usize::from(head.index) =>
                 {
                     is_partial = true
                 }
-                Sector::Sound(..) => has_stray = true,
+                Sector::Valid(..) => has_stray = true,
             }
         }
         if has_stray
             || (is_partial && (self.next <= self.watermark || self.torn))
-            || (is_partial && !self.above.is_empty())
+            || (is_partial && !self.tail_payload.is_empty())
         {
             return Err(CorruptionKind::MissingGroup.at(number, index(start)));
         }
@@ -446,16 +456,16 @@ impl Walk {
 
 /// Returns the index after the last sector of `group`, if that group starts at sector `start` and
 /// is complete.
-fn whole(segment: &Segment<'_>, start: usize, group: u64) -> Option<usize> {
+fn complete_group_end(segment: &Segment<'_>, start: usize, group: u64) -> Option<usize> {
     if start >= segment.end() {
         return None;
     }
-    let Sector::Sound(Head { count, .. }, _) = segment.sector(start) else {
+    let Sector::Valid(SectorHeader { count, .. }, _) = segment.sector(start) else {
         return None;
     };
     let end = start + usize::from(count);
     let belongs = |at: usize| {
-        let Sector::Sound(head, _) = segment.sector(at) else {
+        let Sector::Valid(head, _) = segment.sector(at) else {
             return false;
         };
         head.group == group && head.count == count && usize::from(head.index) == at - start

@@ -6,8 +6,8 @@ use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 
 use crate::config::SECTOR;
 use crate::log::backoff::Backoff;
-use crate::log::disk::{Disk, Ended};
-use crate::log::segment::name;
+use crate::log::disk::{Disk, DiskResult};
+use crate::log::segment::numbered_name;
 use crate::time::Mono;
 
 pub(crate) const PREFIX: &str = "reserve-";
@@ -50,7 +50,7 @@ impl Reserve {
     pub(crate) fn open(number: u64, found: Option<u64>) -> Self {
         Self {
             next_number: number,
-            file: found.map(|number| name(PREFIX, number)),
+            file: found.map(|number| numbered_name(PREFIX, number)),
             held_bytes: 0,
             written_bytes: 0,
             target_bytes: 0,
@@ -91,7 +91,13 @@ impl Reserve {
     }
 
     /// Handles a completion. Ignores the operations of other components.
-    pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, result: &Ended, disk: &mut Disk<'_>) {
+    pub(crate) fn on_disk(
+        &mut self,
+        now: Mono,
+        op: OpId,
+        result: &DiskResult,
+        disk: &mut Disk<'_>,
+    ) {
         if self.running.take_if(|running| *running == op).is_none() {
             return;
         }
@@ -110,20 +116,20 @@ impl Reserve {
             }
             (_, Err(DiskError::NotFound)) => {
                 (self.file, self.held_bytes, self.step) = (None, 0, Step::Create);
-                self.backoff.wait(now);
+                self.backoff.start(now);
             }
             (Step::Sync, Err(_)) => {
                 self.step = Step::Write;
-                self.backoff.wait(now);
+                self.backoff.start(now);
             }
-            _ => self.backoff.wait(now),
+            _ => self.backoff.start(now),
         }
         self.submit(disk);
     }
 
     /// Retries a failed operation if its backoff has expired.
     pub(crate) fn on_deadline(&mut self, now: Mono, disk: &mut Disk<'_>) {
-        if self.backoff.over(now) {
+        if self.backoff.take_expired(now) {
             self.submit(disk);
         }
     }
@@ -135,7 +141,7 @@ impl Reserve {
         }
         let file = *self.file.get_or_insert_with(|| {
             self.next_number += 1;
-            name(PREFIX, self.next_number - 1)
+            numbered_name(PREFIX, self.next_number - 1)
         });
         self.running = Some(disk.submit(match self.step {
             Step::Create => DiskOp::Create(file),

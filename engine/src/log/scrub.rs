@@ -12,9 +12,9 @@ use synod_port::files::{DiskError, DiskOk, DiskOp, OpId};
 use crate::config::SECTOR;
 use crate::contract;
 use crate::log::archive;
-use crate::log::cold::{Cold, Holds};
-use crate::log::disk::{Disk, Ended};
-use crate::log::promise::Copy;
+use crate::log::cold::{ExpectedContent, ScrubTarget};
+use crate::log::disk::{Disk, DiskResult};
+use crate::log::promise::PromiseCopy;
 use crate::log::sector::{self, Sector, u64_at};
 use crate::probe::Probe;
 use crate::time::{Mono, Span};
@@ -28,20 +28,20 @@ pub(crate) struct Scrubber {
     /// The delay between two reads. Zero disables scrubbing.
     interval: Span,
     /// The length of each read in bytes, a multiple of the sector size.
-    piece: u32,
+    read_bytes: u32,
     /// The time of the next read, or `None` while a read is running.
     next: Option<Mono>,
     reading: Option<OpId>,
     /// The remaining files of this round. The last element is the current file.
-    left: Vec<Cold>,
-    walk: Walk,
+    remaining: Vec<ScrubTarget>,
+    cursor: ScrubCursor,
     /// The number of consecutive invalid or failed reads of the current chunk.
     failures: u32,
 }
 
 /// The position in the current file.
 #[derive(Clone, Copy, Debug, Default)]
-struct Walk {
+struct ScrubCursor {
     sector: u32,
     /// The number of complete groups so far.
     groups: u64,
@@ -50,28 +50,28 @@ struct Walk {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Seen {
+enum ScrubStatus {
     /// The file is intact so far, and there is more to read.
-    Part,
+    Unfinished,
     Intact,
-    Damaged,
+    Corrupt,
 }
 
 impl Scrubber {
     pub(crate) fn new(interval: Span, piece: u32) -> Self {
         Self {
             interval,
-            piece,
+            read_bytes: piece,
             next: None,
             reading: None,
-            left: Vec::new(),
-            walk: Walk::default(),
+            remaining: Vec::new(),
+            cursor: ScrubCursor::default(),
             failures: 0,
         }
     }
 
     /// Schedules the next read.
-    pub(crate) fn wait(&mut self, now: Mono) {
+    pub(crate) fn schedule(&mut self, now: Mono) {
         self.next = (self.interval.0 > 0).then(|| now + self.interval);
     }
 
@@ -80,7 +80,7 @@ impl Scrubber {
     }
 
     /// Asserts the invariants that hold between steps.
-    pub(crate) fn holds_together<P: Probe>(&self, probe: &P) {
+    pub(crate) fn check_invariants<P: Probe>(&self, probe: &P) {
         contract!(
             probe,
             ScrubbingGoesOn,
@@ -94,68 +94,77 @@ impl Scrubber {
     pub(crate) fn on_deadline(
         &mut self,
         now: Mono,
-        list_files: impl FnOnce() -> Vec<Cold>,
+        list_files: impl FnOnce() -> Vec<ScrubTarget>,
         disk: &mut Disk<'_>,
     ) {
         if self.next.take_if(|next| *next <= now).is_none() {
             return;
         }
-        if self.left.is_empty() {
-            self.left = list_files();
+        if self.remaining.is_empty() {
+            self.remaining = list_files();
         }
-        match self.left.last() {
+        match self.remaining.last() {
             Some(cold) => {
                 let read = DiskOp::Read {
                     file: cold.file,
-                    offset: u64::from(self.walk.sector) * SECTOR as u64,
-                    length: self.piece,
+                    offset: u64::from(self.cursor.sector) * SECTOR as u64,
+                    length: self.read_bytes,
                 };
                 self.reading = Some(disk.submit(read));
             }
-            None => self.wait(now),
+            None => self.schedule(now),
         }
     }
 
     /// Handles a completion, and returns the file if it is corrupt, missing or unreadable. Ignores
     /// the operations of other components.
-    pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, result: &Ended) -> Option<Cold> {
+    pub(crate) fn on_disk(
+        &mut self,
+        now: Mono,
+        op: OpId,
+        result: &DiskResult,
+    ) -> Option<ScrubTarget> {
         self.reading.take_if(|reading| *reading == op)?;
-        self.wait(now);
-        let cold = self.left.last()?;
-        let mut walk = self.walk;
+        self.schedule(now);
+        let cold = self.remaining.last()?;
+        let mut walk = self.cursor;
         let status = match result {
-            Ok(DiskOk::Data(bytes)) => walk.read(cold, bytes, self.piece),
-            _ => Seen::Damaged,
+            Ok(DiskOk::Data(bytes)) => walk.verify(cold, bytes, self.read_bytes),
+            _ => ScrubStatus::Corrupt,
         };
         // A sector that is being written may be invalid for a moment, so retry. A missing file
         // stays missing, and the caller decides whether it was still needed.
         let is_missing = *result == Err(DiskError::NotFound);
-        if status == Seen::Damaged && !is_missing && self.failures + 1 < ATTEMPTS {
+        if status == ScrubStatus::Corrupt && !is_missing && self.failures + 1 < ATTEMPTS {
             self.failures += 1;
             return None;
         }
-        (self.walk, self.failures) = (walk, 0);
-        if status == Seen::Part {
+        (self.cursor, self.failures) = (walk, 0);
+        if status == ScrubStatus::Unfinished {
             return None;
         }
-        self.walk = Walk::default();
-        self.left.pop().filter(|_| status == Seen::Damaged)
+        self.cursor = ScrubCursor::default();
+        self.remaining
+            .pop()
+            .filter(|_| status == ScrubStatus::Corrupt)
     }
 }
 
-impl Walk {
+impl ScrubCursor {
     /// Verifies one chunk. A chunk shorter than `piece` bytes is the end of the file.
-    fn read(&mut self, cold: &Cold, bytes: &[u8], piece: u32) -> Seen {
-        let (number, place, groups) = match &cold.holds {
-            Holds::Segment(number, groups) => (*number, *number, groups),
-            Holds::Snapshot(number, groups) => (*number, archive::PLACE | number, groups),
-            Holds::Promise(writes) => {
-                let copy = Copy::read(cold.file, bytes).and_then(Result::ok);
+    fn verify(&mut self, cold: &ScrubTarget, bytes: &[u8], piece: u32) -> ScrubStatus {
+        let (number, place, groups) = match &cold.content {
+            ExpectedContent::Segment(number, groups) => (*number, *number, groups),
+            ExpectedContent::Snapshot(number, groups) => {
+                (*number, archive::POSITION_TAG | number, groups)
+            }
+            ExpectedContent::Promise(writes) => {
+                let copy = PromiseCopy::read(cold.file, bytes).and_then(Result::ok);
                 let is_valid = copy.is_some_and(|copy| copy.writes >= *writes);
                 return if is_valid {
-                    Seen::Intact
+                    ScrubStatus::Intact
                 } else {
-                    Seen::Damaged
+                    ScrubStatus::Corrupt
                 };
             }
         };
@@ -166,30 +175,30 @@ impl Walk {
                 // Padding is valid only between groups.
                 Sector::Zero => self.index == 0,
                 // The group was written after the round began, or is void.
-                Sector::Sound(head, _) if group >= groups.end => head.group >= groups.end,
-                Sector::Sound(head, _) if head.group == group && head.index == self.index => {
+                Sector::Valid(head, _) if group >= groups.end => head.group >= groups.end,
+                Sector::Valid(head, _) if head.group == group && head.index == self.index => {
                     self.index = (self.index + 1) % head.count;
                     self.groups += u64::from(self.index == 0);
                     true
                 }
-                Sector::Sound(..) | Sector::Bad => false,
+                Sector::Valid(..) | Sector::Invalid => false,
             };
             if !is_valid {
-                return Seen::Damaged;
+                return ScrubStatus::Corrupt;
             }
             self.sector += 1;
         }
         if bytes.len() == piece as usize {
-            Seen::Part
+            ScrubStatus::Unfinished
         } else if self.sector > 0 && groups.start + self.groups >= groups.end {
-            Seen::Intact
+            ScrubStatus::Intact
         } else {
-            Seen::Damaged
+            ScrubStatus::Corrupt
         }
     }
 }
 
 /// Returns the segment or snapshot number in a header, if the header is intact.
 fn number_of(bytes: &[u8]) -> Option<u64> {
-    sector::is_sealed(bytes).then(|| u64_at(bytes, 16))
+    sector::has_valid_checksum(bytes).then(|| u64_at(bytes, 16))
 }

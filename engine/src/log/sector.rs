@@ -6,14 +6,14 @@ use crc_fast::crc32_iscsi;
 use crate::config::SECTOR;
 
 /// The maximum payload of a sector, in bytes.
-pub(crate) const PAYLOAD: usize = SECTOR - HEAD;
-const HEAD: usize = 28;
+pub(crate) const PAYLOAD_BYTES: usize = SECTOR - HEADER_BYTES;
+const HEADER_BYTES: usize = 28;
 /// The maximum number of sectors in a group.
-pub(crate) const GROUP_MAX: u32 = u16::MAX as u32;
+pub(crate) const MAX_GROUP_SECTORS: u32 = u16::MAX as u32;
 
 /// The header fields of a sector of a group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Head {
+pub(crate) struct SectorHeader {
     /// The number of the sector's group.
     pub group: u64,
     /// The highest group known to be synced when the sector was written.
@@ -30,9 +30,9 @@ pub(crate) enum Sector<'a> {
     /// All zeros: the sector was never written, or the write was lost.
     Zero,
     /// Neither all zeros nor valid.
-    Bad,
+    Invalid,
     /// A valid sector, with its header and payload.
-    Sound(Head, &'a [u8]),
+    Valid(SectorHeader, &'a [u8]),
 }
 
 /// A sector that was never written.
@@ -42,35 +42,35 @@ impl<'a> Sector<'a> {
     /// Decodes and verifies sector `index` of `segment`. Index 0 is the segment's header.
     pub(crate) fn read(segment: u64, index: u32, bytes: &'a [u8]) -> Self {
         if bytes.len() != SECTOR {
-            return Self::Bad;
+            return Self::Invalid;
         }
         if is_zero(bytes) {
             return Self::Zero;
         }
         if bytes[..4] != checksum(segment, index, &bytes[4..]).to_le_bytes() {
-            return Self::Bad;
+            return Self::Invalid;
         }
         Self::unverified(bytes)
     }
 
     /// Decodes a sector without verifying its checksum.
     pub(crate) fn unverified(bytes: &'a [u8]) -> Self {
-        let head = Head {
+        let head = SectorHeader {
             group: u64_at(bytes, 4),
             synced: u64_at(bytes, 12),
             index: u16_at(bytes, 20),
             count: u16_at(bytes, 22),
         };
         let used = usize::from(u16_at(bytes, 24));
-        if used > PAYLOAD
+        if used > PAYLOAD_BYTES
             || head.index >= head.count
             || head.group == 0
             || head.synced >= head.group
             || u16_at(bytes, 26) != 0
         {
-            return Self::Bad;
+            return Self::Invalid;
         }
-        Self::Sound(head, &bytes[HEAD..HEAD + used])
+        Self::Valid(head, &bytes[HEADER_BYTES..HEADER_BYTES + used])
     }
 }
 
@@ -81,39 +81,44 @@ pub(crate) fn is_zero(sector: &[u8]) -> bool {
 }
 
 /// Stores the checksum of bytes 4..512 in bytes 0..4 of a file header or promise copy.
-pub(crate) fn seal(sector: &mut [u8]) {
+pub(crate) fn write_checksum(sector: &mut [u8]) {
     let sum = crc32_iscsi(&sector[4..]);
     sector[..4].copy_from_slice(&sum.to_le_bytes());
 }
 
 /// The magic number of a segment header.
-pub(crate) const SEGMENT: &[u8; 4] = b"SLG4";
+pub(crate) const SEGMENT_MAGIC: &[u8; 4] = b"SLG4";
 /// The magic numbers of earlier segment formats that are still read. `SLG2` has no block alignment.
-pub(crate) const OLDER_SEGMENTS: [&[u8; 4]; 2] = [b"SLG2", b"SLG3"];
+pub(crate) const OLDER_SEGMENT_MAGICS: [&[u8; 4]; 2] = [b"SLG2", b"SLG3"];
 /// The magic number of a promise copy.
-pub(crate) const PROMISE: &[u8; 4] = b"SPR2";
+pub(crate) const PROMISE_MAGIC: &[u8; 4] = b"SPR2";
 /// The magic number of a snapshot.
-pub(crate) const SNAPSHOT: &[u8; 4] = b"SSN1";
+pub(crate) const SNAPSHOT_MAGIC: &[u8; 4] = b"SSN1";
 /// The magic number of a partly received snapshot.
-pub(crate) const PART: &[u8; 4] = b"SPT1";
+pub(crate) const PARTIAL_SNAPSHOT_MAGIC: &[u8; 4] = b"SPT1";
 
 /// Whether an intact header has a magic number that this version does not know.
 ///
 /// The header of another kind of file is corruption instead: a misdirected write put it there.
-pub(crate) fn is_foreign(header: &[u8]) -> bool {
-    let known = [SEGMENT, PROMISE, SNAPSHOT, PART];
-    let mut known = known.iter().chain(&OLDER_SEGMENTS);
+pub(crate) fn has_unknown_magic(header: &[u8]) -> bool {
+    let known = [
+        SEGMENT_MAGIC,
+        PROMISE_MAGIC,
+        SNAPSHOT_MAGIC,
+        PARTIAL_SNAPSHOT_MAGIC,
+    ];
+    let mut known = known.iter().chain(&OLDER_SEGMENT_MAGICS);
     !known.any(|magic| header[4..8] == **magic)
 }
 
 /// Whether a file header or promise copy has the right length and checksum.
-pub(crate) fn is_sealed(sector: &[u8]) -> bool {
+pub(crate) fn has_valid_checksum(sector: &[u8]) -> bool {
     sector.len() == SECTOR && sector[..4] == crc32_iscsi(&sector[4..]).to_le_bytes()
 }
 
 /// Returns the number of sectors that `payload` bytes occupy.
-pub(crate) fn sectors(payload: usize) -> u32 {
-    u32::try_from(payload.div_ceil(PAYLOAD))
+pub(crate) fn sectors_for(payload: usize) -> u32 {
+    u32::try_from(payload.div_ceil(PAYLOAD_BYTES))
         .expect("a group fits in a segment, which is at most 2^28 bytes")
 }
 
@@ -128,10 +133,10 @@ pub(crate) fn put_group(
     payload: &[u8],
 ) {
     let count =
-        u16::try_from(sectors(payload.len())).expect("a group has at most GROUP_MAX sectors");
+        u16::try_from(sectors_for(payload.len())).expect("a group has at most GROUP_MAX sectors");
     out.reserve(usize::from(count) * SECTOR);
     // The chunks come first in the zip, so that a group of maximum size cannot overflow the index.
-    for (piece, index) in payload.chunks(PAYLOAD).zip(0u16..) {
+    for (piece, index) in payload.chunks(PAYLOAD_BYTES).zip(0u16..) {
         let start = out.len();
         out.resize(start + SECTOR, 0);
         let sector = &mut out[start..];
@@ -141,7 +146,7 @@ pub(crate) fn put_group(
         sector[22..24].copy_from_slice(&count.to_le_bytes());
         let used = u16::try_from(piece.len()).expect("a sector's payload is at most 484 bytes");
         sector[24..26].copy_from_slice(&used.to_le_bytes());
-        sector[HEAD..HEAD + piece.len()].copy_from_slice(piece);
+        sector[HEADER_BYTES..HEADER_BYTES + piece.len()].copy_from_slice(piece);
         let sum = checksum(segment, first + u32::from(index), &sector[4..]);
         sector[..4].copy_from_slice(&sum.to_le_bytes());
     }
@@ -151,8 +156,8 @@ pub(crate) fn put_group(
 pub(crate) fn payload_of(sectors: &[u8]) -> Vec<u8> {
     let mut payload = Vec::with_capacity(sectors.len());
     for sector in sectors.chunks_exact(SECTOR) {
-        let used = usize::from(u16_at(sector, 24)).min(PAYLOAD);
-        payload.extend_from_slice(&sector[HEAD..HEAD + used]);
+        let used = usize::from(u16_at(sector, 24)).min(PAYLOAD_BYTES);
+        payload.extend_from_slice(&sector[HEADER_BYTES..HEADER_BYTES + used]);
     }
     payload
 }
@@ -190,10 +195,10 @@ mod tests {
 
     #[test]
     fn group_of_two_sectors_round_trips() {
-        let payload: Vec<u8> = (0..=255).cycle().take(PAYLOAD + 1).collect();
+        let payload: Vec<u8> = (0..=255).cycle().take(PAYLOAD_BYTES + 1).collect();
         let bytes = group(&payload);
         assert_eq!(bytes.len(), 2 * SECTOR);
-        let head = Head {
+        let head = SectorHeader {
             group: 9,
             synced: 8,
             index: 0,
@@ -201,33 +206,33 @@ mod tests {
         };
         assert_eq!(
             Sector::read(3, 5, &bytes[..SECTOR]),
-            Sector::Sound(head, &payload[..PAYLOAD])
+            Sector::Valid(head, &payload[..PAYLOAD_BYTES])
         );
         assert_eq!(
             Sector::read(3, 6, &bytes[SECTOR..]),
-            Sector::Sound(Head { index: 1, ..head }, &payload[PAYLOAD..])
+            Sector::Valid(SectorHeader { index: 1, ..head }, &payload[PAYLOAD_BYTES..])
         );
         assert_eq!(payload_of(&bytes), payload);
     }
 
     #[test]
     fn group_of_maximum_size_round_trips() {
-        let payload = vec![7; GROUP_MAX as usize * PAYLOAD];
+        let payload = vec![7; MAX_GROUP_SECTORS as usize * PAYLOAD_BYTES];
         assert_eq!(payload_of(&group(&payload)), payload);
     }
 
     #[test]
     fn misdirected_sector_is_invalid() {
         let bytes = group(b"x");
-        assert_eq!(Sector::read(3, 6, &bytes), Sector::Bad);
-        assert_eq!(Sector::read(4, 5, &bytes), Sector::Bad);
+        assert_eq!(Sector::read(3, 6, &bytes), Sector::Invalid);
+        assert_eq!(Sector::read(4, 5, &bytes), Sector::Invalid);
     }
 
     #[test]
     fn bit_flip_invalidates_a_written_sector_but_not_a_zero_sector() {
         assert_eq!(Sector::read(3, 5, &[0; SECTOR]), Sector::Zero);
         let written = group(b"x");
-        for (bytes, read) in [(&written[..], Sector::Bad), (&ZEROS, Sector::Zero)] {
+        for (bytes, read) in [(&written[..], Sector::Invalid), (&ZEROS, Sector::Zero)] {
             for at in 0..SECTOR * 8 {
                 let mut bad = bytes.to_vec();
                 bad[at / 8] ^= 1 << (at % 8);

@@ -7,15 +7,15 @@ use synod_port::files::{Bytes, DiskOp, FileName};
 use crate::bugs::Bug;
 use crate::config::{Config, SECTOR};
 use crate::log::identity::Identity;
-use crate::log::sector::{self, OLDER_SEGMENTS, SEGMENT, u16_at, u64_at};
+use crate::log::sector::{self, OLDER_SEGMENT_MAGICS, SEGMENT_MAGIC, u16_at, u64_at};
 use crate::probe::Probe;
 
-/// The value of [`Header::cut`] in a segment that voids no group.
+/// The value of [`SegmentHeader::cut`] in a segment that voids no group.
 pub(crate) const NO_CUT: u64 = u64::MAX;
 
 /// The first sector of a segment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Header {
+pub(crate) struct SegmentHeader {
     pub identity: Identity,
     /// The segment's number.
     pub number: u64,
@@ -28,7 +28,7 @@ pub(crate) struct Header {
     /// The number of sectors in the segment, including the header. A multiple of 8.
     pub sectors: u32,
     /// The alignment of the segment's groups.
-    pub grid: Grid,
+    pub alignment: GroupAlignment,
     /// The segment that the log continues from, or 0. It lets recovery detect the loss of that
     /// file, and so of the cut in its header.
     pub previous: u64,
@@ -40,9 +40,9 @@ pub(crate) struct Header {
 /// The alignment of groups: the number of sectors in a disk block. A power loss during a write may
 /// destroy a whole block, so no two groups share one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Grid(u32);
+pub(crate) struct GroupAlignment(u32);
 
-impl Grid {
+impl GroupAlignment {
     /// No alignment: a group may start at any sector.
     pub(crate) const SECTORS: Self = Self(1);
 
@@ -51,17 +51,17 @@ impl Grid {
     }
 
     /// Rounds `sector` up to the next sector at which a group may start.
-    pub(crate) const fn from(self, sector: u32) -> u32 {
+    pub(crate) const fn align(self, sector: u32) -> u32 {
         sector.next_multiple_of(self.0)
     }
 
     /// Returns the sector at which a segment's first group starts, in the block after the header.
-    pub(crate) const fn first(self) -> u32 {
-        self.from(1)
+    pub(crate) const fn first_group_sector(self) -> u32 {
+        self.align(1)
     }
 }
 
-impl Header {
+impl SegmentHeader {
     /// Returns a placeholder for a corrupt or missing header. It cuts nothing and proves nothing
     /// synced.
     pub(crate) const fn unknown(number: u64) -> Self {
@@ -72,7 +72,7 @@ impl Header {
             synced: 0,
             cut: NO_CUT,
             sectors: 0,
-            grid: Grid::SECTORS,
+            alignment: GroupAlignment::SECTORS,
             previous: 0,
             provisional_since: 0,
         }
@@ -87,7 +87,7 @@ impl Header {
         let start = out.len();
         out.resize(start + SECTOR, 0);
         let sector = &mut out[start..];
-        sector[4..8].copy_from_slice(SEGMENT);
+        sector[4..8].copy_from_slice(SEGMENT_MAGIC);
         self.identity.put(sector);
         sector[16..24].copy_from_slice(&self.number.to_le_bytes());
         sector[24..32].copy_from_slice(&self.first.to_le_bytes());
@@ -96,11 +96,11 @@ impl Header {
         let eighths = u16::try_from(self.sectors / 8)
             .expect("a valid configuration keeps a segment below 2^28 bytes");
         sector[50..52].copy_from_slice(&eighths.to_le_bytes());
-        sector[52] = u8::try_from(self.grid.0.trailing_zeros())
+        sector[52] = u8::try_from(self.alignment.0.trailing_zeros())
             .expect("a u32 has at most 32 trailing zeros");
         sector[72..80].copy_from_slice(&self.previous.to_le_bytes());
         sector[80..88].copy_from_slice(&self.provisional_since.to_le_bytes());
-        sector::seal(sector);
+        sector::write_checksum(sector);
     }
 
     /// Whether the segment has a cut. Only a boot or a failed write or fsync starts such a segment.
@@ -110,14 +110,14 @@ impl Header {
 
     /// Decodes the first sector of a file. Returns `None` if it is corrupt, and an error if it is
     /// intact but has an unknown format.
-    pub(crate) fn read(bytes: &[u8]) -> Option<Result<Self, Foreign>> {
+    pub(crate) fn read(bytes: &[u8]) -> Option<Result<Self, UnknownFormat>> {
         let sector = bytes.get(..SECTOR)?;
-        if !sector::is_sealed(sector) {
+        if !sector::has_valid_checksum(sector) {
             return None;
         }
-        let mut known = [SEGMENT].into_iter().chain(OLDER_SEGMENTS);
+        let mut known = [SEGMENT_MAGIC].into_iter().chain(OLDER_SEGMENT_MAGICS);
         if !known.any(|magic| &sector[4..8] == magic) {
-            return sector::is_foreign(sector).then_some(Err(Foreign));
+            return sector::has_unknown_magic(sector).then_some(Err(UnknownFormat));
         }
         Some(Ok(Self {
             identity: Identity::read(sector),
@@ -126,7 +126,7 @@ impl Header {
             synced: u64_at(sector, 32),
             cut: u64_at(sector, 40),
             sectors: u32::from(u16_at(sector, 50)) * 8,
-            grid: Grid(1 << (sector[52] & 3)),
+            alignment: GroupAlignment(1 << (sector[52] & 3)),
             previous: u64_at(sector, 72),
             provisional_since: u64_at(sector, 80),
         }))
@@ -135,28 +135,28 @@ impl Header {
 
 /// The error for an intact header with an unknown magic number.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Foreign;
+pub(crate) struct UnknownFormat;
 
 /// Returns the configured segment length in sectors.
-pub(crate) const fn sectors_of(config: &Config) -> u32 {
+pub(crate) const fn segment_sectors(config: &Config) -> u32 {
     config.segment_bytes / SECTOR as u32
 }
 
 /// The maximum length of a value in a record, in bytes: about 31 MB.
 pub(crate) const VALUE_MAX: usize =
-    sector::GROUP_MAX as usize * sector::PAYLOAD - crate::codec::record::OVERHEAD;
+    sector::MAX_GROUP_SECTORS as usize * sector::PAYLOAD_BYTES - crate::codec::record::OVERHEAD;
 
 /// Returns the file name of a segment that is ready for use.
 pub(crate) fn log_name(number: u64) -> FileName {
-    name("log-", number)
+    numbered_name("log-", number)
 }
 
 /// Returns the file name of a segment that is being prepared.
 pub(crate) fn tmp_name(number: u64) -> FileName {
-    name("tmp-", number)
+    numbered_name("tmp-", number)
 }
 
-pub(crate) fn name(prefix: &str, number: u64) -> FileName {
+pub(crate) fn numbered_name(prefix: &str, number: u64) -> FileName {
     // Avoids `format!`, which costs more than the simulated write or fsync that needs the name.
     let mut digits = [b'0'; 20];
     let (mut left, mut first) = (number, digits.len());
@@ -189,8 +189,12 @@ pub(crate) fn number_in(file: FileName, prefix: &str) -> Option<u64> {
 
 /// Returns the operations that prepare a segment. The segment is usable once all of them have
 /// completed, in order. A non-empty `payload` becomes its first group.
-pub(crate) fn preparation<P: Probe>(header: &Header, payload: &[u8], probe: &mut P) -> Vec<DiskOp> {
-    let first = header.grid.first();
+pub(crate) fn preparation_ops<P: Probe>(
+    header: &SegmentHeader,
+    payload: &[u8],
+    probe: &mut P,
+) -> Vec<DiskOp> {
+    let first = header.alignment.first_group_sector();
     let mut data = Vec::new();
     header.put(&mut data);
     if !payload.is_empty() {
@@ -230,14 +234,14 @@ pub(crate) fn preparation<P: Probe>(header: &Header, payload: &[u8], probe: &mut
 mod tests {
     use super::*;
 
-    const HEADER: Header = Header {
-        identity: Identity::SOME,
+    const HEADER: SegmentHeader = SegmentHeader {
+        identity: Identity::EXAMPLE,
         number: 3,
         first: 4,
         synced: 5,
         cut: NO_CUT,
         sectors: 128,
-        grid: Grid(8),
+        alignment: GroupAlignment(8),
         previous: 2,
         provisional_since: 1,
     };
@@ -246,13 +250,13 @@ mod tests {
     fn header_round_trips_and_any_bit_flip_is_detected() {
         let mut bytes = Vec::new();
         HEADER.put(&mut bytes);
-        assert_eq!(Header::read(&bytes), Some(Ok(HEADER)));
+        assert_eq!(SegmentHeader::read(&bytes), Some(Ok(HEADER)));
         for at in 0..SECTOR * 8 {
             bytes[at / 8] ^= 1 << (at % 8);
-            assert_eq!(Header::read(&bytes), None, "bit {at}");
+            assert_eq!(SegmentHeader::read(&bytes), None, "bit {at}");
             bytes[at / 8] ^= 1 << (at % 8);
         }
-        assert_eq!(Header::read(&bytes[..SECTOR - 1]), None);
+        assert_eq!(SegmentHeader::read(&bytes[..SECTOR - 1]), None);
     }
 
     #[test]

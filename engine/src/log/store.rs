@@ -1,37 +1,39 @@
 //! [`Store`], the node's single interface to its files.
 //!
 //! A boot first reads the files with [`Recovery`]. The store then routes requests and disk
-//! completions to the components that write the log ([`Writer`]), the promise ([`Keeper`]),
-//! snapshots ([`Archive`]), a partly received snapshot ([`Fetched`]) and the space reserve
+//! completions to the components that write the log ([`LogWriter`]), the promise ([`PromiseWriter`]),
+//! snapshots ([`SnapshotFiles`]), a partly received snapshot ([`PartialSnapshot`]) and the space reserve
 //! ([`Reserve`]), and to the [`Scrubber`]. The parent module specifies the formats.
 
 use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 
-use self::open::Open;
+use self::open::OpenStore;
 use self::repair::Repair;
 use self::space_state::Space;
 pub(crate) use self::space_state::{Compaction, SpaceLevel};
 use crate::bugs::Bug;
 use crate::config::Config;
 use crate::contract;
-use crate::effects::Rewritten;
+use crate::effects::LogRewrite;
 use crate::ids::{Ballot, Incarnation, Lsn, Slot};
 use crate::io::{Halt, Unsupported};
-use crate::log::archive::Archive;
-use crate::log::backoff::{Backoff, LONGEST};
-use crate::log::disk::{Disk, Ended};
-use crate::log::fetched::{self, Fetched};
+use crate::log::archive::SnapshotFiles;
+use crate::log::backoff::{Backoff, MAX_DELAY};
+use crate::log::disk::{Disk, DiskResult};
+use crate::log::fetched::{self, PartialSnapshot};
 use crate::log::identity::Identity;
-use crate::log::promise::{Copy, Keeper, Kept, SyncedEnd, Which, copy_name};
-use crate::log::recovery::{Found, Recovery};
+use crate::log::promise::{
+    CopyId, DurablePromise, PromiseCopy, PromiseWriter, SyncedEnd, copy_name,
+};
+use crate::log::recovery::{RecoveredFiles, Recovery};
 use crate::log::reserve::Reserve;
 use crate::log::scrub::Scrubber;
-use crate::log::segment::{Grid, name, number_in, sectors_of};
-use crate::log::writer::{Start, Writer};
+use crate::log::segment::{GroupAlignment, number_in, numbered_name, segment_sectors};
+use crate::log::writer::{LogWriter, WriterStart};
 use crate::probe::Probe;
 use crate::record::Record;
 use crate::recovered::Recovered;
-use crate::snapshot::{Name, Part, Snapshot};
+use crate::snapshot::{Snapshot, SnapshotChunk, SnapshotId};
 use crate::time::{Mono, Now, Span, earlier};
 
 /// Recovers and maintains all files of a node, for one boot.
@@ -39,7 +41,7 @@ use crate::time::{Mono, Now, Span, earlier};
 pub(crate) struct Store {
     identity: Identity,
     sectors: u32,
-    grid: Grid,
+    alignment: GroupAlignment,
     scrub_interval: Span,
     scrub_bytes: u32,
     phase: Phase,
@@ -51,15 +53,15 @@ pub(crate) struct Store {
 enum Phase {
     /// Recovery is reading the files.
     Reading(Recovery),
-    /// The directory is being synced, as [`Found::needs_durable_names`] requires.
-    Settling {
+    /// The directory is being synced, as [`RecoveredFiles::needs_durable_names`] requires.
+    SyncingDirectory {
         sync: OpId,
         backoff: Backoff,
-        found: Box<Found>,
+        found: Box<RecoveredFiles>,
     },
     /// This boot's first segment and promise pair are being written. The node answers nothing yet.
     Opening {
-        open: Open,
+        open: OpenStore,
         recovered: Recovered,
         /// Files to remove once the new segment and promise pair are durable.
         obsolete: Vec<FileName>,
@@ -72,28 +74,28 @@ enum Phase {
         /// Whether the promise pair is durable.
         is_promise_durable: bool,
     },
-    Ready(Open),
+    Ready(OpenStore),
     Stopped,
 }
 
 /// An event that the store reports to the node.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Told {
+pub(crate) enum StoreEvent {
     /// Recovery has finished.
     Ready(Recovered),
     /// All records of this boot up to and including this one are durable.
     Durable(Lsn),
     /// A promise of this ballot is durable.
-    Promised(Ballot),
+    PromiseDurable(Ballot),
     /// A snapshot of all slots below this one is durable.
     Saved(Slot),
     /// A file is corrupt. The replica must take a snapshot of at least the slots below this one,
     /// which makes the file unnecessary.
-    Damaged(Slot),
+    Corruption(Slot),
     /// Much of the log is obsolete. The replica must rewrite its open slots and take a snapshot.
-    Crowded,
+    RewriteDue,
     /// An earlier boot had received these first bytes of this snapshot from a peer.
-    Begun(Name, Vec<u8>),
+    PartialSnapshot(SnapshotId, Vec<u8>),
     /// Files that were unreadable at boot have now been read. Any record that is still missing was
     /// for a slot that `records` show to be chosen.
     Reread {
@@ -114,7 +116,7 @@ pub(crate) enum Told {
 /// Returns the initial files of a new node: two copies of the zero promise.
 pub(crate) fn format(config: &Config) -> Vec<(FileName, Vec<u8>)> {
     let identity = Identity::of(config);
-    let copy = Copy {
+    let copy = PromiseCopy {
         identity,
         generation: 0,
         incarnation: Incarnation(0),
@@ -122,7 +124,7 @@ pub(crate) fn format(config: &Config) -> Vec<(FileName, Vec<u8>)> {
         writes: 1,
         synced: SyncedEnd::default(),
     };
-    [Which::A, Which::B]
+    [CopyId::A, CopyId::B]
         .map(|which| (copy_name(which, 0), copy.sector(which).to_vec()))
         .to_vec()
 }
@@ -131,11 +133,11 @@ impl Store {
     /// Starts recovery.
     pub(crate) fn boot(config: &Config, disk: &mut Disk<'_>) -> Self {
         let identity = Identity::of(config);
-        let sectors = sectors_of(config);
+        let sectors = segment_sectors(config);
         Self {
             identity,
             sectors,
-            grid: Grid::of(config),
+            alignment: GroupAlignment::of(config),
             scrub_interval: config.scrub_interval,
             scrub_bytes: config.scrub_bytes,
             phase: Phase::Reading(Recovery::start(identity, sectors, disk)),
@@ -148,10 +150,10 @@ impl Store {
         &mut self,
         now: Now,
         op: OpId,
-        result: Ended,
+        result: DiskResult,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<Told> {
+    ) -> Option<StoreEvent> {
         disk.on_disk(now.mono, op, &result);
         match &mut self.phase {
             Phase::Reading(recovery) => match recovery.on_disk(now, op, result, disk, probe)? {
@@ -160,7 +162,7 @@ impl Store {
                     None
                 }
                 Ok(found) => {
-                    self.phase = Phase::Settling {
+                    self.phase = Phase::SyncingDirectory {
                         sync: disk.submit(DiskOp::SyncDir),
                         backoff: Backoff::default(),
                         found: Box::new(found),
@@ -170,14 +172,14 @@ impl Store {
                 Err(halt) => {
                     self.unsupported = recovery.unsupported();
                     self.phase = Phase::Stopped;
-                    Some(Told::Halt(halt))
+                    Some(StoreEvent::Halt(halt))
                 }
             },
-            Phase::Settling { sync, backoff, .. } => {
+            Phase::SyncingDirectory { sync, backoff, .. } => {
                 match result {
                     _ if *sync != op => {}
-                    Ok(_) => self.settle(disk, probe),
-                    Err(_) => backoff.wait(now.mono),
+                    Ok(_) => self.on_directory_synced(disk, probe),
+                    Err(_) => backoff.start(now.mono),
                 }
                 None
             }
@@ -192,18 +194,20 @@ impl Store {
             } => {
                 if result == Err(DiskError::NoSpace) {
                     if let Some(part) = part.take() {
-                        disk.remove(name(fetched::PREFIX, part));
+                        disk.remove(numbered_name(fetched::PREFIX, part));
                     }
                     // Recovery has just succeeded without these files.
                     if open.repair.is_none() {
-                        open.ruins.drain(..).for_each(|file| disk.remove(file));
+                        open.corrupt_files
+                            .drain(..)
+                            .for_each(|file| disk.remove(file));
                     }
                     names_sync.get_or_insert_with(|| disk.submit(DiskOp::SyncDir));
                 }
                 if names_sync.take_if(|sync| *sync == op).is_some() && result.is_ok() {
                     open.keep_newest_snapshot_only(disk);
                     // The cuts in later segments stay necessary until the new segment is durable.
-                    let first = open.archive.newest().1.segment;
+                    let first = open.snapshots.newest().1.segment;
                     let is_unused = |file: &mut FileName| {
                         number_in(*file, "log-").is_none_or(|segment| segment < first)
                     };
@@ -212,7 +216,7 @@ impl Store {
                         .for_each(|file| disk.remove(file));
                 }
                 match open.on_disk(now, op, &result, disk, probe)? {
-                    Told::Promised(_) => *is_promise_durable = true,
+                    StoreEvent::PromiseDurable(_) => *is_promise_durable = true,
                     _ => *is_log_durable = true,
                 }
                 let is_ready = *is_log_durable && *is_promise_durable;
@@ -223,7 +227,7 @@ impl Store {
                         open.writer.is_idle(),
                         "the node became ready before the first segment of this boot was durable"
                     );
-                    self.ready(now, disk)
+                    self.become_ready(now, disk)
                 } else {
                     None
                 }
@@ -235,7 +239,7 @@ impl Store {
                     open.writer.pause();
                 }
                 let event = open.on_disk(now, op, &result, disk, probe);
-                if let Some(Told::Halt(_)) = event {
+                if let Some(StoreEvent::Halt(_)) = event {
                     let reread = open.repair.as_mut().and_then(Repair::reread);
                     self.unsupported = reread.and_then(|reread| reread.unsupported());
                 }
@@ -253,7 +257,7 @@ impl Store {
         compaction: Compaction,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<Told> {
+    ) -> Option<StoreEvent> {
         let Phase::Ready(open) = &mut self.phase else {
             return None;
         };
@@ -261,7 +265,7 @@ impl Store {
             .or_else(|| open.manage_space(compaction, disk, probe))
     }
 
-    /// Receives the size of the replica's open slots, in answer to [`Told::MeasureOpenSlots`].
+    /// Receives the size of the replica's open slots, in answer to [`BlobEvent::MeasureOpenSlots`].
     pub(crate) fn on_open_bytes(&mut self, bytes: u64) {
         if let Phase::Ready(open) = &mut self.phase {
             open.plan_rewrite(bytes);
@@ -275,16 +279,16 @@ impl Store {
             Phase::Reading(recovery) => recovery.on_deadline(now, disk),
             Phase::Opening { open, .. } | Phase::Ready(open) => {
                 open.writer.on_deadline(now, disk, probe);
-                open.keeper.on_deadline(now, disk, probe);
-                open.archive.on_deadline(now, disk);
+                open.promises.on_deadline(now, disk, probe);
+                open.snapshots.on_deadline(now, disk);
                 open.space.reserve.on_deadline(now.mono, disk);
                 open.scrub(now.mono, disk);
                 if let Some(reread) = open.repair.as_mut().and_then(Repair::reread) {
                     reread.on_deadline(now, disk);
                 }
             }
-            Phase::Settling { sync, backoff, .. } => {
-                if backoff.over(now.mono) {
+            Phase::SyncingDirectory { sync, backoff, .. } => {
+                if backoff.take_expired(now.mono) {
                     *sync = disk.submit(DiskOp::SyncDir);
                 }
             }
@@ -295,36 +299,36 @@ impl Store {
     /// Returns the time at which [`Self::on_deadline`] must next be called.
     #[inline]
     pub(crate) fn deadline(&self) -> Option<Mono> {
-        let [log, promises, snapshots, scrubbing] = self.alarms();
+        let [log, promises, snapshots, scrubbing] = self.deadlines();
         earlier(earlier(log, promises), earlier(snapshots, scrubbing))
     }
 
     #[inline]
-    fn alarms(&self) -> [Option<Mono>; 4] {
+    fn deadlines(&self) -> [Option<Mono>; 4] {
         match &self.phase {
             Phase::Reading(recovery) => [recovery.deadline(), None, None, None],
             Phase::Opening { open, .. } | Phase::Ready(open) => [
                 open.writer.deadline(),
-                open.keeper.deadline(),
-                earlier(open.archive.deadline(), open.space.reserve.deadline()),
+                open.promises.deadline(),
+                earlier(open.snapshots.deadline(), open.space.reserve.deadline()),
                 earlier(
                     open.scrubber.deadline(),
                     open.repair.as_ref().and_then(Repair::deadline),
                 ),
             ],
-            Phase::Settling { backoff, .. } => [backoff.until(), None, None, None],
+            Phase::SyncingDirectory { backoff, .. } => [backoff.until(), None, None, None],
             Phase::Stopped => [None; 4],
         }
     }
 
     /// Asserts that no timer is further away than the maximum backoff or the scrub interval, so
     /// that a disk that works again is used again promptly.
-    pub(crate) fn wakes_in_time<P: Probe>(&self, now: Mono, probe: &P) {
+    pub(crate) fn check_deadlines<P: Probe>(&self, now: Mono, probe: &P) {
         if !probe.contracts() {
             return;
         }
-        let last = now + Span(LONGEST.0.max(self.scrub_interval.0));
-        let alarms = self.alarms();
+        let last = now + Span(MAX_DELAY.0.max(self.scrub_interval.0));
+        let alarms = self.deadlines();
         contract!(
             probe,
             DisksAreTriedAgainSoon,
@@ -342,14 +346,14 @@ impl Store {
     ) {
         if let Phase::Ready(open) = &mut self.phase {
             records.for_each(|record| open.writer.append(record));
-            open.writer.pump(disk, probe);
+            open.writer.start_next_group(disk, probe);
         }
     }
 
     /// Notes that the next records supersede earlier ones. Ignored until recovery has finished.
-    pub(crate) fn rewrites(&mut self, rewritten: Rewritten) {
+    pub(crate) fn begin_rewrite(&mut self, rewritten: LogRewrite) {
         if let Phase::Ready(open) = &mut self.phase {
-            open.writer.rewrites(rewritten);
+            open.writer.begin_rewrite(rewritten);
         }
     }
 
@@ -360,57 +364,62 @@ impl Store {
         ballot: Ballot,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<Told> {
+    ) -> Option<StoreEvent> {
         let Phase::Ready(open) = &mut self.phase else {
             return None;
         };
-        open.keeper
+        open.promises
             .promise(ballot, open.synced_end(), disk, probe)
-            .map(|Kept(ballot)| Told::Promised(ballot))
+            .map(|DurablePromise(ballot)| StoreEvent::PromiseDurable(ballot))
     }
 
     /// Makes a snapshot durable and then compacts the log. Cancels a snapshot that is still being
     /// written. Ignored until recovery has finished.
-    pub(crate) fn save<P: Probe>(
+    pub(crate) fn save_snapshot<P: Probe>(
         &mut self,
         snapshot: Snapshot,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) {
         if let Phase::Ready(open) = &mut self.phase {
-            let base = open.writer.base(snapshot.below, probe);
-            open.archive.save(snapshot, base, disk, probe);
+            let base = open.writer.replay_start(snapshot.below, probe);
+            open.snapshots.save(snapshot, base, disk, probe);
         }
     }
 
     /// Stores a chunk of a peer's snapshot. Ignored until recovery has finished, and while disk
     /// space is low.
-    pub(crate) fn keep(&mut self, part: &Part, disk: &mut Disk<'_>) {
+    pub(crate) fn save_chunk(&mut self, part: &SnapshotChunk, disk: &mut Disk<'_>) {
         if let Phase::Ready(open) = &mut self.phase
             && !open.space.is_low()
         {
-            open.fetched.keep(part, disk);
+            open.partial_snapshot.append(part, disk);
         }
     }
 
     /// Asserts the invariants that hold between steps.
-    pub(crate) fn holds_together<P: Probe>(&self, probe: &P) {
+    pub(crate) fn check_invariants<P: Probe>(&self, probe: &P) {
         let open = match &self.phase {
             Phase::Opening { open, .. } => open,
             Phase::Ready(open) => {
-                open.scrubber.holds_together(probe);
+                open.scrubber.check_invariants(probe);
                 open
             }
-            Phase::Reading(_) | Phase::Settling { .. } | Phase::Stopped => return,
+            Phase::Reading(_) | Phase::SyncingDirectory { .. } | Phase::Stopped => return,
         };
-        open.writer.holds_together(probe);
-        let begun = open.writer.last_begun().filter(|_| open.repair.is_none());
-        open.keeper.holds_together(begun.unwrap_or(0), probe);
-        open.archive.holds_together(probe);
+        open.writer.check_invariants(probe);
+        let begun = open
+            .writer
+            .last_synced_segment_start()
+            .filter(|_| open.repair.is_none());
+        open.promises.check_invariants(begun.unwrap_or(0), probe);
+        open.snapshots.check_invariants(probe);
         contract!(
             probe,
             WhatIsDamagedDoesNotCount,
-            open.ruins.iter().all(|ruin| !open.archive.counts(*ruin)),
+            open.corrupt_files
+                .iter()
+                .all(|ruin| !open.snapshots.is_retained(*ruin)),
             "a corrupt snapshot is counted among the retained snapshots"
         );
     }
@@ -420,12 +429,12 @@ impl Store {
         let Phase::Ready(open) = &self.phase else {
             return None;
         };
-        let Open {
+        let OpenStore {
             writer,
-            keeper,
-            archive,
-            fetched,
-            ruins,
+            promises: keeper,
+            snapshots: archive,
+            partial_snapshot: fetched,
+            corrupt_files: ruins,
             space,
             ..
         } = open;
@@ -442,18 +451,18 @@ impl Store {
 
     /// Whether all requested records and promises are durable.
     pub(crate) fn is_idle(&self) -> bool {
-        matches!(&self.phase, Phase::Ready(open) if open.writer.is_idle() && open.keeper.is_idle())
+        matches!(&self.phase, Phase::Ready(open) if open.writer.is_idle() && open.promises.is_idle())
     }
 
     /// Whether a corrupt file awaits a new snapshot, and the replica has been asked to take one.
     pub(crate) const fn needs_snapshot(&self) -> bool {
-        matches!(&self.phase, Phase::Ready(open) if !open.ruins.is_empty() && open.damaged.is_empty())
+        matches!(&self.phase, Phase::Ready(open) if !open.corrupt_files.is_empty() && open.unreported_corrupt.is_empty())
     }
 
     /// Whether a snapshot is being written, awaits a retry, or has yet to be reported as saved.
-    pub(crate) const fn saves(&self) -> bool {
+    pub(crate) const fn is_saving_snapshot(&self) -> bool {
         matches!(&self.phase, Phase::Ready(open)
-            if open.archive.saves() || matches!(open.repair, Some(Repair::Confirming { .. })))
+            if open.snapshots.is_saving() || matches!(open.repair, Some(Repair::Confirming { .. })))
     }
 
     /// Returns the approximate memory held by the store's buffers, in bytes.
@@ -461,32 +470,37 @@ impl Store {
         match &self.phase {
             Phase::Reading(recovery) => recovery.accounted_bytes(),
             Phase::Opening { open, .. } | Phase::Ready(open) => {
-                let snapshots = open.archive.accounted_bytes() + open.fetched.accounted_bytes();
+                let snapshots =
+                    open.snapshots.accounted_bytes() + open.partial_snapshot.accounted_bytes();
                 open.writer.accounted_bytes() + snapshots
             }
-            Phase::Settling { .. } | Phase::Stopped => 0,
+            Phase::SyncingDirectory { .. } | Phase::Stopped => 0,
         }
     }
 
     /// Removes the superseded segments and opens the store, once the directory fsync has succeeded.
-    fn settle<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
-        let Phase::Settling { found, .. } = std::mem::replace(&mut self.phase, Phase::Stopped)
+    fn on_directory_synced<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
+        let Phase::SyncingDirectory { found, .. } =
+            std::mem::replace(&mut self.phase, Phase::Stopped)
         else {
             return;
         };
-        found.spent.iter().for_each(|file| disk.remove(*file));
+        found
+            .superseded_segments
+            .iter()
+            .for_each(|file| disk.remove(*file));
         self.open(*found, disk, probe);
     }
 
-    fn open<P: Probe>(&mut self, found: Found, disk: &mut Disk<'_>, probe: &mut P) {
-        let Found {
-            copy,
-            promises,
+    fn open<P: Probe>(&mut self, found: RecoveredFiles, disk: &mut Disk<'_>, probe: &mut P) {
+        let RecoveredFiles {
+            promise: copy,
+            promise_files: promises,
             log,
             snapshots,
-            spent: _,
-            litter,
-            ruins,
+            superseded_segments: _,
+            obsolete_files: litter,
+            corrupt_files: ruins,
             lost,
             lost_is_chosen,
             reread,
@@ -504,26 +518,26 @@ impl Store {
             lost,
             lost_is_chosen,
         };
-        let start = Start {
+        let start = WriterStart {
             identity: self.identity,
             sectors: self.sectors,
-            grid: injected::groups_share_a_block(self.grid, probe),
+            alignment: injected::groups_share_a_block(self.alignment, probe),
             number,
             synced: log.synced,
             cut: log.cut,
-            above: injected::recovered_tail_not_rewritten(log.above, probe).into(),
+            tail_payload: injected::recovered_tail_not_rewritten(log.tail_payload, probe).into(),
             // The last boot may have released the reserve, and a full-size segment would take that
             // room.
-            begins_small: log.extents.len() > 1,
-            extents: log.extents,
+            begins_small: log.segments.len() > 1,
+            segments: log.segments,
             is_provisional: lost.is_some(),
         };
         let kept = if lost.is_some() { &[] } else { &snapshots[..] };
-        let archive = Archive::open(self.identity, number, kept);
-        let writer = Writer::open(start, disk, probe);
+        let archive = SnapshotFiles::open(self.identity, number, kept);
+        let writer = LogWriter::open(start, disk, probe);
         let old_end = lost.map(|_| copy.synced);
-        let keeper = Keeper::open(
-            Copy {
+        let keeper = PromiseWriter::open(
+            PromiseCopy {
                 incarnation: injected::incarnation_not_kept(incarnation, &copy, probe),
                 synced: old_end.unwrap_or_else(|| writer.synced_end()),
                 ..copy
@@ -533,14 +547,14 @@ impl Store {
             probe,
         );
         self.phase = Phase::Opening {
-            open: Open {
+            open: OpenStore {
                 writer,
-                keeper,
-                archive,
-                fetched: Fetched::new(self.identity, number),
+                promises: keeper,
+                snapshots: archive,
+                partial_snapshot: PartialSnapshot::new(self.identity, number),
                 scrubber: Scrubber::new(self.scrub_interval, self.scrub_bytes),
-                damaged: Vec::new(),
-                ruins,
+                unreported_corrupt: Vec::new(),
+                corrupt_files: ruins,
                 space: Space::new(Reserve::open(number, reserve)),
                 repair: old_end.map(|old_end| Repair::Provisional { old_end, reread }),
             },
@@ -553,7 +567,7 @@ impl Store {
         };
     }
 
-    fn ready(&mut self, now: Now, disk: &mut Disk<'_>) -> Option<Told> {
+    fn become_ready(&mut self, now: Now, disk: &mut Disk<'_>) -> Option<StoreEvent> {
         let Phase::Opening {
             mut open,
             recovered,
@@ -568,25 +582,26 @@ impl Store {
             disk.remove(file);
         }
         let durable = recovered.snapshot.as_ref().map(|durable| durable.below);
-        open.fetched.forget_below(durable.unwrap_or_default(), disk);
+        open.partial_snapshot
+            .on_snapshot_durable(durable.unwrap_or_default(), disk);
         if let Some(part) = part {
-            open.fetched.read(part, disk);
+            open.partial_snapshot.read(part, disk);
         }
         // A lost log is handled by the repair, which ends with a snapshot of its own.
         if recovered.lost.is_none() {
-            open.damaged.clone_from(&open.ruins);
+            open.unreported_corrupt.clone_from(&open.corrupt_files);
         }
-        if !open.damaged.is_empty() {
+        if !open.unreported_corrupt.is_empty() {
             // Corruption is only reported from a completion, and an idle node may have none for a
             // long time.
             disk.submit(DiskOp::SyncDir);
         }
-        open.scrubber.wait(now.mono);
+        open.scrubber.schedule(now.mono);
         if let Some(reread) = open.repair.as_mut().and_then(Repair::reread) {
             reread.reread_later(now.mono);
         }
         self.phase = Phase::Ready(open);
-        Some(Told::Ready(recovered))
+        Some(StoreEvent::Ready(recovered))
     }
 }
 
@@ -601,14 +616,14 @@ mod tests {
     use super::*;
     use crate::ids::{ClusterId, NodeId};
     use crate::io::{Output, Outputs};
-    use crate::log::archive::{Base, Filed};
-    use crate::log::disk::Ops;
+    use crate::log::archive::{LogPosition, SnapshotFile};
+    use crate::log::disk::DiskState;
     use crate::log::fake_disk::FakeDisk;
-    use crate::probe::Full;
+    use crate::probe::FullProbe;
     use crate::time::Wall;
 
     /// Checks the invariants of a recovered store before and after `act` modifies it.
-    fn check_after(act: impl FnOnce(&mut Open)) {
+    fn check_after(act: impl FnOnce(&mut OpenStore)) {
         let config = Config {
             scrub_interval: Span(1),
             ..Config::new(ClusterId(1), NodeId(0), 3)
@@ -618,7 +633,8 @@ mod tests {
             wall: Wall(0),
         };
         let mut files = FakeDisk::with(format(&config));
-        let (mut ops, mut out, mut probe) = (Ops::default(), Outputs::new(), Full::default());
+        let (mut ops, mut out, mut probe) =
+            (DiskState::default(), Outputs::new(), FullProbe::default());
         let mut store = Store::boot(&config, &mut Disk::new(&mut ops, &mut out));
         while !matches!(store.phase, Phase::Ready(_)) {
             let Output::Disk { op, what } = out.remove(0) else {
@@ -629,8 +645,8 @@ mod tests {
             store.on_disk(now, op, result, &mut disk, &mut probe);
         }
         let check = |store: &Store| {
-            store.holds_together(&probe);
-            store.wakes_in_time(now.mono, &probe);
+            store.check_invariants(&probe);
+            store.check_deadlines(now.mono, &probe);
         };
         check(&store);
         if let Phase::Ready(open) = &mut store.phase {
@@ -642,40 +658,41 @@ mod tests {
     #[test]
     #[should_panic(expected = "contract DisksAreTriedAgainSoon")]
     fn distant_storage_timer_fails_an_assertion() {
-        check_after(|open| open.scrubber.wait(Mono(1 << 60)));
+        check_after(|open| open.scrubber.schedule(Mono(1 << 60)));
     }
 
     #[test]
     #[should_panic(expected = "contract WhatIsDamagedDoesNotCount")]
     fn retaining_a_corrupt_snapshot_fails_an_assertion() {
         check_after(|open| {
-            let filed = Filed {
+            let filed = SnapshotFile {
                 number: 7,
-                base: Base::default(),
+                base: LogPosition::default(),
                 snapshot: Snapshot::new(Slot(1), vec![1]),
             };
             let identity = Identity::of(&Config::new(ClusterId(1), NodeId(0), 3));
-            open.archive = Archive::open(identity, 8, &[filed]);
-            open.ruins.extend(open.archive.files());
+            open.snapshots = SnapshotFiles::open(identity, 8, &[filed]);
+            open.corrupt_files.extend(open.snapshots.files());
         });
     }
 
     #[test]
     fn full_disk_removes_the_partly_received_snapshot() {
         check_after(|open| {
-            let of = Name {
+            let of = SnapshotId {
                 below: Slot(9),
                 length: 100,
                 sum: 0,
             };
             let (at, bytes) = (0, [1; 10].into());
-            let (mut ops, mut out) = (Ops::default(), Outputs::new());
+            let (mut ops, mut out) = (DiskState::default(), Outputs::new());
             let mut disk = Disk::new(&mut ops, &mut out);
-            open.fetched.keep(&Part { of, at, bytes }, &mut disk);
-            assert!(open.fetched.file().is_some());
+            open.partial_snapshot
+                .append(&SnapshotChunk { of, at, bytes }, &mut disk);
+            assert!(open.partial_snapshot.file().is_some());
             let (now, result) = (Now::default(), Err(DiskError::NoSpace));
-            open.on_disk(now, OpId(99), &result, &mut disk, &mut Full::default());
-            assert_eq!(open.fetched.file(), None);
+            open.on_disk(now, OpId(99), &result, &mut disk, &mut FullProbe::default());
+            assert_eq!(open.partial_snapshot.file(), None);
         });
     }
 }

@@ -12,33 +12,33 @@ use std::sync::Arc;
 
 use synod_port::files::{Bytes, DiskOp, FileName, OpId};
 
-use self::making::{Making, Rescue};
+use self::making::{Replacement, SegmentPreparation};
 use self::space::SegmentSize;
 use crate::bugs::Bug;
 use crate::codec::record;
 use crate::config::SECTOR;
 use crate::contract;
-use crate::effects::Rewritten;
+use crate::effects::LogRewrite;
 use crate::ids::{Lsn, Slot};
-use crate::log::archive::Base;
+use crate::log::archive::LogPosition;
 use crate::log::backoff::Backoff;
-use crate::log::disk::{Disk, Ended, Progress};
+use crate::log::disk::{Disk, DiskResult, Progress};
 use crate::log::identity::Identity;
 use crate::log::promise::SyncedEnd;
-use crate::log::replay::Extent;
-use crate::log::sector::{self, GROUP_MAX};
-use crate::log::segment::{Grid, log_name};
+use crate::log::replay::SegmentSummary;
+use crate::log::sector::{self, MAX_GROUP_SECTORS};
+use crate::log::segment::{GroupAlignment, log_name};
 use crate::probe::Probe;
 use crate::record::Record;
 use crate::time::{Mono, Now};
 
 /// The writer's initial state, from recovery.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Start {
+pub(crate) struct WriterStart {
     pub identity: Identity,
     /// The configured segment length in sectors.
     pub sectors: u32,
-    pub grid: Grid,
+    pub alignment: GroupAlignment,
     /// The number of the first new segment. No segment with this number or a higher one exists.
     pub number: u64,
     /// The watermark: the highest valid group that is known to be synced.
@@ -46,9 +46,9 @@ pub(crate) struct Start {
     /// The cut in the header of this boot's first segment.
     pub cut: u64,
     /// The payload of the valid group above the watermark, or empty if there is none.
-    pub above: Bytes,
+    pub tail_payload: Bytes,
     /// The existing segments, oldest first.
-    pub extents: Vec<Extent>,
+    pub segments: Vec<SegmentSummary>,
     /// Whether this is the new log of a repair, which is valid only once a snapshot refers to it.
     pub is_provisional: bool,
     /// Whether the first segment is small. Later ones then double in size up to `sectors`.
@@ -57,11 +57,11 @@ pub(crate) struct Start {
 
 /// Writes records to the log and prepares its segments.
 #[derive(Clone, Debug)]
-pub(crate) struct Writer {
+pub(crate) struct LogWriter {
     identity: Identity,
     /// The configured segment length in sectors. A segment is longer if a record needs it.
     sectors: u32,
-    grid: Grid,
+    alignment: GroupAlignment,
     /// The number of the next segment.
     number: u64,
     /// The value of [`Header::provisional_since`](crate::log::segment::Header) in new segments.
@@ -71,26 +71,26 @@ pub(crate) struct Writer {
     /// The highest group known to be synced.
     synced: u64,
     /// The position of the next group, or `None` while the log waits for a new segment.
-    active: Option<Place>,
+    active: Option<WritePosition>,
     /// A prepared segment that is not in use yet.
-    spare: Option<Place>,
-    /// The segment being prepared: for `Self::rescue` if that is set, and otherwise as the spare.
-    making: Option<Making>,
-    rescue: Option<Rescue>,
+    spare: Option<WritePosition>,
+    /// The segment being prepared: for `Self::replacement` if that is set, and otherwise as the spare.
+    preparing: Option<SegmentPreparation>,
+    replacement: Option<Replacement>,
     backoff: Backoff,
     /// The segments that have been used, oldest first. The last is the active one.
-    extents: Vec<Extent>,
+    segments: Vec<SegmentSummary>,
     /// The first group that exists only in the active segment. It is `u64::MAX` once
-    /// [`Self::has_begun_another`] has reported that group as synced.
-    sole: u64,
-    /// Whether a segment got its first synced group in a way that `Self::sole` does not show, and
-    /// [`Self::has_begun_another`] has yet to report it.
-    untold: bool,
+    /// [`Self::take_new_synced_segment`] has reported that group as synced.
+    first_unreported_group: u64,
+    /// Whether a segment got its first synced group in a way that `Self::first_unreported_group` does not show, and
+    /// [`Self::take_new_synced_segment`] has yet to report it.
+    has_unreported_segment: bool,
     /// Whether boots and I/O errors have started so many segments that a snapshot is due. The store
     /// clears the flag when it requests the snapshot.
-    pub(crate) crowded: bool,
+    pub(crate) has_too_many_segments: bool,
     /// The rewrite of open slots in progress, and the first segment that may hold its records.
-    rewritten: Option<(Rewritten, u64)>,
+    rewritten: Option<(LogRewrite, u64)>,
     /// The disk space that the groups of this boot have taken, in bytes.
     logged_bytes: u64,
     segment_size: SegmentSize,
@@ -98,8 +98,8 @@ pub(crate) struct Writer {
     is_paused: bool,
     queue: VecDeque<Record>,
     /// The last record that was taken from the queue.
-    taken: Lsn,
-    flight: Option<Flight>,
+    last_dequeued: Lsn,
+    in_flight: Option<InFlightGroup>,
     /// Scratch space that is empty between uses, as is `buffer`.
     payload: Vec<u8>,
     buffer: Vec<u8>,
@@ -107,7 +107,7 @@ pub(crate) struct Writer {
 
 /// A write position in a segment.
 #[derive(Clone, Copy, Debug)]
-struct Place {
+struct WritePosition {
     segment: u64,
     /// The segment's cached file name.
     file: FileName,
@@ -116,18 +116,22 @@ struct Place {
     end: u32,
 }
 
-impl Place {
+impl WritePosition {
     /// Returns the maximum payload of a group that starts here, in bytes.
     const fn capacity(&self) -> usize {
         let left = self.end - self.sector;
-        let group = if left < GROUP_MAX { left } else { GROUP_MAX };
-        group as usize * sector::PAYLOAD
+        let group = if left < MAX_GROUP_SECTORS {
+            left
+        } else {
+            MAX_GROUP_SECTORS
+        };
+        group as usize * sector::PAYLOAD_BYTES
     }
 }
 
 /// The group that is being written or synced.
 #[derive(Clone, Debug)]
-struct Flight {
+struct InFlightGroup {
     file: FileName,
     group: u64,
     last: Lsn,
@@ -139,22 +143,22 @@ struct Flight {
 
 /// An event that the writer reports after a completion.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Wrote {
+pub(crate) enum WriterEvent {
     /// The first segment of this boot is durable and in use.
     Opened,
     /// All records up to and including this one are durable.
     Durable(Lsn),
 }
 
-impl Writer {
+impl LogWriter {
     /// Starts to prepare this boot's first segment, which cuts the log at the watermark and holds a
     /// copy of the valid group above it.
-    pub(crate) fn open<P: Probe>(start: Start, disk: &mut Disk<'_>, probe: &mut P) -> Self {
-        let rescue = Rescue::new(start.cut, start.above, None);
+    pub(crate) fn open<P: Probe>(start: WriterStart, disk: &mut Disk<'_>, probe: &mut P) -> Self {
+        let rescue = Replacement::new(start.cut, start.tail_payload, None);
         let mut writer = Self {
             identity: start.identity,
             sectors: start.sectors,
-            grid: start.grid,
+            alignment: start.alignment,
             number: start.number,
             provisional_since: if start.is_provisional {
                 start.number
@@ -165,33 +169,33 @@ impl Writer {
             synced: start.synced,
             active: None,
             spare: None,
-            making: None,
-            rescue: Some(rescue),
+            preparing: None,
+            replacement: Some(rescue),
             backoff: Backoff::default(),
-            extents: start.extents,
-            sole: u64::MAX,
-            untold: false,
-            crowded: false,
+            segments: start.segments,
+            first_unreported_group: u64::MAX,
+            has_unreported_segment: false,
+            has_too_many_segments: false,
             rewritten: None,
             logged_bytes: 0,
             segment_size: SegmentSize::UpTo(start.sectors),
             is_paused: false,
             queue: VecDeque::new(),
-            taken: Lsn(0),
-            flight: None,
+            last_dequeued: Lsn(0),
+            in_flight: None,
             payload: Vec::new(),
             buffer: Vec::new(),
         };
         if start.begins_small {
             writer.let_segments_grow();
         }
-        writer.make(disk, probe);
+        writer.prepare_segment(disk, probe);
         writer
     }
 
     /// Returns the highest group that is known to be synced, and its segment.
     pub(crate) fn synced_end(&self) -> SyncedEnd {
-        let mut bases = self.extents.iter().map(|extent| extent.base);
+        let mut bases = self.segments.iter().map(|extent| extent.start);
         let holder = bases.rfind(|base| base.group <= self.synced);
         SyncedEnd {
             group: self.synced,
@@ -206,98 +210,98 @@ impl Writer {
 
     /// Returns whether a segment got its first synced group since the last call. The promise must
     /// then record the new end of the log, or the loss of that segment would go undetected.
-    pub(crate) const fn has_begun_another(&mut self) -> bool {
-        let is_synced = self.synced >= self.sole;
+    pub(crate) const fn take_new_synced_segment(&mut self) -> bool {
+        let is_synced = self.synced >= self.first_unreported_group;
         if is_synced {
-            self.sole = u64::MAX;
+            self.first_unreported_group = u64::MAX;
         }
-        std::mem::replace(&mut self.untold, false) || is_synced
+        std::mem::replace(&mut self.has_unreported_segment, false) || is_synced
     }
 
-    /// Queues a record. [`pump`](Self::pump) starts the write.
+    /// Queues a record. [`start_next_group`](Self::start_next_group) starts the write.
     pub(crate) fn append(&mut self, record: Record) {
         self.queue.push_back(record);
     }
 
     /// Notes that the next records supersede the records for their slots in all segments before the
     /// current one.
-    pub(crate) fn rewrites(&mut self, rewritten: Rewritten) {
-        let current = self.extents.last().map(|extent| extent.base.segment);
+    pub(crate) fn begin_rewrite(&mut self, rewritten: LogRewrite) {
+        let current = self.segments.last().map(|extent| extent.start.segment);
         self.rewritten = current.map(|segment| (rewritten, segment));
     }
 
     /// Completes a rewrite if its last record is at or below `durable`. The earlier segments are
     /// then no longer needed for the rewritten slots.
-    pub(crate) fn let_go(&mut self, durable: Lsn) {
+    pub(crate) fn finish_rewrite(&mut self, durable: Lsn) {
         let done = self
             .rewritten
             .take_if(|(rewrite, _)| rewrite.last <= durable);
-        if let Some((Rewritten { from, .. }, segment)) = done {
-            let extents = self.extents.iter_mut();
-            for extent in extents.take_while(|extent| extent.base.segment < segment) {
+        if let Some((LogRewrite { from, .. }, segment)) = done {
+            let extents = self.segments.iter_mut();
+            for extent in extents.take_while(|extent| extent.start.segment < segment) {
                 extent.end = extent.end.min(from);
             }
         }
     }
 
     /// Returns where replay must start after a snapshot of the slots below `below`.
-    pub(crate) fn base<P: Probe>(&self, below: Slot, probe: &mut P) -> Base {
-        let needed = self.extents.iter().find(|extent| extent.end > below);
-        let needed = injected::log_cut_through_open_votes(needed, &self.extents, probe);
-        let needed = needed.or(self.extents.last());
-        needed.map_or(Base::default(), |extent| extent.base)
+    pub(crate) fn replay_start<P: Probe>(&self, below: Slot, probe: &mut P) -> LogPosition {
+        let needed = self.segments.iter().find(|extent| extent.end > below);
+        let needed = injected::log_cut_through_open_votes(needed, &self.segments, probe);
+        let needed = needed.or(self.segments.last());
+        needed.map_or(LogPosition::default(), |extent| extent.start)
     }
 
     /// Returns the start of the oldest segment.
-    pub(crate) fn begins_at(&self) -> Option<Base> {
-        self.extents.first().map(|extent| extent.base)
+    pub(crate) fn log_start(&self) -> Option<LogPosition> {
+        self.segments.first().map(|extent| extent.start)
     }
 
     /// Removes all segments below `segment`.
-    pub(crate) fn forget(&mut self, segment: u64, disk: &mut Disk<'_>) {
+    pub(crate) fn remove_segments_below(&mut self, segment: u64, disk: &mut Disk<'_>) {
         let obsolete = self
-            .extents
-            .partition_point(|extent| extent.base.segment < segment);
-        for extent in self.extents.drain(..obsolete) {
-            disk.remove(log_name(extent.base.segment));
+            .segments
+            .partition_point(|extent| extent.start.segment < segment);
+        for extent in self.segments.drain(..obsolete) {
+            disk.remove(log_name(extent.start.segment));
         }
     }
 
     /// Records that `segment` holds the groups from the next one on.
-    fn enter(&mut self, segment: u64) {
+    fn push_segment(&mut self, segment: u64) {
         let group = self.group;
-        self.extents.push(Extent {
-            base: Base { segment, group },
+        self.segments.push(SegmentSummary {
+            start: LogPosition { segment, group },
             end: Slot(0),
-            early: false,
+            started_early: false,
             record_bytes: 0,
         });
     }
 
     /// Makes a prepared segment the active one.
-    fn go_on_in(&mut self, place: Place) {
+    fn activate(&mut self, place: WritePosition) {
         // The previous segment's first group may have just been synced, and not be reported yet.
-        self.untold |= self.synced >= self.sole;
+        self.has_unreported_segment |= self.synced >= self.first_unreported_group;
         self.active = Some(place);
-        self.enter(place.segment);
-        self.sole = self.group;
+        self.push_segment(place.segment);
+        self.first_unreported_group = self.group;
     }
 
     /// Starts to write a group if records are queued and the writer is free.
-    pub(crate) fn pump<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
-        if self.flight.is_some() || self.rescue.is_some() || self.is_paused {
+    pub(crate) fn start_next_group<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
+        if self.in_flight.is_some() || self.replacement.is_some() || self.is_paused {
             return;
         }
         // The previous segment was closed early, because of corruption or for a compaction.
         if self.active.is_none()
             && let Some(place) = self.spare.take()
         {
-            self.go_on_in(place);
+            self.activate(place);
         }
         if self.queue.is_empty() {
             return;
         }
-        let Some(place) = self.room(disk, probe) else {
+        let Some(place) = self.next_position(disk, probe) else {
             return;
         };
         contract!(
@@ -308,9 +312,9 @@ impl Writer {
             self.group,
             self.synced
         );
-        let count = self.fill(place);
-        self.taken.0 += count;
-        let mut data = self.frame(place);
+        let count = self.fill_payload(place);
+        self.last_dequeued.0 += count;
+        let mut data = self.encode_group(place);
         let withheld = injected::batch_acked_after_first_record(&mut data, place, probe);
         let offset = u64::from(place.sector) * SECTOR as u64;
         let op = disk.submit(DiskOp::Write {
@@ -318,10 +322,10 @@ impl Writer {
             offset,
             data: data.clone(),
         });
-        self.flight = Some(Flight {
+        self.in_flight = Some(InFlightGroup {
             file: place.file,
             group: self.group,
-            last: self.taken,
+            last: self.last_dequeued,
             data,
             op,
             syncing: false,
@@ -338,24 +342,24 @@ impl Writer {
         &mut self,
         now: Now,
         op: OpId,
-        result: &Ended,
+        result: &DiskResult,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<Wrote> {
-        if let Some(flight) = self.flight.as_ref().filter(|flight| flight.op == op) {
+    ) -> Option<WriterEvent> {
+        if let Some(flight) = self.in_flight.as_ref().filter(|flight| flight.op == op) {
             return if flight.syncing {
                 self.on_synced(result.is_ok(), disk, probe)
             } else {
                 self.on_written(result.is_ok(), disk, probe)
             };
         }
-        match self.making.as_mut()?.script.on_disk(op, result, disk)? {
+        match self.preparing.as_mut()?.script.on_disk(op, result, disk)? {
             Progress::Step(_) => None,
-            Progress::Done => self.on_made(disk, probe),
+            Progress::Done => self.on_prepared(disk, probe),
             Progress::Failed(step) => {
-                self.keep_named(step, disk);
-                self.abandon(disk);
-                self.backoff.wait(now.mono);
+                self.keep_if_renamed(step, disk);
+                self.abandon_preparation(disk);
+                self.backoff.start(now.mono);
                 injected::second_rescue_forgets_group(self, probe);
                 None
             }
@@ -364,8 +368,8 @@ impl Writer {
 
     /// Retries the preparation of a segment if its backoff has expired.
     pub(crate) fn on_deadline<P: Probe>(&mut self, now: Now, disk: &mut Disk<'_>, probe: &mut P) {
-        if self.backoff.over(now.mono) {
-            self.make(disk, probe);
+        if self.backoff.take_expired(now.mono) {
+            self.prepare_segment(disk, probe);
         }
     }
 
@@ -375,7 +379,7 @@ impl Writer {
 
     /// Whether every appended record is durable and the log is open.
     pub(crate) fn is_idle(&self) -> bool {
-        self.flight.is_none() && self.rescue.is_none() && self.queue.is_empty()
+        self.in_flight.is_none() && self.replacement.is_none() && self.queue.is_empty()
     }
 
     /// Returns the approximate memory held by records that are not durable yet, in bytes.
@@ -385,26 +389,33 @@ impl Writer {
             .iter()
             .map(|record| record::encoded_len(record) + size_of::<Record>())
             .sum();
-        let in_flight = self.flight.as_ref().map_or(0, |flight| flight.data.len());
+        let in_flight = self
+            .in_flight
+            .as_ref()
+            .map_or(0, |flight| flight.data.len());
         (queued
             + in_flight
             + self
-                .rescue
+                .replacement
                 .as_ref()
                 .map_or(0, |rescue| rescue.payload.len())) as u64
     }
 
     /// Returns a position at which the first queued record fits. If there is none, starts to
     /// prepare a segment and returns `None`.
-    fn room<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) -> Option<Place> {
+    fn next_position<P: Probe>(
+        &mut self,
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) -> Option<WritePosition> {
         let next = record::encoded_len(self.queue.front()?);
-        let fits = |place: &Place| place.capacity() >= next;
+        let fits = |place: &WritePosition| place.capacity() >= next;
         if let Some(place) = self.active.filter(fits) {
             return Some(place);
         }
         let spare = self.spare.take();
         if let Some(place) = spare.filter(fits) {
-            self.go_on_in(place);
+            self.activate(place);
             return Some(place);
         }
         if let Some(too_small) = spare {
@@ -415,7 +426,7 @@ impl Writer {
     }
 
     /// Moves as many queued records into `payload` as fit at `place`, and returns their number.
-    fn fill(&mut self, place: Place) -> u64 {
+    fn fill_payload(&mut self, place: WritePosition) -> u64 {
         let capacity = place.capacity();
         let mut count = 0;
         self.payload.clear();
@@ -424,8 +435,8 @@ impl Writer {
                 break;
             }
             record::put(&mut self.payload, next);
-            if let Some(extent) = self.extents.last_mut() {
-                extent.hold(next);
+            if let Some(extent) = self.segments.last_mut() {
+                extent.add_record(next);
             }
             self.queue.pop_front();
             count += 1;
@@ -434,7 +445,7 @@ impl Writer {
     }
 
     /// Encodes `payload` as a group at `place`, and advances the write position past it.
-    fn frame(&mut self, place: Place) -> Bytes {
+    fn encode_group(&mut self, place: WritePosition) -> Bytes {
         self.buffer.clear();
         sector::put_group(
             &mut self.buffer,
@@ -445,17 +456,18 @@ impl Writer {
             &self.payload,
         );
         let data: Bytes = Arc::from(self.buffer.as_slice());
-        let sector = self.behind(place.sector, &self.payload);
+        let sector = self.sector_after(place.sector, &self.payload);
         self.logged_bytes += u64::from(sector - place.sector) * SECTOR as u64;
-        self.active = Some(Place { sector, ..place });
+        self.active = Some(WritePosition { sector, ..place });
         self.buffer.clear();
         self.payload.clear();
         data
     }
 
     /// Returns the sector of the next group, after a group with `payload` that starts at `sector`.
-    fn behind(&self, sector: u32, payload: &[u8]) -> u32 {
-        self.grid.from(sector + sector::sectors(payload.len()))
+    fn sector_after(&self, sector: u32, payload: &[u8]) -> u32 {
+        self.alignment
+            .align(sector + sector::sectors_for(payload.len()))
     }
 
     fn on_written<P: Probe>(
@@ -463,12 +475,12 @@ impl Writer {
         succeeded: bool,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<Wrote> {
+    ) -> Option<WriterEvent> {
         if !succeeded {
-            self.fail(disk, probe);
+            self.replace_active_segment(disk, probe);
             return None;
         }
-        let flight = self.flight.as_mut()?;
+        let flight = self.in_flight.as_mut()?;
         flight.op = disk.submit(DiskOp::Sync(flight.file));
         flight.syncing = true;
         injected::accepted_before_fsync(flight, probe)
@@ -479,23 +491,23 @@ impl Writer {
         succeeded: bool,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<Wrote> {
-        let flight = self.flight.as_mut()?;
+    ) -> Option<WriterEvent> {
+        let flight = self.in_flight.as_mut()?;
         if !probe.flip(Bug::FsyncErrorIgnored, succeeded, true) {
             if !injected::mishandle_failed_fsync(self, disk, probe) {
-                self.fail(disk, probe);
+                self.replace_active_segment(disk, probe);
             }
             return None;
         }
         let last = flight.last;
         if injected::write_withheld(flight, disk) {
-            return Some(Wrote::Durable(last));
+            return Some(WriterEvent::Durable(last));
         }
         self.synced = flight.group;
-        self.flight = None;
+        self.in_flight = None;
         let last = injected::sync_covers_what_came_later(last, self.queue.len(), probe);
-        self.pump(disk, probe);
-        Some(Wrote::Durable(last))
+        self.start_next_group(disk, probe);
+        Some(WriterEvent::Durable(last))
     }
 }
 

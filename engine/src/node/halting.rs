@@ -6,33 +6,36 @@ use synod_port::files::DiskOp;
 use crate::ids::Slot;
 use crate::io::{Halt, Input};
 use crate::log::disk::{Disk, Progress, Script};
-use crate::log::recovery::HALTED;
-use crate::log::segment::name;
+use crate::log::recovery::HALT_PREFIX;
+use crate::log::segment::numbered_name;
 use crate::time::{Mono, Span};
 
 /// The maximum time that a halt waits for its file, since the disk may hang.
-const PATIENCE: Span = Span::from_millis(1000);
+const WRITE_TIMEOUT: Span = Span::from_millis(1000);
 
 /// A halt that is delayed while its file is written.
 #[derive(Clone, Debug)]
-pub(super) struct Halting {
+pub(super) struct PendingHalt {
     halt: Halt,
-    written: Script,
+    script: Script,
     /// The time at which the node halts even if the file is not durable.
     pub(super) until: Mono,
 }
 
-impl Halting {
+impl PendingHalt {
     /// Starts to write the file. Returns `None` if this kind of halt needs no file.
     pub(super) fn begin(halt: Halt, now: Mono, disk: &mut Disk<'_>) -> Option<Self> {
         let Halt::TwoValuesChosen(Slot(slot)) = halt else {
             return None;
         };
-        let ops = vec![DiskOp::Create(name(HALTED, slot)), DiskOp::SyncDir];
+        let ops = vec![
+            DiskOp::Create(numbered_name(HALT_PREFIX, slot)),
+            DiskOp::SyncDir,
+        ];
         Some(Self {
             halt,
-            written: Script::start(ops, disk),
-            until: now + PATIENCE,
+            script: Script::start(ops, disk),
+            until: now + WRITE_TIMEOUT,
         })
     }
 
@@ -45,7 +48,7 @@ impl Halting {
     ) -> Option<Halt> {
         let is_over = match input {
             Input::Disk { op, result } => {
-                let progress = self.written.on_disk(op, &result, disk);
+                let progress = self.script.on_disk(op, &result, disk);
                 matches!(progress, Some(Progress::Done | Progress::Failed(_)))
             }
             _ => now >= self.until,

@@ -12,11 +12,11 @@ use crate::effects::Effects;
 use crate::fact::Fact;
 use crate::ids::{Ballot, ClientAddr, ClusterId, Incarnation, NodeId, Sequence, SessionId, Slot};
 use crate::io::{Input, Output, Outputs};
-use crate::key_value::{KeyValue, Operation, Returned};
-use crate::log::fake_disk::{Dice, FakeDisk};
+use crate::key_value::{KeyValue, Operation, OperationResult};
+use crate::log::fake_disk::{FakeDisk, TestRng};
 use crate::message::{Message, Outcome, Reply, Request, RequestId, Vote};
-use crate::node::{Drops, Node};
-use crate::probe::{BugsOnly, Full, Probe};
+use crate::node::{DropCounts, Node};
+use crate::probe::{BugInjector, FullProbe, Probe};
 use crate::time::{Mono, Now, Wall};
 
 mod forgetting;
@@ -40,9 +40,9 @@ struct Host<P: Probe> {
     node: Node<KeyValue, P>,
     config: Config,
     disk: FakeDisk,
-    dice: Dice,
+    dice: TestRng,
     now: Now,
-    under_way: VecDeque<(OpId, DiskOp)>,
+    running: VecDeque<(OpId, DiskOp)>,
     replies: Vec<Reply>,
     sent: Vec<Message>,
     ready: bool,
@@ -55,12 +55,12 @@ impl<P: Probe + Clone> Host<P> {
             node: Node::new(config.clone(), KeyValue::new(), probe),
             config,
             disk,
-            dice: Dice(1),
+            dice: TestRng(1),
             now: Now {
                 mono: Mono(0),
                 wall: Wall(0),
             },
-            under_way: VecDeque::new(),
+            running: VecDeque::new(),
             replies: Vec::new(),
             sent: Vec::new(),
             ready: false,
@@ -74,7 +74,7 @@ impl<P: Probe + Clone> Host<P> {
         self.node.step(self.now, input, &mut out);
         for output in out {
             match output {
-                Output::Disk { op, what } => self.under_way.push_back((op, what)),
+                Output::Disk { op, what } => self.running.push_back((op, what)),
                 Output::Reply { bytes, .. } => self
                     .replies
                     .push(request::decode_reply(&bytes).expect("the reply decodes").1),
@@ -88,8 +88,8 @@ impl<P: Probe + Clone> Host<P> {
     }
 
     /// Completes one disk operation, or else advances to the next deadline.
-    fn turn(&mut self) {
-        if let Some((op, what)) = self.under_way.pop_front() {
+    fn advance(&mut self) {
+        if let Some((op, what)) = self.running.pop_front() {
             let result = self.disk.run(&what);
             self.step(Input::Disk { op, result });
         } else if let Some(deadline) = self.node.deadline() {
@@ -103,13 +103,13 @@ impl<P: Probe + Clone> Host<P> {
             if self.ready {
                 return;
             }
-            self.turn();
+            self.advance();
         }
         panic!("the node did not become ready");
     }
 
-    /// Retries a request until the reply is neither `NotLeader` nor `Busy`.
-    fn ask(&mut self, request: &Request) -> Outcome {
+    /// Retries a request until the reply is neither `NotLeader` nor `SlowStep`.
+    fn request(&mut self, request: &Request) -> Outcome {
         for _ in 0..100 {
             let bytes = request::encode_request(&mut Vec::new(), CLUSTER, request);
             self.step(Input::Request {
@@ -122,7 +122,7 @@ impl<P: Probe + Clone> Host<P> {
                     | Some(Reply {
                         outcome: Outcome::NotLeader { .. } | Outcome::Busy,
                         ..
-                    }) => self.turn(),
+                    }) => self.advance(),
                     Some(Reply { outcome, .. }) => return outcome,
                 }
             }
@@ -131,7 +131,7 @@ impl<P: Probe + Clone> Host<P> {
     }
 
     fn register(&mut self) -> SessionId {
-        match self.ask(&Request::Register { nonce: 5 }) {
+        match self.request(&Request::Register { nonce: 5 }) {
             Outcome::Registered(session) => session,
             other => panic!("{other:?}"),
         }
@@ -141,7 +141,7 @@ impl<P: Probe + Clone> Host<P> {
         let mut bytes = Vec::new();
         operation.encode(&mut bytes);
         let (sequence, answered_below) = (Sequence(sequence), Sequence(sequence));
-        match self.ask(&Request::Apply {
+        match self.request(&Request::Apply {
             session,
             sequence,
             answered_below,
@@ -153,7 +153,7 @@ impl<P: Probe + Clone> Host<P> {
     }
 
     fn cut_power(&mut self, probe: P) {
-        for (_, op) in std::mem::take(&mut self.under_way) {
+        for (_, op) in std::mem::take(&mut self.running) {
             self.disk.tear(&op, &mut self.dice);
         }
         self.disk.cut_power(&mut self.dice);
@@ -163,7 +163,13 @@ impl<P: Probe + Clone> Host<P> {
         self.step(Input::Boot { entropy: [4; 32] });
     }
 
-    fn hear(&mut self, cluster: u64, sender: u8, from: u8, incarnation: u64) -> Drops {
+    fn deliver_catch_up(
+        &mut self,
+        cluster: u64,
+        sender: u8,
+        from: u8,
+        incarnation: u64,
+    ) -> DropCounts {
         let message = Message::CatchUp { from: Slot(0) };
         let config = Config {
             cluster: ClusterId(cluster),
@@ -186,7 +192,7 @@ impl<P: Probe + Clone> Host<P> {
 
 #[test]
 fn acknowledged_writes_survive_power_loss() {
-    let mut host = Host::new(config(0, 1), Full::new(None));
+    let mut host = Host::new(config(0, 1), FullProbe::new(None));
     let mut expected = Vec::new();
     for round in 0..6u8 {
         let session = host.register();
@@ -201,20 +207,23 @@ fn acknowledged_writes_survive_power_loss() {
                     suffix: &suffix,
                 },
             );
-            assert_eq!(Returned::decode(&result), Some(Returned::Done));
+            assert_eq!(
+                OperationResult::decode(&result),
+                Some(OperationResult::Done)
+            );
         }
         let result = host.apply(session, 20, Operation::Get { key: b"x" });
         assert_eq!(
-            Returned::decode(&result),
-            Some(Returned::Value(Some(&expected)))
+            OperationResult::decode(&result),
+            Some(OperationResult::Value(Some(&expected)))
         );
-        host.cut_power(Full::new(None));
+        host.cut_power(FullProbe::new(None));
     }
 }
 
 #[test]
 fn cloned_node_behaves_identically() {
-    let mut host = Host::new(config(0, 1), BugsOnly::new(None));
+    let mut host = Host::new(config(0, 1), BugInjector::new(None));
     let session = host.register();
     host.apply(
         session,
@@ -227,7 +236,7 @@ fn cloned_node_behaves_identically() {
     let mut fork = host.clone();
     for at in 1..30 {
         let (one, other) = (host.clone(), fork.clone());
-        assert_eq!(one.under_way, other.under_way);
+        assert_eq!(one.running, other.running);
         let one = host.apply(
             session,
             at,
@@ -253,7 +262,7 @@ fn cloned_node_behaves_identically() {
 
 #[test]
 fn promise_is_sent_only_once_durable() {
-    let mut host = Host::new(config(1, 3), Full::new(None));
+    let mut host = Host::new(config(1, 3), FullProbe::new(None));
     host.boot();
     let ballot = Ballot {
         round: 7,
@@ -263,7 +272,7 @@ fn promise_is_sent_only_once_durable() {
         ballot,
         from: Slot(0),
     };
-    hears(&mut host, 0, &prepare);
+    deliver(&mut host, 0, &prepare);
     assert!(
         !host
             .sent
@@ -271,7 +280,7 @@ fn promise_is_sent_only_once_durable() {
             .any(|sent| matches!(sent, Message::Promise { .. }))
     );
     for _ in 0..10 {
-        host.turn();
+        host.advance();
     }
     assert!(host.sent.iter().any(
         |sent| matches!(sent, Message::Promise { ballot: promised, .. } if *promised == ballot)
@@ -281,10 +290,10 @@ fn promise_is_sent_only_once_durable() {
 #[test]
 #[should_panic(expected = "contract WhatWaitsIsUnderWay")]
 fn promise_that_never_reaches_the_store_fails_an_assertion() {
-    let mut host = Host::new(config(1, 3), Full::new(None));
+    let mut host = Host::new(config(1, 3), FullProbe::new(None));
     host.boot();
-    while !host.under_way.is_empty() {
-        host.turn();
+    while !host.running.is_empty() {
+        host.advance();
     }
     let prepare = Message::Prepare {
         ballot: Ballot {
@@ -300,30 +309,46 @@ fn promise_that_never_reaches_the_store_fails_an_assertion() {
 
 #[test]
 fn invalid_frames_are_dropped_and_counted() {
-    let mut host = Host::new(config(1, 3), Full::new(None));
+    let mut host = Host::new(config(1, 3), FullProbe::new(None));
     assert_eq!(
-        host.hear(9, 0, 0, 1),
-        Drops {
+        host.deliver_catch_up(9, 0, 0, 1),
+        DropCounts {
             early: 1,
-            ..Drops::default()
+            ..DropCounts::default()
         }
     );
     host.boot();
-    assert_eq!(host.hear(9, 0, 0, 4).stale, 0);
-    assert_eq!(host.hear(9, 0, 0, 3).stale, 1, "earlier incarnation");
+    assert_eq!(host.deliver_catch_up(9, 0, 0, 4).stale, 0);
     assert_eq!(
-        host.hear(9, 2, 2, 3).stale,
+        host.deliver_catch_up(9, 0, 0, 3).stale,
+        1,
+        "earlier incarnation"
+    );
+    assert_eq!(
+        host.deliver_catch_up(9, 2, 2, 3).stale,
         1,
         "incarnations are tracked per peer"
     );
-    assert_eq!(host.hear(8, 0, 0, 4).misdirected, 1, "another cluster");
     assert_eq!(
-        host.hear(9, 2, 0, 4).misdirected,
+        host.deliver_catch_up(8, 0, 0, 4).misdirected,
+        1,
+        "another cluster"
+    );
+    assert_eq!(
+        host.deliver_catch_up(9, 2, 0, 4).misdirected,
         2,
         "sender differs from the connection's peer"
     );
-    assert_eq!(host.hear(9, 1, 1, 4).misdirected, 3, "from itself");
-    assert_eq!(host.hear(9, 3, 3, 4).misdirected, 4, "from a non-member");
+    assert_eq!(
+        host.deliver_catch_up(9, 1, 1, 4).misdirected,
+        3,
+        "from itself"
+    );
+    assert_eq!(
+        host.deliver_catch_up(9, 3, 3, 4).misdirected,
+        4,
+        "from a non-member"
+    );
     let request =
         request::encode_request(&mut Vec::new(), CLUSTER, &Request::Register { nonce: 1 });
     host.step(Input::Message {
@@ -340,7 +365,7 @@ fn invalid_frames_are_dropped_and_counted() {
 
 /// Delivers an accept whose value is too large for the log, and returns the number of malformed
 /// frames.
-fn hears_too_much(probe: Full) -> u64 {
+fn deliver_oversized_value(probe: FullProbe) -> u64 {
     let mut host = Host::new(config(1, 3), probe);
     host.boot();
     let value = Value(vec![1; 32 << 20].into());
@@ -353,19 +378,22 @@ fn hears_too_much(probe: Full) -> u64 {
         value,
         chosen_below: Slot(0),
     };
-    hears(&mut host, 0, &accept);
+    deliver(&mut host, 0, &accept);
     host.node.drops().malformed
 }
 
 #[test]
 fn oversized_value_is_dropped() {
-    assert_eq!(hears_too_much(Full::without_contracts(None)), 1);
+    assert_eq!(
+        deliver_oversized_value(FullProbe::without_assertions(None)),
+        1
+    );
 }
 
 #[test]
 #[should_panic(expected = "contract PeersMakeSense")]
 fn oversized_value_fails_an_assertion() {
-    hears_too_much(Full::new(None));
+    deliver_oversized_value(FullProbe::new(None));
 }
 
 #[test]
@@ -381,7 +409,7 @@ fn corrupt_catch_up_reply_is_dropped_unless_the_bug_is_injected() {
     let last = bytes.len() - 1;
     bytes[last] ^= 1;
     let malformed = |bug| {
-        let mut host = Host::new(config(1, 3), BugsOnly::new(bug));
+        let mut host = Host::new(config(1, 3), BugInjector::new(bug));
         host.boot();
         host.step(Input::Message {
             from: NodeId(0),
@@ -407,7 +435,7 @@ fn reply_identifies_its_request() {
         bytes: &bytes,
     });
     for _ in 0..20 {
-        host.turn();
+        host.advance();
     }
     let reply = host
         .replies
@@ -419,7 +447,7 @@ fn reply_identifies_its_request() {
 
 /// Delivers a message in an intact frame, and returns the total number of impossible messages
 /// dropped.
-fn hears<P: Probe + Clone>(host: &mut Host<P>, from: u8, message: &Message) -> u64 {
+fn deliver<P: Probe + Clone>(host: &mut Host<P>, from: u8, message: &Message) -> u64 {
     let from = NodeId(from);
     let cluster = host.config.peer_cluster();
     let bytes = message::encode(&mut Vec::new(), cluster, from, Incarnation(1), message);
@@ -432,7 +460,7 @@ fn hears<P: Probe + Clone>(host: &mut Host<P>, from: u8, message: &Message) -> u
 
 #[test]
 fn accepted_with_unsorted_slots_is_dropped() {
-    let mut host = Host::new(config(1, 3), Full::new(None));
+    let mut host = Host::new(config(1, 3), FullProbe::new(None));
     host.boot();
     let ballot = Ballot {
         round: 7,
@@ -442,22 +470,28 @@ fn accepted_with_unsorted_slots_is_dropped() {
         ballot,
         slots: slots.map(Slot).to_vec(),
     };
-    assert_eq!(refuses(&mut host, 0, &accepted([3, 5])), 0);
-    assert_eq!(refuses(&mut host, 0, &accepted([5, 3])), 1);
+    assert_eq!(
+        deliver_without_assertions(&mut host, 0, &accepted([3, 5])),
+        0
+    );
+    assert_eq!(
+        deliver_without_assertions(&mut host, 0, &accepted([5, 3])),
+        1
+    );
 }
 
-/// Like [`hears`], with assertions disabled during the delivery, since an impossible message would
+/// Like [`deliver`], with assertions disabled during the delivery, since an impossible message would
 /// fail one.
-fn refuses(host: &mut Host<Full>, from: u8, message: &Message) -> u64 {
-    let strict = std::mem::replace(host.node.probe_mut(), Full::without_contracts(None));
-    let dropped = hears(host, from, message);
+fn deliver_without_assertions(host: &mut Host<FullProbe>, from: u8, message: &Message) -> u64 {
+    let strict = std::mem::replace(host.node.probe_mut(), FullProbe::without_assertions(None));
+    let dropped = deliver(host, from, message);
     *host.node.probe_mut() = strict;
     dropped
 }
 
 #[test]
 fn message_with_another_nodes_ballot_is_dropped() {
-    let mut host = Host::new(config(1, 3), Full::new(None));
+    let mut host = Host::new(config(1, 3), FullProbe::new(None));
     host.boot();
     let ballot = |node| Ballot {
         round: 7,
@@ -484,12 +518,16 @@ fn message_with_another_nodes_ballot_is_dropped() {
         ]
     };
     for (nth, message) in (1..).zip(requests_at(ballot(2))) {
-        assert_eq!(refuses(&mut host, 0, &message), nth, "{message:?}");
+        assert_eq!(
+            deliver_without_assertions(&mut host, 0, &message),
+            nth,
+            "{message:?}"
+        );
     }
     assert!(host.node.deadline() > Some(host.now.mono));
-    assert!(host.under_way.is_empty() && host.sent.is_empty());
+    assert!(host.running.is_empty() && host.sent.is_empty());
     for message in requests_at(ballot(0)) {
-        assert_eq!(hears(&mut host, 0, &message), 5, "{message:?}");
+        assert_eq!(deliver(&mut host, 0, &message), 5, "{message:?}");
     }
     let answers = |ballot| {
         [
@@ -504,52 +542,59 @@ fn message_with_another_nodes_ballot_is_dropped() {
         ]
     };
     for (nth, message) in (6..).zip(answers(ballot(2))) {
-        assert_eq!(refuses(&mut host, 0, &message), nth, "{message:?}");
+        assert_eq!(
+            deliver_without_assertions(&mut host, 0, &message),
+            nth,
+            "{message:?}"
+        );
     }
     for message in answers(ballot(1)) {
-        assert_eq!(hears(&mut host, 0, &message), 7, "{message:?}");
+        assert_eq!(deliver(&mut host, 0, &message), 7, "{message:?}");
     }
 }
 
 #[test]
 fn huge_round_is_dropped_so_that_later_ballots_still_decode() {
-    let mut host = Host::new(config(1, 3), Full::new(None));
+    let mut host = Host::new(config(1, 3), FullProbe::new(None));
     host.boot();
     let ballot = Ballot {
         round: (1 << 62) - 1,
         node: NodeId(0),
     };
-    assert_eq!(refuses(&mut host, 0, &Message::Canvass { ballot }), 1);
+    assert_eq!(
+        deliver_without_assertions(&mut host, 0, &Message::Canvass { ballot }),
+        1
+    );
     let promised = ballot;
     let ballot = Ballot {
         round: 1,
         node: NodeId(1),
     };
     assert_eq!(
-        refuses(&mut host, 0, &Message::Reject { ballot, promised }),
+        deliver_without_assertions(&mut host, 0, &Message::Reject { ballot, promised }),
         2
     );
     // The node starts a pre-vote. `Host::step` decodes the message, which checks the round's bound.
     while host.sent.is_empty() {
-        host.turn();
+        host.advance();
     }
 }
 
 #[test]
 #[should_panic(expected = "contract PeersKeepToTheProtocol")]
 fn message_with_another_nodes_ballot_fails_an_assertion() {
-    let mut host = Host::new(config(1, 3), Full::new(None));
+    let mut host = Host::new(config(1, 3), FullProbe::new(None));
     host.boot();
     let ballot = Ballot {
         round: 1,
         node: NodeId(2),
     };
-    hears(&mut host, 0, &Message::Canvass { ballot });
+    deliver(&mut host, 0, &Message::Canvass { ballot });
 }
 
 #[test]
 fn distant_slot_is_neither_accepted_nor_learned() {
-    let mut host = Host::new(config(1, 3), Full::new(None));
+    let mut host = Host::new(config(1, 3), FullProbe::new(None));
     host.boot();
     let (slot, value) = (Slot(1 << 40), Value(b"x"[..].into()));
     let ballot = Ballot {
@@ -562,13 +607,13 @@ fn distant_slot_is_neither_accepted_nor_learned() {
         value: value.clone(),
         chosen_below: Slot(3),
     };
-    assert_eq!(refuses(&mut host, 0, &accept), 1);
+    assert_eq!(deliver_without_assertions(&mut host, 0, &accept), 1);
     let reply = Message::CatchUpReply {
         from: slot,
         values: vec![value.clone()],
         chosen_below: Slot(3),
     };
-    assert_eq!(refuses(&mut host, 0, &reply), 2);
+    assert_eq!(deliver_without_assertions(&mut host, 0, &reply), 2);
     let promise = Message::Promise {
         ballot: Ballot {
             round: 1,
@@ -584,51 +629,51 @@ fn distant_slot_is_neither_accepted_nor_learned() {
         next: None,
         chosen_below: Slot(3),
     };
-    assert_eq!(refuses(&mut host, 0, &promise), 3);
-    assert!(host.under_way.is_empty());
+    assert_eq!(deliver_without_assertions(&mut host, 0, &promise), 3);
+    assert!(host.running.is_empty());
 }
 
 /// Boots a node, applies `change` to its configuration, and boots it again on the same files.
-fn comes_back_as(change: impl FnOnce(&mut Config)) {
-    let mut host = Host::new(config(0, 3), BugsOnly::new(None));
+fn reboot_with(change: impl FnOnce(&mut Config)) {
+    let mut host = Host::new(config(0, 3), BugInjector::new(None));
     host.boot();
     change(&mut host.config);
-    host.cut_power(BugsOnly::new(None));
+    host.cut_power(BugInjector::new(None));
     host.boot();
 }
 
 #[test]
 fn window_may_change_between_boots() {
-    comes_back_as(|config| config.window = 7);
+    reboot_with(|config| config.window = 7);
 }
 
 #[test]
 #[should_panic(expected = "the files were written with nodes = 3 and sessions = 256")]
 fn changing_the_cluster_size_halts_the_node() {
-    comes_back_as(|config| config.nodes = 1);
+    reboot_with(|config| config.nodes = 1);
 }
 
 #[test]
 #[should_panic(expected = "the files were written with nodes = 3 and sessions = 256")]
 fn changing_the_session_limit_halts_the_node() {
-    comes_back_as(|config| config.sessions = 2);
+    reboot_with(|config| config.sessions = 2);
 }
 
 #[test]
 fn frames_from_a_peer_with_another_session_limit_are_dropped() {
-    let mut host = Host::new(config(1, 3), BugsOnly::new(None));
+    let mut host = Host::new(config(1, 3), BugInjector::new(None));
     host.boot();
     let message = Message::CatchUp { from: Slot(0) };
-    hears(&mut host, 0, &message);
-    assert_eq!(host.node.drops(), Drops::default());
+    deliver(&mut host, 0, &message);
+    assert_eq!(host.node.drops(), DropCounts::default());
     host.config.sessions += 1;
-    hears(&mut host, 0, &message);
+    deliver(&mut host, 0, &message);
     assert_eq!(host.node.drops().misdirected, 1);
 }
 
 #[test]
 fn backlog_stays_bounded_on_a_hung_disk() {
-    let mut host = Host::new(config(1, 3), BugsOnly::new(None));
+    let mut host = Host::new(config(1, 3), BugInjector::new(None));
     host.boot();
     let ballot = Ballot {
         round: 1,
@@ -641,7 +686,7 @@ fn backlog_stays_bounded_on_a_hung_disk() {
             value: Value([1; 64].into()),
             chosen_below: Slot(0),
         };
-        hears(&mut host, 0, &message);
+        deliver(&mut host, 0, &message);
         host.node.replica().expect("the node has booted").backlog()
     };
     let backlog = config(1, 3).backlog;

@@ -6,7 +6,7 @@ use crate::ids::Lsn;
 impl Outbox {
     /// Whether no record has been appended since startup.
     #[must_use]
-    pub fn is_untouched(&self) -> bool {
+    pub fn has_appended_nothing(&self) -> bool {
         self.appended == Lsn(0)
     }
 }

@@ -4,7 +4,7 @@ use super::Replica;
 use crate::bugs::Bug;
 use crate::command::Value;
 use crate::contract;
-use crate::effects::{Effects, To};
+use crate::effects::{Destination, Effects};
 use crate::ids::{NodeId, Slot};
 use crate::message::Message;
 use crate::probe::Probe;
@@ -14,20 +14,22 @@ use crate::time::Mono;
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Requests the missing chosen values or the next snapshot chunk, unless a request is in
     /// flight.
-    pub(super) fn fetch(&mut self, now: Mono, fx: &mut Effects) {
+    pub(super) fn request_catch_up(&mut self, now: Mono, fx: &mut Effects) {
         let from = self.learner.chosen_below();
         let peers = self.config.peers();
         if !self.bug_leader_below_truncation_stays()
-            && let Some(source) = self.librarian.ask(now, peers.clone(), &mut self.probe)
+            && let Some(source) = self
+                .chosen_log
+                .start_request(now, peers.clone(), &mut self.probe)
         {
-            let request = self.snapshots.question(from, peers.count());
-            fx.sends.push((To::One(source), request));
+            let request = self.snapshots.next_request(from, peers.count());
+            fx.sends.push((Destination::One(source), request));
         }
-        let target = self.librarian.target();
+        let target = self.chosen_log.target();
         contract!(
             self.probe,
             LaggingReplicaCatchesUp,
-            from >= target || self.librarian.source().is_some(),
+            from >= target || self.chosen_log.source().is_some(),
             "the commit index is {from} and a peer reported {target}, but no catch-up request is \
              in flight"
         );
@@ -35,13 +37,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Replies with the chosen values from `slot` on, or offers a snapshot if `slot` is compacted.
     pub(super) fn on_catch_up(&mut self, from: NodeId, slot: Slot, fx: &mut Effects) {
-        if slot < self.librarian.first() {
+        if slot < self.chosen_log.first() {
             if self.flip(Bug::GapBelowTruncationIgnored, true, false) {
                 self.offer_snapshot(from, fx);
             }
             return;
         }
-        let mut values = self.librarian.page(slot, self.config.message_bytes);
+        let mut values = self.chosen_log.page(slot, self.config.message_bytes);
         self.bug_repair_from_undecided_copy(slot, &mut values);
         contract!(
             self.probe,
@@ -54,7 +56,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         );
         if !values.is_empty() {
             fx.sends.push((
-                To::One(from),
+                Destination::One(from),
                 Message::CatchUpReply {
                     from: slot,
                     values,
@@ -74,8 +76,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         chosen_below: Slot,
         fx: &mut Effects,
     ) {
-        self.librarian.hear_of(chosen_below, from);
-        if self.is_behind() {
+        self.chosen_log.on_peer_commit_index(chosen_below, from);
+        if self.is_backlog_full() {
             return;
         }
         let below = self.learner.chosen_below();
@@ -85,19 +87,19 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.learn(now, slot, value, fx);
             slot = slot.next();
         }
-        self.had_room_for(count);
-        let was_requested = self.librarian.awaits(from, first);
+        self.assert_backlog_bounded(count);
+        let was_requested = self.chosen_log.awaits(from, first);
         if was_requested {
-            self.librarian.measure(now);
+            self.chosen_log.measure_round_trip(now);
         }
-        self.advance(now, fx);
+        self.apply_chosen(now, fx);
         // A duplicate reply must not trigger a request, because the next request is already in
         // flight.
         let is_new = was_requested || self.learner.chosen_below() > below;
         if self.flip(Bug::QuestionsPileUp, is_new, true) {
-            self.librarian.answered(from, chosen_below > slot);
+            self.chosen_log.on_reply(from, chosen_below > slot);
         }
-        self.fetch(now, fx);
+        self.request_catch_up(now, fx);
         if self.learner.chosen_below() > below {
             self.on_caught_up(now, fx);
         }

@@ -11,7 +11,7 @@ use crate::state_machine::StateMachine;
 
 /// The most rounds by which a received ballot may exceed the highest known ballot. A cluster cannot
 /// hold this many elections while a replica is down.
-pub const LEAP_MAX: u64 = 1 << 32;
+pub const MAX_ROUND_JUMP: u64 = 1 << 32;
 
 /// The most slots by which an accept or an out-of-order chosen value may be ahead. The distance is
 /// measured from the sender's commit index or from the receiver's highest chosen slot, whichever is
@@ -19,15 +19,15 @@ pub const LEAP_MAX: u64 = 1 << 32;
 ///
 /// Senders keep to the same bound. An acceptor ignores an accept that is further ahead of its own
 /// commit index, and a page of a promise ends before such an accept.
-pub const SPAN_MAX: u64 = 1 << 20;
+pub const MAX_SLOT_DISTANCE: u64 = 1 << 20;
 
-/// Ends a page of a promise before its first accept that is more than [`SPAN_MAX`] slots above
+/// Ends a page of a promise before its first accept that is more than [`MAX_SLOT_DISTANCE`] slots above
 /// `base`, and returns that slot as the start of the next page.
 ///
 /// An acceptor can hold such an accept because its commit index fell back at a restart, or because
 /// release 0.1.0 wrote its log.
 pub(super) fn end_page_within_span(votes: &mut Vec<Vote>, base: Slot) -> Option<Slot> {
-    let near = votes.partition_point(|vote| vote.slot.since(base) <= SPAN_MAX);
+    let near = votes.partition_point(|vote| vote.slot.since(base) <= MAX_SLOT_DISTANCE);
     let next = votes.get(near).map(|vote| vote.slot);
     votes.truncate(near);
     next
@@ -36,15 +36,15 @@ pub(super) fn end_page_within_span(votes: &mut Vec<Vote>, base: Slot) -> Option<
 impl<M: StateMachine, P> Replica<M, P> {
     /// Whether a correct peer `from` could have sent `message` to this replica.
     #[must_use]
-    pub fn is_credible(&self, from: NodeId, message: &Message) -> bool {
+    pub fn is_valid_message(&self, from: NodeId, message: &Message) -> bool {
         let me = self.config.node;
         let known = |ballot: &Ballot| {
             ballot.node.0 < self.config.nodes
-                && ballot.round <= self.seen.round.saturating_add(LEAP_MAX)
+                && ballot.round <= self.highest_ballot.round.saturating_add(MAX_ROUND_JUMP)
         };
         let near = |slot: Slot, chosen_below: Slot| {
-            slot.since(chosen_below) <= SPAN_MAX
-                || slot.since(self.learner.chosen_end()) <= SPAN_MAX
+            slot.since(chosen_below) <= MAX_SLOT_DISTANCE
+                || slot.since(self.learner.chosen_end()) <= MAX_SLOT_DISTANCE
         };
         match message {
             // A leader or candidate uses a ballot of its own.

@@ -12,12 +12,12 @@ use crate::probe::Probe;
 
 /// Identifies a pending request. A nonce is unique per client, and a sequence number per session.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(super) struct Key {
+pub(super) struct RequestKey {
     pub(super) id: RequestId,
     client: ClientAddr,
 }
 
-impl Key {
+impl RequestKey {
     /// Returns the key of a request. `client` is part of the key only if `id` is a nonce.
     pub(super) const fn of(id: RequestId, client: ClientAddr) -> Self {
         let client = match id {
@@ -30,13 +30,13 @@ impl Key {
 
 /// The commands that await a reply, each with its client and the ballot that admitted it.
 #[derive(Clone, Hash, Debug, Default)]
-pub(super) struct Desk {
-    pub(super) waiting: Table<Key, (ClientAddr, Ballot)>,
+pub(super) struct PendingCommands {
+    pub(super) waiting: Table<RequestKey, (ClientAddr, Ballot)>,
 }
 
-impl Desk {
+impl PendingCommands {
     /// Removes a request that is being answered or refused. Returns its client if it was pending.
-    pub(super) fn leave(&mut self, key: Key) -> Option<ClientAddr> {
+    pub(super) fn remove(&mut self, key: RequestKey) -> Option<ClientAddr> {
         // Fast path for followers, which apply every command but have no waiting clients.
         if self.waiting.is_empty() {
             return None;
@@ -45,14 +45,14 @@ impl Desk {
     }
 
     /// The number of pending requests that were admitted at `ballot`.
-    pub(super) fn taken_at(&self, ballot: Ballot) -> usize {
-        self.taken_in(ballot).count()
+    pub(super) fn count_admitted_at(&self, ballot: Ballot) -> usize {
+        self.admitted_at(ballot).count()
     }
 
     /// The number of pending registrations that were admitted at `ballot`.
     pub(super) fn registrations(&self, ballot: Ballot) -> usize {
         let is_registration = |id| matches!(id, RequestId::Nonce(_));
-        self.taken_in(ballot)
+        self.admitted_at(ballot)
             .filter(|id| is_registration(*id))
             .count()
     }
@@ -63,30 +63,35 @@ impl Desk {
             RequestId::Numbered(session, _) => Some(session),
             RequestId::Nonce(_) => None,
         };
-        self.taken_in(ballot).filter_map(session).collect()
+        self.admitted_at(ballot).filter_map(session).collect()
     }
 
-    fn taken_in(&self, ballot: Ballot) -> impl Iterator<Item = RequestId> {
+    fn admitted_at(&self, ballot: Ballot) -> impl Iterator<Item = RequestId> {
         let waiting = self.waiting.iter();
         let taken_in = waiting.filter(move |(_, (_, admitted_at))| *admitted_at == ballot);
         taken_in.map(|(key, _)| key.id)
     }
 
     /// The number of distinct ballots at which the pending requests were admitted.
-    pub(super) fn leaderships(&self) -> usize {
+    pub(super) fn ballot_count(&self) -> usize {
         let ballots = self.waiting.values().map(|(_, admitted_at)| *admitted_at);
         ballots.collect::<BTreeSet<_>>().len()
     }
 
     /// Drops the requests admitted before `ballot`. Their clients have long since retried
     /// elsewhere.
-    pub(super) fn forget_before(&mut self, ballot: Ballot) {
+    pub(super) fn drop_admitted_before(&mut self, ballot: Ballot) {
         self.waiting
             .retain(|_, (_, admitted_at)| *admitted_at >= ballot);
     }
 
     /// Adds a request. If it was already pending, returns the ballot that admitted it before.
-    pub(super) fn wait(&mut self, key: Key, from: ClientAddr, ballot: Ballot) -> Option<Ballot> {
+    pub(super) fn insert(
+        &mut self,
+        key: RequestKey,
+        from: ClientAddr,
+        ballot: Ballot,
+    ) -> Option<Ballot> {
         let old = self.waiting.insert(key, (from, ballot));
         old.map(|(_, admitted_at)| admitted_at)
     }
@@ -94,32 +99,32 @@ impl Desk {
 
 /// A pending read.
 #[derive(Clone, Hash, Debug)]
-pub(super) struct Read {
+pub(super) struct PendingRead {
     pub(super) from: ClientAddr,
     pub(super) id: RequestId,
     pub(super) operation: Bytes,
     /// The read index: all earlier slots must be applied before the read is answered.
-    pub(super) below: Slot,
+    pub(super) read_index: Slot,
     /// The heartbeat round that a quorum must acknowledge before the read is answered.
     pub(super) round: u64,
 }
 
 /// The pending reads, and the heartbeat rounds that confirm this replica's leadership for them.
 #[derive(Clone, Hash, Debug, Default)]
-pub(super) struct Reads {
-    pub(super) queue: VecDeque<Read>,
+pub(super) struct PendingReads {
+    pub(super) queue: VecDeque<PendingRead>,
     /// The latest round that was sent.
     pub(super) round: u64,
     /// The replicas that have acknowledged `round`.
-    pub(super) answers: NodeSet,
+    pub(super) acks: NodeSet,
     /// The latest round that a quorum has acknowledged.
     pub(super) confirmed: u64,
 }
 
-impl Reads {
+impl PendingReads {
     /// Starts an unconfirmed round for a new ballot. Round numbers continue across ballots.
     pub(super) fn restart(&mut self) {
-        self.answers = NodeSet::default();
+        self.acks = NodeSet::default();
         self.confirmed = self.round;
         self.round += 1;
     }
@@ -132,7 +137,7 @@ impl Reads {
         if !pending {
             self.round += 1;
             if !self.bug_read_acks_of_earlier_round(probe) {
-                self.answers = NodeSet::default();
+                self.acks = NodeSet::default();
             }
         }
         self.round
@@ -143,7 +148,7 @@ impl Reads {
         self.queue.iter().map(|read| read.round)
     }
 
-    pub(super) fn drain(&mut self) -> impl Iterator<Item = Read> + use<> {
+    pub(super) fn drain(&mut self) -> impl Iterator<Item = PendingRead> + use<> {
         std::mem::take(&mut self.queue).into_iter()
     }
 }

@@ -8,19 +8,19 @@
 use synod_port::files::Bytes;
 
 use super::Replica;
-use super::snapshots::{Download, Held};
+use super::snapshots::{Download, RetainedSnapshot};
 use crate::bugs::Bug;
 use crate::codec::Malformed;
 use crate::command::Value;
 use crate::contract;
-use crate::effects::{Effects, To};
+use crate::effects::{Destination, Effects};
 use crate::fact::Fact;
 use crate::ids::{NodeId, Slot};
 use crate::io::Halt;
 use crate::message::Message;
 use crate::probe::Probe;
 use crate::roles::executor::Executor;
-use crate::snapshot::{Name, Part, Snapshot};
+use crate::snapshot::{Snapshot, SnapshotChunk, SnapshotId};
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
@@ -30,12 +30,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     pub(super) fn count_for_snapshot(&mut self, value: &Value) -> bool {
         let below = self.executor.applied_below();
         let (slots, bytes) = (self.config.snapshot_slots, self.config.snapshot_bytes);
-        self.snapshots.applied += value.0.len() as u64;
+        self.snapshots.applied_bytes += value.0.len() as u64;
         let is_due = (slots > 0 && below.0.is_multiple_of(slots))
-            || (bytes > 0 && self.snapshots.applied >= bytes);
+            || (bytes > 0 && self.snapshots.applied_bytes >= bytes);
         if is_due {
-            self.snapshots.applied = 0;
-            self.overruled.forget();
+            self.snapshots.applied_bytes = 0;
+            self.superseded.reset();
         }
         is_due
     }
@@ -50,19 +50,23 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// Handles corruption that a snapshot of all slots below `below` will make obsolete.
-    pub(crate) fn on_damage(&mut self, below: Slot, fx: &mut Effects) {
+    pub(crate) fn on_corruption(&mut self, below: Slot, fx: &mut Effects) {
         // A snapshot that is already being saved may depend on the corrupt file.
         let was_saving = self.is_saving();
         self.take_snapshot(fx);
-        if was_saving || self.awaited().unwrap_or_default() < below {
-            self.snapshots.wanted = self.snapshots.wanted.max(Some(below));
+        if was_saving || self.pending_snapshot_index().unwrap_or_default() < below {
+            self.snapshots.replacement_index = self.snapshots.replacement_index.max(Some(below));
         }
     }
 
     /// Takes the snapshot that replaces corrupt data, once enough slots are applied.
-    pub(super) fn make_up_for_damage(&mut self, fx: &mut Effects) {
+    pub(super) fn take_replacement_snapshot(&mut self, fx: &mut Effects) {
         let applied = self.executor.applied_below();
-        if self.snapshots.wanted.is_some_and(|below| below <= applied) {
+        if self
+            .snapshots
+            .replacement_index
+            .is_some_and(|below| below <= applied)
+        {
             self.take_snapshot(fx);
         }
     }
@@ -70,22 +74,22 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Starts a snapshot, unless another is in progress or the log is being repaired.
     pub(super) fn take_snapshot(&mut self, fx: &mut Effects) {
         // Any durable snapshot ends a repair, so take none while repairing.
-        if !self.awaits_snapshot() && self.lost.is_none() {
-            self.freeze(fx);
+        if !self.awaits_snapshot() && self.repair.is_none() {
+            self.start_snapshot(fx);
         }
     }
 
     /// Starts a snapshot of the applied state.
-    pub(super) fn freeze(&mut self, fx: &mut Effects) {
+    pub(super) fn start_snapshot(&mut self, fx: &mut Effects) {
         self.frozen = Some(self.executor.freeze(&mut self.probe));
-        self.write_down(fx);
+        self.continue_snapshot(fx);
     }
 
     /// Serialises about `message_bytes` more of the snapshot in progress, so that a large state
     /// does not block other work. At the end, logs the commit index and saves the snapshot. If the
     /// snapshot is corrupted later, the previous snapshot and the log can then restore the same
     /// state.
-    pub(super) fn write_down(&mut self, fx: &mut Effects) {
+    pub(super) fn continue_snapshot(&mut self, fx: &mut Effects) {
         self.bug_unfrozen_snapshot();
         let max_bytes = self.config.message_bytes as usize;
         let Some(frozen) = self.frozen.take_if(|frozen| frozen.write(max_bytes)) else {
@@ -95,23 +99,23 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         contract!(
             self.probe,
             SnapshotRestoresState,
-            self.load(&snapshot.state)
-                .is_ok_and(|loaded| frozen.is_where(&loaded)),
+            self.load_snapshot(&snapshot.state)
+                .is_ok_and(|loaded| frozen.matches(&loaded)),
             "loading the snapshot at slot {} does not restore the state from which it was taken",
             snapshot.below
         );
         let applied = self.executor.applied_below();
         // On a full disk a needless record could begin a segment, and so make another snapshot due.
         let is_needless = self.is_low_on_space() && self.logged_chosen >= applied;
-        if self.lost.is_none() && !is_needless {
-            self.log_chosen(applied, fx);
+        if self.repair.is_none() && !is_needless {
+            self.log_commit_index(applied, fx);
         }
-        self.save(snapshot.clone(), fx);
+        self.save_snapshot(snapshot.clone(), fx);
     }
 
     /// The first slot after the snapshot that is being serialised or saved, if there is such a
     /// snapshot.
-    fn awaited(&self) -> Option<Slot> {
+    fn pending_snapshot_index(&self) -> Option<Slot> {
         let saving = self.snapshots.saving.as_ref();
         let saving = saving.map(|saving| saving.name.below);
         let frozen = self.frozen.as_ref();
@@ -119,7 +123,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// Asks the disk to make `snapshot` durable, in place of any snapshot in progress.
-    pub(super) fn save(&mut self, snapshot: Snapshot, fx: &mut Effects) {
+    pub(super) fn save_snapshot(&mut self, snapshot: Snapshot, fx: &mut Effects) {
         let chosen = self.learner.chosen_below();
         contract!(
             self.probe,
@@ -129,7 +133,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             snapshot.below
         );
         self.frozen = None;
-        let wanted = &mut self.snapshots.wanted;
+        let wanted = &mut self.snapshots.replacement_index;
         wanted.take_if(|below| *below <= snapshot.below);
         self.snapshots.saving = Some(snapshot.clone().into());
         fx.snapshot = Some(snapshot);
@@ -143,28 +147,28 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         };
         let chosen = self.learner.chosen_below();
         if self.flip(Bug::InstallOlderSnapshot, below > chosen, below != chosen) {
-            self.install(now, &saved.snapshot, fx);
+            self.install_snapshot(now, &saved.snapshot, fx);
         } else if self.logged_chosen < below && self.has_unlogged_values() {
             self.log_installed(below, fx);
-        } else if self.logged_chosen < below && self.lost.is_none() {
+        } else if self.logged_chosen < below && self.repair.is_none() {
             // The snapshot was fetched, but catch-up has meanwhile logged the same slots.
-            self.log_chosen(below, fx);
+            self.log_commit_index(below, fx);
         }
-        self.keep(saved.snapshot);
+        self.retain_snapshot(saved.snapshot);
         self.end_repair();
-        self.make_up_for_damage(fx);
+        self.take_replacement_snapshot(fx);
     }
 
     /// Retains `snapshot` for peers, and drops the values that no retained snapshot needs.
-    pub(super) fn keep(&mut self, snapshot: Snapshot) {
-        let kept_from = self.snapshots.keep(snapshot);
+    pub(super) fn retain_snapshot(&mut self, snapshot: Snapshot) {
+        let kept_from = self.snapshots.retain(snapshot);
         let kept_from = self.bug_snapshot_restart_loop(kept_from);
-        self.librarian.forget_below(kept_from);
+        self.chosen_log.compact_below(kept_from);
     }
 
     /// Replaces the applied state with a snapshot that is ahead of the commit index.
-    pub(super) fn install(&mut self, now: Mono, snapshot: &Snapshot, fx: &mut Effects) {
-        let Ok(executor) = self.load(&snapshot.state) else {
+    pub(super) fn install_snapshot(&mut self, now: Mono, snapshot: &Snapshot, fx: &mut Effects) {
+        let Ok(executor) = self.load_snapshot(&snapshot.state) else {
             return;
         };
         contract!(
@@ -184,29 +188,29 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         // Another leader must have chosen the slots that this replica lacks.
         self.step_down(now, fx);
         self.executor = executor;
-        self.snapshots.applied = 0;
+        self.snapshots.applied_bytes = 0;
         self.learner.skip_to(below, &mut self.probe);
-        self.librarian.restart(below);
-        self.acceptor.forget_below(below, &mut self.probe);
+        self.chosen_log.restart(below);
+        self.acceptor.truncate_below(below, &mut self.probe);
         self.bug_install_resets_promise();
         self.log_installed(below, fx);
         let state = self.executor.digest();
         self.probe.fact(|| Fact::Installed { below, state });
-        self.advance(now, fx);
-        self.fetch(now, fx);
+        self.apply_chosen(now, fx);
+        self.request_catch_up(now, fx);
     }
 
     /// Deserialises the state in a snapshot.
-    pub(super) fn load(&self, state: &[u8]) -> Result<Executor<M>, Malformed> {
+    pub(super) fn load_snapshot(&self, state: &[u8]) -> Result<Executor<M>, Malformed> {
         Executor::load(state, self.config.sessions as usize, self.executor.salt())
     }
 
     /// Sends the chunk at offset `at` of the snapshot of all slots below `below`. If that snapshot
     /// is gone, offers the newest instead.
     pub(super) fn send_snapshot(&mut self, to: NodeId, below: Slot, at: u64, fx: &mut Effects) {
-        let partial = |held: &Held| held.name.below == below && at < held.name.length;
+        let partial = |held: &RetainedSnapshot| held.name.below == below && at < held.name.length;
         match self.snapshots.durable.iter().position(partial) {
-            Some(held) => self.send_part(to, held, at, fx),
+            Some(held) => self.send_chunk(to, held, at, fx),
             None => self.offer_snapshot(to, fx),
         }
     }
@@ -214,16 +218,16 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Sends the first chunk of the newest snapshot.
     pub(super) fn offer_snapshot(&mut self, to: NodeId, fx: &mut Effects) {
         if let Some(newest) = self.snapshots.durable.len().checked_sub(1) {
-            self.send_part(to, newest, 0, fx);
+            self.send_chunk(to, newest, 0, fx);
         }
     }
 
-    fn send_part(&mut self, to: NodeId, held: usize, at: u64, fx: &mut Effects) {
+    fn send_chunk(&mut self, to: NodeId, held: usize, at: u64, fx: &mut Effects) {
         let held = &mut self.snapshots.durable[held];
         let first = usize::try_from(at).expect("the offset is within a snapshot in memory");
         let max_bytes = self.config.message_bytes as usize;
-        let bytes = held.lend(first, max_bytes, &mut self.probe);
-        let Name { below, length, sum } = held.name;
+        let bytes = held.read_chunk(first, max_bytes, &mut self.probe);
+        let SnapshotId { below, length, sum } = held.name;
         let part = Message::SnapshotPart {
             below,
             length,
@@ -231,12 +235,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             at,
             bytes,
         };
-        fx.sends.push((To::One(to), part));
+        fx.sends.push((Destination::One(to), part));
     }
 
     /// Resumes a snapshot download from `bytes`, which were saved before a restart. A download that
     /// has started since is replaced only if it is a shorter prefix of the same snapshot.
-    pub(crate) fn on_begun(&mut self, name: Name, bytes: Vec<u8>) {
+    pub(crate) fn resume_download(&mut self, name: SnapshotId, bytes: Vec<u8>) {
         let is_needed = name.below > self.learner.chosen_below();
         let is_part = (bytes.len() as u64) < name.length;
         let download = self.snapshots.download.as_ref();
@@ -246,8 +250,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.snapshots.download = Some(Download {
                 name,
                 bytes,
-                by: None,
-                asked: 0,
+                last_sender: None,
+                unanswered: 0,
                 is_last_chance: false,
             });
         }
@@ -274,79 +278,79 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         // commit index, ends a repair (it must be the newest at that time), or has to free disk
         // space first.
         let takes_precedence =
-            |awaited: Slot| self.lost.is_some() || self.is_low_on_space() || awaited > chosen;
-        if below <= chosen || self.awaited().is_some_and(takes_precedence) {
+            |awaited: Slot| self.repair.is_some() || self.is_low_on_space() || awaited > chosen;
+        if below <= chosen || self.pending_snapshot_index().is_some_and(takes_precedence) {
             return;
         }
-        let name = Name { below, length, sum };
+        let name = SnapshotId { below, length, sum };
         let peers = self.config.peers().count();
         let download = &mut self.snapshots.download;
         let other = download.as_ref().filter(|known| known.name != name);
-        let is_stalled = other.is_some_and(|known| known.is_in_vain(peers));
+        let is_stalled = other.is_some_and(|known| known.is_stalled(peers));
         let is_other = other.is_some();
         if self.probe.flip(Bug::SnapshotPartsMixed, is_other, false) {
             // The first chunk of another snapshot means that the sender lacks the snapshot being
             // downloaded. Only the current source is believed. Once the download has stalled,
             // possibly because replies arrive after the source has changed, any peer is believed.
-            if at > 0 || (!is_stalled && self.librarian.source() != Some(from)) {
+            if at > 0 || (!is_stalled && self.chosen_log.source() != Some(from)) {
                 return;
             }
             if !is_stalled {
-                self.librarian.pass_on(now);
-                return self.fetch(now, fx);
+                self.chosen_log.skip_source(now);
+                return self.request_catch_up(now, fx);
             }
             // The peers may have been unreachable. Ask this peer for the rest before giving up.
             if let Some(partial) = download.as_mut().filter(|partial| !partial.is_last_chance) {
-                (partial.asked, partial.is_last_chance) = (0, true);
-                let request = self.snapshots.question(chosen, peers);
-                return fx.sends.push((To::One(from), request));
+                (partial.unanswered, partial.is_last_chance) = (0, true);
+                let request = self.snapshots.next_request(chosen, peers);
+                return fx.sends.push((Destination::One(from), request));
             }
             *download = None;
         }
         let partial = download.get_or_insert_with(|| Download {
             name,
             bytes: Vec::new(),
-            by: Some(from),
-            asked: 0,
+            last_sender: Some(from),
+            unanswered: 0,
             is_last_chance: false,
         });
         if at != partial.bytes.len() as u64 {
             // A plain catch-up request was answered with the same snapshot, so resume the download.
-            if at == 0 && partial.is_in_vain(peers) {
-                partial.asked = 0;
-                let request = self.snapshots.question(chosen, peers);
-                fx.sends.push((To::One(from), request));
+            if at == 0 && partial.is_stalled(peers) {
+                partial.unanswered = 0;
+                let request = self.snapshots.next_request(chosen, peers);
+                fx.sends.push((Destination::One(from), request));
             }
             return;
         }
-        (partial.asked, partial.is_last_chance) = (0, false);
+        (partial.unanswered, partial.is_last_chance) = (0, false);
         partial.bytes.extend_from_slice(bytes);
-        if partial.by.replace(from) != Some(from) {
+        if partial.last_sender.replace(from) != Some(from) {
             self.probe.fact(|| Fact::Resumed);
         }
-        self.librarian.stay(from, now);
+        self.chosen_log.continue_with_source(from, now);
         if (partial.bytes.len() as u64) < length {
-            let request = self.snapshots.question(chosen, peers);
-            fx.sends.push((To::One(from), request));
+            let request = self.snapshots.next_request(chosen, peers);
+            fx.sends.push((Destination::One(from), request));
             let (of, bytes) = (name, bytes.clone());
-            fx.part = Some(Part { of, at, bytes });
+            fx.part = Some(SnapshotChunk { of, at, bytes });
             return;
         }
         let snapshot = Snapshot::new(below, std::mem::take(&mut partial.bytes));
         *download = None;
         let is_intact = snapshot.sum == sum;
         if self.flip(Bug::SnapshotPartsMixed, is_intact, true) {
-            if self.load(&snapshot.state).is_err() {
+            if self.load_snapshot(&snapshot.state).is_err() {
                 // The checksum matches, so a newer state machine may have written the snapshot.
                 fx.halt = Some(Halt::SnapshotForeign);
                 return;
             }
             self.bug_crash_mid_install(below, fx);
-            if self.lost.is_some() {
-                self.install(now, &snapshot, fx);
-                self.keep(snapshot);
+            if self.repair.is_some() {
+                self.install_snapshot(now, &snapshot, fx);
+                self.retain_snapshot(snapshot);
             } else {
-                self.save(snapshot, fx);
+                self.save_snapshot(snapshot, fx);
             }
         }
     }

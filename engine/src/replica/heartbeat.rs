@@ -1,11 +1,11 @@
 //! Heartbeats: they show that the leader is alive, carry its commit index, and confirm that a
 //! quorum still follows it.
 
-use super::{Replica, WITNESS_PATIENCE};
+use super::{HUNG_DISK_TIMEOUTS, Replica};
 use crate::bugs::Bug;
 use crate::contract;
 use crate::contract::OrNothing;
-use crate::effects::{Effects, To};
+use crate::effects::{Destination, Effects};
 use crate::ids::{Ballot, NodeId, Slot};
 use crate::message::Message;
 use crate::probe::Probe;
@@ -21,8 +21,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let Some(ballot) = self.elector.leads() else {
             return;
         };
-        self.leads_at_its_promise(ballot);
-        self.forgets_nobody(ballot);
+        self.assert_leader_holds_promise(ballot);
+        self.assert_no_request_lost(ballot);
         self.heartbeat_at = now + self.config.heartbeat;
         let round = self.reads.round(&mut self.probe);
         self.proposer.on_heartbeat(round);
@@ -38,7 +38,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let chosen_below = self.learner.chosen_below();
         let chosen_below = self.bug_commit_point_over_hole(chosen_below);
         fx.sends.push((
-            To::Peers,
+            Destination::Peers,
             Message::Heartbeat {
                 ballot,
                 round,
@@ -46,7 +46,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 reported_below: self.recovered_end().unwrap_or_default(),
             },
         ));
-        self.confirm(self.config.node, round, fx);
+        self.count_heartbeat_ack(self.config.node, round, fx);
     }
 
     pub(super) fn on_heartbeat(
@@ -58,45 +58,45 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         (chosen_below, reported_below): (Slot, Slot),
         fx: &mut Effects,
     ) {
-        self.seen = self.seen.max(ballot);
+        self.highest_ballot = self.highest_ballot.max(ballot);
         let promised = self.acceptor.promised();
         let deposed = ballot < promised;
         let deposed = self.bug_heartbeat_compares_round_only(ballot, deposed);
         self.bug_timer_reset_by_deposed_leader(now, ballot, deposed);
         if deposed {
             fx.sends
-                .push((To::One(from), Message::Reject { ballot, promised }));
+                .push((Destination::One(from), Message::Reject { ballot, promised }));
             return;
         }
         self.follow(now, from, ballot, fx);
         // A follower that cannot accept must not keep the leader in office. It stays silent if its
         // disk hangs, or if it is repairing while slots recovered in phase 1 are still uncommitted.
-        let hangs = self.disk_hangs(now, WITNESS_PATIENCE);
+        let hangs = self.disk_hangs(now, HUNG_DISK_TIMEOUTS);
         let hangs = self.flip(Bug::HungWitnessCounts, hangs, false);
-        if !hangs && (self.lost.is_none() || chosen_below >= reported_below) {
-            self.answer_round(now, ballot, round, fx);
+        if !hangs && (self.repair.is_none() || chosen_below >= reported_below) {
+            self.send_heartbeat_reply(now, ballot, round, fx);
         }
-        self.commit(now, from, ballot, chosen_below, fx);
-        self.repair(ballot, reported_below, fx);
+        self.on_leader_commit_index(now, from, ballot, chosen_below, fx);
+        self.advance_repair(ballot, reported_below, fx);
     }
 
     /// Sends an unsolicited heartbeat reply after an accept, if this follower has been silent for
     /// long. Heartbeats can queue behind accepts on a saturated link, and acknowledgements can wait
     /// for a slow disk. Without this reply, the leader would conclude that it has lost its quorum.
-    pub(super) fn speak_up(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
+    pub(super) fn reply_if_silent(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         if self.elector.is_silent(now)
-            && self.lost.is_none()
-            && !self.disk_hangs(now, WITNESS_PATIENCE)
+            && self.repair.is_none()
+            && !self.disk_hangs(now, HUNG_DISK_TIMEOUTS)
             && self.flip(Bug::SilentUntilSynced, true, false)
         {
-            self.answer_round(now, ballot, NO_ROUND, fx);
+            self.send_heartbeat_reply(now, ballot, NO_ROUND, fx);
         }
     }
 
-    fn answer_round(&mut self, now: Mono, ballot: Ballot, round: u64, fx: &mut Effects) {
-        self.elector.speak(now);
+    fn send_heartbeat_reply(&mut self, now: Mono, ballot: Ballot, round: u64, fx: &mut Effects) {
+        self.elector.on_reply_sent(now);
         fx.sends.push((
-            To::One(ballot.node),
+            Destination::One(ballot.node),
             Message::HeartbeatReply {
                 ballot,
                 round,
@@ -116,8 +116,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let leads = self.elector.leads();
         let is_current = leads == Some(ballot);
         if self.flip(Bug::AnswerOfAnyLeadership, is_current, leads.is_some()) {
-            self.elector.on_answer(from, now);
-            let led = self.led;
+            self.elector.on_peer_reply(from, now);
+            let led = self.last_led;
             contract!(
                 self.probe,
                 HeartbeatReplyMatchesBallot,
@@ -127,7 +127,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 OrNothing(led)
             );
             self.proposer.on_heartbeat_reply(from, round);
-            self.confirm(from, round, fx);
+            self.count_heartbeat_ack(from, round, fx);
         }
     }
 }

@@ -2,54 +2,60 @@
 //! input, so an inconsistency is detected before it affects a client.
 
 use super::Replica;
-use super::desk::Read;
+use super::desk::PendingRead;
 use crate::codec::command::commands;
 use crate::contract;
 use crate::contract::OrNothing;
 use crate::ids::{Ballot, Slot};
 use crate::probe::Probe;
-use crate::roles::elector::Stand;
-use crate::roles::proposer::{Lead, Phase, REACH_MAX, Recovery};
+use crate::roles::elector::ElectionState;
+use crate::roles::proposer::{MAX_WINDOW_SPAN, Phase, Phase1State, Phase2State};
 use crate::state_machine::StateMachine;
 use crate::time::{Mono, Span};
 
 /// The most that a deadline may lie ahead, as a multiple of the longest configured timeout.
 /// Election and retransmission timeouts back off up to this factor.
-pub(crate) const PATIENCE_MAX: u64 = 8;
+pub(crate) const MAX_DEADLINE_FACTOR: u64 = 8;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Asserts the invariants, if the probe enables assertions. The caller should do this after
     /// every step that does not halt.
-    pub fn holds_together(&self) {
+    pub fn assert_invariants(&self) {
         if !self.probe.contracts() {
             return;
         }
         contract!(
             self.probe,
             ScratchBuffersAreEmpty,
-            self.acks.is_empty() && self.known.is_empty(),
+            self.acks.is_empty() && self.newly_chosen.is_empty(),
             "{} acknowledgements and {} chosen values were left unprocessed after a step",
             self.acks.len(),
-            self.known.len()
+            self.newly_chosen.len()
         );
-        self.strives_as_one();
-        self.waits_in_bounds();
-        self.forgets_what_is_settled();
-        self.owes_no_read();
+        self.assert_roles_agree();
+        self.assert_queues_bounded();
+        self.assert_committed_slots_handled();
+        self.assert_no_read_ready();
     }
 
     /// Asserts that no timer is set too far ahead. Such a fault could otherwise go unnoticed,
     /// because other replicas take over the work of a replica that never wakes up.
-    pub fn wakes_in_time(&self, now: Mono) {
+    pub fn assert_deadlines_bounded(&self, now: Mono) {
         if !self.probe.contracts() {
             return;
         }
-        let last = now + Span(self.config.patience().0.saturating_mul(PATIENCE_MAX));
+        let last = now
+            + Span(
+                self.config
+                    .longest_timeout()
+                    .0
+                    .saturating_mul(MAX_DEADLINE_FACTOR),
+            );
         let deadlines = [
             Some(self.elector.deadline()),
             self.elector.leads().map(|_| self.heartbeat_at),
             self.proposer.deadline(),
-            self.librarian.deadline(),
+            self.chosen_log.deadline(),
         ];
         contract!(
             self.probe,
@@ -61,14 +67,18 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// Asserts that the election state, the proposer's phase and the promise agree on the ballot.
-    fn strives_as_one(&self) {
-        let stand = self.elector.stand();
+    fn assert_roles_agree(&self) {
+        let stand = self.elector.state();
         let is_consistent = match (stand, self.proposer.phase()) {
-            (Stand::Leading(ballot), Phase::Leading(lead)) => lead.ballot == ballot,
-            (Stand::Campaigning(ballot), Phase::Recovering(recovery)) => recovery.ballot == ballot,
+            (ElectionState::Leading(ballot), Phase::Leading(lead)) => lead.ballot == ballot,
+            (ElectionState::Campaigning(ballot), Phase::Recovering(recovery)) => {
+                recovery.ballot == ballot
+            }
             // Phase 1 starts only once the candidate's own promise is durable.
-            (Stand::Campaigning(ballot), Phase::Idle) => !self.outbox.has_promise(ballot),
-            (Stand::Following | Stand::Canvassing { .. }, Phase::Idle) => true,
+            (ElectionState::Campaigning(ballot), Phase::Idle) => {
+                !self.outbox.is_promise_durable(ballot)
+            }
+            (ElectionState::Following | ElectionState::Canvassing { .. }, Phase::Idle) => true,
             _ => false,
         };
         contract!(
@@ -80,7 +90,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         contract!(
             self.probe,
             RepairingReplicaDoesNotLead,
-            self.lost.is_none() || !self.strives(),
+            self.repair.is_none() || !self.is_leader_or_candidate(),
             "the replica {stand} although its corrupt log is not repaired yet"
         );
         let (promised, durable) = (self.acceptor.promised(), self.outbox.promise());
@@ -91,7 +101,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             "the acceptor's promise {promised} is below the durable promise {durable}"
         );
         // A repairing replica may promise a higher ballot to depose the leader that it follows.
-        let followed = self.elector.followed().filter(|_| self.lost.is_none());
+        let followed = self.elector.followed().filter(|_| self.repair.is_none());
         contract!(
             self.probe,
             FollowedBallotIsNotBelowPromise,
@@ -108,7 +118,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         );
         match self.proposer.phase() {
             Phase::Idle => {}
-            Phase::Recovering(Recovery { from, .. }) => {
+            Phase::Recovering(Phase1State { from, .. }) => {
                 let below = self.learner.chosen_below();
                 contract!(
                     self.probe,
@@ -118,12 +128,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                      index {below}"
                 );
             }
-            Phase::Leading(lead) => self.leads_in_order(lead),
+            Phase::Leading(lead) => self.assert_leader_invariants(lead),
         }
     }
 
     /// Asserts that the command and read queues are bounded, even while no quorum responds.
-    fn waits_in_bounds(&self) {
+    fn assert_queues_bounded(&self) {
         let (queued, reads) = (self.proposer.queued(), self.reads.queue.len());
         let most = self.config.queue;
         contract!(
@@ -142,11 +152,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Asserts that the disk backlog had room for a peer's message with `brought` values. This
     /// bounds the number of unsynced records and hence their bytes, since no value exceeds a batch.
-    pub(super) fn had_room_for(&self, brought: usize) {
+    pub(super) fn assert_backlog_bounded(&self, brought: usize) {
         if !self.probe.contracts() {
             return;
         }
-        let (owed, most) = (self.outbox.owed(), self.backlog_max());
+        let (owed, most) = (self.outbox.unsynced_records(), self.backlog_max());
         contract!(
             self.probe,
             DiskBacklogIsBounded,
@@ -159,8 +169,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Asserts that the leader's promise is durable and that its window is bounded and holds no
     /// committed slot.
-    fn leads_in_order(&self, lead: &Lead) {
-        self.leads_at_its_promise(lead.ballot);
+    fn assert_leader_invariants(&self, lead: &Phase2State) {
+        self.assert_leader_holds_promise(lead.ballot);
         let durable = self.outbox.promise();
         contract!(
             self.probe,
@@ -177,7 +187,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             "the leader's next free slot is {}, but it knows of chosen slots up to {end}",
             OrNothing(next)
         );
-        let (places, tallied) = (lead.places(), self.learner.tallied());
+        let (places, tallied) = (lead.proposal_count(), self.learner.tallied());
         contract!(
             self.probe,
             WindowIsBounded,
@@ -185,14 +195,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             "{places} proposals are in flight, above the window size of {}",
             self.config.window
         );
-        let reach = lead.reach();
+        let reach = lead.span();
         contract!(
             self.probe,
             WindowSpanIsBounded,
-            reach <= REACH_MAX,
-            "the proposals in flight span {reach} slots, above the limit of {REACH_MAX}"
+            reach <= MAX_WINDOW_SPAN,
+            "the proposals in flight span {reach} slots, above the limit of {MAX_WINDOW_SPAN}"
         );
-        let (first, below) = (lead.on_their_way().next(), self.learner.chosen_below());
+        let (first, below) = (lead.proposals().next(), self.learner.chosen_below());
         contract!(
             self.probe,
             CommittedSlotsLeaveWindow,
@@ -210,7 +220,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Asserts that every request admitted at `ballot` is queued or in flight. Retries of a request
     /// that was lost would be ignored for as long as this replica leads.
-    pub(super) fn forgets_nobody(&self, ballot: Ballot) {
+    pub(super) fn assert_no_request_lost(&self, ballot: Ballot) {
         let below = self.learner.chosen_below();
         // A value that is chosen out of order is neither queued nor in flight, so the count would
         // be off.
@@ -220,11 +230,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let Phase::Leading(lead) = self.proposer.phase() else {
             return;
         };
-        let batches = lead
-            .on_their_way()
-            .map(|(_, value)| commands(value).count());
+        let batches = lead.proposals().map(|(_, value)| commands(value).count());
         let (waiting, known) = (
-            self.desk.taken_at(ballot),
+            self.pending_commands.count_admitted_at(ballot),
             self.proposer.queued() + batches.sum::<usize>(),
         );
         contract!(
@@ -233,7 +241,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             waiting <= known,
             "{waiting} requests await a reply, but only {known} commands are queued or in flight"
         );
-        let leaderships = self.desk.leaderships();
+        let leaderships = self.pending_commands.ballot_count();
         contract!(
             self.probe,
             OldPendingRequestsAreDropped,
@@ -244,22 +252,22 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Asserts that committed slots are applied and their accepts dropped, and that a snapshot
     /// covers every compacted slot.
-    fn forgets_what_is_settled(&self) {
+    fn assert_committed_slots_handled(&self) {
         let below = self.learner.chosen_below();
         contract!(
             self.probe,
             ChosenPrefixIsApplied,
-            self.learner.ahead(below).is_none(),
+            self.learner.unreleased(below).is_none(),
             "slot {below} is chosen and next in order, but was not applied"
         );
-        let first = self.acceptor.first_vote();
+        let first = self.acceptor.first_accepted_slot();
         contract!(
             self.probe,
             CommittedAcceptsAreDropped,
             first.is_none_or(|slot| slot >= below),
             "the acceptor still holds an accept below the commit index {below}"
         );
-        let (first, snapshot) = (self.librarian.first(), self.snapshots.durable.back());
+        let (first, snapshot) = (self.chosen_log.first(), self.snapshots.durable.back());
         contract!(
             self.probe,
             CompactedSlotsAreInSnapshot,
@@ -269,7 +277,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// Asserts that a pending read waits only at a leader, and only for a quorum or its read index.
-    fn owes_no_read(&self) {
+    fn assert_no_read_ready(&self) {
         let Some(first) = self.reads.queue.front() else {
             return;
         };
@@ -279,7 +287,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.elector.leads().is_some(),
             "a read is queued on a replica that is not the leader"
         );
-        let Read { below, round, .. } = first;
+        let PendingRead {
+            read_index: below,
+            round,
+            ..
+        } = first;
         let (applied, confirmed) = (self.executor.applied_below(), self.reads.confirmed);
         contract!(
             self.probe,

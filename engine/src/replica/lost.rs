@@ -4,14 +4,14 @@ use crate::ids::{Ballot, Lsn, Slot};
 
 /// A log repair in progress: corruption may have destroyed accepts of this replica.
 #[derive(Clone, Copy, Hash, Debug)]
-pub(super) struct Lost {
+pub(super) struct RepairState {
     /// The highest ballot that a lost accept can have: the promise when the repair began.
-    pub at_most: Ballot,
+    pub max_lost_ballot: Ballot,
     /// The applied index that the repair must reach, once known, with the ballot of the leader that
     /// reported it. That ballot is above `at_most`, or [`Ballot::ZERO`] if the index comes from the
     /// salvaged log.
-    pub bound: Option<(Ballot, Slot)>,
+    pub target: Option<(Ballot, Slot)>,
     /// The last record that was copied to the new log. It must be durable before the repair ends,
     /// because the old log is deleted then.
-    pub rewritten: Lsn,
+    pub last_copied_record: Lsn,
 }

@@ -1,10 +1,10 @@
 //! A replica whose disk is nearly full stops the growth of its log until it has compacted it.
 //!
-//! A leader answers writes with `Busy`, and resigns if the shortage lasts. A follower ignores
+//! A leader answers writes with `SlowStep`, and resigns if the shortage lasts. A follower ignores
 //! accepts for new slots. It still catches up, but in memory only: a snapshot then makes those
 //! slots durable.
 
-use super::{DISK_PATIENCE, Replica};
+use super::{Replica, SLOW_DISK_TIMEOUTS};
 use crate::effects::Effects;
 use crate::ids::Slot;
 use crate::log::store::{Compaction, SpaceLevel};
@@ -23,7 +23,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         Compaction {
             applied_below: self.executor.applied_below(),
             is_running: self.awaits_snapshot(),
-            is_possible: self.lost.is_none(),
+            is_possible: self.repair.is_none(),
         }
     }
 
@@ -36,7 +36,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     pub(crate) fn on_space(&mut self, now: Mono, level: SpaceLevel, fx: &mut Effects) {
         self.low_space_since = (level == SpaceLevel::Low).then_some(now);
         if level == SpaceLevel::Enough && self.has_unlogged_values() {
-            self.on_damage(self.unlogged_below, fx);
+            self.on_corruption(self.unlogged_below, fx);
         }
     }
 
@@ -48,12 +48,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// The bytes that [`clean`](Self::clean) would write.
-    pub(crate) fn open_bytes(&self) -> u64 {
+    pub(crate) fn uncommitted_bytes(&self) -> u64 {
         let accepted = self
             .acceptor
-            .votes_from(Slot(0))
+            .accepts_from(Slot(0))
             .map(|(_, cast)| &cast.value);
-        let learned = self.learner.all_ahead().map(|(_, value)| value);
+        let learned = self.learner.all_unreleased().map(|(_, value)| value);
         let values = accepted.chain(learned);
         values
             .map(|value| RECORD_HEADER_BYTES + value.0.len() as u64)
@@ -68,7 +68,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Whether this leader has been short of space for so long that another replica should lead.
     pub(super) fn leads_without_space(&mut self, now: Mono) -> bool {
-        let limit = self.config.election_max.0.saturating_mul(DISK_PATIENCE);
+        let limit = self
+            .config
+            .election_max
+            .0
+            .saturating_mul(SLOW_DISK_TIMEOUTS);
         let Some(since) = &mut self.low_space_since else {
             return false;
         };

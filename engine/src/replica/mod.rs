@@ -38,8 +38,8 @@ use crate::bugs::Bug;
 use crate::command::Value;
 use crate::config::Config;
 use crate::contract;
-use crate::dice::Dice;
-use crate::effects::{Effects, To};
+use crate::dice::TimeoutRng;
+use crate::effects::{Destination, Effects};
 use crate::ids::{Ballot, ClientAddr, Incarnation, Lsn, NodeId, Slot};
 use crate::io::Unsupported;
 use crate::message::{Message, Request};
@@ -48,38 +48,38 @@ use crate::probe::Probe;
 use crate::quorum::Quorum;
 use crate::recovered::Recovered;
 use crate::roles::acceptor::Acceptor;
-use crate::roles::elector::{Elector, Stand, Urge};
+use crate::roles::elector::{ElectionAction, ElectionState, Elector};
 use crate::roles::executor::Executor;
-use crate::roles::executor::saved::Frozen;
+use crate::roles::executor::saved::FrozenState;
 use crate::roles::learner::Learner;
-use crate::roles::librarian::Librarian;
-use crate::roles::proposer::{Page, Phase, Proposer};
+use crate::roles::librarian::ChosenLog;
+use crate::roles::proposer::{Phase, PromisePage, Proposer};
 use crate::state_machine::StateMachine;
 use crate::time::{Mono, Now, earlier};
-use admission::Admission;
-use desk::{Desk, Reads};
-use lost::Lost;
-use overruled::Overruled;
+use admission::SessionAdmission;
+use desk::{PendingCommands, PendingReads};
+use lost::RepairState;
+use overruled::SupersededAccepts;
 use snapshots::Snapshots;
 
 /// A leader resigns if its disk completes nothing for this many maximum election timeouts while its
 /// followers commit without it.
-const DISK_PATIENCE: u64 = 4;
+const SLOW_DISK_TIMEOUTS: u64 = 4;
 
 /// A disk counts as hung after this many maximum election timeouts. A leader then resigns in any
 /// case, a follower stops replying to heartbeats, and a candidate stops waiting for promises. This
-/// exceeds [`DISK_PATIENCE`] because a leader with slow followers may have no successor: an
+/// exceeds [`SLOW_DISK_TIMEOUTS`] because a leader with slow followers may have no successor: an
 /// election waits for the same disks.
-const WITNESS_PATIENCE: u64 = 16;
+const HUNG_DISK_TIMEOUTS: u64 = 16;
 
 /// The most bytes of values that may wait for the disk, counting each value as a full batch. Twice
 /// the window is allowed even if it exceeds this.
-const BACKLOG_BYTES: usize = 1 << 28;
+const MAX_BACKLOG_BYTES: usize = 1 << 28;
 
 /// A Multi-Paxos replica that works on typed messages and records instead of bytes and files.
 ///
 /// The hash covers the protocol state, so replicas with equal hashes behave alike. It excludes the
-/// state of the RNG ([`Dice`]), the duration of a disk stall, the age of unused sessions, and the
+/// state of the RNG ([`PlanRng`]), the duration of a disk stall, the age of unused sessions, and the
 /// amount of superseded accepts in the log.
 #[derive(Clone, Hash, Debug)]
 pub struct Replica<M, P> {
@@ -92,17 +92,17 @@ pub struct Replica<M, P> {
     learner: Learner,
     executor: Executor<M>,
     elector: Elector,
-    librarian: Librarian,
+    chosen_log: ChosenLog,
     outbox: Outbox,
-    desk: Desk,
-    admission: Admission,
-    reads: Reads,
+    pending_commands: PendingCommands,
+    admission: SessionAdmission,
+    reads: PendingReads,
     snapshots: Snapshots,
-    overruled: Overruled,
+    superseded: SupersededAccepts,
     /// The snapshot that is being serialised.
-    frozen: Option<Frozen<M>>,
+    frozen: Option<FrozenState<M>>,
     /// The log repair in progress. Until it ends, this replica neither promises nor accepts.
-    lost: Option<Lost>,
+    repair: Option<RepairState>,
     /// The committed command that halted this replica.
     unsupported: Option<Unsupported>,
     /// While disk space is low: the time when the shortage began or when this replica became
@@ -111,25 +111,25 @@ pub struct Replica<M, P> {
     /// The end of the chosen values that were applied without a log record, for lack of disk space.
     unlogged_below: Slot,
     /// The highest start slot that the candidate of the promised ballot has asked for in a prepare.
-    asked_from: Slot,
+    prepare_from: Slot,
     /// The highest ballot seen so far, including this replica's own. A campaign uses a higher
     /// ballot.
-    seen: Ballot,
+    highest_ballot: Ballot,
     /// The last ballot at which this replica led since startup.
-    led: Option<Ballot>,
+    last_led: Option<Ballot>,
     /// When the leader sends its next heartbeat.
     heartbeat_at: Mono,
     /// The commit index that is recorded in the log.
     logged_chosen: Slot,
     /// The end of the accepts that were uncommitted at startup.
-    open_below: Slot,
+    startup_accepts_end: Slot,
     /// While an earlier slot is missing: the accepts at this ballot and below this slot have
     /// already been marked as chosen.
-    looked_at: (Ballot, Slot),
+    scanned_accepts: (Ballot, Slot),
     /// Scratch buffer for acknowledgements that became durable. Empty between steps.
     acks: Vec<Ack>,
     /// Scratch buffer for the values that a leader's commit index covers. Empty between steps.
-    known: Vec<(Slot, Value)>,
+    newly_chosen: Vec<(Slot, Value)>,
 }
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
@@ -160,7 +160,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         mut probe: P,
         now: Now,
     ) -> Self {
-        let mut dice = Dice::new(entropy);
+        let mut dice = TimeoutRng::new(entropy);
         let salt = injected::draw_salt(&mut dice);
         let (me, nodes) = (config.node, config.nodes);
         let quorum = Quorum::majority(nodes);
@@ -178,27 +178,27 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 now.mono,
                 dice,
             ),
-            librarian: Librarian::new(config.retransmit, config.election_max),
+            chosen_log: ChosenLog::new(config.retransmit, config.election_max),
             outbox: Outbox::new(recovered.promised),
-            desk: Desk::default(),
-            admission: Admission::default(),
-            reads: Reads::default(),
+            pending_commands: PendingCommands::default(),
+            admission: SessionAdmission::default(),
+            reads: PendingReads::default(),
             snapshots: Snapshots::default(),
-            overruled: Overruled::default(),
+            superseded: SupersededAccepts::default(),
             frozen: None,
-            lost: None,
+            repair: None,
             unsupported: None,
             low_space_since: None,
             unlogged_below: Slot(0),
-            asked_from: Slot(0),
-            seen: recovered.promised,
-            led: None,
+            prepare_from: Slot(0),
+            highest_ballot: recovered.promised,
+            last_led: None,
             heartbeat_at: now.mono,
             logged_chosen: Slot(0),
-            open_below: Slot(0),
-            looked_at: (Ballot::ZERO, Slot(0)),
+            startup_accepts_end: Slot(0),
+            scanned_accepts: (Ballot::ZERO, Slot(0)),
             acks: Vec::new(),
-            known: Vec::new(),
+            newly_chosen: Vec::new(),
             incarnation: recovered.incarnation,
             config,
             probe,
@@ -211,13 +211,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         contract!(
             self.probe,
             HandledMessageIsValid,
-            self.is_credible(from, &message),
+            self.is_valid_message(from, &message),
             "the replica, whose highest known ballot is {}, was handed an invalid message from \
              {from}: {message:?} should have been dropped",
-            self.seen
+            self.highest_ballot
         );
         match message {
-            Message::Canvass { ballot } => self.on_canvass(now, from, ballot, fx),
+            Message::Canvass { ballot } => self.on_pre_vote(now, from, ballot, fx),
             Message::CanvassReply {
                 ballot,
                 granted,
@@ -225,7 +225,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 chosen_below,
             } => {
                 let known = (promised, chosen_below);
-                self.on_canvass_reply(now, from, ballot, granted, known, fx);
+                self.on_pre_vote_reply(now, from, ballot, granted, known, fx);
             }
             Message::Prepare { ballot, from: slot } => self.on_prepare(now, from, ballot, slot, fx),
             Message::Promise {
@@ -235,12 +235,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 next,
                 chosen_below,
             } => {
-                self.librarian.hear_of(chosen_below, from);
+                self.chosen_log.on_peer_commit_index(chosen_below, from);
                 self.on_promise(
                     now,
                     from,
                     ballot,
-                    Page {
+                    PromisePage {
                         from: slot,
                         votes,
                         next,
@@ -291,7 +291,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Starts a campaign without a pre-vote, for a leadership transfer (Raft thesis 3.10). Does
     /// nothing if this replica is already a leader or candidate.
     pub fn on_campaign(&mut self, now: Now, fx: &mut Effects) {
-        if !self.strives() {
+        if !self.is_leader_or_candidate() {
             self.campaign(now.mono, self.next_ballot(), fx);
         }
     }
@@ -308,13 +308,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             .elector
             .on_deadline(now, next, waits, &self.quorum, &mut self.probe)
         {
-            Some(Urge::Canvass(_)) if self.lost.is_some() => {}
-            Some(Urge::Canvass(ballot)) => self.canvass(now, ballot, fx),
-            Some(Urge::StepDown) => self.resign(now, fx),
+            Some(ElectionAction::Canvass(_)) if self.repair.is_some() => {}
+            Some(ElectionAction::Canvass(ballot)) => self.start_pre_vote(now, ballot, fx),
+            Some(ElectionAction::StepDown) => self.resign(now, fx),
             None => {}
         }
         // A leader with a hung disk still sends heartbeats, so no follower would start an election.
-        let should_resign = self.elector.leads().is_some() && self.hinders(now);
+        let should_resign = self.elector.leads().is_some() && self.should_resign_for_disk(now);
         if self.flip(Bug::HungDiskKeepsLeader, should_resign, false)
             || self.leads_without_space(now)
         {
@@ -325,19 +325,21 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         if let Phase::Recovering(recovery) = self.proposer.phase() {
             let ballot = recovery.ballot;
-            for (peer, slot) in self
-                .proposer
-                .ask_again(now, self.config.peers(), &mut self.probe)
+            for (peer, slot) in
+                self.proposer
+                    .overdue_prepares(now, self.config.peers(), &mut self.probe)
             {
-                fx.sends
-                    .push((To::One(peer), Message::Prepare { ballot, from: slot }));
+                fx.sends.push((
+                    Destination::One(peer),
+                    Message::Prepare { ballot, from: slot },
+                ));
             }
         }
-        self.ask_for_pages(now, fx);
+        self.request_promise_pages(now, fx);
         self.retransmit(now, fx);
-        self.pump(now, fx);
-        self.fetch(now, fx);
-        self.write_down(fx);
+        self.fill_window(now, fx);
+        self.request_catch_up(now, fx);
+        self.continue_snapshot(fx);
     }
 
     /// Handles the news that all records up to and including `lsn` are durable.
@@ -347,13 +349,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.acknowledge(now.mono, &acks, fx);
         acks.clear();
         self.acks = acks;
-        self.clean_when_due(fx);
+        self.clean_log_if_due(fx);
     }
 
     /// Handles the news that the promise of `ballot` is durable.
     pub fn on_promise_durable(&mut self, now: Now, ballot: Ballot, fx: &mut Effects) {
         for action in self.outbox.on_promise_durable(ballot, &mut self.probe) {
-            self.go_on(now.mono, ballot, action, fx);
+            self.run_after_promise(now.mono, ballot, action, fx);
         }
     }
 
@@ -364,7 +366,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return Some(Mono(0));
         }
         let heartbeat = self.elector.leads().map(|_| self.heartbeat_at);
-        let catch_up = self.librarian.deadline();
+        let catch_up = self.chosen_log.deadline();
         earlier(
             Some(self.elector.deadline()),
             earlier(heartbeat, earlier(self.proposer.deadline(), catch_up)),
@@ -377,8 +379,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// Whether a log repair is in progress. The next durable snapshot ends it.
-    pub(crate) const fn has_lost_votes(&self) -> bool {
-        self.lost.is_some()
+    pub(crate) const fn is_repairing(&self) -> bool {
+        self.repair.is_some()
     }
 
     /// Whether a snapshot is being serialised or saved.
@@ -392,15 +394,15 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// The committed command that this version cannot decode, after a halt with
-    /// [`Halt::Foreign`](crate::io::Halt::Foreign).
+    /// [`Halt::UnknownFormat`](crate::io::Halt::UnknownFormat).
     #[must_use]
     pub const fn unsupported(&self) -> Option<Unsupported> {
         self.unsupported
     }
 
     /// The replica's election state.
-    pub const fn stand(&self) -> Stand {
-        self.elector.stand()
+    pub const fn election_state(&self) -> ElectionState {
+        self.elector.state()
     }
 
     /// The replica's probe.
@@ -414,7 +416,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// Asserts that the leader of `ballot` has promised exactly that ballot.
-    fn leads_at_its_promise(&self, ballot: Ballot) {
+    fn assert_leader_holds_promise(&self, ballot: Ballot) {
         let promised = self.acceptor.promised();
         contract!(
             self.probe,
@@ -426,13 +428,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// A ballot of this replica in the round after the highest ballot seen.
     fn next_ballot(&self) -> Ballot {
-        let above = self.seen.max(self.acceptor.promised());
+        let above = self.highest_ballot.max(self.acceptor.promised());
         above.next_for(self.config.node)
     }
 
     /// Whether the disk backlog is full, so that new accepts and commands must be turned away.
-    fn is_behind(&self) -> bool {
-        self.outbox.holds(self.backlog_max())
+    fn is_backlog_full(&self) -> bool {
+        self.outbox.has_backlog_of(self.backlog_max())
     }
 
     /// The limit of the disk backlog, in records. A leader's window always fits, because the leader
@@ -440,7 +442,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     fn backlog_max(&self) -> usize {
         let window = usize::try_from(self.config.window).unwrap_or(usize::MAX);
         let minimum = window.saturating_mul(2);
-        let fits = BACKLOG_BYTES / self.config.batch_bytes as usize;
+        let fits = MAX_BACKLOG_BYTES / self.config.batch_bytes as usize;
         self.config.backlog.min(fits).max(minimum)
     }
 
@@ -448,29 +450,29 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// election timeouts. The snapshot that ends a repair counts as pending work, because the
     /// replica cannot accept before it is durable.
     fn disk_hangs(&mut self, now: Mono, patience: u64) -> bool {
-        let repair = self.lost.is_some() && self.is_saving();
-        self.outbox.owed_for(now, repair).0 / patience > self.config.election_max.0
+        let repair = self.repair.is_some() && self.is_saving();
+        self.outbox.stall_duration(now, repair).0 / patience > self.config.election_max.0
     }
 
     /// Whether this leader should resign because of its disk. It should once the followers have
     /// chosen a value that it proposed after the disk stalled, or once the disk counts as hung.
     /// Before that, a successor's disk may be just as slow, and every uncommitted slot would have
     /// to be accepted again.
-    fn hinders(&mut self, now: Mono) -> bool {
-        if !self.disk_hangs(now, DISK_PATIENCE) {
+    fn should_resign_for_disk(&mut self, now: Mono) -> bool {
+        if !self.disk_hangs(now, SLOW_DISK_TIMEOUTS) {
             return false;
         }
         let chosen = |slot| self.learner.is_chosen(slot);
-        let overtaken = self.outbox.cast_meanwhile().any(chosen);
+        let overtaken = self.outbox.accepted_during_stall().any(chosen);
         self.flip(Bug::SlowDisksDeposeLeaders, overtaken, true)
-            || self.disk_hangs(now, WITNESS_PATIENCE)
+            || self.disk_hangs(now, HUNG_DISK_TIMEOUTS)
     }
 
     /// Whether this replica is a leader or a candidate in phase 1.
-    fn strives(&self) -> bool {
+    fn is_leader_or_candidate(&self) -> bool {
         matches!(
-            self.elector.stand(),
-            Stand::Campaigning(_) | Stand::Leading(_)
+            self.elector.state(),
+            ElectionState::Campaigning(_) | ElectionState::Leading(_)
         )
     }
 }

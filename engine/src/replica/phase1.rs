@@ -1,26 +1,27 @@
 //! Elections and phase 1: pre-vote, prepare, promise, and becoming or ceasing to be the leader.
 
 use super::credible::end_page_within_span;
-use super::desk::Key;
-use super::{Replica, WITNESS_PATIENCE};
+use super::desk::RequestKey;
+use super::{HUNG_DISK_TIMEOUTS, Replica};
 use crate::bugs::{Bug, return_if};
 use crate::contract;
-use crate::effects::{Effects, To};
+use crate::effects::{Destination, Effects};
 use crate::fact::Fact;
 use crate::ids::{Ballot, NodeId, NodeSet, Slot};
 use crate::message::{Message, Vote};
 use crate::outbox::AfterPromise;
 use crate::probe::Probe;
-use crate::roles::elector::Stand;
-use crate::roles::proposer::{Page, Phase, Progress};
+use crate::roles::elector::ElectionState;
+use crate::roles::proposer::{Phase, PromisePage, PromiseProgress};
 use crate::state_machine::StateMachine;
 use crate::time::{Mono, Span};
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Starts a pre-vote for `ballot`, after the election timeout has expired.
-    pub(super) fn canvass(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
-        self.abandon(fx);
-        fx.sends.push((To::Peers, Message::Canvass { ballot }));
+    pub(super) fn start_pre_vote(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
+        self.stop_proposing(fx);
+        fx.sends
+            .push((Destination::Peers, Message::Canvass { ballot }));
         let alone = self
             .quorum
             .is_reached(NodeSet::from_iter([self.config.node]));
@@ -34,11 +35,16 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// and its prepare still starts at the commit index. A new ballot would make every disk start
     /// over.
     pub(super) fn awaits_promises(&mut self, now: Mono) -> bool {
-        if self.disk_hangs(now, WITNESS_PATIENCE) {
+        if self.disk_hangs(now, HUNG_DISK_TIMEOUTS) {
             return false;
         }
-        let campaign = self.elector.campaigns_for(now);
-        let limit = Span(self.config.election_max.0.saturating_mul(WITNESS_PATIENCE));
+        let campaign = self.elector.time_since_progress(now);
+        let limit = Span(
+            self.config
+                .election_max
+                .0
+                .saturating_mul(HUNG_DISK_TIMEOUTS),
+        );
         let has_time = campaign.is_some_and(|time| time < limit);
         let is_prepare_current = match self.proposer.phase() {
             Phase::Recovering(recovery) => recovery.from == self.learner.chosen_below(),
@@ -48,15 +54,23 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// Answers a peer's pre-vote request.
-    pub(super) fn on_canvass(&mut self, now: Mono, from: NodeId, ballot: Ballot, fx: &mut Effects) {
-        self.learn_of(ballot);
+    pub(super) fn on_pre_vote(
+        &mut self,
+        now: Mono,
+        from: NodeId,
+        ballot: Ballot,
+        fx: &mut Effects,
+    ) {
+        self.observe_ballot(ballot);
         let promised = self.acceptor.promised();
-        let is_eligible = self.elector.grants(ballot, promised, now, &mut self.probe);
+        let is_eligible = self
+            .elector
+            .grants_pre_vote(ballot, promised, now, &mut self.probe);
         // A new promise would have to wait for the promise that is being written.
-        let is_free = !self.outbox.awaits_promise() && !self.disk_hangs(now, WITNESS_PATIENCE);
-        let granted = is_eligible && self.lost.is_none() && is_free;
+        let is_free = !self.outbox.awaits_promise() && !self.disk_hangs(now, HUNG_DISK_TIMEOUTS);
+        let granted = is_eligible && self.repair.is_none() && is_free;
         fx.sends.push((
-            To::One(from),
+            Destination::One(from),
             Message::CanvassReply {
                 ballot,
                 granted,
@@ -67,7 +81,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// Counts a pre-vote reply. The reply also lets a replica that hears no leader catch up.
-    pub(super) fn on_canvass_reply(
+    pub(super) fn on_pre_vote_reply(
         &mut self,
         now: Mono,
         from: NodeId,
@@ -76,18 +90,22 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         (promised, chosen_below): (Ballot, Slot),
         fx: &mut Effects,
     ) {
-        self.learn_of(promised);
-        self.librarian.hear_of(chosen_below, from);
-        self.fetch(now, fx);
-        if granted && self.elector.on_grant(from, ballot, &self.quorum) {
+        self.observe_ballot(promised);
+        self.chosen_log.on_peer_commit_index(chosen_below, from);
+        self.request_catch_up(now, fx);
+        if granted && self.elector.on_pre_vote_granted(from, ballot, &self.quorum) {
             self.campaign(now, ballot, fx);
         }
     }
 
     /// Notes a ballot that a peer has promised or asked for, so that the next campaign exceeds it.
-    fn learn_of(&mut self, ballot: Ballot) {
-        if self.flip(Bug::RefusalTeachesNoBallot, ballot > self.seen, false) {
-            self.seen = ballot;
+    fn observe_ballot(&mut self, ballot: Ballot) {
+        if self.flip(
+            Bug::RefusalTeachesNoBallot,
+            ballot > self.highest_ballot,
+            false,
+        ) {
+            self.highest_ballot = ballot;
         }
     }
 
@@ -95,7 +113,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// that no ballot is used twice, even across a crash.
     pub(super) fn campaign(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         // A pre-vote grant can arrive late, from before the corruption was found.
-        if self.lost.is_some() {
+        if self.repair.is_some() {
             return;
         }
         let is_used = ballot <= self.acceptor.promised();
@@ -103,20 +121,20 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if is_used || !self.acceptor.on_prepare(ballot, &mut self.probe) {
             return;
         }
-        self.seen = self.seen.max(ballot);
+        self.highest_ballot = self.highest_ballot.max(ballot);
         self.probe.fact(|| Fact::Campaigned(ballot));
         self.elector.campaign(ballot, now, &mut self.probe);
-        self.ask_for_promise(ballot, AfterPromise::Campaign, fx);
+        self.persist_promise(ballot, AfterPromise::Campaign, fx);
     }
 
     /// Asks the disk to make the promise of `ballot` durable, and queues `then` until it is.
-    pub(super) fn ask_for_promise(&mut self, ballot: Ballot, then: AfterPromise, fx: &mut Effects) {
+    pub(super) fn persist_promise(&mut self, ballot: Ballot, then: AfterPromise, fx: &mut Effects) {
         self.outbox.after_promise(ballot, then, &mut self.probe);
         fx.promise = Some(ballot);
     }
 
     /// Runs an action that waited for the promise of `ballot` to become durable.
-    pub(super) fn go_on(
+    pub(super) fn run_after_promise(
         &mut self,
         now: Mono,
         ballot: Ballot,
@@ -126,7 +144,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         contract!(
             self.probe,
             PromiseIsDurableFirst,
-            self.outbox.has_promise(ballot),
+            self.outbox.is_promise_durable(ballot),
             "an action that needs the promise of ballot {ballot} ran before that promise was \
              durable"
         );
@@ -136,31 +154,33 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 if self.elector.followed().is_none() {
                     self.elector.on_promise(ballot, now, &mut self.probe);
                 }
-                fx.sends.push((To::One(to), message));
+                fx.sends.push((Destination::One(to), message));
             }
             AfterPromise::Accept { from, slot, value } => {
-                self.consider(now, from, ballot, slot, value, fx)
+                self.process_accept(now, from, ballot, slot, value, fx)
             }
-            AfterPromise::Campaign if self.elector.stand() == Stand::Campaigning(ballot) => {
+            AfterPromise::Campaign
+                if self.elector.state() == ElectionState::Campaigning(ballot) =>
+            {
                 self.elector.on_progress(now, false, &mut self.probe);
-                self.recover_votes(now, ballot, fx);
+                self.start_phase1(now, ballot, fx);
             }
             AfterPromise::Campaign => {}
         }
     }
 
     /// Sends the prepare for `ballot` to all peers, and counts this replica's own promise.
-    fn recover_votes(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
+    fn start_phase1(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         let from = self.learner.chosen_below();
         let from = self.bug_phase1_skips_heard_prefix(from);
         return_if!(self.bug_skip_phase1_if_was_leader(now, ballot, from, fx));
-        self.proposer.recover(ballot, from, now);
+        self.proposer.start_phase1(ballot, from, now);
         fx.sends
-            .push((To::Peers, Message::Prepare { ballot, from }));
-        let (mut votes, _) = self.votes_page(from, u64::MAX);
+            .push((Destination::Peers, Message::Prepare { ballot, from }));
+        let (mut votes, _) = self.promise_page(from, u64::MAX);
         self.bug_candidate_skips_own_votes(&mut votes);
         let next = None;
-        let page = Page { from, votes, next };
+        let page = PromisePage { from, votes, next };
         self.on_promise(now, self.config.node, ballot, page, fx);
     }
 
@@ -173,21 +193,21 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         slot: Slot,
         fx: &mut Effects,
     ) {
-        self.seen = self.seen.max(ballot);
-        if self.lost.is_some() {
+        self.highest_ballot = self.highest_ballot.max(ballot);
+        if self.repair.is_some() {
             return;
         }
-        let forgotten = slot < self.librarian.first();
+        let forgotten = slot < self.chosen_log.first();
         if self.flip(Bug::ForgottenSlotsAreEmpty, forgotten, false) {
             // The accepts in compacted slots cannot be reported, so the candidate must catch up
             // first.
-            return self.tell_chosen(from, slot, fx);
+            return self.send_chosen(from, slot, fx);
         }
         let before = self.acceptor.promised();
         return_if!(self.bug_constrained_election_refused(slot));
         if !self.acceptor.on_prepare(ballot, &mut self.probe) {
             fx.sends.push((
-                To::One(from),
+                Destination::One(from),
                 Message::Reject {
                     ballot,
                     promised: before,
@@ -198,9 +218,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if ballot > before {
             self.step_down(now, fx);
         }
-        let is_progress = ballot > before || slot > self.asked_from;
+        let is_progress = ballot > before || slot > self.prepare_from;
         if is_progress {
-            self.asked_from = slot;
+            self.prepare_from = slot;
         }
         // A request for a further page of uncommitted slots is progress, and restarts the election
         // timer. A candidate that is only catching up gets no extra time.
@@ -211,13 +231,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         // A repeated prepare gets a single accept. The first reply may still be on a slow link,
         // where full copies would delay every later message. If it was lost, the candidate
         // continues from there.
-        let was_answered = !is_progress && self.outbox.has_promise(ballot);
+        let was_answered = !is_progress && self.outbox.is_promise_durable(ballot);
         let bytes = if was_answered {
             0
         } else {
             self.config.message_bytes
         };
-        let (mut votes, next) = self.votes_page(slot, bytes.into());
+        let (mut votes, next) = self.promise_page(slot, bytes.into());
         let base = slot.max(self.learner.chosen_below());
         let next = end_page_within_span(&mut votes, base).or(next);
         let promise = Message::Promise {
@@ -227,23 +247,23 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             next,
             chosen_below: self.learner.chosen_below(),
         };
-        if self.outbox.has_promise(ballot) {
-            fx.sends.push((To::One(from), promise));
+        if self.outbox.is_promise_durable(ballot) {
+            fx.sends.push((Destination::One(from), promise));
         } else {
-            self.ask_for_promise(ballot, AfterPromise::Promise(from, promise), fx);
+            self.persist_promise(ballot, AfterPromise::Promise(from, promise), fx);
         }
     }
 
     /// Builds a promise page of about `bytes` bytes with the chosen values and accepts from slot
     /// `from` on. Also returns the first slot of the next page, if there is more.
-    fn votes_page(&mut self, from: Slot, bytes: u64) -> (Vec<Vote>, Option<Slot>) {
+    fn promise_page(&mut self, from: Slot, bytes: u64) -> (Vec<Vote>, Option<Slot>) {
         let promised = self.acceptor.promised();
         let below = self.learner.chosen_below();
         let mut left = bytes;
         let mut page: Vec<Vote> = Vec::new();
         let first = self.bug_truncated_prefix_read_as_empty(from);
         let chosen = (first.0..below.0).map(Slot).filter_map(|slot| {
-            let value = self.librarian.get(slot)?.clone();
+            let value = self.chosen_log.get(slot)?.clone();
             Some(Vote {
                 slot,
                 ballot: Ballot::ZERO,
@@ -253,8 +273,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         });
         let open = self
             .acceptor
-            .votes_from(from.max(below))
-            .map(|(slot, cast)| match self.learner.ahead(slot) {
+            .accepts_from(from.max(below))
+            .map(|(slot, cast)| match self.learner.unreleased(slot) {
                 Some(value) => Vote {
                     slot,
                     ballot: cast.ballot,
@@ -296,16 +316,16 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         now: Mono,
         from: NodeId,
         ballot: Ballot,
-        page: Page,
+        page: PromisePage,
         fx: &mut Effects,
     ) {
         match self
             .proposer
             .on_promise(now, from, ballot, page, &self.quorum, &mut self.probe)
         {
-            Progress::Nothing => {}
-            Progress::More => self.ask_for_pages(now, fx),
-            Progress::Complete => self.take_over(now, ballot, fx),
+            PromiseProgress::Nothing => {}
+            PromiseProgress::More => self.request_promise_pages(now, fx),
+            PromiseProgress::Complete => self.become_leader(now, ballot, fx),
         }
     }
 
@@ -313,34 +333,34 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     pub(super) fn on_caught_up(&mut self, now: Mono, fx: &mut Effects) {
         if self.proposer.on_caught_up(now) {
             self.elector.on_progress(now, true, &mut self.probe);
-            self.ask_for_pages(now, fx);
+            self.request_promise_pages(now, fx);
         }
     }
 
     /// Requests the next page of each promise that is not waiting for catch-up.
-    pub(super) fn ask_for_pages(&mut self, now: Mono, fx: &mut Effects) {
-        let Stand::Campaigning(ballot) = self.elector.stand() else {
+    pub(super) fn request_promise_pages(&mut self, now: Mono, fx: &mut Effects) {
+        let ElectionState::Campaigning(ballot) = self.elector.state() else {
             return;
         };
-        let (known, heard) = (self.learner.chosen_below(), self.librarian.target());
+        let (known, heard) = (self.learner.chosen_below(), self.chosen_log.target());
         let known = self.bug_pages_skip_what_is_fetched(known);
         for (peer, from) in self.proposer.next_pages(now, known, heard) {
             self.elector.on_progress(now, from < heard, &mut self.probe);
             fx.sends
-                .push((To::One(peer), Message::Prepare { ballot, from }));
+                .push((Destination::One(peer), Message::Prepare { ballot, from }));
         }
     }
 
     /// Becomes the leader after phase 1, and proposes again every value that might have been
     /// chosen.
-    pub(super) fn take_over(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
+    pub(super) fn become_leader(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         let chosen_end = self.learner.chosen_end();
         let recovered = self
             .proposer
-            .lead(chosen_end, &self.quorum, &mut self.probe);
+            .finish_phase1(chosen_end, &self.quorum, &mut self.probe);
         self.probe.fact(|| Fact::Led(ballot));
-        if let Some(last) = self.led.replace(ballot) {
-            self.desk.forget_before(last);
+        if let Some(last) = self.last_led.replace(ballot) {
+            self.pending_commands.drop_admitted_before(last);
         }
         self.elector.lead(ballot, now, &mut self.probe);
         self.learner.lead(ballot, &mut self.probe);
@@ -360,9 +380,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 self.proposer.propose_again(vote.slot, vote.value);
             }
         }
-        self.pump(now, fx);
+        self.fill_window(now, fx);
         self.heartbeat(now, fx);
-        self.advance(now, fx);
+        self.apply_chosen(now, fx);
     }
 
     /// Resigns if a peer has rejected the current ballot in favour of a higher ballot.
@@ -374,7 +394,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         promised: Ballot,
         fx: &mut Effects,
     ) {
-        self.learn_of(promised);
+        self.observe_ballot(promised);
         let current = match self.proposer.phase() {
             Phase::Idle => None,
             Phase::Recovering(recovery) => Some(recovery.ballot),
@@ -392,7 +412,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Steps down. A leader first tells its followers, so that they need not wait for a timeout.
     pub(super) fn resign(&mut self, now: Mono, fx: &mut Effects) {
         if let Some(ballot) = self.elector.leads() {
-            fx.sends.push((To::Peers, Message::Resign { ballot }));
+            fx.sends
+                .push((Destination::Peers, Message::Resign { ballot }));
         }
         self.step_down(now, fx);
     }
@@ -405,29 +426,32 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Becomes a follower, if this replica is a leader or candidate.
     pub(super) fn step_down(&mut self, now: Mono, fx: &mut Effects) {
-        if !self.strives() {
+        if !self.is_leader_or_candidate() {
             return;
         }
-        self.abandon(fx);
+        self.stop_proposing(fx);
         self.elector.step_down(now, &mut self.probe);
     }
 
     /// Drops the proposer's state. Pending reads and commands that were never proposed are refused.
     /// Commands in flight stay pending, because they may still be chosen.
-    fn abandon(&mut self, fx: &mut Effects) {
+    fn stop_proposing(&mut self, fx: &mut Effects) {
         if let Some(ballot) = self.elector.leads() {
             self.probe.fact(|| Fact::SteppedDown(ballot));
         }
         let unproposed = self.proposer.resign(&mut self.probe);
         for command in unproposed {
             // The client may have retried on another connection, or may already have its reply.
-            if let Some(from) = self.desk.leave(Key::of(command.id, command.from)) {
-                self.refuse(from, command.id, fx);
+            if let Some(from) = self
+                .pending_commands
+                .remove(RequestKey::of(command.id, command.from))
+            {
+                self.reply_not_leader(from, command.id, fx);
             }
         }
         if !self.bug_reads_survive_step_down() {
             for read in self.reads.drain() {
-                self.refuse(read.from, read.id, fx);
+                self.reply_not_leader(read.from, read.id, fx);
             }
         }
         self.bug_definite_fail_on_stepdown(fx);

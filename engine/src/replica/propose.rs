@@ -5,7 +5,7 @@ use crate::bugs::Bug;
 use crate::command::Value;
 use crate::contract;
 use crate::contract::OrNothing;
-use crate::effects::{Effects, To};
+use crate::effects::{Destination, Effects};
 use crate::ids::{Ballot, NodeId, Slot};
 use crate::message::Message;
 use crate::probe::Probe;
@@ -24,12 +24,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             !self.learner.is_chosen(slot),
             "the leader proposed at ballot {ballot} in slot {slot}, which it knows to be chosen"
         );
-        self.leads_at_its_promise(ballot);
+        self.assert_leader_holds_promise(ballot);
         self.proposer
             .start(slot, value.clone(), now, &mut self.probe);
         let chosen_below = self.learner.chosen_below();
         fx.sends.push((
-            To::Peers,
+            Destination::Peers,
             Message::Accept {
                 ballot,
                 slot,
@@ -38,8 +38,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             },
         ));
         let me = self.config.node;
-        self.consider(now, me, ballot, slot, value, fx);
-        let cast = self.acceptor.vote(slot).map(|cast| cast.ballot);
+        self.process_accept(now, me, ballot, slot, value, fx);
+        let cast = self.acceptor.accepted(slot).map(|cast| cast.ballot);
         contract!(
             self.probe,
             LeaderAcceptsItsProposal,
@@ -60,33 +60,33 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx: &mut Effects,
     ) {
         if self.elector.leads() == Some(ballot) {
-            self.elector.on_answer(from, now);
+            self.elector.on_peer_reply(from, now);
         }
         self.bug_ack_run_fills_gaps(now, from, ballot, slots);
         for slot in slots {
-            self.count_vote(now, from, ballot, *slot);
+            self.count_ack(now, from, ballot, *slot);
         }
-        self.advance(now, fx);
+        self.apply_chosen(now, fx);
     }
 
     /// Counts a durable accept of `voter`, and marks the slot as chosen if that completes a quorum.
-    pub(super) fn count_vote(&mut self, now: Mono, voter: NodeId, ballot: Ballot, slot: Slot) {
+    pub(super) fn count_ack(&mut self, now: Mono, voter: NodeId, ballot: Ballot, slot: Slot) {
         if self.elector.leads().is_none() || self.proposer.proposal(slot).is_none() {
             return;
         }
         if self
             .learner
-            .on_vote(voter, ballot, slot, &self.quorum, &mut self.probe)
+            .on_ack(voter, ballot, slot, &self.quorum, &mut self.probe)
             && let Some(value) = self.proposer.proposal(slot).cloned()
         {
             self.learner.choose(slot, value, &mut self.probe);
-            self.proposer.settle(slot, now);
+            self.proposer.on_chosen(slot, now);
         }
     }
 
     /// Fills the window, first with the values recovered in phase 1 and then with new batches.
-    pub(super) fn pump(&mut self, now: Mono, fx: &mut Effects) {
-        while let Some((slot, value)) = self.proposer.recovered() {
+    pub(super) fn fill_window(&mut self, now: Mono, fx: &mut Effects) {
+        while let Some((slot, value)) = self.proposer.next_recovered() {
             // Catch-up may have learned the slot without phase 1 reporting it as chosen.
             if !self.learner.is_chosen(slot) {
                 self.propose(now, slot, value, fx);
@@ -105,16 +105,16 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         };
         let chosen_below = self.learner.chosen_below();
         for (slot, value) in self.proposer.overdue(now, &mut self.probe) {
-            let voters = self.learner.voters(slot);
+            let voters = self.learner.acked_by(slot);
             let laggards = self.config.peers().filter(|peer| !voters.contains(*peer));
             let laggards = self.bug_retransmit_to_first_laggard(laggards);
             for peer in laggards {
-                let is_lost = self.proposer.sends_again(slot, peer);
+                let is_lost = self.proposer.should_retransmit(slot, peer);
                 if !self.flip(Bug::OverdueIsLost, is_lost, true) {
                     continue;
                 }
                 fx.sends.push((
-                    To::One(peer),
+                    Destination::One(peer),
                     Message::Accept {
                         ballot,
                         slot,

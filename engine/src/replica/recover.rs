@@ -10,20 +10,20 @@ use crate::io::Halt;
 use crate::probe::Probe;
 use crate::record::Record;
 use crate::recovered::Recovered;
-use crate::roles::acceptor::{Acceptor, Cast};
+use crate::roles::acceptor::{AcceptedValue, Acceptor};
 use crate::snapshot::Snapshot;
-use crate::sorted::Sorted;
+use crate::sorted::SortedDeque;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
 /// The latest record of each slot in a log.
 struct LogContent {
     /// The chosen values below the log's commit index.
-    prefix: Sorted<Slot, Value>,
+    prefix: SortedDeque<Slot, Value>,
     /// The accepts from the commit index on.
-    votes: Sorted<Slot, Cast>,
+    accepts: SortedDeque<Slot, AcceptedValue>,
     /// The values from the commit index on that are known to be chosen.
-    learned: Sorted<Slot, Value>,
+    learned: SortedDeque<Slot, Value>,
 }
 
 /// The commit index according to these records.
@@ -49,17 +49,17 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             lost_is_chosen,
             ..
         } = recovered;
-        let start = snapshot.map_or(Slot(0), |snapshot| self.begin_at(snapshot, fx));
+        let start = snapshot.map_or(Slot(0), |snapshot| self.load_local_snapshot(snapshot, fx));
         let logged = logged_chosen(&records);
-        self.log_start(start, logged, fx);
+        self.log_snapshot_if_ahead(start, logged, fx);
         let hint = logged.max(start);
         let LogContent {
             mut prefix,
-            votes,
+            accepts: votes,
             mut learned,
-        } = self.sort_records(records, start, hint);
-        self.open_below = votes.last().map_or(Slot(0), |(slot, _)| slot.next());
-        let promised = self.acceptor_comes_back(promised, votes);
+        } = self.latest_records(records, start, hint);
+        self.startup_accepts_end = votes.last().map_or(Slot(0), |(slot, _)| slot.next());
+        let promised = self.restore_acceptor(promised, votes);
         let prefix_end = prefix.iter().zip(start.0..);
         let held = prefix_end.take_while(|((slot, _), next)| slot.0 == *next);
         let held = Slot(start.0 + held.count() as u64);
@@ -90,7 +90,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             // A snapshot that was due here was taken before the restart, or the next snapshot
             // covers it.
             self.count_for_snapshot(&value);
-            self.librarian.push(slot, value, &mut self.probe);
+            self.chosen_log.push(slot, value, &mut self.probe);
             next = slot.next();
         }
         if next < hint && !lost_is_chosen {
@@ -109,8 +109,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if repairs {
             self.begin_repair(lost_is_chosen.then_some(hint), fx);
         }
-        self.advance(now, fx);
-        self.fetch(now, fx);
+        self.apply_chosen(now, fx);
+        self.request_catch_up(now, fx);
     }
 
     /// Handles a log that was unreadable at startup and has been read during the repair. The repair
@@ -124,44 +124,44 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     ) {
         // A snapshot in progress ends the repair anyway.
         let is_ending = self.awaits_snapshot();
-        let Some(lost) = self.lost.as_mut().filter(|_| !is_ending) else {
+        let Some(lost) = self.repair.as_mut().filter(|_| !is_ending) else {
             return;
         };
         // The repair must not end before the uncommitted accepts are in the new log.
-        lost.bound = None;
+        lost.target = None;
         self.probe.fact(|| Fact::Repairs { is_chosen: true });
         let start = snapshot.as_ref().map_or(Slot(0), |snapshot| snapshot.below);
         if let Some(snapshot) = snapshot.filter(|_| start > self.learner.chosen_below()) {
-            if self.load(&snapshot.state).is_err() {
+            if self.load_snapshot(&snapshot.state).is_err() {
                 fx.halt = Some(Halt::SnapshotForeign);
                 return;
             }
-            self.install(now, &snapshot, fx);
-            self.keep(snapshot);
+            self.install_snapshot(now, &snapshot, fx);
+            self.retain_snapshot(snapshot);
         }
         let hint = logged_chosen(&records).max(start);
-        let content = self.sort_records(records, start, hint);
+        let content = self.latest_records(records, start, hint);
         for (slot, value) in content.prefix.iter().chain(content.learned.iter()) {
-            if self.is_news(slot, value, fx) {
+            if self.is_newly_chosen(slot, value, fx) {
                 self.learner.choose(slot, value.clone(), &mut self.probe);
             }
         }
-        self.advance(now, fx);
-        self.acceptor = Acceptor::recover(self.acceptor.promised(), content.votes);
+        self.apply_chosen(now, fx);
+        self.acceptor = Acceptor::recover(self.acceptor.promised(), content.accepts);
         self.acceptor
-            .forget_below(self.learner.chosen_below(), &mut self.probe);
+            .truncate_below(self.learner.chosen_below(), &mut self.probe);
         self.begin_repair(Some(hint), fx);
-        self.close_repair(fx);
-        self.fetch(now, fx);
+        self.start_repair_snapshot(fx);
+        self.request_catch_up(now, fx);
     }
 
     /// Finds the latest record of each slot from `start` on. `hint` is the logged commit index.
-    fn sort_records(&mut self, records: Vec<Record>, start: Slot, hint: Slot) -> LogContent {
+    fn latest_records(&mut self, records: Vec<Record>, start: Slot, hint: Slot) -> LogContent {
         // Below `hint`, the latest record of each slot has the chosen value. From `hint` on, only
         // `Learned` records are known to be chosen.
-        let mut prefix: Sorted<Slot, Value> = Sorted::new();
-        let mut votes: Sorted<Slot, Cast> = Sorted::new();
-        let mut learned: Sorted<Slot, Value> = Sorted::new();
+        let mut prefix: SortedDeque<Slot, Value> = SortedDeque::new();
+        let mut votes: SortedDeque<Slot, AcceptedValue> = SortedDeque::new();
+        let mut learned: SortedDeque<Slot, Value> = SortedDeque::new();
         for record in records {
             match record {
                 Record::Vote { slot, .. } | Record::Learned { slot, .. } if slot < start => {}
@@ -183,12 +183,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                     // The records do not show which accepts shared a block, so count a block for
                     // each.
                     if let Some(old) = votes.get(slot) {
-                        self.overruled.add(&old.value);
-                        self.overruled.on_durable(self.config.block_bytes);
+                        self.superseded.add(&old.value);
+                        self.superseded.on_durable(self.config.block_bytes);
                     }
                     votes.insert(
                         slot,
-                        Cast {
+                        AcceptedValue {
                             ballot,
                             value,
                             lsn: Lsn(0),
@@ -203,20 +203,20 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         LogContent {
             prefix,
-            votes,
+            accepts: votes,
             learned,
         }
     }
 
     /// Loads this replica's own snapshot. Returns the first slot after it.
-    fn begin_at(&mut self, snapshot: Snapshot, fx: &mut Effects) -> Slot {
+    fn load_local_snapshot(&mut self, snapshot: Snapshot, fx: &mut Effects) -> Slot {
         let below = snapshot.below;
-        match self.load(&snapshot.state) {
+        match self.load_snapshot(&snapshot.state) {
             Ok(executor) => self.executor = executor,
             Err(_) => fx.halt = Some(Halt::SnapshotForeign),
         }
-        self.librarian.restart(below);
-        self.snapshots.keep(snapshot);
+        self.chosen_log.restart(below);
+        self.snapshots.retain(snapshot);
         below
     }
 
@@ -226,7 +226,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// In between, the log may hold superseded accepts: the chosen values came in a peer's
     /// snapshot, or their records never became durable. The record must precede any later commit
     /// index. Otherwise those accepts would pass for chosen if the snapshot were lost.
-    fn log_start(&mut self, start: Slot, logged: Slot, fx: &mut Effects) {
+    fn log_snapshot_if_ahead(&mut self, start: Slot, logged: Slot, fx: &mut Effects) {
         let alone = self.config.nodes == 1;
         if logged < start && !alone && self.flip(Bug::StartsWithoutAWord, true, false) {
             self.outbox.append();
@@ -235,10 +235,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// Restores the acceptor. Returns its promise, which is raised to cover every accept.
-    fn acceptor_comes_back(&mut self, promised: Ballot, votes: Sorted<Slot, Cast>) -> Ballot {
+    fn restore_acceptor(
+        &mut self,
+        promised: Ballot,
+        votes: SortedDeque<Slot, AcceptedValue>,
+    ) -> Ballot {
         self.acceptor = Acceptor::recover(promised, votes);
-        self.seen = self.acceptor.promised();
-        self.seen
+        self.highest_ballot = self.acceptor.promised();
+        self.highest_ballot
     }
 
     /// The end of the slots that this leader recovered in phase 1, or `None` if it is not the

@@ -18,7 +18,7 @@
 //! *Protocol-Aware Recovery for Consensus-Based Storage*, FAST '18.
 
 use super::Replica;
-use super::lost::Lost;
+use super::lost::RepairState;
 use crate::bugs::Bug;
 use crate::contract;
 use crate::contract::OrNothing;
@@ -37,21 +37,31 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let is_open =
             self.acceptor.end().max(self.learner.chosen_end()) > self.learner.chosen_below();
         let rewrites = self.flip(Bug::OpenVotesGoWithTheLog, is_open, false);
-        let last = rewrites.then(|| self.rewrite(fx)).flatten();
-        self.lost = Some(Lost {
-            at_most: self.acceptor.promised(),
-            bound: chosen.map(|below| (Ballot::ZERO, below)),
-            rewritten: last.unwrap_or(Lsn(0)),
+        let last = rewrites.then(|| self.rewrite_uncommitted(fx)).flatten();
+        self.repair = Some(RepairState {
+            max_lost_ballot: self.acceptor.promised(),
+            target: chosen.map(|below| (Ballot::ZERO, below)),
+            last_copied_record: last.unwrap_or(Lsn(0)),
         });
         if let Some((below, peer)) = chosen.zip(self.config.peers().next()) {
-            self.librarian.hear_of(below, peer);
+            self.chosen_log.on_peer_commit_index(below, peer);
         }
     }
 
     /// Advances the repair with a heartbeat from the leader of `ballot`, whose phase 1 recovered
     /// the slots below `reported_below`.
-    pub(super) fn repair(&mut self, ballot: Ballot, reported_below: Slot, fx: &mut Effects) {
-        let Some(Lost { at_most, bound, .. }) = &mut self.lost else {
+    pub(super) fn advance_repair(
+        &mut self,
+        ballot: Ballot,
+        reported_below: Slot,
+        fx: &mut Effects,
+    ) {
+        let Some(RepairState {
+            max_lost_ballot: at_most,
+            target: bound,
+            ..
+        }) = &mut self.repair
+        else {
             return;
         };
         let may_rely_on_lost = ballot <= *at_most;
@@ -59,7 +69,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if probe.flip(Bug::RepairedByTheSameLeader, may_rely_on_lost, false) {
             let unbound = bound.is_none();
             if probe.flip(Bug::RepairDeposesNobody, unbound, false) {
-                self.depose(fx);
+                self.force_election(fx);
             }
             return;
         }
@@ -68,27 +78,27 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if bound.is_none_or(|(_, end)| end > reported_below) {
             *bound = Some((ballot, reported_below));
         }
-        self.close_repair(fx);
+        self.start_repair_snapshot(fx);
     }
 
     /// Starts the snapshot that ends the repair, once every slot that can depend on a lost accept
     /// is applied. This needs no leader, since there may be none until this replica accepts again.
-    pub(super) fn close_repair(&mut self, fx: &mut Effects) {
-        let Some(Lost {
-            bound: Some((_, end)),
-            rewritten,
+    pub(super) fn start_repair_snapshot(&mut self, fx: &mut Effects) {
+        let Some(RepairState {
+            target: Some((_, end)),
+            last_copied_record: rewritten,
             ..
-        }) = self.lost
+        }) = self.repair
         else {
             return;
         };
-        if !self.outbox.has_record(rewritten) {
+        if !self.outbox.is_record_durable(rewritten) {
             return;
         }
         let is_caught_up = self.executor.applied_below() >= end;
         let is_caught_up = self.bug_repair_ends_one_early(end, is_caught_up);
         if is_caught_up && !self.awaits_snapshot() {
-            self.freeze(fx);
+            self.start_snapshot(fx);
         }
     }
 
@@ -97,7 +107,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// The replica promises a higher ballot without campaigning, so it rejects the leader's next
     /// message. The ballot is its own, so that no peer can lead at it. It is in the same round if
     /// possible, or the next leader might be rejected as well.
-    fn depose(&mut self, fx: &mut Effects) {
+    fn force_election(&mut self, fx: &mut Effects) {
         let (promised, node) = (self.acceptor.promised(), self.config.node);
         let next = if node > promised.node {
             Ballot { node, ..promised }
@@ -105,14 +115,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             promised.next_for(node)
         };
         if self.acceptor.on_prepare(next, &mut self.probe) {
-            self.seen = self.seen.max(next);
-            self.ask_for_promise(next, AfterPromise::Campaign, fx);
+            self.highest_ballot = self.highest_ballot.max(next);
+            self.persist_promise(next, AfterPromise::Campaign, fx);
         }
     }
 
     /// Ends the repair, if there is a repair, now that a snapshot is durable.
     pub(super) fn end_repair(&mut self) {
-        let Some(Lost { bound, .. }) = self.lost.take() else {
+        let Some(RepairState { target: bound, .. }) = self.repair.take() else {
             return;
         };
         let applied = self.executor.applied_below();

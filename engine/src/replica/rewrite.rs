@@ -9,7 +9,7 @@
 
 use super::Replica;
 use crate::bugs::Bug;
-use crate::effects::{Effects, Rewritten};
+use crate::effects::{Effects, LogRewrite};
 use crate::ids::{Lsn, Slot};
 use crate::probe::Probe;
 use crate::record::Record;
@@ -18,26 +18,26 @@ use crate::state_machine::StateMachine;
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Appends the current records of all unapplied slots. Returns the last record, if there are
     /// any.
-    pub(super) fn rewrite(&mut self, fx: &mut Effects) -> Option<Lsn> {
+    pub(super) fn rewrite_uncommitted(&mut self, fx: &mut Effects) -> Option<Lsn> {
         // Write the accepts in ballot order, as they were made. Include those of slots that are
         // chosen out of order, because a promise reports a slot only if the slot has an accept.
-        let mut votes: Vec<_> = self.acceptor.votes_from(Slot(0)).collect();
+        let mut votes: Vec<_> = self.acceptor.accepts_from(Slot(0)).collect();
         votes.sort_by_key(|(_, cast)| cast.ballot);
         let votes = votes.into_iter().map(|(slot, cast)| Record::Vote {
             slot,
             ballot: cast.ballot,
             value: cast.value.clone(),
         });
-        let waiting = self.learner.all_ahead();
+        let waiting = self.learner.all_unreleased();
         let waiting = waiting.map(|(slot, value)| Record::Learned {
             slot,
             value: value.clone(),
         });
-        self.overruled.rewritten = 0;
+        self.superseded.rewritten_bytes = 0;
         let mut last = None;
         for record in votes.chain(waiting) {
             if let Record::Vote { value, .. } | Record::Learned { value, .. } = &record {
-                self.overruled.rewritten += value.0.len() as u64;
+                self.superseded.rewritten_bytes += value.0.len() as u64;
             }
             last = Some(self.outbox.append());
             fx.records.push(record);
@@ -47,36 +47,36 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Rewrites the uncommitted slots and then takes a snapshot that needs no older segment. The
     /// old segments are deleted after the second such snapshot, since two snapshots are kept.
-    pub(crate) fn clean(&mut self, fx: &mut Effects) {
-        if self.lost.is_some() || self.overruled.last.is_some() {
+    pub(crate) fn clean_log(&mut self, fx: &mut Effects) {
+        if self.repair.is_some() || self.superseded.last_rewritten_record.is_some() {
             return;
         }
-        self.overruled.forget();
-        self.overruled.last = self.rewrite(fx);
+        self.superseded.reset();
+        self.superseded.last_rewritten_record = self.rewrite_uncommitted(fx);
         let from = self.executor.applied_below();
-        match self.overruled.last {
-            Some(last) => fx.rewritten = Some(Rewritten { from, last }),
+        match self.superseded.last_rewritten_record {
+            Some(last) => fx.rewritten = Some(LogRewrite { from, last }),
             None => self.take_snapshot(fx),
         }
     }
 
     /// After an fsync, takes the snapshot of a completed rewrite, or starts a rewrite if that is
     /// due.
-    pub(super) fn clean_when_due(&mut self, fx: &mut Effects) {
-        let overruled = &mut self.overruled;
+    pub(super) fn clean_log_if_due(&mut self, fx: &mut Effects) {
+        let overruled = &mut self.superseded;
         overruled.on_durable(self.config.block_bytes);
         // On a full disk the store decides, once it knows that the copy fits.
         let is_due =
-            overruled.is_too_much(self.config.segment_bytes) && self.low_space_since.is_none();
+            overruled.exceeds_limit(self.config.segment_bytes) && self.low_space_since.is_none();
         let outbox = &self.outbox;
         if overruled
-            .last
-            .take_if(|last| outbox.has_record(*last))
+            .last_rewritten_record
+            .take_if(|last| outbox.is_record_durable(*last))
             .is_some()
         {
             self.take_snapshot(fx);
         } else if self.probe.flip(Bug::OverruledVotesPileUp, is_due, false) {
-            self.clean(fx);
+            self.clean_log(fx);
         }
     }
 }

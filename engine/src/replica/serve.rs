@@ -3,20 +3,20 @@
 use synod_port::files::Bytes;
 
 use super::Replica;
-use super::desk::{Key, Read};
+use super::desk::{PendingRead, RequestKey};
 use crate::bugs::Bug;
 use crate::contract;
 use crate::effects::Effects;
-use crate::ids::{Ballot, ClientAddr, NodeId, Origin, Place, SessionId};
+use crate::ids::{Ballot, ClientAddr, CommandPosition, NodeId, Origin, SessionId};
 use crate::message::{Outcome, Reply, Request, RequestId};
 use crate::probe::Probe;
-use crate::roles::executor::Ending;
-use crate::roles::proposer::Queued;
+use crate::roles::executor::CommandOutcome;
+use crate::roles::proposer::QueuedCommand;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
-/// The limit on the bytes of read results in a step. Once it is reached, further reads get `Busy`.
-pub(super) const READ_BYTES: usize = 16 << 20;
+/// The limit on the bytes of read results in a step. Once it is reached, further reads get `SlowStep`.
+pub(super) const MAX_READ_BYTES_PER_STEP: usize = 16 << 20;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Answers a request from the reply cache, refuses it, or queues it.
@@ -39,7 +39,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 operation,
             } => {
                 let id = RequestId::Numbered(session, sequence);
-                if let Some(outcome) = self.executor.answered(
+                if let Some(outcome) = self.executor.cached_outcome(
                     session,
                     sequence,
                     self.recovered_end().unwrap_or_default(),
@@ -50,7 +50,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                         self.probe,
                         GoneSessionWasRegistered,
                         outcome != Outcome::SessionGone
-                            || session < SessionId::at(Place { slot, index: 0 }),
+                            || session < SessionId::at(CommandPosition { slot, index: 0 }),
                         "session {} is reported gone, but its registration is not below the \
                          applied index {slot}",
                         session.0
@@ -62,9 +62,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             }
         };
         let Some(ballot) = self.elector.leads() else {
-            return self.refuse(from, id, fx);
+            return self.reply_not_leader(from, id, fx);
         };
-        let command = Queued {
+        let command = QueuedCommand {
             from,
             id,
             operation,
@@ -80,30 +80,39 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             ));
             return;
         }
-        if self.is_behind() || self.is_low_on_space() {
-            return busy(from, id, fx);
+        if self.is_backlog_full() || self.is_low_on_space() {
+            return reply_busy(from, id, fx);
         }
-        let admitted_at = self.desk.wait(Key::of(id, from), from, ballot);
+        let admitted_at = self
+            .pending_commands
+            .insert(RequestKey::of(id, from), from, ballot);
         let is_pending = admitted_at == Some(ballot);
         if self.flip(Bug::RetryThoughtUnderWay, is_pending, admitted_at.is_some()) {
             return;
         }
-        if self.crowds_out(now, ballot, from, id) {
-            self.desk.leave(Key::of(id, from));
-            return busy(from, id, fx);
+        if self.would_evict_protected_session(now, ballot, from, id) {
+            self.pending_commands.remove(RequestKey::of(id, from));
+            return reply_busy(from, id, fx);
         }
         if let Err(command) = self.proposer.enqueue(command) {
             if self.flip(Bug::BusyRequestStaysOnDesk, true, false) {
-                self.desk.leave(Key::of(command.id, command.from));
+                self.pending_commands
+                    .remove(RequestKey::of(command.id, command.from));
             }
-            return busy(from, command.id, fx);
+            return reply_busy(from, command.id, fx);
         }
-        self.pump(now, fx);
+        self.fill_window(now, fx);
     }
 
     /// Whether this pending request is a registration that would evict an unused session during
     /// that session's grace period.
-    fn crowds_out(&mut self, now: Mono, ballot: Ballot, client: ClientAddr, id: RequestId) -> bool {
+    fn would_evict_protected_session(
+        &mut self,
+        now: Mono,
+        ballot: Ballot,
+        client: ClientAddr,
+        id: RequestId,
+    ) -> bool {
         let RequestId::Nonce(nonce) = id else {
             return false;
         };
@@ -112,15 +121,17 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             incarnation: self.incarnation,
             client,
         };
-        let ahead = self.desk.registrations(ballot) - 1;
-        let busy = || self.desk.sessions(ballot);
-        let opened = self.executor.closes_unused((origin, nonce), ahead, busy);
+        let ahead = self.pending_commands.registrations(ballot) - 1;
+        let busy = || self.pending_commands.sessions(ballot);
+        let opened = self
+            .executor
+            .would_evict_unused((origin, nonce), ahead, busy);
         let Some(opened) = opened else {
             return false;
         };
         let applied = self.executor.applied_below();
         let grace = self.config.election_max;
-        let is_protected = self.admission.keeps(opened, applied, now, grace);
+        let is_protected = self.admission.is_protected(opened, applied, now, grace);
         self.flip(Bug::UnusedSessionEvicted, is_protected, false)
     }
 
@@ -136,14 +147,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx: &mut Effects,
     ) {
         let (Some(_), Some(recovered_end)) = (self.elector.leads(), self.recovered_end()) else {
-            return self.refuse(from, id, fx);
+            return self.reply_not_leader(from, id, fx);
         };
         if operation.len() > self.config.batch_bytes as usize {
             let outcome = Outcome::TooLarge;
             return fx.replies.push((from, Reply { to: id, outcome }));
         }
         if self.reads.queue.len() >= self.config.queue {
-            return busy(from, id, fx);
+            return reply_busy(from, id, fx);
         }
         let below = self.learner.chosen_below().max(recovered_end);
         let below = self.bug_read_before_recovery_commits(below);
@@ -166,11 +177,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             "a read relies on heartbeat round {round}, but round {begun} had started before the \
              read arrived"
         );
-        self.reads.queue.push_back(Read {
+        self.reads.queue.push_back(PendingRead {
             from,
             id,
             operation,
-            below,
+            read_index: below,
             round,
         });
         if idle && round > self.reads.confirmed {
@@ -181,15 +192,15 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Counts `node`'s acknowledgement of a heartbeat round, and serves reads once a quorum has
     /// replied.
-    pub(super) fn confirm(&mut self, node: NodeId, round: u64, fx: &mut Effects) {
+    pub(super) fn count_heartbeat_ack(&mut self, node: NodeId, round: u64, fx: &mut Effects) {
         let current = self.reads.round;
         let is_stale = round != current;
         let is_stale = self.bug_read_confirmed_by_late_answer(round, is_stale);
         if is_stale || current == self.reads.confirmed {
             return;
         }
-        let is_new = self.reads.answers.insert(node);
-        let (round, answers) = (current, self.reads.answers);
+        let is_new = self.reads.acks.insert(node);
+        let (round, answers) = (current, self.reads.acks);
         let is_quorum = self.quorum.is_reached(answers);
         let is_quorum = self.bug_read_confirmed_by_one_peer_twice(node, is_new, is_quorum);
         if !is_quorum {
@@ -217,7 +228,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let below = self.executor.applied_below();
         let mut bytes = 0;
         while let Some(read) = self.reads.queue.front() {
-            let applied = below >= read.below;
+            let applied = below >= read.read_index;
             let applied = self.probe.flip(Bug::ReadIgnoresApplyLag, applied, true);
             if read.round > self.reads.confirmed || !applied {
                 return;
@@ -228,12 +239,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             contract!(
                 self.probe,
                 ReadSeesItsIndex,
-                below >= read.below,
+                below >= read.read_index,
                 "stale read: read index {}, applied index {below}",
-                read.below
+                read.read_index
             );
-            if bytes >= READ_BYTES {
-                busy(read.from, read.id, fx);
+            if bytes >= MAX_READ_BYTES_PER_STEP {
+                reply_busy(read.from, read.id, fx);
                 continue;
             }
             let result = self.executor.read(&read.operation);
@@ -250,8 +261,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// Sends the outcome of the command that was just applied, if its client waits at this replica.
-    pub(super) fn answer(&mut self, key: Key, ended: Ending, fx: &mut Effects) {
-        if let Ending::Done(place) = ended {
+    pub(super) fn reply_to_command(
+        &mut self,
+        key: RequestKey,
+        ended: CommandOutcome,
+        fx: &mut Effects,
+    ) {
+        if let CommandOutcome::Done(place) = ended {
             let below = self.executor.applied_below();
             contract!(
                 self.probe,
@@ -261,14 +277,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 place.slot
             );
         }
-        if let Some(from) = self.desk.leave(key) {
+        if let Some(from) = self.pending_commands.remove(key) {
             let (to, outcome) = (key.id, self.executor.outcome(ended));
             fx.replies.push((from, Reply { to, outcome }));
         }
     }
 
     /// Replies `NotLeader`, with the current leader as a hint if it is known.
-    pub(super) fn refuse(&mut self, from: ClientAddr, id: RequestId, fx: &mut Effects) {
+    pub(super) fn reply_not_leader(&mut self, from: ClientAddr, id: RequestId, fx: &mut Effects) {
         let hint = self
             .elector
             .leader()
@@ -284,7 +300,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 }
 
 /// Tells a client to retry later.
-fn busy(from: ClientAddr, to: RequestId, fx: &mut Effects) {
+fn reply_busy(from: ClientAddr, to: RequestId, fx: &mut Effects) {
     let outcome = Outcome::Busy;
     fx.replies.push((from, Reply { to, outcome }));
 }

@@ -8,46 +8,51 @@ use crate::bugs::Bug;
 use crate::ids::{NodeId, Slot};
 use crate::message::Message;
 use crate::probe::Probe;
-use crate::snapshot::{Name, Snapshot};
+use crate::snapshot::{Snapshot, SnapshotId};
 
 /// The replica's snapshots, and the counters that decide when it takes the next.
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct Snapshots {
     /// The snapshots that are retained for peers, oldest first.
-    pub(super) durable: VecDeque<Held>,
+    pub(super) durable: VecDeque<RetainedSnapshot>,
     /// The snapshot that has been handed to the disk and is not durable yet.
-    pub(super) saving: Option<Held>,
+    pub(super) saving: Option<RetainedSnapshot>,
     pub(super) download: Option<Download>,
     /// A snapshot must reach at least this slot to replace corrupt data.
-    pub(super) wanted: Option<Slot>,
+    pub(super) replacement_index: Option<Slot>,
     /// The bytes of the values that were applied since a snapshot was last due.
-    pub(super) applied: u64,
+    pub(super) applied_bytes: u64,
 }
 
 /// The number of newest snapshots that are retained, with the values since the oldest of them.
-const KEPT: u32 = 2;
+const RETAINED_SNAPSHOTS: u32 = 2;
 /// A snapshot that a peer is fetching, and the values after it, are retained until more than this
 /// many snapshots have been taken since the peer's last request.
-const SPARED: u32 = 8;
+const RETAINED_WHILE_FETCHED: u32 = 8;
 /// A download has stalled after this many unanswered requests in a row, or two per peer if that is
 /// more.
-const IN_VAIN: usize = 8;
+const MAX_UNANSWERED_REQUESTS: usize = 8;
 
 /// A snapshot in memory.
 #[derive(Clone, Hash, Debug)]
-pub(super) struct Held {
-    pub(super) name: Name,
+pub(super) struct RetainedSnapshot {
+    pub(super) name: SnapshotId,
     pub(super) snapshot: Snapshot,
     /// The number of further snapshots that this snapshot survives.
-    outlives: u32,
+    remaining_lifetime: u32,
 }
 
-impl Held {
+impl RetainedSnapshot {
     /// Returns up to `max_bytes` bytes from offset `at`, which must be within the snapshot. Extends
     /// the snapshot's retention, because the peer will ask for more.
-    pub(super) fn lend<P: Probe>(&mut self, at: usize, max_bytes: usize, probe: &mut P) -> Bytes {
+    pub(super) fn read_chunk<P: Probe>(
+        &mut self,
+        at: usize,
+        max_bytes: usize,
+        probe: &mut P,
+    ) -> Bytes {
         if probe.flip(Bug::FetchedSnapshotDropped, true, false) {
-            self.outlives = SPARED;
+            self.remaining_lifetime = RETAINED_WHILE_FETCHED;
         }
         let rest = &self.snapshot.state[at..];
         rest[..rest.len().min(max_bytes)].into()
@@ -57,12 +62,12 @@ impl Held {
 /// A snapshot that is being fetched in chunks.
 #[derive(Clone, Hash, Debug)]
 pub(super) struct Download {
-    pub(super) name: Name,
+    pub(super) name: SnapshotId,
     pub(super) bytes: Vec<u8>,
     /// The peer that sent the latest chunk since startup.
-    pub(super) by: Option<NodeId>,
+    pub(super) last_sender: Option<NodeId>,
     /// The number of requests since the latest chunk arrived.
-    pub(super) asked: usize,
+    pub(super) unanswered: usize,
     /// Whether the download has stalled and is being retried a last time.
     pub(super) is_last_chance: bool,
 }
@@ -70,14 +75,14 @@ pub(super) struct Download {
 impl Download {
     /// Whether the download has stalled: each of the `peers` peers was asked repeatedly without
     /// result.
-    pub(super) fn is_in_vain(&self, peers: usize) -> bool {
-        self.asked >= IN_VAIN.max(2 * peers)
+    pub(super) fn is_stalled(&self, peers: usize) -> bool {
+        self.unanswered >= MAX_UNANSWERED_REQUESTS.max(2 * peers)
     }
 }
 
-impl From<Snapshot> for Held {
+impl From<Snapshot> for RetainedSnapshot {
     fn from(snapshot: Snapshot) -> Self {
-        let name = Name {
+        let name = SnapshotId {
             below: snapshot.below,
             length: snapshot.state.len() as u64,
             sum: snapshot.sum,
@@ -85,7 +90,7 @@ impl From<Snapshot> for Held {
         Self {
             name,
             snapshot,
-            outlives: KEPT - 1,
+            remaining_lifetime: RETAINED_SNAPSHOTS - 1,
         }
     }
 }
@@ -93,12 +98,12 @@ impl From<Snapshot> for Held {
 impl Snapshots {
     /// Returns the next request of a replica whose commit index is `from`: the next chunk of the
     /// download, or a plain catch-up request if there is no download or it has stalled.
-    pub(super) fn question(&mut self, from: Slot, peers: usize) -> Message {
+    pub(super) fn next_request(&mut self, from: Slot, peers: usize) -> Message {
         self.download
             .take_if(|download| download.name.below <= from);
         match &mut self.download {
-            Some(download) if !download.is_in_vain(peers) => {
-                download.asked += 1;
+            Some(download) if !download.is_stalled(peers) => {
+                download.unanswered += 1;
                 Message::FetchSnapshot {
                     below: download.name.below,
                     at: download.bytes.len() as u64,
@@ -110,7 +115,7 @@ impl Snapshots {
 
     /// Retains a new snapshot and drops the expired snapshots. Returns the first slot whose value
     /// must still be kept.
-    pub(super) fn keep(&mut self, held: Snapshot) -> Slot {
+    pub(super) fn retain(&mut self, held: Snapshot) -> Slot {
         // A snapshot at the same slot is taken again when it replaces a corrupt file.
         let again = self
             .durable
@@ -120,8 +125,8 @@ impl Snapshots {
             self.durable.remove(again);
         } else {
             self.durable.retain_mut(|known| {
-                let stays = known.outlives > 0;
-                known.outlives = known.outlives.saturating_sub(1);
+                let stays = known.remaining_lifetime > 0;
+                known.remaining_lifetime = known.remaining_lifetime.saturating_sub(1);
                 stays
             });
         }
@@ -134,11 +139,11 @@ impl Snapshots {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::probe::Full;
+    use crate::probe::FullProbe;
 
     #[test]
     fn stalled_download_falls_back_to_catch_up() {
-        let name = Name {
+        let name = SnapshotId {
             below: Slot(9),
             length: 10,
             sum: 0,
@@ -147,8 +152,8 @@ mod tests {
             download: Some(Download {
                 name,
                 bytes: vec![1],
-                by: Some(NodeId(1)),
-                asked: 0,
+                last_sender: Some(NodeId(1)),
+                unanswered: 0,
                 is_last_chance: false,
             }),
             ..Snapshots::default()
@@ -157,17 +162,17 @@ mod tests {
             below: Slot(9),
             at: 1,
         };
-        for _ in 0..IN_VAIN {
-            assert_eq!(snapshots.question(Slot(2), 2), more);
+        for _ in 0..MAX_UNANSWERED_REQUESTS {
+            assert_eq!(snapshots.next_request(Slot(2), 2), more);
         }
         let catch_up = Message::CatchUp { from: Slot(2) };
-        assert_eq!(snapshots.question(Slot(2), 2), catch_up);
+        assert_eq!(snapshots.next_request(Slot(2), 2), catch_up);
     }
 
     /// Adds a 10-byte snapshot at each of these slots, and returns the slots of those retained.
     fn kept(snapshots: &mut Snapshots, below: impl IntoIterator<Item = u64>) -> Vec<u64> {
         for below in below.into_iter().map(Slot) {
-            let from = snapshots.keep(Snapshot::new(below, vec![0; 10]));
+            let from = snapshots.retain(Snapshot::new(below, vec![0; 10]));
             let oldest = snapshots
                 .durable
                 .front()
@@ -180,12 +185,12 @@ mod tests {
 
     #[test]
     fn fetched_snapshot_is_retained_for_a_bounded_time() {
-        let (mut snapshots, mut probe) = (Snapshots::default(), Full::default());
+        let (mut snapshots, mut probe) = (Snapshots::default(), FullProbe::default());
         assert_eq!(kept(&mut snapshots, [1, 2, 3]), [2, 3]);
-        snapshots.durable[0].lend(0, 4, &mut probe);
-        snapshots.durable[1].lend(8, 4, &mut probe);
+        snapshots.durable[0].read_chunk(0, 4, &mut probe);
+        snapshots.durable[1].read_chunk(8, 4, &mut probe);
         assert_eq!(kept(&mut snapshots, 4..=10), [2, 3, 9, 10]);
-        snapshots.durable[1].lend(4, 4, &mut probe);
+        snapshots.durable[1].read_chunk(4, 4, &mut probe);
         assert_eq!(
             kept(&mut snapshots, [11, 12]),
             [3, 11, 12],

@@ -1,20 +1,20 @@
 //! Unit tests of the replica. Most assertions have a test that violates them on purpose.
 
-use super::desk::{Key, Read};
-use super::lost::Lost;
-use super::serve::READ_BYTES;
+use super::desk::{PendingRead, RequestKey};
+use super::lost::RepairState;
+use super::serve::MAX_READ_BYTES_PER_STEP;
 use super::*;
 use crate::bugs::Bug;
 use crate::command::Value;
-use crate::effects::To;
-use crate::ids::{ClusterId, Place};
+use crate::effects::Destination;
+use crate::ids::{ClusterId, CommandPosition};
 use crate::io::Halt;
 use crate::key_value::{KeyValue, Operation};
 use crate::message::{Outcome, RequestId};
 use crate::outbox::AfterPromise;
-use crate::probe::Full;
+use crate::probe::FullProbe;
 use crate::record::Record;
-use crate::roles::executor::Ending;
+use crate::roles::executor::CommandOutcome;
 use crate::snapshot::Snapshot;
 use crate::time::{Span, Wall};
 
@@ -34,18 +34,18 @@ const CLOCKS: Now = Now {
     wall: Wall(0),
 };
 
-fn replica(bug: Option<Bug>) -> (Replica<KeyValue, Full>, Effects) {
+fn replica(bug: Option<Bug>) -> (Replica<KeyValue, FullProbe>, Effects) {
     booted(bug, Recovered::default())
 }
 
-fn booted(bug: Option<Bug>, recovered: Recovered) -> (Replica<KeyValue, Full>, Effects) {
+fn booted(bug: Option<Bug>, recovered: Recovered) -> (Replica<KeyValue, FullProbe>, Effects) {
     let (config, mut fx) = (Config::new(ClusterId(1), NodeId(0), 3), Effects::default());
     let replica = Replica::new(
         config,
         [7; 32],
         recovered,
         KeyValue::default(),
-        Full::new(bug),
+        FullProbe::new(bug),
         CLOCKS,
         &mut fx,
     );
@@ -53,13 +53,13 @@ fn booted(bug: Option<Bug>, recovered: Recovered) -> (Replica<KeyValue, Full>, E
 }
 
 /// Returns a leader at `BALLOT` whose phase 1 recovered the slots below `recovered_end`.
-fn leader(bug: Option<Bug>, recovered_end: Slot) -> (Replica<KeyValue, Full>, Effects) {
+fn leader(bug: Option<Bug>, recovered_end: Slot) -> (Replica<KeyValue, FullProbe>, Effects) {
     let (mut replica, fx) = replica(bug);
     replica.outbox = Outbox::new(BALLOT);
     replica.acceptor.on_prepare(BALLOT, &mut replica.probe);
     replica.elector.campaign(BALLOT, NOW, &mut replica.probe);
     replica.elector.lead(BALLOT, NOW, &mut replica.probe);
-    replica.proposer.usurp(BALLOT, recovered_end);
+    replica.proposer.lead_without_phase1(BALLOT, recovered_end);
     (replica, fx)
 }
 
@@ -69,10 +69,10 @@ fn oversized_catch_up_reply_fails_an_assertion() {
     let (mut replica, mut fx) = replica(Some(Bug::RepairFromUndecidedCopy));
     replica.config.message_bytes = 1;
     replica.acceptor.on_prepare(BALLOT, &mut replica.probe);
-    let (acceptor, librarian) = (&mut replica.acceptor, &mut replica.librarian);
+    let (acceptor, librarian) = (&mut replica.acceptor, &mut replica.chosen_log);
     let value = || Value([0].into());
     librarian.push(Slot(0), value(), &mut replica.probe);
-    acceptor.cast(BALLOT, Slot(1), value(), Lsn(1), &mut replica.probe);
+    acceptor.store_accept(BALLOT, Slot(1), value(), Lsn(1), &mut replica.probe);
     replica.on_catch_up(NodeId(1), Slot(0), &mut fx);
 }
 
@@ -80,7 +80,7 @@ fn oversized_catch_up_reply_fails_an_assertion() {
 fn window_is_retransmitted_to_a_peer_that_acknowledged_a_later_heartbeat() {
     let sent_again = |bug| {
         let (mut replica, mut fx) = leader(bug, Slot(0));
-        replica.led = Some(BALLOT);
+        replica.last_led = Some(BALLOT);
         replica.heartbeat(NOW, &mut fx);
         for slot in (0..3).map(Slot) {
             replica.propose(NOW, slot, Value([1].into()), &mut fx);
@@ -91,7 +91,11 @@ fn window_is_retransmitted_to_a_peer_that_acknowledged_a_later_heartbeat() {
         replica.on_heartbeat_reply(NOW, NodeId(2), BALLOT, round - 1, &mut fx);
         fx.sends.clear();
         replica.retransmit(NOW + replica.config.retransmit, &mut fx);
-        let to = |peer| fx.sends.iter().filter(move |(to, _)| *to == To::One(peer));
+        let to = |peer| {
+            fx.sends
+                .iter()
+                .filter(move |(to, _)| *to == Destination::One(peer))
+        };
         [1, 2].map(|peer| to(NodeId(peer)).count())
     };
     assert_eq!(sent_again(None), [3, 1]);
@@ -102,7 +106,7 @@ fn window_is_retransmitted_to_a_peer_that_acknowledged_a_later_heartbeat() {
 fn follower_without_heartbeats_replies_before_its_fsync() {
     let answers = |bug, lost| {
         let (mut replica, mut fx) = replica(bug);
-        replica.lost = lost;
+        replica.repair = lost;
         let leader = BALLOT.next_for(NodeId(1));
         replica.acceptor.on_prepare(leader, &mut replica.probe);
         replica.outbox = Outbox::new(leader);
@@ -122,10 +126,10 @@ fn follower_without_heartbeats_replies_before_its_fsync() {
     assert_eq!(answers(None, None), until_the_disk_hangs);
     assert_eq!(answers(Some(Bug::SilentUntilSynced), None), []);
     // A replica that cannot accept must not keep the leader in office.
-    let lost = Lost {
-        at_most: BALLOT,
-        bound: None,
-        rewritten: Lsn(0),
+    let lost = RepairState {
+        max_lost_ballot: BALLOT,
+        target: None,
+        last_copied_record: Lsn(0),
     };
     assert_eq!(answers(None, Some(lost)), []);
 }
@@ -149,20 +153,20 @@ fn accepts_after_a_missing_slot_are_scanned_once() {
 
 #[test]
 fn recent_slot_from_a_lagging_peer_is_valid() {
-    let newest = Slot(2 * credible::SPAN_MAX);
+    let newest = Slot(2 * credible::MAX_SLOT_DISTANCE);
     let (mut behind, mut fx) = replica(None);
     behind
         .learner
         .choose(newest, Value::noop(), &mut behind.probe);
-    behind.tell_chosen(NodeId(1), newest, &mut fx);
+    behind.send_chosen(NodeId(1), newest, &mut fx);
     let (_, observed) = fx.sends.pop().expect("the chosen value is sent");
     let (mut other, _) = replica(None);
     assert!(
-        !other.is_credible(NodeId(0), &observed),
+        !other.is_valid_message(NodeId(0), &observed),
         "the slot is far ahead of both replicas"
     );
     other.learner.resume(newest, &mut other.probe);
-    assert!(other.is_credible(NodeId(0), &observed));
+    assert!(other.is_valid_message(NodeId(0), &observed));
 }
 
 #[test]
@@ -171,11 +175,11 @@ fn leader_with_a_hung_disk_resigns_sooner_if_followers_commit_without_it() {
         let (mut replica, mut fx) = leader(None, Slot(0));
         replica.learner.lead(BALLOT, &mut replica.probe);
         if hangs {
-            replica.record(Record::Installed { slot: Slot(0) }, &mut fx);
+            replica.append_record(Record::Installed { slot: Slot(0) }, &mut fx);
         }
         let later = Mono(patience * (replica.config.election_max.0 + 1));
         for mono in [NOW, later] {
-            replica.elector.on_answer(NodeId(1), mono);
+            replica.elector.on_peer_reply(NodeId(1), mono);
             replica.on_deadline(Now { mono, ..CLOCKS }, &mut fx);
             if mono == NOW && hangs {
                 replica.propose(NOW, Slot(0), Value::noop(), &mut fx);
@@ -186,10 +190,10 @@ fn leader_with_a_hung_disk_resigns_sooner_if_followers_commit_without_it() {
         }
         replica.elector.leads().is_some()
     };
-    assert!(stays(WITNESS_PATIENCE, false, &[]));
-    assert!(stays(DISK_PATIENCE, true, &[1]));
-    assert!(!stays(DISK_PATIENCE, true, &[1, 2]));
-    assert!(!stays(WITNESS_PATIENCE, true, &[1]));
+    assert!(stays(HUNG_DISK_TIMEOUTS, false, &[]));
+    assert!(stays(SLOW_DISK_TIMEOUTS, true, &[1]));
+    assert!(!stays(SLOW_DISK_TIMEOUTS, true, &[1, 2]));
+    assert!(!stays(HUNG_DISK_TIMEOUTS, true, &[1]));
 }
 
 #[test]
@@ -214,7 +218,7 @@ fn leader_that_does_not_accept_its_proposal_fails_an_assertion() {
 #[should_panic(expected = "contract HeartbeatReplyMatchesBallot")]
 fn counting_a_heartbeat_reply_of_an_earlier_ballot_fails_an_assertion() {
     let (mut replica, mut fx) = leader(Some(Bug::AnswerOfAnyLeadership), Slot(0));
-    replica.led = Some(BALLOT);
+    replica.last_led = Some(BALLOT);
     let earlier = Ballot { round: 0, ..BALLOT };
     replica.on_heartbeat_reply(NOW, NodeId(1), earlier, 1, &mut fx);
 }
@@ -243,15 +247,15 @@ fn proposal_in_a_chosen_slot_fails_an_assertion() {
 #[should_panic(expected = "contract PromiseIsDurableFirst")]
 fn acting_before_the_promise_is_durable_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
-    replica.go_on(NOW, BALLOT, AfterPromise::Campaign, &mut fx);
+    replica.run_after_promise(NOW, BALLOT, AfterPromise::Campaign, &mut fx);
 }
 
 #[test]
 #[should_panic(expected = "contract OneBVotesWithinPromise")]
 fn reporting_an_accept_above_the_promise_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
-    let mut lenient = Full::without_contracts(None);
-    replica.acceptor.cast(
+    let mut lenient = FullProbe::without_assertions(None);
+    replica.acceptor.store_accept(
         BALLOT.next_for(NodeId(1)),
         Slot(0),
         Value::noop(),
@@ -268,7 +272,7 @@ fn repeated_prepare_gets_a_single_accept() {
         let value = Value([7].into());
         replica
             .acceptor
-            .cast(Ballot::ZERO, slot, value, Lsn(1), &mut replica.probe);
+            .store_accept(Ballot::ZERO, slot, value, Lsn(1), &mut replica.probe);
     }
     let votes = |fx: &mut Effects| {
         fx.sends
@@ -326,7 +330,7 @@ fn logged_commit_index_ahead_of_the_learner_fails_an_assertion() {
 fn committed_slot_that_is_not_applied_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
     replica.learner.resume(Slot(2), &mut replica.probe);
-    replica.advance(NOW, &mut fx);
+    replica.apply_chosen(NOW, &mut fx);
 }
 
 #[test]
@@ -365,10 +369,10 @@ fn read_gets_busy_when_the_queue_is_full() {
 #[test]
 fn read_results_per_step_are_bounded_in_bytes() {
     let (mut replica, mut fx) = leader(None, Slot(0));
-    let (key, value) = (&b"k"[..], &vec![7; READ_BYTES][..]);
+    let (key, value) = (&b"k"[..], &vec![7; MAX_READ_BYTES_PER_STEP][..]);
     let mut machine = KeyValue::default();
     let put = encoded(Operation::Put { key, value });
-    machine.apply(Place::default(), &put, &mut Vec::new());
+    machine.apply(CommandPosition::default(), &put, &mut Vec::new());
     replica.executor = Executor::new(machine, 4, 0);
     for _ in 0..3 {
         read_waits(&mut replica, Slot(0));
@@ -406,12 +410,12 @@ fn encoded(operation: Operation<'_>) -> Vec<u8> {
 }
 
 /// Queues a confirmed read with the read index `below`.
-fn read_waits(replica: &mut Replica<KeyValue, Full>, below: Slot) {
-    replica.reads.queue.push_back(Read {
+fn read_waits(replica: &mut Replica<KeyValue, FullProbe>, below: Slot) {
+    replica.reads.queue.push_back(PendingRead {
         from: ClientAddr(1),
         id: RequestId::Nonce(1),
         operation: [].into(),
-        below,
+        read_index: below,
         round: 0,
     });
 }
@@ -428,13 +432,13 @@ fn read_before_its_index_is_applied_fails_an_assertion() {
 #[should_panic(expected = "contract ReplySentIsAllowed")]
 fn reply_for_an_unapplied_slot_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
-    let place = Place {
+    let place = CommandPosition {
         slot: Slot(5),
         index: 0,
     };
-    replica.answer(
-        Key::of(RequestId::Nonce(1), ClientAddr(1)),
-        Ending::Done(place),
+    replica.reply_to_command(
+        RequestKey::of(RequestId::Nonce(1), ClientAddr(1)),
+        CommandOutcome::Done(place),
         &mut fx,
     );
 }
@@ -470,16 +474,16 @@ fn recovered_values_respect_the_window() {
     for slot in 0..3 * window {
         replica.proposer.propose_again(Slot(slot), Value::noop());
     }
-    replica.pump(NOW, &mut fx);
+    replica.fill_window(NOW, &mut fx);
     let accepts = |fx: &Effects| {
-        let accept = |sent: &&(To, Message)| matches!(sent.1, Message::Accept { .. });
+        let accept = |sent: &&(Destination, Message)| matches!(sent.1, Message::Accept { .. });
         fx.sends.iter().filter(accept).count() as u64
     };
     assert_eq!(accepts(&fx), window);
     for slot in 0..window {
         replica.learn(NOW, Slot(slot), Value::noop(), &mut fx);
     }
-    replica.advance(NOW, &mut fx);
+    replica.apply_chosen(NOW, &mut fx);
     assert_eq!(accepts(&fx), 2 * window);
 }
 
@@ -510,7 +514,7 @@ fn read_left_from_an_earlier_ballot_fails_an_assertion() {
     replica.step_down(NOW, &mut fx);
     let next = BALLOT.next_for(NodeId(0));
     replica.elector.campaign(next, NOW, &mut replica.probe);
-    replica.take_over(NOW, next, &mut fx);
+    replica.become_leader(NOW, next, &mut fx);
 }
 
 #[test]
@@ -524,7 +528,7 @@ fn pre_vote_reply_starts_catch_up() {
     };
     replica.on_message(CLOCKS, NodeId(2), reply, &mut fx);
     let request = Message::CatchUp { from: Slot(0) };
-    assert_eq!(fx.sends, [(To::One(NodeId(2)), request)]);
+    assert_eq!(fx.sends, [(Destination::One(NodeId(2)), request)]);
 }
 
 #[test]
@@ -533,9 +537,9 @@ fn disk_backlog_is_bounded_in_bytes() {
         let (mut replica, mut fx) = replica(None);
         replica.config.batch_bytes = batch;
         for _ in 0..2 * replica.config.window {
-            replica.log_chosen(Slot(0), &mut fx);
+            replica.log_commit_index(Slot(0), &mut fx);
         }
-        assert_eq!(replica.is_behind(), behind);
+        assert_eq!(replica.is_backlog_full(), behind);
     }
 }
 
@@ -543,10 +547,10 @@ fn disk_backlog_is_bounded_in_bytes() {
 #[should_panic(expected = "contract RepairCoversLostSlots")]
 fn ending_a_repair_without_a_bound_fails_an_assertion() {
     let (mut replica, _) = replica(None);
-    replica.lost = Some(Lost {
-        at_most: BALLOT,
-        bound: None,
-        rewritten: Lsn(0),
+    replica.repair = Some(RepairState {
+        max_lost_ballot: BALLOT,
+        target: None,
+        last_copied_record: Lsn(0),
     });
     replica.end_repair();
 }
@@ -554,10 +558,10 @@ fn ending_a_repair_without_a_bound_fails_an_assertion() {
 #[test]
 fn repair_ends_without_a_leader_once_its_bound_is_known() {
     let (mut replica, mut fx) = replica(None);
-    replica.lost = Some(Lost {
-        at_most: BALLOT,
-        bound: None,
-        rewritten: Lsn(0),
+    replica.repair = Some(RepairState {
+        max_lost_ballot: BALLOT,
+        target: None,
+        last_copied_record: Lsn(0),
     });
     let above = BALLOT.next_for(NodeId(1));
     let heartbeat = Message::Heartbeat {
@@ -580,14 +584,14 @@ fn repair_ends_without_a_leader_once_its_bound_is_known() {
 #[test]
 fn repairing_follower_stops_replying_when_its_snapshot_hangs() {
     let (mut replica, _) = replica(None);
-    replica.lost = Some(Lost {
-        at_most: BALLOT,
-        bound: None,
-        rewritten: Lsn(0),
+    replica.repair = Some(RepairState {
+        max_lost_ballot: BALLOT,
+        target: None,
+        last_copied_record: Lsn(0),
     });
     let snapshot = replica.executor.save(&mut replica.probe);
-    replica.save(snapshot, &mut Effects::default());
-    let later = Mono(WITNESS_PATIENCE * (replica.config.election_max.0 + 1));
+    replica.save_snapshot(snapshot, &mut Effects::default());
+    let later = Mono(HUNG_DISK_TIMEOUTS * (replica.config.election_max.0 + 1));
     let mut answers = |mono| {
         let mut fx = Effects::default();
         let heartbeat = Message::Heartbeat {

@@ -2,22 +2,22 @@
 //! are durable.
 
 use super::Replica;
-use super::credible::SPAN_MAX;
+use super::credible::MAX_SLOT_DISTANCE;
 use crate::bugs::{Bug, return_if};
 use crate::command::Value;
 use crate::contract;
-use crate::effects::{Effects, To};
+use crate::effects::{Destination, Effects};
 use crate::ids::{Ballot, Lsn, NodeId, Slot};
 use crate::message::Message;
 use crate::outbox::{Ack, AfterPromise};
 use crate::probe::Probe;
 use crate::record::Record;
-use crate::roles::acceptor::Verdict;
+use crate::roles::acceptor::AcceptDecision;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
 /// The commit index is logged with the next record once it has advanced by this many slots.
-const CHOSEN_HINT_EVERY: u64 = 8;
+const COMMIT_RECORD_INTERVAL: u64 = 8;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     #[expect(
@@ -34,14 +34,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         chosen_below: Slot,
         fx: &mut Effects,
     ) {
-        self.seen = self.seen.max(ballot);
+        self.highest_ballot = self.highest_ballot.max(ballot);
         if ballot >= self.acceptor.promised() {
             self.follow(now, from, ballot, fx);
         }
-        self.consider(now, from, ballot, slot, value, fx);
+        self.process_accept(now, from, ballot, slot, value, fx);
         if ballot >= self.acceptor.promised() {
-            self.commit(now, from, ballot, chosen_below, fx);
-            self.speak_up(now, ballot, fx);
+            self.on_leader_commit_index(now, from, ballot, chosen_below, fx);
+            self.reply_if_silent(now, ballot, fx);
         }
     }
 
@@ -62,7 +62,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// Passes an accept to the acceptor. Logs a new accept and acknowledges it once it is durable.
-    pub(super) fn consider(
+    pub(super) fn process_accept(
         &mut self,
         now: Mono,
         from: NodeId,
@@ -74,13 +74,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if self.learner.is_chosen(slot) {
             return_if!(self.bug_accept_in_chosen_slot_acked(from, ballot, slot, fx));
             self.bug_accept_into_truncated_slot(slot);
-            self.tell_chosen(from, slot, fx);
+            self.send_chosen(from, slot, fx);
             return;
         }
-        if self.lost.is_some() || (from != self.config.node && !self.has_room_for(slot)) {
+        if self.repair.is_some() || (from != self.config.node && !self.has_room_for(slot)) {
             return;
         }
-        let covered = self.outbox.has_promise(ballot);
+        let covered = self.outbox.is_promise_durable(ballot);
         let ack = Ack {
             to: from,
             ballot,
@@ -90,33 +90,33 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             .acceptor
             .on_accept(ballot, slot, &value, covered, &mut self.probe)
         {
-            Verdict::Refused if from == self.config.node => self.step_down(now, fx),
-            Verdict::Refused => {
+            AcceptDecision::Refused if from == self.config.node => self.step_down(now, fx),
+            AcceptDecision::Refused => {
                 fx.sends.push((
-                    To::One(from),
+                    Destination::One(from),
                     Message::Reject {
                         ballot,
                         promised: self.acceptor.promised(),
                     },
                 ));
             }
-            Verdict::Contradiction => {}
-            Verdict::PromiseFirst => {
-                self.ask_for_promise(ballot, AfterPromise::Accept { from, slot, value }, fx)
+            AcceptDecision::Contradiction => {}
+            AcceptDecision::PromiseFirst => {
+                self.persist_promise(ballot, AfterPromise::Accept { from, slot, value }, fx)
             }
-            Verdict::Again(lsn) => {
-                let durable = self.outbox.has_record(lsn);
+            AcceptDecision::Again(lsn) => {
+                let durable = self.outbox.is_record_durable(lsn);
                 if self.flip(Bug::ResentAcceptAckedAtOnce, durable, true) {
                     self.acknowledge(now, &[ack], fx);
                 } else {
                     self.outbox.after_record_again(lsn, ack);
                 }
             }
-            Verdict::New => {
-                if let Some(old) = self.acceptor.vote(slot) {
-                    self.overruled.add(&old.value);
+            AcceptDecision::New => {
+                if let Some(old) = self.acceptor.accepted(slot) {
+                    self.superseded.add(&old.value);
                 }
-                let lsn = self.record(
+                let lsn = self.append_record(
                     Record::Vote {
                         slot,
                         ballot,
@@ -125,13 +125,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                     fx,
                 );
                 self.acceptor
-                    .cast(ballot, slot, value, lsn, &mut self.probe);
-                if ballot == self.looked_at.0 {
-                    self.looked_at.1 = self.looked_at.1.min(slot);
+                    .store_accept(ballot, slot, value, lsn, &mut self.probe);
+                if ballot == self.scanned_accepts.0 {
+                    self.scanned_accepts.1 = self.scanned_accepts.1.min(slot);
                 }
                 self.outbox.after_record(lsn, ack, &mut self.probe);
                 if from != self.config.node {
-                    self.had_room_for(1);
+                    self.assert_backlog_bounded(1);
                 }
             }
         }
@@ -140,22 +140,23 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Whether this acceptor takes a peer's accept for `slot` now. The leader retransmits an accept
     /// that is ignored.
     fn has_room_for(&self, slot: Slot) -> bool {
-        let is_near = slot.since(self.learner.chosen_below()) <= SPAN_MAX;
-        is_near && !self.is_behind() && self.has_space_for(slot)
+        let is_near = slot.since(self.learner.chosen_below()) <= MAX_SLOT_DISTANCE;
+        is_near && !self.is_backlog_full() && self.has_space_for(slot)
     }
 
     /// Whether the replica's state is consistent with a durable accept of `slot` at `ballot`. The
     /// accept may since have been superseded, or dropped because the slot is committed.
-    fn has_voted(&self, slot: Slot, ballot: Ballot) -> bool {
-        let vote = self.acceptor.vote(slot);
+    fn has_durable_accept(&self, slot: Slot, ballot: Ballot) -> bool {
+        let vote = self.acceptor.accepted(slot);
         slot < self.learner.chosen_below()
             || vote.is_some_and(|cast| {
-                cast.ballot > ballot || (cast.ballot == ballot && self.outbox.has_record(cast.lsn))
+                cast.ballot > ballot
+                    || (cast.ballot == ballot && self.outbox.is_record_durable(cast.lsn))
             })
     }
 
     /// Appends `record` to the log, after a commit index record if that is due.
-    pub(super) fn record(&mut self, record: Record, fx: &mut Effects) -> Lsn {
+    pub(super) fn append_record(&mut self, record: Record, fx: &mut Effects) -> Lsn {
         let chosen = self.learner.chosen_below();
         contract!(
             self.probe,
@@ -164,8 +165,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             "the commit index {chosen} is below the logged commit index {}",
             self.logged_chosen
         );
-        if chosen.since(self.logged_chosen) >= CHOSEN_HINT_EVERY {
-            self.log_chosen(chosen, fx);
+        if chosen.since(self.logged_chosen) >= COMMIT_RECORD_INTERVAL {
+            self.log_commit_index(chosen, fx);
         }
         fx.records.push(record);
         self.outbox.append()
@@ -173,7 +174,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Logs the commit index `chosen`. This asserts that the latest record of each earlier slot
     /// holds the chosen value.
-    pub(super) fn log_chosen(&mut self, chosen: Slot, fx: &mut Effects) {
+    pub(super) fn log_commit_index(&mut self, chosen: Slot, fx: &mut Effects) {
         if self.has_unlogged_values() {
             return;
         }
@@ -186,10 +187,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Logs the commit index once it covers the accepts that were uncommitted at startup. Otherwise
     /// an idle cluster would accept those slots again at every restart, each time in a new segment.
-    pub(super) fn close_the_log(&mut self, chosen: Slot, fx: &mut Effects) {
-        if self.open_below > self.logged_chosen && chosen >= self.open_below && self.lost.is_none()
+    pub(super) fn log_commit_index_after_startup(&mut self, chosen: Slot, fx: &mut Effects) {
+        if self.startup_accepts_end > self.logged_chosen
+            && chosen >= self.startup_accepts_end
+            && self.repair.is_none()
         {
-            self.log_chosen(chosen, fx);
+            self.log_commit_index(chosen, fx);
         }
     }
 
@@ -203,13 +206,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             contract!(
                 self.probe,
                 AckNeedsDurablePromise,
-                self.outbox.has_promise(ballot),
+                self.outbox.is_promise_durable(ballot),
                 "accepts at ballot {ballot} are acknowledged before the promise of that ballot is \
                  durable"
             );
             if to == self.config.node {
                 for ack in run {
-                    self.count_vote(now, to, ballot, ack.slot);
+                    self.count_ack(now, to, ballot, ack.slot);
                 }
                 continue;
             }
@@ -221,27 +224,27 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 contract!(
                     self.probe,
                     TwoBMessageHasVote,
-                    self.has_voted(*slot, ballot),
+                    self.has_durable_accept(*slot, ballot),
                     "the replica acknowledged slot {slot} at ballot {ballot} without a durable \
                      accept"
                 );
             }
             fx.sends
-                .push((To::One(to), Message::Accepted { ballot, slots }));
+                .push((Destination::One(to), Message::Accepted { ballot, slots }));
         }
-        self.advance(now, fx);
+        self.apply_chosen(now, fx);
     }
 
     /// Tells a proposer that `slot` is already chosen.
-    pub(super) fn tell_chosen(&mut self, to: NodeId, slot: Slot, fx: &mut Effects) {
+    pub(super) fn send_chosen(&mut self, to: NodeId, slot: Slot, fx: &mut Effects) {
         if to == self.config.node {
             return;
         }
-        let value = self.librarian.get(slot).or(self.learner.ahead(slot));
+        let value = self.chosen_log.get(slot).or(self.learner.unreleased(slot));
         // For a compacted slot the reply has no value, but its commit index shows the peer that it
         // lags.
         fx.sends.push((
-            To::One(to),
+            Destination::One(to),
             Message::CatchUpReply {
                 from: slot,
                 values: value.cloned().into_iter().collect(),

@@ -11,11 +11,11 @@ use crate::contract;
 use crate::fact::Fact;
 use crate::ids::{Ballot, Lsn, Slot};
 use crate::probe::Probe;
-use crate::sorted::Sorted;
+use crate::sorted::SortedDeque;
 
 /// A value that this acceptor has accepted in a slot.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Cast {
+pub struct AcceptedValue {
     /// The ballot of the accept.
     pub ballot: Ballot,
     /// The accepted value.
@@ -26,7 +26,7 @@ pub struct Cast {
 
 /// The acceptor's decision on an accept message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Verdict {
+pub enum AcceptDecision {
     /// The accept is new, and must be logged.
     New,
     /// The accept is new, but must wait until the promise of its ballot is durable. The promise has
@@ -47,7 +47,7 @@ pub struct Acceptor {
     /// The acceptor rejects prepares and accepts below this ballot.
     promised: Ballot,
     /// The latest accept in each slot from the commit index on.
-    votes: Sorted<Slot, Cast>,
+    accepts: SortedDeque<Slot, AcceptedValue>,
     /// The accepts below this slot have been dropped.
     truncated: Slot,
 }
@@ -55,14 +55,14 @@ pub struct Acceptor {
 impl Acceptor {
     /// Restores an acceptor from disk. The promise is raised to the highest ballot in `votes`.
     #[must_use]
-    pub fn recover(promised: Ballot, votes: Sorted<Slot, Cast>) -> Self {
+    pub fn recover(promised: Ballot, votes: SortedDeque<Slot, AcceptedValue>) -> Self {
         let promised = votes
             .iter()
             .map(|(_, cast)| cast.ballot)
             .fold(promised, Ballot::max);
         Self {
             promised,
-            votes,
+            accepts: votes,
             truncated: Slot(0),
         }
     }
@@ -92,30 +92,30 @@ impl Acceptor {
         value: &Value,
         covered: bool,
         probe: &mut P,
-    ) -> Verdict {
+    ) -> AcceptDecision {
         let deposed = ballot < self.promised;
         let deposed = probe.flip(Bug::AcceptBelowPromise, deposed, false);
         if deposed && !self.bug_accept_compares_round_only(ballot, probe) {
-            return Verdict::Refused;
+            return AcceptDecision::Refused;
         }
-        match self.votes.get(slot) {
+        match self.accepts.get(slot) {
             Some(cast) if cast.ballot == ballot && cast.value == *value => {
-                return Verdict::Again(cast.lsn);
+                return AcceptDecision::Again(cast.lsn);
             }
-            Some(cast) if cast.ballot == ballot => return Verdict::Contradiction,
+            Some(cast) if cast.ballot == ballot => return AcceptDecision::Contradiction,
             _ => {}
         }
         let needs_promise = ballot > self.promised || !covered;
         if probe.flip(Bug::AcceptDoesNotRaisePromise, needs_promise, false) {
             self.raise(ballot, probe);
-            return Verdict::PromiseFirst;
+            return AcceptDecision::PromiseFirst;
         }
-        Verdict::New
+        AcceptDecision::New
     }
 
     /// Stores an accept that [`on_accept`](Self::on_accept) found to be new. `lsn` is its log
     /// record.
-    pub fn cast<P: Probe>(
+    pub fn store_accept<P: Probe>(
         &mut self,
         ballot: Ballot,
         slot: Slot,
@@ -133,7 +133,7 @@ impl Acceptor {
         contract!(
             probe,
             AcceptedBallotsIncrease,
-            self.votes.get(slot).is_none_or(|old| old.ballot < ballot),
+            self.accepts.get(slot).is_none_or(|old| old.ballot < ballot),
             "slot {slot} is accepted again at ballot {ballot}, which is not above its earlier \
              accept"
         );
@@ -149,34 +149,35 @@ impl Acceptor {
             ballot,
             value: value.clone(),
         });
-        self.votes.insert(slot, Cast { ballot, value, lsn });
+        self.accepts
+            .insert(slot, AcceptedValue { ballot, value, lsn });
     }
 
     /// The accept in `slot`.
     #[must_use]
-    pub fn vote(&self, slot: Slot) -> Option<&Cast> {
-        self.votes.get(slot)
+    pub fn accepted(&self, slot: Slot) -> Option<&AcceptedValue> {
+        self.accepts.get(slot)
     }
 
     /// The lowest slot with an accept.
     #[must_use]
-    pub fn first_vote(&self) -> Option<Slot> {
-        self.votes.first().map(|(slot, _)| slot)
+    pub fn first_accepted_slot(&self) -> Option<Slot> {
+        self.accepts.first().map(|(slot, _)| slot)
     }
 
     /// The slot after the highest accept, or slot 0 if there is no accept.
     #[must_use]
     pub fn end(&self) -> Slot {
-        self.votes.last().map_or(Slot(0), |(slot, _)| slot.next())
+        self.accepts.last().map_or(Slot(0), |(slot, _)| slot.next())
     }
 
     /// The accepts from `slot` on, in slot order.
-    pub fn votes_from(&self, slot: Slot) -> impl Iterator<Item = (Slot, &Cast)> {
-        self.votes.from(slot)
+    pub fn accepts_from(&self, slot: Slot) -> impl Iterator<Item = (Slot, &AcceptedValue)> {
+        self.accepts.from(slot)
     }
 
     /// Drops the accepts below `slot`. Those slots must be committed.
-    pub fn forget_below<P: Probe>(&mut self, slot: Slot, probe: &mut P) {
+    pub fn truncate_below<P: Probe>(&mut self, slot: Slot, probe: &mut P) {
         contract!(
             probe,
             LogTruncationPointMonotonic,
@@ -185,7 +186,7 @@ impl Acceptor {
             self.truncated
         );
         self.truncated = slot;
-        self.votes.remove_below(slot);
+        self.accepts.remove_below(slot);
     }
 
     fn raise<P: Probe>(&mut self, ballot: Ballot, probe: &mut P) {
@@ -200,7 +201,7 @@ impl Acceptor {
 mod tests {
     use super::*;
     use crate::ids::NodeId;
-    use crate::probe::Full;
+    use crate::probe::FullProbe;
 
     fn ballot(round: u64) -> Ballot {
         Ballot {
@@ -215,7 +216,7 @@ mod tests {
 
     #[test]
     fn ballots_below_the_promise_are_rejected() {
-        let (mut acceptor, mut probe) = (Acceptor::default(), Full::default());
+        let (mut acceptor, mut probe) = (Acceptor::default(), FullProbe::default());
         assert!(acceptor.on_prepare(ballot(2), &mut probe));
         assert!(
             acceptor.on_prepare(ballot(2), &mut probe),
@@ -224,40 +225,40 @@ mod tests {
         assert!(!acceptor.on_prepare(ballot(1), &mut probe));
         assert_eq!(
             acceptor.on_accept(ballot(1), Slot(0), &value("a"), true, &mut probe),
-            Verdict::Refused
+            AcceptDecision::Refused
         );
         assert_eq!(
             acceptor.on_accept(ballot(2), Slot(0), &value("a"), true, &mut probe),
-            Verdict::New
+            AcceptDecision::New
         );
-        acceptor.cast(ballot(2), Slot(0), value("a"), Lsn(1), &mut probe);
+        acceptor.store_accept(ballot(2), Slot(0), value("a"), Lsn(1), &mut probe);
         assert_eq!(
             acceptor.on_accept(ballot(2), Slot(0), &value("a"), true, &mut probe),
-            Verdict::Again(Lsn(1))
+            AcceptDecision::Again(Lsn(1))
         );
         assert_eq!(
             acceptor.on_accept(ballot(2), Slot(0), &value("b"), true, &mut probe),
-            Verdict::Contradiction
+            AcceptDecision::Contradiction
         );
     }
 
     #[test]
     fn first_accept_at_a_ballot_waits_for_its_promise() {
-        let (mut acceptor, mut probe) = (Acceptor::default(), Full::default());
+        let (mut acceptor, mut probe) = (Acceptor::default(), FullProbe::default());
         assert_eq!(
             acceptor.on_accept(ballot(3), Slot(0), &value("a"), false, &mut probe),
-            Verdict::PromiseFirst
+            AcceptDecision::PromiseFirst
         );
         assert_eq!(acceptor.promised(), ballot(3));
         assert_eq!(
             acceptor.on_accept(ballot(3), Slot(0), &value("a"), true, &mut probe),
-            Verdict::New
+            AcceptDecision::New
         );
     }
 
     #[test]
     fn promises_only_rise() {
-        let (mut acceptor, mut probe) = (Acceptor::default(), Full::default());
+        let (mut acceptor, mut probe) = (Acceptor::default(), FullProbe::default());
         let promised = [2, 1, 4, 3].map(|round| {
             acceptor.on_prepare(ballot(round), &mut probe);
             acceptor.promised()
@@ -267,7 +268,7 @@ mod tests {
 
     #[test]
     fn higher_replica_id_wins_within_a_round() {
-        let (mut acceptor, mut probe) = (Acceptor::default(), Full::default());
+        let (mut acceptor, mut probe) = (Acceptor::default(), FullProbe::default());
         let of = |node| Ballot {
             round: 1,
             node: NodeId(node),
@@ -276,24 +277,24 @@ mod tests {
         assert_eq!(promises, [true, false, true]);
         assert_eq!(
             acceptor.on_accept(of(1), Slot(0), &value("a"), true, &mut probe),
-            Verdict::Refused
+            AcceptDecision::Refused
         );
     }
 
     #[test]
     fn accept_replaces_an_accept_at_a_lower_ballot() {
-        let (mut acceptor, mut probe) = (Acceptor::default(), Full::default());
+        let (mut acceptor, mut probe) = (Acceptor::default(), FullProbe::default());
         for (round, text) in [(1, "a"), (3, "b")] {
             let (ballot, value) = (ballot(round), value(text));
             acceptor.on_prepare(ballot, &mut probe);
             assert_eq!(
                 acceptor.on_accept(ballot, Slot(0), &value, true, &mut probe),
-                Verdict::New
+                AcceptDecision::New
             );
-            acceptor.cast(ballot, Slot(0), value, Lsn(round), &mut probe);
+            acceptor.store_accept(ballot, Slot(0), value, Lsn(round), &mut probe);
         }
-        let reported: Vec<_> = acceptor.votes_from(Slot(0)).collect();
-        let last = Cast {
+        let reported: Vec<_> = acceptor.accepts_from(Slot(0)).collect();
+        let last = AcceptedValue {
             ballot: ballot(3),
             value: value("b"),
             lsn: Lsn(3),
@@ -303,24 +304,30 @@ mod tests {
 
     #[test]
     fn uncommitted_accepts_are_reported_in_slot_order() {
-        let mut acceptor = Acceptor::recover(ballot(1), Sorted::new());
+        let mut acceptor = Acceptor::recover(ballot(1), SortedDeque::new());
         for slot in [4, 1, 2].map(Slot) {
-            acceptor.cast(ballot(1), slot, value("a"), Lsn(1), &mut Full::default());
+            acceptor.store_accept(
+                ballot(1),
+                slot,
+                value("a"),
+                Lsn(1),
+                &mut FullProbe::default(),
+            );
         }
         let reported = |acceptor: &Acceptor, from| {
-            let votes = acceptor.votes_from(from);
+            let votes = acceptor.accepts_from(from);
             votes.map(|(slot, _)| slot.0).collect::<Vec<_>>()
         };
         assert_eq!(reported(&acceptor, Slot(2)), [2, 4]);
-        acceptor.forget_below(Slot(2), &mut Full::default());
+        acceptor.truncate_below(Slot(2), &mut FullProbe::default());
         assert_eq!(reported(&acceptor, Slot(0)), [2, 4]);
         assert_eq!(acceptor.promised(), ballot(1), "a promise is for all slots");
     }
 
     #[test]
     fn recovered_promise_covers_the_recovered_accepts() {
-        let (mut votes, mut probe) = (Sorted::new(), Full::default());
-        let cast = Cast {
+        let (mut votes, mut probe) = (SortedDeque::new(), FullProbe::default());
+        let cast = AcceptedValue {
             ballot: ballot(4),
             value: value("a"),
             lsn: Lsn(0),
@@ -330,7 +337,7 @@ mod tests {
         assert!(!acceptor.on_prepare(ballot(3), &mut probe));
         assert_eq!(
             acceptor.on_accept(ballot(4), Slot(0), &value("a"), true, &mut probe),
-            Verdict::Again(Lsn(0)),
+            AcceptDecision::Again(Lsn(0)),
             "a retransmitted accept is not logged again"
         );
     }
@@ -338,15 +345,27 @@ mod tests {
     #[test]
     #[should_panic(expected = "contract VotePrecedesMaxBal")]
     fn accept_above_the_promise_fails_an_assertion() {
-        Acceptor::default().cast(ballot(1), Slot(0), value("a"), Lsn(1), &mut Full::default());
+        Acceptor::default().store_accept(
+            ballot(1),
+            Slot(0),
+            value("a"),
+            Lsn(1),
+            &mut FullProbe::default(),
+        );
     }
 
     #[test]
     #[should_panic(expected = "contract AcceptsAboveTruncationPoint")]
     fn accept_below_the_truncation_point_fails_an_assertion() {
-        let mut acceptor = Acceptor::recover(ballot(5), Sorted::new());
-        acceptor.forget_below(Slot(3), &mut Full::default());
-        acceptor.cast(ballot(5), Slot(2), value("a"), Lsn(1), &mut Full::default());
+        let mut acceptor = Acceptor::recover(ballot(5), SortedDeque::new());
+        acceptor.truncate_below(Slot(3), &mut FullProbe::default());
+        acceptor.store_accept(
+            ballot(5),
+            Slot(2),
+            value("a"),
+            Lsn(1),
+            &mut FullProbe::default(),
+        );
     }
 
     #[test]
@@ -354,15 +373,27 @@ mod tests {
     fn falling_truncation_point_fails_an_assertion() {
         let mut acceptor = Acceptor::default();
         for slot in [3, 2] {
-            acceptor.forget_below(Slot(slot), &mut Full::default());
+            acceptor.truncate_below(Slot(slot), &mut FullProbe::default());
         }
     }
 
     #[test]
     #[should_panic(expected = "contract AcceptedBallotsIncrease")]
     fn second_accept_at_the_same_ballot_fails_an_assertion() {
-        let mut acceptor = Acceptor::recover(ballot(5), Sorted::new());
-        acceptor.cast(ballot(2), Slot(0), value("a"), Lsn(1), &mut Full::default());
-        acceptor.cast(ballot(2), Slot(0), value("b"), Lsn(2), &mut Full::default());
+        let mut acceptor = Acceptor::recover(ballot(5), SortedDeque::new());
+        acceptor.store_accept(
+            ballot(2),
+            Slot(0),
+            value("a"),
+            Lsn(1),
+            &mut FullProbe::default(),
+        );
+        acceptor.store_accept(
+            ballot(2),
+            Slot(0),
+            value("b"),
+            Lsn(2),
+            &mut FullProbe::default(),
+        );
     }
 }

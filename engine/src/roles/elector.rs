@@ -13,18 +13,18 @@ use std::fmt::{self, Display, Formatter};
 use crate::bugs::Bug;
 use crate::contract;
 use crate::contract::OrNothing;
-use crate::dice::Dice;
+use crate::dice::TimeoutRng;
 use crate::ids::{Ballot, NodeId, NodeSet};
 use crate::probe::Probe;
 use crate::quorum::Quorum;
 use crate::time::{Mono, Span};
 
 /// The most times that the maximum election timeout is doubled after failed campaigns.
-const BACKOFF_MAX: u32 = 3;
+const MAX_BACKOFF_DOUBLINGS: u32 = 3;
 
 /// The election state of a replica.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Stand {
+pub enum ElectionState {
     /// A follower, with or without a known leader.
     Following,
     /// A pre-vote is in progress.
@@ -40,7 +40,7 @@ pub enum Stand {
     Leading(Ballot),
 }
 
-impl Display for Stand {
+impl Display for ElectionState {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Following => f.write_str("follows"),
@@ -53,7 +53,7 @@ impl Display for Stand {
 
 /// The action that the replica must take when the election timer expires.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Urge {
+pub enum ElectionAction {
     /// Start a pre-vote: ask all peers whether they would promise this ballot.
     Canvass(Ballot),
     /// Step down, because no quorum replies to this leader.
@@ -65,14 +65,14 @@ pub enum Urge {
 pub struct Elector {
     me: NodeId,
     timeout: (Span, Span),
-    stand: Stand,
+    stand: ElectionState,
     /// The ballot of the current leader, which may be this replica.
     leader: Option<Ballot>,
     /// When a leader was last heard or a campaign last made progress. Startup counts too, so that a
     /// restarted replica does not disrupt a working leader.
     heard_at: Mono,
     /// When this replica last replied to a leader's heartbeat or promised a candidate.
-    spoke_at: Mono,
+    replied_at: Mono,
     /// When the election timer expires. A leader checks its quorum at this time.
     wake_at: Mono,
     /// When each peer last replied to this leader, indexed by replica.
@@ -81,32 +81,38 @@ pub struct Elector {
     failures: u32,
     /// The ballot of this replica's last campaign since startup.
     campaigned: Ballot,
-    dice: Dice,
+    rng: TimeoutRng,
 }
 
 impl Elector {
     /// Creates a follower without a leader. `timeout` is the minimum and maximum election timeout.
     #[must_use]
-    pub fn new(me: NodeId, nodes: u8, timeout: (Span, Span), now: Mono, mut dice: Dice) -> Self {
+    pub fn new(
+        me: NodeId,
+        nodes: u8,
+        timeout: (Span, Span),
+        now: Mono,
+        mut dice: TimeoutRng,
+    ) -> Self {
         let wake_at = now + dice.between(timeout.0, timeout.1);
         Self {
             me,
             timeout,
-            stand: Stand::Following,
+            stand: ElectionState::Following,
             leader: None,
             heard_at: now,
-            spoke_at: now,
+            replied_at: now,
             wake_at,
             answered_at: vec![Mono(0); usize::from(nodes)],
             failures: 0,
             campaigned: Ballot::ZERO,
-            dice,
+            rng: dice,
         }
     }
 
     /// The election state.
     #[must_use]
-    pub const fn stand(&self) -> Stand {
+    pub const fn state(&self) -> ElectionState {
         self.stand
     }
 
@@ -114,7 +120,7 @@ impl Elector {
     #[must_use]
     pub const fn leads(&self) -> Option<Ballot> {
         match self.stand {
-            Stand::Leading(ballot) => Some(ballot),
+            ElectionState::Leading(ballot) => Some(ballot),
             _ => None,
         }
     }
@@ -152,16 +158,16 @@ impl Elector {
         );
         self.leader = Some(ballot);
         self.heard_at = now;
-        self.calm_down(probe);
-        self.stand = Stand::Following;
-        self.rest(now, probe);
+        self.reset_backoff(probe);
+        self.stand = ElectionState::Following;
+        self.restart_timer(now, probe);
     }
 
     /// Handles the resignation of the leader of `ballot`. A follower of that ballot treats the
     /// minimum election timeout as elapsed. It still waits for the random part, so that the
     /// followers do not all campaign at once.
     pub fn on_resign(&mut self, ballot: Ballot, now: Mono) {
-        if self.stand != Stand::Following || self.leader != Some(ballot) {
+        if self.stand != ElectionState::Following || self.leader != Some(ballot) {
             return;
         }
         let (low, high) = self.timeout;
@@ -169,7 +175,7 @@ impl Elector {
         self.heard_at = Mono(now.0.saturating_sub(low.0));
         self.wake_at = self
             .wake_at
-            .min(now + self.dice.between(Span(0), Span(high.0 - low.0)));
+            .min(now + self.rng.between(Span(0), Span(high.0 - low.0)));
     }
 
     /// Notes that `ballot` was promised to a peer, and restarts the election timer to give it time.
@@ -183,15 +189,15 @@ impl Elector {
                 OrNothing(self.leads())
             );
             self.leader = None;
-            (self.heard_at, self.spoke_at) = (now, now);
-            self.stand = Stand::Following;
-            self.rest(now, probe);
+            (self.heard_at, self.replied_at) = (now, now);
+            self.stand = ElectionState::Following;
+            self.restart_timer(now, probe);
         }
     }
 
     /// Notes that this replica has sent its leader a heartbeat reply.
-    pub const fn speak(&mut self, now: Mono) {
-        self.spoke_at = now;
+    pub const fn on_reply_sent(&mut self, now: Mono) {
+        self.replied_at = now;
     }
 
     /// Whether this replica has not replied to its leader for half of the minimum election timeout.
@@ -199,12 +205,12 @@ impl Elector {
     /// message within that timeout.
     #[must_use]
     pub fn is_silent(&self, now: Mono) -> bool {
-        (now - self.spoke_at).0 > self.timeout.0.0 / 2
+        (now - self.replied_at).0 > self.timeout.0.0 / 2
     }
 
     /// Whether to grant a pre-vote for `ballot`: no leader was heard within the minimum election
     /// timeout, and `ballot` is above `promised`.
-    pub fn grants<P: Probe>(
+    pub fn grants_pre_vote<P: Probe>(
         &mut self,
         ballot: Ballot,
         promised: Ballot,
@@ -217,8 +223,8 @@ impl Elector {
     }
 
     /// Counts a granted pre-vote. Returns `true` for the grant that completes a quorum.
-    pub fn on_grant(&mut self, from: NodeId, ballot: Ballot, quorum: &Quorum) -> bool {
-        let Stand::Canvassing {
+    pub fn on_pre_vote_granted(&mut self, from: NodeId, ballot: Ballot, quorum: &Quorum) -> bool {
+        let ElectionState::Canvassing {
             ballot: current,
             granted,
         } = &mut self.stand
@@ -247,21 +253,21 @@ impl Elector {
             self.campaigned
         );
         self.campaigned = ballot;
-        self.stand = Stand::Campaigning(ballot);
+        self.stand = ElectionState::Campaigning(ballot);
         self.leader = None;
         self.heard_at = now;
         self.failures = self.failures.saturating_add(1);
-        self.rest(now, probe);
+        self.restart_timer(now, probe);
     }
 
     /// Restarts a candidate's election timer because phase 1 made progress. If the candidate `lags`
     /// and is only catching up, it does not start to refuse the pre-votes of other replicas.
     pub fn on_progress<P: Probe>(&mut self, now: Mono, lags: bool, probe: &mut P) {
-        if matches!(self.stand, Stand::Campaigning(_)) {
+        if matches!(self.stand, ElectionState::Campaigning(_)) {
             if !lags {
                 self.heard_at = now;
             }
-            self.rest(now, probe);
+            self.restart_timer(now, probe);
         }
     }
 
@@ -270,24 +276,27 @@ impl Elector {
         contract!(
             probe,
             LeadsAfterItsCampaign,
-            self.stand == Stand::Campaigning(ballot),
+            self.stand == ElectionState::Campaigning(ballot),
             "the replica becomes leader at ballot {ballot} while it {}, without a campaign at \
              that ballot",
             self.stand
         );
         // The first replies may take as long as the promises did.
-        let took = self.campaigns_for(now).unwrap_or_default();
-        let longest = Span(self.timeout.1.0 << BACKOFF_MAX);
-        self.stand = Stand::Leading(ballot);
+        let took = self.time_since_progress(now).unwrap_or_default();
+        let longest = Span(self.timeout.1.0 << MAX_BACKOFF_DOUBLINGS);
+        self.stand = ElectionState::Leading(ballot);
         self.leader = Some(ballot);
-        self.calm_down(probe);
+        self.reset_backoff(probe);
         self.answered_at.fill(now);
         self.wake_at = now + Span(self.timeout.1.0 + took.0).min(longest);
     }
 
     /// Turns a leader or candidate into a follower.
     pub fn step_down<P: Probe>(&mut self, now: Mono, probe: &mut P) {
-        let was_active = matches!(self.stand, Stand::Campaigning(_) | Stand::Leading(_));
+        let was_active = matches!(
+            self.stand,
+            ElectionState::Campaigning(_) | ElectionState::Leading(_)
+        );
         contract!(
             probe,
             OnlyLeaderOrCandidateStepsDown,
@@ -295,13 +304,13 @@ impl Elector {
             "the replica steps down while it {}, although it is neither leader nor candidate",
             self.stand
         );
-        self.stand = Stand::Following;
+        self.stand = ElectionState::Following;
         self.leader = None;
-        self.rest(now, probe);
+        self.restart_timer(now, probe);
     }
 
     /// Notes that a peer has replied to this leader.
-    pub fn on_answer(&mut self, from: NodeId, now: Mono) {
+    pub fn on_peer_reply(&mut self, from: NodeId, now: Mono) {
         if let Some(at) = self.answered_at.get_mut(usize::from(from.0)) {
             *at = now;
         }
@@ -309,8 +318,8 @@ impl Elector {
 
     /// The time since phase 1 started or last made progress, if this replica is a candidate.
     #[must_use]
-    pub fn campaigns_for(&self, now: Mono) -> Option<Span> {
-        matches!(self.stand, Stand::Campaigning(_)).then(|| now - self.heard_at)
+    pub fn time_since_progress(&self, now: Mono) -> Option<Span> {
+        matches!(self.stand, ElectionState::Campaigning(_)).then(|| now - self.heard_at)
     }
 
     /// Runs the election timer if it has expired. `next` is a ballot of this replica above all
@@ -323,18 +332,18 @@ impl Elector {
         waits: bool,
         quorum: &Quorum,
         probe: &mut P,
-    ) -> Option<Urge> {
+    ) -> Option<ElectionAction> {
         if now < self.wake_at {
             return None;
         }
         if self.leads().is_some() {
             self.wake_at = now + self.timeout.0;
-            let alone = !quorum.is_reached(self.answering(now, self.timeout.1));
+            let alone = !quorum.is_reached(self.recent_repliers(now, self.timeout.1));
             let alone = probe.flip(Bug::NoQuorumCheckPartialPartition, alone, false);
-            return alone.then_some(Urge::StepDown);
+            return alone.then_some(ElectionAction::StepDown);
         }
         if waits || self.bug_phase1_reply_lost_no_retry(probe) {
-            self.rest(now, probe);
+            self.restart_timer(now, probe);
             return None;
         }
         let granted = NodeSet::from_iter([self.me]);
@@ -346,34 +355,34 @@ impl Elector {
             OrNothing(self.leader)
         );
         self.leader = None;
-        self.stand = Stand::Canvassing {
+        self.stand = ElectionState::Canvassing {
             ballot: next,
             granted,
         };
-        self.rest(now, probe);
-        Some(Urge::Canvass(next))
+        self.restart_timer(now, probe);
+        Some(ElectionAction::Canvass(next))
     }
 
     /// The replicas that replied to this leader within the last `within`, and the leader itself.
-    fn answering(&self, now: Mono, within: Span) -> NodeSet {
+    fn recent_repliers(&self, now: Mono, within: Span) -> NodeSet {
         let answers = self.answered_at.iter().zip((0..).map(NodeId));
         let fresh = answers.filter(|(at, node)| *node == self.me || now - **at < within);
         fresh.map(|(_, node)| node).collect()
     }
 
     /// Resets the election backoff, because a leader exists.
-    fn calm_down<P: Probe>(&mut self, probe: &mut P) {
+    fn reset_backoff<P: Probe>(&mut self, probe: &mut P) {
         if !self.bug_backoff_never_resets(probe) {
             self.failures = 0;
         }
     }
 
     /// Restarts the election timer with a random timeout.
-    fn rest<P: Probe>(&mut self, now: Mono, probe: &mut P) {
+    fn restart_timer<P: Probe>(&mut self, now: Mono, probe: &mut P) {
         let (low, high) = self.timeout;
-        let doublings = self.failures.min(BACKOFF_MAX);
+        let doublings = self.failures.min(MAX_BACKOFF_DOUBLINGS);
         let doublings = self.bug_backoff_is_uncapped(doublings, probe);
-        let timeout = self.dice.between(low, Span(high.0 << doublings));
+        let timeout = self.rng.between(low, Span(high.0 << doublings));
         let timeout = self.bug_dueling_fixed_timeout(timeout, probe);
         self.wake_at = now + timeout;
     }
@@ -382,13 +391,13 @@ impl Elector {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::probe::Full;
+    use crate::probe::FullProbe;
 
     const LOW: Span = Span(100);
     const HIGH: Span = Span(200);
 
     fn elector() -> Elector {
-        Elector::new(NodeId(0), 3, (LOW, HIGH), Mono(0), Dice::new([1; 32]))
+        Elector::new(NodeId(0), 3, (LOW, HIGH), Mono(0), TimeoutRng::new([1; 32]))
     }
 
     fn three() -> Quorum {
@@ -406,10 +415,10 @@ mod tests {
     fn follower_grants_a_pre_vote_only_after_its_leader_is_silent() {
         let mut elector = elector();
         elector.on_leader(ballot(1, 1), Mono(500), &mut ());
-        assert!(!elector.grants(ballot(2, 2), ballot(1, 1), Mono(599), &mut ()));
-        assert!(elector.grants(ballot(2, 2), ballot(1, 1), Mono(600), &mut ()));
+        assert!(!elector.grants_pre_vote(ballot(2, 2), ballot(1, 1), Mono(599), &mut ()));
+        assert!(elector.grants_pre_vote(ballot(2, 2), ballot(1, 1), Mono(600), &mut ()));
         assert!(
-            !elector.grants(ballot(1, 1), ballot(1, 1), Mono(600), &mut ()),
+            !elector.grants_pre_vote(ballot(1, 1), ballot(1, 1), Mono(600), &mut ()),
             "the ballot must be above the promise"
         );
     }
@@ -428,7 +437,7 @@ mod tests {
         elector.on_resign(ballot(2, 1), Mono(510));
         assert_eq!(elector.leader(), None);
         assert!(elector.deadline() <= Mono(510) + Span(HIGH.0 - LOW.0));
-        assert!(elector.grants(ballot(3, 2), ballot(2, 1), Mono(510), &mut ()));
+        assert!(elector.grants_pre_vote(ballot(3, 2), ballot(2, 1), Mono(510), &mut ()));
         let soon = elector.deadline();
         elector.on_resign(ballot(2, 1), Mono(520));
         assert_eq!(elector.deadline(), soon, "a duplicate has no effect");
@@ -440,16 +449,16 @@ mod tests {
         let next = ballot(1, 0);
         assert_eq!(
             elector.on_deadline(Mono(200), next, false, &three(), &mut ()),
-            Some(Urge::Canvass(next))
+            Some(ElectionAction::Canvass(next))
         );
         assert!(
-            !elector.on_grant(NodeId(0), next, &three()),
+            !elector.on_pre_vote_granted(NodeId(0), next, &three()),
             "the replica's own grant is already counted"
         );
-        assert!(!elector.on_grant(NodeId(1), ballot(7, 0), &three()));
-        assert!(elector.on_grant(NodeId(1), next, &three()));
+        assert!(!elector.on_pre_vote_granted(NodeId(1), ballot(7, 0), &three()));
+        assert!(elector.on_pre_vote_granted(NodeId(1), next, &three()));
         assert!(
-            !elector.on_grant(NodeId(2), next, &three()),
+            !elector.on_pre_vote_granted(NodeId(2), next, &three()),
             "the campaign begins once"
         );
     }
@@ -458,14 +467,14 @@ mod tests {
     fn a_leader_without_a_quorum_steps_down() {
         let mut elector = elector();
         elector.lead(ballot(1, 0), Mono(1000), &mut ());
-        elector.on_answer(NodeId(2), Mono(1100));
+        elector.on_peer_reply(NodeId(2), Mono(1100));
         assert_eq!(
             elector.on_deadline(Mono(1200), ballot(2, 0), false, &three(), &mut ()),
             None
         );
         assert_eq!(
             elector.on_deadline(Mono(1300), ballot(2, 0), false, &three(), &mut ()),
-            Some(Urge::StepDown)
+            Some(ElectionAction::StepDown)
         );
     }
 
@@ -478,15 +487,18 @@ mod tests {
         elector.step_down(Mono(1501), &mut ());
         elector.campaign(ballot(2, 0), Mono(2000), &mut ());
         elector.lead(ballot(2, 0), Mono(9000), &mut ());
-        assert_eq!(elector.deadline(), Mono(9000 + (HIGH.0 << BACKOFF_MAX)));
+        assert_eq!(
+            elector.deadline(),
+            Mono(9000 + (HIGH.0 << MAX_BACKOFF_DOUBLINGS))
+        );
     }
 
     #[test]
     fn candidate_that_promises_a_peer_becomes_a_follower() {
         let mut elector = elector();
-        elector.campaign(ballot(1, 0), Mono(0), &mut Full::default());
-        elector.on_promise(ballot(1, 1), Mono(500), &mut Full::default());
-        assert_eq!(elector.stand(), Stand::Following);
+        elector.campaign(ballot(1, 0), Mono(0), &mut FullProbe::default());
+        elector.on_promise(ballot(1, 1), Mono(500), &mut FullProbe::default());
+        assert_eq!(elector.state(), ElectionState::Following);
         assert_eq!(elector.leader(), None, "no leader is elected yet");
         assert!(elector.deadline() >= Mono(500) + LOW);
     }
@@ -510,7 +522,7 @@ mod tests {
         let longest = |elector: &mut Elector| {
             (0..100)
                 .map(|_| {
-                    elector.rest(Mono(0), &mut ());
+                    elector.restart_timer(Mono(0), &mut ());
                     elector.deadline().0
                 })
                 .max()
@@ -519,7 +531,7 @@ mod tests {
         (0..9).for_each(|round| elector.campaign(ballot(round, 0), Mono(0), &mut ()));
         let waits = longest(&mut elector);
         assert!(
-            waits > Some(HIGH.0 * 4) && waits <= Some(HIGH.0 << BACKOFF_MAX),
+            waits > Some(HIGH.0 * 4) && waits <= Some(HIGH.0 << MAX_BACKOFF_DOUBLINGS),
             "{waits:?}"
         );
         elector.on_leader(ballot(10, 1), Mono(0), &mut ());
@@ -529,7 +541,7 @@ mod tests {
     #[test]
     #[should_panic(expected = "contract FollowedLeaderIsAPeer")]
     fn following_ones_own_ballot_fails_an_assertion() {
-        elector().on_leader(ballot(1, 0), Mono(0), &mut Full::default());
+        elector().on_leader(ballot(1, 0), Mono(0), &mut FullProbe::default());
     }
 
     #[test]
@@ -537,13 +549,13 @@ mod tests {
     fn promising_a_peer_while_leading_fails_an_assertion() {
         let mut elector = elector();
         elector.lead(ballot(1, 0), Mono(0), &mut ());
-        elector.on_promise(ballot(2, 1), Mono(0), &mut Full::default());
+        elector.on_promise(ballot(2, 1), Mono(0), &mut FullProbe::default());
     }
 
     #[test]
     #[should_panic(expected = "contract CampaignsAtItsOwnBallot")]
     fn campaign_at_a_peers_ballot_fails_an_assertion() {
-        elector().campaign(ballot(1, 1), Mono(0), &mut Full::default());
+        elector().campaign(ballot(1, 1), Mono(0), &mut FullProbe::default());
     }
 
     #[test]
@@ -551,33 +563,33 @@ mod tests {
     fn reusing_a_ballot_fails_an_assertion() {
         let mut elector = elector();
         for _ in 0..2 {
-            elector.campaign(ballot(1, 0), Mono(0), &mut Full::default());
+            elector.campaign(ballot(1, 0), Mono(0), &mut FullProbe::default());
         }
     }
 
     #[test]
     #[should_panic(expected = "contract LeadsAfterItsCampaign")]
     fn leading_without_a_campaign_fails_an_assertion() {
-        elector().lead(ballot(1, 0), Mono(0), &mut Full::default());
+        elector().lead(ballot(1, 0), Mono(0), &mut FullProbe::default());
     }
 
     #[test]
     #[should_panic(expected = "contract OnlyLeaderOrCandidateStepsDown")]
     fn stepping_down_as_a_follower_fails_an_assertion() {
-        elector().step_down(Mono(0), &mut Full::default());
+        elector().step_down(Mono(0), &mut FullProbe::default());
     }
 
     #[test]
     #[should_panic(expected = "contract PreVoteBallotIsAboveLeader")]
     fn pre_vote_below_the_leaders_ballot_fails_an_assertion() {
         let mut elector = elector();
-        elector.on_leader(ballot(5, 1), Mono(0), &mut Full::default());
+        elector.on_leader(ballot(5, 1), Mono(0), &mut FullProbe::default());
         elector.on_deadline(
             elector.deadline(),
             ballot(5, 0),
             false,
             &three(),
-            &mut Full::default(),
+            &mut FullProbe::default(),
         );
     }
 }

@@ -21,32 +21,32 @@ use crate::command::Command;
 use crate::contract;
 use crate::fact::Fact;
 use crate::hash::Table;
-use crate::ids::{Origin, Place, Sequence, SessionId, Slot};
+use crate::ids::{CommandPosition, Origin, Sequence, SessionId, Slot};
 use crate::message::Outcome;
 use crate::probe::Probe;
-use crate::sorted::Sorted;
+use crate::sorted::SortedDeque;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
-use idle::Idle;
+use idle::SessionLru;
 use injected::{
     ExecutorBugState, bug_dedup_in_leader_memory, bug_no_dedup_at_apply,
     bug_unknown_session_is_gone,
 };
-use kept::{Kept, Last};
+use kept::{CachedResult, LastResult};
 
 /// The most unacknowledged replies that a session caches. A further request is not executed, and
 /// gets `SessionGone`.
-const PIPELINE_MAX: usize = 256;
+const MAX_CACHED_REPLIES: usize = 256;
 /// The same limit in bytes of cached results. The last result may exceed it.
-const RESULTS_MAX: usize = 1 << 24;
+const MAX_CACHED_BYTES: usize = 1 << 24;
 
 /// Replaces the digest `before` with `after` in a sum of digests.
-const fn exchange(sum: &mut u64, before: u64, after: u64) {
+const fn replace_digest(sum: &mut u64, before: u64, after: u64) {
     *sum = sum.wrapping_sub(before).wrapping_add(after);
 }
 
 /// Identifies a registration: the replica and connection that received it, and the client's nonce.
-type Asked = (Origin, u64);
+type Registration = (Origin, u64);
 
 /// The fields of a [`Command::Apply`].
 #[derive(Clone, Copy)]
@@ -61,27 +61,27 @@ struct SessionRequest<'a> {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Session {
     /// The registration that opened the session, until the session's first command.
-    asked: Option<Asked>,
+    registration: Option<Registration>,
     /// The slot of the latest command. The session with the lowest is evicted first.
-    active: Slot,
+    last_used: Slot,
     /// The client has acknowledged the replies below this sequence number, so they have been
     /// dropped.
     answered_below: Sequence,
     /// The cached replies, which the client may ask for again. Usually there is only a single
     /// reply.
-    replies: Sorted<Sequence, Answer>,
+    replies: SortedDeque<Sequence, CachedReply>,
     /// The total bytes of the cached results.
     bytes: usize,
 }
 
 /// A cached reply.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct Answer {
-    place: Place,
-    result: Kept,
+struct CachedReply {
+    place: CommandPosition,
+    result: CachedResult,
 }
 
-impl Answer {
+impl CachedReply {
     fn outcome(&self) -> Outcome {
         Outcome::Done {
             place: self.place,
@@ -90,27 +90,27 @@ impl Answer {
     }
 
     /// Makes this reply the outcome of the current command, which is a duplicate.
-    fn repeat(&self, last: &mut Last) -> Ending {
+    fn repeat(&self, last: &mut LastResult) -> CommandOutcome {
         last.result.clone_from(&self.result);
-        Ending::Done(self.place)
+        CommandOutcome::Done(self.place)
     }
 }
 
 impl Session {
     /// The cached reply of request `sequence`.
-    fn reply<P: Probe>(&self, sequence: Sequence, probe: &mut P) -> Option<&Answer> {
+    fn reply<P: Probe>(&self, sequence: Sequence, probe: &mut P) -> Option<&CachedReply> {
         let own = self.replies.get(sequence)?;
         Some(self.bug_cached_reply_of_wrong_seq(own, probe))
     }
 
     /// Whether the cached reply of request `sequence` has this place and result.
-    fn gave(&self, sequence: Sequence, place: Place, result: &Kept) -> bool {
+    fn has_reply(&self, sequence: Sequence, place: CommandPosition, result: &CachedResult) -> bool {
         let kept = self.replies.get(sequence);
         kept.is_some_and(|own| own.place == place && own.result == *result)
     }
 
     /// Caches a reply, and returns the reply that it replaces.
-    fn keep(&mut self, sequence: Sequence, answer: Answer) -> Option<Answer> {
+    fn cache_reply(&mut self, sequence: Sequence, answer: CachedReply) -> Option<CachedReply> {
         self.bytes += answer.result.len();
         let old = self.replies.insert(sequence, answer);
         self.bytes -= old.as_ref().map_or(0, |old| old.result.len());
@@ -118,7 +118,7 @@ impl Session {
     }
 
     /// Drops the replies below `sequence`, which the client has acknowledged.
-    fn forget_below(&mut self, sequence: Sequence) {
+    fn drop_replies_below(&mut self, sequence: Sequence) {
         while self
             .replies
             .first()
@@ -130,14 +130,14 @@ impl Session {
     }
 
     /// Recomputes the total bytes of the cached results.
-    fn weighs(&self) -> usize {
+    fn count_bytes(&self) -> usize {
         let kept = self.replies.iter().map(|(_, answer)| answer.result.len());
         kept.sum()
     }
 
     fn digest(&self, id: SessionId) -> u64 {
-        let word = id.0 ^ self.active.0.rotate_left(32) ^ self.answered_below.0.rotate_left(48);
-        let waits = u64::from(self.asked.is_some()) << 32;
+        let word = id.0 ^ self.last_used.0.rotate_left(32) ^ self.answered_below.0.rotate_left(48);
+        let waits = u64::from(self.registration.is_some()) << 32;
         word.wrapping_add(self.replies.len() as u64 | waits)
             .wrapping_mul(0x9e37_79b9_7f4a_7c15)
     }
@@ -146,11 +146,11 @@ impl Session {
 /// The outcome of a command without its result bytes, which only the replica that replies needs.
 /// [`Executor::outcome`] adds them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Ending {
+pub enum CommandOutcome {
     /// The registration opened this session, or had already opened it.
     Registered(SessionId),
     /// The request was executed at this place, now or earlier.
-    Done(Place),
+    Done(CommandPosition),
     /// The request was not executed now: its session is closed or full, or its reply was
     /// acknowledged.
     Gone,
@@ -161,16 +161,16 @@ pub enum Ending {
 pub struct Executor<M> {
     machine: M,
     sessions: Table<SessionId, Session>,
-    idle: Idle,
+    lru: SessionLru,
     /// The sessions without a command yet, by registration. A repeated registration gets the same
     /// session.
-    unused: BTreeMap<Asked, SessionId>,
+    unused: BTreeMap<Registration, SessionId>,
     sessions_max: usize,
     /// The wrapping sum of the sessions' digests.
-    sum: u64,
+    session_digest_sum: u64,
     applied_below: Slot,
     scratch: Vec<u8>,
-    last: Last,
+    last: LastResult,
     injected: ExecutorBugState,
 }
 
@@ -181,13 +181,13 @@ impl<M: StateMachine> Executor<M> {
         Self {
             machine,
             sessions: Table::default(),
-            idle: Idle::default(),
+            lru: SessionLru::default(),
             unused: BTreeMap::new(),
             sessions_max,
-            sum: 0,
+            session_digest_sum: 0,
             applied_below: Slot(0),
             scratch: Vec::new(),
-            last: Last::default(),
+            last: LastResult::default(),
             injected: ExecutorBugState::new(salt),
         }
     }
@@ -199,7 +199,7 @@ impl<M: StateMachine> Executor<M> {
     }
 
     /// Starts to apply `slot`, which must be the applied index.
-    pub fn enter<P: Probe>(&mut self, slot: Slot, now: Mono, probe: &mut P) {
+    pub fn begin_slot<P: Probe>(&mut self, slot: Slot, now: Mono, probe: &mut P) {
         contract!(
             probe,
             AppliedPrefixIsContiguous,
@@ -211,8 +211,13 @@ impl<M: StateMachine> Executor<M> {
         self.injected.bug_note_time(now);
     }
 
-    /// Applies a command of the slot that was last passed to [`enter`](Self::enter).
-    pub fn apply<P: Probe>(&mut self, place: Place, command: Command<'_>, probe: &mut P) -> Ending {
+    /// Applies a command of the slot that was last passed to [`begin_slot`](Self::begin_slot).
+    pub fn apply<P: Probe>(
+        &mut self,
+        place: CommandPosition,
+        command: Command<'_>,
+        probe: &mut P,
+    ) -> CommandOutcome {
         let entered = self.applied_below;
         contract!(
             probe,
@@ -223,7 +228,7 @@ impl<M: StateMachine> Executor<M> {
         );
         match command {
             Command::Register { nonce, origin } => {
-                Ending::Registered(self.register((origin, nonce), place, probe))
+                CommandOutcome::Registered(self.register((origin, nonce), place, probe))
             }
             Command::Apply {
                 session,
@@ -238,28 +243,28 @@ impl<M: StateMachine> Executor<M> {
                     operation,
                 };
                 self.bug_session_expiry_by_local_clock(session, probe);
-                self.apply_numbered(place, request, probe)
+                self.apply_in_session(place, request, probe)
             }
         }
     }
 
     /// Builds the client's reply to the command that was just applied with the outcome `ended`.
     #[must_use]
-    pub fn outcome(&mut self, ended: Ending) -> Outcome {
+    pub fn outcome(&mut self, ended: CommandOutcome) -> Outcome {
         match ended {
-            Ending::Registered(session) => Outcome::Registered(session),
-            Ending::Done(place) => Outcome::Done {
+            CommandOutcome::Registered(session) => Outcome::Registered(session),
+            CommandOutcome::Done(place) => Outcome::Done {
                 place,
-                result: self.last.tell(),
+                result: self.last.reply_bytes(),
             },
-            Ending::Gone => Outcome::SessionGone,
+            CommandOutcome::Gone => Outcome::SessionGone,
         }
     }
 
     /// Returns the reply to a request that was already executed or acknowledged, or `None` if the
     /// request has to be proposed. `led_from`, the leader's first new slot, matters only to an
     /// injected bug.
-    pub fn answered<P: Probe>(
+    pub fn cached_outcome<P: Probe>(
         &self,
         session: SessionId,
         sequence: Sequence,
@@ -283,7 +288,7 @@ impl<M: StateMachine> Executor<M> {
         contract!(
             probe,
             CachedReplyMatchesRequest,
-            known.gave(sequence, answer.place, &answer.result),
+            known.has_reply(sequence, answer.place, &answer.result),
             "request {} of session {} is answered with the cached reply of another request, from \
              slot {slot}",
             sequence.0,
@@ -295,7 +300,7 @@ impl<M: StateMachine> Executor<M> {
 
     /// Whether `session` is open as of the applied index.
     #[must_use]
-    pub fn knows(&self, session: SessionId) -> bool {
+    pub fn has_session(&self, session: SessionId) -> bool {
         self.sessions.contains_key(&session)
     }
 
@@ -304,9 +309,9 @@ impl<M: StateMachine> Executor<M> {
     /// applied index if it is yet to be opened. The `busy` sessions have a command pending, so they
     /// will not be idle by then.
     #[must_use]
-    pub fn closes_unused(
+    pub fn would_evict_unused(
         &mut self,
-        asked: Asked,
+        asked: Registration,
         ahead: usize,
         busy: impl FnOnce() -> BTreeSet<SessionId>,
     ) -> Option<Slot> {
@@ -316,14 +321,14 @@ impl<M: StateMachine> Executor<M> {
         }
         let before = after - self.sessions_max;
         let (sessions, busy) = (&self.sessions, busy());
-        let idle = self.idle.order(|id| active(sessions, id));
+        let idle = self.lru.order(|id| last_used(sessions, id));
         let Some(closed) = idle.filter(|id| !busy.contains(id)).nth(before) else {
             // Only busy sessions are left, so a session that is yet to be opened may be evicted
             // first.
             return (ahead > 0).then_some(self.applied_below);
         };
         let closed = sessions.get(&closed)?;
-        closed.asked.map(|_| closed.active)
+        closed.registration.map(|_| closed.last_used)
     }
 
     /// Runs a read-only operation on the applied state.
@@ -336,12 +341,17 @@ impl<M: StateMachine> Executor<M> {
     /// A digest of the replicated state: the state machine and the sessions.
     #[must_use]
     pub fn digest(&self) -> u64 {
-        self.machine.digest() ^ self.sum
+        self.machine.digest() ^ self.session_digest_sum
     }
 
     /// Opens a session, unless the same registration already has an unused session. A retry after a
     /// lost reply therefore evicts no other session.
-    fn register<P: Probe>(&mut self, asked: Asked, place: Place, probe: &mut P) -> SessionId {
+    fn register<P: Probe>(
+        &mut self,
+        asked: Registration,
+        place: CommandPosition,
+        probe: &mut P,
+    ) -> SessionId {
         if let Some(waiting) = self.unused.get(&asked) {
             contract!(
                 probe,
@@ -359,14 +369,20 @@ impl<M: StateMachine> Executor<M> {
     }
 
     /// Opens a session. At the limit, first evicts the least recently used session.
-    fn open<P: Probe>(&mut self, id: SessionId, asked: Option<Asked>, place: Place, probe: &mut P) {
+    fn open<P: Probe>(
+        &mut self,
+        id: SessionId,
+        asked: Option<Registration>,
+        place: CommandPosition,
+        probe: &mut P,
+    ) {
         if self.sessions.len() >= self.sessions_max {
-            let victim = self.idle.longest(|id| active(&self.sessions, id));
+            let victim = self.lru.least_recent(|id| last_used(&self.sessions, id));
             let victim = self.bug_oldest_session_evicted(victim, probe);
             let victim = self.bug_eviction_order_nondeterministic(victim, probe);
             if let Some(victim) = victim {
                 // Ties are broken by id, so that every replica evicts the same session.
-                let rank = |id| (self.sessions.get(id).map(|session| session.active), *id);
+                let rank = |id| (self.sessions.get(id).map(|session| session.last_used), *id);
                 contract!(
                     probe,
                     LeastRecentSessionIsEvicted,
@@ -385,13 +401,13 @@ impl<M: StateMachine> Executor<M> {
             id.0
         );
         let fresh = Session {
-            asked,
-            active: place.slot,
+            registration: asked,
+            last_used: place.slot,
             answered_below: Sequence(0),
-            replies: Sorted::new(),
+            replies: SortedDeque::new(),
             bytes: 0,
         };
-        self.sum = self.sum.wrapping_add(fresh.digest(id));
+        self.session_digest_sum = self.session_digest_sum.wrapping_add(fresh.digest(id));
         let old = self.sessions.insert(id, fresh);
         self.touch(place.slot, id);
         let (open, most) = (self.sessions.len(), self.sessions_max);
@@ -412,24 +428,28 @@ impl<M: StateMachine> Executor<M> {
 
     fn touch(&mut self, slot: Slot, id: SessionId) {
         let sessions = &self.sessions;
-        let active = |id| active(sessions, id);
-        self.idle.touch(slot, id, sessions.len(), active);
+        let active = |id| last_used(sessions, id);
+        self.lru.touch(slot, id, sessions.len(), active);
     }
 
     fn close(&mut self, session: SessionId) {
         if let Some(removed) = self.sessions.remove(&session) {
-            self.sum = self.sum.wrapping_sub(removed.digest(session));
-            removed.asked.and_then(|asked| self.unused.remove(&asked));
+            self.session_digest_sum = self
+                .session_digest_sum
+                .wrapping_sub(removed.digest(session));
+            removed
+                .registration
+                .and_then(|asked| self.unused.remove(&asked));
         }
     }
 
     /// Executes a request in its session, unless it is a duplicate or the session cannot take it.
-    fn apply_numbered<P: Probe>(
+    fn apply_in_session<P: Probe>(
         &mut self,
-        place: Place,
+        place: CommandPosition,
         request: SessionRequest<'_>,
         probe: &mut P,
-    ) -> Ending {
+    ) -> CommandOutcome {
         let SessionRequest {
             session,
             sequence,
@@ -437,13 +457,13 @@ impl<M: StateMachine> Executor<M> {
             operation,
         } = request;
         let Some(open) = self.sessions.get_mut(&session) else {
-            return self.bug_evicted_session_reopened(place, request, Ending::Gone, probe);
+            return self.bug_evicted_session_reopened(place, request, CommandOutcome::Gone, probe);
         };
         let before = open.digest(session);
-        if let Some(asked) = open.asked.take() {
+        if let Some(asked) = open.registration.take() {
             self.unused.remove(&asked);
         }
-        let last = std::mem::replace(&mut open.active, place.slot);
+        let last = std::mem::replace(&mut open.last_used, place.slot);
         let ended = 'answered: {
             let cached = open.reply(sequence, probe);
             let cached = open.bug_seq_skip_counts_as_dup(sequence, cached, probe);
@@ -453,26 +473,26 @@ impl<M: StateMachine> Executor<M> {
             }
             let forgotten = sequence < open.answered_below;
             if probe.flip(Bug::ForgottenRequestRunsAgain, forgotten, false) {
-                break 'answered Ending::Gone;
+                break 'answered CommandOutcome::Gone;
             }
             if answered_below > open.answered_below {
                 open.answered_below = answered_below;
                 let kept_from = open.bug_reply_forgotten_one_too_early(answered_below, probe);
-                open.forget_below(kept_from);
+                open.drop_replies_below(kept_from);
             }
             // Check the limits only now, after the acknowledged replies have been dropped.
-            if open.replies.len() >= PIPELINE_MAX || open.bytes >= RESULTS_MAX {
-                break 'answered Ending::Gone;
+            if open.replies.len() >= MAX_CACHED_REPLIES || open.bytes >= MAX_CACHED_BYTES {
+                break 'answered CommandOutcome::Gone;
             }
             self.scratch.clear();
             self.machine.apply(place, operation, &mut self.scratch);
-            let result = self.last.keep(&self.scratch);
+            let result = self.last.store(&self.scratch);
             probe.fact(|| Fact::Executed {
                 place,
                 session,
                 sequence,
             });
-            let old = open.keep(sequence, Answer { place, result });
+            let old = open.cache_reply(sequence, CachedReply { place, result });
             contract!(
                 probe,
                 ExecutedOnce,
@@ -481,13 +501,13 @@ impl<M: StateMachine> Executor<M> {
                 sequence.0,
                 session.0
             );
-            Ending::Done(place)
+            CommandOutcome::Done(place)
         };
-        if let Ending::Done(place) = ended {
+        if let CommandOutcome::Done(place) = ended {
             contract!(
                 probe,
                 AppliedReplyMatchesRequest,
-                open.gave(sequence, place, &self.last.result),
+                open.has_reply(sequence, place, &self.last.result),
                 "applying request {} of session {} returned the result of another request, from \
                  slot {}",
                 sequence.0,
@@ -498,13 +518,13 @@ impl<M: StateMachine> Executor<M> {
         contract!(
             probe,
             SessionByteCountIsExact,
-            open.weighs() == open.bytes,
+            open.count_bytes() == open.bytes,
             "session {} counts {} bytes of cached results, but holds {}",
             session.0,
             open.bytes,
-            open.weighs()
+            open.count_bytes()
         );
-        exchange(&mut self.sum, before, open.digest(session));
+        replace_digest(&mut self.session_digest_sum, before, open.digest(session));
         if last < place.slot {
             self.touch(place.slot, session);
         }
@@ -513,6 +533,6 @@ impl<M: StateMachine> Executor<M> {
 }
 
 /// The slot of the session's latest command, if the session is open.
-fn active(sessions: &Table<SessionId, Session>, id: SessionId) -> Option<Slot> {
-    sessions.get(&id).map(|session| session.active)
+fn last_used(sessions: &Table<SessionId, Session>, id: SessionId) -> Option<Slot> {
+    sessions.get(&id).map(|session| session.last_used)
 }

@@ -11,13 +11,13 @@ use crate::fact::Fact;
 use crate::ids::{Ballot, NodeId, NodeSet, Slot};
 use crate::probe::Probe;
 use crate::quorum::Quorum;
-use crate::sorted::Sorted;
+use crate::sorted::SortedDeque;
 use injected::TallyBugState;
 
 /// The replicas that have acknowledged a slot at the leader's ballot.
 #[derive(Clone, Copy, Hash, Debug, Default)]
 struct Tally {
-    voters: NodeSet,
+    acked_by: NodeSet,
     injected: TallyBugState,
 }
 
@@ -26,9 +26,9 @@ struct Tally {
 pub struct Learner {
     /// The ballot whose acknowledgements are counted.
     ballot: Ballot,
-    tallies: Sorted<Slot, Tally>,
+    tallies: SortedDeque<Slot, Tally>,
     /// The chosen values that are not released yet, usually because an earlier slot is undecided.
-    ahead: Sorted<Slot, Value>,
+    ahead: SortedDeque<Slot, Value>,
     /// The commit index: every earlier slot is chosen and released.
     chosen_below: Slot,
 }
@@ -39,8 +39,8 @@ impl Learner {
     pub const fn new(chosen_below: Slot) -> Self {
         Self {
             ballot: Ballot::ZERO,
-            tallies: Sorted::new(),
-            ahead: Sorted::new(),
+            tallies: SortedDeque::new(),
+            ahead: SortedDeque::new(),
             chosen_below,
         }
     }
@@ -89,12 +89,12 @@ impl Learner {
 
     /// The value of `slot`, if it is chosen but not released yet.
     #[must_use]
-    pub fn ahead(&self, slot: Slot) -> Option<&Value> {
+    pub fn unreleased(&self, slot: Slot) -> Option<&Value> {
         self.ahead.get(slot)
     }
 
     /// All chosen values that are not released yet, in slot order.
-    pub fn all_ahead(&self) -> impl Iterator<Item = (Slot, &Value)> {
+    pub fn all_unreleased(&self) -> impl Iterator<Item = (Slot, &Value)> {
         self.ahead.from(Slot(0))
     }
 
@@ -115,7 +115,7 @@ impl Learner {
     }
 
     /// Counts a durable accept of `voter`. Returns whether the undecided `slot` now has a quorum.
-    pub fn on_vote<P: Probe>(
+    pub fn on_ack<P: Probe>(
         &mut self,
         voter: NodeId,
         ballot: Ballot,
@@ -135,17 +135,17 @@ impl Learner {
             self.ballot
         );
         let tally = self.tallies.get_or_default(slot);
-        let is_new = tally.voters.insert(voter);
-        let chosen = quorum.is_reached(tally.voters);
+        let is_new = tally.acked_by.insert(voter);
+        let chosen = quorum.is_reached(tally.acked_by);
         let chosen = tally.bug_accept_ack_counted_twice(is_new, chosen, quorum, probe);
         let chosen = tally.bug_reply_before_quorum(chosen, quorum, probe);
         if chosen {
             contract!(
                 probe,
                 ChosenMeansQuorum,
-                quorum.is_reached(tally.voters),
+                quorum.is_reached(tally.acked_by),
                 "slot {slot} is committed with accepts from {} replicas, but a quorum is {}",
-                tally.voters.len(),
+                tally.acked_by.len(),
                 quorum.size()
             );
         }
@@ -154,10 +154,10 @@ impl Learner {
 
     /// The replicas that have acknowledged `slot` at the current ballot.
     #[must_use]
-    pub fn voters(&self, slot: Slot) -> NodeSet {
+    pub fn acked_by(&self, slot: Slot) -> NodeSet {
         self.tallies
             .get(slot)
-            .map_or(NodeSet::default(), |tally| tally.voters)
+            .map_or(NodeSet::default(), |tally| tally.acked_by)
     }
 
     /// The number of slots with acknowledgements that are being counted.
@@ -209,7 +209,7 @@ impl Learner {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::probe::Full;
+    use crate::probe::FullProbe;
 
     const BALLOT: Ballot = Ballot {
         round: 1,
@@ -226,20 +226,20 @@ mod tests {
 
     #[test]
     fn quorum_counts_replicas_not_messages() {
-        let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
+        let (mut learner, mut probe) = (Learner::new(Slot(0)), FullProbe::default());
         learner.lead(BALLOT, &mut probe);
-        assert!(!learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe));
-        assert!(!learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe));
+        assert!(!learner.on_ack(NodeId(1), BALLOT, Slot(0), &three(), &mut probe));
+        assert!(!learner.on_ack(NodeId(1), BALLOT, Slot(0), &three(), &mut probe));
         assert!(
-            !learner.on_vote(NodeId(2), Ballot::ZERO, Slot(0), &three(), &mut probe),
+            !learner.on_ack(NodeId(2), Ballot::ZERO, Slot(0), &three(), &mut probe),
             "an old ballot does not count"
         );
-        assert!(learner.on_vote(NodeId(2), BALLOT, Slot(0), &three(), &mut probe));
+        assert!(learner.on_ack(NodeId(2), BALLOT, Slot(0), &three(), &mut probe));
     }
 
     #[test]
     fn slots_are_released_in_order() {
-        let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
+        let (mut learner, mut probe) = (Learner::new(Slot(0)), FullProbe::default());
         learner.choose(Slot(1), value("b"), &mut probe);
         assert_eq!(learner.release(&mut probe), None);
         assert_eq!(
@@ -257,31 +257,31 @@ mod tests {
 
     #[test]
     fn new_ballot_discards_earlier_acknowledgements() {
-        let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
+        let (mut learner, mut probe) = (Learner::new(Slot(0)), FullProbe::default());
         learner.lead(BALLOT, &mut probe);
-        assert!(!learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe));
+        assert!(!learner.on_ack(NodeId(1), BALLOT, Slot(0), &three(), &mut probe));
         let next = BALLOT.next_for(NodeId(0));
         learner.lead(next, &mut probe);
-        assert!(!learner.on_vote(NodeId(2), next, Slot(0), &three(), &mut probe));
-        assert!(learner.on_vote(NodeId(1), next, Slot(0), &three(), &mut probe));
+        assert!(!learner.on_ack(NodeId(2), next, Slot(0), &three(), &mut probe));
+        assert!(learner.on_ack(NodeId(1), next, Slot(0), &three(), &mut probe));
     }
 
     #[test]
     fn acknowledgements_are_counted_until_the_slot_is_chosen() {
-        let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
+        let (mut learner, mut probe) = (Learner::new(Slot(0)), FullProbe::default());
         learner.lead(BALLOT, &mut probe);
-        learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe);
-        let voted: Vec<_> = learner.voters(Slot(0)).iter().collect();
+        learner.on_ack(NodeId(1), BALLOT, Slot(0), &three(), &mut probe);
+        let voted: Vec<_> = learner.acked_by(Slot(0)).iter().collect();
         assert_eq!(voted, [NodeId(1)], "only replica 1 has acknowledged");
-        assert!(learner.on_vote(NodeId(2), BALLOT, Slot(0), &three(), &mut probe));
+        assert!(learner.on_ack(NodeId(2), BALLOT, Slot(0), &three(), &mut probe));
         learner.choose(Slot(0), value("a"), &mut probe);
-        assert!(!learner.on_vote(NodeId(0), BALLOT, Slot(0), &three(), &mut probe));
+        assert!(!learner.on_ack(NodeId(0), BALLOT, Slot(0), &three(), &mut probe));
         assert_eq!(learner.tallied(), 0);
     }
 
     #[test]
     fn snapshot_over_a_gap_releases_the_later_slots() {
-        let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
+        let (mut learner, mut probe) = (Learner::new(Slot(0)), FullProbe::default());
         for slot in [1, 3, 5].map(Slot) {
             learner.choose(slot, value("a"), &mut probe);
         }
@@ -294,7 +294,7 @@ mod tests {
     #[test]
     #[should_panic(expected = "contract ChosenPrefixMonotonic")]
     fn falling_commit_index_fails_an_assertion() {
-        Learner::new(Slot(4)).resume(Slot(3), &mut Full::default());
+        Learner::new(Slot(4)).resume(Slot(3), &mut FullProbe::default());
     }
 
     #[test]
@@ -302,7 +302,7 @@ mod tests {
     fn counting_the_same_ballot_again_fails_an_assertion() {
         let mut learner = Learner::new(Slot(0));
         for _ in 0..2 {
-            learner.lead(BALLOT, &mut Full::default());
+            learner.lead(BALLOT, &mut FullProbe::default());
         }
     }
 
@@ -314,19 +314,19 @@ mod tests {
     fn counting_an_acknowledgement_twice_fails_an_assertion() {
         let (mut learner, mut probe) = (
             Learner::new(Slot(0)),
-            Full::new(Some(Bug::AcceptAckCountedTwice)),
+            FullProbe::new(Some(Bug::AcceptAckCountedTwice)),
         );
         learner.lead(BALLOT, &mut probe);
         for _ in 0..2 {
-            learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe);
+            learner.on_ack(NodeId(1), BALLOT, Slot(0), &three(), &mut probe);
         }
     }
 
     #[test]
     #[should_panic(expected = "contract ChosenAtOneBallot")]
     fn counting_an_acknowledgement_of_another_ballot_fails_an_assertion() {
-        let mut probe = Full::new(Some(Bug::AckBallotUnchecked));
-        Learner::new(Slot(0)).on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe);
+        let mut probe = FullProbe::new(Some(Bug::AckBallotUnchecked));
+        Learner::new(Slot(0)).on_ack(NodeId(1), BALLOT, Slot(0), &three(), &mut probe);
     }
 
     #[test]
@@ -334,7 +334,7 @@ mod tests {
     fn releasing_a_slot_twice_fails_an_assertion() {
         let mut learner = Learner::new(Slot(4));
         learner.ahead.insert(Slot(3), value("a"));
-        learner.release(&mut Full::default());
+        learner.release(&mut FullProbe::default());
     }
 
     #[test]
@@ -342,7 +342,7 @@ mod tests {
     fn choosing_a_slot_twice_fails_an_assertion() {
         let mut learner = Learner::new(Slot(0));
         for _ in 0..2 {
-            learner.choose(Slot(3), value("a"), &mut Full::default());
+            learner.choose(Slot(3), value("a"), &mut FullProbe::default());
         }
     }
 }

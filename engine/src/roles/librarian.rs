@@ -11,12 +11,12 @@ use crate::command::Value;
 use crate::contract;
 use crate::ids::{NodeId, Slot};
 use crate::probe::Probe;
-use crate::slots::Slots;
+use crate::slots::SlotVec;
 use crate::time::{Mono, Span};
 
 /// A catch-up request in flight.
 #[derive(Clone, Copy, Hash, Debug)]
-struct Fetch {
+struct CatchUpRequest {
     source: NodeId,
     /// The first requested slot.
     from: Slot,
@@ -29,36 +29,36 @@ struct Fetch {
 /// The gap between the local log and a peer's commit index. It is discarded once it is closed,
 /// because the peer that reported it may be lagging by the time of the next gap.
 #[derive(Clone, Copy, Hash, Debug)]
-struct Missing {
+struct CatchUpState {
     /// The highest commit index that a peer has reported.
     below: Slot,
     /// The peer to ask next: the first to report the gap, or the last to reply and have more.
-    teller: NodeId,
-    fetch: Option<Fetch>,
+    next_source: NodeId,
+    fetch: Option<CatchUpRequest>,
 }
 
 /// The committed values, and the state of catch-up.
 #[derive(Clone, Hash, Debug)]
-pub struct Librarian {
+pub struct ChosenLog {
     /// The committed values that are not compacted yet.
-    chosen: Slots<Value>,
-    missing: Option<Missing>,
+    chosen: SlotVec<Value>,
+    missing: Option<CatchUpState>,
     /// The current timeout of a catch-up request.
-    patience: Span,
+    timeout: Span,
     /// The minimum and maximum of `patience`.
-    bounds: (Span, Span),
+    timeout_range: (Span, Span),
 }
 
-impl Librarian {
+impl ChosenLog {
     /// Creates an empty log. The catch-up timeout starts at `least`, and grows to at most 8 times
     /// that or `slowest`, whichever is longer.
     #[must_use]
     pub fn new(least: Span, slowest: Span) -> Self {
         Self {
-            chosen: Slots::starting_at(Slot(0)),
+            chosen: SlotVec::starting_at(Slot(0)),
             missing: None,
-            patience: least,
-            bounds: (least, least.backed_off(u32::MAX).max(slowest)),
+            timeout: least,
+            timeout_range: (least, least.backed_off(u32::MAX).max(slowest)),
         }
     }
 
@@ -69,26 +69,26 @@ impl Librarian {
     }
 
     /// Drops the values below `slot`.
-    pub fn forget_below(&mut self, slot: Slot) {
-        self.chosen.forget_below(slot);
+    pub fn compact_below(&mut self, slot: Slot) {
+        self.chosen.remove_below(slot);
     }
 
     /// Drops all values and the request in flight. The log continues at `slot`.
     pub fn restart(&mut self, slot: Slot) {
-        self.chosen = Slots::starting_at(slot);
+        self.chosen = SlotVec::starting_at(slot);
         if let Some(missing) = &mut self.missing {
             missing.fetch = None;
         }
-        self.settle();
+        self.end_catch_up_if_done();
     }
 
     /// Ends catch-up if the log has reached the highest reported commit index.
-    fn settle(&mut self) {
+    fn end_catch_up_if_done(&mut self) {
         let end = self.end();
         self.missing.take_if(|missing| missing.below <= end);
     }
 
-    fn fetch(&self) -> Option<Fetch> {
+    fn fetch(&self) -> Option<CatchUpRequest> {
         self.missing.and_then(|missing| missing.fetch)
     }
 
@@ -100,36 +100,36 @@ impl Librarian {
 
     /// Adapts the timeout to the round-trip time of the request just answered, unless it was a
     /// retry.
-    pub fn measure(&mut self, now: Mono) {
+    pub fn measure_round_trip(&mut self, now: Mono) {
         if let Some(once) = self.fetch().filter(|fetch| fetch.failures == 0) {
-            self.wait_twice(now - once.asked_at);
+            self.set_timeout_to_twice(now - once.asked_at);
         }
     }
 
-    fn wait_twice(&mut self, span: Span) {
-        let (least, most) = self.bounds;
-        self.patience = span.twice().clamp(least, most);
+    fn set_timeout_to_twice(&mut self, span: Span) {
+        let (least, most) = self.timeout_range;
+        self.timeout = span.twice().clamp(least, most);
     }
 
     /// Notes that `source` has sent a snapshot chunk, and that the next request goes to it now.
-    pub fn stay(&mut self, source: NodeId, now: Mono) {
-        self.measure(now);
+    pub fn continue_with_source(&mut self, source: NodeId, now: Mono) {
+        self.measure_round_trip(now);
         let from = self.end();
         if let Some(missing) = &mut self.missing {
-            missing.teller = source;
-            missing.fetch = Some(Fetch {
+            missing.next_source = source;
+            missing.fetch = Some(CatchUpRequest {
                 source,
                 from,
                 asked_at: now,
-                again_at: now + self.patience,
+                again_at: now + self.timeout,
                 failures: 0,
             });
         }
     }
 
     /// Lets the next peer be asked at once, because the current source lacks the data.
-    pub const fn pass_on(&mut self, now: Mono) {
-        if let Some(Missing {
+    pub const fn skip_source(&mut self, now: Mono) {
+        if let Some(CatchUpState {
             fetch: Some(fetch), ..
         }) = &mut self.missing
         {
@@ -167,7 +167,7 @@ impl Librarian {
             self.chosen.end()
         );
         self.chosen.push(value);
-        self.settle();
+        self.end_catch_up_if_done();
     }
 
     /// The highest commit index known, whether of this replica or reported by a peer.
@@ -194,11 +194,11 @@ impl Librarian {
     }
 
     /// Notes that a peer has reported the commit index `below`.
-    pub fn hear_of(&mut self, below: Slot, peer: NodeId) {
+    pub fn on_peer_commit_index(&mut self, below: Slot, peer: NodeId) {
         if below > self.target() {
-            let missing = self.missing.get_or_insert(Missing {
+            let missing = self.missing.get_or_insert(CatchUpState {
                 below,
-                teller: peer,
+                next_source: peer,
                 fetch: None,
             });
             missing.below = below;
@@ -207,7 +207,7 @@ impl Librarian {
 
     /// Returns the peer to send a catch-up request to now, and starts the request's timer. Returns
     /// `None` if no slot is missing or the request in flight has not timed out.
-    pub fn ask(
+    pub fn start_request(
         &mut self,
         now: Mono,
         mut peers: impl Iterator<Item = NodeId> + Clone,
@@ -222,31 +222,31 @@ impl Librarian {
                 let next = peers.clone().find(|peer| *peer > fetch.source);
                 next.or_else(|| peers.next())?
             }
-            None => missing.teller,
+            None => missing.next_source,
         };
         let failures = missing.fetch.map_or(0, |fetch| fetch.failures + 1);
         // A single timeout may be a lost message, so back off only after every second timeout.
         let twice = failures > 0 && failures % 2 == 0;
         if probe.flip(Bug::QuestionsPileUp, twice, false) {
-            self.wait_twice(self.patience);
+            self.set_timeout_to_twice(self.timeout);
         }
-        let fetch = Some(Fetch {
+        let fetch = Some(CatchUpRequest {
             source,
             from,
             asked_at: now,
-            again_at: now + self.patience,
+            again_at: now + self.timeout,
             failures,
         });
-        self.missing = Some(Missing { fetch, ..missing });
+        self.missing = Some(CatchUpState { fetch, ..missing });
         Some(source)
     }
 
     /// Completes the request in flight. The next request goes to `source` if that peer `has_more`.
-    pub const fn answered(&mut self, source: NodeId, has_more: bool) {
+    pub const fn on_reply(&mut self, source: NodeId, has_more: bool) {
         if let Some(missing) = &mut self.missing {
             missing.fetch = None;
             if has_more {
-                missing.teller = source;
+                missing.next_source = source;
             }
         }
     }
@@ -261,10 +261,10 @@ impl Librarian {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::probe::Full;
+    use crate::probe::FullProbe;
 
-    fn empty() -> Librarian {
-        Librarian::new(Span(5), Span(5))
+    fn empty() -> ChosenLog {
+        ChosenLog::new(Span(5), Span(5))
     }
 
     fn value(length: usize) -> Value {
@@ -273,7 +273,7 @@ mod tests {
 
     #[test]
     fn page_is_bounded_in_bytes_but_has_at_least_one_value() {
-        let (mut librarian, mut probe) = (empty(), Full::default());
+        let (mut librarian, mut probe) = (empty(), FullProbe::default());
         for slot in 0..4 {
             librarian.push(Slot(slot), value(100), &mut probe);
         }
@@ -289,10 +289,10 @@ mod tests {
 
     #[test]
     fn request_goes_to_the_next_peer_after_a_timeout() {
-        let (mut librarian, mut probe) = (empty(), Full::default());
+        let (mut librarian, mut probe) = (empty(), FullProbe::default());
         let peers = [NodeId(1), NodeId(2)];
-        librarian.hear_of(Slot(3), NodeId(2));
-        let mut ask = |now| librarian.ask(Mono(now), peers.into_iter(), &mut probe);
+        librarian.on_peer_commit_index(Slot(3), NodeId(2));
+        let mut ask = |now| librarian.start_request(Mono(now), peers.into_iter(), &mut probe);
         assert_eq!(
             [ask(0), ask(4), ask(5), ask(10)],
             [Some(NodeId(2)), None, Some(NodeId(1)), Some(NodeId(2))]
@@ -304,17 +304,20 @@ mod tests {
 
     #[test]
     fn source_of_a_closed_gap_is_not_asked_for_the_next_gap() {
-        let (mut librarian, mut probe) = (empty(), Full::default());
-        librarian.hear_of(Slot(1), NodeId(1));
+        let (mut librarian, mut probe) = (empty(), FullProbe::default());
+        librarian.on_peer_commit_index(Slot(1), NodeId(1));
         assert_eq!(librarian.target(), Slot(1));
         librarian.push(Slot(0), Value::noop(), &mut probe);
         let nobody = std::iter::empty();
-        assert_eq!(librarian.ask(Mono(0), nobody.clone(), &mut probe), None);
-        librarian.hear_of(Slot(1), NodeId(1));
-        librarian.hear_of(Slot(3), NodeId(2));
-        librarian.hear_of(Slot(4), NodeId(1));
+        assert_eq!(
+            librarian.start_request(Mono(0), nobody.clone(), &mut probe),
+            None
+        );
+        librarian.on_peer_commit_index(Slot(1), NodeId(1));
+        librarian.on_peer_commit_index(Slot(3), NodeId(2));
+        librarian.on_peer_commit_index(Slot(4), NodeId(1));
         assert_eq!(librarian.target(), Slot(4));
-        let source = librarian.ask(Mono(0), nobody, &mut probe);
+        let source = librarian.start_request(Mono(0), nobody, &mut probe);
         assert_eq!(source, Some(NodeId(2)));
         librarian.restart(Slot(4));
         assert_eq!((librarian.source(), librarian.target()), (None, Slot(4)));
@@ -322,27 +325,29 @@ mod tests {
 
     #[test]
     fn unanswered_requests_back_off() {
-        let (mut librarian, mut probe) = (empty(), Full::default());
-        librarian.hear_of(Slot(3), NodeId(1));
-        let mut ask = |now| librarian.ask(Mono(now), [NodeId(1)].into_iter(), &mut probe);
+        let (mut librarian, mut probe) = (empty(), FullProbe::default());
+        librarian.on_peer_commit_index(Slot(3), NodeId(1));
+        let mut ask = |now| librarian.start_request(Mono(now), [NodeId(1)].into_iter(), &mut probe);
         let asked: Vec<_> = (0..200).filter(|now| ask(*now).is_some()).collect();
         assert_eq!(asked, [0, 5, 10, 20, 30, 50, 70, 110, 150, 190]);
     }
 
     #[test]
     fn timeout_adapts_to_the_round_trip_time() {
-        let (mut librarian, mut probe) = (Librarian::new(Span(5), Span(1000)), Full::default());
-        librarian.hear_of(Slot(9), NodeId(1));
+        let (mut librarian, mut probe) =
+            (ChosenLog::new(Span(5), Span(1000)), FullProbe::default());
+        librarian.on_peer_commit_index(Slot(9), NodeId(1));
         let mut now = 0;
         let mut requests = |takes| {
             let ask = |now: &u64| {
-                let source = librarian.ask(Mono(*now), [NodeId(1)].into_iter(), &mut probe);
+                let source =
+                    librarian.start_request(Mono(*now), [NodeId(1)].into_iter(), &mut probe);
                 source.is_some()
             };
             let asked = (now..now + takes).filter(ask).count();
             now += takes;
-            librarian.measure(Mono(now));
-            librarian.answered(NodeId(1), true);
+            librarian.measure_round_trip(Mono(now));
+            librarian.on_reply(NodeId(1), true);
             asked
         };
         assert_eq!([400; 4].map(&mut requests), [11, 3, 2, 2]);
@@ -355,23 +360,23 @@ mod tests {
 
     #[test]
     fn source_with_more_values_is_asked_again() {
-        let (mut librarian, mut probe) = (empty(), Full::default());
+        let (mut librarian, mut probe) = (empty(), FullProbe::default());
         let peers = [NodeId(1), NodeId(2)];
-        librarian.hear_of(Slot(9), NodeId(2));
-        let mut ask = |librarian: &mut Librarian, now| {
-            librarian.ask(Mono(now), peers.into_iter(), &mut probe)
+        librarian.on_peer_commit_index(Slot(9), NodeId(2));
+        let mut ask = |librarian: &mut ChosenLog, now| {
+            librarian.start_request(Mono(now), peers.into_iter(), &mut probe)
         };
         assert_eq!(
             [0, 5].map(|now| ask(&mut librarian, now)),
             [Some(NodeId(2)), Some(NodeId(1))]
         );
-        librarian.answered(NodeId(1), true);
+        librarian.on_reply(NodeId(1), true);
         assert_eq!(ask(&mut librarian, 6), Some(NodeId(1)));
     }
 
     #[test]
     #[should_panic(expected = "contract ChosenPrefixIsContiguous")]
     fn skipping_a_slot_fails_an_assertion() {
-        empty().push(Slot(1), Value::noop(), &mut Full::default());
+        empty().push(Slot(1), Value::noop(), &mut FullProbe::default());
     }
 }

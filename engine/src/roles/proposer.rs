@@ -17,10 +17,13 @@ use crate::ids::{Incarnation, NodeId};
 use crate::probe::Probe;
 use crate::time::{Mono, Span, earlier};
 use injected::ProposerBugState;
-pub use phase::{Lead, Page, Phase, Progress, Proposal, Queued, REACH_MAX, Recovery};
+pub use phase::{
+    MAX_WINDOW_SPAN, Phase, Phase1State, Phase2State, PromisePage, PromiseProgress, Proposal,
+    QueuedCommand,
+};
 
 /// The longest retransmission timeout, as a multiple of the longest configured timeout.
-const RESEND_MAX: u64 = 7;
+const MAX_RETRANSMIT_FACTOR: u64 = 7;
 
 /// The proposer's phase, command queue and limits.
 #[derive(Clone, Hash, Debug)]
@@ -37,9 +40,9 @@ pub struct Proposer {
     /// The longest retransmission timeout.
     resend_max: Span,
     /// The longest that a promise page waits for a catch-up reply: the minimum election timeout.
-    wait_max: Span,
+    max_catch_up_wait: Span,
     phase: Phase,
-    queue: VecDeque<Queued>,
+    queue: VecDeque<QueuedCommand>,
     /// Scratch buffer, empty between batches.
     builder: BatchBuilder,
     injected: ProposerBugState,
@@ -56,8 +59,13 @@ impl Proposer {
             delay: config.batch_delay,
             queue_max: config.queue,
             resend: config.retransmit,
-            resend_max: Span(config.patience().0.saturating_mul(RESEND_MAX)),
-            wait_max: config.election_min,
+            resend_max: Span(
+                config
+                    .longest_timeout()
+                    .0
+                    .saturating_mul(MAX_RETRANSMIT_FACTOR),
+            ),
+            max_catch_up_wait: config.election_min,
             phase: Phase::Idle,
             queue: VecDeque::new(),
             builder: BatchBuilder::new(),
@@ -73,7 +81,7 @@ impl Proposer {
 
     /// Stops proposing, and returns the commands that were never proposed. Proposals in flight may
     /// still be chosen.
-    pub fn resign<P: Probe>(&mut self, probe: &mut P) -> Vec<Queued> {
+    pub fn resign<P: Probe>(&mut self, probe: &mut P) -> Vec<QueuedCommand> {
         self.bug_window_slot_leak(probe);
         self.phase = Phase::Idle;
         let unproposed: Vec<_> = self.queue.drain(..).collect();
@@ -82,7 +90,7 @@ impl Proposer {
     }
 
     /// The most proposals that may be in flight.
-    const fn places(&self) -> usize {
+    const fn window_size(&self) -> usize {
         self.bug_window_is_smaller(self.window)
     }
 
@@ -95,7 +103,8 @@ impl Proposer {
             Phase::Recovering(recovery) => Some(recovery.deadline()),
             Phase::Leading(lead) => {
                 let resend = (!lead.in_flight.is_empty()).then_some(lead.resend_at);
-                let room = lead.recovered.is_empty() && lead.takes(lead.next, self.places());
+                let room =
+                    lead.recovered.is_empty() && lead.has_room_for(lead.next, self.window_size());
                 let batch = self
                     .queue
                     .front()

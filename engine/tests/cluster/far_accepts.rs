@@ -60,7 +60,10 @@ fn distant_accept_in_the_log_is_reported_in_valid_promise_pages() {
         let prepare = Message::Prepare { ballot, from };
         acceptor.on_message(Now::default(), NodeId(2), prepare, fx);
         let (_, promise) = fx.sends.pop().expect("the promise is durable already");
-        assert!(candidate.is_credible(NodeId(1), &promise), "{promise:?}");
+        assert!(
+            candidate.is_valid_message(NodeId(1), &promise),
+            "{promise:?}"
+        );
         let Message::Promise { votes, next, .. } = promise else {
             panic!("a prepare was answered with {promise:?}");
         };

@@ -7,10 +7,10 @@ use synod_engine::codec::request::{decode_reply, encode_request};
 use synod_engine::config::Config;
 use synod_engine::ids::{Ballot, ClientAddr, ClusterId, Incarnation, NodeId, Sequence, SessionId};
 use synod_engine::io::{Halt, Input, Output, Outputs};
-use synod_engine::key_value::{KeyValue, Operation, Returned};
+use synod_engine::key_value::{KeyValue, Operation, OperationResult};
 use synod_engine::message::{Message, Outcome, Request};
 use synod_engine::node::Node;
-use synod_engine::probe::Full;
+use synod_engine::probe::FullProbe;
 use synod_engine::time::{Mono, Now, Span, Wall};
 use synod_port::files::Bytes;
 
@@ -34,7 +34,7 @@ pub struct Machine {
     pub config: Config,
     pub directory: Directory,
     /// The running process. `None` while the machine is down or after a halt.
-    pub node: Option<Node<KeyValue, Full>>,
+    pub node: Option<Node<KeyValue, FullProbe>>,
     pub halt: Option<Halt>,
     /// The text of `Node::unsupported` at the halt.
     pub halt_detail: Option<String>,
@@ -92,7 +92,7 @@ impl Cluster {
         let machine = &mut self.machines[index];
         let config = machine.config.clone();
         let entropy = [config.node.0 + 1; 32];
-        machine.node = Some(Node::new(config, KeyValue::new(), Full::new(None)));
+        machine.node = Some(Node::new(config, KeyValue::new(), FullProbe::new(None)));
         machine.halt = None;
         self.step(index, Input::Boot { entropy });
     }
@@ -252,7 +252,7 @@ impl Cluster {
         else {
             panic!("a read got the reply of another request");
         };
-        let Some(Returned::Value(value)) = Returned::decode(&result) else {
+        let Some(OperationResult::Value(value)) = OperationResult::decode(&result) else {
             panic!("a get returned {result:?}");
         };
         Some(value.unwrap_or_default().to_vec())

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use synod_engine::codec::frame::{self, Class, Header};
 use synod_engine::codec::{message, request};
-use synod_engine::ids::{Place, SessionId, Slot};
+use synod_engine::ids::{CommandPosition, SessionId, Slot};
 use synod_engine::io::Input;
 use synod_engine::key_value::Operation;
 use synod_engine::message::Message;
@@ -17,7 +17,7 @@ use crate::harness::{Cluster, config, write};
 const WRITES: u8 = 40;
 
 /// The session of that client: its registration is the first command of the log.
-const SESSION: SessionId = SessionId::at(Place {
+const SESSION: SessionId = SessionId::at(CommandPosition {
     slot: Slot(0),
     index: 0,
 });

@@ -4,7 +4,7 @@
 //! They are stored in [`Page::figures`] under reserved names, because a new field in [`Page`] would
 //! break existing struct literals. `app/data.js` uses the same names.
 
-use crate::page::model::{At, Page};
+use crate::page::model::{EventPosition, Page};
 
 const STALL: &str = "diagnosis: stall";
 const STATE: &str = "diagnosis: state";
@@ -14,7 +14,7 @@ const ALLOWED: &str = "diagnosis: allowed";
 impl Page {
     /// Moves the violation of a liveness failure to `at`, where progress stopped. `description` is
     /// a clause that says what happened there. Call this before [`Page::narrow`].
-    pub fn set_stall(&mut self, at: At, description: String) {
+    pub fn set_stall(&mut self, at: EventPosition, description: String) {
         self.violation = Some(at);
         self.figures.push((STALL.to_owned(), description));
     }

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::page::model::{At, Message, Operation, Page, Sort};
+use crate::page::model::{EventPosition, LaneKind, Message, Operation, Page};
 
 /// The maximum number of messages in a causal chain. Four cover a request, one round trip between
 /// replicas, and the reply.
@@ -17,9 +17,9 @@ const REACH_NS: u64 = 250_000_000;
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub(super) struct Focus {
     /// The first event of the exchange.
-    from: At,
+    from: EventPosition,
     /// The last event of the exchange.
-    to: At,
+    to: EventPosition,
     /// The send event numbers of the messages in the exchange.
     messages: Vec<u64>,
 }
@@ -27,7 +27,7 @@ pub(super) struct Focus {
 /// An event whose cause is sought.
 #[derive(Clone, Copy)]
 struct Effect {
-    at: At,
+    at: EventPosition,
     lane: u16,
     slots: Option<(u64, u64)>,
 }
@@ -43,7 +43,7 @@ impl Focus {
         };
         let operations = &page.operations;
         let returned = operations.iter().find(|it| it.ret == Some(violation));
-        if page.lanes.iter().all(|lane| lane.sort == Sort::Client) {
+        if page.lanes.iter().all(|lane| lane.sort == LaneKind::Client) {
             // A recorded history has no messages, so show the two ends of the illegal transition.
             for operation in returned.into_iter().chain(last_linearized(page)) {
                 focus.include(operation.call);
@@ -94,7 +94,7 @@ impl Focus {
         let Some(next) = last.slots.and_then(|(_, slot)| slot.checked_add(1)) else {
             return;
         };
-        let mut near: Vec<(At, &Message)> = page
+        let mut near: Vec<(EventPosition, &Message)> = page
             .messages
             .iter()
             .filter(|message| overlap(message.slots, Some((next, next))))
@@ -111,7 +111,7 @@ impl Focus {
         }
     }
 
-    fn include(&mut self, at: At) {
+    fn include(&mut self, at: EventPosition) {
         self.from = self.from.min(at);
         self.to = self.to.max(at);
     }
@@ -124,7 +124,7 @@ fn last_linearized(page: &Page) -> Option<&Operation> {
 }
 
 /// Returns the last replica event, send or delivery up to and including `until`.
-fn last_effect(page: &Page, until: At) -> Option<Effect> {
+fn last_effect(page: &Page, until: EventPosition) -> Option<Effect> {
     let happenings = page.happenings.iter().filter_map(|it| {
         let slots = it.slot.map(|slot| (slot, slot));
         Some((it.at, it.lane?, slots))
@@ -142,7 +142,7 @@ fn last_effect(page: &Page, until: At) -> Option<Effect> {
 ///
 /// A delivery at the same instant was handled in the same step. Otherwise the replica probably
 /// waited for its disk, so the latest delivery about the same slot is preferred to any other.
-fn cause(page: &Page, effect: Effect) -> Option<(&Message, At)> {
+fn cause(page: &Page, effect: Effect) -> Option<(&Message, EventPosition)> {
     let received = page.messages.iter().filter(|it| it.to == effect.lane);
     let deliveries = received.filter_map(|message| {
         let delivered = message.delivered.iter().rfind(|at| **at <= effect.at)?;
@@ -158,19 +158,19 @@ fn overlap(a: Option<(u64, u64)>, b: Option<(u64, u64)>) -> bool {
     a.zip(b).is_some_and(|(a, b)| a.0 <= b.1 && b.0 <= a.1)
 }
 
-const fn is_near(a: At, b: At) -> bool {
+const fn is_near(a: EventPosition, b: EventPosition) -> bool {
     a.time.abs_diff(b.time) <= REACH_NS
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::model::{Happening, Lane};
+    use crate::page::model::{Lane, ReportEvent};
 
     /// One event per millisecond.
-    fn at(number: u64) -> At {
+    fn at(number: u64) -> EventPosition {
         let time = number * 1_000_000;
-        At { number, time }
+        EventPosition { number, time }
     }
 
     fn message(from: u16, to: u16, sent: u64, delivered: &[u64], slot: Option<u64>) -> Message {
@@ -190,11 +190,11 @@ mod tests {
             lanes: vec![Lane::default(); 3],
             violation: Some(at(1_010)),
             messages,
-            happenings: vec![Happening {
+            happenings: vec![ReportEvent {
                 at: at(1_010),
                 lane: Some(1),
                 slot: Some(7),
-                ..Happening::default()
+                ..ReportEvent::default()
             }],
             ..Page::default()
         }

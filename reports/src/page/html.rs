@@ -86,7 +86,7 @@ fn escape_json(json: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::model::{At, Happening, Operation};
+    use crate::page::model::{EventPosition, Operation, ReportEvent};
 
     const EVIL: &str = "</script><script>alert(1)</script><!--\u{2028}\u{202e}]]>{{script}}&amp;";
 
@@ -119,13 +119,13 @@ mod tests {
     #[test]
     fn report_stays_below_its_size_limit() {
         let happenings = (0..60_000)
-            .map(|number| Happening {
-                at: At {
+            .map(|number| ReportEvent {
+                at: EventPosition {
                     number,
                     time: number,
                 },
                 text: "<".repeat(100),
-                ..Happening::default()
+                ..ReportEvent::default()
             })
             .collect();
         let page = Page {

@@ -1,11 +1,11 @@
 //! Marks for messages that were still in flight when a run ended, so they are not drawn as lost.
 //!
-//! A mark is a [`Happening`] of the kind `in flight` at the message's send event. Renderers apply
+//! A mark is a [`ReportEvent`] of the kind `in flight` at the message's send event. Renderers apply
 //! it to the message and do not show it as an event.
 
 use std::collections::BTreeSet;
 
-use crate::page::model::{Happening, Page};
+use crate::page::model::{Page, ReportEvent};
 
 /// The kind of a mark. `app/data.js` uses the same name.
 const KIND: &str = "in flight";
@@ -17,12 +17,12 @@ impl Page {
             return;
         };
         let undelivered = self.messages.iter().filter(|it| it.delivered.is_empty());
-        let marks: Vec<Happening> = undelivered
+        let marks: Vec<ReportEvent> = undelivered
             .filter_map(|message| message.sent.filter(|at| sent.contains(&at.number)))
-            .map(|at| Happening {
+            .map(|at| ReportEvent {
                 at,
                 kind,
-                ..Happening::default()
+                ..ReportEvent::default()
             })
             .collect();
         if !marks.is_empty() && usize::from(kind) == self.kinds.len() {
@@ -39,7 +39,7 @@ impl Page {
         marks.map(|mark| mark.at.number).collect()
     }
 
-    pub(super) fn is_mark(&self, happening: &Happening) -> bool {
+    pub(super) fn is_mark(&self, happening: &ReportEvent) -> bool {
         let kind = self.kinds.get(usize::from(happening.kind));
         kind.is_some_and(|kind| kind == KIND)
     }

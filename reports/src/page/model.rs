@@ -5,26 +5,26 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::waits::Waits;
+use crate::waits::LatencyPercentiles;
 
 /// The position of an event in a run.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
 #[serde(from = "(u64, u64)", into = "(u64, u64)")]
-pub struct At {
+pub struct EventPosition {
     /// The event's number.
     pub number: u64,
     /// Nanoseconds since the beginning of the run.
     pub time: u64,
 }
 
-impl From<(u64, u64)> for At {
+impl From<(u64, u64)> for EventPosition {
     fn from((number, time): (u64, u64)) -> Self {
         Self { number, time }
     }
 }
 
-impl From<At> for (u64, u64) {
-    fn from(at: At) -> Self {
+impl From<EventPosition> for (u64, u64) {
+    fn from(at: EventPosition) -> Self {
         (at.number, at.time)
     }
 }
@@ -57,11 +57,11 @@ pub struct Page {
     /// The formatted ballots.
     pub ballots: Vec<String>,
     /// The last event of the run.
-    pub end: At,
+    pub end: EventPosition,
     /// The event at which the report opens: the violation or, for a liveness failure, the last
     /// progress (see [`Page::set_stall`]).
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub violation: Option<At>,
+    pub violation: Option<EventPosition>,
     /// The leaderships, downtimes and faults of the whole run.
     pub spans: Vec<Span>,
     /// The number of spans omitted to limit the report's size.
@@ -69,13 +69,13 @@ pub struct Page {
     /// The part of the run whose individual events are included.
     pub window: Window,
     /// The state of each replica at the start of the window.
-    pub states: Vec<Vec<Change>>,
+    pub states: Vec<Vec<StateChange>>,
     /// The names of the fields of a replica's state.
     pub aspects: Vec<String>,
     /// The messages in the window, in send order.
     pub messages: Vec<Message>,
     /// The replica events and faults in the window.
-    pub happenings: Vec<Happening>,
+    pub happenings: Vec<ReportEvent>,
     /// The client operations that overlap the window, in call order.
     pub operations: Vec<Operation>,
     /// The number of omitted operations of the history.
@@ -84,7 +84,7 @@ pub struct Page {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub explanation: Option<Explanation>,
     /// Latency percentiles, each with a label such as the operation's kind.
-    pub waits: Vec<(String, Waits)>,
+    pub waits: Vec<(String, LatencyPercentiles)>,
     /// Pairs of an event number and the probability (0 to 1) that a re-run from that event fails.
     pub bake_in: Vec<(u64, f64)>,
 }
@@ -95,13 +95,13 @@ pub struct Lane {
     /// The label, such as `r1`, `c2` or `process 3`.
     pub name: String,
     /// Whether the lane is a replica or a client.
-    pub sort: Sort,
+    pub sort: LaneKind,
 }
 
 /// The type of a [`Lane`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Sort {
+pub enum LaneKind {
     /// A replica.
     #[default]
     Replica,
@@ -113,13 +113,13 @@ pub enum Sort {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Span {
     /// The type of the span.
-    pub sort: SpanSort,
+    pub sort: SpanKind,
     /// The ballot, the fault's kind, or the cause of a downtime.
     pub name: String,
     /// The first event.
-    pub from: At,
+    pub from: EventPosition,
     /// The last event.
-    pub to: At,
+    pub to: EventPosition,
     /// The affected lanes, as indices into [`Page::lanes`]. Empty means all replicas.
     pub lanes: Vec<u16>,
 }
@@ -127,7 +127,7 @@ pub struct Span {
 /// The type of a [`Span`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum SpanSort {
+pub enum SpanKind {
     /// A replica is leader.
     Leads,
     /// A replica is a candidate.
@@ -144,9 +144,9 @@ pub enum SpanSort {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Window {
     /// The first event.
-    pub from: At,
+    pub from: EventPosition,
     /// The last event.
-    pub to: At,
+    pub to: EventPosition,
     /// The number of omitted events before the window.
     pub before: u64,
     /// The number of omitted events after the window.
@@ -164,9 +164,9 @@ pub struct Message {
     /// The message type, as an index into [`Page::kinds`].
     pub kind: u16,
     /// The send event, or `None` if the send precedes the window.
-    pub sent: Option<At>,
+    pub sent: Option<EventPosition>,
     /// The delivery of each copy. Empty if the message was lost or is in [`Page::in_flight`].
-    pub delivered: Vec<At>,
+    pub delivered: Vec<EventPosition>,
     /// The first and the last slot in the message, inclusive.
     pub slots: Option<(u64, u64)>,
     /// The message's ballot, as an index into [`Page::ballots`].
@@ -177,8 +177,8 @@ type MessageRow = (
     u16,
     u16,
     u16,
-    Option<At>,
-    Vec<At>,
+    Option<EventPosition>,
+    Vec<EventPosition>,
     Option<(u64, u64)>,
     Option<u32>,
 );
@@ -212,14 +212,14 @@ impl From<Message> for MessageRow {
 }
 
 /// A new value for one field of a replica's state. The number indexes [`Page::aspects`].
-pub type Change = (u16, String);
+pub type StateChange = (u16, String);
 
 /// An event other than a send or a delivery: a replica event or a fault.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(from = "HappeningRow", into = "HappeningRow")]
-pub struct Happening {
+#[serde(from = "ReportEventRow", into = "ReportEventRow")]
+pub struct ReportEvent {
     /// The event's number and time.
-    pub at: At,
+    pub at: EventPosition,
     /// The replica's lane, or `None` for an event of the whole cluster.
     pub lane: Option<u16>,
     /// The event's kind, as an index into [`Page::kinds`].
@@ -229,13 +229,20 @@ pub struct Happening {
     /// The event's description, without the replica's name.
     pub text: String,
     /// The changes that the event makes to the replica's state.
-    pub changes: Vec<Change>,
+    pub changes: Vec<StateChange>,
 }
 
-type HappeningRow = (At, Option<u16>, u16, Option<u64>, String, Vec<Change>);
+type ReportEventRow = (
+    EventPosition,
+    Option<u16>,
+    u16,
+    Option<u64>,
+    String,
+    Vec<StateChange>,
+);
 
-impl From<HappeningRow> for Happening {
-    fn from((at, lane, kind, slot, text, changes): HappeningRow) -> Self {
+impl From<ReportEventRow> for ReportEvent {
+    fn from((at, lane, kind, slot, text, changes): ReportEventRow) -> Self {
         Self {
             at,
             lane,
@@ -247,8 +254,8 @@ impl From<HappeningRow> for Happening {
     }
 }
 
-impl From<Happening> for HappeningRow {
-    fn from(it: Happening) -> Self {
+impl From<ReportEvent> for ReportEventRow {
+    fn from(it: ReportEvent) -> Self {
         (it.at, it.lane, it.kind, it.slot, it.text, it.changes)
     }
 }
@@ -256,7 +263,7 @@ impl From<Happening> for HappeningRow {
 /// The outcome of an operation, as far as its client knows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Fate {
+pub enum OperationOutcome {
     /// The operation was executed and answered.
     #[default]
     Ok,
@@ -281,12 +288,12 @@ pub struct Operation {
     /// The operation and its result, as text.
     pub text: String,
     /// The invocation.
-    pub call: At,
+    pub call: EventPosition,
     /// The completion, or `None` if there was none.
     #[serde(skip_serializing_if = "Option::is_none", default)]
-    pub ret: Option<At>,
+    pub ret: Option<EventPosition>,
     /// The outcome.
-    pub fate: Fate,
+    pub fate: OperationOutcome,
     /// The log slot at which the operation was executed.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub slot: Option<u64>,
@@ -313,7 +320,7 @@ mod tests {
 
     #[test]
     fn array_rows_round_trip() {
-        let at = |number| At {
+        let at = |number| EventPosition {
             number,
             time: number * 10,
         };
@@ -327,7 +334,7 @@ mod tests {
                 slots: Some((6, 7)),
                 ballot: Some(0),
             }],
-            happenings: vec![Happening {
+            happenings: vec![ReportEvent {
                 at: at(8),
                 lane: Some(1),
                 kind: 2,

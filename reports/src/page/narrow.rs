@@ -1,7 +1,7 @@
 //! Limits the size of a [`Page`]. Data furthest from the violation is dropped first, and the page
 //! counts what was dropped.
 
-use crate::page::model::{At, Change, Happening, Message, Page};
+use crate::page::model::{EventPosition, Message, Page, ReportEvent, StateChange};
 
 /// The maximum length of a text, in characters.
 const TEXT_MAX: usize = 4_000;
@@ -45,7 +45,7 @@ impl Page {
 
     /// Returns the event around which data is kept: the violation, or else the end of the run.
     #[must_use]
-    pub fn centre(&self) -> At {
+    pub fn centre(&self) -> EventPosition {
         self.violation.unwrap_or(self.end)
     }
 
@@ -139,7 +139,7 @@ impl Page {
             .iter_mut()
             .flatten()
             .for_each(|(_, value)| cut(value));
-        for Happening { text, changes, .. } in &mut self.happenings {
+        for ReportEvent { text, changes, .. } in &mut self.happenings {
             cut(text);
             changes.iter_mut().for_each(|(_, value)| cut(value));
         }
@@ -158,7 +158,7 @@ impl Page {
 impl Message {
     /// Returns the send or, if the send precedes the window, the first delivery.
     #[must_use]
-    pub fn first(&self) -> At {
+    pub fn first(&self) -> EventPosition {
         let arrived = self.delivered.first().copied();
         self.sent.or(arrived).unwrap_or_default()
     }
@@ -177,7 +177,7 @@ impl Message {
 }
 
 /// Applies `changes` to a replica's state.
-pub fn apply(state: &mut Vec<Change>, changes: &[Change]) {
+pub fn apply(state: &mut Vec<StateChange>, changes: &[StateChange]) {
     for (aspect, value) in changes {
         match state.iter_mut().find(|(known, _)| known == aspect) {
             Some((_, old)) => old.clone_from(value),
@@ -187,7 +187,7 @@ pub fn apply(state: &mut Vec<Change>, changes: &[Change]) {
 }
 
 /// Returns the distance in events from an interval to `centre`, or 0 if the interval contains it.
-const fn distance(from: At, to: At, centre: u64) -> u64 {
+const fn distance(from: EventPosition, to: EventPosition, centre: u64) -> u64 {
     if centre < from.number {
         from.number - centre
     } else {
@@ -234,8 +234,8 @@ mod tests {
     use super::*;
     use crate::page::model::{Lane, Operation, Window};
 
-    fn at(number: u64) -> At {
-        At {
+    fn at(number: u64) -> EventPosition {
+        EventPosition {
             number,
             time: number * 1_000,
         }
@@ -254,12 +254,12 @@ mod tests {
                 ..Window::default()
             },
             happenings: (0..events)
-                .map(|number| Happening {
+                .map(|number| ReportEvent {
                     at: at(number),
                     lane: Some(0),
                     text: format!("\u{202e}<script>{number}"),
                     changes: vec![(0, number.to_string())],
-                    ..Happening::default()
+                    ..ReportEvent::default()
                 })
                 .collect(),
             operations: (0..1_000)

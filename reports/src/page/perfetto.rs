@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use crate::page::model::{At, Happening, Message, Page, Span, SpanSort};
+use crate::page::model::{EventPosition, Message, Page, ReportEvent, Span, SpanKind};
 
 /// The trace process whose threads are the replicas and clients.
 const LANES_PID: u32 = 1;
@@ -55,12 +55,12 @@ impl Layout {
         layout
     }
 
-    fn start(&self, lane: u16, at: At) -> u64 {
+    fn start(&self, lane: u16, at: EventPosition) -> u64 {
         *self.starts.get(&(lane, at.number)).unwrap_or(&at.time)
     }
 
     /// The length of a slice that ends before the next event on its track.
-    fn duration(&self, lane: u16, at: At) -> u64 {
+    fn duration(&self, lane: u16, at: EventPosition) -> u64 {
         let mut later = self.starts.range((lane, at.number)..=(lane, u64::MAX));
         later.nth(1).map_or(SLICE_NS, |(_, next)| {
             let room = next.saturating_sub(self.start(lane, at));
@@ -69,7 +69,7 @@ impl Layout {
     }
 }
 
-fn happenings(page: &Page) -> impl Iterator<Item = &Happening> {
+fn happenings(page: &Page) -> impl Iterator<Item = &ReportEvent> {
     page.happenings.iter().filter(|it| !page.is_mark(it))
 }
 
@@ -83,7 +83,7 @@ pub fn perfetto(page: &Page) -> String {
         slices(&mut events, page, &layout, &in_flight, message);
         flows(&mut events, page, &layout, message);
     }
-    for happening @ Happening { at, .. } in happenings(page) {
+    for happening @ ReportEvent { at, .. } in happenings(page) {
         let start = happening.lane.map_or(at.time, |it| layout.start(it, *at));
         events.push(json!({
             "name": happening.text, "cat": kind_name(page, happening.kind), "ph": "i",
@@ -167,7 +167,7 @@ fn slices(
 ) {
     let kind = kind_name(page, message.kind);
     let ballot = message.ballot.and_then(|it| page.ballots.get(it as usize));
-    let mut slice = |at: At, lane: u16, name: String| {
+    let mut slice = |at: EventPosition, lane: u16, name: String| {
         events.push(json!({
             "name": name, "cat": kind, "ph": "X",
             "ts": micros(layout.start(lane, at)), "dur": micros(layout.duration(lane, at)),
@@ -213,15 +213,15 @@ fn add_span<'a>(events: &mut Vec<Value>, id: u64, span: &Span, lane: &impl Fn(u1
     let replicas: Vec<&str> = span.lanes.iter().map(|it| lane(*it)).collect();
     let replicas = replicas.join(" ");
     let (tid, category, name) = match span.sort {
-        SpanSort::Leads => (1, "leads", format!("{replicas} leads at {}", span.name)),
-        SpanSort::Campaigns => (
+        SpanKind::Leads => (1, "leads", format!("{replicas} leads at {}", span.name)),
+        SpanKind::Campaigns => (
             1,
             "campaigns",
             format!("{replicas} campaigns at {}", span.name),
         ),
-        SpanSort::Fault => (2, "fault", format!("{} {replicas}", span.name)),
-        SpanSort::Down => (3, "down", format!("{replicas}: {}", span.name)),
-        SpanSort::Paused => (3, "paused", format!("{replicas} is paused")),
+        SpanKind::Fault => (2, "fault", format!("{} {replicas}", span.name)),
+        SpanKind::Down => (3, "down", format!("{replicas}: {}", span.name)),
+        SpanKind::Paused => (3, "paused", format!("{replicas} is paused")),
     };
     for (phase, at) in [("b", span.from), ("e", span.to)] {
         events.push(json!({
@@ -251,11 +251,11 @@ mod tests {
 
     #[test]
     fn delivered_message_has_two_slices_and_lost_message_has_one() {
-        let at = |number: u64| At {
+        let at = |number: u64| EventPosition {
             number,
             time: number * 1_500,
         };
-        let message = |sent, delivered: &[At]| Message {
+        let message = |sent, delivered: &[EventPosition]| Message {
             to: 1,
             sent: Some(at(sent)),
             delivered: delivered.to_vec(),
@@ -269,9 +269,9 @@ mod tests {
             lanes: vec![lane("r1"), lane("r2")],
             kinds: vec!["accept".to_owned()],
             messages: vec![message(2, &[at(4)]), message(6, &[])],
-            happenings: vec![Happening {
+            happenings: vec![ReportEvent {
                 at: at(5),
-                ..Happening::default()
+                ..ReportEvent::default()
             }],
             ..Page::default()
         };

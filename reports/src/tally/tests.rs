@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::line::tests::line;
-use crate::summary::Ending;
+use crate::summary::SweepOutcome;
 
 /// Returns the vacuities of `runs` passing runs, in `some` of which `stability` made a comparison.
 fn compared(runs: u64, some: u64) -> Vec<Vacuity> {
@@ -52,13 +52,13 @@ fn failing(seed: u64, check: &str, message: &str) -> ResultLine {
 
 fn summary(
     lines: impl IntoIterator<Item = ResultLine>,
-    demands: &BTreeMap<String, Demand>,
+    demands: &BTreeMap<String, ScenarioRequirements>,
 ) -> Summary {
     let mut tally = Tally::new();
     for line in lines {
         tally.add(&line);
     }
-    tally.finish(demands, Cost::default(), false)
+    tally.finish(demands, ResourceUsage::default(), false)
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn groups_with_enough_runs_and_no_failure_get_a_bound() {
         })
     };
     let all = || -> Vec<ResultLine> {
-        let few = runs("few", "priorities", FLOOR_RUNS - 1);
+        let few = runs("few", "priorities", VACUITY_RUNS_MIN - 1);
         runs("enough", "random", 300).chain(few).collect()
     };
     let names = |change: &dyn Fn(&mut ResultLine)| {
@@ -180,22 +180,25 @@ fn a_fault_that_never_took_effect_is_vacuous_only_with_enough_runs() {
             line
         })
     };
-    assert_eq!(summary(runs(FLOOR_RUNS - 1), &BTreeMap::new()).vacuous, []);
-    let found = summary(runs(FLOOR_RUNS), &BTreeMap::new()).vacuous;
+    assert_eq!(
+        summary(runs(VACUITY_RUNS_MIN - 1), &BTreeMap::new()).vacuous,
+        []
+    );
+    let found = summary(runs(VACUITY_RUNS_MIN), &BTreeMap::new()).vacuous;
     assert_eq!(
         found,
         [Vacuity {
             what: "fault".to_owned(),
             name: "bit-rot".to_owned(),
             scenario: Some("safety/x".to_owned()),
-            runs: FLOOR_RUNS
+            runs: VACUITY_RUNS_MIN
         }]
     );
 }
 
 #[test]
 fn vacuity_of_a_fault_is_also_checked_across_scenarios() {
-    let runs = (0..FLOOR_RUNS).map(|seed| {
+    let runs = (0..VACUITY_RUNS_MIN).map(|seed| {
         let mut line = line(if seed % 2 == 0 { "a" } else { "b" }, seed);
         line.planned = vec!["bit-rot".to_owned()];
         line
@@ -204,18 +207,18 @@ fn vacuity_of_a_fault_is_also_checked_across_scenarios() {
     assert_eq!(found.len(), 1);
     assert_eq!(
         (found[0].scenario.clone(), found[0].runs),
-        (None, FLOOR_RUNS)
+        (None, VACUITY_RUNS_MIN)
     );
 }
 
 #[test]
 fn a_milestone_that_no_run_reached_is_vacuous() {
-    let demand = Demand {
+    let demand = ScenarioRequirements {
         milestones: vec!["leader-changed".to_owned(), "torn-tail-cut".to_owned()],
-        ..Demand::default()
+        ..ScenarioRequirements::default()
     };
     let demands = BTreeMap::from([("a".to_owned(), demand)]);
-    let found = summary((0..FLOOR_RUNS).map(|seed| line("a", seed)), &demands).vacuous;
+    let found = summary((0..VACUITY_RUNS_MIN).map(|seed| line("a", seed)), &demands).vacuous;
     assert_eq!(
         found
             .iter()
@@ -227,10 +230,10 @@ fn a_milestone_that_no_run_reached_is_vacuous() {
 
 #[test]
 fn expected_failure_must_reach_its_required_rate() {
-    let demand = Demand {
+    let demand = ScenarioRequirements {
         expect_failure: Some("linearizability".to_owned()),
         at_least_ppm: 100_000,
-        ..Demand::default()
+        ..ScenarioRequirements::default()
     };
     let demands = BTreeMap::from([("a".to_owned(), demand)]);
     let runs = |every: u64| {
@@ -251,10 +254,10 @@ fn expected_failure_must_reach_its_required_rate() {
 
 #[test]
 fn missing_expected_failure_is_reported_and_can_be_known() {
-    let demand = Demand {
+    let demand = ScenarioRequirements {
         expect_failure: Some("linearizability".to_owned()),
         at_least_ppm: 500_000,
-        ..Demand::default()
+        ..ScenarioRequirements::default()
     };
     let demands = BTreeMap::from([("safety/x".to_owned(), demand)]);
     let lines = || {
@@ -275,29 +278,32 @@ fn missing_expected_failure_is_reported_and_can_be_known() {
     assert_eq!((missing.seed, missing.count), (8, 52));
     let junit = crate::junit::summary(
         &found,
-        &crate::junit::Again {
+        &crate::junit::ReplayCommand {
             program: "synod".to_owned(),
             folder: ".".to_owned(),
-            ..crate::junit::Again::default()
+            ..crate::junit::ReplayCommand::default()
         },
     );
     assert!(
         junit.contains("expected-failure in 52 of 53 runs"),
         "{junit}"
     );
-    let known = Known {
+    let known = KnownFailure {
         fingerprint: missing.fingerprint.clone(),
         scenarios: Vec::new(),
         reason: "#7".to_owned(),
         until: "2030-01-01".to_owned(),
         runs: 0,
     };
-    let mut tally = Tally::knowing(&[known]);
+    let mut tally = Tally::with_known_failures(&[known]);
     for line in lines().skip(1) {
         tally.add(&line);
     }
-    let found = tally.finish(&demands, Cost::default(), false);
-    assert_eq!((found.known[0].runs, found.ending()), (52, Ending::Passed));
+    let found = tally.finish(&demands, ResourceUsage::default(), false);
+    assert_eq!(
+        (found.known[0].runs, found.ending()),
+        (52, SweepOutcome::Passed)
+    );
 }
 
 #[test]
@@ -309,28 +315,31 @@ fn failure_known_in_one_scenario_still_fails_in_another() {
         line.record.message = Some(format!("0 of {seed} clients"));
         line
     };
-    let mut tally = Tally::knowing(&[Known {
+    let mut tally = Tally::with_known_failures(&[KnownFailure {
         fingerprint: fingerprint("progress", "0 of 1 clients"),
         scenarios: vec!["slow".to_owned()],
         reason: "#7".to_owned(),
         until: "2030-01-01".to_owned(),
         runs: 0,
     }]);
-    let finish = |tally: &Tally| tally.finish(&BTreeMap::new(), Cost::default(), false);
+    let finish = |tally: &Tally| tally.finish(&BTreeMap::new(), ResourceUsage::default(), false);
     assert!(tally.add(&stalls("slow", 1)));
     assert!(!tally.add(&stalls("slow", 2)));
-    assert_eq!(finish(&tally).ending(), Ending::Passed);
+    assert_eq!(finish(&tally).ending(), SweepOutcome::Passed);
     assert!(tally.add(&stalls("weather", 3)));
     assert!(!tally.add(&stalls("weather", 4)));
     assert!(!tally.add(&stalls("slow", 5)));
     let found = finish(&tally);
-    assert_eq!((found.ending(), found.known_runs()), (Ending::Failed, 3));
+    assert_eq!(
+        (found.ending(), found.known_runs()),
+        (SweepOutcome::Failed, 3)
+    );
     let [failure] = &found.failures[..] else {
         panic!("{:?}", found.failures);
     };
     assert_eq!((&*failure.message, failure.count), ("0 of 3 clients", 5));
     assert_eq!(tally.first_runs()[&failure.fingerprint].record.seed, 3);
-    let junit = crate::junit::summary(&found, &crate::junit::Again::default());
+    let junit = crate::junit::summary(&found, &crate::junit::ReplayCommand::default());
     let elements = ["<skipped", "<failure"].map(|element| junit.matches(element).count());
     assert_eq!(elements, [1, 1], "{junit}");
     assert_eq!(crate::github::annotations(&found, |_| None).len(), 1);
@@ -338,10 +347,10 @@ fn failure_known_in_one_scenario_still_fails_in_another() {
 
 #[test]
 fn frequent_expected_failure_is_checked_after_few_runs() {
-    let demand = Demand {
+    let demand = ScenarioRequirements {
         expect_failure: Some("linearizability".to_owned()),
         at_least_ppm: 500_000,
-        ..Demand::default()
+        ..ScenarioRequirements::default()
     };
     let demands = BTreeMap::from([("a".to_owned(), demand)]);
     let missed = |runs: u64| {
@@ -385,10 +394,10 @@ fn lost_run_is_a_failure_distinct_from_a_panic() {
     );
     let junit = crate::junit::summary(
         &summary,
-        &crate::junit::Again {
+        &crate::junit::ReplayCommand {
             program: "synod".to_owned(),
             folder: ".".to_owned(),
-            ..crate::junit::Again::default()
+            ..crate::junit::ReplayCommand::default()
         },
     );
     assert!(junit.contains(r#"<failure type="hang""#), "{junit}");

@@ -9,19 +9,19 @@ use crate::process::Subject;
 
 /// A list of built-in engines, the default first. A program submits one such list with
 /// `inventory::submit!`.
-pub struct BuiltIn(pub &'static [&'static dyn Subject]);
+pub struct BuiltInSubjects(pub &'static [&'static dyn Subject]);
 
-inventory::collect!(BuiltIn);
+inventory::collect!(BuiltInSubjects);
 
 /// Returns the built-in engines, the default first.
 pub fn built_in() -> impl Iterator<Item = &'static dyn Subject> {
-    inventory::iter::<BuiltIn>()
+    inventory::iter::<BuiltInSubjects>()
         .flat_map(|list| list.0)
         .copied()
 }
 
 /// The third-party engines, in order of registration.
-static GUESTS: RwLock<Vec<&dyn Subject>> = RwLock::new(Vec::new());
+static EXTERNAL_SUBJECTS: RwLock<Vec<&dyn Subject>> = RwLock::new(Vec::new());
 
 /// Adds third-party engines to the registry. An engine that is already registered is skipped.
 ///
@@ -47,7 +47,9 @@ pub fn register(subjects: &[&'static dyn Subject]) -> Result<(), String> {
         }
         taken.push(name);
     }
-    let mut known = GUESTS.write().unwrap_or_else(PoisonError::into_inner);
+    let mut known = EXTERNAL_SUBJECTS
+        .write()
+        .unwrap_or_else(PoisonError::into_inner);
     for subject in subjects {
         if known.iter().all(|known| known.name() != subject.name()) {
             known.push(*subject);
@@ -58,8 +60,8 @@ pub fn register(subjects: &[&'static dyn Subject]) -> Result<(), String> {
 
 /// Returns the registered third-party engines, in order of registration.
 #[must_use]
-pub fn guests() -> Vec<&'static dyn Subject> {
-    GUESTS
+pub fn external() -> Vec<&'static dyn Subject> {
+    EXTERNAL_SUBJECTS
         .read()
         .unwrap_or_else(PoisonError::into_inner)
         .clone()
@@ -67,7 +69,7 @@ pub fn guests() -> Vec<&'static dyn Subject> {
 
 /// Returns all engines, the third-party ones first.
 pub fn all() -> impl Iterator<Item = &'static dyn Subject> {
-    guests().into_iter().chain(built_in())
+    external().into_iter().chain(built_in())
 }
 
 /// Returns the name of the engine that is tested when none is selected: the first of [`all`].

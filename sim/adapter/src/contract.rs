@@ -100,7 +100,7 @@ pub fn majorities(replicas: u8) -> Vec<Vec<Node>> {
 
 /// Returns the fewest replicas that must be added to `nodes` so that they contain one of `quorums`.
 /// The result is empty if there are no quorums.
-pub fn short_of(quorums: &[Vec<Node>], nodes: &[Node]) -> Vec<Node> {
+pub fn missing_for_quorum(quorums: &[Vec<Node>], nodes: &[Node]) -> Vec<Node> {
     let lacking = |quorum: &Vec<Node>| {
         let others = quorum.iter().filter(|node| !nodes.contains(node));
         others.copied().collect::<Vec<_>>()

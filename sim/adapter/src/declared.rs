@@ -5,7 +5,7 @@ use crate::process::{Setup, Subject};
 
 /// An engine's assumptions about its environment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Contract {
+pub struct FaultModel {
     /// The guarantees of the links between replicas.
     pub links: Links,
     /// The guarantees of the disks.
@@ -14,7 +14,7 @@ pub struct Contract {
     pub clocks: Clocks,
 }
 
-impl Contract {
+impl FaultModel {
     /// Returns the assumptions that `subject` declares.
     #[must_use]
     pub fn of(subject: &dyn Subject) -> Self {
@@ -28,7 +28,7 @@ impl Contract {
 
 /// Returns an error message if [`Subject::disks`] or [`Subject::quorums`] is invalid for `setup`.
 #[must_use]
-pub fn impossible(subject: &dyn Subject, setup: &Setup) -> Option<String> {
+pub fn invalid_declaration(subject: &dyn Subject, setup: &Setup) -> Option<String> {
     let (atomic, sector) = (subject.disks().atomic, Disks::ANY.atomic);
     if atomic == 0 || !atomic.is_multiple_of(sector) {
         return Some(format!(

@@ -34,11 +34,11 @@ impl FaultNumber {
     pub const MAX: Self = Self(60_000);
     /// The highest number of a scripted fault in a scenario that also has a nemesis. The nemesis
     /// numbers its faults above the scripted ones.
-    pub const MAX_OF_STEPS: Self = Self(30_000);
+    pub const MAX_SCRIPTED: Self = Self(30_000);
 
     /// Returns how many fault numbers are left above this one.
     #[must_use]
-    pub const fn room_above(self) -> u16 {
+    pub const fn numbers_above(self) -> u16 {
         Self::MAX.0.saturating_sub(self.0)
     }
 }

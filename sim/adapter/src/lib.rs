@@ -11,7 +11,7 @@
 //! | only orders commands, as most Raft and Paxos crates do | [`ReplicatedLog`] | messages, ticks and the bytes to store |
 //! | has its own client protocol or file formats | [`Subject`] and [`Process`] | everything, with any parts of the [`kit`] |
 //!
-//! [`Served`] turns a [`ReplicatedLog`] into a [`Subject`]. It adds a key-value state machine,
+//! [`LogSubject`] turns a [`ReplicatedLog`] into a [`Subject`]. It adds a key-value state machine,
 //! client handling, deduplication of retries and crash-safe storage.
 //!
 //! With either way, the black-box checks such as linearizability need no further code. Reporting
@@ -91,14 +91,14 @@ pub use crate::{
     contract::{Clocks, Disks, Links},
     fact::Fact,
     ids::{Client, Node},
-    kit::host::{Host, Label, Leaves},
-    kit::served::Served,
-    kit::service::{ReplicatedLog, Start},
+    kit::host::{Host, MessageLabel, SendPolicy},
+    kit::served::LogSubject,
+    kit::service::{BootInfo, ReplicatedLog},
     process::{
-        Answer, Card, Dialect, Facts, Input, MediaReader, Now, Output, Process, Reader, Refusal,
-        Session, Setup, Subject,
+        BugInfo, ClientCodec, ClientReply, FactLevel, Input, Now, Output, Process, Reader, Refusal,
+        Session, Setup, StorageReader, Subject,
     },
-    settings::{Knobs, OwnSetting},
+    settings::{EngineSettings, SubjectOption},
     time::Span,
 };
 pub use synod_linearizability::history::operation::{Action, Call, Return};

@@ -17,17 +17,20 @@ use crate::contract::{Clocks, Disks, Links, majorities};
 use crate::fact::Fact;
 use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
-use crate::settings::Knobs;
-use crate::settings::OwnSetting;
+use crate::settings::EngineSettings;
+use crate::settings::SubjectOption;
 
-pub use reader::{Acknowledged, Claim, Description, Durable, MediaReader, Promise, Reader, Report};
+pub use reader::{
+    Acknowledgement, Claim, DurableRecord, MessageInfo, Promise, PromiseEntry, Reader,
+    StorageReader,
+};
 
 /// The prefix of a panic message that reports misuse of this interface, such as a message to a
 /// replica that does not exist. The run ends at once and fails the `port` check.
-pub const MISUSE: &str = "port: ";
+pub const MISUSE_PREFIX: &str = "port: ";
 
 /// The cluster id of every simulated cluster.
-pub const CLUSTER: u64 = 0x53_796e_6f64;
+pub const CLUSTER_ID: u64 = 0x53_796e_6f64;
 
 /// A reading of the replica's clocks, in nanoseconds.
 ///
@@ -62,7 +65,7 @@ pub enum Input<'a> {
     Request {
         /// The sender.
         from: Client,
-        /// The request, as encoded by the engine's [`Dialect`].
+        /// The request, as encoded by the engine's [`ClientCodec`].
         bytes: &'a Bytes,
     },
     /// A session with a peer has opened. Delivered only with [`Links::Sessions`], and only when
@@ -113,7 +116,7 @@ pub enum Output {
     Reply {
         /// The receiver.
         to: Client,
-        /// The encoded reply, which [`Dialect::reply`] decodes.
+        /// The encoded reply, which [`ClientCodec::reply`] decodes.
         bytes: Bytes,
     },
     /// Submits a disk operation. Several may be in flight, and they complete in any order.
@@ -211,14 +214,14 @@ pub enum ProbeLevel {
 impl ProbeLevel {
     /// Returns whether the engine should report [`Fact`]s at this level.
     #[must_use]
-    pub const fn tells_facts(self) -> bool {
+    pub const fn emits_facts(self) -> bool {
         matches!(self, Self::Facts | Self::Full)
     }
 }
 
 /// Which instrumentation events an engine reports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Facts {
+pub enum FactLevel {
     /// No events.
     #[default]
     Nothing,
@@ -231,7 +234,7 @@ pub enum Facts {
 
 /// The description of an injectable bug, for `synod bugs`, `--bug` and `synod hunt`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Card {
+pub struct BugInfo {
     /// The bug's name on the command line.
     pub name: &'static str,
     /// The part of the engine that contains the bug, such as `storage`.
@@ -254,7 +257,7 @@ pub struct Setup {
     /// The number of replicas.
     pub replicas: u8,
     /// The engine settings of this run.
-    pub knobs: Knobs,
+    pub knobs: EngineSettings,
     /// The name of the bug to inject, from [`Subject::bugs`].
     pub bug: Option<String>,
     /// The instrumentation to enable.
@@ -273,7 +276,7 @@ impl Setup {
     /// Returns the value of an [engine-specific option](Subject::settings), or `None` if the
     /// scenario leaves it at its default.
     #[must_use]
-    pub fn own(&self, setting: &str) -> Option<&str> {
+    pub fn option(&self, setting: &str) -> Option<&str> {
         self.knobs.own.get(setting).map(String::as_str)
     }
 }
@@ -309,18 +312,18 @@ pub trait Subject: Sync {
     ///
     /// [`Setup::bug`] names the bug of a run. `synod hunt` also needs the counts from
     /// [`Process::bug`].
-    fn bugs(&self) -> Vec<Card> {
+    fn bugs(&self) -> Vec<BugInfo> {
         Vec::new()
     }
 
     /// Returns the engine-specific options. Scenarios set them in `[subject]`, and the engine reads
-    /// them with [`Setup::own`].
-    fn settings(&self) -> &'static [OwnSetting] {
+    /// them with [`Setup::option`].
+    fn settings(&self) -> &'static [SubjectOption] {
         &[]
     }
 
     /// Returns the codec with which simulated clients encode requests and decode replies.
-    fn dialect(&self) -> &'static dyn Dialect;
+    fn dialect(&self) -> &'static dyn ClientCodec;
 
     /// Returns the engine's assumptions about the links between replicas.
     fn links(&self) -> Links {
@@ -401,13 +404,13 @@ pub trait Subject: Sync {
     /// Returns which instrumentation events [`Process::facts`] reports.
     ///
     /// Checks that need other events are skipped. Milestones that are derived from events are
-    /// required only with [`Facts::All`].
-    fn tells_facts(&self) -> Facts {
-        Facts::Nothing
+    /// required only with [`FactLevel::All`].
+    fn tells_facts(&self) -> FactLevel {
+        FactLevel::Nothing
     }
 
     /// Returns whether a session with up to 256 requests expires only after more than
-    /// [`Knobs::sessions`] sessions were opened. If so, an earlier [`Refusal::SessionGone`] fails
+    /// [`EngineSettings::sessions`] sessions were opened. If so, an earlier [`Refusal::SessionGone`] fails
     /// the `answers` check.
     fn keeps_sessions(&self) -> bool {
         false
@@ -472,7 +475,7 @@ pub struct Session(pub u64);
 ///
 /// Simulated clients call it, and handle timeouts, retries and redirects themselves. An engine
 /// without a client protocol can use [`Plain`](crate::kit::dialect::Plain).
-pub trait Dialect: Sync {
+pub trait ClientCodec: Sync {
     /// Encodes a request to open a session, or returns `None` if the engine has no sessions.
     ///
     /// A client calls this before its first operation and after its session has expired. Different
@@ -494,7 +497,7 @@ pub trait Dialect: Sync {
     fn request(&self, session: Session, sequence: u64, answered_below: u64, call: &Call) -> Bytes;
 
     /// Decodes the bytes of an [`Output::Reply`], or returns `None` if they are corrupt.
-    fn reply(&self, bytes: &[u8]) -> Option<Answer>;
+    fn reply(&self, bytes: &[u8]) -> Option<ClientReply>;
 
     /// Decodes the session and sequence number of a request, to label it in the event log.
     ///
@@ -504,7 +507,7 @@ pub trait Dialect: Sync {
     }
 }
 
-impl Answer {
+impl ClientReply {
     /// Returns a reply that reports a completed request, without its log position.
     #[must_use]
     pub const fn done(session: Session, sequence: u64, result: Return) -> Self {
@@ -529,7 +532,7 @@ impl Answer {
 
 /// A decoded reply to a client.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Answer {
+pub enum ClientReply {
     /// A session was opened.
     Registered {
         /// The nonce of the request that opened the session.

@@ -6,7 +6,7 @@ use crate::time::Span;
 
 /// The engine settings that a scenario can vary. An engine ignores those that it does not have.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Knobs {
+pub struct EngineSettings {
     /// The maximum number of slots that are proposed but not yet chosen.
     pub window: u32,
     /// The maximum number of commands in a batch.
@@ -45,7 +45,7 @@ pub struct Knobs {
     pub own: BTreeMap<String, String>,
 }
 
-impl Default for Knobs {
+impl Default for EngineSettings {
     fn default() -> Self {
         Self {
             window: 16,
@@ -72,7 +72,7 @@ impl Default for Knobs {
 /// An engine-specific option. Scenarios set it in `[subject]`, and the command line with
 /// `--set subject.NAME=VALUE`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct OwnSetting {
+pub struct SubjectOption {
     /// The option's key in `[subject]`. The key `name` is reserved.
     pub name: &'static str,
     /// The allowed values, the default first.

@@ -18,11 +18,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use synod_adapter::ids::{Client, Node};
-use synod_adapter::kit::cell::{self, Cell, Told};
-use synod_adapter::kit::dialect::{Plain, Request, reply, request};
-use synod_adapter::kit::frame::{Packed, pack, sealed, unpack, unsealed};
+use synod_adapter::kit::cell::{self, BlobEvent, DurableBlob};
+use synod_adapter::kit::dialect::{PlainCodec, Request, reply, request};
+use synod_adapter::kit::frame::{Packed, pack, strip_checksum, unpack, with_checksum};
 use synod_adapter::process::{
-    Answer, Dialect, Input, Now, Output, Process, Refusal, Session, Setup, Subject,
+    ClientCodec, ClientReply, Input, Now, Output, Process, Refusal, Session, Setup, Subject,
 };
 use synod_linearizability::history::operation::{Action, Return, Text};
 use synod_port::files::{Bytes, DiskError, DiskOk, FileName};
@@ -37,24 +37,24 @@ impl Subject for Abd {
     }
 
     fn files(&self) -> &'static [&'static str] {
-        &cell::FILES
+        &cell::FILE_PREFIXES
     }
 
     fn format(&self, _: &Setup, _: Node) -> Vec<(FileName, Vec<u8>)> {
-        vec![Cell::format(b"")]
+        vec![DurableBlob::format(b"")]
     }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(Replica {
             node,
             replicas: setup.replicas,
-            patience: setup.knobs.retransmit.0,
+            retransmit_interval: setup.knobs.retransmit.0,
             ..Replica::default()
         })
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
-        &Plain {
+    fn dialect(&self) -> &'static dyn ClientCodec {
+        &PlainCodec {
             sessions: true,
             offers: |action| matches!(action, Action::Get | Action::Put(_)),
         }
@@ -71,7 +71,7 @@ impl Subject for Abd {
 
 /// A tag and its value. The tag is (counter, id of the put), so no two puts share a tag. The
 /// default tag marks an absent value.
-type Tagged = ((u64, u64), Text);
+type TaggedValue = ((u64, u64), Text);
 
 /// A get or put that this replica coordinates.
 #[derive(Clone)]
@@ -83,7 +83,7 @@ struct Operation {
     /// The value of a put, or `None` for a get.
     put: Option<Text>,
     /// In the query phase, the value with the highest tag so far. Afterwards, the value to store.
-    best: Tagged,
+    best: TaggedValue,
     /// Whether the operation is in its second phase.
     storing: bool,
     /// The replicas that have replied in the current phase.
@@ -92,9 +92,9 @@ struct Operation {
 
 /// The puts of one session that the client may still retry.
 #[derive(Clone, Default)]
-struct Puts {
+struct SessionPuts {
     /// The sequence number below which the client needs no more replies.
-    floor: u64,
+    answered_below: u64,
     /// Whether each started put has completed, by sequence number.
     done: BTreeMap<u64, bool>,
 }
@@ -104,51 +104,51 @@ struct Replica {
     node: Node,
     replicas: u8,
     /// The retransmission interval in nanoseconds.
-    patience: u64,
+    retransmit_interval: u64,
     retry_at: u64,
     /// The operation and session ids of this boot range from `first` to `name`. The low byte is the
     /// node and the rest starts at a random value, so that ids do not repeat.
-    first: u64,
-    name: u64,
+    first_id: u64,
+    last_id: u64,
     operations: BTreeMap<u64, Operation>,
-    puts: BTreeMap<u64, Puts>,
+    puts: BTreeMap<u64, SessionPuts>,
     /// The sequence numbers of refused puts, by session, for sessions not opened in this boot.
-    strays: BTreeMap<u64, BTreeSet<u64>>,
-    values: BTreeMap<Text, Tagged>,
-    cell: Cell,
+    refused_puts: BTreeMap<u64, BTreeSet<u64>>,
+    values: BTreeMap<Text, TaggedValue>,
+    blob: DurableBlob,
     ready: bool,
     /// The acknowledgements, as (coordinator, operation id), that wait for the save in progress.
-    covered: Vec<(Node, u64)>,
+    awaiting_current_save: Vec<(Node, u64)>,
     /// The acknowledgements that wait for the next save.
-    waiting: Vec<(Node, u64)>,
+    awaiting_next_save: Vec<(Node, u64)>,
     out: Vec<Output>,
 }
 
 // Message tags.
-const ASK: u64 = 1;
-const HAVE: u64 = 2;
+const QUERY: u64 = 1;
+const QUERY_REPLY: u64 = 2;
 const STORE: u64 = 3;
 const STORED: u64 = 4;
 
 const OPERATIONS_MAX: usize = 256;
 
 impl Replica {
-    fn fresh(&mut self) -> u64 {
-        self.name += 1 << 8;
-        self.name
+    fn next_id(&mut self) -> u64 {
+        self.last_id += 1 << 8;
+        self.last_id
     }
 
-    fn reply(&mut self, to: Client, answer: &Answer) {
+    fn reply(&mut self, to: Client, answer: &ClientReply) {
         self.out.push(reply(to, answer));
     }
 
     fn done(&mut self, to: Client, [session, sequence]: [u64; 2], result: Return) {
-        let answer = Answer::done(Session(session), sequence, result);
+        let answer = ClientReply::done(Session(session), sequence, result);
         self.reply(to, &answer);
     }
 
     fn refuse(&mut self, to: Client, [session, sequence]: [u64; 2], refusal: Refusal) {
-        let answer = Answer::refused(Session(session), sequence, refusal);
+        let answer = ClientReply::refused(Session(session), sequence, refusal);
         self.reply(to, &answer);
     }
 
@@ -160,8 +160,8 @@ impl Replica {
                 return self.refuse(from, [0, nonce], Refusal::Retry(None));
             }
             Some(Request::Open(nonce)) => {
-                let session = Session(self.fresh());
-                return self.reply(from, &Answer::Registered { nonce, session });
+                let session = Session(self.next_id());
+                return self.reply(from, &ClientReply::Registered { nonce, session });
             }
             Some(Request::Call(session, sequence, floor, call)) => {
                 (session.0, sequence, floor, call)
@@ -170,16 +170,16 @@ impl Replica {
         let request = [session, sequence];
         match call.action {
             _ if busy => self.refuse(from, request, Refusal::Retry(None)),
-            Action::Put(_) if !(self.first..=self.name).contains(&session) => {
-                self.turn_away(from, request, floor);
+            Action::Put(_) if !(self.first_id..=self.last_id).contains(&session) => {
+                self.refuse_foreign_put(from, request, floor);
             }
             Action::Put(value) => {
                 let puts = self.puts.entry(session).or_default();
-                puts.floor = puts.floor.max(floor);
-                puts.done = puts.done.split_off(&puts.floor);
+                puts.answered_below = puts.answered_below.max(floor);
+                puts.done = puts.done.split_off(&puts.answered_below);
                 match puts.done.get(&sequence) {
                     Some(true) => self.done(from, request, Return::Done),
-                    None if sequence >= puts.floor => {
+                    None if sequence >= puts.answered_below => {
                         puts.done.insert(sequence, false);
                         self.begin(now, from, request, call.key, Some(value));
                     }
@@ -192,9 +192,9 @@ impl Replica {
 
     fn begin(&mut self, now: u64, client: Client, request: [u64; 2], key: Text, put: Option<Text>) {
         if self.operations.is_empty() {
-            self.retry_at = now + self.patience;
+            self.retry_at = now + self.retransmit_interval;
         }
-        let (id, best) = (self.fresh(), Tagged::default());
+        let (id, best) = (self.next_id(), TaggedValue::default());
         self.operations.insert(
             id,
             Operation {
@@ -207,16 +207,16 @@ impl Replica {
                 answered: BTreeSet::new(),
             },
         );
-        self.ask(id);
+        self.send_phase(id);
     }
 
     /// Refuses a put whose session was not opened in this boot.
     ///
     /// The first attempt is redirected to the replica that opened the session. A second attempt
     /// means that the client could not reach that replica, so the session is reported as expired.
-    fn turn_away(&mut self, from: Client, [session, sequence]: [u64; 2], floor: u64) {
+    fn refuse_foreign_put(&mut self, from: Client, [session, sequence]: [u64; 2], floor: u64) {
         let [home, ..] = session.to_le_bytes();
-        let refused = self.strays.entry(session).or_default();
+        let refused = self.refused_puts.entry(session).or_default();
         *refused = refused.split_off(&floor);
         let is_retry = !refused.insert(sequence);
         let refusal = if is_retry || home == self.node.0 {
@@ -228,7 +228,7 @@ impl Replica {
     }
 
     /// Sends the current phase's message to each replica that has not replied, including this one.
-    fn ask(&mut self, id: u64) {
+    fn send_phase(&mut self, id: u64) {
         let Some(Operation {
             key,
             best: ((number, put), value),
@@ -240,7 +240,7 @@ impl Replica {
             return;
         };
         let bytes = frame(
-            &[if *storing { STORE } else { ASK }, id, *number, *put],
+            &[if *storing { STORE } else { QUERY }, id, *number, *put],
             &[key, value],
         );
         let silent: Vec<Node> = (0..self.replicas)
@@ -266,36 +266,39 @@ impl Replica {
             words: [kind, id, number, put],
             texts: [key, value],
             ..
-        }) = unsealed(bytes).and_then(unpack)
+        }) = strip_checksum(bytes).and_then(unpack)
         else {
             return;
         };
-        let found: Tagged = ((number, put), value.into());
+        let found: TaggedValue = ((number, put), value.into());
         match kind {
-            ASK if self.ready => {
+            QUERY if self.ready => {
                 let ((number, put), value) = self.values.get(key).cloned().unwrap_or_default();
-                self.send(from, &frame(&[HAVE, id, number, put], &[key, &value]));
+                self.send(
+                    from,
+                    &frame(&[QUERY_REPLY, id, number, put], &[key, &value]),
+                );
             }
             STORE if self.ready => {
                 let newer = self
                     .values
                     .get(key)
-                    .map_or(Tagged::default().0, |known| known.0)
+                    .map_or(TaggedValue::default().0, |known| known.0)
                     < found.0;
                 if newer {
                     self.values.insert(key.into(), found);
-                } else if self.waiting.is_empty() && self.cell.is_idle() {
+                } else if self.awaiting_next_save.is_empty() && self.blob.is_idle() {
                     return self.send(from, &stored(id));
                 }
                 // Even a value that is already in memory may not be durable yet.
-                self.waiting.push((from, id));
+                self.awaiting_next_save.push((from, id));
             }
-            HAVE | STORED => self.on_answer(from, id, kind == STORED, found),
+            QUERY_REPLY | STORED => self.on_answer(from, id, kind == STORED, found),
             _ => {}
         }
     }
 
-    fn on_answer(&mut self, from: Node, id: u64, stored: bool, found: Tagged) {
+    fn on_answer(&mut self, from: Node, id: u64, stored: bool, found: TaggedValue) {
         let Some(operation) = self
             .operations
             .get_mut(&id)
@@ -316,7 +319,7 @@ impl Replica {
             if let Some(value) = &operation.put {
                 operation.best = ((operation.best.0.0 + 1, id), value.clone());
             }
-            return self.ask(id);
+            return self.send_phase(id);
         }
         let Operation {
             client,
@@ -338,34 +341,34 @@ impl Replica {
         let result = if put.is_some() {
             Return::Done
         } else {
-            Return::Value((tag != Tagged::default().0).then_some(value))
+            Return::Value((tag != TaggedValue::default().0).then_some(value))
         };
         self.done(client, [session, sequence], result);
     }
 
     /// Handles a disk completion, and sends the acknowledgements that waited for a finished save.
     fn on_disk(&mut self, result: Result<DiskOk, DiskError>) {
-        match self.cell.on_disk(result) {
-            Told::Nothing => {}
-            Told::Read(bytes) => {
-                self.values = values_in(&bytes).expect("the saved state passed its checksum")
+        match self.blob.on_disk(result) {
+            BlobEvent::Nothing => {}
+            BlobEvent::Read(bytes) => {
+                self.values = decode_values(&bytes).expect("the saved state passed its checksum")
             }
-            Told::Saved => {
-                for (to, id) in std::mem::take(&mut self.covered) {
+            BlobEvent::Saved => {
+                for (to, id) in std::mem::take(&mut self.awaiting_current_save) {
                     self.send(to, &stored(id));
                 }
                 if !std::mem::replace(&mut self.ready, true) {
                     self.out.push(Output::Ready);
                 }
             }
-            Told::Halt(halt) => self.out.push(halt),
+            BlobEvent::Halt(halt) => self.out.push(halt),
         }
     }
 
     fn save(&mut self) {
-        if self.ready && self.cell.is_idle() && !self.waiting.is_empty() {
-            self.covered = std::mem::take(&mut self.waiting);
-            self.cell.save(&bytes_of(&self.values));
+        if self.ready && self.blob.is_idle() && !self.awaiting_next_save.is_empty() {
+            self.awaiting_current_save = std::mem::take(&mut self.awaiting_next_save);
+            self.blob.save(&encode_values(&self.values));
         }
     }
 }
@@ -376,23 +379,23 @@ impl Process for Replica {
             Input::Boot {
                 entropy: [a, b, c, d, e, f, g, ..],
             } => {
-                self.first = u64::from_le_bytes([self.node.0, a, b, c, d, e, f, g >> 1]);
-                self.name = self.first;
-                self.cell.boot();
+                self.first_id = u64::from_le_bytes([self.node.0, a, b, c, d, e, f, g >> 1]);
+                self.last_id = self.first_id;
+                self.blob.boot();
             }
             Input::Message { from, bytes } => self.on_message(from, bytes),
             Input::Request { from, bytes } => self.on_request(now.mono, from, bytes),
             Input::Disk { result, .. } => self.on_disk(result),
             Input::Deadline if now.mono >= self.retry_at => {
-                self.retry_at = now.mono + self.patience;
+                self.retry_at = now.mono + self.retransmit_interval;
                 let ids: Vec<u64> = self.operations.keys().copied().collect();
-                ids.into_iter().for_each(|id| self.ask(id));
+                ids.into_iter().for_each(|id| self.send_phase(id));
             }
             _ => {}
         }
         self.save();
         out.append(&mut self.out);
-        self.cell.pump(out);
+        self.blob.pump(out);
     }
 
     fn deadline(&self) -> Option<u64> {
@@ -411,10 +414,10 @@ fn stored(id: u64) -> Bytes {
 fn frame(words: &[u64], texts: &[&[u8]]) -> Bytes {
     let mut bytes = Vec::new();
     pack(words, texts, &mut bytes);
-    sealed(bytes).into()
+    with_checksum(bytes).into()
 }
 
-fn bytes_of(values: &BTreeMap<Text, Tagged>) -> Vec<u8> {
+fn encode_values(values: &BTreeMap<Text, TaggedValue>) -> Vec<u8> {
     let mut bytes = Vec::new();
     values.iter().for_each(|(key, ((number, put), value))| {
         pack(&[*number, *put], &[key, value], &mut bytes)
@@ -422,7 +425,7 @@ fn bytes_of(values: &BTreeMap<Text, Tagged>) -> Vec<u8> {
     bytes
 }
 
-fn values_in(mut rest: &[u8]) -> Option<BTreeMap<Text, Tagged>> {
+fn decode_values(mut rest: &[u8]) -> Option<BTreeMap<Text, TaggedValue>> {
     let mut values = BTreeMap::new();
     while !rest.is_empty() {
         let Packed {

@@ -22,12 +22,12 @@ pub mod primary_copy;
 pub mod released;
 
 inventory::submit! {
-    synod_adapter::catalog::BuiltIn(&[&paxos::Synod, &primary_copy::PrimaryCopy, &abd::Abd])
+    synod_adapter::catalog::BuiltInSubjects(&[&paxos::Synod, &primary_copy::PrimaryCopy, &abd::Abd])
 }
 
 #[cfg(test)]
 mod tests {
-    use synod_adapter::catalog::{all, default_subject, find, guests, register};
+    use synod_adapter::catalog::{all, default_subject, external, find, register};
 
     use crate::abd::Abd;
 
@@ -50,6 +50,6 @@ mod tests {
     fn registering_the_name_of_a_built_in_subject_fails() {
         let error = register(&[&Abd]).expect_err("`abd` is built in");
         assert_eq!(error, "duplicate subject name `abd`");
-        assert!(guests().is_empty());
+        assert!(external().is_empty());
     }
 }

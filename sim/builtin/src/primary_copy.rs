@@ -4,7 +4,7 @@
 //! replies to the client, and replicates asynchronously. There is no quorum, and nothing prevents
 //! two primaries.
 //!
-//! The code is written in a synchronous style: [`InOrder`] holds each message back until all
+//! The code is written in a synchronous style: [`OrderedOutputs`] holds each message back until all
 //! earlier disk operations have completed.
 //!
 //! A message starts with `H` (heartbeat with the sender's view), `C` (copy of a record) or `Q`
@@ -14,11 +14,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use synod_adapter::ids::{Client, Node};
-use synod_adapter::kit::dialect::{Plain, Request, reply, request};
-use synod_adapter::kit::in_order::InOrder;
+use synod_adapter::kit::dialect::{PlainCodec, Request, reply, request};
+use synod_adapter::kit::in_order::OrderedOutputs;
 use synod_adapter::kit::key_value::KeyValue;
 use synod_adapter::process::{
-    Answer, Dialect, Input, Now, Output, Process, Refusal, Session, Setup, Subject,
+    ClientCodec, ClientReply, Input, Now, Output, Process, Refusal, Session, Setup, Subject,
 };
 use synod_linearizability::history::operation::{Call, Return};
 use synod_port::files::{Bytes, DiskOk, DiskOp, FileName};
@@ -44,15 +44,15 @@ impl Subject for PrimaryCopy {
         let knobs = &setup.knobs;
         Box::new(Replica {
             node,
-            heard: vec![None; usize::from(setup.replicas)],
+            last_heard: vec![None; usize::from(setup.replicas)],
             heartbeat: knobs.heartbeat.0,
-            silence: knobs.election_timeout.0.0,
+            failure_timeout: knobs.election_timeout.0.0,
             ..Replica::default()
         })
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
-        &Plain::WITHOUT_SESSIONS
+    fn dialect(&self) -> &'static dyn ClientCodec {
+        &PlainCodec::WITHOUT_SESSIONS
     }
 
     fn reads_wall_clock(&self) -> bool {
@@ -70,15 +70,15 @@ impl Subject for PrimaryCopy {
 struct Replica {
     node: Node,
     /// The time of the last message from each replica.
-    heard: Vec<Option<u64>>,
+    last_heard: Vec<Option<u64>>,
     /// This replica's view number as primary, or 0 while it is a backup.
     view: u64,
     /// The highest view number seen.
-    highest: u64,
+    highest_view: u64,
     heartbeat: u64,
     /// How long a peer may be silent before it is presumed dead, in nanoseconds.
-    silence: u64,
-    next_beat: u64,
+    failure_timeout: u64,
+    next_heartbeat: u64,
     ready: bool,
     values: KeyValue,
     /// The applied write records, in local order.
@@ -87,25 +87,25 @@ struct Replica {
     done: BTreeMap<(u16, u64), Return>,
     /// The length of the data file in bytes.
     length: u64,
-    disk: InOrder,
+    disk: OrderedOutputs,
 }
 
 impl Replica {
     fn primary(&self, now: u64) -> Node {
         let alive = |node: &usize| {
             *node == usize::from(self.node.0)
-                || self.heard[*node].is_some_and(|at| now - at < self.silence)
+                || self.last_heard[*node].is_some_and(|at| now - at < self.failure_timeout)
         };
         Node(
-            (0..self.heard.len())
+            (0..self.last_heard.len())
                 .find(alive)
                 .and_then(|node| u8::try_from(node).ok())
                 .unwrap_or(self.node.0),
         )
     }
 
-    fn tell(&mut self, bytes: &Bytes) {
-        for node in (0..self.heard.len())
+    fn broadcast(&mut self, bytes: &Bytes) {
+        for node in (0..self.last_heard.len())
             .filter_map(|node| u8::try_from(node).ok())
             .filter(|node| *node != self.node.0)
         {
@@ -116,16 +116,16 @@ impl Replica {
         }
     }
 
-    fn beat(&mut self, now: u64) {
+    fn send_heartbeat(&mut self, now: u64) {
         if self.primary(now) != self.node || !self.ready {
             self.view = 0;
         } else if self.view == 0 {
-            self.highest += 1;
-            self.view = self.highest;
+            self.highest_view += 1;
+            self.view = self.highest_view;
         }
-        self.next_beat = now + self.heartbeat;
+        self.next_heartbeat = now + self.heartbeat;
         let beat = [&b"H"[..], &self.view.to_le_bytes()].concat();
-        self.tell(&beat.into());
+        self.broadcast(&beat.into());
     }
 
     /// Applies a record unless it is a duplicate. If `persist` is true, a successful write is also
@@ -166,26 +166,26 @@ impl Replica {
         let known = self.log.len();
         let (session, sequence) = (Session(0), number);
         let answer = if !self.ready || primary != self.node {
-            Answer::refused(session, sequence, Refusal::Retry(Some(primary)))
+            ClientReply::refused(session, sequence, Refusal::Retry(Some(primary)))
         } else {
             let Some(result) = self.apply(&record, true) else {
                 return;
             };
-            Answer::done(session, sequence, result)
+            ClientReply::done(session, sequence, result)
         };
         self.disk.push(reply(from, &answer));
         if self.log.len() > known {
             let copy = [&b"C"[..], &record].concat();
-            self.tell(&copy.into());
+            self.broadcast(&copy.into());
         }
     }
 
     fn on_message(&mut self, now: u64, from: Node, bytes: &[u8]) {
-        self.heard[usize::from(from.0)] = Some(now);
+        self.last_heard[usize::from(from.0)] = Some(now);
         match bytes.split_first() {
             Some((b'H', view)) => {
-                self.highest = self
-                    .highest
+                self.highest_view = self
+                    .highest_view
                     .max(view.try_into().map_or(0, u64::from_le_bytes).min(1 << 40))
             }
             Some((b'C', record)) if self.ready => {
@@ -224,7 +224,7 @@ impl Replica {
                 }
                 self.ready = true;
                 self.disk.push(Output::Ready);
-                self.tell(&Arc::from(&b"Q"[..]));
+                self.broadcast(&Arc::from(&b"Q"[..]));
             }
             DiskOk::Done | DiskOk::Names(_) | DiskOk::Data(_) => {}
         }
@@ -236,13 +236,13 @@ impl Process for Replica {
         match input {
             Input::Boot { .. } => {
                 self.disk.disk(DiskOp::Length(data()));
-                self.beat(now.mono);
+                self.send_heartbeat(now.mono);
             }
             Input::Message { from, bytes } => self.on_message(now.mono, from, bytes),
             Input::Request { from, bytes } => self.on_request(now.mono, from, bytes),
-            Input::Deadline if now.mono >= self.next_beat => self.beat(now.mono),
+            Input::Deadline if now.mono >= self.next_heartbeat => self.send_heartbeat(now.mono),
             Input::Disk { result, .. } => {
-                if let Some(result) = self.disk.ended(result) {
+                if let Some(result) = self.disk.on_disk(result) {
                     self.on_disk(result);
                 }
             }
@@ -252,7 +252,7 @@ impl Process for Replica {
     }
 
     fn deadline(&self) -> Option<u64> {
-        Some(self.next_beat)
+        Some(self.next_heartbeat)
     }
 
     fn fork(&self) -> Option<Box<dyn Process>> {

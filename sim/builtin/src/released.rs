@@ -16,12 +16,12 @@ pub mod subject {
             pub use crate::paxos::bug_cards::all;
         }
         pub mod dialect {
-            pub use crate::paxos::dialect::KeyValueDialect;
+            pub use crate::paxos::dialect::KeyValueCodec as KeyValueDialect;
         }
         pub mod reader {
             pub use crate::paxos::reader::SynodReader;
             pub mod media {
-                pub use crate::paxos::reader::media::Media;
+                pub use crate::paxos::reader::media::SynodStorageReader as Media;
             }
         }
     }

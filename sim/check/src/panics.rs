@@ -1,6 +1,6 @@
 //! Catches a panic with its source location, without printing to standard error.
 //!
-//! A panic outside [`caught`] goes to the previously installed panic hook.
+//! A panic outside [`catch_panic`] goes to the previously installed panic hook.
 
 use std::cell::RefCell;
 use std::panic::{self, AssertUnwindSafe, catch_unwind};
@@ -8,7 +8,7 @@ use std::sync::Once;
 
 /// A panic that was caught.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Caught {
+pub struct CaughtPanic {
     /// The panic message.
     pub message: String,
     /// The source location, as `file:line` with forward slashes.
@@ -21,7 +21,7 @@ thread_local! {
     static CATCHING: RefCell<Option<Option<String>>> = const { RefCell::new(None) };
 }
 
-impl std::fmt::Display for Caught {
+impl std::fmt::Display for CaughtPanic {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match &self.place {
             Some(place) => write!(f, "{} ({place})", self.message),
@@ -35,7 +35,7 @@ impl std::fmt::Display for Caught {
 ///
 /// # Errors
 /// Returns the panic's message and location.
-pub fn caught<T>(run: impl FnOnce() -> T) -> Result<T, Caught> {
+pub fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, CaughtPanic> {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let previous_hook = panic::take_hook();
@@ -60,7 +60,7 @@ pub fn caught<T>(run: impl FnOnce() -> T) -> Result<T, Caught> {
             .downcast_ref::<&str>()
             .map(ToString::to_string)
             .or_else(|| panic.downcast_ref::<String>().cloned());
-        Caught {
+        CaughtPanic {
             message: message.unwrap_or_else(|| "a panic without a message".to_owned()),
             place,
         }
@@ -74,7 +74,7 @@ mod tests {
     #[test]
     fn message_and_location_are_caught() {
         let result =
-            caught(|| assert_eq!(1, 1 + usize::from(std::hint::black_box(true)), "numbers"));
+            catch_panic(|| assert_eq!(1, 1 + usize::from(std::hint::black_box(true)), "numbers"));
         let caught = result.expect_err("the assertion fails");
         assert!(
             caught.message.contains("numbers")
@@ -82,6 +82,6 @@ mod tests {
                     .place
                     .is_some_and(|place| place.contains("panics.rs"))
         );
-        assert!(super::caught(|| 7).is_ok_and(|value| value == 7));
+        assert!(catch_panic(|| 7).is_ok_and(|value| value == 7));
     }
 }

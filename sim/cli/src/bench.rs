@@ -7,17 +7,17 @@ use std::num::NonZero;
 use clap::Args;
 use synod_adapter::time::Span;
 use synod_core::glossary::names;
-use synod_reports::figure::{self, Figure};
+use synod_reports::figure::{self, Measurement};
 use synod_scenario::library::Library;
-use synod_sweep::bench::alone::{self, Work};
+use synod_sweep::bench::alone::{self, BenchmarkSizes};
 use synod_sweep::bench::mix;
-use synod_sweep::pool::Place;
+use synod_sweep::pool::Executor;
 use synod_sweep::seeds::{Seeds, SeedsArgument};
 use synod_sweep::settings::Settings;
 use synod_sweep::shelf;
 
 use crate::exit;
-use crate::options::{Format, Global, WorkOptions, document};
+use crate::options::{Format, GlobalOptions, WorkerOptions, json_document};
 use crate::terminal::{self, fail, print, warn};
 
 /// The scenario for the five-replica measurements.
@@ -54,7 +54,7 @@ pub struct BenchArgs {
 
 /// Runs `synod bench` and returns the exit status.
 #[must_use]
-pub fn run(arguments: &BenchArgs, global: &Global) -> u8 {
+pub fn run(arguments: &BenchArgs, global: &GlobalOptions) -> u8 {
     if cfg!(debug_assertions) {
         warn("this is a debug build, so the figures are not representative; use --release");
     }
@@ -62,10 +62,10 @@ pub fn run(arguments: &BenchArgs, global: &Global) -> u8 {
         Ok(found) => {
             match arguments.format {
                 Format::Human => print(&figure::text(&found)),
-                Format::Json => print(&document(&found, Format::Json)),
+                Format::Json => print(&json_document(&found, Format::Json)),
                 Format::Jsonl => found
                     .iter()
-                    .for_each(|figure| print(&document(figure, Format::Jsonl))),
+                    .for_each(|figure| print(&json_document(figure, Format::Jsonl))),
             }
             exit::PASSED
         }
@@ -73,7 +73,7 @@ pub fn run(arguments: &BenchArgs, global: &Global) -> u8 {
     }
 }
 
-fn figures(arguments: &BenchArgs, global: &Global) -> Result<Vec<Figure>, String> {
+fn figures(arguments: &BenchArgs, global: &GlobalOptions) -> Result<Vec<Measurement>, String> {
     let times = arguments.times.get();
     let seeds = arguments.seeds.map_or(SEEDS, |seeds| {
         seeds.resolve(u64::from(std::process::id()) << 32)
@@ -83,7 +83,7 @@ fn figures(arguments: &BenchArgs, global: &Global) -> Result<Vec<Figure>, String
         .and_then(|library| library.get(SCENARIO))
         .map_err(|error| error.to_string())?;
     let few = seeds.start..seeds.end.min(seeds.start + 50);
-    let work = Work {
+    let work = BenchmarkSizes {
         pings: 3_000_000,
         scenario,
         seeds: few,
@@ -93,14 +93,14 @@ fn figures(arguments: &BenchArgs, global: &Global) -> Result<Vec<Figure>, String
     };
 
     let bar = terminal::progress(global, Some(times * (2 * (seeds.end - seeds.start) + 1)));
-    let mut found = alone::figures(times, &work, &mut |_| bar.inc(1))?;
-    let options = WorkOptions {
+    let mut found = alone::measure_all(times, &work, &mut |_| bar.inc(1))?;
+    let options = WorkerOptions {
         jobs: None,
         hang_after: std::time::Duration::from_secs(600),
         in_process: false,
     };
-    let mut open = || -> Result<Place<'static>, String> {
-        options.place(Box::leak(shelf::open(&Settings::default())?))
+    let mut open = || -> Result<Executor<'static>, String> {
+        options.executor(Box::leak(shelf::open(&Settings::default())?))
     };
     found.extend(
         mix::measure(times, &seeds, &mut open, &mut || bar.inc(1)).map_err(|broken| broken.0)?,

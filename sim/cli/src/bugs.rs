@@ -3,12 +3,12 @@
 use clap::{Args, Subcommand};
 use synod_adapter::catalog::default_subject;
 use synod_reports::table;
-use synod_sweep::bug_card::{bugs, unknown};
+use synod_sweep::bug_card::{bugs, unknown_bug_message};
 use synod_sweep::shelf::check_subject;
 
 use crate::exit;
-use crate::options::{Format, document};
-use crate::terminal::{fail, print, say};
+use crate::options::{Format, json_document};
+use crate::terminal::{fail, print, print_stderr};
 
 /// Arguments of `bugs`.
 #[derive(Args, Clone, Debug)]
@@ -58,13 +58,15 @@ pub fn run(arguments: &BugsArgs) -> u8 {
     let cards = bugs(subject);
     let format = arguments.format;
     match &arguments.action {
-        Action::List if format == Format::Json => print(&document(&cards, format)),
+        Action::List if format == Format::Json => print(&json_document(&cards, format)),
         Action::List if format == Format::Jsonl => {
-            cards.iter().for_each(|card| print(&document(card, format)));
+            cards
+                .iter()
+                .for_each(|card| print(&json_document(card, format)));
         }
         Action::List => {
             if cards.is_empty() {
-                say(&format!("`{subject}` has no injectable bugs"));
+                print_stderr(&format!("`{subject}` has no injectable bugs"));
             }
             let rows: Vec<_> = cards
                 .iter()
@@ -83,8 +85,8 @@ pub fn run(arguments: &BugsArgs) -> u8 {
             ));
         }
         Action::Show { name } => match cards.iter().find(|card| card.name == *name) {
-            None => return fail(exit::USAGE, &unknown(subject, name)),
-            Some(card) if format != Format::Human => print(&document(card, format)),
+            None => return fail(exit::USAGE, &unknown_bug_message(subject, name)),
+            Some(card) if format != Format::Human => print(&json_document(card, format)),
             Some(card) => print(&format!(
                 "{}\n  {}\n  component   {}\n  class       {}\n  difficulty  {}\n  source      \
                  {}\n  inject with {} sweep --bug {}\n",

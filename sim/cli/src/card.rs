@@ -26,9 +26,9 @@ use synod_check::checkers::jury::EXPECTATION;
 use synod_check::trace::tale::Line;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::model::Scenario;
-use synod_sweep::job::Report;
+use synod_sweep::job::JobReport;
 
-use crate::narrow::Narrow;
+use crate::narrow::EventFilter;
 use counterexample::Counterexample;
 use lines::LineExt;
 pub(crate) use scenario::scenario_of;
@@ -42,14 +42,14 @@ const RECENT_EVENTS: u64 = 200;
 /// `again` is the command that replays the run. The scenario's `title` and `why` are included if it
 /// belongs to the standard library.
 #[must_use]
-pub fn card(report: &Report, again: &str) -> String {
+pub fn failure_summary_of(report: &JobReport, again: &str) -> String {
     let scenario = scenario::in_library(&report.line.record.scenario);
     failure_summary(report, scenario.as_ref(), again)
 }
 
-/// As [`card`], for a caller that knows the run's scenario.
+/// As [`failure_summary_of`], for a caller that knows the run's scenario.
 pub(crate) fn failure_summary(
-    report: &Report,
+    report: &JobReport,
     scenario: Option<&Scenario>,
     replay_command: &str,
 ) -> String {
@@ -133,7 +133,12 @@ pub(crate) fn section(heading: &str, rows: impl IntoIterator<Item = impl AsRef<s
 }
 
 /// Returns commands to paste into a shell, each with a comment that says what it shows.
-fn next_commands(replay: &str, filter: &Narrow, last: &Line, is_whole_log: bool) -> Vec<String> {
+fn next_commands(
+    replay: &str,
+    filter: &EventFilter,
+    last: &Line,
+    is_whole_log: bool,
+) -> Vec<String> {
     let mut recent = format!(" --from '#{}'", last.number.saturating_sub(RECENT_EVENTS));
     if !is_whole_log {
         recent.push_str(&format!(" --until '#{}'", last.number));
@@ -157,6 +162,6 @@ fn next_commands(replay: &str, filter: &Narrow, last: &Line, is_whole_log: bool)
 /// Returns the event log filter for a failure message: the first slot that it names, or else its
 /// key, or else its replica.
 #[must_use]
-pub fn focus(message: &str) -> Narrow {
+pub fn filter_for_message(message: &str) -> EventFilter {
     Mentions::parse(message).filter()
 }

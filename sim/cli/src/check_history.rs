@@ -14,9 +14,10 @@ use synod_linearizability::checker::check::{Report, Verdict};
 use synod_linearizability::checker::models::check_data_type;
 use synod_linearizability::checker::sensitivity::convention_warnings;
 use synod_linearizability::history::input::{
-    Conventions, DataType, FailedCas, Format, Model, Nil, ReadOptions, TimeField, Wanted,
+    BuiltinModel, ConventionOverrides, Conventions, DataType, FailedCas, Format, Nil, ReadOptions,
+    TimeField,
 };
-use synod_linearizability::history::recorded::{History, Outcome, Recorded};
+use synod_linearizability::history::recorded::{Outcome, RecordedHistory, RecordedOperation};
 use synod_reports::page::html::html;
 use synod_sweep::page::history::of_history;
 
@@ -127,14 +128,14 @@ pub enum ModelArg {
 impl ModelArg {
     /// Returns the corresponding model of the checker.
     #[must_use]
-    pub fn model(self) -> Model {
+    pub fn model(self) -> BuiltinModel {
         match self {
-            Self::Register => Model::Register,
-            Self::Kv => Model::KeyValue,
-            Self::Mutex => Model::Mutex,
-            Self::Set => Model::Set,
-            Self::Queue => Model::Queue,
-            Self::MultiRegister => Model::MultiRegister,
+            Self::Register => BuiltinModel::Register,
+            Self::Kv => BuiltinModel::KeyValue,
+            Self::Mutex => BuiltinModel::Mutex,
+            Self::Set => BuiltinModel::Set,
+            Self::Queue => BuiltinModel::Queue,
+            Self::MultiRegister => BuiltinModel::MultiRegister,
         }
     }
 }
@@ -226,7 +227,7 @@ fn read_options(args: &CheckHistoryArgs) -> ReadOptions {
         InputArg::Synod => Format::Synod,
         InputArg::Jepsen => Format::Jepsen,
     };
-    options.wanted = wanted(args);
+    options.wanted = requested_conventions(args);
     options
 }
 
@@ -258,14 +259,14 @@ fn run_with(args: &CheckHistoryArgs, options: ReadOptions) -> u8 {
     let mut warnings = std::mem::take(&mut loaded.warnings);
     warnings.extend(convention_warnings(
         &mut loaded,
-        &wanted(args),
+        &requested_conventions(args),
         report.verdict,
         budget,
     ));
     let (history, conventions) = (&loaded.history, loaded.conventions);
     let operations = history.operations.len();
     let is_vacuous = loaded.answered == 0 && operations > 0;
-    let succeeded = |operation: &Recorded| matches!(operation.outcome, Outcome::Ok(_));
+    let succeeded = |operation: &RecordedOperation| matches!(operation.outcome, Outcome::Ok(_));
     if !is_vacuous
         && report.verdict == Verdict::Linearizable
         && !history.operations.iter().any(succeeded)
@@ -309,8 +310,8 @@ fn run_with(args: &CheckHistoryArgs, options: ReadOptions) -> u8 {
     }
 }
 
-fn wanted(args: &CheckHistoryArgs) -> Wanted {
-    Wanted {
+fn requested_conventions(args: &CheckHistoryArgs) -> ConventionOverrides {
+    ConventionOverrides {
         failed_cas: args.failed_cas.map(|failed_cas| match failed_cas {
             FailedCasArg::Mismatch => FailedCas::Mismatch,
             FailedCasArg::NoEffect => FailedCas::NoEffect,
@@ -344,7 +345,7 @@ fn check_picture(args: &CheckHistoryArgs) -> Result<(), String> {
 fn write_picture(
     args: &CheckHistoryArgs,
     verdict: &str,
-    history: &History,
+    history: &RecordedHistory,
     why: Option<&Explanation>,
 ) -> bool {
     let Some(file) = &args.picture else {
@@ -392,7 +393,7 @@ fn methods_text(report: &Report) -> String {
 
 fn verdict_text(
     verdict: &str,
-    history: &History,
+    history: &RecordedHistory,
     report: &Report,
     why: Option<&Explanation>,
     seconds: f64,
@@ -426,14 +427,14 @@ fn verdict_text(
     if let Some(log) = report.log {
         answer += &format!(
             "  separate finding, which does not affect the verdict: {}\n",
-            text::refuted(history, log.refuted)
+            text::order_violation(history, log.refuted)
         );
     }
     answer
 }
 
 /// Describes the conventions that the history was read with.
-fn conventions_text(history: &History, conventions: Conventions) -> String {
+fn conventions_text(history: &RecordedHistory, conventions: Conventions) -> String {
     format!(
         "  conventions: a failed cas is {} (--failed-cas), a nil read is {} (--nil), the initial \
          value is {} (--initial)\n",
@@ -445,7 +446,7 @@ fn conventions_text(history: &History, conventions: Conventions) -> String {
 
 fn insert_conventions(
     answer: &mut Map<String, Value>,
-    history: &History,
+    history: &RecordedHistory,
     conventions: Conventions,
 ) {
     answer.insert("failed_cas".into(), conventions.failed_cas.name().into());
@@ -455,7 +456,7 @@ fn insert_conventions(
 
 fn verdict_json(
     verdict: &str,
-    history: &History,
+    history: &RecordedHistory,
     report: &Report,
     why: Option<&Explanation>,
     seconds: f64,
@@ -483,7 +484,7 @@ fn verdict_json(
     if let Some(log) = report.log {
         answer.insert(
             "log_order".into(),
-            text::refuted(history, log.refuted).into(),
+            text::order_violation(history, log.refuted).into(),
         );
     }
     answer

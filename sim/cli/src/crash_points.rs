@@ -6,25 +6,26 @@ use clap::Args;
 use serde_json::{Value, json};
 use synod_core::run::RunSpec;
 use synod_core::run::crash_points::{
-    ALL_SUBSETS_UP_TO, Bounds, Crossed, Found, Survey, crash_points,
+    ALL_SUBSETS_UP_TO, CrashFailure, CrashSearchLimits, CrashSearchReport, WindowCoverage,
+    crash_points,
 };
 use synod_core::run::final_verdict::required_failure;
-use synod_core::world::watch::Window;
+use synod_core::world::watch::IoWindow;
 use synod_reports::table::{self, count, grouped};
-use synod_scenario::choices::strike::Blow;
-use synod_sweep::cost::cpu_of_this;
-use synod_sweep::file::put;
-use synod_sweep::folder::REPRO;
-use synod_sweep::job::{origin_of, spec_of};
+use synod_scenario::choices::strike::CrashKind;
+use synod_sweep::cost::own_cpu_time;
+use synod_sweep::file::write_atomically;
+use synod_sweep::folder::REPRO_FILE;
+use synod_sweep::job::{repro_metadata, run_spec};
 use synod_sweep::outputs::OutputGuard;
-use synod_sweep::settings::{Judges, Settings, Target};
+use synod_sweep::settings::{CheckScope, Settings, Target};
 use synod_sweep::shelf;
-use synod_sweep::source::Source;
+use synod_sweep::source::PlanSource;
 
 use crate::exit;
-use crate::options::{Format, Global, RunOptions, document};
+use crate::options::{Format, GlobalOptions, RunOptions, json_document};
 use crate::scenario_warnings::warn_about_scenarios;
-use crate::terminal::{self, fail, invocation, print, quoted, say};
+use crate::terminal::{self, fail, invocation, print, print_stderr, shell_quote};
 use crate::units;
 
 /// The default scenario.
@@ -109,7 +110,7 @@ pub struct CrashPointsArgs {
 
 /// Runs `synod crash-points` and returns the exit status.
 #[must_use]
-pub fn run(arguments: &CrashPointsArgs, global: &Global) -> u8 {
+pub fn run(arguments: &CrashPointsArgs, global: &GlobalOptions) -> u8 {
     let settings = arguments.run.settings(vec![arguments.scenario.clone()]);
     if settings.strategy.is_some() {
         let message = "--strategy has no effect here, because crash points are enumerated and not \
@@ -123,11 +124,11 @@ pub fn run(arguments: &CrashPointsArgs, global: &Global) -> u8 {
     if let Err(message) = check_output(&settings, &arguments.out) {
         return fail(exit::USAGE, &message);
     }
-    let bounds = Bounds {
+    let bounds = CrashSearchLimits {
         forks: arguments.limit,
         failures: arguments.max_fail,
     };
-    let began = cpu_of_this();
+    let began = own_cpu_time();
     let bar = terminal::progress(global, None);
     let survey = crash_points(&spec, bounds, &mut |survey| bar.set_position(survey.forks));
     bar.finish_and_clear();
@@ -137,19 +138,19 @@ pub fn run(arguments: &CrashPointsArgs, global: &Global) -> u8 {
             &format!("there is no engine named {:?}", spec.subject),
         );
     };
-    let spent = cpu_of_this()
+    let spent = own_cpu_time()
         .zip(began)
         .map(|(now, then)| now.saturating_sub(then).as_secs_f64());
     let seconds = spent.unwrap_or_default();
     match arguments.format {
         Format::Human => print(&text(&survey, seconds)),
         format @ (Format::Json | Format::Jsonl) => {
-            print(&document(&to_json(&survey, seconds), format));
+            print(&json_document(&to_json(&survey, seconds), format));
         }
     }
     for found in &survey.found {
         match write_reproducer(source.as_ref(), &spec, judges, found, arguments) {
-            Ok(line) => say(&line),
+            Ok(line) => print_stderr(&line),
             Err(message) => return fail(exit::HARNESS, &message),
         }
     }
@@ -189,12 +190,12 @@ fn check_output(settings: &Settings, out: &Path) -> Result<(), String> {
         return Ok(());
     }
     let entries = std::fs::read_dir(out).into_iter().flatten().flatten();
-    let repros = entries.map(|entry| Path::new(&entry.file_name()).join(REPRO));
+    let repros = entries.map(|entry| Path::new(&entry.file_name()).join(REPRO_FILE));
     let repros = repros.filter(|repro| out.join(repro).exists());
     OutputGuard::new(shelf::input_files(settings)).folder("--out", out, repros)
 }
 
-type Planned = (Box<dyn Source>, RunSpec, Judges);
+type Planned = (Box<dyn PlanSource>, RunSpec, CheckScope);
 
 fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, String> {
     let selection = shelf::select(settings)?;
@@ -207,7 +208,7 @@ fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, 
     };
     let mut source = shelf::open(settings)?;
     let drawn = source.plan(&Target::Scenario(name.clone(), arguments.seed))?;
-    let (spec, judges) = spec_of(settings, drawn);
+    let (spec, judges) = run_spec(settings, drawn);
     if let Some(check) = required_failure(&spec.plan, &spec.jury, spec.checks) {
         return Err(format!(
             "`{name}` is expected to fail `{check}`, but crash points need a passing run: use a \
@@ -219,19 +220,19 @@ fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, 
 
 /// Writes the reproducer of a failure. Returns a description that ends with the replay command.
 fn write_reproducer(
-    source: &dyn Source,
+    source: &dyn PlanSource,
     spec: &RunSpec,
-    judges: Judges,
-    found: &Found,
+    judges: CheckScope,
+    found: &CrashFailure,
     arguments: &CrashPointsArgs,
 ) -> Result<String, String> {
     let mut plan = spec.plan.clone();
     plan.strikes.clone_from(&found.strikes);
-    let origin = origin_of(spec, judges, &found.record);
+    let origin = repro_metadata(spec, judges, &found.record);
     let folder = arguments.out.join(found.fingerprint());
-    let path = folder.join(REPRO);
-    let written =
-        std::fs::create_dir_all(&folder).and_then(|()| put(&path, source.pin(&plan, &origin)));
+    let path = folder.join(REPRO_FILE);
+    let written = std::fs::create_dir_all(&folder)
+        .and_then(|()| write_atomically(&path, source.pin(&plan, &origin)));
     written.map_err(|error| format!("{}: {error}", path.display()))?;
     let mut out = format!(
         "{}: {}\n",
@@ -252,12 +253,12 @@ fn write_reproducer(
     out.push_str(&format!(
         "Reproduce with: {} replay {}",
         invocation(),
-        quoted(&path.to_string_lossy())
+        shell_quote(&path.to_string_lossy())
     ));
     Ok(out)
 }
 
-fn text(survey: &Survey, seconds: f64) -> String {
+fn text(survey: &CrashSearchReport, seconds: f64) -> String {
     let heading = [
         "window",
         "seen",
@@ -268,7 +269,7 @@ fn text(survey: &Survey, seconds: f64) -> String {
         "io-error",
         "not covered because",
     ];
-    let row = |(window, crossed): (&Window, &Crossed)| {
+    let row = |(window, crossed): (&IoWindow, &WindowCoverage)| {
         let counts = [crossed.seen].into_iter().chain(crossed.blows).map(grouped);
         let name = [window.to_string()].into_iter();
         name.chain(counts)
@@ -291,7 +292,7 @@ fn text(survey: &Survey, seconds: f64) -> String {
         grouped(survey.sampled),
         ALL_SUBSETS_UP_TO
     ));
-    let blows = Blow::ALL.iter().zip(survey.blows);
+    let blows = CrashKind::ALL.iter().zip(survey.blows);
     let blows: Vec<String> = blows
         .map(|(blow, times)| format!("{} {}", blow.name(), grouped(times)))
         .collect();
@@ -307,7 +308,7 @@ fn text(survey: &Survey, seconds: f64) -> String {
 }
 
 /// Returns why no crash was injected into a window, or `None` if one was.
-fn uncovered_reason(crossed: &Crossed) -> Option<String> {
+fn uncovered_reason(crossed: &WindowCoverage) -> Option<String> {
     if crossed.blows.iter().any(|times| *times > 0) {
         return None;
     }
@@ -320,7 +321,7 @@ fn uncovered_reason(crossed: &Crossed) -> Option<String> {
 }
 
 /// Like [`uncovered_reason`], in the fixed wording of the JSON field `dark`.
-fn uncovered_reason_json(crossed: &Crossed) -> Option<String> {
+fn uncovered_reason_json(crossed: &WindowCoverage) -> Option<String> {
     if crossed.blows.iter().any(|times| *times > 0) {
         return None;
     }
@@ -333,15 +334,15 @@ fn uncovered_reason_json(crossed: &Crossed) -> Option<String> {
     })
 }
 
-fn to_json(survey: &Survey, seconds: f64) -> Value {
+fn to_json(survey: &CrashSearchReport, seconds: f64) -> Value {
     let blows = |blows: &[u64]| -> Value {
-        let named = Blow::ALL.iter().zip(blows);
+        let named = CrashKind::ALL.iter().zip(blows);
         named
             .map(|(blow, times)| (blow.name().to_owned(), json!(times)))
             .collect::<serde_json::Map<_, _>>()
             .into()
     };
-    let window = |(window, crossed): (&Window, &Crossed)| {
+    let window = |(window, crossed): (&IoWindow, &WindowCoverage)| {
         json!({
             "window": window.to_string(),
             "class": window.class.to_string(),
@@ -351,7 +352,7 @@ fn to_json(survey: &Survey, seconds: f64) -> Value {
             "dark": uncovered_reason_json(crossed),
         })
     };
-    let found = |found: &Found| {
+    let found = |found: &CrashFailure| {
         json!({
             "fingerprint": found.fingerprint(),
             "check": found.record.check,

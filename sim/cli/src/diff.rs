@@ -6,25 +6,25 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
 use clap::Args;
-use synod_check::trace::tale::{Depth, Line};
-use synod_reports::difference::Difference;
+use synod_check::trace::tale::{Line, LogDepth};
+use synod_reports::difference::Comparison;
 use synod_reports::record::{RunRecord, Verdict};
-use synod_sweep::bug_card::{bugs, unknown};
+use synod_sweep::bug_card::{bugs, unknown_bug_message};
 use synod_sweep::folder;
-use synod_sweep::pool::Place;
+use synod_sweep::pool::Executor;
 use synod_sweep::results::results;
 use synod_sweep::seeds::SeedsArgument;
-use synod_sweep::settings::{Judges, Keep, Settings, Target};
+use synod_sweep::settings::{Artifacts, CheckScope, Settings, Target};
 use synod_sweep::shelf;
-use synod_sweep::trials::Trials;
+use synod_sweep::trials::BatchRunner;
 
 use crate::exit;
 use crate::look;
-use crate::options::{Format, Global, RunOptions, WorkOptions, document};
-use crate::replay::replayed;
+use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions, json_document};
+use crate::replay::replay_run;
 use crate::scenario_warnings::warn_about_scenarios;
-use crate::terminal::{self, Failed, fail, invocation, print, say};
-use crate::which::{Which, options_of};
+use crate::terminal::{self, CommandError, fail, invocation, print, print_stderr};
+use crate::which::{RunSelector, flags_for};
 
 /// Arguments of `diff`.
 #[derive(Args, Clone, Debug)]
@@ -66,7 +66,7 @@ pub struct DiffArgs {
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
     #[command(flatten)]
-    work: WorkOptions,
+    work: WorkerOptions,
 }
 
 /// The number of seeds without `--seeds`.
@@ -95,13 +95,13 @@ impl Side {
         if let Some(bug) = bug
             && !bugs(subject).iter().any(|card| card.name == bug)
         {
-            return Err(unknown(subject, bug));
+            return Err(unknown_bug_message(subject, bug));
         }
         Ok(Self::Subject(RunOptions {
             subject: Some(subject.to_owned()),
             bug: bug.map(str::to_owned),
             // An internal check could end the run before any client observes the difference.
-            checks: Some(Judges::Client),
+            checks: Some(CheckScope::Client),
             set: set.to_vec(),
             ..RunOptions::default()
         }))
@@ -110,17 +110,17 @@ impl Side {
 
 /// Runs `synod diff` and returns the exit status.
 #[must_use]
-pub fn run(arguments: &DiffArgs, global: &Global) -> u8 {
-    let halt = terminal::interrupts();
+pub fn run(arguments: &DiffArgs, global: &GlobalOptions) -> u8 {
+    let halt = terminal::interrupt_flag();
     let runs = match runs(arguments, global) {
         Ok(runs) => runs,
-        Err(failed) => return failed.told(),
+        Err(failed) => return failed.report(),
     };
     if halt.load(Ordering::Relaxed) {
         return exit::INTERRUPTED;
     }
     let names = [&arguments.a[..], &arguments.b[..]];
-    let difference = Difference::of(names, [&runs[0], &runs[1]]);
+    let difference = Comparison::of(names, [&runs[0], &runs[1]]);
     if difference.runs == 0 {
         return fail(exit::VACUOUS, "the two sides have no run in common");
     }
@@ -134,17 +134,17 @@ pub fn run(arguments: &DiffArgs, global: &Global) -> u8 {
             if let Some(worst) = difference.worst.first() {
                 match divergence(arguments, &worst.scenario, worst.seed) {
                     Ok(text) => print(&text),
-                    Err(failed) => statuses.push(failed.told()),
+                    Err(failed) => statuses.push(failed.report()),
                 }
             }
         }
-        format @ (Format::Json | Format::Jsonl) => print(&document(&difference, format)),
+        format @ (Format::Json | Format::Jsonl) => print(&json_document(&difference, format)),
     }
     exit::worst(&statuses)
 }
 
 /// Reads or executes the runs of both sides.
-fn runs(arguments: &DiffArgs, global: &Global) -> Result<[Vec<RunRecord>; 2], Failed> {
+fn runs(arguments: &DiffArgs, global: &GlobalOptions) -> Result<[Vec<RunRecord>; 2], CommandError> {
     let (a, b) = (
         Side::of(&arguments.a, &arguments.set)?,
         Side::of(&arguments.b, &arguments.set)?,
@@ -198,9 +198,9 @@ fn read(path: &Path) -> Result<Vec<RunRecord>, String> {
 /// Executes the scenarios and seeds that the arguments select.
 fn run_selected(
     arguments: &DiffArgs,
-    global: &Global,
+    global: &GlobalOptions,
     options: &RunOptions,
-) -> Result<Vec<RunRecord>, Failed> {
+) -> Result<Vec<RunRecord>, CommandError> {
     let settings = options.settings(arguments.scenarios.clone());
     let seeds = match arguments.seeds {
         Some(seeds) => seeds.resolve(0),
@@ -215,7 +215,7 @@ fn run_selected(
     let names = if arguments.scenarios.is_empty() {
         Vec::new()
     } else {
-        selection.of_any_seed()?
+        selection.into_scenario_names()?
     };
     let targets: Vec<Target> = (seeds.start..seeds.end)
         .flat_map(|seed| {
@@ -232,10 +232,10 @@ fn run_selected(
 /// Repeats the runs in `others` with `options`, skipping scenarios that do not apply to the engine.
 fn repeat_runs(
     arguments: &DiffArgs,
-    global: &Global,
+    global: &GlobalOptions,
     options: &RunOptions,
     others: &[RunRecord],
-) -> Result<Vec<RunRecord>, Failed> {
+) -> Result<Vec<RunRecord>, CommandError> {
     let applicable = shelf::select(&options.settings(arguments.scenarios.clone()))?.names;
     let applicable: BTreeSet<&str> = applicable.iter().map(String::as_str).collect();
     let both = || {
@@ -259,29 +259,29 @@ fn repeat_runs(
 
 fn execute(
     arguments: &DiffArgs,
-    global: &Global,
+    global: &GlobalOptions,
     settings: &Settings,
     targets: &[Target],
-) -> Result<Vec<RunRecord>, Failed> {
+) -> Result<Vec<RunRecord>, CommandError> {
     let mut records = Vec::with_capacity(targets.len());
     if targets.is_empty() {
         return Ok(records);
     }
-    let halt = terminal::interrupts();
+    let halt = terminal::interrupt_flag();
     let bar = terminal::progress(global, Some(targets.len() as u64));
-    let mut place = |settings: &Settings| -> Result<Place<'static>, String> {
+    let mut place = |settings: &Settings| -> Result<Executor<'static>, String> {
         // With `--in-process`, the source must live until the command ends.
         let source = shelf::open(settings)?;
-        arguments.work.place(Box::leak(source))
+        arguments.work.executor(Box::leak(source))
     };
-    let mut trials = Trials {
+    let mut trials = BatchRunner {
         jobs: arguments.work.jobs(),
         hang_after: arguments.work.hang_after,
         halt: &halt,
         known: &[],
         place: &mut place,
     };
-    let done = trials.make(settings, targets.iter().cloned(), &mut |_, line, _| {
+    let done = trials.for_each_result(settings, targets.iter().cloned(), &mut |_, line, _| {
         records.push(line.record);
         bar.set_position(records.len() as u64);
         ControlFlow::Continue(())
@@ -292,43 +292,43 @@ fn execute(
 }
 
 /// Replays one run on both sides, and describes where their client events first differ.
-fn divergence(arguments: &DiffArgs, scenario: &str, seed: u64) -> Result<String, Failed> {
+fn divergence(arguments: &DiffArgs, scenario: &str, seed: u64) -> Result<String, CommandError> {
     let given = Settings {
         scenarios: arguments.scenarios.clone(),
         ..Settings::default()
     };
-    let which = Which {
-        target: given.named(scenario),
+    let which = RunSelector {
+        target: given.argument_for(scenario),
         seed: Some(seed),
     };
     let mut sides = Vec::new();
     for name in [&arguments.a, &arguments.b] {
         match Side::of(name, &arguments.set)? {
             Side::Folder(path) => {
-                say(&format!(
+                print_stderr(&format!(
                     "To see where they diverge, run `{} replay {}{} -v` with each build",
                     invocation(),
-                    which.named(&RunOptions::default()),
-                    options_of(&folder::read_info(&path)?.settings)
+                    which.to_arguments(&RunOptions::default()),
+                    flags_for(&folder::read_info(&path)?.settings)
                 ));
                 return Ok(String::new());
             }
             Side::Subject(options) => {
-                let run = replayed(&which, &options, &arguments.work, Keep::Story)?;
+                let run = replay_run(&which, &options, &arguments.work, Artifacts::Story)?;
                 sides.push((run.named, run.report.tale));
             }
         }
     }
     let is_client_event = |line: &Line| {
         let first = line.about.nodes.first();
-        line.depth == Depth::Story && first.is_some_and(|name| name.starts_with('c'))
+        line.depth == LogDepth::Story && first.is_some_and(|name| name.starts_with('c'))
     };
     let [(name_a, log_a), (name_b, log_b)] = &sides[..] else {
         return Ok(String::new());
     };
     // Ignore the times of the events.
     let same = |a: &Line, b: &Line| a.text == b.text;
-    let text = look::parting((name_a, log_a), (name_b, log_b), is_client_event, same);
+    let text = look::describe_divergence((name_a, log_a), (name_b, log_b), is_client_event, same);
     Ok(format!("\nClient events in {scenario} seed {seed}:{text}"))
 }
 

@@ -8,7 +8,7 @@ use std::ffi::{OsStr, OsString};
 use clap::error::ErrorKind;
 use clap::{Arg, Command, Error};
 
-use crate::terminal::say;
+use crate::terminal::print_stderr;
 
 /// If `error` is about an invalid value, prints each environment variable that has one.
 pub fn report_invalid_variables(error: &Error, command: Command, arguments: &[OsString]) {
@@ -21,7 +21,7 @@ pub fn report_invalid_variables(error: &Error, command: Command, arguments: &[Os
     let command = selected_subcommand(command, arguments);
     let typed: Vec<&OsStr> = arguments.iter().map(OsString::as_os_str).collect();
     for line in invalid_variables(&command, &typed, |name| std::env::var_os(name)) {
-        say(&line);
+        print_stderr(&line);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use synod_check::verdict::HARNESS as HARNESS_CHECK;
 use synod_reports::record::Verdict;
-use synod_reports::summary::{Ending, Failure, Summary};
+use synod_reports::summary::{Failure, Summary, SweepOutcome};
 
 /// Every run passed.
 pub const PASSED: u8 = 0;
@@ -43,24 +43,24 @@ pub fn worst(statuses: &[u8]) -> u8 {
 
 /// Returns the exit status of a sweep.
 #[must_use]
-pub fn of_summary(summary: &Summary) -> u8 {
+pub fn summary_status(summary: &Summary) -> u8 {
     let is_harness_failure = |failure: &Failure| failure.check == HARNESS_CHECK;
     if summary.failures.iter().any(is_harness_failure) {
         return HARNESS;
     }
     match summary.ending() {
-        Ending::Nondeterministic => NONDETERMINISTIC,
-        Ending::Failed => FAILED,
-        Ending::Interrupted => INTERRUPTED,
-        Ending::Vacuous => VACUOUS,
-        Ending::Inconclusive => INCONCLUSIVE,
-        Ending::Passed => PASSED,
+        SweepOutcome::Nondeterministic => NONDETERMINISTIC,
+        SweepOutcome::Failed => FAILED,
+        SweepOutcome::Interrupted => INTERRUPTED,
+        SweepOutcome::Vacuous => VACUOUS,
+        SweepOutcome::Inconclusive => INCONCLUSIVE,
+        SweepOutcome::Passed => PASSED,
     }
 }
 
 /// Returns the exit status of one run. `check` is the check that failed, if any.
 #[must_use]
-pub fn of_run(verdict: Verdict, check: Option<&str>) -> u8 {
+pub fn run_status(verdict: Verdict, check: Option<&str>) -> u8 {
     match verdict {
         _ if check == Some(HARNESS_CHECK) => HARNESS,
         Verdict::Pass | Verdict::Excused => PASSED,
@@ -79,7 +79,7 @@ pub fn of_run(verdict: Verdict, check: Option<&str>) -> u8 {
 mod tests {
     use std::collections::BTreeMap;
 
-    use synod_reports::summary::{Cost, Vacuity};
+    use synod_reports::summary::{ResourceUsage, Vacuity};
     use synod_reports::tally::Tally;
 
     use super::*;
@@ -93,27 +93,27 @@ mod tests {
 
     #[test]
     fn summary_status_follows_the_precedence() {
-        let mut summary = Tally::new().finish(&BTreeMap::new(), Cost::default(), false);
-        assert_eq!(of_summary(&summary), VACUOUS, "nothing ran");
+        let mut summary = Tally::new().finish(&BTreeMap::new(), ResourceUsage::default(), false);
+        assert_eq!(summary_status(&summary), VACUOUS, "nothing ran");
         summary.runs = 100;
         summary.verdicts.pass = 90;
         summary.verdicts.excused = 10;
-        assert_eq!(of_summary(&summary), PASSED);
+        assert_eq!(summary_status(&summary), PASSED);
         summary.verdicts.inconclusive = 1;
-        assert_eq!(of_summary(&summary), INCONCLUSIVE);
+        assert_eq!(summary_status(&summary), INCONCLUSIVE);
         summary.vacuous.push(Vacuity {
             what: "fault".to_owned(),
             name: "kill".to_owned(),
             scenario: None,
             runs: 200,
         });
-        assert_eq!(of_summary(&summary), VACUOUS);
+        assert_eq!(summary_status(&summary), VACUOUS);
         summary.interrupted = true;
-        assert_eq!(of_summary(&summary), INTERRUPTED);
+        assert_eq!(summary_status(&summary), INTERRUPTED);
         summary.verdicts.liveness = 1;
-        assert_eq!(of_summary(&summary), FAILED);
+        assert_eq!(summary_status(&summary), FAILED);
         summary.verdicts.nondeterministic = 1;
-        assert_eq!(of_summary(&summary), NONDETERMINISTIC);
+        assert_eq!(summary_status(&summary), NONDETERMINISTIC);
         let text = String::new;
         summary.failures.push(Failure {
             fingerprint: text(),
@@ -125,6 +125,6 @@ mod tests {
             count: 1,
             repro: None,
         });
-        assert_eq!(of_summary(&summary), HARNESS);
+        assert_eq!(summary_status(&summary), HARNESS);
     }
 }

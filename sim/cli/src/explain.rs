@@ -8,24 +8,24 @@ use std::sync::atomic::Ordering;
 use clap::Args;
 use serde_json::json;
 use synod_check::checkers::jury::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
-use synod_check::trace::tale::{Depth, Line};
+use synod_check::trace::tale::{Line, LogDepth};
 use synod_core::run::{Recording, RunSpec, run as run_once};
 use synod_reports::record::RunRecord;
-use synod_sweep::explain::bake_in::{Moment, bake_in, leaps};
+use synod_sweep::explain::bake_in::{RerunCheckpoint, failure_rate_by_checkpoint, jumps};
 use synod_sweep::explain::blame::{Blame, blame};
-use synod_sweep::explain::causes::{Cause, Share, causes, share};
-use synod_sweep::explain::neighbour::{Parting, nearest};
+use synod_sweep::explain::causes::{EntryEffect, RerunCounts, failure_rate, test_entries};
+use synod_sweep::explain::neighbour::{Divergence, closest_passing_run};
 use synod_sweep::explain::provenance;
-use synod_sweep::shrink::case::{Case, Spent};
-use synod_sweep::shrink::search::written;
-use synod_sweep::smaller::case_of;
+use synod_sweep::shrink::case::{TrialRunner, WorkDone};
+use synod_sweep::shrink::search::round_trip_and_run;
+use synod_sweep::smaller::trial_runner_for;
 
-use crate::card::focus;
+use crate::card::filter_for_message;
 use crate::exit;
-use crate::options::{Format, Global, RunOptions, document, jobs};
-use crate::terminal::{self, fail, invocation, print, say};
+use crate::options::{Format, GlobalOptions, RunOptions, jobs, json_document};
+use crate::terminal::{self, fail, invocation, print, print_stderr};
 use crate::units;
-use crate::which::{Failing, Which};
+use crate::which::{FailingRun, RunSelector};
 
 /// The maximum number of jumps in the failure rate that are reported.
 const JUMPS_MAX: usize = 3;
@@ -50,7 +50,7 @@ result.
 Exit status: 0 if the run was explained, 4 if it does not fail.")]
 pub struct ExplainArgs {
     #[command(flatten)]
-    which: Which,
+    which: RunSelector,
     /// The maximum number of events in all trial runs together, in millions
     #[arg(
         long,
@@ -76,30 +76,30 @@ struct Explanation {
     log: Vec<Line>,
     blame: Blame,
     /// The re-runs of the unchanged plan, unless the budget ran out.
-    baseline: Option<Share>,
-    causes: Vec<Cause>,
-    checkpoints: Vec<Moment>,
-    divergence: Option<Parting>,
+    baseline: Option<RerunCounts>,
+    causes: Vec<EntryEffect>,
+    checkpoints: Vec<RerunCheckpoint>,
+    divergence: Option<Divergence>,
     /// The slots that the failure involves.
     slots: Vec<u64>,
-    spent: Spent,
+    spent: WorkDone,
     /// Whether all experiments finished within the budget.
     is_done: bool,
 }
 
 /// Runs the command.
 #[must_use]
-pub fn run(arguments: &ExplainArgs, global: &Global) -> u8 {
-    let Failing {
+pub fn run(arguments: &ExplainArgs, global: &GlobalOptions) -> u8 {
+    let FailingRun {
         spec, goal, origin, ..
-    } = match arguments.which.failing(&arguments.run, "explain") {
+    } = match arguments.which.run_to_failure(&arguments.run, "explain") {
         Ok(failing) => failing,
         Err(status) => return status,
     };
-    let interrupted = terminal::interrupts();
+    let interrupted = terminal::interrupt_flag();
     let halt = || interrupted.load(Ordering::Relaxed);
     let budget = arguments.budget * 1_000_000;
-    let case = case_of(
+    let case = trial_runner_for(
         spec.clone(),
         &origin,
         goal,
@@ -119,12 +119,14 @@ pub fn run(arguments: &ExplainArgs, global: &Global) -> u8 {
     };
     match arguments.format {
         Format::Human => print(&text::render(&explanation)),
-        format @ (Format::Json | Format::Jsonl) => print(&document(&to_json(&explanation), format)),
+        format @ (Format::Json | Format::Jsonl) => {
+            print(&json_document(&to_json(&explanation), format))
+        }
     }
-    say(&format!(
+    print_stderr(&format!(
         "Replay with: {} replay {}",
         invocation(),
-        arguments.which.named(&arguments.run)
+        arguments.which.to_arguments(&arguments.run)
     ));
     if halt() {
         exit::INTERRUPTED
@@ -136,10 +138,10 @@ pub fn run(arguments: &ExplainArgs, global: &Global) -> u8 {
 /// Runs the experiments. Calls `on_stage` with the name of each and the number of runs so far.
 fn explain(
     mut spec: RunSpec,
-    mut case: Case<'_>,
+    mut case: TrialRunner<'_>,
     on_stage: &mut dyn FnMut(&str, u64),
 ) -> Result<Explanation, String> {
-    let (plan, record) = written(&case, &spec.plan)?;
+    let (plan, record) = round_trip_and_run(&case, &spec.plan)?;
     spec.plan = plan.clone();
     let logged = run_once(&RunSpec {
         record: Recording::Story,
@@ -149,25 +151,25 @@ fn explain(
     on_stage("finding the likely source", case.spent.runs);
     let blame = blame(&spec, &record);
     on_stage("removing faults and steps", case.spent.runs);
-    let baseline = share(&mut case, &plan);
-    let causes = causes(&mut case, &plan, &record);
+    let baseline = failure_rate(&mut case, &plan);
+    let causes = test_entries(&mut case, &plan, &record);
     on_stage("re-running from checkpoints", case.spent.runs);
     // Each re-run audits different moments, so its verdict says nothing about a checkpoint.
     let checkpoints = if is_audit_failure(&record) {
         Vec::new()
     } else {
-        bake_in(&mut case, &plan, &steps)
+        failure_rate_by_checkpoint(&mut case, &plan, &steps)
     };
     on_stage("finding the closest passing run", case.spent.runs);
-    let divergence = nearest(&spec, &log, &checkpoints, &causes);
-    let focus = focus(record.message.as_deref().unwrap_or_default());
+    let divergence = closest_passing_run(&spec, &log, &checkpoints, &causes);
+    let focus = filter_for_message(record.message.as_deref().unwrap_or_default());
     let slots = match (focus.slot(), focus.key()) {
         (Some(slot), _) => vec![slot],
         (None, Some(key)) => provenance::slots_of_key(&log, key, SLOTS_PER_KEY),
         (None, None) => Vec::new(),
     };
     Ok(Explanation {
-        is_done: !case.is_over(),
+        is_done: !case.should_stop(),
         spent: case.spent,
         record,
         log,
@@ -194,9 +196,9 @@ fn events_between(log: &[Line], from: u64, to: u64) -> Vec<&Line> {
             .filter(|line| (from..to).contains(&line.number) && line.depth <= depth);
         lines.collect::<Vec<_>>()
     };
-    let mut lines = up_to(Depth::Story);
+    let mut lines = up_to(LogDepth::Story);
     if lines.is_empty() {
-        lines = up_to(Depth::Wire);
+        lines = up_to(LogDepth::Wire);
     }
     lines.split_off(lines.len().saturating_sub(LINES_PER_JUMP))
 }
@@ -204,7 +206,7 @@ fn events_between(log: &[Line], from: u64, to: u64) -> Vec<&Line> {
 fn to_json(explanation: &Explanation) -> serde_json::Value {
     let Explanation { record, log, .. } = explanation;
     let texts = |lines: &[&Line]| lines.iter().map(ToString::to_string).collect::<Vec<_>>();
-    let jumps: Vec<_> = leaps(&explanation.checkpoints, JUMPS_MAX)
+    let jumps: Vec<_> = jumps(&explanation.checkpoints, JUMPS_MAX)
         .into_iter()
         .map(|(before, after)| {
             json!({

@@ -7,22 +7,22 @@ use std::time::Duration;
 use clap::Args;
 use serde::Serialize;
 use synod_adapter::catalog::default_subject;
-use synod_check::checkers::jury::Jury;
+use synod_check::checkers::jury::CheckFilter;
 use synod_check::trace::logged::LOG_TARGET;
-use synod_reports::hunt::{self, BugCard, HuntRow};
+use synod_reports::hunt::{self, HuntRow, HuntedBug};
 use synod_reports::{certificate, table};
 use synod_scenario::choices::Strategy;
-use synod_sweep::bug_card::{bugs, unknown};
-use synod_sweep::hunt::{Hunted, Plan, hunt_within};
+use synod_sweep::bug_card::{bugs, unknown_bug_message};
+use synod_sweep::hunt::{HuntOptions, HuntResult, hunt_within};
 use synod_sweep::known;
-use synod_sweep::pool::Place;
+use synod_sweep::pool::Executor;
 use synod_sweep::seeds::Seeds;
-use synod_sweep::settings::{Judges, Settings};
+use synod_sweep::settings::{CheckScope, Settings};
 use synod_sweep::shelf;
 
-use crate::options::{Format, Global, WorkOptions, document};
+use crate::options::{Format, GlobalOptions, WorkerOptions, json_document};
 use crate::scenario_warnings::warn_about_scenarios;
-use crate::terminal::{self, fail, print, say, warn};
+use crate::terminal::{self, fail, print, print_stderr, warn};
 use crate::{exit, units};
 
 /// Arguments of `hunt`.
@@ -92,7 +92,7 @@ pub struct HuntArgs {
         value_name = "SCOPE",
         default_value_t
     )]
-    checks: Judges,
+    checks: CheckScope,
     /// Run only these checks (comma-separated); the engine's assertions are the check `contract`
     #[arg(long, env = "SYNOD_ONLY", value_name = "CHECK", value_delimiter = ',')]
     only: Vec<String>,
@@ -132,7 +132,7 @@ pub struct HuntArgs {
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
     #[command(flatten)]
-    work: WorkOptions,
+    work: WorkerOptions,
 }
 
 /// The first seed of a hunt. It is far from the default seeds of a sweep, so that scenarios are not
@@ -152,7 +152,7 @@ struct JsonRow {
 
 /// Runs `synod hunt` and returns the exit status.
 #[must_use]
-pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
+pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> u8 {
     let cards = match select(arguments) {
         Ok(cards) => cards,
         Err(message) => return fail(exit::USAGE, &message),
@@ -168,7 +168,7 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
         scenarios: arguments.scenario.clone(),
         subject: Some(arguments.subject.clone()),
         judges: Some(arguments.checks),
-        only: Jury::only(&arguments.only),
+        only: CheckFilter::only(&arguments.only),
         strategy: arguments.strategy,
         ..Settings::default()
     };
@@ -177,7 +177,7 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
         if arguments.scenario.is_empty() {
             Ok(Vec::new())
         } else {
-            selection.of_any_seed()
+            selection.into_scenario_names()
         }
     });
     let scenarios = match scenarios {
@@ -191,11 +191,11 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
     for warning in expired {
         warn(&warning);
     }
-    let halt = terminal::interrupts();
+    let halt = terminal::interrupt_flag();
     let (mut rows, mut unsound, mut broken) = (Vec::new(), Vec::new(), None);
     let (mut json_rows, mut notes) = (Vec::new(), Vec::new());
     for card in &cards {
-        let plan = Plan {
+        let plan = HuntOptions {
             settings: Settings {
                 bug: Some(card.name.clone()),
                 ..base.clone()
@@ -210,10 +210,10 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
             hang_after: arguments.work.hang_after,
         };
         let bar = terminal::progress(global, Some(seeds.end - seeds.start));
-        let mut open = |settings: &Settings| -> Result<Place<'static>, String> {
+        let mut open = |settings: &Settings| -> Result<Executor<'static>, String> {
             // With `--in-process`, the source must live until the command ends.
             let source = shelf::open(settings)?;
-            arguments.work.place(Box::leak(source))
+            arguments.work.executor(Box::leak(source))
         };
         let counted = hunt_within(&plan, arguments.cpu_limit, &halt, &mut open, &mut |count| {
             bar.set_position(count.runs);
@@ -225,7 +225,7 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
         match counted {
             Ok(hunted) => {
                 notes.extend(note(&card.name, &hunted).filter(|_| !halt.load(Ordering::Relaxed)));
-                let Hunted {
+                let HuntResult {
                     count,
                     cpu_limit_reached,
                 } = hunted;
@@ -239,7 +239,7 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
                     row: HuntRow::new(card, count),
                 };
                 if arguments.format == Format::Jsonl {
-                    print(&document(&json, Format::Jsonl));
+                    print(&json_document(&json, Format::Jsonl));
                 }
                 rows.push(json.row.clone());
                 json_rows.push(json);
@@ -266,10 +266,10 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
                 print(&format!("\n{}", certificate::text(&rows)));
             }
         }
-        Format::Json => print(&document(&json_rows, Format::Json)),
+        Format::Json => print(&json_document(&json_rows, Format::Json)),
         Format::Jsonl => {}
     }
-    notes.iter().for_each(|note| say(note));
+    notes.iter().for_each(|note| print_stderr(note));
     if let Some(broken) = broken {
         return fail(exit::HARNESS, &broken.0);
     }
@@ -287,7 +287,7 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
     } else if missed == 0 {
         exit::PASSED
     } else {
-        say(&format!(
+        print_stderr(&format!(
             "Missed {missed} of {}. To search further, raise --up-to or --cpu-limit, or name a \
              scenario with --scenario.",
             table::count(rows.len() as u64, "bug")
@@ -297,8 +297,8 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
 }
 
 /// Returns a note on why `bug` was missed or its search was cut short, if either happened.
-fn note(bug: &str, hunted: &Hunted) -> Option<String> {
-    let Hunted {
+fn note(bug: &str, hunted: &HuntResult) -> Option<String> {
+    let HuntResult {
         count,
         cpu_limit_reached,
     } = hunted;
@@ -314,11 +314,11 @@ fn note(bug: &str, hunted: &Hunted) -> Option<String> {
     }
 }
 
-fn select(arguments: &HuntArgs) -> Result<Vec<BugCard>, String> {
+fn select(arguments: &HuntArgs) -> Result<Vec<HuntedBug>, String> {
     let all = bugs(&arguments.subject);
     if arguments.bugs.is_empty() {
         return if all.is_empty() {
-            Err(unknown(&arguments.subject, ""))
+            Err(unknown_bug_message(&arguments.subject, ""))
         } else {
             Ok(all)
         };
@@ -327,7 +327,7 @@ fn select(arguments: &HuntArgs) -> Result<Vec<BugCard>, String> {
         all.iter()
             .find(|card| card.name == *name)
             .cloned()
-            .ok_or_else(|| unknown(&arguments.subject, name))
+            .ok_or_else(|| unknown_bug_message(&arguments.subject, name))
     };
     arguments.bugs.iter().map(named).collect()
 }

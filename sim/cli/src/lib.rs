@@ -84,7 +84,7 @@ pub mod try_scenario;
 pub mod units;
 pub mod which;
 
-use options::Global;
+use options::GlobalOptions;
 
 use synod_adapter::catalog;
 use synod_adapter::process::Subject;
@@ -121,7 +121,7 @@ Exit status:
 pub struct Cli {
     /// The options that every subcommand accepts.
     #[command(flatten)]
-    pub global: Global,
+    pub global: GlobalOptions,
     /// The subcommand.
     #[command(subcommand)]
     pub command: Command,
@@ -209,14 +209,14 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
                 return exit::USAGE;
             }
             terminal::print(&error.render().ansi().to_string());
-            return terminal::settled(exit::PASSED);
+            return terminal::final_status(exit::PASSED);
         }
     };
     if cli.global.verbose > VERBOSITY_MAX {
         let message = "the highest verbosity is -vv, or SYNOD_VERBOSE=2";
         return terminal::fail(exit::USAGE, message);
     }
-    terminal::set_up(&cli.global);
+    terminal::init(&cli.global);
     let status = match cli.command {
         Command::Sweep(arguments) => sweep::run(&arguments, &cli.global),
         Command::Replay(arguments) => replay::run(&arguments, &cli.global),
@@ -243,14 +243,14 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
         Command::Man => man(),
         Command::Worker => synod_sweep::worker::work(),
     };
-    terminal::settled(status)
+    terminal::final_status(status)
 }
 
 fn parse(arguments: &[OsString]) -> Result<(Cli, clap::ArgMatches), clap::Error> {
     let mut command = Cli::command();
     let matches = command.try_get_matches_from_mut(arguments)?;
     if let Some(("sweep", sweep)) = matches.subcommand()
-        && let Some(message) = sweep::not_with_resume(sweep)
+        && let Some(message) = sweep::resume_conflict(sweep)
     {
         return Err(command.error(ErrorKind::ArgumentConflict, message));
     }

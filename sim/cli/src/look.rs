@@ -1,41 +1,41 @@
 //! The options of `replay` that show replica states at one point of a run, or compare two runs.
 
 use clap::Args;
-use synod_check::trace::portrait::ASPECTS;
-use synod_check::trace::tale::{Line, State};
+use synod_check::trace::portrait::STATE_FIELDS;
+use synod_check::trace::tale::{Line, ReplicaState};
 use synod_reports::table::count;
 
-use crate::narrow::{Bound, Narrow, bound};
-use crate::which::Which;
+use crate::narrow::{EventFilter, RunPoint, parse_run_point};
+use crate::which::RunSelector;
 
 /// The number of lines shown from each run after they diverge.
 const LINES: usize = 10;
 
 /// The `--break`, `--state` and `--diff` options.
 #[derive(Args, Clone, Debug, Default)]
-pub struct Look {
+pub struct InspectOptions {
     /// Stop the event log at the first line that contains this text, and show the replica states there
     #[arg(long = "break", env = "SYNOD_BREAK", value_name = "TEXT")]
     stop: Option<String>,
     /// Show the replica states at this time or after this event; with --from, show only the changes
-    #[arg(long, env = "SYNOD_STATE", value_name = "TIME|#EVENT", value_parser = bound)]
-    state: Option<Bound>,
+    #[arg(long, env = "SYNOD_STATE", value_name = "TIME|#EVENT", value_parser = parse_run_point)]
+    state: Option<RunPoint>,
     /// Show where the event log diverges from that of another seed of the same scenario, or of a
     /// reproducer file
     #[arg(long, env = "SYNOD_DIFF", value_name = "SEED|REPRO")]
     diff: Option<String>,
 }
 
-impl Look {
+impl InspectOptions {
     /// Returns whether `--break` is set, which prints the event log.
     #[must_use]
-    pub const fn is_of_story(&self) -> bool {
+    pub const fn has_break(&self) -> bool {
         self.stop.is_some()
     }
 
     /// Returns whether `--state` is set, which prints replica states instead of the event log.
     #[must_use]
-    pub const fn is_of_states(&self) -> bool {
+    pub const fn has_state(&self) -> bool {
         self.state.is_some()
     }
 
@@ -55,8 +55,8 @@ impl Look {
 
     /// Formats the replica states that `--state` or `--break` request, if any.
     #[must_use]
-    pub fn states(&self, tale: &[Line], narrow: &Narrow) -> String {
-        let upto = |bound: Bound| {
+    pub fn states(&self, tale: &[Line], narrow: &EventFilter) -> String {
+        let upto = |bound: RunPoint| {
             let is_included = |line: &&Line| !bound.is_before(line);
             tale.iter().take_while(is_included).collect::<Vec<_>>()
         };
@@ -105,14 +105,14 @@ impl Look {
 
     /// Returns the run that `--diff` names. A seed refers to the scenario of `which`.
     #[must_use]
-    pub fn other(&self, which: &Which) -> Option<Which> {
+    pub fn diff_target(&self, which: &RunSelector) -> Option<RunSelector> {
         let other = self.diff.as_ref()?;
         Some(match other.parse() {
-            Ok(seed) => Which {
+            Ok(seed) => RunSelector {
                 seed: Some(seed),
                 ..which.clone()
             },
-            Err(_) => Which {
+            Err(_) => RunSelector {
                 target: other.clone(),
                 seed: None,
             },
@@ -124,7 +124,7 @@ impl Look {
 ///
 /// Only the lines that satisfy `wants` are compared, using `is_same`.
 #[must_use]
-pub fn parting(
+pub fn describe_divergence(
     (first_name, first): (&str, &[Line]),
     (second_name, second): (&str, &[Line]),
     wants: impl Fn(&Line) -> bool,
@@ -165,7 +165,7 @@ pub fn parting(
 }
 
 /// Returns the last state of each replica.
-fn states<'a>(lines: &[&'a Line]) -> Vec<(&'a str, &'a State)> {
+fn states<'a>(lines: &[&'a Line]) -> Vec<(&'a str, &'a ReplicaState)> {
     let mut last = std::collections::BTreeMap::new();
     for state in lines.iter().filter_map(|line| line.state.as_ref()) {
         last.insert(&state.node[..], state);
@@ -173,8 +173,8 @@ fn states<'a>(lines: &[&'a Line]) -> Vec<(&'a str, &'a State)> {
     last.into_iter().collect()
 }
 
-fn describe(state: &State) -> String {
-    let known = ASPECTS
+fn describe(state: &ReplicaState) -> String {
+    let known = STATE_FIELDS
         .iter()
         .zip(&state.aspects)
         .filter(|(_, value)| !value.is_empty());
@@ -182,10 +182,10 @@ fn describe(state: &State) -> String {
     fields.collect::<Vec<_>>().join(", ")
 }
 
-fn changed(was: Option<&State>, is: &State) -> String {
+fn changed(was: Option<&ReplicaState>, is: &ReplicaState) -> String {
     let none = Default::default();
     let before = was.map_or(&none, |was| &was.aspects);
-    let each = ASPECTS.iter().zip(before.iter().zip(&is.aspects));
+    let each = STATE_FIELDS.iter().zip(before.iter().zip(&is.aspects));
     let changes = each
         .filter(|(_, (was, is))| was != is)
         .map(|(name, (was, is))| {
@@ -210,19 +210,19 @@ fn changed(was: Option<&State>, is: &State) -> String {
 mod tests {
     use super::*;
     use synod_adapter::time::Instant;
-    use synod_check::trace::about::About;
-    use synod_check::trace::tale::Depth;
+    use synod_check::trace::about::LineTags;
+    use synod_check::trace::tale::LogDepth;
 
     fn line(number: u64, text: &str, state: Option<(&str, &str, &str)>) -> Line {
-        let state = state.map(|(node, life, chosen)| State {
+        let state = state.map(|(node, life, chosen)| ReplicaState {
             node: node.to_owned(),
             aspects: [life, "", "", "", "", chosen, ""].map(str::to_owned),
         });
         Line {
-            depth: Depth::Story,
+            depth: LogDepth::Story,
             time: Instant(number * 1_000_000),
             number,
-            about: About::default(),
+            about: LineTags::default(),
             state,
             text: text.to_owned(),
         }
@@ -240,20 +240,20 @@ mod tests {
 
     #[test]
     fn break_ends_the_log_at_the_first_match() {
-        let look = Look {
+        let look = InspectOptions {
             stop: Some("commits".to_owned()),
-            ..Look::default()
+            ..InspectOptions::default()
         };
         let tale = tale();
         let upto = look.until_break(&tale).expect("a line matches");
         assert_eq!(upto.len(), 4);
         assert_eq!(
-            look.states(upto, &Narrow::default()),
+            look.states(upto, &EventFilter::default()),
             "\nReplicas at #4:\n  r1 status up, last committed 7\n  r2 status up\n"
         );
-        let never = Look {
+        let never = InspectOptions {
             stop: Some("rises".to_owned()),
-            ..Look::default()
+            ..InspectOptions::default()
         };
         assert_eq!(
             never.until_break(&tale),
@@ -263,36 +263,36 @@ mod tests {
 
     #[test]
     fn state_shows_all_fields_or_the_changes_since_from() {
-        let look = |state: &str| Look {
-            state: Some(bound(state).expect("a bound")),
-            ..Look::default()
+        let look = |state: &str| InspectOptions {
+            state: Some(parse_run_point(state).expect("a bound")),
+            ..InspectOptions::default()
         };
-        let all = look("#2").states(&tale(), &Narrow::default());
+        let all = look("#2").states(&tale(), &EventFilter::default());
         assert_eq!(all, "\nReplicas at #2:\n  r1 status up\n  r2 status up\n");
-        let since = |from: &str| Narrow::since(bound(from).expect("a bound"));
+        let since = |from: &str| EventFilter::since(parse_run_point(from).expect("a bound"));
         assert_eq!(
             look("4500us").states(&tale(), &since("#3")),
             "\nChanges from #3 to 0.004500 s:\n  r1 last committed none -> 7\n  r2 has not \
                          changed\n"
         );
-        assert_eq!(Look::default().states(&tale(), &since("#3")), "");
+        assert_eq!(InspectOptions::default().states(&tale(), &since("#3")), "");
     }
 
     #[test]
     fn logs_diverge_at_the_first_line_that_differs() {
         let (one, mut two) = (tale(), tale());
         let every = |_: &Line| true;
-        let same = parting(("a", &one), ("b", &two), every, Line::eq);
+        let same = describe_divergence(("a", &one), ("b", &two), every, Line::eq);
         assert_eq!(same, "\nThe event logs are identical (5 lines).\n");
         two.truncate(4);
         two[3].text = "r1 waits".to_owned();
         assert_eq!(
-            parting(("a", &one), ("b", &two), every, Line::eq),
+            describe_divergence(("a", &one), ("b", &two), every, Line::eq),
             "\nThe runs diverge after 3 equal lines.\na:\n  0.004000 #4 r1 commits\n  0.005000 #5 \
                          r2 is killed\nb:\n  0.004000 #4 r1 waits\n"
         );
         let clients = |line: &Line| line.text.starts_with('c');
-        let same = parting(("a", &one), ("b", &two), clients, Line::eq);
+        let same = describe_divergence(("a", &one), ("b", &two), clients, Line::eq);
         assert_eq!(same, "\nThe event logs are identical (1 line).\n");
     }
 }

@@ -3,14 +3,15 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use synod_reports::junit::Part;
-use synod_sweep::folder::JUNIT;
+use synod_reports::junit::SweepPart;
+use synod_sweep::folder::JUNIT_FILE;
 use synod_sweep::merge::{Error, ShardSet};
 
 use crate::exit;
-use crate::options::{Format, Global};
+use crate::options::{Format, GlobalOptions};
 use crate::summary::{
-    again, check_step_summary, print_summary, report_to_github, say_how_to_repeat, write_junit_of,
+    check_step_summary, print_reproduce_commands, print_summary, replay_commands, report_to_github,
+    write_partial_junit,
 };
 use crate::terminal::{fail, print, warn};
 
@@ -40,7 +41,7 @@ pub struct MergeArgs {
 
 /// Runs `synod merge` and returns the exit status.
 #[must_use]
-pub fn run(arguments: &MergeArgs, global: &Global) -> u8 {
+pub fn run(arguments: &MergeArgs, global: &GlobalOptions) -> u8 {
     let shards = match ShardSet::read(&arguments.shards) {
         Ok(shards) => shards,
         Err(message) => return fail(exit::USAGE, &message),
@@ -59,8 +60,8 @@ pub fn run(arguments: &MergeArgs, global: &Global) -> u8 {
         Format::Human => print_summary(&summary, &title, global),
         Format::Json | Format::Jsonl => print(&summary.to_json()),
     }
-    say_how_to_repeat(&summary.failures, &[], &info, &arguments.out);
-    let mut status = exit::of_summary(&summary);
+    print_reproduce_commands(&summary.failures, &[], &info, &arguments.out);
+    let mut status = exit::summary_status(&summary);
     if let Some(message) = shards.missing_message() {
         let incomplete = fail(exit::USAGE, &format!("{message}; the result is incomplete"));
         // Only failures outrank "interrupted".
@@ -68,9 +69,17 @@ pub fn run(arguments: &MergeArgs, global: &Global) -> u8 {
             status = incomplete;
         }
     }
-    let (junit, again) = (arguments.out.join(JUNIT), again(&info, &arguments.out));
+    let (junit, again) = (
+        arguments.out.join(JUNIT_FILE),
+        replay_commands(&info, &arguments.out),
+    );
     let written = [
-        write_junit_of(&junit, &summary, &again, Part::Without(&shards.missing)),
+        write_partial_junit(
+            &junit,
+            &summary,
+            &again,
+            SweepPart::Without(&shards.missing),
+        ),
         report_to_github(&summary, &title, |name| std::env::var(name).ok()),
     ];
     for message in written.into_iter().filter_map(Result::err) {

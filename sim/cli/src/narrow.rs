@@ -13,7 +13,7 @@ use crate::units;
 
 /// A filter for the event log. A line must match every option that is given.
 #[derive(Args, Clone, Debug, Default)]
-pub struct Narrow {
+pub struct EventFilter {
     /// Show only events that involve this log slot
     #[arg(long, env = "SYNOD_SLOT", value_name = "N", value_parser = units::count::<u64>(..))]
     slot: Option<u64>,
@@ -27,23 +27,23 @@ pub struct Narrow {
     #[arg(long, env = "SYNOD_KIND", value_name = "KIND")]
     kind: Option<String>,
     /// Show only events from this time or event number on, such as 1500ms or #4711
-    #[arg(long, env = "SYNOD_FROM", value_name = "TIME|#EVENT", value_parser = bound)]
-    from: Option<Bound>,
+    #[arg(long, env = "SYNOD_FROM", value_name = "TIME|#EVENT", value_parser = parse_run_point)]
+    from: Option<RunPoint>,
     /// Show only events up to this time or event number, such as 2s or #4720
-    #[arg(long, env = "SYNOD_UNTIL", value_name = "TIME|#EVENT", value_parser = bound)]
-    until: Option<Bound>,
+    #[arg(long, env = "SYNOD_UNTIL", value_name = "TIME|#EVENT", value_parser = parse_run_point)]
+    until: Option<RunPoint>,
 }
 
 /// A point in a run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Bound {
+pub enum RunPoint {
     /// A virtual time.
     Time(Instant),
     /// An event number, as in the event log.
     Event(u64),
 }
 
-impl Bound {
+impl RunPoint {
     /// Returns whether this point is strictly before `line`.
     #[must_use]
     pub fn is_before(self, line: &Line) -> bool {
@@ -54,7 +54,7 @@ impl Bound {
     }
 }
 
-impl Display for Bound {
+impl Display for RunPoint {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Time(time) => write!(f, "{time} s"),
@@ -67,26 +67,27 @@ impl Display for Bound {
 ///
 /// # Errors
 /// Fails if `text` is neither.
-pub fn bound(text: &str) -> Result<Bound, String> {
+pub fn parse_run_point(text: &str) -> Result<RunPoint, String> {
     if let Some(number) = text.strip_prefix('#') {
         let number = number.parse();
         return number
-            .map(Bound::Event)
+            .map(RunPoint::Event)
             .map_err(|_| "expected an event number, such as #4711".to_owned());
     }
     let time = parse::<Time>(text)
         .ok()
         .and_then(|time| u64::try_from(time).ok());
-    time.map(|time| Bound::Time(Instant(time))).ok_or_else(|| {
-        "expected a time with its unit, such as 1500ms, or an event number, such as #4711"
-            .to_owned()
-    })
+    time.map(|time| RunPoint::Time(Instant(time)))
+        .ok_or_else(|| {
+            "expected a time with its unit, such as 1500ms, or an event number, such as #4711"
+                .to_owned()
+        })
 }
 
-impl Narrow {
+impl EventFilter {
     /// Returns a filter for the events that involve `slot`.
     #[must_use]
-    pub fn to_slot(slot: u64) -> Self {
+    pub fn for_slot(slot: u64) -> Self {
         Self {
             slot: Some(slot),
             ..Self::default()
@@ -95,7 +96,7 @@ impl Narrow {
 
     /// Returns a filter for the operations on `key`.
     #[must_use]
-    pub fn to_key(key: &str) -> Self {
+    pub fn for_key(key: &str) -> Self {
         Self {
             key: Some(key.to_owned()),
             ..Self::default()
@@ -104,7 +105,7 @@ impl Narrow {
 
     /// Returns a filter for the events that involve a replica or client.
     #[must_use]
-    pub fn to_node(node: &str) -> Self {
+    pub fn for_node(node: &str) -> Self {
         Self {
             node: Some(node.to_owned()),
             ..Self::default()
@@ -113,7 +114,7 @@ impl Narrow {
 
     /// Returns a filter for the events from `from` on.
     #[must_use]
-    pub fn since(from: Bound) -> Self {
+    pub fn since(from: RunPoint) -> Self {
         Self {
             from: Some(from),
             ..Self::default()
@@ -122,7 +123,7 @@ impl Narrow {
 
     /// Returns the value of `--from`.
     #[must_use]
-    pub const fn from(&self) -> Option<Bound> {
+    pub const fn from(&self) -> Option<RunPoint> {
         self.from
     }
 
@@ -140,13 +141,13 @@ impl Narrow {
 
     /// Returns whether the filter selects a slot or a key.
     #[must_use]
-    pub const fn is_narrow(&self) -> bool {
+    pub const fn has_slot_or_key(&self) -> bool {
         self.slot.is_some() || self.key.is_some()
     }
 
     /// Returns whether any option is set.
     #[must_use]
-    pub const fn is_asked(&self) -> bool {
+    pub const fn is_set(&self) -> bool {
         self.slot.is_some()
             || self.key.is_some()
             || self.node.is_some()
@@ -157,7 +158,7 @@ impl Narrow {
 
     /// Returns whether `line` matches the filter.
     #[must_use]
-    pub fn wants(&self, line: &Line) -> bool {
+    pub fn matches(&self, line: &Line) -> bool {
         let about = &line.about;
         let in_slots = |slot| {
             about
@@ -165,8 +166,8 @@ impl Narrow {
                 .is_some_and(|(first, last)| first <= slot && slot <= last)
         };
         let before = |bound| match bound {
-            Bound::Time(time) => line.time < time,
-            Bound::Event(number) => line.number < number,
+            RunPoint::Time(time) => line.time < time,
+            RunPoint::Event(number) => line.number < number,
         };
         self.slot.is_none_or(in_slots)
             && (self.key.is_none() || self.key == about.key)
@@ -185,7 +186,7 @@ impl Narrow {
     /// Returns a warning for a filter that matches no line of `tale`. For a kind or node that does not
     /// occur, the warning lists those that do.
     #[must_use]
-    pub fn unmet(&self, tale: &[Line]) -> String {
+    pub fn no_match_warning(&self, tale: &[Line]) -> String {
         let nodes = tale.iter().flat_map(|line| &line.about.nodes);
         let occurring: [BTreeSet<&str>; 2] = [
             tale.iter().flat_map(kinds).collect(),
@@ -225,28 +226,28 @@ fn kinds(line: &Line) -> impl Iterator<Item = &str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_check::trace::about::About;
-    use synod_check::trace::tale::Depth;
+    use synod_check::trace::about::LineTags;
+    use synod_check::trace::tale::LogDepth;
 
     #[test]
     fn line_must_match_every_filter() {
         let line = Line {
-            depth: Depth::Wire,
+            depth: LogDepth::Wire,
             time: Instant(2_000_000),
             number: 40,
-            about: About {
+            about: LineTags {
                 nodes: vec!["r1".to_owned(), "r2".to_owned()],
                 ballot: None,
                 slots: Some((3, 6)),
                 key: Some("k".to_owned()),
                 kind: Some("accepted".to_owned()),
-                ..About::default()
+                ..LineTags::default()
             },
             state: None,
             text: String::new(),
         };
-        let at = |text: &str| Some(bound(text).expect("the bound is valid"));
-        let all = Narrow {
+        let at = |text: &str| Some(parse_run_point(text).expect("the bound is valid"));
+        let all = EventFilter {
             slot: Some(6),
             key: Some("k".to_owned()),
             node: Some("r2".to_owned()),
@@ -254,61 +255,65 @@ mod tests {
             from: at("#40"),
             until: at("2ms"),
         };
-        assert!(all.wants(&line) && Narrow::default().wants(&line));
+        assert!(all.matches(&line) && EventFilter::default().matches(&line));
         for other in [
-            Narrow {
+            EventFilter {
                 slot: Some(7),
                 ..all.clone()
             },
-            Narrow {
+            EventFilter {
                 key: Some("j".to_owned()),
                 ..all.clone()
             },
-            Narrow {
+            EventFilter {
                 node: Some("r3".to_owned()),
                 ..all.clone()
             },
-            Narrow {
+            EventFilter {
                 kind: Some("accept".to_owned()),
                 ..all.clone()
             },
-            Narrow {
+            EventFilter {
                 from: at("#41"),
                 ..all.clone()
             },
-            Narrow {
+            EventFilter {
                 from: at("3ms"),
                 ..all.clone()
             },
-            Narrow {
+            EventFilter {
                 until: at("#39"),
                 ..all.clone()
             },
-            Narrow {
+            EventFilter {
                 until: at("1999us"),
                 ..all.clone()
             },
         ] {
-            assert!(!other.wants(&line), "{other:?}");
+            assert!(!other.matches(&line), "{other:?}");
         }
         let fault = Line {
-            about: About {
+            about: LineTags {
                 kind: Some("begins".to_owned()),
-                ..About::default()
+                ..LineTags::default()
             },
             text: "disk-full r1 begins".to_owned(),
             ..line.clone()
         };
         for (kind, wanted) in [("disk-full", true), ("begins", true), ("r1", false)] {
-            let narrow = Narrow {
+            let narrow = EventFilter {
                 kind: Some(kind.to_owned()),
-                ..Narrow::default()
+                ..EventFilter::default()
             };
-            assert_eq!(narrow.wants(&fault), wanted, "{kind}");
+            assert_eq!(narrow.matches(&fault), wanted, "{kind}");
         }
-        let unmet = |narrow: Narrow| narrow.unmet(std::slice::from_ref(&line));
-        assert!(unmet(Narrow::to_node("r3")).ends_with("no `r3`; it has r1, r2"));
-        assert!(unmet(Narrow::to_slot(7)).contains("all the filters"));
-        assert!(bound("12").is_err() && bound("#x").is_err() && bound("-1s").is_err());
+        let unmet = |narrow: EventFilter| narrow.no_match_warning(std::slice::from_ref(&line));
+        assert!(unmet(EventFilter::for_node("r3")).ends_with("no `r3`; it has r1, r2"));
+        assert!(unmet(EventFilter::for_slot(7)).contains("all the filters"));
+        assert!(
+            parse_run_point("12").is_err()
+                && parse_run_point("#x").is_err()
+                && parse_run_point("-1s").is_err()
+        );
     }
 }

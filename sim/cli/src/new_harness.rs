@@ -9,7 +9,7 @@ use synod_sweep::build;
 use synod_sweep::outputs::resolve;
 
 use crate::exit;
-use crate::terminal::{fail, print, quoted, say};
+use crate::terminal::{fail, print, print_stderr, shell_quote};
 
 /// Arguments of `new-harness`.
 #[derive(Args, Clone, Debug)]
@@ -80,12 +80,12 @@ pub fn run(arguments: &NewHarnessArgs) -> u8 {
         Err(message) => fail(exit::USAGE, &message),
         Ok((folder, dependency)) => {
             if matches!(dependency, Dependency::Path(_)) {
-                say(&format!("note: {}", portability_hint().join("\n      ")));
+                print_stderr(&format!("note: {}", portability_hint().join("\n      ")));
             }
             let shown = folder.display().to_string();
-            say(&format!(
+            print_stderr(&format!(
                 "Try it with: cd {} && cargo run --release -- sweep",
-                quoted(&shown)
+                shell_quote(&shown)
             ));
             print(&format!("{shown}\n"));
             exit::PASSED

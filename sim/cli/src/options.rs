@@ -7,17 +7,17 @@ use std::time::Duration;
 use clap::builder::FalseyValueParser;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
-use synod_check::checkers::jury::Jury;
+use synod_check::checkers::jury::CheckFilter;
 use synod_scenario::choices::Strategy;
-use synod_sweep::pool::Place;
-use synod_sweep::settings::{BEYOND_CONTRACT, Judges, Settings};
-use synod_sweep::source::Source;
+use synod_sweep::pool::Executor;
+use synod_sweep::settings::{BEYOND_CONTRACT, CheckScope, Settings};
+use synod_sweep::source::PlanSource;
 
 use crate::units;
 
 /// The options that every subcommand accepts.
 #[derive(Args, Clone, Debug, Default)]
-pub struct Global {
+pub struct GlobalOptions {
     /// Print only results and errors
     #[arg(
         short,
@@ -88,7 +88,7 @@ pub enum Format {
 /// Serialises `value` as JSON with a final newline: on one line for [`Format::Jsonl`], and indented
 /// otherwise.
 #[must_use]
-pub fn document(value: &impl Serialize, format: Format) -> String {
+pub fn json_document(value: &impl Serialize, format: Format) -> String {
     let text = match format {
         Format::Jsonl => serde_json::to_string(value),
         Format::Human | Format::Json => serde_json::to_string_pretty(value),
@@ -107,7 +107,7 @@ pub struct RunOptions {
     pub bug: Option<String>,
     /// Run all checks, or only the black-box ones [default: as in the reproducer, or all]
     #[arg(long, env = "SYNOD_CHECKS", value_enum, value_name = "SCOPE")]
-    pub checks: Option<Judges>,
+    pub checks: Option<CheckScope>,
     /// Run only these checks (comma-separated); the engine's assertions are the check `contract`
     #[arg(long, env = "SYNOD_ONLY", value_name = "CHECK", value_delimiter = ',')]
     pub only: Vec<String>,
@@ -117,7 +117,7 @@ pub struct RunOptions {
         env = "SYNOD_SET",
         value_name = "KEY=VALUE",
         value_delimiter = ';',
-        value_parser = assignment,
+        value_parser = parse_assignment,
     )]
     pub set: Vec<String>,
     /// Also inject link, disk and clock faults that the engine's declared fault model excludes
@@ -145,8 +145,8 @@ impl RunOptions {
                 .cloned()
                 .chain(self.beyond_contract.then(|| BEYOND_CONTRACT.to_owned()))
                 .collect(),
-            length: length(&self.set),
-            only: Jury::only(&self.only),
+            length: length_multiplier(&self.set),
+            only: CheckFilter::only(&self.only),
             judges: self.checks,
             subject: self.subject.clone(),
             bug: self.bug.clone(),
@@ -158,7 +158,7 @@ impl RunOptions {
 
 /// Returns the run length multiplier from the last `longer=N` in the `--set` values, or 0 if there
 /// is none. An invalid value also gives 0; the scenario loader reports it.
-pub fn length(set: &[String]) -> u32 {
+pub fn length_multiplier(set: &[String]) -> u32 {
     let given = set.iter().rev().filter_map(|set| set.split_once('='));
     let mut given = given.filter(|(key, _)| key.trim() == "longer");
     let length = given
@@ -169,7 +169,7 @@ pub fn length(set: &[String]) -> u32 {
 
 /// Options for the processes that execute runs.
 #[derive(Args, Clone, Debug)]
-pub struct WorkOptions {
+pub struct WorkerOptions {
     /// Number of worker processes, each limited to 2 GiB of address space except on macOS [default:
     /// one per core]
     #[arg(long, short, env = "SYNOD_JOBS", value_name = "N", value_parser = units::workers)]
@@ -189,7 +189,7 @@ pub struct WorkOptions {
     pub in_process: bool,
 }
 
-impl WorkOptions {
+impl WorkerOptions {
     /// Returns the number of workers.
     #[must_use]
     pub fn jobs(&self) -> usize {
@@ -201,14 +201,14 @@ impl WorkOptions {
     ///
     /// # Errors
     /// Fails if the path of the current executable is unknown.
-    pub fn place<'a>(&self, source: &'a mut dyn Source) -> Result<Place<'a>, String> {
+    pub fn executor<'a>(&self, source: &'a mut dyn PlanSource) -> Result<Executor<'a>, String> {
         if self.in_process {
-            return Ok(Place::Here(source));
+            return Ok(Executor::Here(source));
         }
         let program: PathBuf = std::env::current_exe().map_err(|error| {
             format!("cannot find this executable to start workers ({error}); use --in-process")
         })?;
-        Ok(Place::Children(program, vec!["worker".to_owned()]))
+        Ok(Executor::Children(program, vec!["worker".to_owned()]))
     }
 }
 
@@ -220,7 +220,7 @@ pub fn jobs(requested: Option<NonZero<usize>>) -> usize {
         .map_or(1, NonZero::get)
 }
 
-fn assignment(text: &str) -> Result<String, String> {
+fn parse_assignment(text: &str) -> Result<String, String> {
     match text.split_once('=') {
         Some((key, _)) if !key.trim().is_empty() => Ok(text.to_owned()),
         _ => Err("expected KEY=VALUE with a scenario key, such as network.loss=5%".to_owned()),

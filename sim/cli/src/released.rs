@@ -12,7 +12,7 @@ pub mod cli {
         pub use crate::bugs::{BugsArgs, run};
     }
     pub mod card {
-        pub use crate::card::{card, focus};
+        pub use crate::card::{failure_summary_of as card, filter_for_message as focus};
     }
     pub mod check_history {
         pub use crate::check_history::{
@@ -28,7 +28,7 @@ pub mod cli {
     pub mod exit {
         pub use crate::exit::{
             FAILED, HARNESS, INCONCLUSIVE, INTERRUPTED, NONDETERMINISTIC, PASSED, USAGE, VACUOUS,
-            of_run, of_summary, worst,
+            run_status as of_run, summary_status as of_summary, worst,
         };
     }
     pub mod explain {
@@ -38,7 +38,7 @@ pub mod cli {
         pub use crate::hunt::{HuntArgs, run};
     }
     pub mod look {
-        pub use crate::look::{Look, parting};
+        pub use crate::look::{InspectOptions as Look, describe_divergence as parting};
     }
     pub mod merge {
         pub use crate::merge::{MergeArgs, run};
@@ -48,14 +48,17 @@ pub mod cli {
     }
     pub mod options {
         pub use crate::options::{
-            Color, Format, Global, RunOptions, WorkOptions, document, jobs, length,
+            Color, Format, GlobalOptions as Global, RunOptions, WorkerOptions as WorkOptions, jobs,
+            json_document as document, length_multiplier as length,
         };
     }
     pub mod profile {
         pub use crate::profile::Profile;
     }
     pub mod replay {
-        pub use crate::replay::{ReplayArgs, Replayed, judged, replayed, run};
+        pub use crate::replay::{
+            ReplayArgs, ReplayedRun as Replayed, exit_status as judged, replay_run as replayed, run,
+        };
     }
     pub mod scenario {
         pub use crate::scenario::{EXAMPLES, ScenarioCommand, run};
@@ -68,16 +71,18 @@ pub mod cli {
     }
     pub mod summary {
         pub use crate::summary::{
-            again, print_summary, say_how_to_repeat, tell_github, write_junit,
+            print_reproduce_commands as say_how_to_repeat, print_summary, replay_commands as again,
+            report_sweep_to_github as tell_github, write_junit,
         };
     }
     pub mod sweep {
-        pub use crate::sweep::{SweepArgs, not_with_resume, run};
+        pub use crate::sweep::{SweepArgs, resume_conflict as not_with_resume, run};
     }
     pub mod terminal {
         pub use crate::terminal::{
-            Failed, fail, interrupts, invocation, print, progress, quoted, say, set_up, settled,
-            warn,
+            CommandError as Failed, fail, final_status as settled, init as set_up,
+            interrupt_flag as interrupts, invocation, print, print_stderr as say, progress,
+            shell_quote as quoted, warn,
         };
     }
     pub mod trace {
@@ -93,6 +98,82 @@ pub mod cli {
         pub use crate::units::{duration, percent, workers};
     }
     pub mod which {
-        pub use crate::which::{Failing, Which, options_of, several};
+        pub use crate::which::{
+            FailingRun as Failing, RunSelector as Which, ambiguous_scenario_message as several,
+            flags_for as options_of,
+        };
+    }
+}
+
+impl crate::options::WorkerOptions {
+    #[doc(hidden)]
+    #[inline]
+    pub fn place<'a>(
+        &self,
+        source: &'a mut dyn synod_sweep::source::PlanSource,
+    ) -> Result<synod_sweep::pool::Executor<'a>, String> {
+        Self::executor(self, source)
+    }
+}
+
+impl crate::which::RunSelector {
+    #[doc(hidden)]
+    #[inline]
+    pub fn named(&self, options: &crate::options::RunOptions) -> String {
+        Self::to_arguments(self, options)
+    }
+
+    #[doc(hidden)]
+    #[inline]
+    pub fn found(
+        &self,
+        options: &crate::options::RunOptions,
+    ) -> Result<
+        (
+            synod_sweep::settings::Settings,
+            Box<dyn synod_sweep::source::PlanSource>,
+            synod_sweep::settings::Target,
+        ),
+        String,
+    > {
+        Self::resolve(self, options)
+    }
+
+    #[doc(hidden)]
+    #[inline]
+    pub fn failing(
+        &self,
+        options: &crate::options::RunOptions,
+        action: &str,
+    ) -> Result<crate::which::FailingRun, u8> {
+        Self::run_to_failure(self, options, action)
+    }
+}
+
+impl crate::terminal::CommandError {
+    #[doc(hidden)]
+    #[inline]
+    pub fn told(&self) -> u8 {
+        Self::report(self)
+    }
+}
+
+impl crate::look::InspectOptions {
+    #[doc(hidden)]
+    #[inline]
+    pub const fn is_of_story(&self) -> bool {
+        Self::has_break(self)
+    }
+
+    #[doc(hidden)]
+    #[inline]
+    pub const fn is_of_states(&self) -> bool {
+        Self::has_state(self)
+    }
+
+    #[doc(hidden)]
+    #[inline]
+    pub fn other(&self, which: &crate::which::RunSelector) -> Option<crate::which::RunSelector> {
+        Self::diff_target(self, which)
     }
 }

@@ -6,28 +6,28 @@ use std::sync::Arc;
 
 use clap::Args;
 use serde::Serialize;
-use synod_check::checkers::jury::Jury;
-use synod_check::trace::tale::{Depth, Line, text_of};
+use synod_check::checkers::jury::CheckFilter;
+use synod_check::trace::tale::{Line, LogDepth, text_of};
 use synod_check::verdict::OUT_OF_MEMORY;
 use synod_reports::record::{NO_DIGEST, RunRecord, Verdict};
 use synod_reports::table::{duration, grouped};
 use synod_scenario::plan::length;
 use synod_sweep::build;
-use synod_sweep::file::put;
-use synod_sweep::folder::{PAGE, REPRO};
-use synod_sweep::job::Report;
+use synod_sweep::file::write_atomically;
+use synod_sweep::folder::{HTML_REPORT_FILE, REPRO_FILE};
+use synod_sweep::job::JobReport;
 use synod_sweep::outputs::OutputGuard;
-use synod_sweep::pool::{Broken, Pool};
-use synod_sweep::settings::{Item, Keep};
-use synod_sweep::source::Origin;
+use synod_sweep::pool::{HarnessError, WorkerPool};
+use synod_sweep::settings::{Artifacts, Job};
+use synod_sweep::source::ReproMetadata;
 
 use crate::card::{failure_summary, scenario_of};
 use crate::exit;
-use crate::look::{self, Look};
-use crate::narrow::Narrow;
-use crate::options::{Format, Global, RunOptions, WorkOptions, document};
-use crate::terminal::{self, Failed, fail, invocation, print, say, warn};
-use crate::which::Which;
+use crate::look::{self, InspectOptions};
+use crate::narrow::EventFilter;
+use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions, json_document};
+use crate::terminal::{self, CommandError, fail, invocation, print, print_stderr, warn};
+use crate::which::RunSelector;
 
 /// Arguments of `replay`.
 #[derive(Args, Clone, Debug)]
@@ -49,7 +49,7 @@ its recorded digest; otherwise the exit status is 5. For a reproducer from anoth
 verdict counts.")]
 pub struct ReplayArgs {
     #[command(flatten)]
-    which: Which,
+    which: RunSelector,
     /// Write report.html, history.jsonl, tale.txt and repro.toml into this folder
     #[arg(long, short, env = "SYNOD_OUT", value_name = "DIR")]
     out: Option<PathBuf>,
@@ -57,19 +57,19 @@ pub struct ReplayArgs {
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
     #[command(flatten)]
-    narrow: Narrow,
+    narrow: EventFilter,
     #[command(flatten)]
-    look: Look,
+    look: InspectOptions,
     #[command(flatten)]
     pub(super) run: RunOptions,
     #[command(flatten)]
-    work: WorkOptions,
+    work: WorkerOptions,
 }
 
 /// The result of comparing a run's digest with the one that its reproducer records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
-enum Compared {
+enum DigestComparison {
     /// The digest and the failed check are the same.
     Same,
     /// The digest or the failed check differs, which shows nondeterminism.
@@ -82,20 +82,20 @@ enum Compared {
 struct JsonOutput<'a> {
     #[serde(flatten)]
     record: &'a RunRecord,
-    reproducer: Option<&'a Origin>,
-    compared: Option<Compared>,
+    reproducer: Option<&'a ReproMetadata>,
+    compared: Option<DigestComparison>,
 }
 
 /// Runs the command.
 #[must_use]
-pub fn run(arguments: &ReplayArgs, global: &Global) -> u8 {
+pub fn run(arguments: &ReplayArgs, global: &GlobalOptions) -> u8 {
     if let Err(message) = check_output(arguments) {
         return fail(exit::USAGE, &message);
     }
     let keep = if arguments.out.is_some() {
-        Keep::Everything
+        Artifacts::Everything
     } else {
-        Keep::Story
+        Artifacts::Story
     };
     let replayed = match execute(
         &arguments.which,
@@ -105,9 +105,9 @@ pub fn run(arguments: &ReplayArgs, global: &Global) -> u8 {
         true,
     ) {
         Ok(replayed) => replayed,
-        Err(failed) => return failed.told(),
+        Err(failed) => return failed.report(),
     };
-    let Replayed {
+    let ReplayedRun {
         report,
         named,
         again,
@@ -118,7 +118,7 @@ pub fn run(arguments: &ReplayArgs, global: &Global) -> u8 {
         Format::Human => {
             match event_log_output(arguments, report, global.verbose) {
                 Ok(output) => print(&output),
-                Err(failed) => return failed.told(),
+                Err(failed) => return failed.report(),
             }
             print(&header(
                 record,
@@ -138,7 +138,7 @@ pub fn run(arguments: &ReplayArgs, global: &Global) -> u8 {
                 reproducer: report.origin.as_ref(),
                 compared,
             };
-            print(&document(&shown, format));
+            print(&json_document(&shown, format));
         }
     }
     if let Some(out) = &arguments.out
@@ -147,28 +147,28 @@ pub fn run(arguments: &ReplayArgs, global: &Global) -> u8 {
         return fail(exit::HARNESS, &message);
     }
     if record.verdict.is_failure() && record.verdict != Verdict::Lost {
-        say(&format!("Shrink with: {} shrink {named}", invocation()));
-        say(&match &arguments.out {
-            Some(out) => format!("View: {}", out.join(PAGE).display()),
+        print_stderr(&format!("Shrink with: {} shrink {named}", invocation()));
+        print_stderr(&match &arguments.out {
+            Some(out) => format!("View: {}", out.join(HTML_REPORT_FILE).display()),
             None => format!(
-                "View: {} trace {named} --as html --out {PAGE}",
+                "View: {} trace {named} --as html --out {HTML_REPORT_FILE}",
                 invocation()
             ),
         });
     }
-    judged(&replayed, &arguments.run)
+    exit_status(&replayed, &arguments.run)
 }
 
 /// Returns the exit status for a replayed run, and prints an error if it was nondeterministic.
 #[must_use]
-pub fn judged(replayed: &Replayed, options: &RunOptions) -> u8 {
+pub fn exit_status(replayed: &ReplayedRun, options: &RunOptions) -> u8 {
     let record = &replayed.report.line.record;
     match (
-        exit::of_run(record.verdict, record.check.as_deref()),
+        exit::run_status(record.verdict, record.check.as_deref()),
         compared(&replayed.report, options),
     ) {
         (exit::HARNESS, _) => exit::HARNESS,
-        (_, Some(Compared::Other)) => fail(
+        (_, Some(DigestComparison::Other)) => fail(
             exit::NONDETERMINISTIC,
             "nondeterminism: the digest or the failed check differs from the reproducer's",
         ),
@@ -182,33 +182,33 @@ pub fn judged(replayed: &Replayed, options: &RunOptions) -> u8 {
 /// Fails if no line matches `--break`, or the run of `--diff` cannot be replayed.
 fn event_log_output(
     arguments: &ReplayArgs,
-    report: &Report,
+    report: &JobReport,
     verbose: u8,
-) -> Result<String, Failed> {
+) -> Result<String, CommandError> {
     let (look, narrow) = (&arguments.look, &arguments.narrow);
     let tale = look.until_break(&report.tale)?;
     // A filter searches all lines, including messages, even without `-vv`.
     let deepest = match verbose {
-        0 if narrow.is_asked() => Depth::Wire,
-        0 | 1 => Depth::Story,
-        _ => Depth::Wire,
+        0 if narrow.is_set() => LogDepth::Wire,
+        0 | 1 => LogDepth::Story,
+        _ => LogDepth::Wire,
     };
-    let wants = |line: &Line| line.depth <= deepest && narrow.wants(line);
+    let wants = |line: &Line| line.depth <= deepest && narrow.matches(line);
     let mut seen = String::new();
-    if let Some(which) = look.other(&arguments.which) {
-        let other = replayed(&which, &arguments.run, &arguments.work, Keep::Story)?;
-        let named = arguments.which.named(&arguments.run);
+    if let Some(which) = look.diff_target(&arguments.which) {
+        let other = replay_run(&which, &arguments.run, &arguments.work, Artifacts::Story)?;
+        let named = arguments.which.to_arguments(&arguments.run);
         let (one, two) = (
             (&named[..], tale),
             (&other.named[..], &other.report.tale[..]),
         );
-        let compares = |line: &Line| wants(line) && (narrow.is_asked() || !line.is_note());
-        seen.push_str(&look::parting(one, two, compares, Line::eq));
-    } else if verbose > 0 || narrow.is_asked() && !look.is_of_states() || look.is_of_story() {
+        let compares = |line: &Line| wants(line) && (narrow.is_set() || !line.is_note());
+        seen.push_str(&look::describe_divergence(one, two, compares, Line::eq));
+    } else if verbose > 0 || narrow.is_set() && !look.has_state() || look.has_break() {
         let lines = tale.iter().filter(|line| wants(line));
         seen.extend(lines.map(|line| format!("{line}\n")));
-        if seen.is_empty() && narrow.is_asked() {
-            warn(&narrow.unmet(tale));
+        if seen.is_empty() && narrow.is_set() {
+            warn(&narrow.no_match_warning(tale));
         }
     }
     seen.push_str(&look.states(tale, narrow));
@@ -216,9 +216,9 @@ fn event_log_output(
 }
 
 /// A replayed run.
-pub struct Replayed {
+pub struct ReplayedRun {
     /// The result, with the event log.
-    pub report: Report,
+    pub report: JobReport,
     /// The command-line arguments that select the run: its target and options.
     pub named: String,
     /// The command that replays the run.
@@ -229,33 +229,33 @@ pub struct Replayed {
 ///
 /// # Errors
 /// Fails if there is no such run, the user interrupts it, or no worker can be started.
-pub fn replayed(
-    which: &Which,
+pub fn replay_run(
+    which: &RunSelector,
     options: &RunOptions,
-    work: &WorkOptions,
-    keep: Keep,
-) -> Result<Replayed, Failed> {
+    work: &WorkerOptions,
+    keep: Artifacts,
+) -> Result<ReplayedRun, CommandError> {
     execute(which, options, work, keep, false)
 }
 
 fn execute(
-    which: &Which,
+    which: &RunSelector,
     options: &RunOptions,
-    work: &WorkOptions,
-    keep: Keep,
+    work: &WorkerOptions,
+    keep: Artifacts,
     shows_printed: bool,
-) -> Result<Replayed, Failed> {
-    let (mut settings, mut source, target) = which.found(options)?;
+) -> Result<ReplayedRun, CommandError> {
+    let (mut settings, mut source, target) = which.resolve(options)?;
     settings.shows_printed = shows_printed;
     settings.length = length::length(&source.plan(&target)?.plan.end);
-    let mut place = work.place(source.as_mut()).map_err(Broken)?;
+    let mut place = work.executor(source.as_mut()).map_err(HarnessError)?;
     // An in-process run never polls for interrupts, so keep the default Ctrl-C handler.
     let halt = if work.in_process {
         Arc::default()
     } else {
-        terminal::interrupts()
+        terminal::interrupt_flag()
     };
-    let pool = Pool {
+    let pool = WorkerPool {
         settings: &settings,
         jobs: 1,
         hang_after: work.hang_after,
@@ -264,7 +264,7 @@ fn execute(
     };
     let mut run_keeping = |keep| {
         let (number, target, mut report) = (0, target.clone(), None);
-        let mut item = Some(Item {
+        let mut item = Some(Job {
             number,
             target,
             keep,
@@ -278,55 +278,58 @@ fn execute(
     let mut report = run_keeping(keep)?;
     // The event log, and not a replica, may have used up the memory.
     if report.line.record.check.as_deref() == Some(OUT_OF_MEMORY) {
-        let unlogged = run_keeping(Keep::Line)?;
+        let unlogged = run_keeping(Artifacts::Line)?;
         if unlogged.line.record.verdict != Verdict::Lost {
             warn("the event log does not fit in a worker's memory; `--in-process` has no limit");
             report = unlogged;
         }
     }
-    let named = which.named(options);
-    Ok(Replayed {
+    let named = which.to_arguments(options);
+    Ok(ReplayedRun {
         report,
         again: format!("{} replay {named}", invocation()),
         named,
     })
 }
 
-fn report_or_failure(worked: Result<(), Broken>, report: Option<Report>) -> Result<Report, Failed> {
+fn report_or_failure(
+    worked: Result<(), HarnessError>,
+    report: Option<JobReport>,
+) -> Result<JobReport, CommandError> {
     worked?;
-    report.ok_or_else(|| Failed {
+    report.ok_or_else(|| CommandError {
         status: exit::INTERRUPTED,
         message: "interrupted".to_owned(),
     })
 }
 
-fn compared(report: &Report, options: &RunOptions) -> Option<Compared> {
+fn compared(report: &JobReport, options: &RunOptions) -> Option<DigestComparison> {
     let origin = report.origin.as_ref()?;
     Some(compare(origin, &report.line.record, options))
 }
 
 /// Digests are compared only for the same build and the same run.
-fn compare(origin: &Origin, record: &RunRecord, options: &RunOptions) -> Compared {
+fn compare(origin: &ReproMetadata, record: &RunRecord, options: &RunOptions) -> DigestComparison {
     match obstacle(origin, options) {
-        Some(_) => Compared::Incomparable,
+        Some(_) => DigestComparison::Incomparable,
         // A reproducer that names no check accepts any.
         None if origin.digest == record.digest
             && (origin.check.is_none() || origin.check == record.check) =>
         {
-            Compared::Same
+            DigestComparison::Same
         }
-        None => Compared::Other,
+        None => DigestComparison::Other,
     }
 }
 
 /// Returns the reason why the digests cannot be compared, if there is one.
-fn obstacle(origin: &Origin, options: &RunOptions) -> Option<&'static str> {
+fn obstacle(origin: &ReproMetadata, options: &RunOptions) -> Option<&'static str> {
     let is_other =
         |given: &Option<String>, had: Option<&String>| given.is_some() && given.as_ref() != had;
     let other_options = options.strategy.is_some()
         || is_other(&options.subject, Some(&origin.subject))
         || is_other(&options.bug, origin.bug.as_ref())
-        || !options.only.is_empty() && Jury::only(&options.only) != origin.only
+        || !options.only.is_empty() && CheckFilter::only(&options.only) != origin.only
         || options.checks.is_some_and(|judges| judges != origin.judges)
         || options.beyond_contract
         || !options.set.is_empty();
@@ -346,10 +349,10 @@ fn obstacle(origin: &Origin, options: &RunOptions) -> Option<&'static str> {
 /// Formats the verdict, the violation and the digest, and with `-v` or for a pass the counters.
 fn header(
     record: &RunRecord,
-    compared: Option<Compared>,
-    origin: Option<&Origin>,
+    compared: Option<DigestComparison>,
+    origin: Option<&ReproMetadata>,
     options: &RunOptions,
-    global: &Global,
+    global: &GlobalOptions,
 ) -> String {
     let mut out = format!(
         "{} seed {}: {}\n",
@@ -381,12 +384,14 @@ fn header(
     }
     let digest = match compared {
         None => "",
-        Some(Compared::Same) => " (the reproducer's)",
-        Some(Compared::Other) if origin.is_some_and(|origin| origin.digest == record.digest) => {
+        Some(DigestComparison::Same) => " (the reproducer's)",
+        Some(DigestComparison::Other)
+            if origin.is_some_and(|origin| origin.digest == record.digest) =>
+        {
             " (the reproducer's, but a different check failed)"
         }
-        Some(Compared::Other) => " (NOT the reproducer's)",
-        Some(Compared::Incomparable) => {
+        Some(DigestComparison::Other) => " (NOT the reproducer's)",
+        Some(DigestComparison::Incomparable) => {
             let why = origin.and_then(|origin| obstacle(origin, options));
             &format!(" (not compared: {})", why.unwrap_or_default())
         }
@@ -434,26 +439,26 @@ fn header(
 }
 
 /// The files that `--out` writes.
-const FILES: [&str; 4] = [REPRO, "history.jsonl", "tale.txt", PAGE];
+const FILES: [&str; 4] = [REPRO_FILE, "history.jsonl", "tale.txt", HTML_REPORT_FILE];
 
 fn check_output(arguments: &ReplayArgs) -> Result<(), String> {
     let Some(out) = &arguments.out else {
         return Ok(());
     };
-    let other = arguments.look.other(&arguments.which);
+    let other = arguments.look.diff_target(&arguments.which);
     let runs = other.iter().chain([&arguments.which]);
     let inputs = runs.flat_map(|which| which.input_files(&arguments.run));
     OutputGuard::new(inputs).folder("--out", out, FILES)
 }
 
-fn write(out: &Path, report: &Report, again: &str) -> Result<(), String> {
+fn write(out: &Path, report: &JobReport, again: &str) -> Result<(), String> {
     let failed = |error: std::io::Error| format!("{}: {error}", out.display());
     std::fs::create_dir_all(out).map_err(failed)?;
-    let tale = (!report.tale.is_empty()).then(|| text_of(&report.tale, Depth::Wire));
+    let tale = (!report.tale.is_empty()).then(|| text_of(&report.tale, LogDepth::Wire));
     let contents = [&report.repro, &report.history, &tale, &report.html(again)];
     for (name, content) in FILES.into_iter().zip(contents) {
         match content {
-            Some(content) => put(&out.join(name), content).map_err(failed)?,
+            Some(content) => write_atomically(&out.join(name), content).map_err(failed)?,
             None => warn(&format!(
                 "{name} was not written: the run recorded no data for it"
             )),
@@ -474,6 +479,6 @@ mod tests {
                 .status
         };
         assert_eq!(status(Ok(())), exit::INTERRUPTED);
-        assert_eq!(status(Err(Broken(String::new()))), exit::HARNESS);
+        assert_eq!(status(Err(HarnessError(String::new()))), exit::HARNESS);
     }
 }

@@ -16,14 +16,14 @@ use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::pin::to_toml;
 use synod_scenario::problem::LoadError;
 use synod_scenario::schema;
-use synod_sweep::job_log::inert;
+use synod_sweep::job_log::escape_workflow_commands;
 
 use crate::exit::{PASSED, USAGE};
-use crate::options::Global;
-use crate::terminal::{self, invocation, quoted, say};
+use crate::options::GlobalOptions;
+use crate::terminal::{self, invocation, print_stderr, shell_quote};
 use crate::try_scenario::{self, TryArgs};
 use crate::units;
-use crate::which::several;
+use crate::which::ambiguous_scenario_message;
 
 /// The subcommands of `synod scenario`.
 #[derive(Clone, Debug, Subcommand)]
@@ -87,7 +87,7 @@ Examples:
 
 /// Runs a subcommand of `synod scenario` and returns the exit status.
 #[must_use]
-pub fn run(command: ScenarioCommand, global: &Global) -> u8 {
+pub fn run(command: ScenarioCommand, global: &GlobalOptions) -> u8 {
     match command {
         ScenarioCommand::Try(arguments) => try_scenario::run(&arguments, global),
         ScenarioCommand::Check { paths, sets } => check(&paths, &sets),
@@ -110,7 +110,11 @@ fn print(text: &str) -> u8 {
 
 /// Prints `text` to standard error and returns [`USAGE`].
 fn print_error(text: &str) -> u8 {
-    let _ = writeln!(std::io::stderr().lock(), "{}", inert(text));
+    let _ = writeln!(
+        std::io::stderr().lock(),
+        "{}",
+        escape_workflow_commands(text)
+    );
     USAGE
 }
 
@@ -233,7 +237,10 @@ fn show(scenario: &str, seed: Option<u64>, sets: &[String]) -> u8 {
                 .iter()
                 .map(|loaded| loaded.scenario.name.as_str())
                 .collect();
-            print_error(&format!("error: {}", several(scenario, &names)))
+            print_error(&format!(
+                "error: {}",
+                ambiguous_scenario_message(scenario, &names)
+            ))
         }
     }
 }
@@ -279,12 +286,12 @@ fn new(name: Option<&str>, output: Option<&Path>) -> u8 {
         Ok(made) => {
             let path = path.display().to_string();
             for line in made {
-                say(&line);
+                print_stderr(&line);
             }
-            say(&format!(
+            print_stderr(&format!(
                 "Try it with: {} scenario try {}",
                 invocation(),
-                quoted(&path)
+                shell_quote(&path)
             ));
             print(&format!("{path}\n"))
         }

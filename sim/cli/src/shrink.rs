@@ -7,18 +7,18 @@ use clap::Args;
 use serde_json::json;
 use synod_reports::table::{count, grouped};
 use synod_scenario::plan::Plan;
-use synod_sweep::cost::cpu_of_this;
-use synod_sweep::file::put;
+use synod_sweep::cost::own_cpu_time;
+use synod_sweep::file::write_atomically;
 use synod_sweep::outputs::OutputGuard;
-use synod_sweep::shrink::edits::pieces;
+use synod_sweep::shrink::edits::entry_count;
 use synod_sweep::shrink::search::{Shrunk, shrink};
-use synod_sweep::smaller::case_of;
+use synod_sweep::smaller::trial_runner_for;
 
 use crate::exit;
-use crate::options::{Format, Global, RunOptions, jobs};
-use crate::terminal::{self, fail, invocation, print, quoted, say};
+use crate::options::{Format, GlobalOptions, RunOptions, jobs};
+use crate::terminal::{self, fail, invocation, print, print_stderr, shell_quote};
 use crate::units;
-use crate::which::{Failing, Which};
+use crate::which::{FailingRun, RunSelector};
 
 /// Arguments of `shrink`.
 #[derive(Args, Clone, Debug)]
@@ -37,7 +37,7 @@ file for any number of threads. --time and Ctrl-C stop the search and keep the b
 Exit status: 0 if a reproducer was written, 4 if the given run does not fail.")]
 pub struct ShrinkArgs {
     #[command(flatten)]
-    which: Which,
+    which: RunSelector,
     /// The output file [default: shrunk.toml beside the given reproducer, or else
     /// target/synod/shrunk/SCENARIO-SEED.toml]
     #[arg(long, short, env = "SYNOD_OUT", value_name = "FILE")]
@@ -66,17 +66,17 @@ pub struct ShrinkArgs {
 
 /// Runs the command.
 #[must_use]
-pub fn run(arguments: &ShrinkArgs, global: &Global) -> u8 {
-    let began = cpu_of_this();
+pub fn run(arguments: &ShrinkArgs, global: &GlobalOptions) -> u8 {
+    let began = own_cpu_time();
     let mut guard = OutputGuard::new(arguments.which.input_files(&arguments.run));
     if let Some(out) = &arguments.out
         && let Err(message) = guard.file_with_parents("--out", out)
     {
         return fail(exit::USAGE, &message);
     }
-    let Failing {
+    let FailingRun {
         spec, goal, origin, ..
-    } = match arguments.which.failing(&arguments.run, "shrink") {
+    } = match arguments.which.run_to_failure(&arguments.run, "shrink") {
         Ok(failing) => failing,
         Err(status) => return status,
     };
@@ -91,22 +91,22 @@ pub fn run(arguments: &ShrinkArgs, global: &Global) -> u8 {
         return fail(exit::USAGE, &message);
     }
     let until = arguments.time.map(|time| Instant::now() + time);
-    let interrupted = terminal::interrupts();
+    let interrupted = terminal::interrupt_flag();
     let halt = || {
         interrupted.load(std::sync::atomic::Ordering::Relaxed)
             || until.is_some_and(|until| Instant::now() >= until)
     };
     let bar = terminal::progress(global, None);
     let budget = arguments.budget * 1_000_000;
-    let case = case_of(spec, &origin, goal, jobs(arguments.jobs), budget, &halt);
-    if let Err(error) = write_file(&out, &case.scribe.brief(&plan).text()) {
+    let case = trial_runner_for(spec, &origin, goal, jobs(arguments.jobs), budget, &halt);
+    if let Err(error) = write_file(&out, &case.scribe.minimal_file(&plan).text()) {
         return fail(exit::HARNESS, &format!("{}: {error}", out.display()));
     }
     let shrunk = shrink(case, &plan, &mut |best, case| {
         bar.set_position(case.spent.runs);
         bar.set_message(size_of_plan(best));
         // Save every improvement, so that it survives a crash or a kill.
-        let _ = write_file(&out, &case.scribe.brief(best).text());
+        let _ = write_file(&out, &case.scribe.minimal_file(best).text());
     });
     bar.finish_and_clear();
     let shrunk = match shrunk {
@@ -116,7 +116,7 @@ pub fn run(arguments: &ShrinkArgs, global: &Global) -> u8 {
     if let Err(error) = write_file(&out, &shrunk.file) {
         return fail(exit::HARNESS, &format!("{}: {error}", out.display()));
     }
-    let spent = cpu_of_this().zip(began);
+    let spent = own_cpu_time().zip(began);
     let seconds = spent.map_or(0.0, |(now, then)| now.saturating_sub(then).as_secs_f64());
     match arguments.format {
         Format::Human => print(&text(&plan, &shrunk, seconds)),
@@ -128,10 +128,10 @@ pub fn run(arguments: &ShrinkArgs, global: &Global) -> u8 {
             );
         }
     }
-    say(&format!(
+    print_stderr(&format!(
         "Replay with: {} replay {}",
         invocation(),
-        quoted(&out.to_string_lossy())
+        shell_quote(&out.to_string_lossy())
     ));
     if interrupted.load(std::sync::atomic::Ordering::Relaxed) {
         exit::INTERRUPTED
@@ -159,13 +159,13 @@ fn write_file(path: &Path, text: &str) -> std::io::Result<()> {
     if let Some(folder) = path.parent() {
         std::fs::create_dir_all(folder)?;
     }
-    put(path, text)
+    write_atomically(path, text)
 }
 
 fn size_of_plan(plan: &Plan) -> String {
     format!(
         "{}, {} and {}",
-        count(pieces(plan) as u64, "step"),
+        count(entry_count(plan) as u64, "step"),
         count(plan.cluster.replicas.into(), "replica"),
         count(plan.workload.operations.into(), "operation")
     )
@@ -201,8 +201,8 @@ fn value(from: &Plan, shrunk: &Shrunk, seconds: f64, out: &Path) -> serde_json::
         "message": shrunk.record.message,
         "digest": shrunk.record.digest,
         "repro": out.to_string_lossy(),
-        "faults_before": pieces(from),
-        "faults": pieces(&shrunk.plan),
+        "faults_before": entry_count(from),
+        "faults": entry_count(&shrunk.plan),
         "lines_of_decisions": shrunk.decisions,
         "lines": shrunk.lines,
         "runs": shrunk.spent.runs,

@@ -6,27 +6,27 @@ use std::iter::repeat;
 use std::path::Path;
 
 use anstyle::{AnsiColor, Style};
-use synod_reports::junit::{self, Again, Part};
+use synod_reports::junit::{self, ReplayCommand, SweepPart};
 use synod_reports::record::Verdict;
-use synod_reports::summary::{Ending, Failure, Summary};
+use synod_reports::summary::{Failure, Summary, SweepOutcome};
 use synod_reports::table::count;
 use synod_reports::tally::EXPECTED_FAILURE;
 use synod_reports::{github, markdown, text};
-use synod_scenario::library::cell_of;
-use synod_sweep::file::put;
-use synod_sweep::folder::{PAGE, RunInfo, SHRUNK, of_failure};
+use synod_scenario::library::split_cell;
+use synod_sweep::file::write_atomically;
+use synod_sweep::folder::{HTML_REPORT_FILE, RunInfo, SHRUNK_FILE, failure_folder};
 use synod_sweep::outputs::OutputGuard;
-use synod_sweep::shrinking::Became;
+use synod_sweep::shrinking::ShrinkOutcome;
 
-use crate::options::Global;
-use crate::terminal::{invocation, print, quoted, say, workflow_command};
-use crate::which::options_of;
+use crate::options::GlobalOptions;
+use crate::terminal::{invocation, print, print_stderr, shell_quote, workflow_command};
+use crate::which::flags_for;
 
 /// The number of never-combined fault pairs that `-v` lists. `summary.md` lists all of them.
 const PAIRS_SHOWN: usize = 12;
 
 /// Prints the verdict and the failures, and with `-v` also the totals and coverage.
-pub fn print_summary(summary: &Summary, title: &str, global: &Global) {
+pub fn print_summary(summary: &Summary, title: &str, global: &GlobalOptions) {
     let verdict = text::verdict(summary, title);
     let (first, rest) = verdict.split_once('\n').unwrap_or((&verdict, ""));
     let style = style(summary.ending());
@@ -39,27 +39,29 @@ pub fn print_summary(summary: &Summary, title: &str, global: &Global) {
     }
 }
 
-const fn style(ending: Ending) -> Style {
+const fn style(ending: SweepOutcome) -> Style {
     let colour = match ending {
-        Ending::Failed | Ending::Nondeterministic => AnsiColor::Red,
-        Ending::Vacuous | Ending::Inconclusive | Ending::Interrupted => AnsiColor::Yellow,
-        Ending::Passed => AnsiColor::Green,
+        SweepOutcome::Failed | SweepOutcome::Nondeterministic => AnsiColor::Red,
+        SweepOutcome::Vacuous | SweepOutcome::Inconclusive | SweepOutcome::Interrupted => {
+            AnsiColor::Yellow
+        }
+        SweepOutcome::Passed => AnsiColor::Green,
     };
     colour.on_default().bold()
 }
 
 /// Returns the parts of the commands that replay the failures of the sweep in the folder `path`.
 #[must_use]
-pub fn again(info: &RunInfo, path: &Path) -> Again {
+pub fn replay_commands(info: &RunInfo, path: &Path) -> ReplayCommand {
     let once = info.once.iter().map(|(name, _)| name);
     let scenarios = info.scenarios.iter().chain(once);
-    Again {
+    ReplayCommand {
         program: invocation(),
-        folder: quoted(&path.to_string_lossy()),
+        folder: shell_quote(&path.to_string_lossy()),
         scenarios: scenarios
-            .map(|name| (name.clone(), quoted(&info.settings.named(name))))
+            .map(|name| (name.clone(), shell_quote(&info.settings.argument_for(name))))
             .collect(),
-        options: options_of(&info.settings),
+        options: flags_for(&info.settings),
     }
 }
 
@@ -67,18 +69,18 @@ pub fn again(info: &RunInfo, path: &Path) -> Again {
 ///
 /// # Errors
 /// Returns a message with the path if the file cannot be written.
-pub fn write_junit(file: &Path, summary: &Summary, again: &Again) -> Result<(), String> {
-    write_junit_of(file, summary, again, Part::Whole)
+pub fn write_junit(file: &Path, summary: &Summary, again: &ReplayCommand) -> Result<(), String> {
+    write_partial_junit(file, summary, again, SweepPart::Whole)
 }
 
 /// Like [`write_junit`], for a summary that may cover only part of a sweep.
-pub(super) fn write_junit_of(
+pub(super) fn write_partial_junit(
     file: &Path,
     summary: &Summary,
-    again: &Again,
-    part: Part<'_>,
+    again: &ReplayCommand,
+    part: SweepPart<'_>,
 ) -> Result<(), String> {
-    let written = put(file, junit::summary_of(summary, again, part));
+    let written = write_atomically(file, junit::summary_of(summary, again, part));
     written.map_err(|error| format!("{}: {error}", file.display()))
 }
 
@@ -86,46 +88,46 @@ pub(super) fn write_junit_of(
 ///
 /// `shrunk` holds the result of shrinking each failure, in the same order, and may be shorter.
 /// Known failures and expected failures that did not occur are skipped.
-pub fn say_how_to_repeat(
+pub fn print_reproduce_commands(
     failures: &[Failure],
-    shrunk: &[Option<Became>],
+    shrunk: &[Option<ShrinkOutcome>],
     info: &RunInfo,
     path: &Path,
 ) {
-    let again = again(info, path);
+    let again = replay_commands(info, path);
     let shrunk = shrunk.iter().map(Option::as_ref).chain(repeat(None));
     for (failure, shrunk) in failures.iter().zip(shrunk) {
         if failure.check == EXPECTED_FAILURE || info.is_known(failure) {
             continue;
         }
         let replay = match &failure.repro {
-            Some(repro) => quoted(&path.join(repro).to_string_lossy()),
+            Some(repro) => shell_quote(&path.join(repro).to_string_lossy()),
             None => again.run(failure),
         };
-        say(&format!("{}:", failure.fingerprint));
-        say(&format!("Reproduce with: {} replay {replay}", invocation()));
-        let failure_folder = of_failure(path, &failure.fingerprint);
-        let file = failure_folder.join(SHRUNK);
+        print_stderr(&format!("{}:", failure.fingerprint));
+        print_stderr(&format!("Reproduce with: {} replay {replay}", invocation()));
+        let failure_folder = failure_folder(path, &failure.fingerprint);
+        let file = failure_folder.join(SHRUNK_FILE);
         match shrunk {
             Some(Ok(smaller)) => {
-                say(&format!(
+                print_stderr(&format!(
                     "Shrunk to {} of faults: {} replay {}",
                     count(smaller.decisions as u64, "line"),
                     invocation(),
-                    quoted(&file.to_string_lossy())
+                    shell_quote(&file.to_string_lossy())
                 ));
             }
-            Some(Err(reason)) => say(&format!("Not shrunk: {reason}")),
-            None if file.is_file() => say(&format!(
+            Some(Err(reason)) => print_stderr(&format!("Not shrunk: {reason}")),
+            None if file.is_file() => print_stderr(&format!(
                 "Shrunk: {} replay {}",
                 invocation(),
-                quoted(&file.to_string_lossy())
+                shell_quote(&file.to_string_lossy())
             )),
             None => {}
         }
-        let page = failure_folder.join(PAGE);
+        let page = failure_folder.join(HTML_REPORT_FILE);
         if page.is_file() {
-            say(&format!("View: {}", page.display()));
+            print_stderr(&format!("View: {}", page.display()));
         }
         let is_smallest = match shrunk {
             Some(Ok(smaller)) => smaller.is_done,
@@ -133,7 +135,7 @@ pub fn say_how_to_repeat(
             None => file.is_file(),
         };
         if failure.class != Verdict::Lost.name() && !is_smallest {
-            say(&format!("Shrink with: {} shrink {replay}", invocation()));
+            print_stderr(&format!("Shrink with: {} shrink {replay}", invocation()));
         }
     }
 }
@@ -157,7 +159,7 @@ pub(super) fn check_step_summary(guard: &mut OutputGuard) -> Result<(), String> 
 ///
 /// # Errors
 /// Returns a message with the path if the step summary cannot be written.
-pub fn tell_github(
+pub fn report_sweep_to_github(
     summary: &Summary,
     info: &RunInfo,
     variable: impl Fn(&str) -> Option<String>,
@@ -165,7 +167,7 @@ pub fn tell_github(
     report_to_github(summary, &info.title(), variable)
 }
 
-/// Like [`tell_github`], with the title given.
+/// Like [`report_sweep_to_github`], with the title given.
 pub(super) fn report_to_github(
     summary: &Summary,
     title: &str,
@@ -175,7 +177,7 @@ pub(super) fn report_to_github(
         return Ok(());
     }
     let file_of = |scenario: &str| {
-        let file = format!("scenarios/{}.toml", cell_of(scenario).0);
+        let file = format!("scenarios/{}.toml", split_cell(scenario).0);
         Path::new(&file).is_file().then_some(file)
     };
     for line in github::annotations(summary, file_of) {
@@ -208,7 +210,7 @@ mod tests {
         let made = sweep_into(temp.path(), &info, Behaviour::FailEvery(2), Vec::new());
         info.settings.bug = Some("b".to_owned());
         info.settings.scenarios = vec!["my files/a.toml".to_owned()];
-        let run = again(&info, temp.path()).run(&made.summary.failures[0]);
+        let run = replay_commands(&info, temp.path()).run(&made.summary.failures[0]);
         assert_eq!(run, "'my files/a.toml' --seed 4 --bug b");
     }
 
@@ -225,7 +227,7 @@ mod tests {
         let page = temp.path().join("page.md");
         let named = page.display().to_string();
         let report = |actions: &'static str| {
-            tell_github(&made.summary, &info, |name| match name {
+            report_sweep_to_github(&made.summary, &info, |name| match name {
                 "GITHUB_ACTIONS" => Some(actions.to_owned()),
                 "GITHUB_STEP_SUMMARY" => Some(named.clone()),
                 _ => None,

@@ -13,29 +13,30 @@ use indicatif::ProgressBar;
 use synod_check::trace::logged::LOG_TARGET;
 use synod_check::verdict::PANIC;
 use synod_core::run;
-use synod_reports::junit::Part;
+use synod_reports::junit::SweepPart;
 use synod_reports::line::ResultLine;
-use synod_reports::summary::{Cost, Failure, Summary};
+use synod_reports::summary::{Failure, ResourceUsage, Summary};
 use synod_sweep::build;
-use synod_sweep::coordinator::{self, Audience, Conduct, Outcome};
-use synod_sweep::folder::{self, Folder, JUNIT, RunInfo};
+use synod_sweep::coordinator::{self, ExecutionOptions, ProgressListener, SweepResult};
+use synod_sweep::folder::{self, JUNIT_FILE, ResultFolder, RunInfo};
 use synod_sweep::known;
 use synod_sweep::old;
 use synod_sweep::outputs::{OutputGuard, resolve};
-use synod_sweep::pool::Pool;
+use synod_sweep::pool::WorkerPool;
 use synod_sweep::results::results;
-use synod_sweep::roster::Roster;
+use synod_sweep::roster::RunIndex;
 use synod_sweep::seeds::{Seeds, SeedsArgument, Shard};
 use synod_sweep::shelf;
 use synod_sweep::shrinking::shrink_failures;
 
-use crate::options::{Format, Global, RunOptions, WorkOptions};
+use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions};
 use crate::profile::Profile;
 use crate::scenario_warnings::warn_about_scenarios;
 use crate::summary::{
-    again, check_step_summary, print_summary, say_how_to_repeat, tell_github, write_junit_of,
+    check_step_summary, print_reproduce_commands, print_summary, replay_commands,
+    report_sweep_to_github, write_partial_junit,
 };
-use crate::terminal::{self, fail, invocation, print, quoted, say, warn};
+use crate::terminal::{self, fail, invocation, print, print_stderr, shell_quote, warn};
 use crate::track::TrackOptions;
 use crate::{exit, units};
 
@@ -135,7 +136,7 @@ pub struct SweepArgs {
     #[command(flatten)]
     run: RunOptions,
     #[command(flatten)]
-    work: WorkOptions,
+    work: WorkerOptions,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -178,7 +179,7 @@ const FIXED_ON_RESUME: [&str; 16] = [
 /// Returns an error message if the command line combines `--resume` with an argument that a resumed
 /// sweep cannot change.
 #[must_use]
-pub fn not_with_resume(arguments: &ArgMatches) -> Option<String> {
+pub fn resume_conflict(arguments: &ArgMatches) -> Option<String> {
     arguments.value_source("resume")?;
     let is_typed = |id: &&&str| arguments.value_source(id) == Some(ValueSource::CommandLine);
     let typed = FIXED_ON_RESUME.iter().find(is_typed)?;
@@ -192,11 +193,11 @@ pub fn not_with_resume(arguments: &ArgMatches) -> Option<String> {
 }
 
 /// The default parent of result folders.
-const RUNS: &str = "target/synod";
+const RESULTS_ROOT: &str = "target/synod";
 
 /// Runs `synod sweep` and returns the exit status.
 #[must_use]
-pub fn run(arguments: &SweepArgs, global: &Global) -> u8 {
+pub fn run(arguments: &SweepArgs, global: &GlobalOptions) -> u8 {
     let prepared = match &arguments.resume {
         Some(path) => resume(path),
         None => begin(arguments),
@@ -212,20 +213,21 @@ pub fn run(arguments: &SweepArgs, global: &Global) -> u8 {
 }
 
 /// A new or resumed sweep that is ready to run.
-struct Begun {
+struct PreparedSweep {
     info: RunInfo,
     path: PathBuf,
     /// The indices of the runs that already have results.
     known: BTreeSet<u64>,
-    cost: Cost,
+    cost: ResourceUsage,
     /// The time that remains for starting new runs.
     time: Option<Duration>,
 }
 
-fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
+fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, String> {
     let profile = arguments.profile;
-    let resolve_latest =
-        |given: &String| old::past_latest(Path::new(RUNS), given).unwrap_or_else(|| given.clone());
+    let resolve_latest = |given: &String| {
+        old::resolve_latest(Path::new(RESULTS_ROOT), given).unwrap_or_else(|| given.clone())
+    };
     let scenarios = arguments.scenarios.iter().map(resolve_latest).collect();
     let mut settings = arguments.run.settings(scenarios);
     settings.verify_ppm = arguments.verify_determinism.unwrap_or(profile.verify_ppm());
@@ -267,7 +269,7 @@ fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
     if let Some(file) = &arguments.known {
         let (known, expired) = known::read(file)?;
         let checks: Vec<_> = run::checks().chain([PANIC]).collect();
-        let scenarios = known::misspelt(&known, &info.scenarios);
+        let scenarios = known::misspelt_scenarios(&known, &info.scenarios);
         for warning in [expired, scenarios, known::misspelt_checks(&known, &checks)].concat() {
             warn(&warning);
         }
@@ -276,17 +278,17 @@ fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
     let path = arguments
         .out
         .clone()
-        .unwrap_or_else(|| Path::new(RUNS).join(old::run_id()));
-    Ok(Begun {
+        .unwrap_or_else(|| Path::new(RESULTS_ROOT).join(old::run_id()));
+    Ok(PreparedSweep {
         time: info.time,
         info,
         path,
         known: BTreeSet::new(),
-        cost: Cost::default(),
+        cost: ResourceUsage::default(),
     })
 }
 
-fn resume(path: &Path) -> Result<Begun, String> {
+fn resume(path: &Path) -> Result<PreparedSweep, String> {
     let info = folder::read_info(path)?;
     if info.build != build::identity() {
         return Err(format!(
@@ -304,7 +306,7 @@ fn resume(path: &Path) -> Result<Begun, String> {
     let known: BTreeSet<u64> = known.collect::<Result<_, _>>().map_err(|message| {
         format!("{message}; delete that line to repeat its run, or start a new sweep")
     })?;
-    let cost = folder::read_spent(path)?.extended_to(known.len() as u64);
+    let cost = folder::read_spent(path)?.extrapolated_to(known.len() as u64);
     // Resolve the `latest` link now, because another sweep may redirect it meanwhile.
     let path = path
         .canonicalize()
@@ -314,7 +316,7 @@ fn resume(path: &Path) -> Result<Begun, String> {
     let relative = relative.filter(|relative| !relative.as_os_str().is_empty());
     let path = relative.map_or(path.clone(), Path::to_owned);
     let spent = Duration::try_from_secs_f64(cost.wall_seconds).unwrap_or_default();
-    Ok(Begun {
+    Ok(PreparedSweep {
         time: info.time.map(|time| time.saturating_sub(spent)),
         info,
         path,
@@ -336,7 +338,7 @@ fn check_outputs(arguments: &SweepArgs, info: &RunInfo, path: &Path) -> Result<(
     let option = arguments.resume.as_ref().map_or("--out", |_| "--resume");
     folder::check_output(&mut guard, option, path)?;
     // The folder's own JUnit file gets the same content.
-    let is_extra = |file: &&PathBuf| resolve(file) != resolve(&path.join(JUNIT));
+    let is_extra = |file: &&PathBuf| resolve(file) != resolve(&path.join(JUNIT_FILE));
     if let Some(file) = arguments.junit.as_ref().filter(is_extra) {
         guard.file("--junit", file)?;
     }
@@ -344,8 +346,12 @@ fn check_outputs(arguments: &SweepArgs, info: &RunInfo, path: &Path) -> Result<(
     check_step_summary(&mut guard)
 }
 
-fn sweep(arguments: &SweepArgs, global: &Global, prepared: Begun) -> Result<u8, String> {
-    let Begun {
+fn sweep(
+    arguments: &SweepArgs,
+    global: &GlobalOptions,
+    prepared: PreparedSweep,
+) -> Result<u8, String> {
+    let PreparedSweep {
         info,
         path,
         known,
@@ -360,26 +366,28 @@ fn sweep(arguments: &SweepArgs, global: &Global, prepared: Begun) -> Result<u8, 
     }
     check_outputs(arguments, &info, &path)?;
     let mut source = shelf::open(&info.settings)?;
-    let mut place = arguments.work.place(source.as_mut())?;
+    let mut place = arguments.work.executor(source.as_mut())?;
     let before = || results(&path, &info);
     let (before, opened) = match arguments.resume {
-        Some(_) => (Some(before()?), Folder::resume(&path, before()?)),
-        None => (None, Folder::create(&path, &info)),
+        Some(_) => (Some(before()?), ResultFolder::resume(&path, before()?)),
+        None => (None, ResultFolder::create(&path, &info)),
     };
     let mut folder = opened.map_err(|error| format!("{}: {error}", path.display()))?;
     if arguments.out.is_none() && arguments.resume.is_none() {
         folder::link_latest(&path);
-        let runs = Path::new(RUNS);
+        let runs = Path::new(RESULTS_ROOT);
         // Delete nothing if an input, such as a reproducer, is in an old result folder.
-        let keep = info.given_in(runs).map_or(arguments.keep_runs, |_| 0);
+        let keep = info
+            .scenario_overlapping(runs)
+            .map_or(arguments.keep_runs, |_| 0);
         for removed in old::prune(runs, keep) {
             let removed = removed.display();
             tracing::info!(target: LOG_TARGET, "removed {removed}, the results of an old sweep");
         }
     }
-    let again = again(&info, &path);
-    let interrupted = terminal::interrupts();
-    let size = Roster::of(&info).size();
+    let again = replay_commands(&info, &path);
+    let interrupted = terminal::interrupt_flag();
+    let size = RunIndex::of(&info).size();
     let endless = time.is_some() && info.seeds.end == u64::MAX;
     let mut audience = TerminalProgress {
         bar: terminal::progress(global, (!endless).then_some(size)),
@@ -387,7 +395,7 @@ fn sweep(arguments: &SweepArgs, global: &Global, prepared: Begun) -> Result<u8, 
     };
     let has_dated_seeds = arguments.profile == Profile::Nightly && arguments.seeds.is_none();
     if has_dated_seeds && arguments.resume.is_none() && !global.quiet {
-        say(&format!(
+        print_stderr(&format!(
             "{}; the seed range is derived from today's date in UTC",
             info.title()
         ));
@@ -398,7 +406,7 @@ fn sweep(arguments: &SweepArgs, global: &Global, prepared: Begun) -> Result<u8, 
         arguments.work.jobs(),
         path.display()
     );
-    let conduct = Conduct {
+    let conduct = ExecutionOptions {
         jobs: arguments.work.jobs(),
         time,
         hang_after: arguments.work.hang_after,
@@ -407,26 +415,26 @@ fn sweep(arguments: &SweepArgs, global: &Global, prepared: Begun) -> Result<u8, 
         results: Box::new(before.into_iter().flatten()),
         known_cost: cost,
     };
-    let Outcome {
+    let SweepResult {
         summary,
         mut broken,
         unwritten,
         repeated_otherwise,
     } = coordinator::sweep(&info, conduct, &mut place, Some(&mut folder), &mut audience);
     let written = unwritten.is_none();
-    let default_junit = written.then(|| path.join(JUNIT));
+    let default_junit = written.then(|| path.join(JUNIT_FILE));
     let part = info
         .shard
-        .map_or(Part::Whole, |it| Part::Shard(it.index, it.of));
+        .map_or(SweepPart::Whole, |it| SweepPart::Shard(it.index, it.of));
     for file in default_junit.iter().chain(&arguments.junit) {
-        broken.extend(write_junit_of(file, &summary, &again, part).err());
+        broken.extend(write_partial_junit(file, &summary, &again, part).err());
     }
     let shrunk = if written && info.shrink > 0 && !interrupted.load(Ordering::Relaxed) {
         let failures = &summary.failures;
         if !failures.is_empty() {
             audience.bar.set_message("(shrinking failures)");
         }
-        let pool = Pool {
+        let pool = WorkerPool {
             settings: &info.settings,
             jobs: arguments.work.jobs(),
             hang_after: arguments.work.hang_after,
@@ -446,8 +454,8 @@ fn sweep(arguments: &SweepArgs, global: &Global, prepared: Begun) -> Result<u8, 
     broken.extend(unwritten.map(|message| format!("the result folder is incomplete: {message}")));
     let written = written.then_some(path.as_path());
     show(&summary, &info, written, arguments.format, global);
-    say_how_to_repeat(&summary.failures, &shrunk, &info, &path);
-    if let Err(message) = tell_github(&summary, &info, |name| std::env::var(name).ok()) {
+    print_reproduce_commands(&summary.failures, &shrunk, &info, &path);
+    if let Err(message) = report_sweep_to_github(&summary, &info, |name| std::env::var(name).ok()) {
         broken.push(message);
     }
     for failure @ Failure { scenario, seed, .. } in &repeated_otherwise {
@@ -468,7 +476,7 @@ fn sweep(arguments: &SweepArgs, global: &Global, prepared: Begun) -> Result<u8, 
             broken.push(message);
             Vec::new()
         });
-    let mut statuses = vec![exit::of_summary(&summary)];
+    let mut statuses = vec![exit::summary_status(&summary)];
     statuses.extend(drift.iter().map(|change| fail(exit::FAILED, change)));
     statuses.extend(broken.iter().map(|reason| fail(exit::HARNESS, reason)));
     Ok(exit::worst(&statuses))
@@ -481,7 +489,7 @@ struct TerminalProgress {
     lines: bool,
 }
 
-impl Audience for TerminalProgress {
+impl ProgressListener for TerminalProgress {
     fn line(&mut self, line: &ResultLine) {
         if self.lines {
             self.bar.suspend(|| print(&(line.to_json() + "\n")));
@@ -508,7 +516,13 @@ impl Audience for TerminalProgress {
     }
 }
 
-fn show(summary: &Summary, info: &RunInfo, path: Option<&Path>, format: Format, global: &Global) {
+fn show(
+    summary: &Summary,
+    info: &RunInfo,
+    path: Option<&Path>,
+    format: Format,
+    global: &GlobalOptions,
+) {
     match format {
         Format::Json => print(&summary.to_json()),
         Format::Jsonl => {}
@@ -517,7 +531,7 @@ fn show(summary: &Summary, info: &RunInfo, path: Option<&Path>, format: Format, 
             if let Some(path) = path {
                 print(&format!("  results in {}\n", path.display()));
                 if summary.interrupted {
-                    let (program, folder) = (invocation(), quoted(&path.to_string_lossy()));
+                    let (program, folder) = (invocation(), shell_quote(&path.to_string_lossy()));
                     print(&format!("Resume with: {program} sweep --resume {folder}\n"));
                 }
             }

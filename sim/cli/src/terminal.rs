@@ -7,19 +7,19 @@ use std::sync::{Arc, LazyLock};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use synod_check::trace::logged::LOG_TARGET;
-use synod_check::trace::logged::Logged;
-use synod_sweep::job_log::inert;
-use synod_sweep::pool::Broken;
+use synod_check::trace::logged::LogCapture;
+use synod_sweep::job_log::escape_workflow_commands;
+use synod_sweep::pool::HarnessError;
 use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer};
 
 use crate::exit;
-use crate::options::{Color, Global};
+use crate::options::{Color, GlobalOptions};
 
 /// Configures colour and logging from the global options.
-pub fn set_up(global: &Global) {
+pub fn init(global: &GlobalOptions) {
     let choice = match global.color {
         Color::Auto => anstream::ColorChoice::Auto,
         Color::Always => anstream::ColorChoice::AlwaysAnsi,
@@ -45,7 +45,7 @@ pub fn set_up(global: &Global) {
         .with_level(false);
     let _ = tracing_subscriber::registry()
         .with(lines.with_filter(filter))
-        .with(Logged.with_filter(filter_fn(Logged::wants)))
+        .with(LogCapture.with_filter(filter_fn(LogCapture::wants)))
         .try_init();
 }
 
@@ -56,7 +56,7 @@ impl Write for BestEffortStderr {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
         let _ = self
             .0
-            .write_all(inert(&String::from_utf8_lossy(bytes)).as_bytes());
+            .write_all(escape_workflow_commands(&String::from_utf8_lossy(bytes)).as_bytes());
         Ok(bytes.len())
     }
 
@@ -72,11 +72,11 @@ static STDOUT_FAILED: AtomicBool = AtomicBool::new(false);
 /// Prints `text` to standard output, with CI workflow commands escaped.
 ///
 /// A closed pipe is not an error. Any other error is reported once, and changes the exit status
-/// through [`settled`].
+/// through [`final_status`].
 pub fn print(text: &str) {
     let mut out = anstream::stdout();
     let printed = out
-        .write_all(inert(text).as_bytes())
+        .write_all(escape_workflow_commands(text).as_bytes())
         .and_then(|()| out.flush());
     if let Err(error) = printed
         && error.kind() != std::io::ErrorKind::BrokenPipe
@@ -89,7 +89,7 @@ pub fn print(text: &str) {
 /// Returns the final exit status: [`exit::HARNESS`] if [`print()`] has failed, and otherwise
 /// `status`.
 #[must_use]
-pub fn settled(status: u8) -> u8 {
+pub fn final_status(status: u8) -> u8 {
     if STDOUT_FAILED.load(Ordering::Relaxed) {
         exit::HARNESS
     } else {
@@ -98,11 +98,11 @@ pub fn settled(status: u8) -> u8 {
 }
 
 /// Prints a line to standard error, with CI workflow commands escaped.
-pub fn say(text: &str) {
-    let _ = writeln!(anstream::stderr(), "{}", inert(text));
+pub fn print_stderr(text: &str) {
+    let _ = writeln!(anstream::stderr(), "{}", escape_workflow_commands(text));
 }
 
-/// Prints a GitHub Actions workflow command, which [`say`] would escape.
+/// Prints a GitHub Actions workflow command, which [`print_stderr`] would escape.
 pub(super) fn workflow_command(line: &str) {
     let _ = writeln!(anstream::stderr(), "{line}");
 }
@@ -113,37 +113,37 @@ pub fn fail(status: u8, message: &str) -> u8 {
     let style = anstyle::AnsiColor::Red.on_default().bold();
     // A rendered scenario error already has the prefix.
     let message = message.strip_prefix("error: ").unwrap_or(message);
-    say(&format!("{style}error{style:#}: {}", message.trim_end()));
+    print_stderr(&format!("{style}error{style:#}: {}", message.trim_end()));
     status
 }
 
 /// An error that ends a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Failed {
+pub struct CommandError {
     /// The exit status.
     pub status: u8,
     /// The error message.
     pub message: String,
 }
 
-impl Failed {
+impl CommandError {
     /// Prints the error and returns the exit status.
     #[must_use]
-    pub fn told(&self) -> u8 {
+    pub fn report(&self) -> u8 {
         fail(self.status, &self.message)
     }
 }
 
 /// A plain message is a usage error: an input is missing or unreadable.
-impl From<String> for Failed {
+impl From<String> for CommandError {
     fn from(message: String) -> Self {
         let status = exit::USAGE;
         Self { status, message }
     }
 }
 
-impl From<Broken> for Failed {
-    fn from(Broken(message): Broken) -> Self {
+impl From<HarnessError> for CommandError {
+    fn from(HarnessError(message): HarnessError) -> Self {
         let status = exit::HARNESS;
         Self { status, message }
     }
@@ -152,13 +152,13 @@ impl From<Broken> for Failed {
 /// Prints a warning to standard error.
 pub fn warn(message: &str) {
     let style = anstyle::AnsiColor::Yellow.on_default().bold();
-    say(&format!("{style}warning{style:#}: {message}"));
+    print_stderr(&format!("{style}warning{style:#}: {message}"));
 }
 
 /// Returns the process-wide flag that Ctrl-C or SIGTERM sets. The first call installs the signal
 /// handler. A second signal exits the process immediately.
 #[must_use]
-pub fn interrupts() -> Arc<AtomicBool> {
+pub fn interrupt_flag() -> Arc<AtomicBool> {
     static FLAG: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| {
         let flag = Arc::new(AtomicBool::new(false));
         let set = Arc::clone(&flag);
@@ -178,7 +178,7 @@ pub fn interrupts() -> Arc<AtomicBool> {
 /// Returns a progress bar for `length` runs, or a spinner if the number is unknown. It is hidden
 /// with `--no-progress` or `--quiet`, or if standard error is not a terminal.
 #[must_use]
-pub fn progress(global: &Global, length: Option<u64>) -> ProgressBar {
+pub fn progress(global: &GlobalOptions, length: Option<u64>) -> ProgressBar {
     let wanted = !global.no_progress && !global.quiet && std::io::stderr().is_terminal();
     let target = if wanted {
         ProgressDrawTarget::stderr_with_hz(5)
@@ -212,10 +212,10 @@ pub fn invocation() -> String {
             .find(|candidate| candidate.is_file())
     });
     let folder = std::env::current_dir().unwrap_or_else(|_| PathBuf::from("."));
-    invocation_of(&program, &folder, on_path.as_deref())
+    invocation_for(&program, &folder, on_path.as_deref())
 }
 
-fn invocation_of(program: &Path, folder: &Path, on_path: Option<&Path>) -> String {
+fn invocation_for(program: &Path, folder: &Path, on_path: Option<&Path>) -> String {
     let profile = program
         .parent()
         .and_then(Path::file_name)
@@ -237,13 +237,13 @@ fn invocation_of(program: &Path, folder: &Path, on_path: Option<&Path>) -> Strin
     if on_path.is_some_and(|found| same(found, program)) {
         "synod".to_owned()
     } else {
-        quoted(&program.to_string_lossy())
+        shell_quote(&program.to_string_lossy())
     }
 }
 
 /// Quotes `text` as one word for a POSIX shell, if it needs quoting.
 #[must_use]
-pub fn quoted(text: &str) -> String {
+pub fn shell_quote(text: &str) -> String {
     let plain = !text.is_empty()
         && text
             .bytes()
@@ -261,14 +261,17 @@ mod tests {
 
     #[test]
     fn all_callers_share_one_interrupt_flag() {
-        assert!(Arc::ptr_eq(&interrupts(), &interrupts()));
+        assert!(Arc::ptr_eq(&interrupt_flag(), &interrupt_flag()));
     }
 
     #[test]
     fn special_characters_are_quoted_for_the_shell() {
-        assert_eq!(quoted("target/synod/a-b_1.toml"), "target/synod/a-b_1.toml");
-        assert_eq!(quoted("my file's"), r"'my file'\''s'");
-        assert_eq!(quoted(""), "''");
+        assert_eq!(
+            shell_quote("target/synod/a-b_1.toml"),
+            "target/synod/a-b_1.toml"
+        );
+        assert_eq!(shell_quote("my file's"), r"'my file'\''s'");
+        assert_eq!(shell_quote(""), "''");
     }
 
     #[test]
@@ -284,7 +287,7 @@ mod tests {
             std::fs::write(folder.join("synod"), "").expect("the file is writable");
         }
         std::fs::write(root.join("Cargo.toml"), "").expect("the file is writable");
-        let of = |program: &Path, found: Option<&Path>| invocation_of(program, &root, found);
+        let of = |program: &Path, found: Option<&Path>| invocation_for(program, &root, found);
         assert_eq!(
             of(&root.join("target/release/synod"), None),
             "cargo run --release --"
@@ -296,7 +299,7 @@ mod tests {
         );
         assert_eq!(
             of(&elsewhere.join("synod"), None),
-            quoted(&elsewhere.join("synod").to_string_lossy())
+            shell_quote(&elsewhere.join("synod").to_string_lossy())
         );
     }
 }

@@ -6,14 +6,14 @@ use std::path::Path;
 
 use synod_adapter::catalog;
 use synod_adapter::process::Subject;
-use synod_sweep::job::{Report, execute};
-use synod_sweep::settings::{Item, Keep, Settings, Target};
+use synod_sweep::job::{JobReport, execute};
+use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 use synod_sweep::shelf;
 
-use crate::card::card;
+use crate::card::failure_summary_of;
 use crate::exit;
-use crate::terminal::quoted;
-use crate::which::options_of;
+use crate::terminal::shell_quote;
+use crate::which::flags_for;
 
 /// The engine of a test: a reference to a [`Subject`], or the name of a built-in engine.
 pub trait Tested {
@@ -52,7 +52,10 @@ pub fn passes(folder: &str, scenario: &str, seeds: Range<u64>, mut settings: Set
     };
     settings.scenarios = vec![name.clone()];
     if let Err(message) = run_seeds(&name, seeds, &settings) {
-        panic!("{}", synod_sweep::job_log::inert(&message));
+        panic!(
+            "{}",
+            synod_sweep::job_log::escape_workflow_commands(&message)
+        );
     }
 }
 
@@ -71,7 +74,7 @@ fn run_seeds(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), S
         return Err(format!("`{name}` must match exactly one scenario"));
     };
     let mut run = |seed, keep| {
-        let item = Item {
+        let item = Job {
             number: 0,
             target: Target::Scenario(scenario.clone(), seed),
             keep,
@@ -79,21 +82,21 @@ fn run_seeds(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), S
         execute(source.as_mut(), settings, &item, &mut |_| ())
     };
     for seed in seeds {
-        let record = run(seed, Keep::Line)?.line.record;
-        if exit::of_run(record.verdict, record.check.as_deref()) != exit::PASSED {
-            return Err(failure_text(&run(seed, Keep::Story)?, name, settings));
+        let record = run(seed, Artifacts::Line)?.line.record;
+        if exit::run_status(record.verdict, record.check.as_deref()) != exit::PASSED {
+            return Err(failure_text(&run(seed, Artifacts::Story)?, name, settings));
         }
     }
     Ok(())
 }
 
-fn failure_text(report: &Report, name: &str, settings: &Settings) -> String {
+fn failure_text(report: &JobReport, name: &str, settings: &Settings) -> String {
     let record = &report.line.record;
     let again = format!(
         "synod replay {} --seed {}{}",
-        quoted(name),
+        shell_quote(name),
         record.seed,
-        options_of(settings)
+        flags_for(settings)
     );
     format!(
         "{} seed {}: {} `{}`\n  {}\n{}\nReproduce with: {again}\n",
@@ -102,6 +105,6 @@ fn failure_text(report: &Report, name: &str, settings: &Settings) -> String {
         record.verdict.name(),
         record.check.as_deref().unwrap_or_default(),
         record.message.as_deref().unwrap_or_default(),
-        card(report, &again)
+        failure_summary_of(report, &again)
     )
 }

@@ -4,19 +4,19 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
-use synod_check::trace::tale::{Depth, text_of};
+use synod_check::trace::tale::{LogDepth, text_of};
 use synod_reports::page::perfetto::perfetto;
-use synod_sweep::file::put;
-use synod_sweep::job::Report;
+use synod_sweep::file::write_atomically;
+use synod_sweep::job::JobReport;
 use synod_sweep::outputs::OutputGuard;
-use synod_sweep::page::run::ROWS;
-use synod_sweep::settings::Keep;
+use synod_sweep::page::run::REPORT_ROWS_MAX;
+use synod_sweep::settings::Artifacts;
 
 use crate::exit;
-use crate::options::{Global, RunOptions, WorkOptions};
-use crate::replay::{Replayed, judged, replayed};
-use crate::terminal::{fail, print, say};
-use crate::which::Which;
+use crate::options::{GlobalOptions, RunOptions, WorkerOptions};
+use crate::replay::{ReplayedRun, exit_status, replay_run};
+use crate::terminal::{fail, print, print_stderr};
+use crate::which::RunSelector;
 
 /// The maximum number of messages and other events in a Perfetto trace.
 const PERFETTO_ROWS: usize = 200_000;
@@ -36,7 +36,7 @@ whole run, and every message around the violation, or around the end if the run 
 status is that of the run, as with `replay`.")]
 pub struct TraceArgs {
     #[command(flatten)]
-    which: Which,
+    which: RunSelector,
     /// The output format
     #[arg(long = "as", env = "SYNOD_AS", value_enum, value_name = "FORM")]
     form: Form,
@@ -46,7 +46,7 @@ pub struct TraceArgs {
     #[command(flatten)]
     run: RunOptions,
     #[command(flatten)]
-    work: WorkOptions,
+    work: WorkerOptions,
 }
 
 /// The output format of `trace`.
@@ -64,7 +64,7 @@ enum Form {
 
 /// Runs the command.
 #[must_use]
-pub fn run(arguments: &TraceArgs, global: &Global) -> u8 {
+pub fn run(arguments: &TraceArgs, global: &GlobalOptions) -> u8 {
     if let Some(out) = &arguments.out
         && let Err(message) =
             OutputGuard::new(arguments.which.input_files(&arguments.run)).file("--out", out)
@@ -72,29 +72,29 @@ pub fn run(arguments: &TraceArgs, global: &Global) -> u8 {
         return fail(exit::USAGE, &message);
     }
     let keep = match arguments.form {
-        Form::Text | Form::Jsonl => Keep::Story,
-        Form::Html => Keep::Page(ROWS),
-        Form::Perfetto => Keep::Page(PERFETTO_ROWS),
+        Form::Text | Form::Jsonl => Artifacts::Story,
+        Form::Html => Artifacts::Page(REPORT_ROWS_MAX),
+        Form::Perfetto => Artifacts::Page(PERFETTO_ROWS),
     };
-    let replayed = match replayed(&arguments.which, &arguments.run, &arguments.work, keep) {
+    let replayed = match replay_run(&arguments.which, &arguments.run, &arguments.work, keep) {
         Ok(replayed) => replayed,
-        Err(failed) => return failed.told(),
+        Err(failed) => return failed.report(),
     };
-    let Replayed { report, again, .. } = &replayed;
+    let ReplayedRun { report, again, .. } = &replayed;
     let Some(output) = export(arguments.form, report, again) else {
         let record = &report.line.record;
         let message = record.message.as_deref().unwrap_or("nothing was recorded");
         let ended = format!("{}: {message}", record.verdict.name());
-        return fail(judged(&replayed, &arguments.run), &ended);
+        return fail(exit_status(&replayed, &arguments.run), &ended);
     };
     match &arguments.out {
         None => print(&output),
         Some(file) => {
-            if let Err(error) = put(file, &output) {
+            if let Err(error) = write_atomically(file, &output) {
                 return fail(exit::HARNESS, &format!("{}: {error}", file.display()));
             }
             if !global.quiet {
-                say(&format!(
+                print_stderr(&format!(
                     "wrote {} ({} bytes)",
                     file.display(),
                     output.len()
@@ -102,11 +102,11 @@ pub fn run(arguments: &TraceArgs, global: &Global) -> u8 {
             }
         }
     }
-    judged(&replayed, &arguments.run)
+    exit_status(&replayed, &arguments.run)
 }
 
 /// Returns the run in the given format, or `None` if nothing was recorded, as after a hang.
-fn export(form: Form, report: &Report, again: &str) -> Option<String> {
+fn export(form: Form, report: &JobReport, again: &str) -> Option<String> {
     match form {
         Form::Html => report.html(again),
         Form::Perfetto => {
@@ -115,7 +115,7 @@ fn export(form: Form, report: &Report, again: &str) -> Option<String> {
             Some(perfetto(&page))
         }
         _ if report.tale.is_empty() => None,
-        Form::Text => Some(text_of(&report.tale, Depth::Wire)),
+        Form::Text => Some(text_of(&report.tale, LogDepth::Wire)),
         Form::Jsonl => {
             let lines = report.tale.iter();
             let json = |line| serde_json::to_string(line).expect("a line can be serialized") + "\n";

@@ -8,14 +8,14 @@ use clap::Args;
 use synod_adapter::catalog;
 use synod_adapter::process::Subject;
 use synod_reports::summary::Summary;
-use synod_reports::track::Mark;
+use synod_reports::track::TrackEntry;
 use synod_sweep::build;
-use synod_sweep::file::put;
+use synod_sweep::file::write_atomically;
 use synod_sweep::folder::RunInfo;
 use synod_sweep::outputs::OutputGuard;
 
 use crate::units;
-use crate::which::options_of;
+use crate::which::flags_for;
 
 /// The options of `sweep` for tracking costs across commits.
 #[derive(Args, Clone, Debug)]
@@ -57,8 +57,8 @@ impl TrackOptions {
     pub fn drift(&self, summary: &Summary, info: &RunInfo) -> Result<Vec<String>, String> {
         match &self.track {
             Some(file) if !summary.interrupted => {
-                let commit = commit(&catalog::guests(), Path::new("."));
-                let mark = Mark::of(summary, &commit, &sweep_key(info));
+                let commit = commit(&catalog::external(), Path::new("."));
+                let mark = TrackEntry::of(summary, &commit, &sweep_key(info));
                 record(file, mark, self.track_bound)
             }
             _ => Ok(Vec::new()),
@@ -104,14 +104,14 @@ fn sweep_key(info: &RunInfo) -> String {
         // The rest of the key has only the number of scenarios.
         several => format!(" ({})", several.join(", ")),
     };
-    info.tracking_key() + &scenarios + &options_of(&info.settings)
+    info.tracking_key() + &scenarios + &flags_for(&info.settings)
 }
 
 /// Reads the lines of the file; a missing file has none.
-fn read(file: &Path) -> Result<Vec<Mark>, String> {
+fn read(file: &Path) -> Result<Vec<TrackEntry>, String> {
     let failed = |reason: String| format!("--track {}: {reason}", file.display());
     match std::fs::read_to_string(file) {
-        Ok(text) => Mark::read(&text).map_err(failed),
+        Ok(text) => TrackEntry::read(&text).map_err(failed),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
         Err(error) => Err(failed(error.to_string())),
     }
@@ -119,15 +119,15 @@ fn read(file: &Path) -> Result<Vec<Mark>, String> {
 
 /// Adds `mark` to the file, replacing any line for the same commit and sweep. Returns the changes
 /// that exceed `bound_ppm`.
-fn record(file: &Path, mark: Mark, bound_ppm: u32) -> Result<Vec<String>, String> {
+fn record(file: &Path, mark: TrackEntry, bound_ppm: u32) -> Result<Vec<String>, String> {
     let mut lines = read(file)?;
     let drift = mark
-        .before(&lines)
+        .baseline(&lines)
         .map_or_else(Vec::new, |before| mark.drift(before, bound_ppm));
     lines.retain(|line| (&line.commit, &line.what) != (&mark.commit, &mark.what));
     lines.push(mark);
-    let text: String = lines.iter().map(Mark::to_json).collect();
-    put(file, text).map_err(|error| format!("--track {}: {error}", file.display()))?;
+    let text: String = lines.iter().map(TrackEntry::to_json).collect();
+    write_atomically(file, text).map_err(|error| format!("--track {}: {error}", file.display()))?;
     Ok(drift)
 }
 
@@ -135,14 +135,14 @@ fn record(file: &Path, mark: Mark, bound_ppm: u32) -> Result<Vec<String>, String
 mod tests {
     use super::*;
     use std::collections::BTreeMap;
-    use synod_reports::pace::Pace;
+    use synod_reports::pace::TypicalLatency;
     use synod_reports::record::Costs;
 
     use synod_builtin::abd::Abd;
-    use synod_check::checkers::jury::Jury;
+    use synod_check::checkers::jury::CheckFilter;
     use synod_sweep::fake::info;
     use synod_sweep::seeds::Seeds;
-    use synod_sweep::settings::Judges;
+    use synod_sweep::settings::CheckScope;
 
     #[test]
     fn sweep_key_names_the_scenarios() {
@@ -164,8 +164,8 @@ mod tests {
         let mut info = info(&["a"], Seeds { start: 0, end: 3 }, None, None);
         info.shard = Some(shard);
         info.settings.bug = Some("b".to_owned());
-        info.settings.only = Jury::only(&["ghost".to_owned()]);
-        info.settings.judges = Some(Judges::Client);
+        info.settings.only = CheckFilter::only(&["ghost".to_owned()]);
+        info.settings.judges = Some(CheckScope::Client);
         assert_eq!(
             sweep_key(&info),
             "a with b planted, judged by ghost alone, judged by what clients see, seeds 0..3, \
@@ -196,7 +196,7 @@ mod tests {
     fn each_commit_has_one_line_and_is_compared_with_the_previous_commit() {
         let folder = tempfile::tempdir().expect("a temporary folder can be created");
         let file = folder.path().join("costs.jsonl");
-        let mark = |commit: &str, messages| Mark {
+        let mark = |commit: &str, messages| TrackEntry {
             commit: commit.to_owned(),
             what: "the mix".to_owned(),
             runs: 2,
@@ -207,7 +207,7 @@ mod tests {
                 bytes: 1,
                 syncs: 1,
             },
-            pace: Pace::default(),
+            pace: TypicalLatency::default(),
         };
         let kept = |commit: &str, messages| record(&file, mark(commit, messages), 50_000);
         assert_eq!(kept("a", 100), Ok(Vec::new()));

@@ -4,18 +4,18 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use synod_reports::precedes::Precedes;
-use synod_reports::summary::{Cost, Failure};
+use synod_reports::precedes::CorrelationTally;
+use synod_reports::summary::{Failure, ResourceUsage};
 use synod_reports::tally::Tally;
-use synod_reports::triage::{Issue, Sweep, issue};
-use synod_sweep::folder::{self, SHRUNK, of_failure, read_info};
+use synod_reports::triage::{Issue, SweepDescription, issue};
+use synod_sweep::folder::{self, SHRUNK_FILE, failure_folder, read_info};
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::results::results;
 
 use crate::exit;
-use crate::options::{Format, document};
-use crate::terminal::{fail, print, quoted};
-use crate::which::options_of;
+use crate::options::{Format, json_document};
+use crate::terminal::{fail, print, shell_quote};
+use crate::which::flags_for;
 
 /// Arguments of `triage`.
 #[derive(Args, Clone, Debug)]
@@ -67,10 +67,10 @@ pub fn run(arguments: &TriageArgs) -> u8 {
                 print(&issue.to_markdown());
             }
         }
-        Format::Json => print(&document(&issues, Format::Json)),
+        Format::Json => print(&json_document(&issues, Format::Json)),
         Format::Jsonl => issues
             .iter()
-            .for_each(|issue| print(&document(issue, Format::Jsonl))),
+            .for_each(|issue| print(&json_document(issue, Format::Jsonl))),
     }
     exit::PASSED
 }
@@ -89,34 +89,37 @@ fn write(out: &Path, issues: &[Issue]) -> std::io::Result<()> {
 
 fn issues(folder: &Path) -> Result<Vec<Issue>, String> {
     let info = read_info(folder)?;
-    let (mut tally, mut precedes) = (Tally::knowing(&info.known), Precedes::default());
+    let (mut tally, mut precedes) = (
+        Tally::with_known_failures(&info.known),
+        CorrelationTally::default(),
+    );
     for line in results(folder, &info)? {
         let (_, line) = line?;
         tally.add(&line);
         precedes.add(&line.record);
     }
-    let preceded = precedes.found();
-    let summary = tally.finish(&info.demands, Cost::default(), false);
+    let preceded = precedes.correlations();
+    let summary = tally.finish(&info.demands, ResourceUsage::default(), false);
     let build = format!(
         "synod {}, commit {}, sources {}",
         info.version, info.commit, info.build
     );
-    let sweep = Sweep {
+    let sweep = SweepDescription {
         title: &info.title(),
         runs: summary.runs,
         build: &build,
-        options: &options_of(&info.settings),
+        options: &flags_for(&info.settings),
     };
     let failures = summary.failures.iter();
     let found = failures.filter(|failure| !info.is_known(failure));
     Ok(found
         .map(|failure| {
             let name = &failure.fingerprint;
-            let shrunk = of_failure(folder, name).join(SHRUNK);
+            let shrunk = failure_folder(folder, name).join(SHRUNK_FILE);
             let shrunk = fs::read_to_string(shrunk).ok();
             let preceded = preceded.iter().find(|entry| entry.fingerprint == *name);
             let failure = Failure {
-                scenario: quoted(&info.settings.named(&failure.scenario)),
+                scenario: shell_quote(&info.settings.argument_for(&failure.scenario)),
                 ..failure.clone()
             };
             issue(&failure, preceded, shrunk.as_deref(), &sweep)
@@ -127,7 +130,7 @@ fn issues(folder: &Path) -> Result<Vec<Issue>, String> {
 #[cfg(test)]
 mod tests {
     use synod_reports::line::ResultLine;
-    use synod_reports::summary::Demand;
+    use synod_reports::summary::ScenarioRequirements;
 
     use super::*;
     use synod_sweep::fake::{Behaviour, info, read_results, sweep_into};
@@ -142,7 +145,7 @@ mod tests {
             panic!("{:?}", made.summary.failures);
         };
         let kept = temp.path().join("failures").join(&failure.fingerprint);
-        fs::write(kept.join(SHRUNK), "# small").expect("the file is writable");
+        fs::write(kept.join(SHRUNK_FILE), "# small").expect("the file is writable");
         let found = issues(temp.path()).expect("the folder has sweep results");
         assert_eq!(found.len(), 1);
         assert!(found[0].body.contains("# small"), "{}", found[0].body);
@@ -162,10 +165,10 @@ mod tests {
     fn missing_expected_failure_gets_a_report() {
         let temp = tempfile::tempdir().expect("a temporary folder can be created");
         let mut info = info(&["a"], Seeds { start: 0, end: 40 }, None, None);
-        let demand = Demand {
+        let demand = ScenarioRequirements {
             expect_failure: Some("agreement".to_owned()),
             at_least_ppm: 500_000,
-            ..Demand::default()
+            ..ScenarioRequirements::default()
         };
         info.demands.insert("a".to_owned(), demand);
         sweep_into(temp.path(), &info, Behaviour::Pass, Vec::new());

@@ -7,21 +7,21 @@ use clap::Args;
 use synod_adapter::catalog;
 use synod_reports::FaultEntry;
 use synod_reports::table::{self, count, grouped};
-use synod_sweep::bug_card::{bugs, unknown};
-use synod_sweep::pool::{Broken, Place};
+use synod_sweep::bug_card::{bugs, unknown_bug_message};
+use synod_sweep::pool::{Executor, HarnessError};
 use synod_sweep::seeds::{Seeds, SeedsArgument};
 use synod_sweep::settings::{Settings, Target};
 use synod_sweep::shelf;
 use synod_sweep::source::{self, Selection};
-use synod_sweep::trials::Trials;
-use synod_sweep::tryout::{Plan, Tryout, tryout};
+use synod_sweep::trials::BatchRunner;
+use synod_sweep::tryout::{Evaluation, EvaluationOptions, evaluate};
 
 use crate::exit;
-use crate::options::{Format, Global, WorkOptions, document, length};
+use crate::options::{Format, GlobalOptions, WorkerOptions, json_document, length_multiplier};
 use crate::scenario_warnings::warn_about_scenarios;
-use crate::terminal::{self, fail, invocation, print, quoted, warn};
+use crate::terminal::{self, fail, invocation, print, shell_quote, warn};
 use crate::units;
-use crate::which::several;
+use crate::which::ambiguous_scenario_message;
 
 /// The value of `--bugs` that selects every bug.
 const ALL: &str = "all";
@@ -103,36 +103,36 @@ pub struct TryArgs {
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
     #[command(flatten)]
-    work: WorkOptions,
+    work: WorkerOptions,
 }
 
 /// Runs `synod scenario try` and returns the exit status.
 #[must_use]
-pub fn run(arguments: &TryArgs, global: &Global) -> u8 {
+pub fn run(arguments: &TryArgs, global: &GlobalOptions) -> u8 {
     let plan = match plan(arguments) {
         Ok(plan) => plan,
         Err(message) => return fail(exit::USAGE, &message),
     };
-    let halt = terminal::interrupts();
-    let mut place = |settings: &Settings| -> Result<Place<'static>, String> {
+    let halt = terminal::interrupt_flag();
+    let mut place = |settings: &Settings| -> Result<Executor<'static>, String> {
         // With `--in-process`, the source must live until the command ends.
         let source = shelf::open(settings)?;
-        arguments.work.place(Box::leak(source))
+        arguments.work.executor(Box::leak(source))
     };
-    let mut trials = Trials {
+    let mut trials = BatchRunner {
         jobs: arguments.work.jobs(),
         hang_after: arguments.work.hang_after,
         halt: &halt,
         known: &[],
         place: &mut place,
     };
-    let all = match tryout(&plan, &mut trials) {
+    let all = match evaluate(&plan, &mut trials) {
         Ok(all) => all,
-        Err(Broken(reason)) => return fail(exit::HARNESS, &reason),
+        Err(HarnessError(reason)) => return fail(exit::HARNESS, &reason),
     };
     match arguments.format {
         Format::Human => print(&text(&all, &plan, global.verbose > 0)),
-        format @ (Format::Json | Format::Jsonl) => print(&document(&all, format)),
+        format @ (Format::Json | Format::Jsonl) => print(&json_document(&all, format)),
     }
     if !all.untried.is_empty() {
         warn(&format!(
@@ -147,17 +147,17 @@ pub fn run(arguments: &TryArgs, global: &Global) -> u8 {
     )
 }
 
-fn plan(arguments: &TryArgs) -> Result<Plan, String> {
+fn plan(arguments: &TryArgs) -> Result<EvaluationOptions, String> {
     let settings = Settings {
         scenarios: vec![arguments.scenario.clone()],
         set: arguments.sets.clone(),
-        length: length(&arguments.sets),
+        length: length_multiplier(&arguments.sets),
         subject: arguments.subject.clone(),
         ..Settings::default()
     };
     let selection = shelf::select(&settings)?;
     warn_about_scenarios(&settings);
-    let scenario = only(&arguments.scenario, &selection)?;
+    let scenario = single_scenario(&arguments.scenario, &selection)?;
     let subject = shelf::subject_name(&settings, &scenario)?;
     let milestones = selection
         .demands
@@ -178,11 +178,11 @@ fn plan(arguments: &TryArgs) -> Result<Plan, String> {
                 let target = Target::Scenario(scenario.clone(), seed);
                 Ok(source.plan(&target)?.plan)
             });
-            source::out_of_reach(&plans.collect::<Result<Vec<_>, String>>()?, subject)
+            source::ineffective_fault_kinds(&plans.collect::<Result<Vec<_>, String>>()?, subject)
         }
         None => Vec::new(),
     };
-    Ok(Plan {
+    Ok(EvaluationOptions {
         bugs,
         settings,
         scenario,
@@ -194,15 +194,15 @@ fn plan(arguments: &TryArgs) -> Result<Plan, String> {
     })
 }
 
-fn only(argument: &str, selection: &Selection) -> Result<String, String> {
+fn single_scenario(argument: &str, selection: &Selection) -> Result<String, String> {
     match (selection.names.as_slice(), selection.once.as_slice()) {
         ([name], []) => Ok(name.clone()),
         ([], [_]) => Err(format!(
             "`{argument}` is a reproducer, which is a single run: use `{} replay {}`",
             invocation(),
-            quoted(argument)
+            shell_quote(argument)
         )),
-        _ => Err(several(argument, &selection.all())),
+        _ => Err(ambiguous_scenario_message(argument, &selection.all())),
     }
 }
 
@@ -216,21 +216,21 @@ fn selected_bugs(words: &[String], subject: &str) -> Result<Vec<String>, String>
     }
     for word in words {
         if !all.iter().any(|card| card.name == *word) {
-            return Err(unknown(subject, word));
+            return Err(unknown_bug_message(subject, word));
         }
     }
     Ok(words.to_vec())
 }
 
-fn status(all: &Tryout, halted: bool, arguments: &TryArgs) -> u8 {
-    let (ineffective, unreached) = (all.unfelt(), all.unreached());
+fn status(all: &Evaluation, halted: bool, arguments: &TryArgs) -> u8 {
+    let (ineffective, unreached) = (all.ineffective_faults(), all.unreached_milestones());
     if let Some(failed) = all.failed.first() {
         let message = format!(
             "{} of {} failed: inspect the first with `{} replay {} --seed {} -v`",
             all.failed.len(),
             count(all.runs, "run"),
             invocation(),
-            quoted(&arguments.scenario),
+            shell_quote(&arguments.scenario),
             failed.seed
         );
         fail(exit::FAILED, &message)
@@ -269,7 +269,7 @@ fn status(all: &Tryout, halted: bool, arguments: &TryArgs) -> u8 {
     }
 }
 
-fn text(all: &Tryout, plan: &Plan, verbose: bool) -> String {
+fn text(all: &Evaluation, plan: &EvaluationOptions, verbose: bool) -> String {
     let verdicts: Vec<String> = all
         .verdicts
         .iter()
@@ -341,7 +341,7 @@ fn text(all: &Tryout, plan: &Plan, verbose: bool) -> String {
     out
 }
 
-fn bugs_text(all: &Tryout, plan: &Plan, verbose: bool) -> String {
+fn bugs_text(all: &Evaluation, plan: &EvaluationOptions, verbose: bool) -> String {
     let tried = all.caught.len() + all.missed.len();
     if tried == 0 {
         return "no bug was tried\n".to_owned();

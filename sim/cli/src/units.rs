@@ -32,7 +32,7 @@ pub fn duration(text: &str) -> Result<Duration, String> {
 }
 
 /// Parses a whole number such as `20000` or `20_000`.
-fn whole<T: TryFrom<i128>>(text: &str) -> Option<T> {
+fn parse_integer<T: TryFrom<i128>>(text: &str) -> Option<T> {
     T::try_from(parse_unbounded::<Count>(text).ok()?).ok()
 }
 
@@ -44,7 +44,7 @@ where
     T: TryFrom<i128> + PartialOrd + std::fmt::Display + Clone + Send + Sync + 'static,
 {
     move |text: &str| {
-        whole(text)
+        parse_integer(text)
             .filter(|number| range.contains(number))
             .ok_or_else(|| {
                 let lower = match range.start_bound() {
@@ -73,9 +73,10 @@ const WORKERS_ALWAYS_ALLOWED: usize = 64;
 /// # Errors
 /// Fails unless `text` is a whole number from 1 to 64, or to 8 per core if that is more.
 pub fn workers(text: &str) -> Result<NonZero<usize>, String> {
-    let requested: NonZero<usize> = whole(text).and_then(NonZero::new).ok_or_else(|| {
-        "expected a number of workers, 1 or more; the default is one per core".to_owned()
-    })?;
+    let requested: NonZero<usize> =
+        parse_integer(text).and_then(NonZero::new).ok_or_else(|| {
+            "expected a number of workers, 1 or more; the default is one per core".to_owned()
+        })?;
     let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
     let limit = cores
         .saturating_mul(WORKERS_PER_CORE_MAX)
@@ -172,12 +173,12 @@ mod tests {
             assert_eq!(percent(text), Ok(ppm), "{text}");
             assert_eq!(plan_with("network.loss", text).network.loss, ppm, "{text}");
         }
-        assert_eq!(whole("1_000"), Some(1_000));
+        assert_eq!(parse_integer("1_000"), Some(1_000));
         assert_eq!(
             plan_with("engine.window", "1_000").cluster.knobs.window,
             1_000
         );
-        assert_eq!(whole("18446744073709551615"), Some(u64::MAX));
+        assert_eq!(parse_integer("18446744073709551615"), Some(u64::MAX));
         assert!(
             duration("4294967295h").is_ok(),
             "the limit of one year applies only to scenarios"

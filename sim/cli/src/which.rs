@@ -8,25 +8,25 @@ use synod_check::verdict::DETERMINISM;
 use synod_check::verdict::{CRASH, HANG, OUT_OF_MEMORY};
 use synod_core::run::{RunSpec, run};
 use synod_reports::record::{NO_DIGEST, RunRecord};
-use synod_scenario::library::cell_of;
+use synod_scenario::library::split_cell;
 use synod_scenario::plan::length;
-use synod_sweep::folder::REPRO;
-use synod_sweep::job::{origin_of, spec_of};
+use synod_sweep::folder::REPRO_FILE;
+use synod_sweep::job::{repro_metadata, run_spec};
 use synod_sweep::memory;
 use synod_sweep::settings::{Settings, Target};
 use synod_sweep::shelf;
-use synod_sweep::shrink::case::Goal;
-use synod_sweep::source::{Origin, Selection, Source};
+use synod_sweep::shrink::case::TargetFailure;
+use synod_sweep::source::{PlanSource, ReproMetadata, Selection};
 
 use crate::exit;
 use crate::options::{RunOptions, jobs};
 use crate::scenario_warnings::warn_about_scenarios;
-use crate::terminal::{fail, quoted, say};
+use crate::terminal::{fail, print_stderr, shell_quote};
 use crate::units;
 
 /// The arguments that select one run.
 #[derive(Args, Clone, Debug)]
-pub struct Which {
+pub struct RunSelector {
     /// A reproducer file; or, with --seed, a scenario file or name
     #[arg(value_name = "REPRO|SCENARIO")]
     pub target: String,
@@ -36,24 +36,24 @@ pub struct Which {
 }
 
 /// A run that has been executed and has failed.
-pub struct Failing {
+pub struct FailingRun {
     /// The inputs of the run.
     pub spec: RunSpec,
     /// The result of the run.
     pub record: RunRecord,
     /// The failure that a modified run must reproduce.
-    pub goal: Goal,
+    pub goal: TargetFailure,
     /// The metadata for a reproducer of the run.
-    pub origin: Origin,
+    pub origin: ReproMetadata,
 }
 
-impl Which {
+impl RunSelector {
     /// Returns the shell-quoted arguments that select this run with `options`.
     #[must_use]
-    pub fn named(&self, options: &RunOptions) -> String {
+    pub fn to_arguments(&self, options: &RunOptions) -> String {
         let seed = self.seed.map(|seed| format!(" --seed {seed}"));
-        let options = options_of(&options.settings(Vec::new()));
-        quoted(&self.target) + &seed.unwrap_or_default() + &options
+        let options = flags_for(&options.settings(Vec::new()));
+        shell_quote(&self.target) + &seed.unwrap_or_default() + &options
     }
 
     /// Returns the files that the run is loaded from.
@@ -65,18 +65,18 @@ impl Which {
     ///
     /// # Errors
     /// Fails if the arguments do not select exactly one run, or its scenario is invalid.
-    pub fn found(
+    pub fn resolve(
         &self,
         options: &RunOptions,
-    ) -> Result<(Settings, Box<dyn Source>, Target), String> {
+    ) -> Result<(Settings, Box<dyn PlanSource>, Target), String> {
         let argument = &self.target;
         let Some(seed) = self.seed else {
             let path = Path::new(argument);
             if !path.exists() || path.is_dir() {
                 return Err(if argument.ends_with(".toml") && !path.is_dir() {
                     format!("{argument}: no such file")
-                } else if path.join(REPRO).exists() {
-                    format!("{argument} is a folder: pass the {REPRO} in it")
+                } else if path.join(REPRO_FILE).exists() {
+                    format!("{argument} is a folder: pass the {REPRO_FILE} in it")
                 } else {
                     format!(
                         "`{argument}` is not a reproducer file; to run a scenario, add a seed, \
@@ -91,7 +91,7 @@ impl Which {
         };
         let settings = options.settings(vec![argument.clone()]);
         let source = shelf::open(&settings)?;
-        let name = only(argument, seed, &shelf::select(&settings)?)?;
+        let name = single_scenario(argument, seed, &shelf::select(&settings)?)?;
         warn_about_scenarios(&settings);
         Ok((settings, source, Target::Scenario(name, seed)))
     }
@@ -102,9 +102,9 @@ impl Which {
     /// # Errors
     /// Prints an error and returns the exit status if the run cannot be loaded, does not fail, or
     /// is recorded as a hang, a process crash or out of memory.
-    pub fn failing(&self, options: &RunOptions, action: &str) -> Result<Failing, u8> {
+    pub fn run_to_failure(&self, options: &RunOptions, action: &str) -> Result<FailingRun, u8> {
         let found = self
-            .found(options)
+            .resolve(options)
             .and_then(|(settings, mut source, target)| {
                 let drawn = source.plan(&target)?;
                 Ok((settings, drawn))
@@ -123,14 +123,15 @@ impl Which {
             return Err(fail(exit::USAGE, &message));
         }
         // These runs execute in this process, one per core, without a worker's memory limit.
-        let bytes_per_run = length::memory(memory::ADDRESS_SPACE, length::length(&drawn.plan.end));
+        let bytes_per_run =
+            length::memory_limit(memory::ADDRESS_SPACE_BYTES, length::length(&drawn.plan.end));
         memory::limit(bytes_per_run.saturating_mul(1 + jobs(None) as u64));
         let recorded_check = check.map(str::to_owned);
-        let (mut spec, judges) = spec_of(&settings, drawn);
+        let (mut spec, judges) = run_spec(&settings, drawn);
         let outcome = run(&spec);
         spec.plan.branches.extend_from_slice(&outcome.branches);
         let record = outcome.record;
-        let Some(goal) = Goal::of(&record) else {
+        let Some(goal) = TargetFailure::of(&record) else {
             let verdict = record.verdict.name();
             let mut message = format!("there is nothing to {action}: the run ended as `{verdict}`");
             if recorded_check.as_deref() == Some(DETERMINISM) {
@@ -140,14 +141,14 @@ impl Which {
             return Err(fail(exit::VACUOUS, &message));
         };
         if let Some(recorded) = recorded_check.filter(|recorded| *recorded != goal.check) {
-            say(&format!(
+            print_stderr(&format!(
                 "note: the reproducer records a `{recorded}` failure, but the run now fails `{}`; \
                  continuing with that failure",
                 goal.check
             ));
         }
-        let origin = origin_of(&spec, judges, &record);
-        Ok(Failing {
+        let origin = repro_metadata(&spec, judges, &record);
+        Ok(FailingRun {
             spec,
             record,
             goal,
@@ -157,22 +158,22 @@ impl Which {
 }
 
 /// Returns the name of the only scenario in `selection`. A reproducer must be given its own seed.
-fn only(argument: &str, seed: u64, selection: &Selection) -> Result<String, String> {
+fn single_scenario(argument: &str, seed: u64, selection: &Selection) -> Result<String, String> {
     match (selection.names.as_slice(), selection.once.as_slice()) {
         ([name], []) => Ok(name.clone()),
         ([], [(name, own)]) if *own == seed => Ok(name.clone()),
         ([], [(_, seed)]) => Err(format!(
             "`{argument}` is a reproducer with a fixed seed: use --seed {seed}"
         )),
-        _ => Err(several(argument, &selection.all())),
+        _ => Err(ambiguous_scenario_message(argument, &selection.all())),
     }
 }
 
 /// Returns the error message for an `argument` that matches several scenarios where one is needed.
-pub fn several(argument: &str, names: &[&str]) -> String {
-    let files: BTreeSet<&str> = names.iter().map(|name| cell_of(name).0).collect();
+pub fn ambiguous_scenario_message(argument: &str, names: &[&str]) -> String {
+    let files: BTreeSet<&str> = names.iter().map(|name| split_cell(name).0).collect();
     let example = match names {
-        [first, ..] if files.len() == 1 => format!("{argument}{}", cell_of(first).1),
+        [first, ..] if files.len() == 1 => format!("{argument}{}", split_cell(first).1),
         [first, ..] => (*first).to_owned(),
         [] => String::new(),
     };
@@ -182,7 +183,7 @@ pub fn several(argument: &str, names: &[&str]) -> String {
 
 /// Returns the shell-quoted flags that recreate `settings`, each with a leading space.
 #[must_use]
-pub fn options_of(settings: &Settings) -> String {
+pub fn flags_for(settings: &Settings) -> String {
     let judges = settings
         .judges
         .iter()
@@ -190,7 +191,7 @@ pub fn options_of(settings: &Settings) -> String {
     let sets = settings.set.iter().map(|set| ("set", set.as_str()));
     let only = settings
         .only
-        .named()
+        .selected()
         .iter()
         .map(|name| ("only", name.as_str()));
     let options = settings.bug.iter().map(|bug| ("bug", bug.as_str()));
@@ -208,6 +209,6 @@ pub fn options_of(settings: &Settings) -> String {
         .chain(sets)
         .chain(only)
         .chain(judges)
-        .map(|(option, value)| format!(" --{option} {}", quoted(value)))
+        .map(|(option, value)| format!(" --{option} {}", shell_quote(value)))
         .collect()
 }

@@ -10,7 +10,7 @@ pub struct Engine;
 
 /// An injectable bug, which tests that the checks work. `bugs list`, `sweep --bug` and `hunt` use
 /// it.
-const ANSWERS_BEFORE_SAVING: Card = Card {
+const ANSWERS_BEFORE_SAVING: BugInfo = BugInfo {
     name: "answers-before-saving",
     component: "storage",
     class: "durability-loss",
@@ -25,7 +25,7 @@ impl Subject for Engine {
     }
 
     fn format(&self, _: &Setup, _: Node) -> Vec<(FileName, Vec<u8>)> {
-        vec![Cell::format(&State::default().bytes())]
+        vec![DurableBlob::format(&State::default().bytes())]
     }
 
     fn make(&self, setup: &Setup, _: Node) -> Box<dyn Process> {
@@ -35,11 +35,11 @@ impl Subject for Engine {
         })
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
-        &Plain::WITHOUT_SESSIONS
+    fn dialect(&self) -> &'static dyn ClientCodec {
+        &PlainCodec::WITHOUT_SESSIONS
     }
 
-    fn bugs(&self) -> Vec<Card> {
+    fn bugs(&self) -> Vec<BugInfo> {
         vec![ANSWERS_BEFORE_SAVING]
     }
 
@@ -53,7 +53,7 @@ impl Subject for Engine {
 #[derive(Clone, Default)]
 struct State {
     store: KeyValue,
-    answered: Answered,
+    answered: ReplyCache,
 }
 
 impl State {
@@ -66,7 +66,7 @@ impl State {
 
     fn read(bytes: &[u8]) -> Option<Self> {
         let (store, rest) = KeyValue::read(bytes)?;
-        let (answered, _) = Answered::read(rest)?;
+        let (answered, _) = ReplyCache::read(rest)?;
         Some(Self { store, answered })
     }
 }
@@ -75,7 +75,7 @@ impl State {
 #[derive(Clone, Default)]
 struct Replica {
     state: State,
-    cell: Cell,
+    cell: DurableBlob,
     ready: bool,
     /// Replies to send when the save in progress is durable.
     awaiting_current_save: Vec<Output>,
@@ -94,18 +94,18 @@ impl Replica {
         };
         if !self.ready {
             // Still recovering. A replicated engine passes the leader, if known, instead of `None`.
-            let answer = Answer::refused(session, sequence, Refusal::Retry(None));
+            let answer = ClientReply::refused(session, sequence, Refusal::Retry(None));
             return out.push(dialect::reply(to, &answer));
         }
         // A client retransmits after a timeout, so apply each request at most once.
         let client = u64::from(to.0);
-        let result = match self.state.answered.before(client, sequence, answered_below) {
-            Before::Past => return,
-            Before::Done(result) => result,
-            Before::New => self.state.store.apply(&call),
+        let result = match self.state.answered.lookup(client, sequence, answered_below) {
+            DedupStatus::Past => return,
+            DedupStatus::Done(result) => result,
+            DedupStatus::New => self.state.store.apply(&call),
         };
-        self.state.answered.done(client, sequence, result.clone());
-        let answer = dialect::reply(to, &Answer::done(session, sequence, result));
+        self.state.answered.record(client, sequence, result.clone());
+        let answer = dialect::reply(to, &ClientReply::done(session, sequence, result));
         if self.replies_early {
             self.triggered += 1;
             out.push(answer.clone());
@@ -125,17 +125,17 @@ impl Process for Replica {
                 }
             }
             Input::Disk { result, .. } => match self.cell.on_disk(result) {
-                Told::Nothing => {}
-                Told::Read(bytes) => {
+                BlobEvent::Nothing => {}
+                BlobEvent::Read(bytes) => {
                     self.state = State::read(&bytes).expect("its checksum was valid")
                 }
-                Told::Saved => {
+                BlobEvent::Saved => {
                     out.append(&mut self.awaiting_current_save);
                     if !std::mem::replace(&mut self.ready, true) {
                         out.push(Output::Ready);
                     }
                 }
-                Told::Halt(halt) => out.push(halt),
+                BlobEvent::Halt(halt) => out.push(halt),
             },
             // A single replica has no peer messages and no timers.
             _ => {}

@@ -15,7 +15,7 @@ const HARNESS_FILES: [&str; 5] = [
 /// Whether a panic location, written with forward slashes, is in the harness. Adapters and the
 /// adapter kit count as the system under test.
 #[must_use]
-pub fn is_own(place: &str) -> bool {
+pub fn is_harness_location(place: &str) -> bool {
     HARNESS_FILES
         .into_iter()
         .any(|file| is_in_crate(place, file))
@@ -41,7 +41,7 @@ mod tests {
             "sim/scenario/src/plan/draw.rs:7",
             "reports/src/record.rs:7",
         ] {
-            assert!(is_own(own), "{own}");
+            assert!(is_harness_location(own), "{own}");
         }
         for other in [
             "/home/me/sim/core/src/world/network.rs:7",
@@ -50,7 +50,7 @@ mod tests {
             "sim/builtin/src/primary_copy.rs:7",
             "sim/adapter/src/kit/service.rs:7",
         ] {
-            assert!(!is_own(other), "{other}");
+            assert!(!is_harness_location(other), "{other}");
         }
     }
 }

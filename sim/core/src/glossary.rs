@@ -3,7 +3,7 @@
 use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::process::Subject;
 use synod_check::verdict::HARNESS;
-use synod_check::verdict::undecided::Undecided;
+use synod_check::verdict::undecided::InconclusiveReason;
 use synod_check::verdict::{CRASH, HANG, OUT_OF_MEMORY};
 use synod_check::verdict::{DETERMINISM, PORT};
 use synod_reports::record::Verdict;
@@ -15,7 +15,7 @@ use crate::world::tally::Milestone;
 
 /// Values of a record's `check` field that do not name a check. The list omits inconclusive
 /// reasons, and verdicts whose name doubles as the check name.
-const ENDINGS: [&str; 7] = [
+const NON_CHECK_CAUSES: [&str; 7] = [
     CRASH,
     DETERMINISM,
     EXPECTED_FAILURE,
@@ -33,7 +33,9 @@ pub fn names() -> Names {
         .map(Verdict::name)
         .filter(|class| checks().all(|check| check != *class));
     let mut subjects: Vec<_> = catalog::all().map(subject).collect();
-    let undecided = Undecided::ALL.into_iter().map(Undecided::name);
+    let undecided = InconclusiveReason::ALL
+        .into_iter()
+        .map(InconclusiveReason::name);
     subjects.sort_by_key(|subject| (subject.name != default_subject(), subject.name));
     Names {
         milestones: Milestone::ALL
@@ -42,7 +44,7 @@ pub fn names() -> Names {
             .collect(),
         checks: checks().collect(),
         failures: checks().chain(classes).collect(),
-        endings: ENDINGS.into_iter().chain(undecided).collect(),
+        endings: NON_CHECK_CAUSES.into_iter().chain(undecided).collect(),
         subjects,
         files: library_subject().map_or(&[], Subject::files),
     }

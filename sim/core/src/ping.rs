@@ -5,7 +5,7 @@ use std::sync::Arc;
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{
-    Answer, Dialect, Input, Now, Output, Process, Session, Setup, Subject,
+    ClientCodec, ClientReply, Input, Now, Output, Process, Session, Setup, Subject,
 };
 use synod_linearizability::history::operation::Call;
 use synod_port::files::{Bytes, FileName};
@@ -18,7 +18,7 @@ use synod_port::files::{Bytes, FileName};
 pub struct Ping;
 
 #[derive(Clone)]
-struct Host {
+struct PingProcess {
     node: Node,
     replicas: u8,
     retry_interval: u64,
@@ -26,7 +26,7 @@ struct Host {
     count: u64,
 }
 
-impl Host {
+impl PingProcess {
     fn send(&mut self, kind: u8, to: Node, out: &mut Vec<Output>) {
         self.count += 1;
         let mut bytes = [kind; 32];
@@ -38,7 +38,7 @@ impl Host {
     }
 }
 
-impl Process for Host {
+impl Process for PingProcess {
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         match input {
             Input::Boot { .. } | Input::Deadline => {
@@ -77,7 +77,7 @@ impl Subject for Ping {
     }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
-        Box::new(Host {
+        Box::new(PingProcess {
             node,
             replicas: setup.replicas,
             retry_interval: setup.knobs.heartbeat.0,
@@ -86,8 +86,8 @@ impl Subject for Ping {
         })
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
-        &Silent
+    fn dialect(&self) -> &'static dyn ClientCodec {
+        &NullCodec
     }
 
     fn reads_wall_clock(&self) -> bool {
@@ -100,9 +100,9 @@ impl Subject for Ping {
 }
 
 /// A client codec that sends empty requests and decodes no replies.
-pub(crate) struct Silent;
+pub(crate) struct NullCodec;
 
-impl Dialect for Silent {
+impl ClientCodec for NullCodec {
     fn register(&self, _: u64) -> Option<Bytes> {
         None
     }
@@ -111,7 +111,7 @@ impl Dialect for Silent {
         Arc::from(&b""[..])
     }
 
-    fn reply(&self, _: &[u8]) -> Option<Answer> {
+    fn reply(&self, _: &[u8]) -> Option<ClientReply> {
         None
     }
 }

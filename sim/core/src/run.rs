@@ -7,41 +7,41 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::world::bookmark::Expecting;
+use crate::world::bookmark::ExpectationFilter;
 use crate::world::tally::Milestone;
 use crate::world::world::World;
 use synod_adapter::catalog::{self, default_subject};
-use synod_adapter::contract::short_of;
-use synod_adapter::declared::impossible;
+use synod_adapter::contract::missing_for_quorum;
+use synod_adapter::declared::invalid_declaration;
 use synod_adapter::ids::FaultNumber;
-use synod_adapter::process::{CLUSTER, Facts, ProbeLevel, Setup, Subject};
+use synod_adapter::process::{CLUSTER_ID, FactLevel, ProbeLevel, Setup, Subject};
 use synod_adapter::time::Instant;
-use synod_check::checkers::answers::Answers;
-use synod_check::checkers::before_durable::BeforeDurable;
+use synod_check::checkers::answers::ReplyConsistencyChecker;
+use synod_check::checkers::before_durable::SendAfterSyncChecker;
 use synod_check::checkers::checker::Checker;
-use synod_check::checkers::convergence::Convergence;
+use synod_check::checkers::convergence::ConvergenceChecker;
 use synod_check::checkers::jury::{
-    CLOSING_AUDIT, CONTRACT, EXPECTATION, FENCING_AUDIT, FILE_LEAK, Jury, LAST_QUORUM_AUDIT,
-    OF_THE_RUN, RECOVERY_TIME, UNEXPLAINED_HALT,
+    CLOSING_AUDIT, CONTRACT, CheckFilter, EXPECTATION, FENCING_AUDIT, FILE_LEAK, LAST_QUORUM_AUDIT,
+    RECOVERY_TIME, RUN_LEVEL_CHECKS, UNEXPLAINED_HALT,
 };
-use synod_check::checkers::prefix::Prefix;
-use synod_check::checkers::proposals::Proposals;
+use synod_check::checkers::prefix::PrefixChecker;
+use synod_check::checkers::proposals::ProposalChecker;
 pub use synod_check::checkers::suite::Checks;
 use synod_check::checkers::suite::Suite;
-use synod_check::panics::caught;
+use synod_check::panics::catch_panic;
 use synod_check::trace::logged;
-use synod_check::trace::recorder::Recorder;
-use synod_check::trace::spacetime::Spacetime;
-use synod_check::trace::tale::{Line, Teller};
-use synod_check::verdict::court::Court;
-use synod_check::verdict::undecided::Undecided;
-use synod_check::verdict::{Failure, Judge, PORT};
+use synod_check::trace::recorder::HistoryRecorder;
+use synod_check::trace::spacetime::SpacetimeRecorder;
+use synod_check::trace::tale::{EventLogRecorder, Line};
+use synod_check::verdict::court::RunChecker;
+use synod_check::verdict::undecided::InconclusiveReason;
+use synod_check::verdict::{Failure, PORT, TestOracle};
 use synod_reports::fingerprint::BEYOND_CONTRACT;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::choices::overrides::Override;
-use synod_scenario::choices::priorities::Priorities;
-use synod_scenario::choices::{Branch, Choices, Seeded, Strategy};
-use synod_scenario::fault::Outside;
+use synod_scenario::choices::priorities::PctScheduler;
+use synod_scenario::choices::{Branch, DecisionSource, SeededSource, Strategy};
+use synod_scenario::fault::NonCoreFault;
 use synod_scenario::plan::Plan;
 
 mod branches;
@@ -55,14 +55,14 @@ pub mod final_verdict;
 mod recovery;
 
 pub use course::ACCOUNTED_BYTES_MAX;
-use course::{Frozen, Run};
+use course::{Run, StatsSnapshot};
 use final_verdict::Cause;
 
 /// Returns the source of random decisions for the plan's strategy and seed.
-fn oracle(plan: &Plan) -> Box<dyn Choices> {
+fn decision_source(plan: &Plan) -> Box<dyn DecisionSource> {
     match plan.strategy {
-        Strategy::Random | Strategy::Branching => Box::new(Seeded::new(plan.seed)),
-        Strategy::Priorities => Box::new(Priorities::new(plan.seed)),
+        Strategy::Random | Strategy::Branching => Box::new(SeededSource::new(plan.seed)),
+        Strategy::Priorities => Box::new(PctScheduler::new(plan.seed)),
     }
 }
 
@@ -94,7 +94,7 @@ pub struct RunSpec {
     /// Whether all checks run, or only the black-box checks.
     pub checks: Checks,
     /// Restricts the checks further, by name.
-    pub jury: Jury,
+    pub jury: CheckFilter,
     /// The artifacts to record. Never changes the digest.
     pub record: Recording,
     /// Multiplies the liveness timeouts, on top of the multiplier that the system under test
@@ -112,7 +112,7 @@ impl RunSpec {
             bug: None,
             probe: ProbeLevel::Full,
             checks: Checks::All,
-            jury: Jury::default(),
+            jury: CheckFilter::default(),
             record: Recording::Nothing,
             patience: 1,
         }
@@ -121,7 +121,7 @@ impl RunSpec {
     /// Returns the configuration that each replica's process starts with.
     pub fn setup(&self) -> Setup {
         Setup {
-            cluster: CLUSTER,
+            cluster: CLUSTER_ID,
             replicas: self.plan.cluster.replicas,
             knobs: self.plan.cluster.knobs.clone(),
             bug: self.bug.clone(),
@@ -130,7 +130,7 @@ impl RunSpec {
     }
 
     /// Returns the total multiplier of the liveness timeouts for `subject`, at least 1.
-    fn patience_for(&self, subject: &dyn Subject) -> u64 {
+    fn timeout_multiplier_for(&self, subject: &dyn Subject) -> u64 {
         self.patience
             .saturating_mul(subject.patience().into())
             .max(1)
@@ -139,8 +139,13 @@ impl RunSpec {
     /// Returns the plan adapted to `subject`: liveness timeouts are multiplied, and the core is
     /// enlarged until it contains one of the quorums that `subject` declares.
     pub fn plan_for(&self, subject: &dyn Subject) -> Plan {
-        let mut plan = self.plan.patient(self.patience_for(subject));
-        plan.heal_too(short_of(&subject.quorums(&self.setup()), &plan.heal.core));
+        let mut plan = self
+            .plan
+            .with_timeout_multiplier(self.timeout_multiplier_for(subject));
+        plan.extend_core(missing_for_quorum(
+            &subject.quorums(&self.setup()),
+            &plan.heal.core,
+        ));
         plan
     }
 }
@@ -161,7 +166,7 @@ pub struct RunOutcome {
     /// The event log. Empty unless recorded.
     pub tale: Vec<Line>,
     /// The data for the HTML report, if recorded.
-    pub spacetime: Option<Box<Spacetime>>,
+    pub spacetime: Option<Box<SpacetimeRecorder>>,
     /// For each step of a recorded run, two counts before the step: the simulator events handled,
     /// which a [`Branch`] refers to, and the number of the next event in the event log.
     pub steps: Vec<(u64, u64)>,
@@ -187,20 +192,20 @@ impl RunOutcome {
 /// Returns the names of all checks: first the trace checkers, then the checks that the run driver
 /// performs itself.
 pub fn checks() -> impl Iterator<Item = &'static str> {
-    Court::names().chain(OF_THE_RUN)
+    RunChecker::names().chain(RUN_LEVEL_CHECKS)
 }
 
 /// Whether `check` is a black-box check, and so runs under [`Checks::Client`].
 #[must_use]
 pub fn is_client_visible(check: &str) -> bool {
     ![CONTRACT, FILE_LEAK].contains(&check)
-        && (!Suite::NAMES.contains(&check) || Suite::sees_as_clients(check))
+        && (!Suite::NAMES.contains(&check) || Suite::is_black_box(check))
 }
 
 /// Whether `check` is enabled by both the scope `checks` and the name filter `jury`.
 #[must_use]
-pub fn judges(check: &str, checks: Checks, jury: &Jury) -> bool {
-    jury.has(check) && (checks == Checks::All || is_client_visible(check))
+pub fn is_check_enabled(check: &str, checks: Checks, jury: &CheckFilter) -> bool {
+    jury.is_enabled(check) && (checks == Checks::All || is_client_visible(check))
 }
 
 /// Runs a plan to its end and checks it.
@@ -211,26 +216,29 @@ pub fn judges(check: &str, checks: Checks, jury: &Jury) -> bool {
 /// The verdict is inconclusive if the system under test is not in the catalog.
 #[must_use]
 pub fn run(spec: &RunSpec) -> RunOutcome {
-    run_counting(spec, &mut BTreeMap::new())
+    run_with_effect_counts(spec, &mut BTreeMap::new())
 }
 
 /// As [`run`], and stores in `effects` how often each fault of the plan took effect.
-pub fn run_counting(spec: &RunSpec, effects: &mut BTreeMap<FaultNumber, u64>) -> RunOutcome {
+pub fn run_with_effect_counts(
+    spec: &RunSpec,
+    effects: &mut BTreeMap<FaultNumber, u64>,
+) -> RunOutcome {
     let Some(subject) = catalog::find(&spec.subject) else {
         let message = format!("there is no subject {:?}", spec.subject);
-        let failure = Failure::undecided(Undecided::Subject, message);
-        return RunOutcome::of(blank(&spec.plan, Some(failure)));
+        let failure = Failure::undecided(InconclusiveReason::Subject, message);
+        return RunOutcome::of(record_with_verdict(&spec.plan, Some(failure)));
     };
-    if let Some(message) = impossible(subject, &spec.setup()) {
+    if let Some(message) = invalid_declaration(subject, &spec.setup()) {
         let failure = Failure::new(Verdict::Panic, PORT, message);
-        return RunOutcome::of(blank(&spec.plan, Some(failure)));
+        return RunOutcome::of(record_with_verdict(&spec.plan, Some(failure)));
     }
     let new_checker = || {
         let RunSpec {
             plan, checks, jury, ..
         } = spec;
         let replicas = plan.cluster.replicas;
-        Court::new(replicas, subject.reader(), *checks, jury.clone())
+        RunChecker::new(replicas, subject.reader(), *checks, jury.clone())
     };
     // A plan that lists its branches replays the result of an earlier search.
     if spec.plan.strategy == Strategy::Branching && spec.plan.branches.is_empty() {
@@ -238,7 +246,7 @@ pub fn run_counting(spec: &RunSpec, effects: &mut BTreeMap<FaultNumber, u64>) ->
     } else {
         let run = Run::completed(spec, subject, new_checker());
         *effects = run.world.effects_by_fault();
-        run.outcome(spec)
+        run.into_outcome(spec)
     }
 }
 
@@ -250,16 +258,16 @@ pub fn run_counting(spec: &RunSpec, effects: &mut BTreeMap<FaultNumber, u64>) ->
 fn run_branching(
     spec: &RunSpec,
     subject: &'static dyn Subject,
-    new_checker: &dyn Fn() -> Court,
+    new_checker: &dyn Fn() -> RunChecker,
     effects: &mut BTreeMap<FaultNumber, u64>,
 ) -> RunOutcome {
-    let mut trunk = Run::begin(spec, subject, new_checker());
+    let mut trunk = Run::start(spec, subject, new_checker());
     let searched = branches::search(&mut trunk);
     *effects = trunk.world.effects_by_fault();
     if let Some(branches) = searched.failed {
         let mut replay = spec.clone();
         replay.plan.branches.clone_from(&branches);
-        let mut outcome = run_judged(&replay, subject, new_checker());
+        let mut outcome = run_with_checker(&replay, subject, new_checker());
         if matches!(outcome.record.verdict, Verdict::Pass | Verdict::Excused) {
             let message = "a branch failed, but passed when it was replayed from the start; \
                            check that `Process::fork` copies all state";
@@ -271,11 +279,11 @@ fn run_branching(
         };
     }
     let passed = trunk.failure.is_none();
-    let mut outcome = trunk.outcome(spec);
+    let mut outcome = trunk.into_outcome(spec);
     if passed {
         outcome.record.digest = format!("{:016x}", searched.digest);
-        outcome.record.cells = searched.reached.cells;
-        outcome.record.states = searched.reached.states;
+        outcome.record.cells = searched.coverage.cells;
+        outcome.record.states = searched.coverage.states;
     }
     outcome
 }
@@ -287,40 +295,48 @@ pub fn decisions(spec: &RunSpec) -> Vec<Override> {
     let Some(subject) = catalog::find(&spec.subject) else {
         return Vec::new();
     };
-    let checker = Court::new(
+    let checker = RunChecker::new(
         spec.plan.cluster.replicas,
         subject.reader(),
         spec.checks,
         spec.jury.clone(),
     );
-    let mut run = Run::begin(spec, subject, checker);
+    let mut run = Run::start(spec, subject, checker);
     run.world.keep_decisions();
     // The decisions made before a panic are still valid.
-    let _ = caught(|| run.whole());
+    let _ = catch_panic(|| run.run_to_completion());
     let decisions = run.world.take_decisions();
-    let _ = caught(|| drop(run));
+    let _ = catch_panic(|| drop(run));
     decisions
 }
 
 /// Runs a plan against `subject`, with `judge` in place of the standard trace checkers.
 #[must_use]
-pub fn run_judged<J: Judge>(spec: &RunSpec, subject: &'static dyn Subject, judge: J) -> RunOutcome {
-    Run::completed(spec, subject, judge).outcome(spec)
+pub fn run_with_checker<J: TestOracle>(
+    spec: &RunSpec,
+    subject: &'static dyn Subject,
+    judge: J,
+) -> RunOutcome {
+    Run::completed(spec, subject, judge).into_outcome(spec)
 }
 
 /// Checks that compare replicas, and so do not apply to a cluster of one.
-const AMONG_REPLICAS: [&str; 3] = [BeforeDurable::NAME, Convergence::NAME, Proposals::NAME];
+const CROSS_REPLICA_CHECKS: [&str; 3] = [
+    SendAfterSyncChecker::NAME,
+    ConvergenceChecker::NAME,
+    ProposalChecker::NAME,
+];
 
-impl<J: Judge> Run<J> {
+impl<J: TestOracle> Run<J> {
     fn completed(spec: &RunSpec, subject: &'static dyn Subject, judge: J) -> Self {
-        let mut run = Self::begin(spec, subject, judge);
-        if let Err(panic) = caught(|| run.whole()) {
-            run.panicked(&panic);
+        let mut run = Self::start(spec, subject, judge);
+        if let Err(panic) = catch_panic(|| run.run_to_completion()) {
+            run.record_panic(&panic);
         }
         run
     }
 
-    fn begin(spec: &RunSpec, subject: &'static dyn Subject, judge: J) -> Self {
+    fn start(spec: &RunSpec, subject: &'static dyn Subject, judge: J) -> Self {
         let setup = spec.setup();
         let plan = Arc::new(spec.plan_for(subject));
         let (event_log, html) = match spec.record {
@@ -329,34 +345,41 @@ impl<J: Judge> Run<J> {
             Recording::Page => (false, true),
             Recording::Everything => (true, true),
         };
-        logged::keep(event_log || html);
-        let teller = event_log.then(|| Teller::new(Some(subject)));
-        let spacetime = html.then(|| Spacetime::new(subject, plan.cluster.replicas));
-        let recorder = (event_log || html).then(|| (Recorder::default(), (teller, spacetime)));
+        logged::set_capture(event_log || html);
+        let teller = event_log.then(|| EventLogRecorder::new(Some(subject)));
+        let spacetime = html.then(|| SpacetimeRecorder::new(subject, plan.cluster.replicas));
+        let recorder =
+            (event_log || html).then(|| (HistoryRecorder::default(), (teller, spacetime)));
         let observer = (judge, recorder);
-        let mut world = World::new(plan.clone(), subject, setup, oracle(&plan), observer);
+        let mut world = World::new(
+            plan.clone(),
+            subject,
+            setup,
+            decision_source(&plan),
+            observer,
+        );
         if spec.checks == Checks::Client {
-            world.judge_without_facts();
-            world.aim_audits();
+            world.ignore_instrumentation();
+            world.enable_targeted_audits();
         }
-        world.judge_expectations(match spec.checks {
-            _ if !spec.jury.has(EXPECTATION) => Expecting::Nothing,
-            Checks::Client => Expecting::Answers,
-            Checks::All => Expecting::All,
+        world.select_expectations(match spec.checks {
+            _ if !spec.jury.is_enabled(EXPECTATION) => ExpectationFilter::Nothing,
+            Checks::Client => ExpectationFilter::Answers,
+            Checks::All => ExpectationFilter::All,
         });
-        let exposes_internals = subject.tells_facts() == Facts::All && subject.shows_media();
+        let exposes_internals = subject.tells_facts() == FactLevel::All && subject.shows_media();
         Self {
-            patience: spec.patience_for(subject),
-            budget: spec.plan.budget,
+            timeout_multiplier: spec.timeout_multiplier_for(subject),
+            corruption_budget: spec.plan.budget,
             ..Self::new(plan, exposes_internals, world, spec.jury.clone())
         }
     }
 
     /// Fixes the digest and the counters that the record reports.
-    fn freeze(&mut self) {
+    fn snapshot_stats(&mut self) {
         let world = &self.world;
         let (effects, milestones) = world.counters();
-        self.frozen = Some(Frozen {
+        self.final_stats = Some(StatsSnapshot {
             digest: world.digest(),
             events: world.events(),
             delivered: world.delivered(),
@@ -376,42 +399,46 @@ impl<J: Judge> Run<J> {
 
     /// Returns the number of comparisons made by each enabled check that applies to this run. A
     /// count of zero marks a vacuous check. Assertions run inside the engine and are not counted.
-    fn checked(&self) -> BTreeMap<String, u64> {
-        let expectations = self.world.expectations_judged();
+    fn comparison_counts(&self) -> BTreeMap<String, u64> {
+        let expectations = self.world.expectations_checked();
         let driver_checks = [
-            (CLOSING_AUDIT, self.read_back, !self.is_past_budget()),
+            (
+                CLOSING_AUDIT,
+                self.keys_read,
+                !self.is_past_corruption_budget(),
+            ),
             (EXPECTATION, expectations, expectations > 0),
-            (FENCING_AUDIT, self.fences, self.fences > 0),
-            (FILE_LEAK, self.looked, self.looked > 0),
+            (FENCING_AUDIT, self.fencing_audits, self.fencing_audits > 0),
+            (FILE_LEAK, self.leak_inspections, self.leak_inspections > 0),
             (
                 LAST_QUORUM_AUDIT,
-                self.audits,
+                self.quorum_audits,
                 !self.world.quorums().is_empty(),
             ),
             (
                 RECOVERY_TIME,
-                self.waits.first.len() as u64,
-                !self.is_impaired(),
+                self.latencies.first.len() as u64,
+                !self.is_core_impaired(),
             ),
             (UNEXPLAINED_HALT, self.world.halts(), self.world.halts() > 0),
         ];
         let driver_checks = driver_checks
             .into_iter()
-            .filter(|(name, _, applies)| *applies && self.jury.has(name))
+            .filter(|(name, _, applies)| *applies && self.check_filter.is_enabled(name))
             .map(|(name, times, _)| (name, times));
         // White-box checks do not apply to an engine that hides its internals, and a request is
         // rarely answered twice unless messages are duplicated.
         let has_duplicates = self.plan.network.duplicate > 0
             || self.world.milestones(Milestone::ClientDuplicated) > 0;
         let is_single = self.plan.cluster.replicas == 1;
-        let has_facts = self.world.subject().tells_facts() != Facts::Nothing;
+        let has_facts = self.world.subject().tells_facts() != FactLevel::Nothing;
         let applies = |(name, times): &(&str, u64)| {
             *times > 0
-                || (self.shows
+                || (self.exposes_internals
                     || !Suite::NAMES.contains(name)
-                    || (has_facts && *name == Prefix::NAME))
-                    && (has_duplicates || *name != Answers::NAME)
-                    && !(is_single && AMONG_REPLICAS.contains(name))
+                    || (has_facts && *name == PrefixChecker::NAME))
+                    && (has_duplicates || *name != ReplyConsistencyChecker::NAME)
+                    && !(is_single && CROSS_REPLICA_CHECKS.contains(name))
         };
         let trace_checks = self.world.observer().0.checked().into_iter();
         trace_checks
@@ -421,16 +448,16 @@ impl<J: Judge> Run<J> {
             .collect()
     }
 
-    fn outcome(mut self, spec: &RunSpec) -> RunOutcome {
-        if self.frozen.is_none() {
-            self.freeze();
+    fn into_outcome(mut self, spec: &RunSpec) -> RunOutcome {
+        if self.final_stats.is_none() {
+            self.snapshot_stats();
         }
         let frozen = self
-            .frozen
+            .final_stats
             .take()
             .expect("`freeze` has stored the counters");
-        let mut record = blank(&spec.plan, self.failure.take());
-        if self.world.goes_beyond_contract() {
+        let mut record = record_with_verdict(&spec.plan, self.failure.take());
+        if self.world.exceeds_fault_model() {
             record.message = record
                 .message
                 .map(|message| format!("{BEYOND_CONTRACT}{message}"));
@@ -442,16 +469,16 @@ impl<J: Judge> Run<J> {
         record.client_operations = frozen.invoked;
         record.operations = frozen.operations;
         record.service = Some(frozen.service);
-        record.audits = self.audits;
+        record.audits = self.quorum_audits;
         record.accounted_bytes =
             self.world.accounted_bytes() + self.world.observer().0.accounted_bytes();
-        record.checks = self.checked();
+        record.checks = self.comparison_counts();
         let reached = self.world.observer().0.reached();
         record.deliveries = reached.deliveries;
         record.cells = reached.cells;
         record.states = reached.states;
-        record.first_answers = std::mem::take(&mut self.waits.first);
-        record.later_answers = std::mem::take(&mut self.waits.later);
+        record.first_answers = std::mem::take(&mut self.latencies.first);
+        record.later_answers = std::mem::take(&mut self.latencies.later);
         record.unmatched = self.unmatched();
         record.faults = frozen.faults;
         record.milestones = frozen.milestones;
@@ -460,31 +487,31 @@ impl<J: Judge> Run<J> {
             Verdict::Pass => frozen.bug,
             _ => self.world.bug(),
         };
-        record.bug = (spec.bug.is_some() && !self.uncounted).then_some(bug);
+        record.bug = (spec.bug.is_some() && !self.bug_counts_lost).then_some(bug);
         let recorded = self.world.observer_mut().1.take();
         let (recorder, (teller, spacetime)) = recorded
             .map_or((None, (None, None)), |(history, others)| {
                 (Some(history), others)
             });
         let spacetime = spacetime.map(|it| it.ended(self.world.messages_in_flight()));
-        let history = recorder.map(Recorder::into_history);
-        let (tale, mut replicas) = teller.map(Teller::into_lines).unwrap_or_default();
+        let history = recorder.map(HistoryRecorder::into_history);
+        let (tale, mut replicas) = teller.map(EventLogRecorder::into_lines).unwrap_or_default();
         if self.world.is_healed() {
             let condition = match self.plan.heal.others {
-                Outside::Gone => "kept down",
-                Outside::Deaf => "receives no messages",
-                Outside::Mute => "loses all messages that it sends",
-                Outside::Chained => "reaches only one other replica",
+                NonCoreFault::Gone => "kept down",
+                NonCoreFault::Deaf => "receives no messages",
+                NonCoreFault::Mute => "loses all messages that it sends",
+                NonCoreFault::Chained => "reaches only one other replica",
             };
-            for node in self.plan.outside() {
+            for node in self.plan.outside_core() {
                 if let Some(line) = replicas.get_mut(usize::from(node.0)) {
                     line.push_str(&format!(", {condition} since the heal (`heal.others`)"));
                 }
             }
         }
-        let (in_weather, steps) = (self.in_weather, std::mem::take(&mut self.steps));
+        let (in_weather, steps) = (self.fault_phase_deliveries, std::mem::take(&mut self.steps));
         // An engine may panic when it is dropped, too.
-        if let Err(panic) = caught(|| drop(self))
+        if let Err(panic) = catch_panic(|| drop(self))
             && record.verdict == Verdict::Pass
         {
             let Failure {
@@ -517,7 +544,7 @@ const fn seconds(at: Instant) -> f64 {
 }
 
 /// Returns a record with only the verdict filled in.
-fn blank(plan: &Plan, failure: Option<Failure>) -> RunRecord {
+fn record_with_verdict(plan: &Plan, failure: Option<Failure>) -> RunRecord {
     let passed = RunRecord::blank(&plan.scenario, plan.seed, Verdict::Pass);
     match failure {
         Some(Failure {

@@ -12,21 +12,21 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use synod_adapter::ids::Node;
 
 /// The running step's number, shifted left by 8 bits, plus its replica. Zero between steps.
-static STEP: AtomicU64 = AtomicU64::new(0);
+static CURRENT_STEP: AtomicU64 = AtomicU64::new(0);
 /// The number of steps that this OS process has started.
-static STEPS: AtomicU64 = AtomicU64::new(0);
+static STEPS_STARTED: AtomicU64 = AtomicU64::new(0);
 /// The number that the next trace event had when the running step started.
 static EVENT: AtomicU64 = AtomicU64::new(0);
 
 /// Whether each step is logged to standard error.
-static TELLS: AtomicBool = AtomicBool::new(false);
+static LOGS_STEPS: AtomicBool = AtomicBool::new(false);
 
 /// The prefix of a line that logs a step.
-pub const STEP_OF: &str = "synod-worker step of ";
+pub const STEP_LOG_PREFIX: &str = "synod-worker step of ";
 
 /// Sets whether each step is logged to standard error before it starts.
-pub fn tell_steps(enabled: bool) {
-    TELLS.store(enabled, Ordering::Relaxed);
+pub fn set_step_logging(enabled: bool) {
+    LOGS_STEPS.store(enabled, Ordering::Relaxed);
 }
 
 /// One call into the system under test.
@@ -42,33 +42,33 @@ pub struct Step {
 
 /// Marks a step as running until the guard is dropped, which also happens during a panic.
 #[derive(Debug)]
-pub struct Vigil;
+pub struct StepGuard;
 
-impl Drop for Vigil {
+impl Drop for StepGuard {
     #[inline]
     fn drop(&mut self) {
-        STEP.store(0, Ordering::Relaxed);
+        CURRENT_STEP.store(0, Ordering::Relaxed);
     }
 }
 
 /// Publishes a step of replica `node`. `event` is the number of the next event in the event log.
 #[inline]
 #[must_use]
-pub fn begins(node: u8, event: u64) -> Vigil {
-    let number = STEPS.load(Ordering::Relaxed) + 1;
-    STEPS.store(number, Ordering::Relaxed);
+pub fn begin_step(node: u8, event: u64) -> StepGuard {
+    let number = STEPS_STARTED.load(Ordering::Relaxed) + 1;
+    STEPS_STARTED.store(number, Ordering::Relaxed);
     EVENT.store(event, Ordering::Relaxed);
-    STEP.store(number << 8 | u64::from(node), Ordering::Relaxed);
-    if TELLS.load(Ordering::Relaxed) {
-        eprintln!("\n{STEP_OF}{}, at #{event}", Node(node));
+    CURRENT_STEP.store(number << 8 | u64::from(node), Ordering::Relaxed);
+    if LOGS_STEPS.load(Ordering::Relaxed) {
+        eprintln!("\n{STEP_LOG_PREFIX}{}, at #{event}", Node(node));
     }
-    Vigil
+    StepGuard
 }
 
 /// Returns the running step, or `None` between steps.
 #[must_use]
-pub fn now() -> Option<Step> {
-    let step = STEP.load(Ordering::Relaxed);
+pub fn current_step() -> Option<Step> {
+    let step = CURRENT_STEP.load(Ordering::Relaxed);
     let [node, ..] = step.to_le_bytes();
     (step > 0).then(|| Step {
         number: step >> 8,

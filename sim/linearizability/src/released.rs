@@ -6,7 +6,7 @@
 pub mod check {
     pub mod linearizability {
         pub mod aftermath {
-            pub use crate::checker::aftermath::Aftermath;
+            pub use crate::checker::aftermath::FinalReadChecker as Aftermath;
         }
         pub mod answer {
             pub use crate::checker::answer::{Explanation, explain, explain_on};
@@ -15,7 +15,8 @@ pub mod check {
             }
             pub mod text {
                 pub use crate::checker::answer::text::{
-                    action, contradiction, explanation, line, refuted, said, value,
+                    action, contradiction, explanation, operation_line as line,
+                    order_violation as refuted, summary as said, value,
                 };
             }
         }
@@ -23,10 +24,15 @@ pub mod check {
             pub use crate::checker::budget::{Budget, Exhausted};
         }
         pub mod chain {
-            pub use crate::checker::chain::{Answer, Judged, Method, judge};
+            pub use crate::checker::chain::{
+                Method, PartitionReport as Judged, PartitionVerdict as Answer,
+                check_partition as judge,
+            };
         }
         pub mod check {
-            pub use crate::checker::check::{ByKey, LogBroken, Report, Verdict, check};
+            pub use crate::checker::check::{
+                KeyIndex as ByKey, LogOrderViolation as LogBroken, Report, Verdict, check,
+            };
         }
         pub mod contradiction {
             pub use crate::checker::contradiction::Contradiction;
@@ -35,10 +41,12 @@ pub mod check {
             pub use crate::checker::depth::depth_first;
         }
         pub mod generate {
-            pub use crate::checker::generate::{Shape, generate};
+            pub use crate::checker::generate::{HistoryShape as Shape, generate};
         }
         pub mod machine {
-            pub use crate::checker::machine::{Interned, Machine, Numbered};
+            pub use crate::checker::machine::{
+                Interner as Numbered, Machine, SpecMachine as Interned,
+            };
         }
         pub mod mask {
             pub use crate::checker::mask::{Mask, next_common};
@@ -47,21 +55,24 @@ pub mod check {
             pub use crate::checker::models::check_model;
         }
         pub mod online {
-            pub use crate::checker::online::Online;
+            pub use crate::checker::online::OnlineChecker as Online;
         }
         pub mod partition {
             pub use crate::checker::partition::{
-                OPEN, Partition, Places, Renumber, Step, Timed, Turns,
+                LogPositions as Places, NO_RETURN as OPEN, Partition, ProgramOrder as Turns, Step,
+                TimedOperation as Timed, ValueRenumbering as Renumber,
             };
         }
         pub mod pending {
-            pub use crate::checker::pending::{Known, all};
+            pub use crate::checker::pending::{BenchmarkHistory as Known, all};
         }
         pub mod plain {
-            pub use crate::checker::plain::plain;
+            pub use crate::checker::plain::reference_search as plain;
         }
         pub mod portfolio {
-            pub use crate::checker::portfolio::{Part, Searched, both};
+            pub use crate::checker::portfolio::{
+                PortfolioResult as Searched, SearchKind as Part, search_portfolio as both,
+            };
         }
         pub mod register {
             pub use crate::checker::register::RegisterMachine;
@@ -70,13 +81,16 @@ pub mod check {
             pub use crate::checker::repair::repair;
         }
         pub mod restriction {
-            pub use crate::checker::restriction::{Restricted, certified, refuted, written_once};
+            pub use crate::checker::restriction::{
+                Restricted, confirm_by_search as certified, refute_unique_writes as refuted,
+                written_once,
+            };
         }
         pub mod search {
-            pub use crate::checker::search::{Ending, Remember, search};
+            pub use crate::checker::search::{Remember, SearchResult as Ending, search};
         }
         pub mod witness {
-            pub use crate::checker::witness::{Refuted, log_order, replay};
+            pub use crate::checker::witness::{OrderViolation as Refuted, log_order, replay};
         }
         pub mod zones {
             pub use crate::checker::zones::{Zones, zones};
@@ -86,7 +100,8 @@ pub mod check {
 pub mod history {
     pub mod input {
         pub use crate::history::input::{
-            Conventions, FailedCas, Format, Input, InputError, Model, Nil, Wanted, read, read_as,
+            BuiltinModel as Model, ConventionOverrides as Wanted, Conventions, FailedCas, Format,
+            Input, InputError, Nil, read, read_as,
         };
     }
     pub mod jsonl {
@@ -102,18 +117,81 @@ pub mod history {
         pub use crate::history::queue::{Queue, QueueOperation};
     }
     pub mod recorded {
-        pub use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded, What};
+        pub use crate::history::recorded::{
+            Invocation as Asked, LogPosition as Place, NEVER, Outcome, RecordedHistory as History,
+            RecordedOperation as Recorded, RegisterOperation as What,
+        };
     }
     pub mod set {
         pub use crate::history::set::{Set, SetOperation};
     }
     pub mod spec {
-        pub use crate::history::spec::{Effect, Spec};
+        pub use crate::history::spec::{Effect, SequentialSpec as Spec};
     }
     pub mod table {
-        pub use crate::history::table::{Fixed, Table, mix};
+        pub use crate::history::table::{DeterministicHasher as Fixed, IndexTable as Table, mix};
     }
     pub mod values {
-        pub use crate::history::values::{ABSENT, Form, Val, Values};
+        pub use crate::history::values::{ABSENT, ValueId as Val, ValueKind as Form, Values};
+    }
+}
+
+impl crate::checker::aftermath::FinalReadChecker {
+    #[doc(hidden)]
+    #[inline]
+    pub fn of(online: &crate::checker::online::OnlineChecker) -> Self {
+        Self::new(online)
+    }
+
+    #[doc(hidden)]
+    #[inline]
+    pub fn judge(
+        &mut self,
+        key: &crate::history::operation::Text,
+        value: Option<&crate::history::operation::Text>,
+        place: Option<crate::history::recorded::LogPosition>,
+        budget: crate::checker::budget::Budget,
+    ) -> crate::checker::chain::PartitionVerdict {
+        Self::check_read(self, key, value, place, budget)
+    }
+}
+
+impl crate::checker::check::KeyIndex {
+    #[doc(hidden)]
+    #[inline]
+    pub fn of(&self, key: u32) -> &[u32] {
+        Self::operations_of(self, key)
+    }
+}
+
+impl crate::checker::contradiction::Contradiction {
+    #[doc(hidden)]
+    #[inline]
+    pub const fn nature(&self) -> &'static str {
+        Self::description(self)
+    }
+}
+
+impl<T: Eq + std::hash::Hash> crate::checker::machine::Interner<T> {
+    #[doc(hidden)]
+    #[inline]
+    pub fn number(&mut self, state: T, heap: impl FnOnce(&T) -> usize) -> u32 {
+        Self::intern(self, state, heap)
+    }
+}
+
+impl<'a> crate::checker::partition::Partition<'a> {
+    #[doc(hidden)]
+    #[inline]
+    pub fn told_apart(&self) -> Option<Self> {
+        Self::with_strict_program_order(self)
+    }
+}
+
+impl crate::history::recorded::RecordedOperation {
+    #[doc(hidden)]
+    #[inline]
+    pub fn what(&self) -> Option<crate::history::recorded::RegisterOperation> {
+        Self::register_operation(self)
     }
 }

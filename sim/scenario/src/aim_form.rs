@@ -3,22 +3,22 @@
 
 use serde::Deserialize;
 
-use crate::fault::Until;
-use crate::fault_form::{all, certain, form, some_delay};
-use crate::kinds::Kinds;
-use crate::select::Select;
+use crate::fault::ReleaseEvent;
+use crate::fault_form::{all, always, default_delay, form};
+use crate::kinds::MessageKinds;
+use crate::select::ReplicaSelection;
 use crate::units::{Count, Rate, Time};
 use crate::value::{Choice, Ranged};
 
 /// The keys with which a message fault selects messages.
 #[derive(Clone, Copy, Debug)]
-pub struct AimForm<'a> {
+pub struct MessageFilterForm<'a> {
     /// The senders.
-    pub from: &'a Select,
+    pub from: &'a ReplicaSelection,
     /// The receivers.
-    pub to: &'a Select,
+    pub to: &'a ReplicaSelection,
     /// The message kinds.
-    pub kind: &'a Kinds,
+    pub kind: &'a MessageKinds,
     /// The position of the only affected message among the matches, from 1. `None` affects all.
     pub nth: Option<&'a Ranged<Count>>,
 }
@@ -30,13 +30,13 @@ macro_rules! aimed {
             $name {
                 /// The senders.
                 #[serde(default = "all")]
-                from: Select,
+                from: ReplicaSelection,
                 /// The receivers.
                 #[serde(default = "all")]
-                to: Select,
+                to: ReplicaSelection,
                 /// The message kinds, as the system under test names them.
                 #[serde(default)]
-                kind: Kinds,
+                kind: MessageKinds,
                 /// The position of the only affected message among the matches, from 1.
                 nth: Option<Ranged<Count>>,
                 $($fields)*
@@ -46,8 +46,8 @@ macro_rules! aimed {
         impl $name {
             /// Returns the keys that select messages.
             #[must_use]
-            pub const fn aim(&self) -> AimForm<'_> {
-                AimForm {
+            pub const fn aim(&self) -> MessageFilterForm<'_> {
+                MessageFilterForm {
                     from: &self.from,
                     to: &self.to,
                     kind: &self.kind,
@@ -60,9 +60,9 @@ macro_rules! aimed {
 
 aimed!(
     /// The table of `lose` and `corrupt`.
-    AimedRateForm {
+    MessageRateForm {
         /// The probability that a selected message is affected.
-        #[serde(default = "certain")]
+        #[serde(default = "always")]
         rate: Ranged<Rate>,
     }
 );
@@ -70,10 +70,10 @@ aimed!(
     /// The table of `duplicate`.
     DuplicateForm {
         /// The probability that a selected message is duplicated.
-        #[serde(default = "certain")]
+        #[serde(default = "always")]
         rate: Ranged<Rate>,
         /// The longest extra delay of the copy.
-        #[serde(default = "some_delay")]
+        #[serde(default = "default_delay")]
         later: Ranged<Time>,
     }
 );
@@ -89,6 +89,6 @@ aimed!(
     HoldBackForm {
         /// The event that releases the messages.
         #[serde(default)]
-        until: Choice<Until>,
+        until: Choice<ReleaseEvent>,
     }
 );

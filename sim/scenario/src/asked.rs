@@ -6,17 +6,17 @@ use synod_linearizability::history::operation::{Action, Call, Text};
 
 use crate::asking::{ExpectForm, InvokeForm, LagForm};
 use crate::model::{Condition, Expect, Invoke};
-use crate::select::{CLIENTS_MAX, Select, client};
-use crate::steps::{Cast, Extent};
+use crate::select::{CLIENTS_MAX, ReplicaSelection, client};
+use crate::steps::{Extent, StepConverter};
 use crate::units::Count;
 use crate::value::{Ranged, suggest};
 
-type ConditionOf = fn(Select) -> Condition;
+type ConditionOf = fn(ReplicaSelection) -> Condition;
 
-impl Cast<'_> {
+impl StepConverter<'_> {
     pub(super) fn expect(&mut self, form: ExpectForm, place: &Range<usize>) -> Option<Expect> {
         let mut found: Vec<(&'static str, Condition)> = Vec::new();
-        let selections: [(&'static str, Option<Select>, ConditionOf); 5] = [
+        let selections: [(&'static str, Option<ReplicaSelection>, ConditionOf); 5] = [
             ("leader", form.leader, Condition::Leader),
             ("no-leader", form.no_leader, Condition::NoLeader),
             ("caught-up", form.caught_up, Condition::CaughtUp),
@@ -25,23 +25,23 @@ impl Cast<'_> {
         ];
         for (name, select, condition) in selections {
             if let Some(select) = select {
-                self.known(&select, place, name);
+                self.check_specific(&select, place, name);
                 found.push((name, condition(select)));
             }
         }
         if let Some(count) = form.operations {
-            self.can_be_asked(&count, place);
+            self.check_operation_count(&count, place);
             found.push(("operations", Condition::Operations(count)));
         }
         if let Some(LagForm { replica, slots }) = form.lag {
-            self.exists(&Select::Nodes(vec![replica.0]), place);
+            self.check_replicas_exist(&ReplicaSelection::Nodes(vec![replica.0]), place);
             found.push(("lag", Condition::Lag(replica.0, slots)));
         }
         if let Some(value) = form.value {
             found.push(("value", Condition::Value(value.key, value.is)));
         }
         if form.within.is_some() && form.r#for.is_some() {
-            self.wrong(
+            self.report(
                 place.clone(),
                 "an `expect` cannot have both `within` and `for`",
                 "conflicting keys",
@@ -51,7 +51,7 @@ impl Cast<'_> {
         if found.len() != 1 {
             let help =
                 "write one of leader, no-leader, value, caught-up, halted, ready, operations, lag";
-            self.wrong(
+            self.report(
                 place.clone(),
                 "an `expect` needs exactly one condition",
                 if found.is_empty() {
@@ -71,11 +71,11 @@ impl Cast<'_> {
     }
 
     /// Reports an error if a step waits for more operations than the clients can invoke.
-    fn can_be_asked(&mut self, count: &Ranged<Count>, place: &Range<usize>) {
+    fn check_operation_count(&mut self, count: &Ranged<Count>, place: &Range<usize>) {
         if self.extent == Extent::Part || self.pinned || count.max() <= self.operations {
             return;
         }
-        self.wrong(
+        self.report(
             place.clone(),
             format!("the step waits for {} operations", count.max()),
             "can never be reached",
@@ -89,7 +89,7 @@ impl Cast<'_> {
     pub(super) fn invoke(&mut self, form: InvokeForm, place: &Range<usize>) -> Option<Invoke> {
         let Some(client) = client(&form.client) else {
             let at = self.source.find(place.clone(), &form.client);
-            self.wrong(
+            self.report(
                 at,
                 format!("`{}` is not the name of a client", form.client),
                 "unknown client",
@@ -120,7 +120,7 @@ impl Cast<'_> {
             ("get" | "delete" | "put" | "append" | "cas", ..) => {
                 let help = "`put` and `append` take `value`; `cas` takes `new`, and `old` unless \
                             the key must be absent; `get` and `delete` take none of these";
-                self.wrong(
+                self.report(
                     place.clone(),
                     format!("wrong arguments for `{op}`"),
                     "a key is missing or not allowed",
@@ -130,7 +130,7 @@ impl Cast<'_> {
             }
             _ => {
                 let hint = suggest(&op, Action::KINDS.into_iter());
-                self.wrong(
+                self.report(
                     self.source.find(place.clone(), &op),
                     format!("`{op}` is not an operation"),
                     "unknown operation",

@@ -6,9 +6,9 @@ use serde::Deserialize;
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
 use crate::fault_form::form;
-use crate::select::{Replica, Select};
-use crate::units::{Count, Time, Wrong};
-use crate::value::{Ranged, Word};
+use crate::select::{Replica, ReplicaSelection};
+use crate::units::{Count, Diagnostic, Time};
+use crate::value::{Keyword, Ranged};
 
 form!(
     /// The table of `invoke`.
@@ -27,7 +27,7 @@ form!(
         new: Option<String>,
         /// The allowed outcomes.
         #[serde(default)]
-        expect: Endings,
+        expect: AllowedOutcomes,
         /// Whether the script continues without waiting for the outcome.
         #[serde(default)]
         background: bool,
@@ -36,7 +36,7 @@ form!(
 
 /// An allowed outcome of an invoked operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Ending {
+pub enum AllowedOutcome {
     /// `"ok"`: the operation succeeded.
     Ok,
     /// `"absent"`: a `get` found no value.
@@ -51,7 +51,7 @@ pub enum Ending {
     Mismatch,
 }
 
-impl Word for Ending {
+impl Keyword for AllowedOutcome {
     const WHAT: &'static str = "an outcome";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("ok", Self::Ok),
@@ -64,14 +64,14 @@ impl Word for Ending {
 
 /// The allowed outcomes of an operation. An empty list allows any.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Endings(pub Vec<Ending>);
+pub struct AllowedOutcomes(pub Vec<AllowedOutcome>);
 
-impl<'de> Deserialize<'de> for Endings {
+impl<'de> Deserialize<'de> for AllowedOutcomes {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Reader;
 
         impl<'de> Visitor<'de> for Reader {
-            type Value = Endings;
+            type Value = AllowedOutcomes;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str(
@@ -80,28 +80,28 @@ impl<'de> Deserialize<'de> for Endings {
                 )
             }
 
-            fn visit_str<E: Error>(self, text: &str) -> Result<Endings, E> {
-                match Ending::named(text) {
-                    Ok(ending) => Ok(Endings(vec![ending])),
+            fn visit_str<E: Error>(self, text: &str) -> Result<AllowedOutcomes, E> {
+                match AllowedOutcome::named(text) {
+                    Ok(ending) => Ok(AllowedOutcomes(vec![ending])),
                     Err(_) => Err(E::invalid_value(serde::de::Unexpected::Str(text), &self)),
                 }
             }
 
-            fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Endings, A::Error> {
+            fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<AllowedOutcomes, A::Error> {
                 let mut endings = Vec::new();
-                while let Some(Endings(some)) = seq.next_element()? {
+                while let Some(AllowedOutcomes(some)) = seq.next_element()? {
                     endings.extend(some);
                 }
-                Ok(Endings(endings))
+                Ok(AllowedOutcomes(endings))
             }
 
-            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Endings, A::Error> {
+            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<AllowedOutcomes, A::Error> {
                 let first: Option<(String, String)> = map.next_entry()?;
                 match (first, map.next_key::<String>()?) {
                     (Some((key, value)), None) if key == "value" => {
-                        Ok(Endings(vec![Ending::Value(value)]))
+                        Ok(AllowedOutcomes(vec![AllowedOutcome::Value(value)]))
                     }
-                    _ => Err(A::Error::custom(Wrong::new(
+                    _ => Err(A::Error::custom(Diagnostic::new(
                         "invalid outcome",
                         "expected only the key `value`",
                         "write { value = \"1\" } for the value that a `get` must return",
@@ -118,17 +118,17 @@ form!(
     /// The table of `expect`: one condition, and optionally `within` or `for`.
     ExpectForm {
         /// One of these replicas is the leader.
-        leader: Option<Select>,
+        leader: Option<ReplicaSelection>,
         /// None of these replicas acts as leader.
-        no_leader: Option<Select>,
+        no_leader: Option<ReplicaSelection>,
         /// A read returns a given value.
         value: Option<ValueForm>,
         /// These replicas have applied every slot that was committed when the step began.
-        caught_up: Option<Select>,
+        caught_up: Option<ReplicaSelection>,
         /// These replicas have halted.
-        halted: Option<Select>,
+        halted: Option<ReplicaSelection>,
         /// These replicas are running and have finished recovery.
-        ready: Option<Select>,
+        ready: Option<ReplicaSelection>,
         /// At least this many operations have been acknowledged.
         operations: Option<Ranged<Count>>,
         /// A replica's disk lacks a given number of committed slots.
@@ -156,31 +156,31 @@ form!(
         /// The replica.
         replica: Replica,
         /// The number of committed slots that its disk lacks.
-        slots: Slots,
+        slots: SlotRange,
     }
 );
 
 /// An inclusive range of slot counts; `None` means no upper bound. Unlike other ranges in a
 /// scenario it is a condition, and no value is drawn from it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Slots(pub (u64, Option<u64>));
+pub struct SlotRange(pub (u64, Option<u64>));
 
-impl<'de> Deserialize<'de> for Slots {
+impl<'de> Deserialize<'de> for SlotRange {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Reader;
 
         impl Visitor<'_> for Reader {
-            type Value = Slots;
+            type Value = SlotRange;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("a range of slot counts such as \"0..3\" or \"20..all\"")
             }
 
-            fn visit_str<E: Error>(self, text: &str) -> Result<Slots, E> {
-                Slots::parse(text).map_err(E::custom)
+            fn visit_str<E: Error>(self, text: &str) -> Result<SlotRange, E> {
+                SlotRange::parse(text).map_err(E::custom)
             }
 
-            fn visit_i64<E: Error>(self, value: i64) -> Result<Slots, E> {
+            fn visit_i64<E: Error>(self, value: i64) -> Result<SlotRange, E> {
                 self.visit_str(&value.to_string())
             }
         }
@@ -189,12 +189,12 @@ impl<'de> Deserialize<'de> for Slots {
     }
 }
 
-impl Slots {
-    fn parse(text: &str) -> Result<Self, Wrong> {
+impl SlotRange {
+    fn parse(text: &str) -> Result<Self, Diagnostic> {
         let help = "write \"20..all\" for 20 or more, or both ends: \"0..3\"";
         let Some((low, high)) = text.split_once("..") else {
             let title = format!("`{text}` is not a range of slot counts");
-            return Err(Wrong::new(title, "expected MIN..MAX", help));
+            return Err(Diagnostic::new(title, "expected MIN..MAX", help));
         };
         let end = |digits: &str| {
             let known = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
@@ -206,7 +206,7 @@ impl Slots {
             high => end(high).map(Some),
         };
         match (low, high) {
-            (Some(0), Some(None)) => Err(Wrong::new(
+            (Some(0), Some(None)) => Err(Diagnostic::new(
                 "a lag of `0..all` slots is always true",
                 "matches every lag",
                 help,
@@ -216,14 +216,14 @@ impl Slots {
             }
             _ => {
                 let title = format!("`{text}` is not a range of slot counts");
-                Err(Wrong::new(title, "invalid range", help))
+                Err(Diagnostic::new(title, "invalid range", help))
             }
         }
     }
 
     /// Formats a range as it is written in a scenario file.
     #[must_use]
-    pub fn shown((low, high): (u64, Option<u64>)) -> String {
+    pub fn format_range((low, high): (u64, Option<u64>)) -> String {
         match high {
             Some(high) => format!("{low}..{high}"),
             None => format!("{low}..all"),

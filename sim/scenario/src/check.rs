@@ -12,8 +12,8 @@ use crate::lint;
 use crate::model::{Scenario, Verb, is_unlimited};
 use crate::overrides;
 use crate::problem::{Problem, Source, sort_by_position};
-use crate::select::Select;
-use crate::steps::{Cast, Extent};
+use crate::select::ReplicaSelection;
+use crate::steps::{Extent, StepConverter};
 use crate::units::{Count, Time, show};
 use crate::value::{PerReplica, Ranged};
 use crate::workload::{self, OPERATIONS_MAX};
@@ -86,7 +86,7 @@ fn checked(
         .nemesis
         .as_ref()
         .and_then(|nemesis| nemesis.get_ref().budget.clone());
-    let mut converter = Cast {
+    let mut converter = StepConverter {
         source,
         replicas: u8::try_from(replicas.min()).expect("the bounds of `replicas` are checked"),
         largest: u8::try_from(replicas.max()).expect("the bounds of `replicas` are checked"),
@@ -95,7 +95,7 @@ fn checked(
         invoked: BTreeSet::new(),
         pinned: file.repro.is_some(),
         highest: match &file.nemesis {
-            Some(nemesis) if nemesis.get_ref().every.is_some() => FaultNumber::MAX_OF_STEPS,
+            Some(nemesis) if nemesis.get_ref().every.is_some() => FaultNumber::MAX_SCRIPTED,
             _ => FaultNumber::MAX,
         },
         unlimited: is_unlimited(&budget),
@@ -112,8 +112,8 @@ fn checked(
     let largest = converter.largest;
     let mut overrides = Vec::new();
     for form in &file.overrides {
-        match overrides::checked(form, largest) {
-            Ok(new) if overrides.iter().any(|other| new.names_as(other)) => {
+        match overrides::validate_override(form, largest) {
+            Ok(new) if overrides.iter().any(|other| new.has_same_target(other)) => {
                 problems.push(Problem::at(
                     form.span(),
                     "two overrides have the same target",
@@ -320,7 +320,7 @@ fn check_phases(
         }
     }
     let Some(at) = &heal.at else { return };
-    let most = scenario.numbered().room_above();
+    let most = scenario.nemesis_number_base().numbers_above();
     let fault_phase = at.get_ref().max().saturating_mul(scenario.longer.into());
     if let (Some(random), Some(place)) = (&scenario.nemesis, nemesis)
         && fault_phase / random.every.mean().max(1) > most.into()
@@ -387,10 +387,10 @@ fn check_fault_budget(scenario: &Scenario, source: &Source, problems: &mut Vec<P
     let smallest = scenario.replicas().min();
     let mut named = BTreeSet::new();
     let mut damaged = false;
-    for fault in scenario.faults().filter(|fault| fault.damages()) {
+    for fault in scenario.faults().filter(|fault| fault.destroys_data()) {
         damaged = true;
-        fault.each_select(&mut |select| {
-            if let Select::Nodes(nodes) = select {
+        fault.for_each_selection(&mut |select| {
+            if let ReplicaSelection::Nodes(nodes) = select {
                 named.extend(nodes.iter().copied());
             }
         });
@@ -427,7 +427,7 @@ fn check_fault_budget(scenario: &Scenario, source: &Source, problems: &mut Vec<P
         let replicas = scenario.cluster.replicas.as_ref().map(Spanned::span);
         problems.push(match core.map(Spanned::span).or(replicas) {
             Some(place) => Problem::at(place, title, "too few replicas outside the core", help),
-            None => Problem::of_file(title, help),
+            None => Problem::whole_file(title, help),
         });
     }
 }
@@ -492,7 +492,7 @@ fn check_not_vacuous(scenario: &Scenario, problems: &mut Vec<Problem>) {
         .iter()
         .any(|step| matches!(step.verb, Verb::Invoke(_)));
     if !has_workload && !has_invoke && scenario.repro.is_none() {
-        problems.push(Problem::of_file(
+        problems.push(Problem::whole_file(
             "the scenario has no client operations",
             "add a [workload] or an `invoke` step: a run without operations checks nothing",
         ));

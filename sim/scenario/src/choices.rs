@@ -1,7 +1,7 @@
-//! The source of all nondeterminism in a run: every random decision goes through [`Choices`].
+//! The source of all nondeterminism in a run: every random decision goes through [`DecisionSource`].
 //!
-//! Each decision has a [`Label`], and is a function of the seed, the label, and the number of
-//! earlier decisions with that label. [`Seeded`] keeps one ChaCha8 stream per label, so skipping or
+//! Each decision has a [`MessageLabel`], and is a function of the seed, the label, and the number of
+//! earlier decisions with that label. [`SeededSource`] keeps one ChaCha8 stream per label, so skipping or
 //! delaying a decision changes no decision with another label. A decision consumes exactly one
 //! 64-bit word, without rejection sampling. The bias is below `range / 2^64`.
 //!
@@ -30,7 +30,7 @@ use synod_adapter::time::Span;
 ///
 /// Each kind has its own topic, because two kinds that shared a stream would shift each other's
 /// values. The discriminant selects the random stream, so reordering the variants changes every
-/// digest. `a` and `b` are the fields of the [`Label`].
+/// digest. `a` and `b` are the fields of the [`MessageLabel`].
 ///
 /// The topics before `Target` are drawn often, and have few labels each.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -116,7 +116,7 @@ pub enum Topic {
     /// Whether the fencing audit samples a promise or an accept, and with which fault. `a` is the
     /// sender and `b` the receiver.
     Fence,
-    /// The priorities of the [`Priorities`](priorities::Priorities) scheduler, and the points at
+    /// The priorities of the [`PctScheduler`](priorities::PctScheduler) scheduler, and the points at
     /// which they change.
     Priority,
     /// How long it takes to open a session between the replicas `a` and `b`.
@@ -134,7 +134,7 @@ pub enum Topic {
     UnusedRot,
     /// How much of a write reaches the file when the disk is full. `a` is the node.
     FullPart,
-    /// Names the timer of node `a` in the [`Priorities`](priorities::Priorities) scheduler. Nothing
+    /// Names the timer of node `a` in the [`PctScheduler`](priorities::PctScheduler) scheduler. Nothing
     /// is drawn from this stream.
     Timer,
 }
@@ -146,7 +146,7 @@ impl Topic {
 
 /// Identifies a random stream: a kind of decision, and up to two entities that it concerns.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Label {
+pub struct StreamKey {
     /// The kind of decision.
     pub topic: Topic,
     /// The first entity. Its meaning depends on the topic.
@@ -155,7 +155,7 @@ pub struct Label {
     pub b: u16,
 }
 
-impl Label {
+impl StreamKey {
     /// Returns the label for one entity.
     #[inline]
     #[must_use]
@@ -173,7 +173,7 @@ impl Label {
     /// Returns the label for a fault at a node or link.
     #[inline]
     #[must_use]
-    pub const fn fault(topic: Topic, at: FaultAt) -> Self {
+    pub const fn fault(topic: Topic, at: FaultSite) -> Self {
         Self {
             topic,
             a: at.fault.0,
@@ -184,14 +184,14 @@ impl Label {
 
 /// A fault together with a node or link that it affects. Each such pair has its own random streams.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct FaultAt {
+pub struct FaultSite {
     /// The fault.
     pub fault: FaultNumber,
     /// The node, or a link between replicas encoded as `from << 8 | to`.
     pub node: u16,
 }
 
-impl FaultAt {
+impl FaultSite {
     /// Returns the pair of a fault and a node.
     #[inline]
     #[must_use]
@@ -212,7 +212,7 @@ impl FaultAt {
     /// Returns the pair for an event at a node that no fault caused.
     #[inline]
     #[must_use]
-    pub const fn nobody(node: u16) -> Self {
+    pub const fn no_fault(node: u16) -> Self {
         Self {
             fault: FaultNumber::NONE,
             node,
@@ -220,15 +220,15 @@ impl FaultAt {
     }
 }
 
-/// The entity that a decision concerns, named independently of its [`Label`].
+/// The entity that a decision concerns, named independently of its [`MessageLabel`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Matter {
+pub enum DecisionTarget {
     /// A message, as (sender, receiver, number on the link).
     Message(u16, u16, u32),
     /// A node's disk.
     Disk(u16),
     /// A fault, the final heal or a script step, at a node or link.
-    Fault(FaultAt),
+    Fault(FaultSite),
     /// A session, as (replica, replica, session number).
     Session(u16, u16, u64),
     /// A client.
@@ -266,13 +266,13 @@ pub enum Strategy {
 
 /// The source of a run's random decisions. The simulated world owns one, and calls it for every
 /// decision.
-pub trait Choices {
+pub trait DecisionSource {
     /// Returns a number in `0..range`. `range` must be at least 1.
-    fn draw(&mut self, label: Label, range: u64) -> u64;
+    fn draw(&mut self, label: StreamKey, range: u64) -> u64;
 
     /// Returns an index in `0..candidates`. `candidates` must be at least 1.
     #[inline]
-    fn pick(&mut self, label: Label, candidates: usize) -> usize {
+    fn pick(&mut self, label: StreamKey, candidates: usize) -> usize {
         usize::try_from(self.draw(label, candidates as u64))
             .expect("the index is below `candidates`")
     }
@@ -282,7 +282,7 @@ pub trait Choices {
     /// Tests use this to record decisions independently of their labels. A source that decides by
     /// label ignores it.
     #[inline]
-    fn about(&mut self, _: Matter) {}
+    fn about(&mut self, _: DecisionTarget) {}
 
     /// Returns how late a node's timer fires, up to the given maximum. Called when a timer is set.
     ///
@@ -298,29 +298,29 @@ pub trait Choices {
     fn calm(&mut self) {}
 
     /// Returns a copy that makes the same decisions from here on.
-    fn fork(&self) -> Box<dyn Choices>;
+    fn fork(&self) -> Box<dyn DecisionSource>;
 
     /// Returns a source whose decisions are independent of this one's. The same salt gives the same
     /// source.
-    fn branch(&self, salt: u64) -> Box<dyn Choices>;
+    fn branch(&self, salt: u64) -> Box<dyn DecisionSource>;
 }
 
 /// A probability of 1, in parts per million.
-pub const CERTAIN: u32 = 1_000_000;
+pub const PPM_CERTAIN: u32 = 1_000_000;
 
-impl dyn Choices + '_ {
+impl dyn DecisionSource + '_ {
     /// Returns true with a probability of `ppm` parts per million.
     ///
     /// It consumes a word even if the probability is 0 or 1, so that changing a probability does
     /// not shift later decisions.
     #[inline]
-    pub fn chance(&mut self, label: Label, ppm: u32) -> bool {
-        self.draw(label, u64::from(CERTAIN)) < u64::from(ppm)
+    pub fn chance(&mut self, label: StreamKey, ppm: u32) -> bool {
+        self.draw(label, u64::from(PPM_CERTAIN)) < u64::from(ppm)
     }
 
     /// Returns a number in `low..=high`.
     #[inline]
-    pub fn between(&mut self, label: Label, low: u64, high: u64) -> u64 {
+    pub fn between(&mut self, label: StreamKey, low: u64, high: u64) -> u64 {
         low + self.draw(label, (high - low).saturating_add(1))
     }
 
@@ -329,8 +329,8 @@ impl dyn Choices + '_ {
     ///
     /// A draw of 0 gives `max` for any mean, so that a scheduler can force the longest delay.
     #[inline]
-    pub fn exponential(&mut self, label: Label, mean: Span, max: Span) -> Span {
-        let word = self.draw(label, WHOLE);
+    pub fn exponential(&mut self, label: StreamKey, mean: Span, max: Span) -> Span {
+        let word = self.draw(label, EXPONENTIAL_RANGE);
         if word == 0 {
             return max;
         }
@@ -342,7 +342,7 @@ impl dyn Choices + '_ {
 
 /// The range that `exponential` draws from. It is the only latency draw with this range, and the
 /// only one in which a lower number means a longer delay.
-const WHOLE: u64 = u64::MAX;
+const EXPONENTIAL_RANGE: u64 = u64::MAX;
 
 /// ln 2 with 32 fractional bits.
 const LN_2_Q32: u128 = 2_977_044_472;
@@ -393,15 +393,15 @@ fn minus_log2_q20(word: u64) -> u64 {
 
 /// The default source of decisions: one ChaCha8 stream per label, keyed by the seed.
 #[derive(Clone)]
-pub struct Seeded {
+pub struct SeededSource {
     key: [u8; 32],
     /// The streams of the frequent topics, indexed by topic, `a` and `b`. Created on first use.
     streams: Vec<Vec<Vec<Option<Box<ChaCha8Rng>>>>>,
     /// The streams of the rare topics.
-    rare: BTreeMap<Label, Box<ChaCha8Rng>>,
+    rare: BTreeMap<StreamKey, Box<ChaCha8Rng>>,
 }
 
-impl Seeded {
+impl SeededSource {
     /// Returns the source for this seed.
     #[inline]
     #[must_use]
@@ -436,7 +436,7 @@ impl Seeded {
     /// Returns the next word of a label's stream.
     #[inline]
     #[doc(hidden)]
-    pub fn word(&mut self, label: Label) -> u64 {
+    pub fn next_word(&mut self, label: StreamKey) -> u64 {
         if label.topic >= Topic::FIRST_RARE {
             return self.rare_word(label);
         }
@@ -452,59 +452,59 @@ impl Seeded {
             .and_then(|by_b| by_b.get_mut(b));
         match existing {
             Some(Some(stream)) => stream.next_u64(),
-            _ => self.make(label).next_u64(),
+            _ => self.create_stream(label).next_u64(),
         }
     }
 
     #[cold]
     #[inline]
-    fn make(&mut self, label: Label) -> &mut ChaCha8Rng {
-        let stream = stream(self.key, label);
-        let by_a = slot(&mut self.streams, label.topic as usize);
-        let by_b = slot(by_a, usize::from(label.a));
-        slot(by_b, usize::from(label.b)).insert(stream)
+    fn create_stream(&mut self, label: StreamKey) -> &mut ChaCha8Rng {
+        let stream = new_stream(self.key, label);
+        let by_a = get_or_grow(&mut self.streams, label.topic as usize);
+        let by_b = get_or_grow(by_a, usize::from(label.a));
+        get_or_grow(by_b, usize::from(label.b)).insert(stream)
     }
 
     #[inline]
-    fn rare_word(&mut self, label: Label) -> u64 {
+    fn rare_word(&mut self, label: StreamKey) -> u64 {
         self.rare
             .entry(label)
-            .or_insert_with(|| stream(self.key, label))
+            .or_insert_with(|| new_stream(self.key, label))
             .next_u64()
     }
 }
 
 #[inline]
-fn stream(key: [u8; 32], label: Label) -> Box<ChaCha8Rng> {
+fn new_stream(key: [u8; 32], label: StreamKey) -> Box<ChaCha8Rng> {
     let mut stream = ChaCha8Rng::from_seed(key);
     stream.set_stream((label.topic as u64) << 32 | u64::from(label.a) << 16 | u64::from(label.b));
     Box::new(stream)
 }
 
 #[inline]
-fn slot<T: Default>(rows: &mut Vec<T>, index: usize) -> &mut T {
+fn get_or_grow<T: Default>(rows: &mut Vec<T>, index: usize) -> &mut T {
     if rows.len() <= index {
         rows.resize_with(index + 1, T::default);
     }
     &mut rows[index]
 }
 
-impl Choices for Seeded {
+impl DecisionSource for SeededSource {
     #[inline]
-    fn draw(&mut self, label: Label, range: u64) -> u64 {
+    fn draw(&mut self, label: StreamKey, range: u64) -> u64 {
         debug_assert!(range > 0, "{label:?} draws from an empty range");
-        let word = self.word(label);
+        let word = self.next_word(label);
         u64::try_from((u128::from(word) * u128::from(range)) >> 64)
             .expect("the result is below `range`")
     }
 
     #[inline]
-    fn fork(&self) -> Box<dyn Choices> {
+    fn fork(&self) -> Box<dyn DecisionSource> {
         Box::new(self.clone())
     }
 
     #[inline]
-    fn branch(&self, salt: u64) -> Box<dyn Choices> {
+    fn branch(&self, salt: u64) -> Box<dyn DecisionSource> {
         Box::new(self.salted(salt))
     }
 }
@@ -515,10 +515,10 @@ mod tests {
 
     #[test]
     fn draws_with_one_label_do_not_affect_another_label() {
-        let (mut one, mut two) = (Seeded::new(7), Seeded::new(7));
+        let (mut one, mut two) = (SeededSource::new(7), SeededSource::new(7));
         let [here, there] = [
-            Label::link(Topic::Loss, 1, 2),
-            Label::link(Topic::Loss, 2, 1),
+            StreamKey::link(Topic::Loss, 1, 2),
+            StreamKey::link(Topic::Loss, 2, 1),
         ];
         let alone: Vec<u64> = (0..100).map(|_| one.draw(here, 1000)).collect();
         let mixed: Vec<u64> = (0..100)
@@ -532,8 +532,8 @@ mod tests {
 
     #[test]
     fn a_fork_makes_the_same_decisions_and_a_branch_does_not() {
-        let label = Label::of(Topic::Think, 3);
-        let mut seeded = Seeded::new(1);
+        let label = StreamKey::of(Topic::Think, 3);
+        let mut seeded = SeededSource::new(1);
         seeded.draw(label, 10);
         let (mut fork, mut branch) = (seeded.fork(), seeded.branch(9));
         let next = [seeded.draw(label, u64::MAX), seeded.draw(label, u64::MAX)];
@@ -559,12 +559,12 @@ mod tests {
 
     #[test]
     fn exponential_draws_have_the_requested_mean_and_respect_the_cap() {
-        let choices: &mut dyn Choices = &mut Seeded::new(3);
+        let choices: &mut dyn DecisionSource = &mut SeededSource::new(3);
         let (mean, max) = (Span::from_millis(1), Span::from_millis(50));
         let spans: Vec<u64> = (0..100_000)
             .map(|_| {
                 choices
-                    .exponential(Label::of(Topic::Latency, 0), mean, max)
+                    .exponential(StreamKey::of(Topic::Latency, 0), mean, max)
                     .0
             })
             .collect();

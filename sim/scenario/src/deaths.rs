@@ -2,35 +2,35 @@
 
 use std::ops::Range;
 
-use crate::fault::Boundary;
+use crate::fault::CrashTiming;
 use crate::fault_form::WhenForm;
-use crate::steps::Cast;
+use crate::steps::StepConverter;
 use crate::value::Choice;
 
-const WHEN: &str = "write when = { sends = \"accepted\" }, when = { between = [\"write\", \"sync\"], \
+const TRIGGER_HELP: &str = "write when = { sends = \"accepted\" }, when = { between = [\"write\", \"sync\"], \
                     file = \"log\" }, when = { disk = \"rename\" }, or when = { moment = \"first-ack\" }";
 
-impl Cast<'_> {
+impl StepConverter<'_> {
     /// Checks that a crash has at most one of `boundary` and `when`, and that its trigger is valid.
-    pub(super) fn death(
+    pub(super) fn check_crash_point(
         &mut self,
-        at: &Choice<Boundary>,
+        at: &Choice<CrashTiming>,
         when: Option<&WhenForm>,
         place: &Range<usize>,
     ) {
         if when.is_some() && *at != Choice::default() {
-            self.wrong(
+            self.report(
                 self.source.find(place.clone(), "when"),
                 "a crash cannot have both `when` and `boundary`",
                 "conflicting keys",
                 "both keys set the point of the crash: remove one",
             );
         }
-        self.moment(when, place);
+        self.check_trigger(when, place);
     }
 
     /// Checks that a trigger has exactly one condition.
-    pub(super) fn moment(&mut self, when: Option<&WhenForm>, place: &Range<usize>) {
+    pub(super) fn check_trigger(&mut self, when: Option<&WhenForm>, place: &Range<usize>) {
         let Some(when) = when else { return };
         let place = self.source.find(place.clone(), "when");
         let conditions = [
@@ -40,11 +40,11 @@ impl Cast<'_> {
             when.moment.is_some(),
         ];
         if conditions.into_iter().filter(|is_set| *is_set).count() != 1 {
-            self.wrong(
+            self.report(
                 place.clone(),
                 "`when` needs exactly one of `sends`, `between`, `disk` and `moment`",
                 "no trigger, or several",
-                WHEN,
+                TRIGGER_HELP,
             );
         }
     }

@@ -5,9 +5,9 @@ use synod_adapter::ids::{Client, Node};
 use synod_adapter::time::Span;
 
 /// The target replicas of a step or fault in a plan. The simulator resolves roles such as
-/// [`Who::Leader`] when the step runs; all other selections are names once the plan is drawn.
+/// [`ReplicaTarget::Leader`] when the step runs; all other selections are names once the plan is drawn.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Who {
+pub enum ReplicaTarget {
     /// Every replica.
     All,
     /// The named replicas.
@@ -28,16 +28,16 @@ pub enum Who {
     LastHolder,
 }
 
-impl Who {
+impl ReplicaTarget {
     /// Returns whether resolving this target requires tracking accept acknowledgements.
     #[must_use]
-    pub const fn is_by_votes(&self) -> bool {
+    pub const fn needs_accept_tracking(&self) -> bool {
         matches!(self, Self::Acknowledgers(_) | Self::Laggards(_))
     }
 
     /// Returns whether resolving this target requires reading the replicas' durable storage.
     #[must_use]
-    pub const fn is_by_media(&self) -> bool {
+    pub const fn needs_storage_inspection(&self) -> bool {
         matches!(self, Self::LastHolder)
     }
 }
@@ -46,7 +46,7 @@ impl Who {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Side {
     /// The replicas, by role or by name.
-    pub replicas: Vec<Who>,
+    pub replicas: Vec<ReplicaTarget>,
     /// The clients.
     pub clients: Vec<Client>,
 }
@@ -59,7 +59,7 @@ pub enum Partition {
     /// The links that a named shape cuts.
     Cut {
         /// The shape.
-        cut: Cut,
+        cut: PartitionShape,
         /// All replicas, in the order in which they fill the positions of the shape.
         order: Vec<Node>,
         /// The clients on the leader's side.
@@ -69,7 +69,7 @@ pub enum Partition {
 
 /// The shape of a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Cut {
+pub enum PartitionShape {
     /// A random minority (with a random share of the clients) against the rest.
     Halves,
     /// Messages from the first half to the second half are lost; the other direction works.
@@ -93,11 +93,11 @@ pub enum Cut {
     Constrained,
 }
 
-impl Cut {
-    /// Returns whether the shape separates the leader from the majority. [`Who::Others`] then
+impl PartitionShape {
+    /// Returns whether the shape separates the leader from the majority. [`ReplicaTarget::Others`] then
     /// excludes that leader in later steps.
     #[must_use]
-    pub const fn parts_leader(self) -> bool {
+    pub const fn isolates_leader(self) -> bool {
         matches!(
             self,
             Self::IsolateLeader | Self::LeaderInMinority | Self::Constrained
@@ -106,7 +106,7 @@ impl Cut {
 
     /// The size of the smallest cluster in which this cuts a link between replicas.
     #[must_use]
-    pub const fn least(self) -> u8 {
+    pub const fn min_replicas(self) -> u8 {
         match self {
             Self::Halves
             | Self::OneWay
@@ -120,20 +120,20 @@ impl Cut {
 
     /// Returns whether the shape puts clients on the leader's side.
     #[must_use]
-    pub const fn parts_clients(self) -> bool {
+    pub const fn assigns_clients(self) -> bool {
         matches!(self, Self::IsolateLeader | Self::LeaderInMinority)
     }
 
     /// Returns whether the plan draws clients for the smaller side or the leader's side.
     #[must_use]
     pub const fn draws_clients(self) -> bool {
-        self.parts_clients() || matches!(self, Self::Halves)
+        self.assigns_clients() || matches!(self, Self::Halves)
     }
 
     /// Returns whether the shape is only a split into sides, which a plan stores as
     /// [`Partition::Groups`].
     #[must_use]
-    pub const fn is_of_sides(self) -> bool {
+    pub const fn is_plain_split(self) -> bool {
         matches!(self, Self::Halves | Self::IsolateOne)
     }
 }
@@ -149,7 +149,7 @@ pub enum LinkFault {
 
 /// Selects the sectors that a disk fault corrupts.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Spots {
+pub struct SectorSelection {
     /// The number of sectors.
     pub sectors: u8,
     /// The prefix of the affected file names; empty for all files.
@@ -159,7 +159,7 @@ pub struct Spots {
     pub tail: bool,
 }
 
-impl Spots {
+impl SectorSelection {
     /// Selects `sectors` random sectors of any file.
     #[must_use]
     pub const fn anywhere(sectors: u8) -> Self {
@@ -172,7 +172,7 @@ impl Spots {
 
     /// Restricts the selection to files whose name starts with `files`.
     #[must_use]
-    pub fn of(self, files: &str) -> Self {
+    pub fn in_files(self, files: &str) -> Self {
         Self {
             files: files.to_owned(),
             ..self
@@ -182,11 +182,11 @@ impl Spots {
 
 /// Selects the messages between replicas that a fault affects.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Aim {
+pub struct MessageFilter {
     /// The senders.
-    pub from: Who,
+    pub from: ReplicaTarget,
     /// The receivers.
-    pub to: Who,
+    pub to: ReplicaTarget,
     /// The message kinds, as the system under test names them; empty for all kinds.
     pub kinds: Vec<String>,
     /// The position of the only affected message among the matches sent since the fault began,
@@ -211,13 +211,13 @@ pub enum MessageFault {
     /// Messages are delayed by this much more.
     Delay(Span),
     /// Messages are withheld until an event occurs.
-    HoldBack(Until),
+    HoldBack(ReleaseEvent),
 }
 
 /// The event that releases withheld messages. The end of the fault always releases them. Every
-/// variant except `End` and `Healed` corresponds to the milestone of the same name.
+/// variant except `RunLimits` and `Healed` corresponds to the milestone of the same name.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Until {
+pub enum ReleaseEvent {
     /// The fault ends, because its hold expires or a heal ends it.
     #[default]
     End,
@@ -235,7 +235,7 @@ pub enum Until {
 
 /// The part of the unsynced data that survives a power loss.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Keep {
+pub enum UnsyncedSurvival {
     /// A random subset of the unsynced sectors and directory entries.
     #[default]
     Any,
@@ -247,7 +247,7 @@ pub enum Keep {
 
 /// The permanent fault of the replicas outside the core after the fault phase.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Outside {
+pub enum NonCoreFault {
     /// The replicas stay down.
     #[default]
     Gone,
@@ -259,10 +259,10 @@ pub enum Outside {
     Chained,
 }
 
-impl Outside {
+impl NonCoreFault {
     /// Returns the value of `heal.others` that selects this variant.
     #[must_use]
-    pub const fn ailment(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Self::Gone => "gone",
             Self::Deaf => "deaf",
@@ -274,7 +274,7 @@ impl Outside {
 
 /// The limit on corruption and loss of durable data.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum DamageBudget {
+pub enum FaultBudget {
     /// Only a minority of replicas, all outside the core, is affected. The cluster must recover.
     #[default]
     Survivable,
@@ -285,7 +285,7 @@ pub enum DamageBudget {
 
 /// The point in a replica's execution at which it crashes.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub enum Boundary {
+pub enum CrashTiming {
     /// Immediately, between two inputs.
     #[default]
     Now,
@@ -298,18 +298,18 @@ pub enum Boundary {
         deaths: u8,
     },
     /// Just before the trigger's output. Earlier outputs for the same input take effect.
-    Before(Moment),
+    Before(Trigger),
 }
 
 /// A trigger: an output that a replica is about to emit.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Moment {
+pub enum Trigger {
     /// A message of one of these kinds to another replica; empty for any kind.
     Send(Vec<String>),
     /// An fsync of a file that has unsynced data and whose name has this prefix.
     Sync(String),
     /// This disk operation on a file whose name has this prefix.
-    Disk(DiskWork, String),
+    Disk(DiskTriggerOp, String),
     /// The accept acknowledgement that completes a quorum for a slot and ballot.
     CompletesQuorum,
     /// The first successful reply to a client from a leader that replaced another leader.
@@ -318,7 +318,7 @@ pub enum Moment {
 
 /// A disk operation other than a read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum DiskWork {
+pub enum DiskTriggerOp {
     /// Creates a file.
     Create,
     /// Writes to a file.
@@ -335,7 +335,7 @@ pub enum DiskWork {
     SyncDir,
 }
 
-impl Boundary {
+impl CrashTiming {
     /// A crash during the next recovery only.
     pub const IN_RECOVERY: Self = Self::InRecovery { deaths: 1 };
 }
@@ -348,47 +348,47 @@ pub enum Fault {
     /// Affects the links between replicas from `from` to `to`.
     Links {
         /// The senders.
-        from: Who,
+        from: ReplicaTarget,
         /// The receivers.
-        to: Who,
+        to: ReplicaTarget,
         /// The effect on each link.
         fault: LinkFault,
     },
     /// Affects selected messages between replicas.
     Messages {
         /// The selection of messages.
-        aim: Aim,
+        aim: MessageFilter,
         /// The effect on each selected message.
         fault: MessageFault,
     },
     /// Kills processes. They restart when the hold expires.
     Kill {
         /// The target replicas.
-        who: Who,
+        who: ReplicaTarget,
         /// The point of the crash.
-        boundary: Boundary,
+        boundary: CrashTiming,
     },
     /// Cuts the power. The replicas restart when the hold expires.
     PowerLoss {
         /// The target replicas.
-        who: Who,
+        who: ReplicaTarget,
         /// The part of the unsynced data that survives.
-        keep: Keep,
+        keep: UnsyncedSurvival,
         /// The point of the crash.
-        boundary: Boundary,
+        boundary: CrashTiming,
     },
     /// Tells replicas to start an election, as an operator would.
-    Campaign(Who),
+    Campaign(ReplicaTarget),
     /// Tells replicas to take a snapshot, as an operator would.
-    Snapshot(Who),
+    Snapshot(ReplicaTarget),
     /// Pauses processes. Their clocks keep running.
-    Pause(Who),
+    Pause(ReplicaTarget),
     /// Pauses processes and stops their clocks, as suspending a virtual machine does.
-    Suspend(Who),
+    Suspend(ReplicaTarget),
     /// Makes each input take time to handle: outputs are delayed and further inputs queue.
     SlowCpu {
         /// The target replicas.
-        who: Who,
+        who: ReplicaTarget,
         /// The time per input.
         by: Span,
     },
@@ -396,77 +396,77 @@ pub enum Fault {
     /// reads may still return it.
     SyncFailure {
         /// The target replicas.
-        who: Who,
+        who: ReplicaTarget,
         /// The probability that an fsync fails, in parts per million.
         ppm: u32,
     },
     /// Makes writes and directory operations fail. A failed operation may still have taken effect.
     WriteFailure {
         /// The target replicas.
-        who: Who,
+        who: ReplicaTarget,
         /// The probability that an operation fails, in parts per million.
         ppm: u32,
     },
     /// Makes reads fail with an I/O error.
     ReadFailure {
         /// The target replicas.
-        who: Who,
+        who: ReplicaTarget,
         /// The probability that a read fails, in parts per million.
         ppm: u32,
     },
     /// Makes writes that need new space fail.
-    DiskFull(Who),
+    DiskFull(ReplicaTarget),
     /// Adds latency to every disk operation.
     SlowDisk {
         /// The target replicas.
-        who: Who,
+        who: ReplicaTarget,
         /// The extra time of each operation.
         by: Span,
     },
     /// Blocks all disk operations until the fault ends.
-    DiskStall(Who),
+    DiskStall(ReplicaTarget),
     /// Corrupts durable sectors.
     BitRot {
         /// The target replicas.
-        who: Who,
+        who: ReplicaTarget,
         /// The sectors to corrupt.
-        spots: Spots,
+        spots: SectorSelection,
     },
     /// Makes durable sectors unreadable until they are fully overwritten (latent sector errors).
     SectorError {
         /// The target replicas.
-        who: Who,
+        who: ReplicaTarget,
         /// The sectors to make unreadable.
-        spots: Spots,
+        spots: SectorSelection,
     },
     /// Sends one of the next writes to the wrong offset; the intended offset keeps its old data.
     /// The corruption becomes visible after the file's next fsync.
-    MisdirectedWrite(Who),
+    MisdirectedWrite(ReplicaTarget),
     /// Kills the process and replaces its disk with an empty one. The process restarts when the
     /// hold expires.
-    DiskLoss(Who),
+    DiskLoss(ReplicaTarget),
     /// Steps the wall clock forwards or backwards.
     ClockJump {
         /// The target replicas.
-        who: Who,
+        who: ReplicaTarget,
         /// The signed size of the jump, in nanoseconds.
         by: i64,
     },
     /// Changes the rate of the clocks.
     ClockDrift {
         /// The target replicas.
-        who: Who,
+        who: ReplicaTarget,
         /// The new rate error, in parts per million of true time.
         ppm: i32,
     },
     /// A partition or link fault that starts when any replica fires the trigger. It ends when its
     /// hold expires, even if the trigger never fired.
-    Before(Moment, Box<Self>),
+    Before(Trigger, Box<Self>),
     /// Lets writes that are in flight at a kill land later, possibly after the restarted process
     /// has read the file. Without this fault they land at the kill or never.
     LateWrites {
         /// The target replicas.
-        who: Who,
+        who: ReplicaTarget,
         /// The longest time from the kill until a write lands.
         by: Span,
     },
@@ -475,33 +475,33 @@ pub enum Fault {
 impl Fault {
     /// Returns the trigger that the fault waits for, if any.
     #[must_use]
-    pub const fn moment(&self) -> Option<&Moment> {
+    pub const fn trigger(&self) -> Option<&Trigger> {
         match self {
             Self::Before(moment, _)
             | Self::Kill {
-                boundary: Boundary::Before(moment),
+                boundary: CrashTiming::Before(moment),
                 ..
             }
             | Self::PowerLoss {
-                boundary: Boundary::Before(moment),
+                boundary: CrashTiming::Before(moment),
                 ..
             } => Some(moment),
             _ => None,
         }
     }
 
-    /// Returns the fault inside [`Fault::Before`], or else `self`.
+    /// Returns the fault inside [`Fault::DedupStatus`], or else `self`.
     #[must_use]
-    pub const fn itself(&self) -> &Self {
+    pub const fn without_trigger(&self) -> &Self {
         match self {
             Self::Before(_, fault) => fault,
             other => other,
         }
     }
 
-    /// Returns the fault inside [`Fault::Before`], or else `self`, mutably.
+    /// Returns the fault inside [`Fault::DedupStatus`], or else `self`, mutably.
     #[must_use]
-    pub const fn itself_mut(&mut self) -> &mut Self {
+    pub const fn without_trigger_mut(&mut self) -> &mut Self {
         match self {
             Self::Before(_, fault) => fault,
             other => other,
@@ -511,10 +511,10 @@ impl Fault {
     /// Returns the message kinds that the fault or its trigger names. The slice is empty if the
     /// fault matches every kind or does not involve messages.
     #[must_use]
-    pub fn kinds(&self) -> &[String] {
-        match (self, self.moment()) {
+    pub fn message_kinds(&self) -> &[String] {
+        match (self, self.trigger()) {
             (Self::Messages { aim, .. }, _) => &aim.kinds,
-            (_, Some(Moment::Send(kinds))) => kinds,
+            (_, Some(Trigger::Send(kinds))) => kinds,
             _ => &[],
         }
     }
@@ -522,17 +522,17 @@ impl Fault {
     /// Returns the file name prefix that the fault or its trigger names. The prefix is empty if the
     /// fault matches every file or does not involve files.
     #[must_use]
-    pub fn files(&self) -> &str {
-        match (self, self.moment()) {
+    pub fn file_prefix(&self) -> &str {
+        match (self, self.trigger()) {
             (Self::BitRot { spots, .. } | Self::SectorError { spots, .. }, _) => &spots.files,
-            (_, Some(Moment::Sync(files) | Moment::Disk(_, files))) => files,
+            (_, Some(Trigger::Sync(files) | Trigger::Disk(_, files))) => files,
             _ => "",
         }
     }
 
     /// Returns the target of a process, disk or clock fault, and `None` for a network fault.
     #[must_use]
-    pub const fn whose(&self) -> Option<&Who> {
+    pub const fn target(&self) -> Option<&ReplicaTarget> {
         match self {
             Self::Partition(_) | Self::Links { .. } | Self::Messages { .. } | Self::Before(..) => {
                 None
@@ -562,7 +562,7 @@ impl Fault {
 
     /// Returns whether any of the fault's targets satisfies `predicate`.
     #[must_use]
-    pub fn means(&self, predicate: fn(&Who) -> bool) -> bool {
+    pub fn any_target(&self, predicate: fn(&ReplicaTarget) -> bool) -> bool {
         match self {
             Self::Partition(Partition::Groups(sides)) => {
                 sides.iter().any(|side| side.replicas.iter().any(predicate))
@@ -570,7 +570,7 @@ impl Fault {
             Self::Links { from, to, .. } => predicate(from) || predicate(to),
             Self::Messages { aim, .. } => predicate(&aim.from) || predicate(&aim.to),
             Self::Before(_, fault) => fault.means(predicate),
-            _ => self.whose().is_some_and(predicate),
+            _ => self.target().is_some_and(predicate),
         }
     }
 

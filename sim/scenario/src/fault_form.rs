@@ -9,28 +9,28 @@ use serde::Deserialize;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
-use crate::fault::{Boundary, Cut, DiskWork, Keep, Moment};
-use crate::kinds::Kinds;
-use crate::select::{Clients, Member, Replicas, Select};
+use crate::fault::{CrashTiming, DiskTriggerOp, PartitionShape, Trigger, UnsyncedSurvival};
+use crate::kinds::MessageKinds;
+use crate::select::{Clients, ReplicaSelection, Replicas, SideMember};
 use crate::units::{Count, Drift, Offset, Rate, Time};
-use crate::value::{Choice, Ranged, Word};
+use crate::value::{Choice, Keyword, Ranged};
 
 /// A fault's table, which may be written as just the value of its `replicas` key.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Short<T>(pub T);
+pub struct ShortForm<T>(pub T);
 
 /// A table whose only required key is `replicas`.
-pub trait OfSelect: Sized {
+pub trait FromReplicas: Sized {
     /// Returns the table with `replicas` set and every other key at its default.
-    fn of(replicas: Select) -> Self;
+    fn of(replicas: ReplicaSelection) -> Self;
 }
 
-impl<'de, T: OfSelect + Deserialize<'de>> Deserialize<'de> for Short<T> {
+impl<'de, T: FromReplicas + Deserialize<'de>> Deserialize<'de> for ShortForm<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Reader<T>(PhantomData<T>);
 
-        impl<'de, T: OfSelect + Deserialize<'de>> Visitor<'de> for Reader<T> {
-            type Value = Short<T>;
+        impl<'de, T: FromReplicas + Deserialize<'de>> Visitor<'de> for Reader<T> {
+            type Value = ShortForm<T>;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str(
@@ -40,8 +40,8 @@ impl<'de, T: OfSelect + Deserialize<'de>> Deserialize<'de> for Short<T> {
             }
 
             fn visit_str<E: Error>(self, text: &str) -> Result<Self::Value, E> {
-                Select::parse(text)
-                    .map(|select| Short(T::of(select)))
+                ReplicaSelection::parse(text)
+                    .map(|select| ShortForm(T::of(select)))
                     .map_err(E::custom)
             }
 
@@ -54,13 +54,13 @@ impl<'de, T: OfSelect + Deserialize<'de>> Deserialize<'de> for Short<T> {
                 while let Some(name) = seq.next_element()? {
                     names.push(name);
                 }
-                Select::names(&names)
-                    .map(|select| Short(T::of(select)))
+                ReplicaSelection::names(&names)
+                    .map(|select| ShortForm(T::of(select)))
                     .map_err(A::Error::custom)
             }
 
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Self::Value, A::Error> {
-                T::deserialize(MapAccessDeserializer::new(map)).map(Short)
+                T::deserialize(MapAccessDeserializer::new(map)).map(ShortForm)
             }
         }
 
@@ -70,16 +70,16 @@ impl<'de, T: OfSelect + Deserialize<'de>> Deserialize<'de> for Short<T> {
 
 /// The value of `partition.clients`: the clients on the leader's side, or on the smaller side.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Parted {
+pub enum ClientAssignment {
     /// A random share of the workload's clients.
-    Share(Share),
+    Share(ClientShare),
     /// The named clients.
     Named(Clients),
 }
 
 /// A share of the workload's clients.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Share {
+pub enum ClientShare {
     /// Every client.
     All,
     /// Half of the clients, rounded up.
@@ -88,7 +88,7 @@ pub enum Share {
     None,
 }
 
-impl Word for Share {
+impl Keyword for ClientShare {
     const WHAT: &'static str = "a share of the clients";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("all", Self::All),
@@ -97,12 +97,12 @@ impl Word for Share {
     ];
 }
 
-impl<'de> Deserialize<'de> for Parted {
+impl<'de> Deserialize<'de> for ClientAssignment {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Reader;
 
         impl<'de> Visitor<'de> for Reader {
-            type Value = Parted;
+            type Value = ClientAssignment;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str(
@@ -110,12 +110,14 @@ impl<'de> Deserialize<'de> for Parted {
                 )
             }
 
-            fn visit_str<E: Error>(self, text: &str) -> Result<Parted, E> {
-                Share::named(text).map(Parted::Share).map_err(E::custom)
+            fn visit_str<E: Error>(self, text: &str) -> Result<ClientAssignment, E> {
+                ClientShare::named(text)
+                    .map(ClientAssignment::Share)
+                    .map_err(E::custom)
             }
 
-            fn visit_seq<A: SeqAccess<'de>>(self, seq: A) -> Result<Parted, A::Error> {
-                Clients::deserialize(SeqAccessDeserializer::new(seq)).map(Parted::Named)
+            fn visit_seq<A: SeqAccess<'de>>(self, seq: A) -> Result<ClientAssignment, A::Error> {
+                Clients::deserialize(SeqAccessDeserializer::new(seq)).map(ClientAssignment::Named)
             }
         }
 
@@ -136,15 +138,15 @@ pub(crate) use form;
 
 macro_rules! of_select {
     ($($name:ident { $($field:ident: $default:expr),* })*) => {
-        $(impl OfSelect for $name {
-            fn of(replicas: Select) -> Self {
+        $(impl FromReplicas for $name {
+            fn of(replicas: ReplicaSelection) -> Self {
                 Self { replicas, $($field: $default,)* }
             }
         })*
     };
 }
 
-impl Word for Cut {
+impl Keyword for PartitionShape {
     const WHAT: &'static str = "a partition shape";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("halves", Self::Halves),
@@ -160,8 +162,8 @@ impl Word for Cut {
     ];
 }
 
-pub(super) fn all() -> Select {
-    Select::All
+pub(super) fn all() -> ReplicaSelection {
+    ReplicaSelection::All
 }
 
 fn disabled() -> Choice<bool> {
@@ -172,7 +174,7 @@ fn one() -> Ranged<Count> {
     Ranged::fixed(1)
 }
 
-pub(super) fn some_delay() -> Ranged<Time> {
+pub(super) fn default_delay() -> Ranged<Time> {
     Ranged::between(1_000_000, 20_000_000)
 }
 
@@ -180,13 +182,13 @@ form!(
     /// The table of `partition`, with either `shape` or `groups`.
     PartitionForm {
         /// A named shape.
-        shape: Option<Choice<Cut>>,
+        shape: Option<Choice<PartitionShape>>,
         /// The sides, which cannot reach each other.
-        groups: Option<Vec<Vec<Member>>>,
+        groups: Option<Vec<Vec<SideMember>>>,
         /// The replicas, in the order in which they fill the positions of the shape.
         order: Option<Replicas>,
         /// The clients on the leader's side, or on the smaller side of `halves`.
-        clients: Option<Parted>,
+        clients: Option<ClientAssignment>,
         /// The trigger that starts the partition.
         when: Option<WhenForm>,
     }
@@ -195,25 +197,25 @@ form!(
     /// The table of `when`: a trigger that fires just before a replica performs an action.
     WhenForm {
         /// Fires before a message of one of these kinds is sent.
-        sends: Option<Kinds>,
+        sends: Option<MessageKinds>,
         /// Fires before the fsync of unsynced data. The only valid value is `["write", "sync"]`.
         between: Option<Vec<String>>,
         /// Fires before this disk operation.
-        disk: Option<Choice<DiskWork>>,
+        disk: Option<Choice<DiskTriggerOp>>,
         /// Restricts `between` and `disk` to files whose name has this prefix.
         file: Option<String>,
         /// Fires before this protocol event.
-        moment: Option<Choice<Moment>>,
+        moment: Option<Choice<Trigger>>,
     }
 );
 form!(
     /// The table of `kill`.
     KillForm {
         /// The replicas to kill.
-        replicas: Select,
+        replicas: ReplicaSelection,
         /// The point in a replica's execution at which it crashes.
         #[serde(default)]
-        boundary: Choice<Boundary>,
+        boundary: Choice<CrashTiming>,
         /// The number of consecutive recoveries that crash.
         #[serde(default = "one")]
         deaths: Ranged<Count>,
@@ -225,13 +227,13 @@ form!(
     /// The table of `power-loss`.
     PowerLossForm {
         /// The replicas that lose power.
-        replicas: Select,
+        replicas: ReplicaSelection,
         /// The part of the unsynced data that survives.
         #[serde(default)]
-        keep: Choice<Keep>,
+        keep: Choice<UnsyncedSurvival>,
         /// The point in a replica's execution at which it crashes.
         #[serde(default)]
-        boundary: Choice<Boundary>,
+        boundary: Choice<CrashTiming>,
         /// The number of consecutive recoveries that crash.
         #[serde(default = "one")]
         deaths: Ranged<Count>,
@@ -243,14 +245,14 @@ form!(
     /// The table of an action whose only key is `replicas`.
     TargetForm {
         /// The affected replicas.
-        replicas: Select,
+        replicas: ReplicaSelection,
     }
 );
 form!(
     /// The table of `pause`.
     PauseForm {
         /// The replicas to pause.
-        replicas: Select,
+        replicas: ReplicaSelection,
         /// Whether their clocks stop as well.
         #[serde(default)]
         suspended: Choice<bool>,
@@ -260,9 +262,9 @@ form!(
     /// The table of `sync-failure`, `write-failure` and `read-failure`.
     FailureForm {
         /// The replicas whose disk operations fail.
-        replicas: Select,
+        replicas: ReplicaSelection,
         /// The probability that an operation fails.
-        #[serde(default = "certain")]
+        #[serde(default = "always")]
         rate: Ranged<Rate>,
     }
 );
@@ -270,9 +272,9 @@ form!(
     /// The table of `slow-disk`, `slow-cpu` and `late-writes`.
     SlowForm {
         /// The affected replicas.
-        replicas: Select,
+        replicas: ReplicaSelection,
         /// The extra time per disk operation or per input, or the longest delay of a late write.
-        #[serde(default = "some_delay")]
+        #[serde(default = "default_delay")]
         by: Ranged<Time>,
     }
 );
@@ -280,7 +282,7 @@ form!(
     /// The table of `bit-rot` and `sector-error`.
     BitRotForm {
         /// The replicas whose disks are corrupted.
-        replicas: Select,
+        replicas: ReplicaSelection,
         /// The number of sectors per replica.
         #[serde(default = "one")]
         sectors: Ranged<Count>,
@@ -296,7 +298,7 @@ form!(
     /// The table of `clock-jump`.
     ClockJumpForm {
         /// The replicas whose wall clocks jump.
-        replicas: Select,
+        replicas: ReplicaSelection,
         /// The signed size of the jump.
         by: Ranged<Offset>,
     }
@@ -305,7 +307,7 @@ form!(
     /// The table of `clock-drift`.
     ClockDriftForm {
         /// The replicas whose clocks drift.
-        replicas: Select,
+        replicas: ReplicaSelection,
         /// The new rate error.
         rate: Ranged<Drift>,
     }
@@ -315,10 +317,10 @@ form!(
     ClogForm {
         /// The senders.
         #[serde(default = "all")]
-        from: Select,
+        from: ReplicaSelection,
         /// The receivers.
         #[serde(default = "all")]
-        to: Select,
+        to: ReplicaSelection,
         /// The trigger that starts the fault.
         when: Option<WhenForm>,
     }
@@ -328,17 +330,17 @@ form!(
     SlowLinkForm {
         /// The senders.
         #[serde(default = "all")]
-        from: Select,
+        from: ReplicaSelection,
         /// The receivers.
         #[serde(default = "all")]
-        to: Select,
+        to: ReplicaSelection,
         /// The extra delay of every message.
         by: Ranged<Time>,
         /// The trigger that starts the fault.
         when: Option<WhenForm>,
     }
 );
-pub(super) fn certain() -> Ranged<Rate> {
+pub(super) fn always() -> Ranged<Rate> {
     Ranged::fixed(1_000_000)
 }
 
@@ -349,30 +351,30 @@ of_select! {
     }
     TargetForm {}
     PauseForm { suspended: Choice::default() }
-    FailureForm { rate: certain() }
-    SlowForm { by: some_delay() }
+    FailureForm { rate: always() }
+    SlowForm { by: default_delay() }
     BitRotForm { sectors: one(), files: String::new(), tail: disabled() }
 }
 
 /// The value of `partition`: a table, or just the name of a shape.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct PartitionVerb(pub PartitionForm);
+pub struct PartitionValue(pub PartitionForm);
 
-impl<'de> Deserialize<'de> for PartitionVerb {
+impl<'de> Deserialize<'de> for PartitionValue {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Reader;
 
         impl<'de> Visitor<'de> for Reader {
-            type Value = PartitionVerb;
+            type Value = PartitionValue;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("a partition shape, or a table with `shape` or `groups`")
             }
 
-            fn visit_str<E: Error>(self, text: &str) -> Result<PartitionVerb, E> {
-                Cut::named(text)
+            fn visit_str<E: Error>(self, text: &str) -> Result<PartitionValue, E> {
+                PartitionShape::named(text)
                     .map(|cut| {
-                        PartitionVerb(PartitionForm {
+                        PartitionValue(PartitionForm {
                             shape: Some(Choice(vec![cut])),
                             groups: None,
                             order: None,
@@ -383,8 +385,8 @@ impl<'de> Deserialize<'de> for PartitionVerb {
                     .map_err(E::custom)
             }
 
-            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<PartitionVerb, A::Error> {
-                PartitionForm::deserialize(MapAccessDeserializer::new(map)).map(PartitionVerb)
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<PartitionValue, A::Error> {
+                PartitionForm::deserialize(MapAccessDeserializer::new(map)).map(PartitionValue)
             }
         }
 

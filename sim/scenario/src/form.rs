@@ -8,14 +8,14 @@ use toml::Spanned;
 
 use crate::choices::Branch;
 use crate::choices::Strategy;
-use crate::choices::strike::Strike;
-use crate::fault::{DamageBudget, Outside};
+use crate::choices::strike::CrashPoint;
+use crate::fault::{FaultBudget, NonCoreFault};
 use crate::fault_form::form;
 use crate::overrides::OverrideForm;
 use crate::own::SubjectForm;
 use crate::select::Clients;
 use crate::units::{Count, Drift, Offset, Pace, Rate, Size, Time};
-use crate::value::{Bounds, Choice, PerReplica, Ranged, Shape};
+use crate::value::{Choice, DistributionForm, PerReplica, Ranged, TimeBounds};
 use crate::verbs::{NemesisFaultForm, StepForm};
 
 /// An optional value with its span in the source.
@@ -96,7 +96,7 @@ section!(
         /// The number of replicas.
         replicas: Ranged<Count>,
         /// The minimum and maximum election timeout.
-        election_timeout: Bounds,
+        election_timeout: TimeBounds,
         /// The heartbeat interval.
         heartbeat: Ranged<Time>,
         /// The retransmission timeout.
@@ -136,7 +136,7 @@ section!(
     /// The `[network]` section: latency and background network faults.
     NetworkForm {
         /// The one-way delay of a message.
-        latency: Shape,
+        latency: DistributionForm,
         /// The capacity of each link, in bytes per second.
         bandwidth: Ranged<Size>,
         /// The probability that a message is lost.
@@ -155,9 +155,9 @@ section!(
     /// The `[disk]` section.
     DiskForm {
         /// The latency of a read, a write or a directory operation.
-        access: Shape,
+        access: DistributionForm,
         /// The latency of an fsync.
-        sync: Shape,
+        sync: DistributionForm,
         /// The capacity of each disk.
         capacity: Ranged<Size>,
         /// Whether extending a file allocates its space at once.
@@ -195,7 +195,7 @@ section!(
         /// The number of concurrent requests per client.
         pipeline: Ranged<Count>,
         /// The pause between a reply and the next request, or between requests in an open loop.
-        think: Shape,
+        think: DistributionForm,
         /// The total request rate of an open loop.
         rate: Ranged<Pace>,
         /// Whether clients start requests without waiting for replies (an open loop).
@@ -235,7 +235,7 @@ form!(
         /// The interval between faults.
         every: Maybe<Ranged<Time>>,
         /// The limit on corruption and disk loss.
-        budget: Maybe<Choice<DamageBudget>>,
+        budget: Maybe<Choice<FaultBudget>>,
         /// The faults to draw from.
         #[serde(default)]
         fault: Vec<Spanned<NemesisFaultForm>>,
@@ -249,7 +249,7 @@ section!(
         /// The replicas that are healed.
         core: Core,
         /// The permanent fault of the replicas outside the core.
-        others: Choice<Outside>,
+        others: Choice<NonCoreFault>,
         /// The deadline for progress after the heal.
         progress_within: Ranged<Time>,
         /// The deadline for each client's first reply after the heal.
@@ -292,14 +292,14 @@ pub enum Core {
 
 impl<'de> Deserialize<'de> for Core {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        use crate::select::Select;
-        use crate::units::Wrong;
+        use crate::select::ReplicaSelection;
+        use crate::units::Diagnostic;
         use serde::de::{Error, SeqAccess, Visitor};
 
         struct Reader;
 
-        fn unknown(text: &str) -> Wrong {
-            Wrong::new(
+        fn unknown(text: &str) -> Diagnostic {
+            Diagnostic::new(
                 format!("`{text}` is not a valid `core`"),
                 "unknown value",
                 "write \"majority\", \"all\", a number of replicas, or a list of names",
@@ -332,8 +332,8 @@ impl<'de> Deserialize<'de> for Core {
                 while let Some(name) = seq.next_element()? {
                     names.push(name);
                 }
-                match Select::names(&names).map_err(A::Error::custom)? {
-                    Select::Nodes(nodes) => Ok(Core::Nodes(nodes)),
+                match ReplicaSelection::names(&names).map_err(A::Error::custom)? {
+                    ReplicaSelection::Nodes(nodes) => Ok(Core::Nodes(nodes)),
                     _ => Err(A::Error::custom(unknown("this list"))),
                 }
             }
@@ -371,7 +371,7 @@ pub struct Repro {
     /// The events at which the run's random decisions are reseeded.
     pub branches: Option<Spanned<Vec<Branch>>>,
     /// The injected crashes.
-    pub strikes: Option<Spanned<Vec<Strike>>>,
+    pub strikes: Option<Spanned<Vec<CrashPoint>>>,
 }
 
 impl Repro {
@@ -384,7 +384,7 @@ impl Repro {
 
     /// Returns the injected crashes.
     #[must_use]
-    pub fn strikes(&self) -> Vec<Strike> {
+    pub fn strikes(&self) -> Vec<CrashPoint> {
         let strikes = self.strikes.as_ref().map(Spanned::get_ref);
         strikes.cloned().unwrap_or_default()
     }

@@ -23,16 +23,16 @@ pub use self::events::STEP;
 pub use self::faults::SHAPES;
 use crate::choices::Strategy;
 use crate::units::{Count, Rate, Size, Time, Unit};
-use crate::vocabulary::{Kind, Measure, Table, keys, keywords};
+use crate::vocabulary::{Table, UnitInfo, ValueKind, keys, keywords};
 
-const fn quantity<U: Unit>() -> Kind {
-    Kind::Quantity(const { &Measure::of::<U>() })
+const fn quantity<U: Unit>() -> ValueKind {
+    ValueKind::Quantity(const { &UnitInfo::of::<U>() })
 }
 
-pub(crate) const TIME: Kind = quantity::<Time>();
-const RATE: Kind = quantity::<Rate>();
-const SIZE: Kind = quantity::<Size>();
-const COUNT: Kind = quantity::<Count>();
+pub(crate) const TIME: ValueKind = quantity::<Time>();
+const RATE: ValueKind = quantity::<Rate>();
+const SIZE: ValueKind = quantity::<Size>();
+const COUNT: ValueKind = quantity::<Count>();
 
 // The bounds of times are in nanoseconds.
 const MS: i128 = 1_000_000;
@@ -45,13 +45,13 @@ pub static FILE: Table = Table::new(
     "a top-level key or section",
     keys! {
         /// The version of the scenario format. Write `format = 1`.
-        "format": Kind::Whole, required(), bounded(1, 1, "this build reads format = 1");
+        "format": ValueKind::Whole, required(), bounded(1, 1, "this build reads format = 1");
 
         /// A one-line summary of the scenario, shown in listings and failure reports.
-        "title": Kind::Text, required();
+        "title": ValueKind::Text, required();
 
         /// The purpose of the scenario: the bug or behaviour that it is meant to expose.
-        "why": Kind::Text, required();
+        "why": ValueKind::Text, required();
 
         /// The path of a scenario to inherit from, relative to this file's folder. Sections are
         /// merged key by key; a value or a list such as `[[step]]` replaces the inherited one.
@@ -63,20 +63,20 @@ pub static FILE: Table = Table::new(
         /// [cluster]
         /// replicas = 5
         /// ```
-        "extends": Kind::Text;
+        "extends": ValueKind::Text;
 
         /// The scenario's share of the seeds in the default suite, relative to the other scenarios.
         /// With 0 the scenario runs only when it is named.
         ///
         /// Default: `1`
-        "weight": Kind::Whole, bounded(0, 1_000, "weights are relative: write 0 to 1,000");
+        "weight": ValueKind::Whole, bounded(0, 1_000, "weights are relative: write 0 to 1,000");
 
         /// Enables swarm testing. Each seed disables about half of the nemesis faults, a quarter of
         /// the operation types and half of the options in a nemesis fault's pick of message kinds.
         /// Half of the settings are drawn at an end of their range.
         ///
         /// Default: `false`
-        "swarm": Kind::Bool;
+        "swarm": ValueKind::Bool;
 
         /// The strategy for the random decisions within a run.
         ///
@@ -87,13 +87,13 @@ pub static FILE: Table = Table::new(
         ///   rare in it. This adds about seven times the cost of the run.
         ///
         /// Default: `"random"`
-        "strategy": Kind::Words(keywords!(Strategy));
+        "strategy": ValueKind::Words(keywords!(Strategy));
 
         /// Multiplies `workload.operations`, `heal.at`, `end.time` and `end.events`. The script
         /// still runs once. Not allowed in a reproducer.
         ///
         /// Default: `1`
-        "longer": Kind::Whole, bounded(1, 1_000, "a run can be made 1 to 1,000 times as long");
+        "longer": ValueKind::Whole, bounded(1, 1_000, "a run can be made 1 to 1,000 times as long");
 
         /// The system under test that the scenario is written for. As a section, `[subject]` takes
         /// `name` and the settings that only this engine has, each a word or a pick of words. An
@@ -104,7 +104,7 @@ pub static FILE: Table = Table::new(
         /// ```toml
         /// subject = "abd"
         /// ```
-        "subject": Kind::Subject;
+        "subject": ValueKind::Subject;
 
         /// Expands the file into one scenario per combination of the listed values, at most 256.
         /// Each key is the path of another key, with a list of values. A combination is named like
@@ -115,7 +115,7 @@ pub static FILE: Table = Table::new(
         /// cluster.replicas = [3, 5]
         /// engine.batch = [1, 16]
         /// ```
-        "matrix": Kind::Matrix;
+        "matrix": ValueKind::Matrix;
 
         /// The cluster size and the protocol's timeouts.
         ///
@@ -124,7 +124,7 @@ pub static FILE: Table = Table::new(
         /// replicas = { pick = [3, 5] }
         /// election-timeout = "200ms..400ms"
         /// ```
-        "cluster": Kind::Table(&settings::CLUSTER);
+        "cluster": ValueKind::Table(&settings::CLUSTER);
 
         /// Settings that are passed to the system under test. An engine ignores a setting that it
         /// does not have.
@@ -134,7 +134,7 @@ pub static FILE: Table = Table::new(
         /// window = "1..8"
         /// snapshot = { pick = [0, "2..32"] }
         /// ```
-        "engine": Kind::Table(&settings::ENGINE);
+        "engine": ValueKind::Table(&settings::ENGINE);
 
         /// The latency and the background faults of all links, including those of clients.
         ///
@@ -145,7 +145,7 @@ pub static FILE: Table = Table::new(
         /// latency = { shape = "exponential", mean = "3ms", max = "100ms" }
         /// loss = "0%..5%"
         /// ```
-        "network": Kind::Table(&settings::NETWORK);
+        "network": ValueKind::Table(&settings::NETWORK);
 
         /// The latency and capacity of each replica's disk.
         ///
@@ -153,7 +153,7 @@ pub static FILE: Table = Table::new(
         /// [disk]
         /// sync = { shape = "uniform", min = "1ms", max = "10ms" }
         /// ```
-        "disk": Kind::Table(&settings::DISK);
+        "disk": ValueKind::Table(&settings::DISK);
 
         /// The errors of each replica's clocks.
         ///
@@ -165,7 +165,7 @@ pub static FILE: Table = Table::new(
         /// drift = "-200ppm..200ppm"
         /// offset = ["0s", "50ms", "-50ms"]
         /// ```
-        "clock": Kind::Table(&settings::CLOCK);
+        "clock": ValueKind::Table(&settings::CLOCK);
 
         /// The random operations that clients invoke during the fault phase.
         ///
@@ -178,7 +178,7 @@ pub static FILE: Table = Table::new(
         /// operations = 300
         /// mix = { get = 1, put = 1 }
         /// ```
-        "workload": Kind::Table(&settings::WORKLOAD);
+        "workload": ValueKind::Table(&settings::WORKLOAD);
 
         /// The script: steps that run in order.
         ///
@@ -196,7 +196,7 @@ pub static FILE: Table = Table::new(
         /// after = "1500ms"
         /// expect = { leader = "any" }
         /// ```
-        "step": Kind::Tables(&STEP);
+        "step": ValueKind::Tables(&STEP);
 
         /// Random faults from the start of the run until the heal, independent of the script.
         ///
@@ -212,7 +212,7 @@ pub static FILE: Table = Table::new(
         /// hold = "500ms..3s"
         /// partition = "halves"
         /// ```
-        "nemesis": Kind::Table(&events::NEMESIS);
+        "nemesis": ValueKind::Table(&events::NEMESIS);
 
         /// The end of the fault phase, and the deadlines for progress after it.
         ///
@@ -224,7 +224,7 @@ pub static FILE: Table = Table::new(
         /// at = "10s"
         /// core = "all"
         /// ```
-        "heal": Kind::Table(&settings::HEAL);
+        "heal": ValueKind::Table(&settings::HEAL);
 
         /// Coverage requirements and expected failures. The safety and liveness checks run without
         /// this section.
@@ -233,7 +233,7 @@ pub static FILE: Table = Table::new(
         /// [checks]
         /// milestones = ["leader-changed"]
         /// ```
-        "checks": Kind::Table(&settings::CHECKS);
+        "checks": ValueKind::Table(&settings::CHECKS);
 
         /// The limits on simulated time and events.
         ///
@@ -241,7 +241,7 @@ pub static FILE: Table = Table::new(
         /// [end]
         /// time = "90s"
         /// ```
-        "end": Kind::Table(&settings::END);
+        "end": ValueKind::Table(&settings::END);
 
         /// Forces the outcome of a single message or disk operation.
         ///
@@ -257,7 +257,7 @@ pub static FILE: Table = Table::new(
         /// disk = { replica = "r2", op = "sync", nth = 9 }
         /// takes = "40ms"
         /// ```
-        "override": Kind::Tables(&reproducer::OVERRIDE);
+        "override": ValueKind::Tables(&reproducer::OVERRIDE);
 
         /// Marks the file as a reproducer and records the run that it repeats. `synod` writes this
         /// section; a new scenario does not need it.
@@ -268,7 +268,7 @@ pub static FILE: Table = Table::new(
         /// seed = 7
         /// strikes = [{ event = 104, replica = 1, after = 0, by = "kill" }]
         /// ```
-        "repro": Kind::Table(&reproducer::REPRO);
+        "repro": ValueKind::Table(&reproducer::REPRO);
     },
 );
 
@@ -277,7 +277,7 @@ pub static PICK: Table = Table::new(
     "a key of a pick",
     keys! {
         /// The options, one of which is picked with equal probability.
-        "pick": Kind::Options, required();
+        "pick": ValueKind::Options, required();
     },
 );
 
@@ -290,7 +290,7 @@ pub static DISTRIBUTION: Table = Table::new(
         /// - `constant`: Always `value`.
         /// - `uniform`: Uniform from `min` to `max`.
         /// - `exponential`: Exponential with mean `mean`, capped at `max`.
-        "shape": Kind::Word(&["constant", "uniform", "exponential"]);
+        "shape": ValueKind::Word(&["constant", "uniform", "exponential"]);
 
         /// The time of a `constant` distribution.
         "value": TIME;
@@ -306,6 +306,6 @@ pub static DISTRIBUTION: Table = Table::new(
 
         /// Constant times, one of which is picked for the whole run. Cannot be combined with other
         /// keys.
-        "pick": Kind::Options;
+        "pick": ValueKind::Options;
     },
 );

@@ -6,7 +6,7 @@ use std::fmt;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
-use crate::units::Wrong;
+use crate::units::Diagnostic;
 use crate::value::Picks;
 
 /// The word that selects every message kind.
@@ -14,27 +14,27 @@ pub const ANY: &str = "any";
 
 /// Returns whether `selected` includes a message's kind. An empty list includes every message, and
 /// `kind` is then not called.
-pub fn include(selected: &[String], kind: impl FnOnce() -> Option<&'static str>) -> bool {
+pub fn includes_kind(selected: &[String], kind: impl FnOnce() -> Option<&'static str>) -> bool {
     selected.is_empty() || kind().is_some_and(|kind| selected.iter().any(|name| name == kind))
 }
 
 /// The options of a pick of message kinds. Each option is a list of kinds, which is empty for
 /// `"any"`.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Kinds(pub Vec<Vec<String>>);
+pub struct MessageKinds(pub Vec<Vec<String>>);
 
-impl Default for Kinds {
+impl Default for MessageKinds {
     fn default() -> Self {
         Self(vec![Vec::new()])
     }
 }
 
-impl<'de> Deserialize<'de> for Kinds {
+impl<'de> Deserialize<'de> for MessageKinds {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Reader;
 
         impl<'de> Visitor<'de> for Reader {
-            type Value = Kinds;
+            type Value = MessageKinds;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str(
@@ -42,31 +42,33 @@ impl<'de> Deserialize<'de> for Kinds {
                 )
             }
 
-            fn visit_str<E: Error>(self, text: &str) -> Result<Kinds, E> {
+            fn visit_str<E: Error>(self, text: &str) -> Result<MessageKinds, E> {
                 let named = (text != ANY).then(|| text.to_owned());
-                Ok(Kinds(vec![named.into_iter().collect()]))
+                Ok(MessageKinds(vec![named.into_iter().collect()]))
             }
 
-            fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Kinds, A::Error> {
+            fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<MessageKinds, A::Error> {
                 let mut names: Vec<String> = Vec::new();
                 while let Some(name) = seq.next_element()? {
                     names.push(name);
                 }
                 if names.is_empty() {
                     let help = "name a message kind, or write kind = \"any\"";
-                    return Err(A::Error::custom(Wrong::new(
+                    return Err(A::Error::custom(Diagnostic::new(
                         "the list of message kinds is empty",
                         "empty list",
                         help,
                     )));
                 }
-                Ok(Kinds(vec![names]))
+                Ok(MessageKinds(vec![names]))
             }
 
-            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Kinds, A::Error> {
-                let picks = Picks::<Kinds>::deserialize(MapAccessDeserializer::new(map))?
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<MessageKinds, A::Error> {
+                let picks = Picks::<MessageKinds>::deserialize(MapAccessDeserializer::new(map))?
                     .into_options::<A::Error>()?;
-                Ok(Kinds(picks.into_iter().flat_map(|pick| pick.0).collect()))
+                Ok(MessageKinds(
+                    picks.into_iter().flat_map(|pick| pick.0).collect(),
+                ))
             }
         }
 

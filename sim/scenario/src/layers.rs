@@ -1,7 +1,7 @@
 //! Implements `extends`: merges a file with the chain of files that it inherits from.
 //!
 //! Sections are merged key by key. Values and lists (steps, faults, overrides) are replaced as a
-//! whole. The keys in [`OWN`] are not inherited.
+//! whole. The keys in [`NOT_INHERITED`] are not inherited.
 
 use std::path::{Component, Path, PathBuf};
 
@@ -10,7 +10,7 @@ use toml::de::{DeTable, DeValue};
 
 use crate::embedded;
 use crate::problem::{Problem, Source};
-use crate::units::Wrong;
+use crate::units::Diagnostic;
 
 /// The maximum size of a scenario file, in bytes.
 pub const BYTES_MAX: u64 = 4 << 20;
@@ -21,28 +21,28 @@ pub const DEPTH_MAX: usize = 8;
 const KEY: &str = "extends";
 
 /// The top-level keys that are not inherited.
-pub const OWN: [&str; 5] = ["format", "title", "why", KEY, "repro"];
+pub const NOT_INHERITED: [&str; 5] = ["format", "title", "why", KEY, "repro"];
 
 /// The place where `extends` looks for files.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Shelf {
+pub enum FileSource {
     /// The file system.
     Disk,
     /// The library that is built into the program.
     Binary,
 }
 
-impl Shelf {
-    fn text(self, path: &Path) -> Result<String, Wrong> {
+impl FileSource {
+    fn text(self, path: &Path) -> Result<String, Diagnostic> {
         match self {
-            Self::Disk => text(path),
+            Self::Disk => read_text(path),
             Self::Binary => {
                 let name = path.with_extension("").display().to_string();
                 let name = name.strip_prefix("scenarios/").unwrap_or(&name);
                 let found = embedded::files().iter().find(|(other, _)| *other == name);
                 found.map(|(_, text)| (*text).to_owned()).ok_or_else(|| {
                     let help = "`synod scenario list` lists the available scenarios";
-                    Wrong::new("the library has no such scenario", "not found", help)
+                    Diagnostic::new("the library has no such scenario", "not found", help)
                 })
             }
         }
@@ -53,8 +53,8 @@ impl Shelf {
 ///
 /// # Errors
 /// Fails if the path is not a readable regular file of at most [`BYTES_MAX`] bytes of UTF-8.
-pub fn text(path: &Path) -> Result<String, Wrong> {
-    let wrong = |title: String, help: &str| Wrong::new(title, "cannot be read", help);
+pub fn read_text(path: &Path) -> Result<String, Diagnostic> {
+    let wrong = |title: String, help: &str| Diagnostic::new(title, "cannot be read", help);
     let unread = |error: std::io::Error| {
         let help = "`synod scenario list` lists the available scenarios";
         wrong(format!("cannot read the scenario: {error}"), help)
@@ -91,15 +91,15 @@ pub fn text(path: &Path) -> Result<String, Wrong> {
 ///
 /// # Errors
 /// Fails if a file cannot be read, or if the chain has a cycle or more than [`DEPTH_MAX`] files.
-pub fn layers(
+pub fn read_chain(
     source: &mut Source,
     path: &str,
     text: &str,
-    shelf: Shelf,
+    shelf: FileSource,
 ) -> Result<Vec<String>, Problem> {
     let mut paths = vec![normalize(Path::new(path))];
     let mut texts = vec![text.to_owned()];
-    while let Some((place, name)) = extended(texts.last().map_or("", String::as_str)) {
+    while let Some((place, name)) = find_extends(texts.last().map_or("", String::as_str)) {
         let wrong = |title: String, label: &str, help: String| {
             Err(Problem::at(place.clone(), title, label, help))
         };
@@ -151,14 +151,14 @@ pub fn layers(
 /// The scenario file at `path` and the files that it extends, directly or not.
 pub fn files(path: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     let base = |path: &PathBuf| {
-        let (_, name) = extended(&text(path).ok()?)?;
+        let (_, name) = find_extends(&read_text(path).ok()?)?;
         Some(normalize(&path.parent()?.join(name)))
     };
     std::iter::successors(Some(path.to_owned()), base).take(DEPTH_MAX)
 }
 
 /// Returns the span and the value of the `extends` key.
-fn extended(text: &str) -> Option<(std::ops::Range<usize>, String)> {
+fn find_extends(text: &str) -> Option<(std::ops::Range<usize>, String)> {
     // Most files extend nothing, and need not be parsed twice. A quoted key may contain escapes.
     if ![KEY, r"\u", r"\U", r"\x"]
         .iter()
@@ -190,7 +190,7 @@ fn normalize(path: &Path) -> PathBuf {
 }
 
 /// Expands `subject = "abd"` to a `[subject]` section, so that it merges key by key.
-pub fn write_out(document: &mut DeTable<'_>) {
+pub fn expand_subject(document: &mut DeTable<'_>) {
     if let Some(subject) = document.get_mut("subject")
         && subject.get_ref().is_str()
     {
@@ -204,10 +204,10 @@ pub fn write_out(document: &mut DeTable<'_>) {
 }
 
 /// Merges two documents. The keys of `over` take precedence.
-pub fn lay<'i>(over: DeTable<'i>, under: DeTable<'i>) -> DeTable<'i> {
+pub fn merge_documents<'i>(over: DeTable<'i>, under: DeTable<'i>) -> DeTable<'i> {
     let mut merged = over;
     for (key, value) in under {
-        if OWN.contains(&key.get_ref().as_ref()) {
+        if NOT_INHERITED.contains(&key.get_ref().as_ref()) {
             continue;
         }
         match (

@@ -128,7 +128,7 @@ impl Library {
     /// # Errors
     /// See [`all`](Self::all).
     pub fn load(&self, name: &str, sets: &[String]) -> Result<Vec<Loaded>, LoadError> {
-        let (name, cell) = cell_of(name);
+        let (name, cell) = split_cell(name);
         let name = name.strip_suffix(".toml").unwrap_or(name);
         let short = |entry: &&Entry| entry.name.rsplit('/').next() == Some(name);
         let mut shorts = self.entries.iter().filter(short);
@@ -145,7 +145,7 @@ impl Library {
             Origin::Binary(text) => parse_with_warnings(&entry.name, text, sets, &self.known)?,
         };
         for Loaded { scenario, .. } in &mut found {
-            scenario.name = format!("{}{}", entry.name, cell_of(&scenario.name).1);
+            scenario.name = format!("{}{}", entry.name, split_cell(&scenario.name).1);
         }
         select_cell(found, cell)
     }
@@ -174,7 +174,7 @@ impl Library {
         );
         LoadError::new(
             Source::new(name, ""),
-            vec![Problem::of_file(
+            vec![Problem::whole_file(
                 format!("there is no scenario or file named `{name}`"),
                 help,
             )],
@@ -195,7 +195,11 @@ pub fn resolve(argument: &str, sets: &[String], names: &Names) -> Result<Vec<Sce
 ///
 /// # Errors
 /// See [`resolve`].
-pub fn located(argument: &str, sets: &[String], names: &Names) -> Result<Vec<Located>, LoadError> {
+pub fn resolve_with_paths(
+    argument: &str,
+    sets: &[String],
+    names: &Names,
+) -> Result<Vec<Located>, LoadError> {
     let found = resolve_with_warnings(argument, sets, names)?.into_iter();
     Ok(found.map(|loaded| (loaded.file, loaded.scenario)).collect())
 }
@@ -224,7 +228,7 @@ pub fn resolve_with_warnings(
         }
         return Ok(found);
     }
-    let (file, cell) = cell_of(argument);
+    let (file, cell) = split_cell(argument);
     for (file, cell) in [(argument, ""), (file, cell)] {
         let file = Path::new(file);
         if file.exists() {
@@ -253,9 +257,11 @@ fn load_each(library: &Library, names: &[&str], sets: &[String]) -> Result<Vec<L
 
 /// Splits a scenario name into the file's name and the suffix of a matrix cell, which may be empty.
 #[must_use]
-pub fn cell_of(name: &str) -> (&str, &str) {
+pub fn split_cell(name: &str) -> (&str, &str) {
     let file = name.rfind('/').map_or(0, |slash| slash + 1);
-    let at = name[file..].rfind(matrix::AT).map(|at| file + at);
+    let at = name[file..]
+        .rfind(matrix::CELL_SEPARATOR)
+        .map(|at| file + at);
     // An `@` that no `=` follows is part of the file's name.
     let at = at.filter(|at| name[*at..].contains('='));
     name.split_at(at.unwrap_or(name.len()))
@@ -267,13 +273,13 @@ fn select_cell(mut found: Vec<Loaded>, cell: &str) -> Result<Vec<Loaded>, LoadEr
         return Ok(found);
     }
     let known: Vec<String> = found.iter().map(|it| it.scenario.name.clone()).collect();
-    found.retain(|it| cell_of(&it.scenario.name).1 == cell);
+    found.retain(|it| split_cell(&it.scenario.name).1 == cell);
     if found.is_empty() {
         let title = format!("the matrix has no cell `{cell}`");
         let help = format!("available: {}", known.join(", "));
         return Err(LoadError::new(
-            Source::new(cell_of(&known[0]).0, ""),
-            vec![Problem::of_file(title, help)],
+            Source::new(split_cell(&known[0]).0, ""),
+            vec![Problem::whole_file(title, help)],
         ));
     }
     Ok(found)
@@ -377,7 +383,7 @@ mod tests {
         let error = found(&format!("{file}@cluster.replicas=7")).unwrap_err();
         assert!(error.to_string().contains(both[1]), "{error}");
         let library = Library::open(Some(at.path()), &names()).unwrap();
-        let mix = super::super::mix::Mix::of(&library, &[]).unwrap();
+        let mix = super::super::mix::DefaultSuite::of(&library, &[]).unwrap();
         assert_eq!(mix.scenarios().len(), 2);
     }
 

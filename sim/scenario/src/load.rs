@@ -14,13 +14,13 @@ use crate::check;
 use crate::content_hash::content_hash;
 use crate::deserializer::deserialize;
 use crate::form::FileForm;
-use crate::layers::{self, Shelf, lay, layers, write_out};
+use crate::layers::{self, FileSource, expand_subject, merge_documents, read_chain};
 use crate::matrix::{self, Cell};
 use crate::model::Scenario;
 use crate::names::Names;
 use crate::problem::{LoadError, Problem, Source, Warning, sort_by_position};
 use crate::prune;
-use crate::setting::{Override, Setting};
+use crate::setting::{Assignment, SetArgument};
 use crate::spelling;
 
 /// A scenario with its file and its warnings.
@@ -57,9 +57,15 @@ pub fn load_with_warnings(
     names: &Names,
 ) -> Result<Vec<Loaded>, LoadError> {
     let shown = path.display().to_string();
-    let text = layers::text(path)
+    let text = layers::read_text(path)
         .map_err(|error| LoadError::unreadable(&shown, error.title, error.help))?;
-    let mut found = read((&shown, Shelf::Disk), &name_of(path), &text, sets, names)?;
+    let mut found = read(
+        (&shown, FileSource::Disk),
+        &name_of(path),
+        &text,
+        sets,
+        names,
+    )?;
     // `shown` is lossy for a path that is not UTF-8.
     for loaded in &mut found {
         path.clone_into(&mut loaded.file);
@@ -97,7 +103,7 @@ pub fn parse_with_warnings(
     names: &Names,
 ) -> Result<Vec<Loaded>, LoadError> {
     let path = format!("scenarios/{name}.toml");
-    read((&path, Shelf::Binary), name, text, sets, names)
+    read((&path, FileSource::Binary), name, text, sets, names)
 }
 
 /// Parses the scenario of `text`, or the first cell of its `[matrix]`.
@@ -140,7 +146,7 @@ pub fn name_of(path: &Path) -> String {
 }
 
 fn read(
-    (path, shelf): (&str, Shelf),
+    (path, shelf): (&str, FileSource),
     name: &str,
     text: &str,
     sets: &[String],
@@ -148,18 +154,18 @@ fn read(
 ) -> Result<Vec<Loaded>, LoadError> {
     let mut source = Source::new(path, text);
     let mut problems = Vec::new();
-    let texts = match layers(&mut source, path, text, shelf) {
+    let texts = match read_chain(&mut source, path, text, shelf) {
         Ok(texts) => texts,
         Err(problem) => return Err(LoadError::new(source, vec![problem])),
     };
     let mut overrides = Vec::new();
     for set in sets {
-        match Override::parse(&mut source, set) {
+        match SetArgument::parse(&mut source, set) {
             Ok(parsed) => overrides.push(parsed),
             Err(problem) => problems.push(problem),
         }
     }
-    let overrides: Vec<Setting<'_>> = overrides.iter().map(Override::setting).collect();
+    let overrides: Vec<Assignment<'_>> = overrides.iter().map(SetArgument::assignment).collect();
     let (mut documents, broken): (Vec<_>, Vec<_>) = texts
         .iter()
         .map(|text| DeTable::parse_recoverable(text))
@@ -168,20 +174,20 @@ fn read(
     let is_usable = broken
         .iter()
         .all(|error| error.message() == "duplicate key");
-    problems.extend(broken.iter().map(Problem::of_toml));
+    problems.extend(broken.iter().map(Problem::from_toml));
     if !is_usable {
         // After a syntax error the document is a guess, so further errors would be misleading.
         return Err(LoadError::new(source, problems));
     }
     for document in &mut documents {
-        write_out(document.get_mut());
+        expand_subject(document.get_mut());
     }
     let mut document = documents.remove(0);
     let own_keys = std::mem::take(document.get_mut());
     *document.get_mut() = documents.into_iter().fold(own_keys, |over, under| {
         let mut under = under.into_inner();
-        matrix::give_way(&mut under, &over);
-        lay(over, under)
+        matrix::remove_overridden_axes(&mut under, &over);
+        merge_documents(over, under)
     });
     let cells = match matrix::cells(document.get_mut(), &overrides) {
         Ok(cells) => cells,
@@ -222,13 +228,13 @@ fn read(
 fn read_cell<'i>(
     name: &str,
     mut document: Spanned<DeTable<'i>>,
-    settings: &[Setting<'i>],
+    settings: &[Assignment<'i>],
     names: &Names,
     source: &Source,
     (mut problems, warnings): (Vec<Problem>, &mut Vec<Problem>),
 ) -> Result<(Scenario, u64), Vec<Problem>> {
     for setting in settings {
-        problems.extend(setting.put(document.get_mut()).err());
+        problems.extend(setting.apply(document.get_mut()).err());
     }
     let (errors, unmatched) = spelling::check_with_warnings(document.get_ref(), names, source);
     problems.extend(errors);

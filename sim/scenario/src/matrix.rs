@@ -8,9 +8,9 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::layers::OWN;
+use crate::layers::NOT_INHERITED;
 use crate::problem::Problem;
-use crate::setting::Setting;
+use crate::setting::Assignment;
 
 /// The name of the section.
 pub const KEY: &str = "matrix";
@@ -19,7 +19,7 @@ pub const KEY: &str = "matrix";
 pub const CELLS_MAX: usize = 256;
 
 /// Separates a file's name from the values of a cell. Shells give it no special meaning.
-pub const AT: char = '@';
+pub const CELL_SEPARATOR: char = '@';
 
 /// One combination of values.
 #[derive(Clone, Default, Debug)]
@@ -28,19 +28,19 @@ pub struct Cell<'i> {
     /// the file has no matrix.
     pub name: String,
     /// The values of the combination.
-    pub settings: Vec<Setting<'i>>,
+    pub settings: Vec<Assignment<'i>>,
 }
 
 impl<'i> Cell<'i> {
     /// Returns a note that attributes the preceding errors to this cell, if there is a matrix.
     #[must_use]
     pub fn problem(&self) -> Vec<Problem> {
-        let note = |setting: &Setting<'_>| {
+        let note = |setting: &Assignment<'_>| {
             Problem::at(
                 setting.value.span(),
                 format!(
                     "the matrix cell {} is invalid",
-                    self.name.trim_start_matches(AT)
+                    self.name.trim_start_matches(CELL_SEPARATOR)
                 ),
                 "a value of this cell",
                 "fix the errors above, or remove the value from the matrix",
@@ -49,8 +49,12 @@ impl<'i> Cell<'i> {
         self.settings.first().map(note).into_iter().collect()
     }
 
-    fn with(&self, setting: &Setting<'i>, nth: usize) -> Self {
-        let separator = if self.settings.is_empty() { AT } else { ',' };
+    fn with(&self, setting: &Assignment<'i>, nth: usize) -> Self {
+        let separator = if self.settings.is_empty() {
+            CELL_SEPARATOR
+        } else {
+            ','
+        };
         let (key, value) = (
             setting.keys.join("."),
             value_name(setting.value.get_ref(), nth),
@@ -63,7 +67,7 @@ impl<'i> Cell<'i> {
 }
 
 /// Removes from the matrix of the inherited file `under` every key that `over` sets.
-pub fn give_way(under: &mut DeTable<'_>, over: &DeTable<'_>) {
+pub fn remove_overridden_axes(under: &mut DeTable<'_>, over: &DeTable<'_>) {
     if let Some(DeValue::Table(matrix)) = under.get_mut(KEY).map(Spanned::get_mut) {
         remove_keys(matrix, over);
         if matrix.is_empty() {
@@ -106,7 +110,7 @@ fn remove_keys(matrix: &mut DeTable<'_>, over: &DeTable<'_>) {
 /// Fails if the matrix is not a table of lists, or has more than [`CELLS_MAX`] combinations.
 pub fn cells<'i>(
     document: &mut DeTable<'i>,
-    overrides: &[Setting<'i>],
+    overrides: &[Assignment<'i>],
 ) -> Result<Vec<Cell<'i>>, Vec<Problem>> {
     let Some(matrix) = document.remove(KEY) else {
         return Ok(vec![Cell::default()]);
@@ -117,7 +121,7 @@ pub fn cells<'i>(
     if !axes.problems.is_empty() {
         return Err(axes.problems);
     }
-    let is_free = |axis: &Vec<Setting<'_>>| {
+    let is_free = |axis: &Vec<Assignment<'_>>| {
         let key = axis.first().map(|setting| &setting.keys);
         overrides.iter().all(|set| Some(&set.keys) != key)
     };
@@ -143,7 +147,7 @@ pub fn cells<'i>(
 /// The keys of a matrix, each with its values.
 #[derive(Default)]
 struct Axes<'i> {
-    found: Vec<Vec<Setting<'i>>>,
+    found: Vec<Vec<Assignment<'i>>>,
     problems: Vec<Problem>,
 }
 
@@ -160,7 +164,11 @@ impl<'i> Axes<'i> {
                     self.collect(&below, &key.span(), value);
                 }
             }
-            DeValue::Array(_) if keys.first().is_some_and(|key| OWN.contains(&key.as_str())) => {
+            DeValue::Array(_)
+                if keys
+                    .first()
+                    .is_some_and(|key| NOT_INHERITED.contains(&key.as_str())) =>
+            {
                 self.problems.push(Problem::at(
                     place.clone(),
                     format!("a matrix cannot vary `{}`", keys.join(".")),
@@ -169,12 +177,12 @@ impl<'i> Axes<'i> {
                 ));
             }
             DeValue::Array(values) if !values.is_empty() && !keys.is_empty() => {
-                let setting = |value: &Spanned<DeValue<'i>>| Setting {
+                let setting = |value: &Spanned<DeValue<'i>>| Assignment {
                     keys: keys.to_vec(),
                     place: place.clone(),
                     value: value.clone(),
                 };
-                let settings: Vec<Setting<'i>> = values.iter().map(setting).collect();
+                let settings: Vec<Assignment<'i>> = values.iter().map(setting).collect();
                 let named = |(nth, value): (usize, &Spanned<_>)| value_name(value.get_ref(), nth);
                 let names: Vec<String> = values.iter().enumerate().map(named).collect();
                 let twice = (1..names.len()).find(|at| names[..*at].contains(&names[*at]));

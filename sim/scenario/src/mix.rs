@@ -12,25 +12,26 @@ use crate::model::Scenario;
 use crate::problem::LoadError;
 
 /// The folders that are excluded from the default suite.
-pub const LEFT_OUT: [&str; 2] = ["negative/", "regressions/"];
+pub const EXCLUDED_FOLDERS: [&str; 2] = ["negative/", "regressions/"];
 
 /// The scenarios of the default suite.
 #[derive(Clone, Debug)]
-pub struct Mix {
+pub struct DefaultSuite {
     scenarios: Vec<Scenario>,
     content_hashes: BTreeMap<String, u64>,
 }
 
-impl Mix {
+impl DefaultSuite {
     /// Loads the default suite of a library, and applies the `--set` arguments in `sets`.
     ///
     /// # Errors
     /// Fails if a scenario or an entry of `sets` is invalid.
     pub fn of(library: &Library, sets: &[String]) -> Result<Self, LoadError> {
-        let names = library
-            .names()
-            .into_iter()
-            .filter(|name| !LEFT_OUT.iter().any(|folder| name.starts_with(folder)));
+        let names = library.names().into_iter().filter(|name| {
+            !EXCLUDED_FOLDERS
+                .iter()
+                .any(|folder| name.starts_with(folder))
+        });
         let (mut scenarios, mut content_hashes) = (Vec::new(), BTreeMap::new());
         for name in names {
             for loaded in library.load(name, sets)? {
@@ -102,8 +103,8 @@ mod tests {
     use super::*;
     use crate::test_names::names;
 
-    static SUITE: LazyLock<Mix> =
-        LazyLock::new(|| Mix::of(&Library::open(None, &names()).unwrap(), &[]).unwrap());
+    static SUITE: LazyLock<DefaultSuite> =
+        LazyLock::new(|| DefaultSuite::of(&Library::open(None, &names()).unwrap(), &[]).unwrap());
 
     #[test]
     fn negative_and_regression_scenarios_are_excluded() {

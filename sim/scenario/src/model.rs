@@ -2,20 +2,20 @@
 
 use synod_adapter::ids::{Client, FaultNumber, Node};
 
-use crate::asking::{Ending, Slots};
+use crate::asking::{AllowedOutcome, SlotRange};
 use crate::choices::Strategy;
 use crate::choices::overrides::Override;
 use crate::constants::DEFAULT_REPLICAS;
-use crate::fault::DamageBudget;
+use crate::fault::FaultBudget;
 use crate::form::{
     ChecksForm, ClockForm, ClusterForm, DiskForm, EndForm, EngineForm, HealForm, Maybe,
     NetworkForm, Repro, WorkloadForm,
 };
-use crate::own::Own;
-use crate::select::Select;
+use crate::own::SubjectSettings;
+use crate::select::ReplicaSelection;
 use crate::units::{Count, Time};
 use crate::value::{Choice, Ranged};
-use crate::verbs::{FaultForm, HealWhat};
+use crate::verbs::{FaultForm, HealScopeForm};
 
 /// A validated scenario. [`draw`](crate::plan::draw::draw) turns it and a seed into a plan.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,7 +39,7 @@ pub struct Scenario {
     /// The system under test, if the file names one.
     pub subject: Option<String>,
     /// The engine-specific settings.
-    pub own: Own,
+    pub own: SubjectSettings,
     /// The cluster size and protocol timeouts.
     pub cluster: ClusterForm,
     /// The settings that are passed to the system under test.
@@ -59,7 +59,7 @@ pub struct Scenario {
     /// The forced outcomes of single messages and disk operations.
     pub overrides: Vec<Override>,
     /// The limit on corruption and disk loss, for both the nemesis and the script.
-    pub budget: Maybe<Choice<DamageBudget>>,
+    pub budget: Maybe<Choice<FaultBudget>>,
     /// The end of the fault phase.
     pub heal: HealForm,
     /// The required milestones and the expected failure.
@@ -91,7 +91,7 @@ impl Scenario {
     /// Returns the fault number that separates steps (below) from nemesis faults (above). It is a
     /// multiple of 1,000, so that adding or removing a step does not renumber the nemesis faults.
     #[must_use]
-    pub fn numbered(&self) -> FaultNumber {
+    pub fn nemesis_number_base(&self) -> FaultNumber {
         let highest = self.steps.iter().map(|step| step.number.0).max();
         FaultNumber(highest.unwrap_or(0) / 1_000 * 1_000 + 1_000)
     }
@@ -125,10 +125,10 @@ impl Scenario {
 
 /// Returns whether `budget` lets some seeds run without a limit on corruption and disk loss.
 #[must_use]
-pub fn is_unlimited(budget: &Maybe<Choice<DamageBudget>>) -> bool {
+pub fn is_unlimited(budget: &Maybe<Choice<FaultBudget>>) -> bool {
     budget
         .as_ref()
-        .is_some_and(|budget| budget.get_ref().0.contains(&DamageBudget::None))
+        .is_some_and(|budget| budget.get_ref().0.contains(&FaultBudget::None))
 }
 
 /// A step of the script.
@@ -165,11 +165,11 @@ pub enum Verb {
     /// Injects a fault.
     Fault(FaultForm),
     /// Ends faults.
-    Heal(HealWhat),
+    Heal(HealScopeForm),
     /// Starts replicas that are down or halted.
-    Restart(Select),
+    Restart(ReplicaSelection),
     /// Resumes paused replicas.
-    Resume(Select),
+    Resume(ReplicaSelection),
     /// Invokes a client operation.
     Invoke(Invoke),
     /// Waits for a condition.
@@ -186,7 +186,7 @@ pub struct Invoke {
     /// The operation.
     pub call: synod_linearizability::history::operation::Call,
     /// The allowed outcomes; empty for any outcome.
-    pub expect: Vec<Ending>,
+    pub expect: Vec<AllowedOutcome>,
     /// Whether the script continues without waiting for the outcome.
     pub background: bool,
 }
@@ -206,21 +206,21 @@ pub struct Expect {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Condition {
     /// One of these replicas is the leader.
-    Leader(Select),
+    Leader(ReplicaSelection),
     /// None of these replicas acts as leader.
-    NoLeader(Select),
+    NoLeader(ReplicaSelection),
     /// A read of the key returns this value; `None` means that the key is absent.
     Value(String, Option<String>),
     /// These replicas have applied every slot that was committed when the step began.
-    CaughtUp(Select),
+    CaughtUp(ReplicaSelection),
     /// These replicas have halted.
-    Halted(Select),
+    Halted(ReplicaSelection),
     /// These replicas are running and have finished recovery.
-    Ready(Select),
+    Ready(ReplicaSelection),
     /// At least this many operations have been acknowledged.
     Operations(Ranged<Count>),
     /// The number of committed slots that the replica's disk lacks is in this range.
-    Lag(Node, Slots),
+    Lag(Node, SlotRange),
 }
 
 /// The source of random faults during the fault phase.

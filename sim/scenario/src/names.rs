@@ -1,11 +1,11 @@
 //! The names of milestones, checks and engines that a scenario may refer to. The crates that define
 //! them depend on this crate, so the caller passes them in.
 
-use synod_adapter::settings::OwnSetting;
+use synod_adapter::settings::SubjectOption;
 
 /// A category of names.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Naming {
+pub enum NameCategory {
     /// A milestone (coverage marker).
     Milestone,
     /// A check or a failure class.
@@ -51,23 +51,23 @@ pub struct SubjectNames {
     /// The injectable bugs.
     pub bugs: Vec<&'static str>,
     /// The engine-specific settings.
-    pub own: &'static [OwnSetting],
+    pub own: &'static [SubjectOption],
 }
 
 impl Names {
     /// Returns the names of a category for `subject`, or for the default system if it is `None`.
     #[must_use]
-    pub fn of(&self, naming: Naming, subject: Option<&str>) -> Vec<&'static str> {
+    pub fn of(&self, naming: NameCategory, subject: Option<&str>) -> Vec<&'static str> {
         match naming {
-            Naming::Milestone => self.milestones.clone(),
-            Naming::Failure => self.failures.clone(),
-            Naming::Ending => [&self.failures[..], &self.endings].concat(),
-            Naming::Subject => self.subjects.iter().map(|subject| subject.name).collect(),
-            Naming::Message => self
+            NameCategory::Milestone => self.milestones.clone(),
+            NameCategory::Failure => self.failures.clone(),
+            NameCategory::Ending => [&self.failures[..], &self.endings].concat(),
+            NameCategory::Subject => self.subjects.iter().map(|subject| subject.name).collect(),
+            NameCategory::Message => self
                 .subject(subject)
                 .map_or(Vec::new(), |subject| subject.messages.to_vec()),
-            Naming::Check => self.checks.clone(),
-            Naming::Bug => self
+            NameCategory::Check => self.checks.clone(),
+            NameCategory::Bug => self
                 .subject(subject)
                 .map_or(Vec::new(), |subject| subject.bugs.clone()),
         }
@@ -80,7 +80,10 @@ impl Names {
     }
 
     /// Returns the engine-specific settings of `subject`, or of every system if it is `None`.
-    pub fn own(&self, subject: Option<&str>) -> impl Iterator<Item = &'static OwnSetting> {
+    pub fn subject_settings(
+        &self,
+        subject: Option<&str>,
+    ) -> impl Iterator<Item = &'static SubjectOption> {
         let matches = move |known: &&SubjectNames| subject.is_none_or(|name| known.name == name);
         let subjects = self.subjects.iter().filter(matches);
         subjects.flat_map(|subject| subject.own)
@@ -94,7 +97,7 @@ impl Names {
 
     /// Returns the names of a category for all systems under test, sorted.
     #[must_use]
-    pub fn all(&self, naming: Naming) -> Vec<&'static str> {
+    pub fn all(&self, naming: NameCategory) -> Vec<&'static str> {
         let mut all: Vec<_> = self
             .subjects
             .iter()
@@ -106,10 +109,10 @@ impl Names {
     }
 }
 
-impl Naming {
+impl NameCategory {
     /// Returns the category as a noun phrase for error messages, such as "a milestone".
     #[must_use]
-    pub const fn what(self) -> &'static str {
+    pub const fn noun(self) -> &'static str {
         match self {
             Self::Milestone => "a milestone",
             Self::Failure => "a check or a failure class",

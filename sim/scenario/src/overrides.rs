@@ -7,13 +7,13 @@ use synod_adapter::time::Span;
 use toml::Spanned;
 
 use crate::choices::overrides::{
-    MessageName, Operation, OperationName, Override, Passage, Treatment,
+    DiskOpKind, DiskOpSelector, DiskOverride, MessageOverride, MessageSelector, Override,
 };
 use crate::fault_form::form;
 use crate::problem::Problem;
 use crate::select::{client, node};
-use crate::units::{Time, Wrong};
-use crate::value::{Ranged, Word};
+use crate::units::{Diagnostic, Time};
+use crate::value::{Keyword, Ranged};
 
 form!(
     /// An `[[override]]` entry, with either `message` or `disk`.
@@ -43,9 +43,9 @@ form!(
     /// The table of `override.message`.
     MessageForm {
         /// The sender.
-        from: Party,
+        from: EndpointName,
         /// The receiver.
-        to: Party,
+        to: EndpointName,
         /// The message kind.
         kind: Option<String>,
         /// The first slot that the message refers to.
@@ -59,7 +59,7 @@ form!(
     /// The table of `override.disk`.
     OperationForm {
         /// The replica.
-        replica: Party,
+        replica: EndpointName,
         /// The operation type: `read`, `write`, `sync` or `sync-names`.
         op: OperationWord,
         /// The position among the matching operations, from 1.
@@ -70,12 +70,12 @@ form!(
 /// The name of a replica or a client.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
 #[serde(try_from = "String")]
-pub struct Party(Endpoint);
+pub struct EndpointName(Endpoint);
 
-impl TryFrom<String> for Party {
-    type Error = Wrong;
+impl TryFrom<String> for EndpointName {
+    type Error = Diagnostic;
 
-    fn try_from(text: String) -> Result<Self, Wrong> {
+    fn try_from(text: String) -> Result<Self, Diagnostic> {
         node(&text)
             .map(Endpoint::Node)
             .or_else(|| client(&text).map(Endpoint::Client))
@@ -83,7 +83,7 @@ impl TryFrom<String> for Party {
             .ok_or_else(|| {
                 let help = "write one name: \"r2\" for a replica, \"c1\" for a client";
                 let title = format!("`{text}` is not the name of a replica or client");
-                Wrong::new(title, "unknown name", help)
+                Diagnostic::new(title, "unknown name", help)
             })
     }
 }
@@ -91,17 +91,17 @@ impl TryFrom<String> for Party {
 /// The name of a disk operation type.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
 #[serde(try_from = "String")]
-pub struct OperationWord(Operation);
+pub struct OperationWord(DiskOpKind);
 
 impl TryFrom<String> for OperationWord {
-    type Error = Wrong;
+    type Error = Diagnostic;
 
-    fn try_from(text: String) -> Result<Self, Wrong> {
-        Operation::named(&text).map(Self)
+    fn try_from(text: String) -> Result<Self, Diagnostic> {
+        DiskOpKind::named(&text).map(Self)
     }
 }
 
-impl Word for Operation {
+impl Keyword for DiskOpKind {
     const WHAT: &'static str = "a disk operation";
     const WORDS: &'static [(&'static str, Self)] = &[
         (Self::Read.name(), Self::Read),
@@ -115,7 +115,7 @@ impl Word for Operation {
 ///
 /// # Errors
 /// Returns the first key that is missing, invalid or in conflict with another.
-pub fn checked(form: &Spanned<OverrideForm>, largest: u8) -> Result<Override, Problem> {
+pub fn validate_override(form: &Spanned<OverrideForm>, largest: u8) -> Result<Override, Problem> {
     let place = form.span();
     let form = form.get_ref();
     match (&form.message, &form.disk) {
@@ -138,17 +138,17 @@ pub fn checked(form: &Spanned<OverrideForm>, largest: u8) -> Result<Override, Pr
                     "write two different names: from = \"r1\", to = \"r2\"",
                 ));
             }
-            for Party(end) in [message.from, message.to] {
-                exists(end, largest, &place)?;
+            for EndpointName(end) in [message.from, message.to] {
+                check_replica_exists(end, largest, &place)?;
             }
-            let name = MessageName {
+            let name = MessageSelector {
                 from: message.from.0,
                 to: message.to.0,
                 kind: message.kind.clone(),
                 slot: message.slot,
-                nth: counted(message.nth, &place)?,
+                nth: nth_or_first(message.nth, &place)?,
             };
-            Ok(Override::Message(name, form.passage()?))
+            Ok(Override::Message(name, form.message_override()?))
         }
         (None, Some(disk)) => {
             let misplaced = first([
@@ -168,7 +168,7 @@ pub fn checked(form: &Spanned<OverrideForm>, largest: u8) -> Result<Override, Pr
             }
             let place = disk.span();
             let disk = disk.get_ref();
-            exists(disk.replica.0, largest, &place)?;
+            check_replica_exists(disk.replica.0, largest, &place)?;
             let Endpoint::Node(node) = disk.replica.0 else {
                 return Err(Problem::at(
                     place,
@@ -177,12 +177,12 @@ pub fn checked(form: &Spanned<OverrideForm>, largest: u8) -> Result<Override, Pr
                     "write the name of a replica, such as \"r2\"",
                 ));
             };
-            let name = OperationName {
+            let name = DiskOpSelector {
                 node,
                 operation: disk.op.0,
-                nth: counted(disk.nth, &place)?,
+                nth: nth_or_first(disk.nth, &place)?,
             };
-            Ok(Override::Disk(name, form.treatment()?))
+            Ok(Override::Disk(name, form.disk_override()?))
         }
         _ => Err(Problem::at(
             place,
@@ -209,8 +209,8 @@ pub(super) fn ineffective(form: &Spanned<OverrideForm>) -> Option<Problem> {
         let help = "remove this key, or `lost`";
         return Some(Problem::at(ignored, title, "no effect", help));
     }
-    let is_empty =
-        form.passage() == Ok(Passage::default()) && form.treatment() == Ok(Treatment::default());
+    let is_empty = form.message_override() == Ok(MessageOverride::default())
+        && form.disk_override() == Ok(DiskOverride::default());
     is_empty.then(|| {
         let keys = match form.message {
             Some(_) => "`lost`, `delay`, `copy-after`, `damage` or `intact`",
@@ -222,8 +222,8 @@ pub(super) fn ineffective(form: &Spanned<OverrideForm>) -> Option<Problem> {
 }
 
 impl OverrideForm {
-    fn passage(&self) -> Result<Passage, Problem> {
-        Ok(Passage {
+    fn message_override(&self) -> Result<MessageOverride, Problem> {
+        Ok(MessageOverride {
             intact: value(&self.intact).unwrap_or_default(),
             lost: value(&self.lost),
             delay: span(&self.delay)?,
@@ -232,8 +232,8 @@ impl OverrideForm {
         })
     }
 
-    fn treatment(&self) -> Result<Treatment, Problem> {
-        Ok(Treatment {
+    fn disk_override(&self) -> Result<DiskOverride, Problem> {
+        Ok(DiskOverride {
             takes: span(&self.takes)?,
             fails: value(&self.fails),
         })
@@ -268,7 +268,7 @@ fn span(of: &Option<Spanned<Ranged<Time>>>) -> Result<Option<Span>, Problem> {
     }
 }
 
-fn counted(nth: Option<u32>, place: &Place) -> Result<u32, Problem> {
+fn nth_or_first(nth: Option<u32>, place: &Place) -> Result<u32, Problem> {
     match nth.unwrap_or(1) {
         0 => Err(Problem::at(
             place.clone(),
@@ -280,7 +280,7 @@ fn counted(nth: Option<u32>, place: &Place) -> Result<u32, Problem> {
     }
 }
 
-fn exists(end: Endpoint, largest: u8, place: &Place) -> Result<(), Problem> {
+fn check_replica_exists(end: Endpoint, largest: u8, place: &Place) -> Result<(), Problem> {
     match end {
         Endpoint::Node(Node(node)) if node >= largest => Err(Problem::at(
             place.clone(),

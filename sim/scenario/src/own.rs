@@ -10,7 +10,7 @@ use serde::de::{Deserializer, Error, MapAccess, Visitor};
 use crate::value::{Choice, Picks};
 
 /// Engine-specific settings by name. Each is a word or a pick of words.
-pub type Own = BTreeMap<String, Choice<String>>;
+pub type SubjectSettings = BTreeMap<String, Choice<String>>;
 
 /// The value of `subject = "raft"`, or the `[subject]` section.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -18,7 +18,7 @@ pub struct SubjectForm {
     /// The name of the system under test. `None` means the default.
     pub name: Option<String>,
     /// The engine-specific settings.
-    pub own: Own,
+    pub own: SubjectSettings,
 }
 
 /// A word, or a pick of words.

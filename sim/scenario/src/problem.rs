@@ -8,13 +8,13 @@ use std::sync::Arc;
 use annotate_snippets::renderer::DecorStyle;
 use annotate_snippets::{AnnotationKind, Level, Origin, Renderer, Snippet};
 
-use crate::units::Wrong;
+use crate::units::Diagnostic;
 
 /// An error or warning with its location.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Problem {
     /// The message.
-    pub wrong: Wrong,
+    pub wrong: Diagnostic,
     /// The byte range in the [`Source`]; `None` if the problem concerns the whole file.
     pub place: Option<Range<usize>>,
 }
@@ -28,14 +28,14 @@ impl Problem {
         help: impl Into<String>,
     ) -> Self {
         Self {
-            wrong: Wrong::new(title, label, help),
+            wrong: Diagnostic::new(title, label, help),
             place: Some(place),
         }
     }
 
     /// Converts an error of the TOML parser or deserializer.
     #[must_use]
-    pub fn of_toml(error: &toml::de::Error) -> Self {
+    pub fn from_toml(error: &toml::de::Error) -> Self {
         Self {
             wrong: translate(error.message()),
             place: error.span(),
@@ -51,9 +51,9 @@ impl Problem {
     }
 
     /// Creates a problem that concerns the whole file.
-    pub fn of_file(title: impl Into<String>, help: impl Into<String>) -> Self {
+    pub fn whole_file(title: impl Into<String>, help: impl Into<String>) -> Self {
         Self {
-            wrong: Wrong::new(title, "", help),
+            wrong: Diagnostic::new(title, "", help),
             place: None,
         }
     }
@@ -64,22 +64,22 @@ pub(super) fn sort_by_position(problems: &mut [Problem]) {
     problems.sort_by_key(|problem| problem.place.as_ref().map_or(0, |place| place.start));
 }
 
-/// Converts the text of a deserialization error. This crate's errors are a [`Wrong`] on three
+/// Converts the text of a deserialization error. This crate's errors are a [`Diagnostic`] on three
 /// lines. Those of `serde` and `toml` have one line, and their terms are replaced by those of the
 /// scenario format.
-fn translate(message: &str) -> Wrong {
+fn translate(message: &str) -> Diagnostic {
     let mut lines = message.split('\n');
     let (first, label, help) = (lines.next().unwrap_or_default(), lines.next(), lines.next());
     if let (Some(label), Some(help)) = (label, help) {
-        return Wrong::new(first, label, help);
+        return Diagnostic::new(first, label, help);
     }
     if first == "duplicate key" {
         let help = "a key may appear only once in a table: remove one";
-        return Wrong::new("duplicate key", "second occurrence", help);
+        return Diagnostic::new("duplicate key", "second occurrence", help);
     }
     if let Some(field) = first.strip_prefix("missing field ") {
         let title = format!("the key {field} is missing");
-        return Wrong::new(title, "incomplete table", format!("add {field}"));
+        return Diagnostic::new(title, "incomplete table", format!("add {field}"));
     }
     let (found, expected) = first.split_once(", expected ").unwrap_or((first, ""));
     let found = ["invalid type: ", "invalid value: ", "invalid length "]
@@ -93,9 +93,9 @@ fn translate(message: &str) -> Wrong {
                 format!("write {expected}"),
             ),
         };
-        return Wrong::new(title, "invalid here", help);
+        return Diagnostic::new(title, "invalid here", help);
     };
-    Wrong::new(
+    Diagnostic::new(
         format!("{} is not valid here", describe_found(found)),
         "wrong type or value",
         format!("write {expected}"),
@@ -159,7 +159,7 @@ impl Source {
     }
 
     /// Appends a `--set` argument and returns its start offset.
-    pub fn add_set(&mut self, line: &str) -> usize {
+    pub fn add_set_argument(&mut self, line: &str) -> usize {
         self.add(None, line)
     }
 
@@ -188,13 +188,13 @@ impl Source {
 
     /// Returns whether `place` is in a `--set` argument.
     #[must_use]
-    pub fn is_set(&self, place: &Range<usize>) -> bool {
+    pub fn is_in_set_argument(&self, place: &Range<usize>) -> bool {
         self.appended_at(place)
             .is_some_and(|text| text.path.is_none())
     }
 
     /// Returns the path, the text and the start offset of the file or argument that holds `place`.
-    fn around(&self, place: &Range<usize>) -> (&str, &str, usize) {
+    fn text_at(&self, place: &Range<usize>) -> (&str, &str, usize) {
         self.appended_at(place)
             .map_or((&self.path, &self.text, 0), |appended| {
                 let path = appended.path.as_deref().unwrap_or("--set");
@@ -217,7 +217,7 @@ impl Source {
     /// Returns the span of the quoted string `word` within `place`, or else `place`.
     #[must_use]
     pub fn find(&self, place: Range<usize>, word: &str) -> Range<usize> {
-        let (_, text, start) = self.around(&place);
+        let (_, text, start) = self.text_at(&place);
         let inside = place
             .start
             .checked_sub(start)
@@ -231,8 +231,8 @@ impl Source {
 
     /// Returns the span of the key `name` that precedes `value` on its line, or else `value`.
     #[must_use]
-    pub fn key_of(&self, value: Range<usize>, name: &str) -> Range<usize> {
-        let (_, text, start) = self.around(&value);
+    pub fn key_span(&self, value: Range<usize>, name: &str) -> Range<usize> {
+        let (_, text, start) = self.text_at(&value);
         let before = value
             .start
             .checked_sub(start)
@@ -278,7 +278,7 @@ impl LoadError {
     ) -> Self {
         Self {
             source: Box::new(Source::new(path, "")),
-            problems: vec![Problem::of_file(title, help)],
+            problems: vec![Problem::whole_file(title, help)],
             warnings: Vec::new(),
         }
     }
@@ -327,11 +327,11 @@ impl Warning {
 impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let place = self.problem.place.clone().unwrap_or_default();
-        f.write_str(self.source.around(&place).0)?;
-        if !self.source.is_set(&place) {
+        f.write_str(self.source.text_at(&place).0)?;
+        if !self.source.is_in_set_argument(&place) {
             write!(f, ":{}", self.source.line(&place))?;
         }
-        let Wrong { title, label, help } = &self.problem.wrong;
+        let Diagnostic { title, label, help } = &self.problem.wrong;
         write!(f, ": {title} ({label}); {help}")
     }
 }
@@ -351,7 +351,7 @@ fn render(level: Level<'_>, problem: &Problem, source: &Source, colour: bool) ->
         let group = title.element(Origin::path(source.path.as_str()));
         return renderer.render(&[group.elements(help)]);
     };
-    let (path, text, start) = source.around(place);
+    let (path, text, start) = source.text_at(place);
     let span = clamp_to_line(
         text,
         place.start.saturating_sub(start)..place.end.saturating_sub(start),
@@ -396,8 +396,8 @@ mod tests {
     #[test]
     fn set_arguments_have_their_own_spans() {
         let mut source = Source::new("x.toml", "a = 1\nb = 2\n");
-        let first = source.add_set("a = 2");
-        let second = source.add_set("b = 3");
+        let first = source.add_set_argument("a = 2");
+        let second = source.add_set_argument("b = 3");
         assert_eq!(
             (source.line(&(6..7)), source.line(&(first..first + 1))),
             (2, 0)

@@ -3,15 +3,15 @@
 
 mod tests;
 
-use crate::asking::Ending;
-use crate::fault_form::Share;
+use crate::asking::AllowedOutcome;
+use crate::fault_form::ClientShare;
 use crate::keys::faults::WHEN;
 use crate::keys::{DISTRIBUTION, FILE, STEP};
-use crate::names::{Names, Naming};
-use crate::select::ROLES_OF_SIDES;
+use crate::names::{NameCategory, Names};
+use crate::select::PARTITION_ROLES;
 use crate::units::{Count, Size, Time, Unit};
 use crate::verbs::FAULT_KEYS;
-use crate::vocabulary::{Bounds, Key, Kind, Measure, Table, keywords};
+use crate::vocabulary::{Bounds, Key, Table, UnitInfo, ValueKind, keywords};
 
 const INTRODUCTION: &str = include_str!("reference/introduction.md");
 
@@ -152,11 +152,14 @@ impl Page {
              the built-in\nPaxos engine's. `synod bugs list` lists the injectable bugs.",
         );
         let categories = [
-            ("message kinds", names.of(Naming::Message, None)),
+            ("message kinds", names.of(NameCategory::Message, None)),
             ("file name prefixes", names.files(None).to_vec()),
-            ("milestones", names.all(Naming::Milestone)),
-            ("checks and failure classes", names.all(Naming::Failure)),
-            ("systems under test", names.all(Naming::Subject)),
+            ("milestones", names.all(NameCategory::Milestone)),
+            (
+                "checks and failure classes",
+                names.all(NameCategory::Failure),
+            ),
+            ("systems under test", names.all(NameCategory::Subject)),
         ];
         let rows = categories.iter().map(|(category, names)| {
             let names: Vec<_> = names.iter().map(|name| format!("`{name}`")).collect();
@@ -196,7 +199,7 @@ fn child_path(parent: &str, key: &Key) -> String {
 fn heading(key: &Key, parent: &str) -> String {
     let path = child_path(parent, key);
     match key.kind {
-        Kind::Tables(_) => format!("`[[{path}]]`"),
+        ValueKind::Tables(_) => format!("`[[{path}]]`"),
         _ if parent.is_empty() => format!("`[{path}]`"),
         _ => format!("`{path}`"),
     }
@@ -221,72 +224,75 @@ fn quoted(words: &[&str]) -> String {
 fn value_type(key: &Key, parent: &str) -> String {
     let name = |text: &str| link(text, "Names");
     let named = |naming| match naming {
-        Naming::Milestone => name("milestone"),
-        Naming::Failure => name("check or failure class"),
-        Naming::Ending => "string".to_owned(),
-        Naming::Subject => name("system under test"),
-        Naming::Message => name("message kind"),
-        Naming::Check => name("check"),
-        Naming::Bug => name("bug"),
+        NameCategory::Milestone => name("milestone"),
+        NameCategory::Failure => name("check or failure class"),
+        NameCategory::Ending => "string".to_owned(),
+        NameCategory::Subject => name("system under test"),
+        NameCategory::Message => name("message kind"),
+        NameCategory::Check => name("check"),
+        NameCategory::Bug => name("bug"),
     };
     match key.kind {
-        Kind::Text => "string".to_owned(),
-        Kind::Named(naming) => named(naming),
-        Kind::Subject => format!("{}, or a section", named(Naming::Subject)),
-        Kind::AllNamed(naming) => format!("list of {} names", named(naming)),
-        Kind::SomeNamed(naming) => format!("{}, a list, `\"any\"`, or a pick", named(naming)),
-        Kind::FilePrefix => name("file name prefix"),
-        Kind::Digest => "string of 16 hexadecimal digits".to_owned(),
-        Kind::Whole => {
+        ValueKind::Text => "string".to_owned(),
+        ValueKind::Named(naming) => named(naming),
+        ValueKind::Subject => format!("{}, or a section", named(NameCategory::Subject)),
+        ValueKind::AllNamed(naming) => format!("list of {} names", named(naming)),
+        ValueKind::SomeNamed(naming) => format!("{}, a list, `\"any\"`, or a pick", named(naming)),
+        ValueKind::FilePrefix => name("file name prefix"),
+        ValueKind::Digest => "string of 16 hexadecimal digits".to_owned(),
+        ValueKind::Whole => {
             let limits = limits(key.bounds, u32::MAX.into(), |number| number.to_string());
             format!("integer{limits}")
         }
-        Kind::Bool => "boolean".to_owned(),
-        Kind::Flag => "boolean, or a pick".to_owned(),
-        Kind::Word(words) => quoted(words),
-        Kind::Words(words) => format!("{}, or a pick", quoted(words)),
-        Kind::Sequence(words) => format!("exactly `{words:?}`"),
-        Kind::Quantity(measure) => quantity(measure, key.bounds),
-        Kind::PerReplica(measure) => {
+        ValueKind::Bool => "boolean".to_owned(),
+        ValueKind::Flag => "boolean, or a pick".to_owned(),
+        ValueKind::Word(words) => quoted(words),
+        ValueKind::Words(words) => format!("{}, or a pick", quoted(words)),
+        ValueKind::Sequence(words) => format!("exactly `{words:?}`"),
+        ValueKind::Quantity(measure) => quantity(measure, key.bounds),
+        ValueKind::PerReplica(measure) => {
             format!(
                 "{}, or a list with one per replica",
                 quantity(measure, None)
             )
         }
-        Kind::Distribution => link("distribution", "Distributions"),
-        Kind::Replicas => link("replicas", "Selecting replicas"),
-        Kind::Replica => "replica name".to_owned(),
-        Kind::Slots => "string `\"MIN..MAX\"`".to_owned(),
-        Kind::Order => "list of replica names".to_owned(),
-        Kind::Client => "client name, `\"c1\"` to `\"c64\"`".to_owned(),
-        Kind::Clients => "list of client names".to_owned(),
-        Kind::Parted => format!("{}, or a list of client names", quoted(keywords!(Share))),
-        Kind::Party => "replica or client name".to_owned(),
-        Kind::Core => {
+        ValueKind::Distribution => link("distribution", "Distributions"),
+        ValueKind::Replicas => link("replicas", "Selecting replicas"),
+        ValueKind::Replica => "replica name".to_owned(),
+        ValueKind::Slots => "string `\"MIN..MAX\"`".to_owned(),
+        ValueKind::Order => "list of replica names".to_owned(),
+        ValueKind::Client => "client name, `\"c1\"` to `\"c64\"`".to_owned(),
+        ValueKind::Clients => "list of client names".to_owned(),
+        ValueKind::Parted => format!(
+            "{}, or a list of client names",
+            quoted(keywords!(ClientShare))
+        ),
+        ValueKind::Party => "replica or client name".to_owned(),
+        ValueKind::Core => {
             "`\"majority\"`, `\"all\"`, an integer, or a list of replica names".to_owned()
         }
-        Kind::Endings => {
-            let words = quoted(keywords!(Ending));
+        ValueKind::Endings => {
+            let words = quoted(keywords!(AllowedOutcome));
             format!("{words}, `{{ value = \"..\" }}`, or a list")
         }
-        Kind::Groups => {
-            let roles = quoted(ROLES_OF_SIDES);
+        ValueKind::Groups => {
+            let roles = quoted(PARTITION_ROLES);
             format!("list of lists of replica names, client names and {roles}")
         }
-        Kind::Loose => "list of strings".to_owned(),
-        Kind::Options => "list of times".to_owned(),
-        Kind::Matrix => "section".to_owned(),
-        Kind::Table(table) if is_trigger(table) => link("trigger", "Triggers"),
-        Kind::Table(_) if parent.is_empty() => link("section", &heading(key, parent)),
-        Kind::Table(_) => link("table", &heading(key, parent)),
-        Kind::Tables(_) => link("list of tables", &heading(key, parent)),
-        Kind::ReplicasOr(_) | Kind::WordsOr(..) => {
+        ValueKind::Loose => "list of strings".to_owned(),
+        ValueKind::Options => "list of times".to_owned(),
+        ValueKind::Matrix => "section".to_owned(),
+        ValueKind::Table(table) if is_trigger(table) => link("trigger", "Triggers"),
+        ValueKind::Table(_) if parent.is_empty() => link("section", &heading(key, parent)),
+        ValueKind::Table(_) => link("table", &heading(key, parent)),
+        ValueKind::Tables(_) => link("list of tables", &heading(key, parent)),
+        ValueKind::ReplicasOr(_) | ValueKind::WordsOr(..) => {
             unreachable!("only actions have a short form, and each has its own section")
         }
     }
 }
 
-fn quantity(measure: &Measure, bounds: Option<Bounds>) -> String {
+fn quantity(measure: &UnitInfo, bounds: Option<Bounds>) -> String {
     let noun = measure.what.trim_start_matches("a ");
     let (noun, unlimited) = match noun {
         "number" => ("count", Count::MAX),

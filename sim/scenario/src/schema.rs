@@ -4,14 +4,14 @@
 use serde_json::{Value, json};
 use synod_adapter::ids::REPLICAS_MAX;
 
-use crate::asking::Ending;
-use crate::fault_form::Share;
+use crate::asking::AllowedOutcome;
+use crate::fault_form::ClientShare;
 use crate::keys::{DISTRIBUTION, FILE};
 use crate::kinds::ANY;
-use crate::names::{Names, Naming};
-use crate::select::{ROLES, ROLES_OF_SIDES};
+use crate::names::{NameCategory, Names};
+use crate::select::{PARTITION_ROLES, ROLES};
 use crate::units::Time;
-use crate::vocabulary::{Bounds, Key, Kind, Measure, Table, keywords};
+use crate::vocabulary::{Bounds, Key, Table, UnitInfo, ValueKind, keywords};
 
 /// Returns the schema. `scenarios/schema/scenario-v1.json` is a committed copy.
 #[must_use]
@@ -64,8 +64,8 @@ fn table(table: &Table, names: &Names) -> Value {
 
 fn property(key: &Key, names: &Names) -> Value {
     let mut schema = match (key.kind, key.bounds) {
-        (Kind::Whole, bounds) => whole(bounds),
-        (Kind::Quantity(measure), bounds) => quantity(measure, bounds),
+        (ValueKind::Whole, bounds) => whole(bounds),
+        (ValueKind::Quantity(measure), bounds) => quantity(measure, bounds),
         (other, _) => kind(other, names),
     };
     schema["description"] = json!(hover_text(key));
@@ -94,15 +94,15 @@ fn hover_text(key: &Key) -> String {
     blocks.join("\n\n")
 }
 
-fn kind(value_kind: Kind, names: &Names) -> Value {
+fn kind(value_kind: ValueKind, names: &Names) -> Value {
     match value_kind {
-        Kind::Text => json!({ "type": "string" }),
-        Kind::FilePrefix => json!({ "type": "string", "examples": files(names) }),
-        Kind::Named(naming) => json!({ "enum": names.all(naming) }),
-        Kind::AllNamed(naming) => {
+        ValueKind::Text => json!({ "type": "string" }),
+        ValueKind::FilePrefix => json!({ "type": "string", "examples": files(names) }),
+        ValueKind::Named(naming) => json!({ "enum": names.all(naming) }),
+        ValueKind::AllNamed(naming) => {
             json!({ "type": "array", "items": { "enum": names.all(naming) } })
         }
-        Kind::SomeNamed(naming) => {
+        ValueKind::SomeNamed(naming) => {
             let known = names.all(naming);
             let or_any = [&known[..], &[ANY]].concat();
             let single = json!({ "enum": or_any });
@@ -110,64 +110,64 @@ fn kind(value_kind: Kind, names: &Names) -> Value {
             let some = json!({ "anyOf": [single, list] });
             json!({ "anyOf": [single, list, pick(&some)] })
         }
-        Kind::Subject => {
-            let name = json!({ "enum": names.all(Naming::Subject) });
+        ValueKind::Subject => {
+            let name = json!({ "enum": names.all(NameCategory::Subject) });
             let mut section = json!({ "type": "object", "additionalProperties": false });
             section["properties"]["name"] = name.clone();
-            for setting in names.own(None) {
-                let mut values = kind(Kind::Words(setting.values), names);
+            for setting in names.subject_settings(None) {
+                let mut values = kind(ValueKind::Words(setting.values), names);
                 values["description"] = json!(setting.doc);
                 section["properties"][setting.name] = values;
             }
             json!({ "anyOf": [name, section] })
         }
-        Kind::Digest => json!({ "type": "string", "pattern": "^[0-9a-f]{16}$" }),
-        Kind::Whole => whole(None),
-        Kind::Bool => json!({ "type": "boolean" }),
-        Kind::Flag => {
+        ValueKind::Digest => json!({ "type": "string", "pattern": "^[0-9a-f]{16}$" }),
+        ValueKind::Whole => whole(None),
+        ValueKind::Bool => json!({ "type": "boolean" }),
+        ValueKind::Flag => {
             json!({ "anyOf": [{ "type": "boolean" }, pick(&json!({ "type": "boolean" }))] })
         }
-        Kind::Word(words) => json!({ "enum": words }),
-        Kind::Words(words) => {
+        ValueKind::Word(words) => json!({ "enum": words }),
+        ValueKind::Words(words) => {
             json!({ "anyOf": [{ "enum": words }, pick(&json!({ "enum": words }))] })
         }
-        Kind::Sequence(words) => {
+        ValueKind::Sequence(words) => {
             json!({ "type": "array", "items": { "enum": words }, "const": words })
         }
-        Kind::Quantity(measure) => quantity(measure, None),
-        Kind::PerReplica(measure) => {
+        ValueKind::Quantity(measure) => quantity(measure, None),
+        ValueKind::PerReplica(measure) => {
             let each = quantity(measure, None);
             json!({ "anyOf": [each, { "type": "array", "items": each }] })
         }
-        Kind::Distribution => {
+        ValueKind::Distribution => {
             let time = json!({ "type": "string", "pattern": pattern(&TIME), "examples": ["1ms"] });
             let mut shaped = table(&DISTRIBUTION, names);
             shaped["properties"]["pick"]["items"] = quantity(&TIME, None);
             json!({ "anyOf": [time, shaped] })
         }
-        Kind::Replicas => {
+        ValueKind::Replicas => {
             let single = replicas();
             json!({ "anyOf": [single, pick(&single)] })
         }
-        Kind::Replica => matching(&replica()),
-        Kind::Slots => matching(r"[0-9]+\.\.([0-9]+|all)"),
-        Kind::Order => list(&matching(&replica())),
-        Kind::Client => matching(CLIENT),
-        Kind::Clients => list(&matching(CLIENT)),
-        Kind::Parted => {
-            json!({ "anyOf": [{ "enum": keywords!(Share) }, list(&matching(CLIENT))] })
+        ValueKind::Replica => matching(&replica()),
+        ValueKind::Slots => matching(r"[0-9]+\.\.([0-9]+|all)"),
+        ValueKind::Order => list(&matching(&replica())),
+        ValueKind::Client => matching(CLIENT),
+        ValueKind::Clients => list(&matching(CLIENT)),
+        ValueKind::Parted => {
+            json!({ "anyOf": [{ "enum": keywords!(ClientShare) }, list(&matching(CLIENT))] })
         }
-        Kind::Party => matching(&format!("{}|{CLIENT}", replica())),
-        Kind::Core => {
+        ValueKind::Party => matching(&format!("{}|{CLIENT}", replica())),
+        ValueKind::Core => {
             json!({ "anyOf": [
                 { "enum": ["majority", "all"] },
                 { "type": "integer", "minimum": 1, "maximum": REPLICAS_MAX },
                 list(&matching(&replica())),
             ] })
         }
-        Kind::Endings => {
+        ValueKind::Endings => {
             let single = json!({ "anyOf": [
-                { "enum": keywords!(Ending) },
+                { "enum": keywords!(AllowedOutcome) },
                 {
                     "type": "object",
                     "additionalProperties": false,
@@ -177,8 +177,8 @@ fn kind(value_kind: Kind, names: &Names) -> Value {
             ] });
             json!({ "anyOf": [single, { "type": "array", "items": single }] })
         }
-        Kind::Groups => {
-            let roles = ROLES_OF_SIDES.join("|");
+        ValueKind::Groups => {
+            let roles = PARTITION_ROLES.join("|");
             let member = matching(&format!("{}|{CLIENT}|{roles}", replica()));
             json!({
                 "type": "array",
@@ -186,23 +186,23 @@ fn kind(value_kind: Kind, names: &Names) -> Value {
                 "items": { "type": "array", "minItems": 1, "items": member },
             })
         }
-        Kind::Loose => {
+        ValueKind::Loose => {
             let part = r"[0-9]+\+?|length\+?|create|rename|remove";
             let files = files(names).join("|");
             list(&matching(&format!("({files})[^#]*#({part})")))
         }
-        Kind::Options => json!({ "type": "array", "minItems": 1 }),
-        Kind::Matrix => json!({ "type": "object", "minProperties": 1 }),
-        Kind::Table(nested) => table(nested, names),
-        Kind::Tables(nested) => json!({ "type": "array", "items": table(nested, names) }),
-        Kind::ReplicasOr(nested) => json!({ "anyOf": [replicas(), table(nested, names)] }),
-        Kind::WordsOr(words, nested) => {
+        ValueKind::Options => json!({ "type": "array", "minItems": 1 }),
+        ValueKind::Matrix => json!({ "type": "object", "minProperties": 1 }),
+        ValueKind::Table(nested) => table(nested, names),
+        ValueKind::Tables(nested) => json!({ "type": "array", "items": table(nested, names) }),
+        ValueKind::ReplicasOr(nested) => json!({ "anyOf": [replicas(), table(nested, names)] }),
+        ValueKind::WordsOr(words, nested) => {
             json!({ "anyOf": [{ "enum": words }, table(nested, names)] })
         }
     }
 }
 
-const TIME: Measure = Measure::of::<Time>();
+const TIME: UnitInfo = UnitInfo::of::<Time>();
 
 /// The pattern of a client name.
 const CLIENT: &str = "c([1-9]|[1-5][0-9]|6[0-4])";
@@ -254,7 +254,7 @@ fn whole(bounds: Option<Bounds>) -> Value {
     schema
 }
 
-fn quantity(measure: &Measure, bounds: Option<Bounds>) -> Value {
+fn quantity(measure: &UnitInfo, bounds: Option<Bounds>) -> Value {
     let text = json!({ "type": "string", "pattern": pattern(measure) });
     let single = if measure.bare || measure.is_percentage() {
         json!({ "anyOf": [whole(bounds), text] })
@@ -267,7 +267,7 @@ fn quantity(measure: &Measure, bounds: Option<Bounds>) -> Value {
 }
 
 /// Returns the pattern of a quantity or a range.
-fn pattern(measure: &Measure) -> String {
+fn pattern(measure: &UnitInfo) -> String {
     let units: Vec<&str> = measure.suffixes.iter().map(|(name, _)| *name).collect();
     let sign = if measure.signed { "[-+]?" } else { r"\+?" };
     let optional = if measure.is_percentage() { "?" } else { "" };

@@ -8,8 +8,8 @@ use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor}
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::ids::{Client, Node};
 
-use crate::units::{Count, Wrong};
-use crate::value::{Picks, Ranged, Word, suggest};
+use crate::units::{Count, Diagnostic};
+use crate::value::{Keyword, Picks, Ranged, suggest};
 use crate::vocabulary::keywords;
 
 /// The maximum number of clients.
@@ -20,7 +20,7 @@ pub const ALL: i64 = 255;
 /// A selection of replicas. Roles such as `Leader` are resolved during the run; random selections
 /// are resolved when the plan is drawn.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Select {
+pub enum ReplicaSelection {
     /// Every replica.
     All,
     /// One random replica.
@@ -48,10 +48,10 @@ pub enum Select {
     /// The named replicas, sorted and without duplicates.
     Nodes(Vec<Node>),
     /// One of these selections, picked at random.
-    Pick(Vec<Select>),
+    Pick(Vec<ReplicaSelection>),
 }
 
-impl Word for Select {
+impl Keyword for ReplicaSelection {
     const WHAT: &'static str = "a selection of replicas";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("all", Self::All),
@@ -69,10 +69,10 @@ impl Word for Select {
 }
 
 /// The words that select replicas.
-pub const ROLES: &[&str] = keywords!(Select);
+pub const ROLES: &[&str] = keywords!(ReplicaSelection);
 
 /// The words of [`ROLES`] that are allowed on a side of a partition.
-pub const ROLES_OF_SIDES: &[&str] = &[
+pub const PARTITION_ROLES: &[&str] = &[
     "all",
     "leader",
     "others",
@@ -83,7 +83,7 @@ pub const ROLES_OF_SIDES: &[&str] = &[
     "last-holder",
 ];
 
-fn unknown(text: &str) -> Wrong {
+fn unknown(text: &str) -> Diagnostic {
     let hint = suggest(text, ROLES.iter().copied());
     let roles: Vec<String> = ROLES.iter().map(|role| format!("\"{role}\"")).collect();
     let help = format!(
@@ -91,7 +91,7 @@ fn unknown(text: &str) -> Wrong {
         roles.join(", ")
     );
     let title = format!("`{text}` is not a selection of replicas");
-    Wrong::new(title, "unknown selection", help)
+    Diagnostic::new(title, "unknown selection", help)
 }
 
 /// Parses a replica name such as `r2`.
@@ -121,12 +121,12 @@ fn number(text: &str, letter: char) -> Option<u16> {
     }
 }
 
-impl Select {
+impl ReplicaSelection {
     /// Parses a role, a replica name or a count.
     ///
     /// # Errors
     /// Fails if `text` is none of these.
-    pub fn parse(text: &str) -> Result<Self, Wrong> {
+    pub fn parse(text: &str) -> Result<Self, Diagnostic> {
         if let Some((_, role)) = Self::WORDS.iter().find(|(name, _)| *name == text) {
             return Ok(role.clone());
         }
@@ -147,11 +147,11 @@ impl Select {
     ///
     /// # Errors
     /// Fails if an entry is not a replica name or is listed twice.
-    pub fn names(names: &[String]) -> Result<Self, Wrong> {
+    pub fn names(names: &[String]) -> Result<Self, Diagnostic> {
         let mut nodes = Vec::new();
         for name in names {
             let node = node(name).ok_or_else(|| {
-                Wrong::new(
+                Diagnostic::new(
                     format!("`{name}` is not the name of a replica"),
                     "a list may contain only names",
                     format!(
@@ -161,7 +161,7 @@ impl Select {
                 )
             })?;
             if nodes.contains(&node) {
-                return Err(Wrong::new(
+                return Err(Diagnostic::new(
                     format!("`{name}` is listed twice"),
                     "duplicate name",
                     "name each replica once",
@@ -184,37 +184,40 @@ impl Select {
     }
 }
 
-impl<'de> Deserialize<'de> for Select {
+impl<'de> Deserialize<'de> for ReplicaSelection {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Reader;
 
         impl<'de> Visitor<'de> for Reader {
-            type Value = Select;
+            type Value = ReplicaSelection;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("replicas such as \"leader\", \"r2\", [\"r1\", \"r3\"] or 1")
             }
 
-            fn visit_str<E: Error>(self, text: &str) -> Result<Select, E> {
-                Select::parse(text).map_err(E::custom)
+            fn visit_str<E: Error>(self, text: &str) -> Result<ReplicaSelection, E> {
+                ReplicaSelection::parse(text).map_err(E::custom)
             }
 
-            fn visit_i64<E: Error>(self, value: i64) -> Result<Select, E> {
-                Select::parse(&value.to_string()).map_err(E::custom)
+            fn visit_i64<E: Error>(self, value: i64) -> Result<ReplicaSelection, E> {
+                ReplicaSelection::parse(&value.to_string()).map_err(E::custom)
             }
 
-            fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Select, A::Error> {
+            fn visit_seq<A: SeqAccess<'de>>(
+                self,
+                mut seq: A,
+            ) -> Result<ReplicaSelection, A::Error> {
                 let mut names: Vec<String> = Vec::new();
                 while let Some(name) = seq.next_element()? {
                     names.push(name);
                 }
-                Select::names(&names).map_err(A::Error::custom)
+                ReplicaSelection::names(&names).map_err(A::Error::custom)
             }
 
-            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Select, A::Error> {
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<ReplicaSelection, A::Error> {
                 Picks::deserialize(MapAccessDeserializer::new(map))?
                     .into_options()
-                    .map(Select::Pick)
+                    .map(ReplicaSelection::Pick)
             }
         }
 
@@ -224,31 +227,32 @@ impl<'de> Deserialize<'de> for Select {
 
 /// A member of a side of a partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Member {
+pub enum SideMember {
     /// A replica or a role.
-    Replicas(Select),
+    Replicas(ReplicaSelection),
     /// A client.
     Client(Client),
 }
 
-impl<'de> Deserialize<'de> for Member {
+impl<'de> Deserialize<'de> for SideMember {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
         if let Some(client) = client(&text) {
             return Ok(Self::Client(client));
         }
-        match Select::parse(&text) {
+        match ReplicaSelection::parse(&text) {
             Ok(select)
-                if matches!(select, Select::Nodes(_)) || ROLES_OF_SIDES.contains(&&*text) =>
+                if matches!(select, ReplicaSelection::Nodes(_))
+                    || PARTITION_ROLES.contains(&&*text) =>
             {
                 Ok(Self::Replicas(select))
             }
-            _ => Err(D::Error::custom(Wrong::new(
+            _ => Err(D::Error::custom(Diagnostic::new(
                 format!("`{text}` cannot be a member of a partition side"),
                 "invalid member",
                 format!(
                     "a side lists replicas (r1, {}) and clients (c1)",
-                    ROLES_OF_SIDES.join(", ")
+                    PARTITION_ROLES.join(", ")
                 ),
             ))),
         }
@@ -263,7 +267,7 @@ impl<'de> Deserialize<'de> for Replica {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let name = String::deserialize(deserializer)?;
         node(&name).map(Self).ok_or_else(|| {
-            D::Error::custom(Wrong::new(
+            D::Error::custom(Diagnostic::new(
                 format!("`{name}` is not the name of a replica"),
                 "expected a single name",
                 format!("replicas are named r1 to r{REPLICAS_MAX}"),
@@ -304,11 +308,15 @@ fn names<'de, T: PartialEq, D: Deserializer<'de>>(
     for name in Vec::<String>::deserialize(deserializer)? {
         let Some(id) = named(&name) else {
             let title = format!("`{name}` is not the name of {noun}");
-            return Err(D::Error::custom(Wrong::new(title, "unknown name", help)));
+            return Err(D::Error::custom(Diagnostic::new(
+                title,
+                "unknown name",
+                help,
+            )));
         };
         if found.contains(&id) {
             let title = format!("`{name}` is listed twice");
-            return Err(D::Error::custom(Wrong::new(
+            return Err(D::Error::custom(Diagnostic::new(
                 title,
                 "duplicate name",
                 "remove one of them",
@@ -325,31 +333,40 @@ mod tests {
 
     #[test]
     fn parses_roles_names_counts_and_lists() {
-        assert_eq!(Select::parse("leader"), Ok(Select::Leader));
-        assert_eq!(Select::parse("r2"), Ok(Select::Nodes(vec![Node(1)])));
-        assert_eq!(Select::parse("2"), Ok(Select::Count(Ranged::fixed(2))));
         assert_eq!(
-            Select::parse("1..all"),
-            Ok(Select::Count(Ranged::between(1, ALL)))
+            ReplicaSelection::parse("leader"),
+            Ok(ReplicaSelection::Leader)
         );
         assert_eq!(
-            Select::names(&["r3".into(), "r1".into()]),
-            Ok(Select::Nodes(vec![Node(0), Node(2)]))
+            ReplicaSelection::parse("r2"),
+            Ok(ReplicaSelection::Nodes(vec![Node(1)]))
+        );
+        assert_eq!(
+            ReplicaSelection::parse("2"),
+            Ok(ReplicaSelection::Count(Ranged::fixed(2)))
+        );
+        assert_eq!(
+            ReplicaSelection::parse("1..all"),
+            Ok(ReplicaSelection::Count(Ranged::between(1, ALL)))
+        );
+        assert_eq!(
+            ReplicaSelection::names(&["r3".into(), "r1".into()]),
+            Ok(ReplicaSelection::Nodes(vec![Node(0), Node(2)]))
         );
     }
 
     #[test]
     fn rejects_invalid_selections() {
         assert!(
-            Select::parse("leadr")
+            ReplicaSelection::parse("leadr")
                 .unwrap_err()
                 .help
                 .starts_with("did you mean `leader`?")
         );
         for text in ["r0", "r10", "r01", "R1", "", "r1..r3", "3..1"] {
-            assert!(Select::parse(text).is_err(), "{text}");
+            assert!(ReplicaSelection::parse(text).is_err(), "{text}");
         }
-        assert!(Select::names(&["leader".into()]).is_err());
-        assert!(Select::names(&["r1".into(), "r1".into()]).is_err());
+        assert!(ReplicaSelection::names(&["leader".into()]).is_err());
+        assert!(ReplicaSelection::names(&["r1".into(), "r1".into()]).is_err());
     }
 }

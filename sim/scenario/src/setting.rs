@@ -8,20 +8,20 @@ use toml::de::{DeTable, DeValue};
 use crate::problem::{Problem, Source};
 
 /// A parsed `--set KEY=VALUE` argument.
-pub struct Override {
+pub struct SetArgument {
     keys: Vec<String>,
     place: Range<usize>,
     /// `v=VALUE`, padded with leading spaces so that the value's span matches the [`Source`].
     padded: String,
 }
 
-impl Override {
+impl SetArgument {
     /// Parses the argument and appends it to `source`.
     ///
     /// # Errors
     /// Fails if the argument does not have the form `KEY=VALUE`.
     pub fn parse(source: &mut Source, set: &str) -> Result<Self, Problem> {
-        let at = source.add_set(set);
+        let at = source.add_set_argument(set);
         let wrong = |title: &str| {
             Problem::at(
                 at..at + set.len(),
@@ -62,10 +62,10 @@ impl Override {
 
     /// Returns the assignment.
     #[must_use]
-    pub fn setting(&self) -> Setting<'_> {
+    pub fn assignment(&self) -> Assignment<'_> {
         let document = DeTable::parse(&self.padded).expect("the text was parsed before");
         let value = document.into_inner().remove("v");
-        Setting {
+        Assignment {
             keys: self.keys.clone(),
             place: self.place.clone(),
             value: value.expect("the padded text assigns `v`"),
@@ -75,7 +75,7 @@ impl Override {
 
 /// An assignment of a value to a key path.
 #[derive(Clone, Debug)]
-pub struct Setting<'i> {
+pub struct Assignment<'i> {
     /// The path: table keys by name, list entries by index.
     pub keys: Vec<String>,
     /// The span of the key.
@@ -84,12 +84,12 @@ pub struct Setting<'i> {
     pub value: Spanned<DeValue<'i>>,
 }
 
-impl<'i> Setting<'i> {
+impl<'i> Assignment<'i> {
     /// Applies the assignment to a document, and creates missing tables.
     ///
     /// # Errors
     /// Fails if the path leads through a scalar or past the end of a list.
-    pub fn put(&self, root: &mut DeTable<'i>) -> Result<(), Problem> {
+    pub fn apply(&self, root: &mut DeTable<'i>) -> Result<(), Problem> {
         let mut keys = self.keys.clone();
         if keys == ["subject"] && self.value.get_ref().is_str() {
             keys.push("name".to_owned());

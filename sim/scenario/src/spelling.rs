@@ -9,19 +9,21 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::asking::{Endings, Slots};
-use crate::choices::loose::Loose;
+use crate::asking::{AllowedOutcomes, SlotRange};
+use crate::choices::loose::UnsyncedItem;
 use crate::deserializer::{deserialize, integer};
-use crate::fault_form::Parted;
+use crate::fault_form::ClientAssignment;
 use crate::form::Core;
 use crate::keys::{DISTRIBUTION, FILE, PICK, TIME};
-use crate::kinds::{ANY, Kinds};
-use crate::names::{Names, Naming};
-use crate::overrides::Party;
+use crate::kinds::{ANY, MessageKinds};
+use crate::names::{NameCategory, Names};
+use crate::overrides::EndpointName;
 use crate::problem::{Problem, Source, sort_by_position};
-use crate::select::{CLIENTS_MAX, Clients, Member, Replica, Replicas, Select, client};
-use crate::value::{Choice, Shape, did_you_mean, suggest};
-use crate::vocabulary::{Key, Kind, Table};
+use crate::select::{
+    CLIENTS_MAX, Clients, Replica, ReplicaSelection, Replicas, SideMember, client,
+};
+use crate::value::{Choice, DistributionForm, did_you_mean, suggest};
+use crate::vocabulary::{Key, Table, ValueKind};
 
 /// Returns the errors in the individual keys and values of a document, in source order.
 #[must_use]
@@ -43,7 +45,7 @@ pub(super) fn check_with_warnings(
     };
     let repro = document.get("repro").map(Spanned::get_ref);
     let repro = repro.and_then(DeValue::as_table);
-    let mut speller = Speller {
+    let mut speller = KeyValidator {
         names,
         source,
         subject: repro
@@ -53,13 +55,13 @@ pub(super) fn check_with_warnings(
         problems: Vec::new(),
         warnings: Vec::new(),
     };
-    speller.walk(document, &FILE, None);
+    speller.check_table(document, &FILE, None);
     let mut problems = speller.problems;
     sort_by_position(&mut problems);
     (problems, speller.warnings)
 }
 
-struct Speller<'a> {
+struct KeyValidator<'a> {
     names: &'a Names,
     source: &'a Source,
     /// The system under test, if the file names one.
@@ -71,18 +73,23 @@ struct Speller<'a> {
     warnings: Vec<Problem>,
 }
 
-impl Speller<'_> {
-    fn walk(&mut self, table: &DeTable<'_>, known: &'static Table, place: Option<&Range<usize>>) {
+impl KeyValidator<'_> {
+    fn check_table(
+        &mut self,
+        table: &DeTable<'_>,
+        known: &'static Table,
+        place: Option<&Range<usize>>,
+    ) {
         for (name, value) in table {
             match known.key(name.get_ref()) {
                 Some(key) => {
                     let before = self.problems.len();
-                    self.value_of(key.name, value, key.kind);
+                    self.check_value(key.name, value, key.kind);
                     if self.problems.len() == before {
-                        self.bounded(value, key);
+                        self.check_bounds(value, key);
                     }
                 }
-                None => self.problems.push(unknown(name, known)),
+                None => self.problems.push(unknown_key(name, known)),
             }
         }
         for key in known
@@ -99,132 +106,146 @@ impl Speller<'_> {
                     format!("no `{}` here", key.name),
                     help,
                 ),
-                None => Problem::of_file(title, help),
+                None => Problem::whole_file(title, help),
             });
         }
     }
 
     /// Validates the value of the key `name`, recursing into tables, lists and picks.
-    fn value_of(&mut self, name: &str, value: &Spanned<DeValue<'_>>, kind: Kind) {
+    fn check_value(&mut self, name: &str, value: &Spanned<DeValue<'_>>, kind: ValueKind) {
         let place = value.span();
         match (value.get_ref(), kind) {
             (DeValue::Datetime(date), _) => {
                 let title = format!("the date `{date}` is not valid here");
                 let help = format!("`{name}` does not take a date: put a string in quotes");
-                self.wrong(place, title, "wrong type", help);
+                self.report(place, title, "wrong type", help);
             }
             (
                 DeValue::Table(table),
-                Kind::Table(known) | Kind::ReplicasOr(known) | Kind::WordsOr(_, known),
-            ) => self.walk(table, known, Some(&place)),
-            (DeValue::Table(table), Kind::Distribution) => {
+                ValueKind::Table(known)
+                | ValueKind::ReplicasOr(known)
+                | ValueKind::WordsOr(_, known),
+            ) => self.check_table(table, known, Some(&place)),
+            (DeValue::Table(table), ValueKind::Distribution) => {
                 let before = self.problems.len();
-                self.walk(table, &DISTRIBUTION, Some(&place));
+                self.check_table(table, &DISTRIBUTION, Some(&place));
                 let constants = table.get("pick").and_then(|pick| pick.get_ref().as_array());
                 for constant in constants.into_iter().flat_map(|list| list.iter()) {
-                    self.value_of(name, constant, TIME);
+                    self.check_value(name, constant, TIME);
                 }
                 if self.problems.len() == before {
-                    self.reads::<Shape>(value);
+                    self.check_parses_as::<DistributionForm>(value);
                 }
             }
-            (DeValue::Table(table), _) if kind.is_picked() => self.pick(name, table, kind, &place),
-            (DeValue::Array(list), Kind::PerReplica(measure)) => {
+            (DeValue::Table(table), _) if kind.allows_pick() => {
+                self.check_pick(name, table, kind, &place)
+            }
+            (DeValue::Array(list), ValueKind::PerReplica(measure)) => {
                 for entry in list.iter() {
-                    self.value_of(name, entry, Kind::Quantity(measure));
+                    self.check_value(name, entry, ValueKind::Quantity(measure));
                 }
             }
-            (DeValue::Array(list), Kind::Tables(known)) => {
+            (DeValue::Array(list), ValueKind::Tables(known)) => {
                 for entry in list.iter() {
                     match entry.get_ref() {
-                        DeValue::Table(table) => self.walk(table, known, Some(&entry.span())),
-                        _ => self.no_table(name, entry.span(), true),
+                        DeValue::Table(table) => {
+                            self.check_table(table, known, Some(&entry.span()))
+                        }
+                        _ => self.report_not_a_table(name, entry.span(), true),
                     }
                 }
             }
-            (DeValue::Array(list), Kind::Groups) => {
+            (DeValue::Array(list), ValueKind::Groups) => {
                 for member in list.iter().filter_map(|side| side.get_ref().as_array()) {
-                    member.iter().for_each(|entry| self.reads::<Member>(entry));
+                    member
+                        .iter()
+                        .for_each(|entry| self.check_parses_as::<SideMember>(entry));
                 }
                 if list.iter().any(|side| !side.get_ref().is_array()) {
-                    self.reads::<Vec<Vec<Member>>>(value);
+                    self.check_parses_as::<Vec<Vec<SideMember>>>(value);
                 }
             }
-            (DeValue::Array(_), Kind::WordsOr(_, known)) if known.key("groups").is_some() => {
-                self.wrong(
+            (DeValue::Array(_), ValueKind::WordsOr(_, known)) if known.key("groups").is_some() => {
+                self.report(
                     place,
                     format!("invalid value for `{name}`"),
                     "a list of sides needs the key `groups`",
                     format!("write {name} = {{ groups = [[\"r1\", \"c1\"], [\"r2\", \"r3\"]] }}"),
                 );
             }
-            (DeValue::Array(list), Kind::Loose) => list.iter().for_each(|entry| self.loose(entry)),
-            (DeValue::Array(list), Kind::AllNamed(naming) | Kind::SomeNamed(naming)) => {
-                if list.is_empty() && matches!(kind, Kind::SomeNamed(_)) {
-                    self.reads::<Kinds>(value);
+            (DeValue::Array(list), ValueKind::Loose) => list
+                .iter()
+                .for_each(|entry| self.check_unsynced_part(entry)),
+            (DeValue::Array(list), ValueKind::AllNamed(naming) | ValueKind::SomeNamed(naming)) => {
+                if list.is_empty() && matches!(kind, ValueKind::SomeNamed(_)) {
+                    self.check_parses_as::<MessageKinds>(value);
                 }
                 for entry in list.iter() {
                     match entry.get_ref().as_str() {
-                        Some(text) if naming != Naming::Check => {
-                            let unknown = self.look_up(text, &entry.span(), naming, &[]);
+                        Some(text) if naming != NameCategory::Check => {
+                            let unknown = self.unknown_name(text, &entry.span(), naming, &[]);
                             self.warnings.extend(unknown);
                         }
-                        _ => self.value_of(name, entry, Kind::Named(naming)),
+                        _ => self.check_value(name, entry, ValueKind::Named(naming)),
                     }
                 }
             }
-            (DeValue::Table(own), Kind::Subject) => self.own(own),
-            (_, Kind::Subject) => self.value_of(name, value, Kind::Named(Naming::Subject)),
-            (DeValue::String(text), Kind::Named(naming)) => {
-                let unknown = self.look_up(text, &place, naming, &[]);
+            (DeValue::Table(own), ValueKind::Subject) => self.check_subject(own),
+            (_, ValueKind::Subject) => {
+                self.check_value(name, value, ValueKind::Named(NameCategory::Subject))
+            }
+            (DeValue::String(text), ValueKind::Named(naming)) => {
+                let unknown = self.unknown_name(text, &place, naming, &[]);
                 self.problems.extend(unknown);
             }
             // A fault that names an unknown message kind matches no message.
-            (DeValue::String(text), Kind::SomeNamed(naming)) => {
-                let unknown = self.look_up(text, &place, naming, &[ANY]);
+            (DeValue::String(text), ValueKind::SomeNamed(naming)) => {
+                let unknown = self.unknown_name(text, &place, naming, &[ANY]);
                 self.warnings.extend(unknown);
             }
-            (DeValue::String(text), Kind::FilePrefix) => {
-                let unknown = self.file(text, place);
+            (DeValue::String(text), ValueKind::FilePrefix) => {
+                let unknown = self.unknown_file_prefix(text, place);
                 self.warnings.extend(unknown);
             }
-            (DeValue::String(digest), Kind::Digest) => self.digest(digest, place),
-            (_, Kind::Table(_)) => self.no_table(name, place, false),
-            (_, Kind::Tables(_)) => self.no_table(name, place, true),
-            _ => self.leaf(name, value, kind),
+            (DeValue::String(digest), ValueKind::Digest) => self.check_digest(digest, place),
+            (_, ValueKind::Table(_)) => self.report_not_a_table(name, place, false),
+            (_, ValueKind::Tables(_)) => self.report_not_a_table(name, place, true),
+            _ => self.check_scalar(name, value, kind),
         }
     }
 
     /// Validates a value that has no nested keys.
-    fn leaf(&mut self, name: &str, value: &Spanned<DeValue<'_>>, kind: Kind) {
+    fn check_scalar(&mut self, name: &str, value: &Spanned<DeValue<'_>>, kind: ValueKind) {
         match kind {
-            Kind::Text | Kind::FilePrefix | Kind::Named(_) | Kind::Digest => {
-                self.reads::<String>(value);
+            ValueKind::Text | ValueKind::FilePrefix | ValueKind::Named(_) | ValueKind::Digest => {
+                self.check_parses_as::<String>(value);
             }
-            Kind::AllNamed(_) | Kind::Loose => self.reads::<Vec<String>>(value),
-            Kind::SomeNamed(_) => self.reads::<Kinds>(value),
-            Kind::Bool => self.reads::<bool>(value),
-            Kind::Flag => self.reads::<Choice<bool>>(value),
-            Kind::Word(words) | Kind::Words(words) | Kind::WordsOr(words, _) => {
-                self.word(name, value, words);
+            ValueKind::AllNamed(_) | ValueKind::Loose => self.check_parses_as::<Vec<String>>(value),
+            ValueKind::SomeNamed(_) => self.check_parses_as::<MessageKinds>(value),
+            ValueKind::Bool => self.check_parses_as::<bool>(value),
+            ValueKind::Flag => self.check_parses_as::<Choice<bool>>(value),
+            ValueKind::Word(words) | ValueKind::Words(words) | ValueKind::WordsOr(words, _) => {
+                self.check_keyword(name, value, words);
             }
-            Kind::Sequence(words) => {
+            ValueKind::Sequence(words) => {
                 if deserialize::<Vec<String>>(value).is_ok_and(|found| found == words) {
                     return;
                 }
                 let words: Vec<String> = words.iter().map(|word| format!("\"{word}\"")).collect();
                 let help = format!("write [{}]", words.join(", "));
                 let title = format!("invalid value for `{name}`");
-                self.wrong(value.span(), title, "not the allowed list", help);
+                self.report(value.span(), title, "not the allowed list", help);
             }
-            Kind::Distribution => self.reads::<Shape>(value),
-            Kind::Replicas | Kind::ReplicasOr(_) => self.reads::<Select>(value),
-            Kind::Replica => self.reads::<Replica>(value),
-            Kind::Slots => self.reads::<Slots>(value),
-            Kind::Order => self.reads::<Replicas>(value),
-            Kind::Clients => self.reads::<Clients>(value),
-            Kind::Parted => self.reads::<Parted>(value),
-            Kind::Client => {
+            ValueKind::Distribution => self.check_parses_as::<DistributionForm>(value),
+            ValueKind::Replicas | ValueKind::ReplicasOr(_) => {
+                self.check_parses_as::<ReplicaSelection>(value)
+            }
+            ValueKind::Replica => self.check_parses_as::<Replica>(value),
+            ValueKind::Slots => self.check_parses_as::<SlotRange>(value),
+            ValueKind::Order => self.check_parses_as::<Replicas>(value),
+            ValueKind::Clients => self.check_parses_as::<Clients>(value),
+            ValueKind::Parted => self.check_parses_as::<ClientAssignment>(value),
+            ValueKind::Client => {
                 let text = value.get_ref().as_str();
                 if text.is_some_and(|name| client(name).is_some()) {
                     return;
@@ -234,41 +255,45 @@ impl Speller<'_> {
                     |text| format!("`{text}` is not the name of a client"),
                 );
                 let help = format!("clients are named c1 to c{CLIENTS_MAX}");
-                self.wrong(value.span(), title, "unknown client", help);
+                self.report(value.span(), title, "unknown client", help);
             }
-            Kind::Party => self.reads::<Party>(value),
-            Kind::Core => self.reads::<Core>(value),
-            Kind::Endings => self.reads::<Endings>(value),
-            Kind::Groups => self.reads::<Vec<Vec<Member>>>(value),
+            ValueKind::Party => self.check_parses_as::<EndpointName>(value),
+            ValueKind::Core => self.check_parses_as::<Core>(value),
+            ValueKind::Endings => self.check_parses_as::<AllowedOutcomes>(value),
+            ValueKind::Groups => self.check_parses_as::<Vec<Vec<SideMember>>>(value),
             // `walk` checks the bounds of the key.
-            Kind::Quantity(measure) | Kind::PerReplica(measure) => {
+            ValueKind::Quantity(measure) | ValueKind::PerReplica(measure) => {
                 self.problems.extend((measure.read)(value).err());
                 if measure.is_percentage() {
                     self.warnings.extend(implied_percent(value));
                 }
             }
-            Kind::Whole => {
+            ValueKind::Whole => {
                 if integer(value.get_ref()).is_none() {
                     let help = "write it without a fraction, a unit or quotes: 3";
-                    self.wrong(value.span(), "expected an integer", "not an integer", help);
+                    self.report(value.span(), "expected an integer", "not an integer", help);
                 }
             }
-            Kind::Options | Kind::Matrix | Kind::Subject | Kind::Table(_) | Kind::Tables(_) => {}
+            ValueKind::Options
+            | ValueKind::Matrix
+            | ValueKind::Subject
+            | ValueKind::Table(_)
+            | ValueKind::Tables(_) => {}
         }
     }
 
     /// Validates the `[subject]` section.
-    fn own(&mut self, own: &DeTable<'_>) {
+    fn check_subject(&mut self, own: &DeTable<'_>) {
         for (key, value) in own {
             let name = key.get_ref();
             // A `--set` argument applies to all files of a sweep, even those of other systems.
-            let is_set = self.source.is_set(&key.span());
+            let is_set = self.source.is_in_set_argument(&key.span());
             let subject = self.subject.as_deref().filter(|_| !is_set);
-            let known: Vec<_> = self.names.own(subject).collect();
+            let known: Vec<_> = self.names.subject_settings(subject).collect();
             if name == "name" {
-                self.value_of(name, value, Kind::Named(Naming::Subject));
+                self.check_value(name, value, ValueKind::Named(NameCategory::Subject));
             } else if let Some(setting) = known.iter().find(|setting| setting.name == name) {
-                self.value_of(name, value, Kind::Words(setting.values));
+                self.check_value(name, value, ValueKind::Words(setting.values));
             } else {
                 let names = known.iter().map(|setting| setting.name);
                 let hint = suggest(name, names.clone());
@@ -278,16 +303,19 @@ impl Speller<'_> {
                     names.join(", ")
                 );
                 let title = format!("unknown key `{name}`");
-                self.wrong(key.span(), title, "not a setting of this engine", help);
+                self.report(key.span(), title, "not a setting of this engine", help);
             }
         }
     }
 
-    fn reads<T: for<'de> serde::Deserialize<'de>>(&mut self, value: &Spanned<DeValue<'_>>) {
+    fn check_parses_as<T: for<'de> serde::Deserialize<'de>>(
+        &mut self,
+        value: &Spanned<DeValue<'_>>,
+    ) {
         self.problems.extend(deserialize::<T>(value).err());
     }
 
-    fn wrong(
+    fn report(
         &mut self,
         place: Range<usize>,
         title: impl Into<String>,
@@ -297,12 +325,12 @@ impl Speller<'_> {
         self.problems.push(Problem::at(place, title, label, help));
     }
 
-    fn word(&mut self, name: &str, value: &Spanned<DeValue<'_>>, words: &[&'static str]) {
+    fn check_keyword(&mut self, name: &str, value: &Spanned<DeValue<'_>>, words: &[&'static str]) {
         let allowed: Vec<String> = words.iter().map(|word| format!("\"{word}\"")).collect();
         let allowed = allowed.join(", ");
         let Some(text) = value.get_ref().as_str() else {
             let help = format!("write one of {allowed}");
-            self.wrong(
+            self.report(
                 value.span(),
                 format!("invalid value for `{name}`"),
                 "not a string",
@@ -314,7 +342,7 @@ impl Speller<'_> {
             return;
         }
         let hint = suggest(text, words.iter().copied());
-        self.wrong(
+        self.report(
             value.span(),
             format!("`{text}` is not a valid value for `{name}`"),
             "unknown value",
@@ -323,13 +351,19 @@ impl Speller<'_> {
     }
 
     /// Validates `{ pick = [..] }`. Each option must be a valid value of the key by itself.
-    fn pick(&mut self, name: &str, table: &DeTable<'_>, kind: Kind, place: &Range<usize>) {
-        self.walk(table, &PICK, Some(place));
+    fn check_pick(
+        &mut self,
+        name: &str,
+        table: &DeTable<'_>,
+        kind: ValueKind,
+        place: &Range<usize>,
+    ) {
+        self.check_table(table, &PICK, Some(place));
         let Some(options) = table.get("pick") else {
             return;
         };
         match options.get_ref().as_array() {
-            Some(list) if list.is_empty() => self.wrong(
+            Some(list) if list.is_empty() => self.report(
                 options.span(),
                 "`pick` has no options",
                 "empty list",
@@ -337,10 +371,10 @@ impl Speller<'_> {
             ),
             Some(list) => {
                 for option in list.iter() {
-                    self.value_of(name, option, kind);
+                    self.check_value(name, option, kind);
                 }
             }
-            None => self.wrong(
+            None => self.report(
                 options.span(),
                 "`pick` needs a list",
                 "not a list",
@@ -349,7 +383,7 @@ impl Speller<'_> {
         }
     }
 
-    fn no_table(&mut self, name: &str, place: Range<usize>, list: bool) {
+    fn report_not_a_table(&mut self, name: &str, place: Range<usize>, list: bool) {
         let (title, help) = if list {
             let help = match name {
                 "fault" => {
@@ -360,7 +394,7 @@ impl Speller<'_> {
             (format!("`{name}` must be a list of tables"), help)
         } else if FILE
             .key(name)
-            .is_some_and(|key| matches!(key.kind, Kind::Table(_)))
+            .is_some_and(|key| matches!(key.kind, ValueKind::Table(_)))
         {
             let help = format!("write [{name}] on a line of its own, and its keys below");
             (format!("`{name}` must be a section"), help)
@@ -370,23 +404,23 @@ impl Speller<'_> {
                 format!("write {name} = {{ KEY = VALUE }}"),
             )
         };
-        self.wrong(place, title, "not a table", help);
+        self.report(place, title, "not a table", help);
     }
 
     /// Validates an entry of `strikes.keep`, which names an unsynced part of a file.
-    fn loose(&mut self, value: &Spanned<DeValue<'_>>) {
+    fn check_unsynced_part(&mut self, value: &Spanned<DeValue<'_>>) {
         let before = self.problems.len();
-        self.reads::<String>(value);
+        self.check_parses_as::<String>(value);
         let Some(text) = value.get_ref().as_str() else {
             return;
         };
-        match Loose::try_from(text.to_owned()) {
+        match UnsyncedItem::try_from(text.to_owned()) {
             Err(help) => {
                 let (title, help) = help.split_once(": ").unwrap_or((&help, ""));
-                self.wrong(value.span(), title, "invalid entry", help);
+                self.report(value.span(), title, "invalid entry", help);
             }
             Ok(loose) if self.problems.len() == before => {
-                let unknown = self.file(loose.file.as_str(), value.span());
+                let unknown = self.unknown_file_prefix(loose.file.as_str(), value.span());
                 self.problems.extend(unknown);
             }
             Ok(_) => {}
@@ -394,7 +428,7 @@ impl Speller<'_> {
     }
 
     /// Returns a problem if no file of the system under test has this name or prefix.
-    fn file(&self, prefix: &str, place: Range<usize>) -> Option<Problem> {
+    fn unknown_file_prefix(&self, prefix: &str, place: Range<usize>) -> Option<Problem> {
         let known = self.names.files(self.subject.as_deref());
         let fits = |known: &str| known.starts_with(prefix) || prefix.starts_with(known);
         // A scenario that names no system may be a built-in one, written for another engine.
@@ -413,10 +447,10 @@ impl Speller<'_> {
     }
 
     /// Checks an integer, or both ends of a quantity, against the bounds of its key.
-    fn bounded(&mut self, value: &Spanned<DeValue<'_>>, key: &Key) {
+    fn check_bounds(&mut self, value: &Spanned<DeValue<'_>>, key: &Key) {
         let Some(bounds) = key.bounds else { return };
         let (low, high, shown) = match key.kind {
-            Kind::Quantity(measure) => match (measure.read)(value) {
+            ValueKind::Quantity(measure) => match (measure.read)(value) {
                 Err(_) => return,
                 Ok((low, high)) => {
                     let (first, last) = ((measure.show)(low), (measure.show)(high));
@@ -436,10 +470,10 @@ impl Speller<'_> {
             (low, high) => format!("{low} to {high}"),
         };
         let title = format!("{value_text} is out of bounds");
-        self.wrong(value.span(), title, "out of bounds", bounds.help);
+        self.report(value.span(), title, "out of bounds", bounds.help);
     }
 
-    fn digest(&mut self, digest: &str, place: Range<usize>) {
+    fn check_digest(&mut self, digest: &str, place: Range<usize>) {
         let digit = |byte: u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
         if digest.len() != 16 || !digest.bytes().all(digit) {
             self.problems.push(Problem::at(
@@ -453,20 +487,20 @@ impl Speller<'_> {
     }
 
     /// Returns a problem if `name` is neither a known name nor one of `also`.
-    fn look_up(
+    fn unknown_name(
         &self,
         name: &str,
         place: &Range<usize>,
-        naming: Naming,
+        naming: NameCategory,
         also: &[&'static str],
     ) -> Option<Problem> {
         let mut known = self.names.of(naming, self.subject.as_deref());
         // A scenario that names no system may run on any of them.
         let any = self.subject.is_none() || (self.is_reproducer && !known.is_empty());
-        if naming == Naming::Message && any {
+        if naming == NameCategory::Message && any {
             known = self.names.all(naming);
         }
-        if known.is_empty() && naming == Naming::Bug {
+        if known.is_empty() && naming == NameCategory::Bug {
             return Some(Problem::at(
                 place.clone(),
                 "this engine has no injectable bugs",
@@ -484,12 +518,12 @@ impl Speller<'_> {
         known.sort_unstable();
         let hint = suggest(name, known.iter().copied());
         let all = match naming {
-            Naming::Bug => "`synod bugs list` lists all bugs".to_owned(),
+            NameCategory::Bug => "`synod bugs list` lists all bugs".to_owned(),
             _ => format!("known: {}", known.join(", ")),
         };
         Some(Problem::at(
             place.clone(),
-            format!("`{name}` is not {}", naming.what()),
+            format!("`{name}` is not {}", naming.noun()),
             "unknown name",
             format!("{hint}{all}"),
         ))
@@ -513,9 +547,9 @@ fn implied_percent(value: &Spanned<DeValue<'_>>) -> Option<Problem> {
     ))
 }
 
-fn unknown(name: &Spanned<std::borrow::Cow<'_, str>>, known: &Table) -> Problem {
+fn unknown_key(name: &Spanned<std::borrow::Cow<'_, str>>, known: &Table) -> Problem {
     let text = name.get_ref();
-    let hint = did_you_mean(known.meant(text));
+    let hint = did_you_mean(known.suggestion(text));
     let keys = known.names(false).join(", ");
     let allowed = if known.verbs {
         format!(

@@ -7,18 +7,18 @@ use std::ops::Range;
 use synod_adapter::ids::{Client, FaultNumber};
 use toml::Spanned;
 
-use crate::fault::Cut;
-use crate::fault_form::{Parted, PartitionForm};
+use crate::fault::PartitionShape;
+use crate::fault_form::{ClientAssignment, PartitionForm};
 use crate::form::NemesisForm;
 use crate::keys::STEP;
 use crate::model::{Nemesis, NemesisFault, Step, Verb, When};
 use crate::problem::{Problem, Source};
-use crate::select::{ALL, Clients, Member, Replicas, Select, client};
+use crate::select::{ALL, Clients, ReplicaSelection, Replicas, SideMember, client};
 use crate::value::{Ranged, name};
 use crate::verbs::{FaultForm, NemesisFaultForm, StepForm};
 
 /// Converts raw steps to the scenario model and collects their errors.
-pub struct Cast<'a> {
+pub struct StepConverter<'a> {
     /// The text of the file.
     pub source: &'a Source,
     /// The size of the smallest cluster that a seed can draw.
@@ -52,8 +52,8 @@ pub enum Extent {
     Part,
 }
 
-impl Cast<'_> {
-    pub(super) fn wrong(
+impl StepConverter<'_> {
+    pub(super) fn report(
         &mut self,
         place: Range<usize>,
         title: impl Into<String>,
@@ -103,8 +103,8 @@ impl Cast<'_> {
                 _ => None,
             };
             if let Some(help) = help {
-                let place = self.source.key_of(number.span(), "number");
-                self.wrong(place, "invalid step number", "not available", help);
+                let place = self.source.key_span(number.span(), "number");
+                self.report(place, "invalid step number", "not available", help);
             }
         }
         let mut numbers = Vec::with_capacity(forms.len());
@@ -126,7 +126,7 @@ impl Cast<'_> {
         let mut form = spanned.into_inner();
         let mut verbs: Vec<(&'static str, Range<usize>, Option<Verb>)> = Vec::new();
         for (name, at, fault) in form.take_faults() {
-            self.fault(&fault, &at);
+            self.check_fault(&fault, &at);
             verbs.push((name, at, Some(Verb::Fault(fault))));
         }
         if let Some(form) = form.expect {
@@ -143,25 +143,29 @@ impl Cast<'_> {
             verbs.push(("heal", form.span(), Some(Verb::Heal(form.into_inner()))));
         }
         for (name, form, verb) in [
-            ("restart", form.restart, Verb::Restart as fn(Select) -> Verb),
+            (
+                "restart",
+                form.restart,
+                Verb::Restart as fn(ReplicaSelection) -> Verb,
+            ),
             ("resume", form.resume, Verb::Resume),
         ] {
             if let Some(form) = form {
                 let at = form.span();
                 let select = form.into_inner().0.replicas;
-                self.known(&select, &at, name);
+                self.check_specific(&select, &at, name);
                 verbs.push((name, at, Some(verb(select))));
             }
         }
         if let Some(form) = form.sleep {
             verbs.push(("sleep", form.span(), Some(Verb::Sleep(form.into_inner()))));
         }
-        let (_, at, verb) = self.only(verbs, &place, "step")?;
+        let (_, at, verb) = self.single_action(verbs, &place, "step")?;
         let line = form.line.unwrap_or_else(|| self.source.line(&at));
         let apart = self.pinned && form.line.is_none() && form.at.is_some() && form.hold.is_some();
         if let (Some(at), Some(_)) = (&form.at, &form.after) {
-            self.wrong(
-                self.source.key_of(at.span(), "at"),
+            self.report(
+                self.source.key_span(at.span(), "at"),
                 "a step cannot have both `at` and `after`",
                 "conflicts with `after`",
                 "`at` counts from the start of the run, `after` from the end of the previous step",
@@ -183,7 +187,7 @@ impl Cast<'_> {
     }
 
     /// Returns the only action of a step or nemesis entry, or reports that it has none or several.
-    fn only<T>(
+    fn single_action<T>(
         &mut self,
         mut verbs: Vec<(&'static str, Range<usize>, T)>,
         place: &Range<usize>,
@@ -192,8 +196,8 @@ impl Cast<'_> {
         verbs.sort_by_key(|(_, at, _)| at.start);
         let names: Vec<_> = verbs.iter().map(|(name, ..)| format!("`{name}`")).collect();
         if let [_, (name, at, _), ..] = verbs.as_slice() {
-            let (at, name) = (self.source.key_of(at.clone(), name), *name);
-            self.wrong(
+            let (at, name) = (self.source.key_span(at.clone(), name), *name);
+            self.report(
                 at,
                 format!("a {entry} has several actions: {}", names.join(", ")),
                 "second action",
@@ -203,7 +207,7 @@ impl Cast<'_> {
         }
         if verbs.is_empty() {
             let verbs = STEP.names(true).join(", ");
-            self.wrong(
+            self.report(
                 place.clone(),
                 format!("a {entry} has no action"),
                 "no action",
@@ -213,28 +217,28 @@ impl Cast<'_> {
         verbs.pop()
     }
 
-    fn fault(&mut self, fault: &FaultForm, place: &Range<usize>) {
+    fn check_fault(&mut self, fault: &FaultForm, place: &Range<usize>) {
         let mut selects = Vec::new();
-        fault.each_select(&mut |select| selects.push(select.clone()));
+        fault.for_each_selection(&mut |select| selects.push(select.clone()));
         for select in &selects {
-            self.exists(select, place);
+            self.check_replicas_exist(select, place);
         }
-        let is_role = |select: &Select| {
+        let is_role = |select: &ReplicaSelection| {
             matches!(
                 select,
-                Select::Leader
-                    | Select::Others
-                    | Select::All
-                    | Select::Follower
-                    | Select::Minority
-                    | Select::Majority
-                    | Select::Core
+                ReplicaSelection::Leader
+                    | ReplicaSelection::Others
+                    | ReplicaSelection::All
+                    | ReplicaSelection::Follower
+                    | ReplicaSelection::Minority
+                    | ReplicaSelection::Majority
+                    | ReplicaSelection::Core
             )
         };
-        if fault.damages() && !self.unlimited && selects.iter().any(is_role) {
+        if fault.destroys_data() && !self.unlimited && selects.iter().any(is_role) {
             let help = "the corruptible replicas are drawn before the run: write a number or \
                         names, or write budget = \"none\" in [nemesis]";
-            self.wrong(
+            self.report(
                 place.clone(),
                 "this selection of replicas could exceed the fault budget",
                 "not allowed for corruption or disk loss",
@@ -242,7 +246,7 @@ impl Cast<'_> {
             );
         }
         if self.unlimited && matches!(fault, FaultForm::MisdirectedWrite(_)) {
-            self.wrong(
+            self.report(
                 place.clone(),
                 "`misdirected-write` requires a fault budget",
                 "not allowed with budget = \"none\"",
@@ -251,20 +255,24 @@ impl Cast<'_> {
         }
         match fault {
             FaultForm::Partition(form) => {
-                self.partition(&form.0, place);
-                self.moment(form.0.when.as_ref(), place);
+                self.check_partition(&form.0, place);
+                self.check_trigger(form.0.when.as_ref(), place);
             }
-            FaultForm::Clog(form) => self.moment(form.when.as_ref(), place),
-            FaultForm::SlowLink(form) => self.moment(form.when.as_ref(), place),
-            FaultForm::Kill(form) => self.death(&form.0.boundary, form.0.when.as_ref(), place),
-            FaultForm::PowerLoss(form) => self.death(&form.0.boundary, form.0.when.as_ref(), place),
+            FaultForm::Clog(form) => self.check_trigger(form.when.as_ref(), place),
+            FaultForm::SlowLink(form) => self.check_trigger(form.when.as_ref(), place),
+            FaultForm::Kill(form) => {
+                self.check_crash_point(&form.0.boundary, form.0.when.as_ref(), place)
+            }
+            FaultForm::PowerLoss(form) => {
+                self.check_crash_point(&form.0.boundary, form.0.when.as_ref(), place)
+            }
             _ => {}
         }
     }
 
-    fn partition(&mut self, form: &PartitionForm, place: &Range<usize>) {
+    fn check_partition(&mut self, form: &PartitionForm, place: &Range<usize>) {
         if form.shape.is_some() == form.groups.is_some() {
-            self.wrong(
+            self.report(
                 place.clone(),
                 "a partition needs exactly one of `shape` and `groups`",
                 "neither key, or both",
@@ -272,19 +280,19 @@ impl Cast<'_> {
             );
         }
         if let Some(groups) = &form.groups {
-            self.groups(groups, place);
+            self.check_groups(groups, place);
         }
         let cuts = form.shape.as_ref().map_or(&[][..], |shape| &shape.0);
-        self.order(form, cuts, place);
+        self.check_order(form, cuts, place);
     }
 
     /// Checks that `order` and `clients` are consistent with each other and with the shape.
-    fn order(&mut self, form: &PartitionForm, cuts: &[Cut], place: &Range<usize>) {
-        if let Some(Parted::Share(_)) = &form.clients {
+    fn check_order(&mut self, form: &PartitionForm, cuts: &[PartitionShape], place: &Range<usize>) {
+        if let Some(ClientAssignment::Share(_)) = &form.clients {
             if form.order.is_some() {
                 let help = "with `order`, list the clients by name: clients = [\"c1\"]";
                 let title = "`order` cannot be combined with a random share of clients";
-                self.wrong(place.clone(), title, "conflicting keys", help);
+                self.report(place.clone(), title, "conflicting keys", help);
             }
             return;
         }
@@ -292,7 +300,7 @@ impl Cast<'_> {
             if form.clients.is_some() {
                 let help = "add `order`, or write clients = \"half\", \
                             \"all\" or \"none\"";
-                self.wrong(
+                self.report(
                     place.clone(),
                     "a list of `clients` requires `order`",
                     "`order` is missing",
@@ -304,13 +312,13 @@ impl Cast<'_> {
         let [cut] = cuts else {
             let title = "`order` requires a single `shape`";
             let help = "write one shape instead of a pick or `groups`, or remove `order`";
-            self.wrong(place.clone(), title, "no single shape", help);
+            self.report(place.clone(), title, "no single shape", help);
             return;
         };
-        if cut.is_of_sides() {
+        if cut.is_plain_split() {
             let help = "write the sides: { groups = [[\"r1\", \"c1\"], [\"r2\", \"r3\"]] }";
             let title = format!("`{}` does not take an `order`", name(*cut));
-            self.wrong(place.clone(), title, "not allowed for this shape", help);
+            self.report(place.clone(), title, "not allowed for this shape", help);
         }
         if self.replicas != self.largest || order.len() != usize::from(self.replicas) {
             let help = "list every replica once, and set `cluster.replicas` to a single number";
@@ -318,30 +326,30 @@ impl Cast<'_> {
                 "`order` lists {} replicas, not the whole cluster",
                 order.len()
             );
-            self.wrong(place.clone(), title, "wrong length", help);
+            self.report(place.clone(), title, "wrong length", help);
         }
-        self.exists(&Select::Nodes(order.clone()), place);
-        let Some(Parted::Named(Clients(clients))) = &form.clients else {
+        self.check_replicas_exist(&ReplicaSelection::Nodes(order.clone()), place);
+        let Some(ClientAssignment::Named(Clients(clients))) = &form.clients else {
             return;
         };
         for client in clients {
-            self.client_exists(*client, place);
+            self.check_client_exists(*client, place);
         }
     }
 
-    fn groups(&mut self, groups: &[Vec<Member>], place: &Range<usize>) {
+    fn check_groups(&mut self, groups: &[Vec<SideMember>], place: &Range<usize>) {
         if groups.len() < 2 || groups.iter().any(Vec::is_empty) {
-            self.wrong(
+            self.report(
                 place.clone(),
                 "a partition needs at least two non-empty sides",
                 "too few sides, or an empty side",
                 "write groups = [[\"leader\", \"c1\"], [\"others\", \"c2\"]]",
             );
         }
-        let mut seen: Vec<&Member> = Vec::new();
+        let mut seen: Vec<&SideMember> = Vec::new();
         for member in groups.iter().flatten() {
             if seen.contains(&member) {
-                self.wrong(
+                self.report(
                     place.clone(),
                     "a replica or client appears twice in a partition",
                     "duplicate member",
@@ -349,13 +357,13 @@ impl Cast<'_> {
                 );
             }
             seen.push(member);
-            if let Member::Client(client) = member {
-                self.client_exists(*client, place);
+            if let SideMember::Client(client) = member {
+                self.check_client_exists(*client, place);
             }
         }
     }
 
-    fn client_exists(&mut self, client: Client, place: &Range<usize>) {
+    fn check_client_exists(&mut self, client: Client, place: &Range<usize>) {
         let part = self.extent == Extent::Part;
         if !part && client.0 >= self.clients && !self.invoked.contains(&client) {
             let name = client.to_string();
@@ -370,7 +378,7 @@ impl Cast<'_> {
             } else {
                 format!("`invoke` steps use {}", invoked.join(", "))
             };
-            self.wrong(
+            self.report(
                 self.source.find(place.clone(), &name),
                 format!("there is no client `{name}`"),
                 "unknown client",
@@ -380,14 +388,14 @@ impl Cast<'_> {
     }
 
     /// Checks that the smallest cluster has the named replicas, or the selected number of replicas.
-    pub(super) fn exists(&mut self, select: &Select, place: &Range<usize>) {
+    pub(super) fn check_replicas_exist(&mut self, select: &ReplicaSelection, place: &Range<usize>) {
         let replicas = self.replicas;
         match select {
-            Select::Nodes(nodes) => {
+            ReplicaSelection::Nodes(nodes) => {
                 for node in nodes.iter().filter(|node| node.0 >= replicas) {
                     let name = node.to_string();
                     let at = self.source.find(place.clone(), &name);
-                    self.wrong(
+                    self.report(
                         at,
                         format!("there is no replica `{name}`"),
                         "unknown replica",
@@ -395,7 +403,7 @@ impl Cast<'_> {
                     );
                 }
                 if nodes.is_empty() {
-                    self.wrong(
+                    self.report(
                         place.clone(),
                         "the list of replicas is empty",
                         "empty list",
@@ -403,14 +411,14 @@ impl Cast<'_> {
                     );
                 }
             }
-            Select::Count(count)
+            ReplicaSelection::Count(count)
                 if count.min() < 1 || (count.max() > i64::from(replicas) && count.max() != ALL) =>
             {
                 let help = format!(
                     "the smallest cluster of this scenario has {replicas} replicas: write 1 to \
                      {replicas}, or \"1..all\""
                 );
-                self.wrong(
+                self.report(
                     place.clone(),
                     "the number of replicas is out of range",
                     "too few or too many",
@@ -422,14 +430,22 @@ impl Cast<'_> {
     }
 
     /// Checks that a selection exists and needs no random draw.
-    pub(super) fn known(&mut self, select: &Select, place: &Range<usize>, verb: &str) {
-        self.exists(select, place);
+    pub(super) fn check_specific(
+        &mut self,
+        select: &ReplicaSelection,
+        place: &Range<usize>,
+        verb: &str,
+    ) {
+        self.check_replicas_exist(select, place);
         if matches!(
             select,
-            Select::Count(_) | Select::Pick(_) | Select::Minority | Select::Majority
+            ReplicaSelection::Count(_)
+                | ReplicaSelection::Pick(_)
+                | ReplicaSelection::Minority
+                | ReplicaSelection::Majority
         ) {
             let help = "write \"all\", \"leader\", \"others\", \"follower\", \"core\", or names";
-            self.wrong(
+            self.report(
                 place.clone(),
                 format!("`{verb}` needs specific replicas"),
                 "a random selection",
@@ -450,7 +466,7 @@ impl Cast<'_> {
             if self.extent == Extent::Part {
                 return None;
             }
-            self.wrong(
+            self.report(
                 place,
                 "`[nemesis]` needs the key `every`",
                 "no `every` here",
@@ -473,8 +489,8 @@ impl Cast<'_> {
         let place = spanned.span();
         let mut form = spanned.into_inner();
         let verbs = form.take_faults();
-        let (_, at, fault) = self.only(verbs, &place, "fault")?;
-        self.fault(&fault, &at);
+        let (_, at, fault) = self.single_action(verbs, &place, "fault")?;
+        self.check_fault(&fault, &at);
         let weight = form.weight.map_or(1, Spanned::into_inner);
         let hold = form.hold.map_or_else(
             || Ranged::between(100_000_000, 2_000_000_000),

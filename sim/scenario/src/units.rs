@@ -8,7 +8,7 @@ use std::fmt;
 
 /// The three texts of an error or warning.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Wrong {
+pub struct Diagnostic {
     /// The error's first line.
     pub title: String,
     /// The text under the underlined span.
@@ -17,7 +17,7 @@ pub struct Wrong {
     pub help: String,
 }
 
-impl Wrong {
+impl Diagnostic {
     /// Creates a message.
     pub fn new(
         title: impl Into<String>,
@@ -33,7 +33,7 @@ impl Wrong {
 }
 
 /// Writes one text per line. A serde error carries a single string, which `problem` splits again.
-impl fmt::Display for Wrong {
+impl fmt::Display for Diagnostic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}\n{}\n{}", self.title, self.label, self.help)
     }
@@ -145,12 +145,12 @@ unit!(
 ///
 /// # Errors
 /// Fails if the number or suffix is invalid, or if the value is fractional or out of range.
-pub fn parse<U: Unit>(text: &str) -> Result<i64, Wrong> {
+pub fn parse<U: Unit>(text: &str) -> Result<i64, Diagnostic> {
     Grammar::of::<U>().parse(text)
 }
 
 /// As [`parse`], without the bounds that scenarios put on the unit.
-pub fn parse_unbounded<U: Unit>(text: &str) -> Result<i128, Wrong> {
+pub fn parse_unbounded<U: Unit>(text: &str) -> Result<i128, Diagnostic> {
     Grammar::of::<U>().parse_unbounded(text)
 }
 
@@ -158,7 +158,7 @@ pub fn parse_unbounded<U: Unit>(text: &str) -> Result<i128, Wrong> {
 ///
 /// # Errors
 /// Fails with a message that gives the bounds.
-pub fn within<U: Unit>(value: i64) -> Result<i64, Wrong> {
+pub fn check_unit_bounds<U: Unit>(value: i64) -> Result<i64, Diagnostic> {
     Grammar::of::<U>().check_bounds(value)
 }
 
@@ -171,7 +171,7 @@ pub fn show<U: Unit>(value: i64) -> String {
 /// Formats a quantity as a decimal in the largest unit that does not exceed it, such as `265.7ms`.
 /// [`parse`] reads it back exactly.
 #[must_use]
-pub fn tell<U: Unit>(value: i64) -> String {
+pub fn show_decimal<U: Unit>(value: i64) -> String {
     Grammar::of::<U>().format_decimal(value)
 }
 
@@ -199,12 +199,12 @@ impl Grammar {
         }
     }
 
-    fn parse(&self, text: &str) -> Result<i64, Wrong> {
+    fn parse(&self, text: &str) -> Result<i64, Diagnostic> {
         let value = i64::try_from(self.parse_unbounded(text)?).map_err(|_| self.inexact(text))?;
         self.check_bounds(value)
     }
 
-    fn parse_unbounded(&self, text: &str) -> Result<i128, Wrong> {
+    fn parse_unbounded(&self, text: &str) -> Result<i128, Diagnostic> {
         let is_numeric = |c: char| c.is_ascii_digit() || c == '_' || c == '.';
         let trimmed = text.trim();
         let (sign, mut rest) = match trimmed.as_bytes().first() {
@@ -217,7 +217,7 @@ impl Grammar {
             let (number, tail) = rest.split_at(rest.find(|c| !is_numeric(c)).unwrap_or(rest.len()));
             let number = number.replace('_', "");
             if number.is_empty() {
-                return Err(Wrong::new(
+                return Err(Diagnostic::new(
                     format!("`{text}` is not {}", self.noun),
                     "no number here",
                     format!("write {}", self.example),
@@ -242,7 +242,7 @@ impl Grammar {
         }
     }
 
-    fn check_bounds(&self, value: i64) -> Result<i64, Wrong> {
+    fn check_bounds(&self, value: i64) -> Result<i64, Diagnostic> {
         if (self.min..=self.max).contains(&value) {
             return Ok(value);
         }
@@ -252,7 +252,7 @@ impl Grammar {
             self.format_integer(self.min),
             self.format_integer(self.max)
         );
-        Err(Wrong::new(
+        Err(Diagnostic::new(
             format!("{} is out of bounds", self.format_integer(value)),
             "out of bounds",
             bounds,
@@ -283,15 +283,15 @@ impl Grammar {
         format!("{sign}{whole}.{}{suffix}", part.trim_end_matches('0'))
     }
 
-    fn inexact(&self, text: &str) -> Wrong {
-        Wrong::new(
+    fn inexact(&self, text: &str) -> Diagnostic {
+        Diagnostic::new(
             format!("`{text}` cannot be represented exactly"),
             "not a whole number of the smallest unit, or too large",
             format!("write {}", self.example),
         )
     }
 
-    fn wrong_unit(&self, text: &str, suffix: &str) -> Wrong {
+    fn wrong_unit(&self, text: &str, suffix: &str) -> Diagnostic {
         let units: Vec<&str> = self
             .suffixes
             .iter()
@@ -308,7 +308,7 @@ impl Grammar {
         } else {
             format!("units: {}; ", units.join(", "))
         };
-        Wrong::new(
+        Diagnostic::new(
             format!("wrong unit in `{text}`"),
             label,
             format!("{units}write {}", self.example),
@@ -361,11 +361,11 @@ mod tests {
 
     #[test]
     fn decimal_format_uses_the_largest_unit() {
-        assert_eq!(tell::<Time>(265_700_000), "265.7ms");
-        assert_eq!(tell::<Time>(90_000_000_000), "90s");
-        assert_eq!(tell::<Offset>(-1_002_000), "-1.002ms");
-        assert_eq!(tell::<Rate>(355_300), "35.53%");
-        assert_eq!(tell::<Rate>(0), "0%");
+        assert_eq!(show_decimal::<Time>(265_700_000), "265.7ms");
+        assert_eq!(show_decimal::<Time>(90_000_000_000), "90s");
+        assert_eq!(show_decimal::<Offset>(-1_002_000), "-1.002ms");
+        assert_eq!(show_decimal::<Rate>(355_300), "35.53%");
+        assert_eq!(show_decimal::<Rate>(0), "0%");
     }
 
     #[test]
@@ -404,9 +404,9 @@ mod tests {
             size in 0..=1i64 << 40,
         ) {
             prop_assert_eq!(parse::<Offset>(&show::<Offset>(value)), Ok(value));
-            prop_assert_eq!(parse::<Offset>(&tell::<Offset>(value)), Ok(value));
-            prop_assert_eq!(parse::<Rate>(&tell::<Rate>(rate)), Ok(rate));
-            prop_assert_eq!(parse::<Size>(&tell::<Size>(size)), Ok(size));
+            prop_assert_eq!(parse::<Offset>(&show_decimal::<Offset>(value)), Ok(value));
+            prop_assert_eq!(parse::<Rate>(&show_decimal::<Rate>(rate)), Ok(rate));
+            prop_assert_eq!(parse::<Size>(&show_decimal::<Size>(size)), Ok(size));
             prop_assert_eq!(parse::<Rate>(&show::<Rate>(rate)), Ok(rate));
             prop_assert_eq!(parse::<Size>(&show::<Size>(size)), Ok(size));
         }

@@ -8,8 +8,10 @@ use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
 use crate::choices::Strategy;
-use crate::fault::{Boundary, DamageBudget, DiskWork, Keep, Moment, Outside, Until};
-use crate::units::{Time, Unit, Wrong, parse, show, within};
+use crate::fault::{
+    CrashTiming, DiskTriggerOp, FaultBudget, NonCoreFault, ReleaseEvent, Trigger, UnsyncedSurvival,
+};
+use crate::units::{Diagnostic, Time, Unit, check_unit_bounds, parse, show};
 
 /// A quantity, a range of quantities, or a pick of quantities and ranges.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -85,7 +87,7 @@ impl<U: Unit> Ranged<U> {
     ///
     /// # Errors
     /// Fails if an end is not a valid quantity or the range is empty.
-    pub fn parse(text: &str) -> Result<Self, Wrong> {
+    pub fn parse(text: &str) -> Result<Self, Diagnostic> {
         let (low, high) = match text.split_once("..") {
             Some((low, high)) => (
                 parse::<U>(low)?,
@@ -99,7 +101,7 @@ impl<U: Unit> Ranged<U> {
                 show::<U>(high),
                 show::<U>(low)
             );
-            return Err(Wrong::new(
+            return Err(Diagnostic::new(
                 format!("the range `{text}` is empty"),
                 "the start is above the end",
                 help,
@@ -119,7 +121,7 @@ pub(super) struct Picks<T> {
 impl<T> Picks<T> {
     pub(super) fn into_options<E: Error>(self) -> Result<Vec<T>, E> {
         if self.pick.is_empty() {
-            Err(E::custom(Wrong::new(
+            Err(E::custom(Diagnostic::new(
                 "`pick` has no options",
                 "empty list",
                 "write `{ pick = [..] }` with at least one value",
@@ -147,7 +149,7 @@ impl<'de, U: Unit> Deserialize<'de> for Ranged<U> {
 
             fn visit_i64<E: Error>(self, value: i64) -> Result<Self::Value, E> {
                 let value = if U::BARE {
-                    within::<U>(value)
+                    check_unit_bounds::<U>(value)
                 } else {
                     parse::<U>(&value.to_string())
                 };
@@ -169,7 +171,7 @@ impl<'de, U: Unit> Deserialize<'de> for Ranged<U> {
 }
 
 /// A type whose values are written as keywords in a scenario file.
-pub trait Word: Clone + 'static {
+pub trait Keyword: Clone + 'static {
     /// A noun phrase for error messages, such as `a partition shape`.
     const WHAT: &'static str;
     /// Each keyword with its value.
@@ -179,7 +181,7 @@ pub trait Word: Clone + 'static {
     ///
     /// # Errors
     /// Fails with a message that lists the keywords.
-    fn named(text: &str) -> Result<Self, Wrong> {
+    fn named(text: &str) -> Result<Self, Diagnostic> {
         if let Some((_, word)) = Self::WORDS.iter().find(|(name, _)| *name == text) {
             return Ok(word.clone());
         }
@@ -188,9 +190,9 @@ pub trait Word: Clone + 'static {
     }
 }
 
-fn unknown_word(text: &str, noun: &str, names: &[&str]) -> Wrong {
+fn unknown_word(text: &str, noun: &str, names: &[&str]) -> Diagnostic {
     let hint = suggest(text, names.iter().copied());
-    Wrong::new(
+    Diagnostic::new(
         format!("`{text}` is not {noun}"),
         "unknown value",
         format!("{hint}allowed: {}", names.join(", ")),
@@ -199,7 +201,7 @@ fn unknown_word(text: &str, noun: &str, names: &[&str]) -> Wrong {
 
 /// Returns the keyword of a value, or an empty string if it has none.
 #[must_use]
-pub fn name<T: Word + PartialEq>(word: T) -> &'static str {
+pub fn name<T: Keyword + PartialEq>(word: T) -> &'static str {
     let named = T::WORDS.iter().find(|(_, other)| *other == word);
     named.map_or("", |(name, _)| name)
 }
@@ -228,7 +230,7 @@ pub(super) fn did_you_mean(name: Option<&str>) -> String {
     name.map_or(String::new(), |name| format!("did you mean `{name}`? "))
 }
 
-impl Word for Keep {
+impl Keyword for UnsyncedSurvival {
     const WHAT: &'static str = "a valid `keep`";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("any", Self::Any),
@@ -237,23 +239,23 @@ impl Word for Keep {
     ];
 }
 
-impl Word for Outside {
+impl Keyword for NonCoreFault {
     const WHAT: &'static str = "a fault for the replicas outside the core";
     const WORDS: &'static [(&'static str, Self)] = &[
-        (Self::Gone.ailment(), Self::Gone),
-        (Self::Deaf.ailment(), Self::Deaf),
-        (Self::Mute.ailment(), Self::Mute),
-        (Self::Chained.ailment(), Self::Chained),
+        (Self::Gone.name(), Self::Gone),
+        (Self::Deaf.name(), Self::Deaf),
+        (Self::Mute.name(), Self::Mute),
+        (Self::Chained.name(), Self::Chained),
     ];
 }
 
-impl Word for DamageBudget {
+impl Keyword for FaultBudget {
     const WHAT: &'static str = "a fault budget";
     const WORDS: &'static [(&'static str, Self)] =
         &[("survivable", Self::Survivable), ("none", Self::None)];
 }
 
-impl Word for Strategy {
+impl Keyword for Strategy {
     const WHAT: &'static str = "a strategy";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("random", Self::Random),
@@ -262,7 +264,7 @@ impl Word for Strategy {
     ];
 }
 
-impl Word for Boundary {
+impl Keyword for CrashTiming {
     const WHAT: &'static str = "a crash boundary";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("now", Self::Now),
@@ -271,7 +273,7 @@ impl Word for Boundary {
     ];
 }
 
-impl Word for Until {
+impl Keyword for ReleaseEvent {
     const WHAT: &'static str = "an event that releases messages";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("end", Self::End),
@@ -283,7 +285,7 @@ impl Word for Until {
     ];
 }
 
-impl Word for DiskWork {
+impl Keyword for DiskTriggerOp {
     const WHAT: &'static str = "a disk operation";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("create", Self::Create),
@@ -296,7 +298,7 @@ impl Word for DiskWork {
     ];
 }
 
-impl Word for Moment {
+impl Keyword for Trigger {
     const WHAT: &'static str = "a protocol trigger";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("completes-quorum", Self::CompletesQuorum),
@@ -304,7 +306,7 @@ impl Word for Moment {
     ];
 }
 
-impl Word for bool {
+impl Keyword for bool {
     const WHAT: &'static str = "true or false";
     const WORDS: &'static [(&'static str, Self)] = &[("true", true), ("false", false)];
 }
@@ -319,11 +321,11 @@ impl<T: Default> Default for Choice<T> {
     }
 }
 
-impl<'de, T: Word> Deserialize<'de> for Choice<T> {
+impl<'de, T: Keyword> Deserialize<'de> for Choice<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Reader<T>(PhantomData<T>);
 
-        impl<'de, T: Word> Visitor<'de> for Reader<T> {
+        impl<'de, T: Keyword> Visitor<'de> for Reader<T> {
             type Value = Choice<T>;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -354,9 +356,9 @@ impl<'de, T: Word> Deserialize<'de> for Choice<T> {
 /// A pick of (minimum, maximum) pairs in nanoseconds. The pair itself is the setting: the plan does
 /// not draw a value between its ends.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Bounds(pub Vec<(i64, i64)>);
+pub struct TimeBounds(pub Vec<(i64, i64)>);
 
-impl<'de> Deserialize<'de> for Bounds {
+impl<'de> Deserialize<'de> for TimeBounds {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Ok(Self(Ranged::<Time>::deserialize(deserializer)?.options))
     }
@@ -364,7 +366,7 @@ impl<'de> Deserialize<'de> for Bounds {
 
 /// A distribution of times. Each parameter is drawn once per seed.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Shape {
+pub enum DistributionForm {
     /// A constant.
     Constant(Ranged<Time>),
     /// Uniform over an inclusive range.
@@ -390,10 +392,10 @@ struct ShapeTable {
 }
 
 impl ShapeTable {
-    fn shape(self) -> Result<Shape, Wrong> {
+    fn shape(self) -> Result<DistributionForm, Diagnostic> {
         const HELP: &str = "write \"1ms\", { shape = \"uniform\", min = \"1ms\", max = \"5ms\" } \
                             or { shape = \"exponential\", mean = \"3ms\", max = \"250ms\" }";
-        let wrong = |title: &str, label: &str| Err(Wrong::new(title, label, HELP));
+        let wrong = |title: &str, label: &str| Err(Diagnostic::new(title, label, HELP));
         match (self.shape.clone().as_deref(), self) {
             (
                 None,
@@ -405,7 +407,7 @@ impl ShapeTable {
                     mean: None,
                     ..
                 },
-            ) if !pick.is_empty() => Ok(Shape::Constant(Ranged {
+            ) if !pick.is_empty() => Ok(DistributionForm::Constant(Ranged {
                 options: pick.into_iter().flat_map(|pick| pick.options).collect(),
                 unit: PhantomData,
             })),
@@ -419,7 +421,7 @@ impl ShapeTable {
                     mean: None,
                     ..
                 },
-            ) => Ok(Shape::Constant(value)),
+            ) => Ok(DistributionForm::Constant(value)),
             (
                 Some("uniform"),
                 Self {
@@ -430,7 +432,7 @@ impl ShapeTable {
                     mean: None,
                     ..
                 },
-            ) if min.max() <= max.min() => Ok(Shape::Uniform(min, max)),
+            ) if min.max() <= max.min() => Ok(DistributionForm::Uniform(min, max)),
             (
                 Some("exponential"),
                 Self {
@@ -441,7 +443,7 @@ impl ShapeTable {
                     min: None,
                     ..
                 },
-            ) if mean.max() <= max.min() => Ok(Shape::Exponential { mean, max }),
+            ) if mean.max() <= max.min() => Ok(DistributionForm::Exponential { mean, max }),
             (Some("constant"), _) => wrong(
                 "a constant distribution takes only `value`",
                 "a key is missing or not allowed",
@@ -466,19 +468,21 @@ impl ShapeTable {
     }
 }
 
-impl<'de> Deserialize<'de> for Shape {
+impl<'de> Deserialize<'de> for DistributionForm {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Reader;
 
         impl<'de> Visitor<'de> for Reader {
-            type Value = Shape;
+            type Value = DistributionForm;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("a time or a distribution of times")
             }
 
             fn visit_str<E: Error>(self, text: &str) -> Result<Self::Value, E> {
-                Ranged::parse(text).map(Shape::Constant).map_err(E::custom)
+                Ranged::parse(text)
+                    .map(DistributionForm::Constant)
+                    .map_err(E::custom)
             }
 
             fn visit_i64<E: Error>(self, value: i64) -> Result<Self::Value, E> {

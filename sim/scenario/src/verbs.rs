@@ -9,19 +9,19 @@ use serde::Deserialize;
 use serde::de::{Deserializer, Error};
 use toml::Spanned;
 
-use crate::aim_form::{AimForm, AimedRateForm, DelayForm, DuplicateForm, HoldBackForm};
+use crate::aim_form::{DelayForm, DuplicateForm, HoldBackForm, MessageFilterForm, MessageRateForm};
 use crate::asking::{ExpectForm, InvokeForm};
 use crate::fault_form::{
-    BitRotForm, ClockDriftForm, ClockJumpForm, ClogForm, FailureForm, KillForm, PartitionVerb,
-    PauseForm, PowerLossForm, Short, SlowForm, SlowLinkForm, TargetForm,
+    BitRotForm, ClockDriftForm, ClockJumpForm, ClogForm, FailureForm, KillForm, PartitionValue,
+    PauseForm, PowerLossForm, ShortForm, SlowForm, SlowLinkForm, TargetForm,
 };
 use crate::keys::SHAPES;
 use crate::keys::faults as tables;
-use crate::kinds::Kinds;
-use crate::select::{Member, Select};
+use crate::kinds::MessageKinds;
+use crate::select::{ReplicaSelection, SideMember};
 use crate::units::Time;
-use crate::value::{Ranged, Word};
-use crate::vocabulary::{Key, Kind};
+use crate::value::{Keyword, Ranged};
+use crate::vocabulary::{Key, ValueKind};
 
 macro_rules! fault_verbs {
     ($(
@@ -56,11 +56,11 @@ macro_rules! fault_verbs {
             /// Invokes a client operation.
             pub invoke: Option<Spanned<InvokeForm>>,
             /// Ends faults.
-            pub heal: Option<Spanned<HealWhat>>,
+            pub heal: Option<Spanned<HealScopeForm>>,
             /// Starts replicas that are down or halted.
-            pub restart: Option<Spanned<Short<TargetForm>>>,
+            pub restart: Option<Spanned<ShortForm<TargetForm>>>,
             /// Resumes paused replicas.
-            pub resume: Option<Spanned<Short<TargetForm>>>,
+            pub resume: Option<Spanned<ShortForm<TargetForm>>>,
             /// Waits for a fixed time.
             pub sleep: Option<Spanned<Ranged<Time>>>,
             $(
@@ -124,8 +124,8 @@ fault_verbs! {
     /// hold = "1s"
     /// partition = { shape = "leader-in-minority", clients = "half" }
     /// ```
-    partition "partition" => Partition(PartitionVerb),
-        Kind::WordsOr(SHAPES, &tables::PARTITION), ["cut", "split", "isolate"];
+    partition "partition" => Partition(PartitionValue),
+        ValueKind::WordsOr(SHAPES, &tables::PARTITION), ["cut", "split", "isolate"];
 
     /// Buffers all messages on links between replicas, and delivers them when the fault ends.
     ///
@@ -136,7 +136,7 @@ fault_verbs! {
     /// clog = { from = "leader" }
     /// ```
     clog "clog" => Clog(ClogForm),
-        Kind::Table(&tables::CLOG), ["block"];
+        ValueKind::Table(&tables::CLOG), ["block"];
 
     /// Adds latency to all messages on links between replicas.
     ///
@@ -146,7 +146,7 @@ fault_verbs! {
     /// slow-link = { to = "r3", by = "100ms" }
     /// ```
     slow_link "slow-link" => SlowLink(SlowLinkForm),
-        Kind::Table(&tables::SLOW_LINK), ["slow-network"];
+        ValueKind::Table(&tables::SLOW_LINK), ["slow-network"];
 
     /// Drops matching messages between replicas.
     ///
@@ -155,8 +155,8 @@ fault_verbs! {
     /// at = "2s"
     /// lose = { from = "follower", to = "leader", kind = "accepted", nth = 2 }
     /// ```
-    lose "lose" => Lose(AimedRateForm),
-        Kind::Table(&tables::LOSE_OR_CORRUPT), ["drop", "loss"];
+    lose "lose" => Lose(MessageRateForm),
+        ValueKind::Table(&tables::LOSE_OR_CORRUPT), ["drop", "loss"];
 
     /// Delivers matching messages between replicas twice.
     ///
@@ -166,7 +166,7 @@ fault_verbs! {
     /// duplicate = { kind = "accept", rate = "50%", later = "200ms" }
     /// ```
     duplicate "duplicate" => Duplicate(DuplicateForm),
-        Kind::Table(&tables::DUPLICATE), ["dup", "repeat"];
+        ValueKind::Table(&tables::DUPLICATE), ["dup", "repeat"];
 
     /// Flips bits in, or truncates, matching messages between replicas.
     ///
@@ -175,8 +175,8 @@ fault_verbs! {
     /// hold = "5s"
     /// corrupt = { to = "r2", rate = "10%" }
     /// ```
-    corrupt "corrupt" => Corrupt(AimedRateForm),
-        Kind::Table(&tables::LOSE_OR_CORRUPT), ["damage", "flip"];
+    corrupt "corrupt" => Corrupt(MessageRateForm),
+        ValueKind::Table(&tables::LOSE_OR_CORRUPT), ["damage", "flip"];
 
     /// Delays matching messages between replicas.
     ///
@@ -188,7 +188,7 @@ fault_verbs! {
     /// delay = { kind = ["promise", "accepted"], by = "300ms" }
     /// ```
     delay "delay" => Delay(DelayForm),
-        Kind::Table(&tables::DELAY), ["late", "reorder"];
+        ValueKind::Table(&tables::DELAY), ["late", "reorder"];
 
     /// Withholds matching messages between replicas until an event, then delivers them in the order
     /// in which they were sent.
@@ -202,7 +202,7 @@ fault_verbs! {
     /// hold-back = { from = "leader", until = "leader-changed" }
     /// ```
     hold_back "hold-back" => HoldBack(HoldBackForm),
-        Kind::Table(&tables::HOLD_BACK), ["holdback", "keep-back", "withhold"];
+        ValueKind::Table(&tables::HOLD_BACK), ["holdback", "keep-back", "withhold"];
 
     /// Kills processes, which restart when the fault ends. Completed writes survive, even if they
     /// are not synced.
@@ -213,8 +213,8 @@ fault_verbs! {
     /// hold = "1s"
     /// kill = "leader"
     /// ```
-    kill "kill" => Kill(Short<KillForm>),
-        Kind::ReplicasOr(&tables::KILL), ["crash", "crsh", "stop", "sigkill"];
+    kill "kill" => Kill(ShortForm<KillForm>),
+        ValueKind::ReplicasOr(&tables::KILL), ["crash", "crsh", "stop", "sigkill"];
 
     /// Cuts the power of replicas, which restart when the fault ends. Unsynced data may be lost.
     ///
@@ -224,8 +224,8 @@ fault_verbs! {
     /// hold = "1s"
     /// power-loss = { replicas = "follower", keep = "nothing", when = { sends = "accepted" } }
     /// ```
-    power_loss "power-loss" => PowerLoss(Short<PowerLossForm>),
-        Kind::ReplicasOr(&tables::POWER_LOSS), ["power", "power-off", "powerloss"];
+    power_loss "power-loss" => PowerLoss(ShortForm<PowerLossForm>),
+        ValueKind::ReplicasOr(&tables::POWER_LOSS), ["power", "power-off", "powerloss"];
 
     /// Pauses processes, as `SIGSTOP` does. They resume with their memory intact when the fault
     /// ends.
@@ -236,8 +236,8 @@ fault_verbs! {
     /// hold = "1s"
     /// pause = "leader"
     /// ```
-    pause "pause" => Pause(Short<PauseForm>),
-        Kind::ReplicasOr(&tables::PAUSE), ["freeze", "suspend", "sigstop"];
+    pause "pause" => Pause(ShortForm<PauseForm>),
+        ValueKind::ReplicasOr(&tables::PAUSE), ["freeze", "suspend", "sigstop"];
 
     /// Makes each input take time to handle, so that outputs are late and further inputs queue.
     ///
@@ -246,8 +246,8 @@ fault_verbs! {
     /// hold = "5s"
     /// slow-cpu = { replicas = "r1", by = "10ms" }
     /// ```
-    slow_cpu "slow-cpu" => SlowCpu(Short<SlowForm>),
-        Kind::ReplicasOr(&tables::SLOW_CPU), ["cpu-slow", "slow-process", "busy"];
+    slow_cpu "slow-cpu" => SlowCpu(ShortForm<SlowForm>),
+        ValueKind::ReplicasOr(&tables::SLOW_CPU), ["cpu-slow", "slow-process", "busy"];
 
     /// Tells replicas to start an election at once, even if there is a healthy leader.
     /// Instantaneous.
@@ -260,8 +260,8 @@ fault_verbs! {
     /// at = "2s"
     /// campaign = "follower"
     /// ```
-    campaign "campaign" => Campaign(Short<TargetForm>),
-        Kind::ReplicasOr(&tables::TARGET), ["elect", "election", "transfer-leader", "timeout-now"];
+    campaign "campaign" => Campaign(ShortForm<TargetForm>),
+        ValueKind::ReplicasOr(&tables::TARGET), ["elect", "election", "transfer-leader", "timeout-now"];
 
     /// Tells replicas to take an extra snapshot. Instantaneous.
     ///
@@ -273,8 +273,8 @@ fault_verbs! {
     /// at = "2s"
     /// snapshot = "all"
     /// ```
-    snapshot "snapshot" => Snapshot(Short<TargetForm>),
-        Kind::ReplicasOr(&tables::TARGET), ["checkpoint", "compact"];
+    snapshot "snapshot" => Snapshot(ShortForm<TargetForm>),
+        ValueKind::ReplicasOr(&tables::TARGET), ["checkpoint", "compact"];
 
     /// Makes fsyncs fail with an I/O error.
     ///
@@ -287,8 +287,8 @@ fault_verbs! {
     /// hold = "1s"
     /// sync-failure = { replicas = 1, rate = "50%" }
     /// ```
-    sync_failure "sync-failure" => SyncFailure(Short<FailureForm>),
-        Kind::ReplicasOr(&tables::IO_FAILURE), ["fsync-failure", "sync-error"];
+    sync_failure "sync-failure" => SyncFailure(ShortForm<FailureForm>),
+        ValueKind::ReplicasOr(&tables::IO_FAILURE), ["fsync-failure", "sync-error"];
 
     /// Makes writes and directory operations fail with an I/O error.
     ///
@@ -300,8 +300,8 @@ fault_verbs! {
     /// hold = "1s"
     /// write-failure = "leader"
     /// ```
-    write_failure "write-failure" => WriteFailure(Short<FailureForm>),
-        Kind::ReplicasOr(&tables::IO_FAILURE), ["write-error"];
+    write_failure "write-failure" => WriteFailure(ShortForm<FailureForm>),
+        ValueKind::ReplicasOr(&tables::IO_FAILURE), ["write-error"];
 
     /// Makes reads fail with an I/O error.
     ///
@@ -315,8 +315,8 @@ fault_verbs! {
     /// hold = "100ms"
     /// kill = "r2"
     /// ```
-    read_failure "read-failure" => ReadFailure(Short<FailureForm>),
-        Kind::ReplicasOr(&tables::IO_FAILURE), ["read-error"];
+    read_failure "read-failure" => ReadFailure(ShortForm<FailureForm>),
+        ValueKind::ReplicasOr(&tables::IO_FAILURE), ["read-error"];
 
     /// Makes writes that need new disk space fail.
     ///
@@ -329,8 +329,8 @@ fault_verbs! {
     /// hold = "1s"
     /// disk-full = "leader"
     /// ```
-    disk_full "disk-full" => DiskFull(Short<TargetForm>),
-        Kind::ReplicasOr(&tables::TARGET), ["full-disk", "no-space", "enospc"];
+    disk_full "disk-full" => DiskFull(ShortForm<TargetForm>),
+        ValueKind::ReplicasOr(&tables::TARGET), ["full-disk", "no-space", "enospc"];
 
     /// Adds latency to every disk operation.
     ///
@@ -339,8 +339,8 @@ fault_verbs! {
     /// hold = "5s"
     /// slow-disk = { replicas = "minority", by = "50ms" }
     /// ```
-    slow_disk "slow-disk" => SlowDisk(Short<SlowForm>),
-        Kind::ReplicasOr(&tables::SLOW_DISK), ["disk-slow"];
+    slow_disk "slow-disk" => SlowDisk(ShortForm<SlowForm>),
+        ValueKind::ReplicasOr(&tables::SLOW_DISK), ["disk-slow"];
 
     /// Blocks all disk operations until the fault ends.
     ///
@@ -350,8 +350,8 @@ fault_verbs! {
     /// hold = "1s"
     /// disk-stall = "leader"
     /// ```
-    disk_stall "disk-stall" => DiskStall(Short<TargetForm>),
-        Kind::ReplicasOr(&tables::TARGET), ["stall", "hang", "disk-hang"];
+    disk_stall "disk-stall" => DiskStall(ShortForm<TargetForm>),
+        ValueKind::ReplicasOr(&tables::TARGET), ["stall", "hang", "disk-hang"];
 
     /// Lets writes that are in flight at a kill land later, as with asynchronous I/O or a network
     /// disk.
@@ -369,8 +369,8 @@ fault_verbs! {
     /// hold = "50ms"
     /// kill = { replicas = "leader", boundary = "in-step" }
     /// ```
-    late_writes "late-writes" => LateWrites(Short<SlowForm>),
-        Kind::ReplicasOr(&tables::LATE_WRITES), ["late-write", "delayed-writes"];
+    late_writes "late-writes" => LateWrites(ShortForm<SlowForm>),
+        ValueKind::ReplicasOr(&tables::LATE_WRITES), ["late-write", "delayed-writes"];
 
     /// Silently corrupts synced sectors. Instantaneous.
     ///
@@ -386,8 +386,8 @@ fault_verbs! {
     /// hold = "100ms"
     /// kill = "r2"
     /// ```
-    bit_rot "bit-rot" => BitRot(Short<BitRotForm>),
-        Kind::ReplicasOr(&tables::SECTORS), ["bitrot", "rot", "corrupt-disk"];
+    bit_rot "bit-rot" => BitRot(ShortForm<BitRotForm>),
+        ValueKind::ReplicasOr(&tables::SECTORS), ["bitrot", "rot", "corrupt-disk"];
 
     /// Makes synced sectors unreadable until they are fully overwritten. Instantaneous.
     ///
@@ -396,8 +396,8 @@ fault_verbs! {
     /// at = "2s"
     /// sector-error = { replicas = 1, sectors = "1..4" }
     /// ```
-    sector_error "sector-error" => SectorError(Short<BitRotForm>),
-        Kind::ReplicasOr(&tables::SECTORS), ["latent-error", "bad-sector", "unreadable"];
+    sector_error "sector-error" => SectorError(ShortForm<BitRotForm>),
+        ValueKind::ReplicasOr(&tables::SECTORS), ["latent-error", "bad-sector", "unreadable"];
 
     /// Sends one of the next synced writes to the wrong offset, so that the intended offset keeps
     /// its old data. Instantaneous.
@@ -409,8 +409,8 @@ fault_verbs! {
     /// at = "2s"
     /// misdirected-write = 1
     /// ```
-    misdirected_write "misdirected-write" => MisdirectedWrite(Short<TargetForm>),
-        Kind::ReplicasOr(&tables::BUDGETED_TARGET), ["misdirect", "misdirected", "stray-write"];
+    misdirected_write "misdirected-write" => MisdirectedWrite(ShortForm<TargetForm>),
+        ValueKind::ReplicasOr(&tables::BUDGETED_TARGET), ["misdirect", "misdirected", "stray-write"];
 
     /// Kills processes and erases their disks. They restart with an empty disk when the fault ends.
     ///
@@ -420,8 +420,8 @@ fault_verbs! {
     /// hold = "1s"
     /// disk-loss = "r3"
     /// ```
-    disk_loss "disk-loss" => DiskLoss(Short<TargetForm>),
-        Kind::ReplicasOr(&tables::BUDGETED_TARGET), ["lost-disk", "wipe", "new-disk", "disk-lost"];
+    disk_loss "disk-loss" => DiskLoss(ShortForm<TargetForm>),
+        ValueKind::ReplicasOr(&tables::BUDGETED_TARGET), ["lost-disk", "wipe", "new-disk", "disk-lost"];
 
     /// Steps wall clocks forwards or backwards. Monotonic clocks are not affected. Instantaneous.
     ///
@@ -431,7 +431,7 @@ fault_verbs! {
     /// clock-jump = { replicas = "leader", by = "-2s" }
     /// ```
     clock_jump "clock-jump" => ClockJump(ClockJumpForm),
-        Kind::Table(&tables::CLOCK_JUMP), ["clock", "jump"];
+        ValueKind::Table(&tables::CLOCK_JUMP), ["clock", "jump"];
 
     /// Changes the rate of both the monotonic and the wall clock until the fault ends.
     ///
@@ -441,7 +441,7 @@ fault_verbs! {
     /// clock-drift = { replicas = "r1", rate = "-10%" }
     /// ```
     clock_drift "clock-drift" => ClockDrift(ClockDriftForm),
-        Kind::Table(&tables::CLOCK_DRIFT), ["drift", "skew"];
+        ValueKind::Table(&tables::CLOCK_DRIFT), ["drift", "skew"];
 }
 
 impl FaultForm {
@@ -462,7 +462,7 @@ impl FaultForm {
     /// Returns whether the fault can destroy durable data, so that the fault budget limits its
     /// targets.
     #[must_use]
-    pub const fn damages(&self) -> bool {
+    pub const fn destroys_data(&self) -> bool {
         matches!(
             self,
             Self::BitRot(_) | Self::SectorError(_) | Self::MisdirectedWrite(_) | Self::DiskLoss(_)
@@ -471,7 +471,7 @@ impl FaultForm {
 
     /// Returns the message selection of a message fault.
     #[must_use]
-    pub const fn aim(&self) -> Option<AimForm<'_>> {
+    pub const fn message_filter(&self) -> Option<MessageFilterForm<'_>> {
         match self {
             Self::Lose(form) | Self::Corrupt(form) => Some(form.aim()),
             Self::Duplicate(form) => Some(form.aim()),
@@ -483,10 +483,10 @@ impl FaultForm {
 
     /// Returns the message kinds of a message fault, mutably.
     #[must_use]
-    pub const fn kinds_mut(&mut self) -> Option<&mut Kinds> {
+    pub const fn kinds_mut(&mut self) -> Option<&mut MessageKinds> {
         match self {
-            Self::Lose(AimedRateForm { kind, .. })
-            | Self::Corrupt(AimedRateForm { kind, .. })
+            Self::Lose(MessageRateForm { kind, .. })
+            | Self::Corrupt(MessageRateForm { kind, .. })
             | Self::Duplicate(DuplicateForm { kind, .. })
             | Self::Delay(DelayForm { kind, .. })
             | Self::HoldBack(HoldBackForm { kind, .. }) => Some(kind),
@@ -496,11 +496,11 @@ impl FaultForm {
 
     /// Calls `visit` for every selection of replicas in the fault, including each option of a pick
     /// and the senders and receivers of a network fault.
-    pub fn each_select(&self, visit: &mut dyn FnMut(&Select)) {
+    pub fn for_each_selection(&self, visit: &mut dyn FnMut(&ReplicaSelection)) {
         match self {
             Self::Partition(form) => {
                 for member in form.0.groups.iter().flatten().flatten() {
-                    if let Member::Replicas(select) = member {
+                    if let SideMember::Replicas(select) = member {
                         select.each(visit);
                     }
                 }
@@ -516,8 +516,8 @@ impl FaultForm {
             | Self::DiskLoss(form) => form.0.replicas.each(visit),
             Self::Clog(ClogForm { from, to, .. })
             | Self::SlowLink(SlowLinkForm { from, to, .. })
-            | Self::Lose(AimedRateForm { from, to, .. })
-            | Self::Corrupt(AimedRateForm { from, to, .. })
+            | Self::Lose(MessageRateForm { from, to, .. })
+            | Self::Corrupt(MessageRateForm { from, to, .. })
             | Self::Duplicate(DuplicateForm { from, to, .. })
             | Self::Delay(DelayForm { from, to, .. })
             | Self::HoldBack(HoldBackForm { from, to, .. }) => {
@@ -539,7 +539,7 @@ impl FaultForm {
 
 /// The faults that a `heal` step ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum HealWhat {
+pub enum HealScopeForm {
     /// Every fault. Crashed replicas restart and paused replicas resume.
     All,
     /// Partitions, link faults and message faults.
@@ -548,7 +548,7 @@ pub enum HealWhat {
     Disk,
 }
 
-impl Word for HealWhat {
+impl Keyword for HealScopeForm {
     const WHAT: &'static str = "a category of faults";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("all", Self::All),
@@ -557,7 +557,7 @@ impl Word for HealWhat {
     ];
 }
 
-impl<'de> Deserialize<'de> for HealWhat {
+impl<'de> Deserialize<'de> for HealScopeForm {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Self::named(&String::deserialize(deserializer)?).map_err(D::Error::custom)
     }

@@ -4,13 +4,13 @@ use toml::Spanned;
 use toml::de::DeValue;
 
 use crate::deserializer::deserialize;
-use crate::names::Naming;
+use crate::names::NameCategory;
 use crate::problem::Problem;
 use crate::units::{Rate, Time, Unit, show};
-use crate::value::{Ranged, Word, nearest};
+use crate::value::{Keyword, Ranged, nearest};
 
 /// Declares a `&[Key]`. Each entry is a doc comment in the format of [`Key::doc`], a name, a
-/// [`Kind`], and any calls of [`Key::required`], [`Key::bounded`] and [`Key::action`].
+/// [`ValueKind`], and any calls of [`Key::required`], [`Key::bounded`] and [`Key::action`].
 macro_rules! keys {
     ($(
         $(#[doc = $doc:literal])+
@@ -32,13 +32,13 @@ macro_rules! concat_keys {
     }};
 }
 
-/// Returns the keywords of a [`Word`] type as a `&'static [&str]`.
+/// Returns the keywords of a [`Keyword`] type as a `&'static [&str]`.
 macro_rules! keywords {
     ($type:ty) => {
         &const {
             $crate::vocabulary::keyword_array::<
                 $type,
-                { <$type as $crate::value::Word>::WORDS.len() },
+                { <$type as $crate::value::Keyword>::WORDS.len() },
             >()
         }
     };
@@ -67,7 +67,7 @@ pub(crate) const fn flatten<const N: usize>(parts: &[&[Key]]) -> [Key; N] {
     keys
 }
 
-pub(crate) const fn keyword_array<T: Word, const N: usize>() -> [&'static str; N] {
+pub(crate) const fn keyword_array<T: Keyword, const N: usize>() -> [&'static str; N] {
     let mut names = [""; N];
     let mut index = 0;
     while index < N {
@@ -116,7 +116,7 @@ impl Table {
     /// Returns the key to suggest for the unknown key `name`. It tries an exact synonym, then a
     /// misspelled key, then a misspelled synonym.
     #[must_use]
-    pub fn meant(&self, name: &str) -> Option<&'static str> {
+    pub fn suggestion(&self, name: &str) -> Option<&'static str> {
         let with_synonym = |synonym: &str| {
             let key = self.keys.iter().find(|key| key.also.contains(&synonym))?;
             Some(key.name)
@@ -135,7 +135,7 @@ pub struct Key {
     /// The name in a scenario file.
     pub name: &'static str,
     /// The type of the value.
-    pub kind: Kind,
+    pub kind: ValueKind,
     /// The text for users, in Markdown: one or more paragraphs, then optionally a list with one
     /// item per keyword, a paragraph that starts with `Default:`, and a fenced TOML example.
     pub doc: &'static str,
@@ -150,7 +150,7 @@ pub struct Key {
 }
 
 impl Key {
-    pub(crate) const fn new(name: &'static str, kind: Kind, doc: &'static str) -> Self {
+    pub(crate) const fn new(name: &'static str, kind: ValueKind, doc: &'static str) -> Self {
         Self {
             name,
             kind,
@@ -239,7 +239,7 @@ pub struct Bounds {
 type ReadEnds = fn(&Spanned<DeValue<'_>>) -> Result<(i64, i64), Problem>;
 
 /// A [`Unit`] as a run-time value.
-pub struct Measure {
+pub struct UnitInfo {
     /// See [`Unit::WHAT`].
     pub what: &'static str,
     /// See [`Unit::EXAMPLE`].
@@ -256,7 +256,7 @@ pub struct Measure {
     pub show: fn(i64) -> String,
 }
 
-impl Measure {
+impl UnitInfo {
     /// Describes the unit `U`.
     #[must_use]
     pub const fn of<U: Unit>() -> Self {
@@ -286,17 +286,17 @@ impl Measure {
 
 /// The type of a key's value.
 #[derive(Clone, Copy)]
-pub enum Kind {
+pub enum ValueKind {
     /// A string.
     Text,
     /// A known name of this category.
-    Named(Naming),
+    Named(NameCategory),
     /// The name of a system under test, or a table with `name` and engine-specific settings.
     Subject,
     /// A list of known names of this category.
-    AllNamed(Naming),
+    AllNamed(NameCategory),
     /// A known name of this category, a list of names, `"any"`, or a pick of these.
-    SomeNamed(Naming),
+    SomeNamed(NameCategory),
     /// A prefix of a file name.
     FilePrefix,
     /// A string of 16 hexadecimal digits.
@@ -314,9 +314,9 @@ pub enum Kind {
     /// A list of exactly these keywords, in this order.
     Sequence(&'static [&'static str]),
     /// A quantity, a range or a pick.
-    Quantity(&'static Measure),
+    Quantity(&'static UnitInfo),
     /// As `Quantity`, or a list with one entry per replica.
-    PerReplica(&'static Measure),
+    PerReplica(&'static UnitInfo),
     /// A time or a distribution of times.
     Distribution,
     /// A selection of replicas.
@@ -357,10 +357,10 @@ pub enum Kind {
     WordsOr(&'static [&'static str], &'static Table),
 }
 
-impl Kind {
+impl ValueKind {
     /// Returns whether the value may be a pick: `{ pick = [..] }`.
     #[must_use]
-    pub const fn is_picked(self) -> bool {
+    pub const fn allows_pick(self) -> bool {
         matches!(
             self,
             Self::SomeNamed(_)

@@ -4,14 +4,14 @@
 
 use std::collections::BTreeSet;
 
-use synod_check::checkers::jury::Jury;
-use synod_core::run::judges;
-use synod_reports::ablation::{Ablation, Part};
+use synod_check::checkers::jury::CheckFilter;
+use synod_core::run::is_check_enabled;
+use synod_reports::ablation::{Ablation, AblationCounts};
 use synod_reports::line::ResultLine;
 
-use crate::pool::Broken;
+use crate::pool::HarnessError;
 use crate::settings::{Settings, Target};
-use crate::trials::{Detection, Trials, fails, is_without};
+use crate::trials::{BatchRunner, Detection, failed_a_check, lacks_fault_kind};
 
 /// The maximum number of detections that are studied per bug.
 const MAX_DETECTIONS: usize = 10;
@@ -22,9 +22,9 @@ const MAX_DETECTIONS: usize = 10;
 /// Fails if the harness itself fails.
 pub(super) fn ablate(
     settings: &Settings,
-    trials: &mut Trials<'_, '_>,
+    trials: &mut BatchRunner<'_, '_>,
     found: &[Detection],
-) -> Result<Ablation, Broken> {
+) -> Result<Ablation, HarnessError> {
     let found = &found[..found.len().min(MAX_DETECTIONS)];
     let targets: Vec<Target> = found.iter().map(|one| one.target.clone()).collect();
     let mut ablation = Ablation {
@@ -42,38 +42,38 @@ pub(super) fn ablate(
 /// reported the failure, or the audit in whose fork the failure occurred.
 fn by_check(
     settings: &Settings,
-    trials: &mut Trials<'_, '_>,
+    trials: &mut BatchRunner<'_, '_>,
     found: &[Detection],
     targets: &[Target],
     ablation: &mut Ablation,
-) -> Result<(), Broken> {
+) -> Result<(), HarnessError> {
     let checks = settings.judges.unwrap_or_default().checks();
     let enabled: Vec<&str> = synod_core::run::checks()
-        .filter(|check| judges(check, checks, &settings.only))
+        .filter(|check| is_check_enabled(check, checks, &settings.only))
         .collect();
     for check in enabled.iter().copied() {
-        let mut part = Part::default();
+        let mut part = AblationCounts::default();
         let alone = Settings {
-            only: Jury::only([check]),
+            only: CheckFilter::only([check]),
             ..settings.clone()
         };
         // Compare the check's name, because a panic fails a run under any filter.
         let made_by = |line: &ResultLine| line.record.check.as_deref() == Some(check);
-        let lines = trials.lines(&alone, targets)?;
+        let lines = trials.collect_results(&alone, targets)?;
         part.present = lines
             .iter()
-            .filter(|line| fails(line) && made_by(line))
+            .filter(|line| failed_a_check(line) && made_by(line))
             .count() as u64;
         if enabled.len() == 1 {
             part.needed = found.len() as u64;
         } else {
             let others = enabled.iter().copied().filter(|other| *other != check);
             let without = Settings {
-                only: Jury::only(others),
+                only: CheckFilter::only(others),
                 ..settings.clone()
             };
-            let lines = trials.lines(&without, targets)?;
-            part.needed = lines.iter().filter(|line| !fails(line)).count() as u64;
+            let lines = trials.collect_results(&without, targets)?;
+            part.needed = lines.iter().filter(|line| !failed_a_check(line)).count() as u64;
         }
         ablation.checks.insert(check.to_owned(), part);
     }
@@ -86,10 +86,10 @@ fn by_check(
 /// even without the bug, as when a script waits for the fault's effect.
 fn by_fault(
     settings: &Settings,
-    trials: &mut Trials<'_, '_>,
+    trials: &mut BatchRunner<'_, '_>,
     found: &[Detection],
     ablation: &mut Ablation,
-) -> Result<(), Broken> {
+) -> Result<(), HarnessError> {
     let kinds: BTreeSet<&str> = found
         .iter()
         .flat_map(|one| one.line.planned.iter().map(String::as_str))
@@ -109,13 +109,13 @@ fn by_fault(
             bug: None,
             ..without.clone()
         };
-        let with_bug = trials.lines(&without, &targets)?;
-        let baseline = trials.lines(&without_bug, &targets)?;
-        let mut part = Part::default();
+        let with_bug = trials.collect_results(&without, &targets)?;
+        let baseline = trials.collect_results(&without_bug, &targets)?;
+        let mut part = AblationCounts::default();
         for (with_bug, baseline) in with_bug.iter().zip(&baseline) {
-            if is_without(with_bug, kind) {
+            if lacks_fault_kind(with_bug, kind) {
                 part.present += 1;
-                part.needed += u64::from(!fails(with_bug) || fails(baseline));
+                part.needed += u64::from(!failed_a_check(with_bug) || failed_a_check(baseline));
             }
         }
         if part.present > 0 {

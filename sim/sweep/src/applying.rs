@@ -2,22 +2,22 @@
 
 use std::collections::BTreeSet;
 
-use synod_adapter::contract::{majorities, short_of};
-use synod_adapter::declared::Contract;
+use synod_adapter::contract::{majorities, missing_for_quorum};
+use synod_adapter::declared::FaultModel;
 use synod_adapter::process::Subject;
 use synod_core::run::RunSpec;
-use synod_scenario::fault::Who;
+use synod_scenario::fault::ReplicaTarget;
 use synod_scenario::model::{Scenario, Step, Verb};
 use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::{self, Plan};
 
-use crate::bug_card::{bugs, unknown};
-use crate::source::finds_its_aim;
+use crate::bug_card::{bugs, unknown_bug_message};
+use crate::source::fault_has_target;
 
 /// Returns the names of the scenarios to skip because they were written for another engine than
 /// `asked`, or than `default` if none was requested. Skips nothing if no scenario would remain.
 #[must_use]
-pub fn of_others<'s>(
+pub fn scenarios_for_other_engines<'s>(
     asked: Option<&str>,
     default: &str,
     scenarios: impl IntoIterator<Item = &'s Scenario>,
@@ -48,7 +48,11 @@ pub fn of_others<'s>(
 /// - A generic script assumes majority quorums, but some majority is not a quorum of `subject`.
 /// - An expectation depends on a fault whose target cannot be identified in `subject`.
 #[must_use]
-pub fn lacking(subject: &dyn Subject, bug: Option<&String>, scenario: &Scenario) -> Option<String> {
+pub fn why_inapplicable(
+    subject: &dyn Subject,
+    bug: Option<&String>,
+    scenario: &Scenario,
+) -> Option<String> {
     if let Some(bug) = bug
         && !bugs(subject.name()).iter().any(|card| card.name == *bug)
     {
@@ -56,11 +60,11 @@ pub fn lacking(subject: &dyn Subject, bug: Option<&String>, scenario: &Scenario)
             "{} runs on `{}`, which has no bug `{bug}`: {}",
             scenario.name,
             subject.name(),
-            unknown(subject.name(), bug)
+            unknown_bug_message(subject.name(), bug)
         ));
     }
     let beyond = scenario.network.beyond_contract.as_ref();
-    let has_assumptions = Contract::of(subject) != Contract::default();
+    let has_assumptions = FaultModel::of(subject) != FaultModel::default();
     if beyond.is_some_and(|beyond| *beyond.get_ref()) && !has_assumptions {
         return Some(format!(
             "{} sets `network.beyond-contract`, but `{}` declares no assumptions to violate",
@@ -140,7 +144,7 @@ fn assumes_majority_quorums(plan: &Plan, subject: &dyn Subject) -> bool {
     });
     let quorums = subject.quorums(&RunSpec::new(plan.clone()).setup());
     let mut majorities = majorities(plan.cluster.replicas).into_iter();
-    expects && majorities.any(|majority| !short_of(&quorums, &majority).is_empty())
+    expects && majorities.any(|majority| !missing_for_quorum(&quorums, &majority).is_empty())
 }
 
 /// Returns the line and kind of the first scripted fault that has no identifiable target and is
@@ -149,8 +153,13 @@ fn assumes_majority_quorums(plan: &Plan, subject: &dyn Subject) -> bool {
 /// In a leaderless engine, each fault that selects by role picks its own stand-in for the leader.
 /// Two such faults may disagree, which can change the expected result of an operation.
 fn first_untargetable_fault(plan: &Plan, subject: &dyn Subject) -> Option<(u32, &'static str)> {
-    let finds = finds_its_aim(Some(subject));
-    let by_role = |who: &Who| matches!(who, Who::Leader | Who::Others | Who::Follower);
+    let finds = fault_has_target(Some(subject));
+    let by_role = |who: &ReplicaTarget| {
+        matches!(
+            who,
+            ReplicaTarget::Leader | ReplicaTarget::Others | ReplicaTarget::Follower
+        )
+    };
     let (mut missed, mut role, mut guessed) = (None, false, None);
     for step in &plan.script {
         match &step.verb {
@@ -159,7 +168,7 @@ fn first_untargetable_fault(plan: &Plan, subject: &dyn Subject) -> Option<(u32, 
                 if !finds(fault) {
                     missed = missed.or(this);
                 }
-                if !subject.has_leader() && fault.means(by_role) {
+                if !subject.has_leader() && fault.any_target(by_role) {
                     guessed = guessed.or(this.filter(|_| role));
                     role = true;
                 }
@@ -182,7 +191,7 @@ mod tests {
 
     use super::*;
     use synod_adapter::ids::Node;
-    use synod_adapter::process::{Dialect, Process, Setup};
+    use synod_adapter::process::{ClientCodec, Process, Setup};
     use synod_builtin::abd::Abd;
     use synod_builtin::paxos::Synod;
     use synod_core::glossary::names;
@@ -192,7 +201,7 @@ mod tests {
     fn why_not(name: &str, subject: &dyn Subject) -> Option<String> {
         let library = Library::standard(&names()).unwrap_or_else(|error| panic!("{error}"));
         let scenario = library.get(name).unwrap_or_else(|error| panic!("{error}"));
-        lacking(subject, None, &scenario)
+        why_inapplicable(subject, None, &scenario)
     }
 
     #[test]
@@ -229,7 +238,8 @@ mod tests {
             scenario.unwrap_or_else(|error| panic!("{error}"))
         });
         let all = [synods.clone(), generic, naive.clone()];
-        let others = |asked, default| Vec::from_iter(of_others(asked, default, &all));
+        let others =
+            |asked, default| Vec::from_iter(scenarios_for_other_engines(asked, default, &all));
         assert_eq!(others(None, "guest"), [&synods.name[..]]);
         assert_eq!(others(Some("synod"), "guest"), [&naive.name[..]]);
         assert_eq!(
@@ -238,7 +248,7 @@ mod tests {
         );
         // Without `--subject`, a scenario may select any engine other than the built-in one.
         assert_eq!(others(None, "synod"), [""; 0]);
-        let alone = of_others(Some("abd"), "synod", &[synods]);
+        let alone = scenarios_for_other_engines(Some("abd"), "synod", &[synods]);
         assert!(alone.is_empty(), "the only scenario is never skipped");
     }
 
@@ -249,7 +259,7 @@ mod tests {
             .unwrap_or_else(|error| panic!("{error}"));
         let value = Choice(vec!["delta".to_owned()]);
         scenario.own.insert("snapshot".to_owned(), value);
-        let why = lacking(&Synod, None, &scenario).unwrap_or_default();
+        let why = why_inapplicable(&Synod, None, &scenario).unwrap_or_default();
         assert!(
             why.contains("sets `subject.snapshot`, which `synod`"),
             "{why}"
@@ -269,7 +279,7 @@ mod tests {
             fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
                 Abd.make(setup, node)
             }
-            fn dialect(&self) -> &'static dyn Dialect {
+            fn dialect(&self) -> &'static dyn ClientCodec {
                 Abd.dialect()
             }
             fn replicas(&self) -> std::ops::RangeInclusive<u8> {
@@ -288,6 +298,6 @@ mod tests {
         let own = library.and_then(|library| library.get("safety/stale-read"));
         let mut own = own.unwrap_or_else(|error| panic!("{error}"));
         own.subject = Some("pairs".to_owned());
-        assert_eq!(lacking(&Pairs, None, &own), None);
+        assert_eq!(why_inapplicable(&Pairs, None, &own), None);
     }
 }

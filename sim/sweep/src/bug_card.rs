@@ -1,13 +1,13 @@
 //! Lists the injectable bugs of a system under test for the command line.
 
 use synod_adapter::catalog;
-use synod_adapter::process::Card;
-use synod_reports::hunt::BugCard;
+use synod_adapter::process::BugInfo;
+use synod_reports::hunt::HuntedBug;
 
 /// Returns the injectable bugs of `subject`. The list is empty if `subject` is unknown.
 #[must_use]
-pub fn bugs(subject: &str) -> Vec<BugCard> {
-    let shown = |card: Card| BugCard {
+pub fn bugs(subject: &str) -> Vec<HuntedBug> {
+    let shown = |card: BugInfo| HuntedBug {
         name: card.name.to_owned(),
         component: card.component.to_owned(),
         class: card.class.to_owned(),
@@ -21,7 +21,7 @@ pub fn bugs(subject: &str) -> Vec<BugCard> {
 
 /// Returns the error message for an unknown bug name, with the closest match if there is one.
 #[must_use]
-pub fn unknown(subject: &str, name: &str) -> String {
+pub fn unknown_bug_message(subject: &str, name: &str) -> String {
     let cards = bugs(subject);
     if cards.is_empty() {
         return format!("`{subject}` has no injectable bugs");
@@ -47,10 +47,13 @@ mod tests {
     #[test]
     fn misspelt_bug_name_gets_a_suggestion() {
         assert!(
-            unknown("synod", "accept-bellow-promise")
+            unknown_bug_message("synod", "accept-bellow-promise")
                 .contains("did you mean `accept-below-promise`")
         );
-        assert!(unknown("synod", "zzz").contains("bugs list"));
-        assert_eq!(unknown("other", "x"), "`other` has no injectable bugs");
+        assert!(unknown_bug_message("synod", "zzz").contains("bugs list"));
+        assert_eq!(
+            unknown_bug_message("other", "x"),
+            "`other` has no injectable bugs"
+        );
     }
 }

@@ -42,7 +42,7 @@ pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 #[must_use]
 pub fn identity() -> &'static str {
     static EXECUTABLE_HASH: OnceLock<String> = OnceLock::new();
-    if catalog::guests().is_empty() {
+    if catalog::external().is_empty() {
         return info().source_hash;
     }
     EXECUTABLE_HASH.get_or_init(|| {

@@ -9,23 +9,23 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use synod_core::run::final_verdict::Cause;
-use synod_core::vigil::STEP_OF;
+use synod_core::vigil::STEP_LOG_PREFIX;
 
-use crate::cost::cpu_of;
-use crate::job_log::inert;
-use crate::lost::ENDLESS;
-use crate::memory::is_refusal;
-use crate::settings::{Item, Settings};
-use crate::worker::{AFTER_A_DEATH, Said};
+use crate::cost::process_cpu_time;
+use crate::job_log::escape_workflow_commands;
+use crate::lost::HUNG_STEP_PREFIX;
+use crate::memory::is_allocation_failure;
+use crate::settings::{Job, Settings};
+use crate::worker::{LOG_STEPS_ENV, WorkerMessage};
 
 /// The environment variable that keeps the allocator from returning freed memory to the system.
 /// The next run needs that memory again, and the page faults would cost about 6% of a sweep's time.
-pub const KEEPS_MEMORY: (&str, &str) = ("MIMALLOC_PURGE_DELAY", "-1");
+pub const RETAIN_MEMORY_ENV: (&str, &str) = ("MIMALLOC_PURGE_DELAY", "-1");
 
 /// The result of waiting for a worker's next message.
-pub enum Heard {
+pub enum Received {
     /// The worker sent a message.
-    Said(Said),
+    Said(WorkerMessage),
     /// The worker closed its standard output.
     Gone,
     /// The wait timed out.
@@ -39,10 +39,10 @@ const WALL_FACTOR: u32 = 10;
 const MAX_STDERR_LINES: usize = 20;
 
 /// A worker process and the threads that read its output.
-pub struct Child {
+pub struct WorkerProcess {
     process: std::process::Child,
     stdin: Option<ChildStdin>,
-    messages: Receiver<Said>,
+    messages: Receiver<WorkerMessage>,
     diagnostics: Arc<Mutex<Diagnostics>>,
     stderr_reader: Option<std::thread::JoinHandle<()>>,
     shows_printed: bool,
@@ -62,23 +62,23 @@ struct Diagnostics {
 
 /// The reason why a run was lost.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Death {
+pub struct LossReason {
     /// The check name: `hang`, `crash` or `out-of-memory`.
     pub check: &'static str,
     /// The failure message.
     pub words: String,
 }
 
-impl Death {
+impl LossReason {
     const fn new(cause: Cause, words: String) -> Self {
         let check = cause.check_name();
         Self { check, words }
     }
 }
 
-impl Child {
+impl WorkerProcess {
     /// Starts a worker and sends it the settings. Set `after_death` if its first job killed the
-    /// previous worker; see [`AFTER_A_DEATH`].
+    /// previous worker; see [`LOG_STEPS_ENV`].
     ///
     /// # Errors
     /// Fails if the program cannot be started.
@@ -90,11 +90,11 @@ impl Child {
     ) -> std::io::Result<Self> {
         let mut command = Command::new(program);
         if after_death {
-            command.env(AFTER_A_DEATH, "1");
+            command.env(LOG_STEPS_ENV, "1");
         }
         command
             .args(arguments)
-            .envs([KEEPS_MEMORY])
+            .envs([RETAIN_MEMORY_ENV])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
@@ -109,14 +109,14 @@ impl Child {
         let printed = move |line: &str| {
             if shows_printed {
                 // A closed standard error must not fail the sweep.
-                let _ = writeln!(std::io::stderr(), "{}", inert(line));
+                let _ = writeln!(std::io::stderr(), "{}", escape_workflow_commands(line));
             }
         };
         let (sender, messages) = mpsc::channel();
         let stdout = process.stdout.take().expect("stdout is piped");
         std::thread::spawn(move || {
             for line in lines_of(stdout) {
-                match Said::parse(&line).map(|message| sender.send(message)) {
+                match WorkerMessage::parse(&line).map(|message| sender.send(message)) {
                     None => printed(&line),
                     Some(Ok(())) => {}
                     Some(Err(_)) => return,
@@ -131,12 +131,12 @@ impl Child {
         let stderr_reader = std::thread::spawn(move || {
             for line in lines_of(pipe) {
                 let mut diagnostics = shared.lock().unwrap_or_else(PoisonError::into_inner);
-                if let Some(step) = line.strip_prefix(STEP_OF) {
+                if let Some(step) = line.strip_prefix(STEP_LOG_PREFIX) {
                     diagnostics.step = Some(step.to_owned());
                     continue;
                 }
                 printed(&line);
-                diagnostics.allocation_failed |= is_refusal(&line);
+                diagnostics.allocation_failed |= is_allocation_failure(&line);
                 if diagnostics.last.len() == MAX_STDERR_LINES {
                     diagnostics.last.pop_front();
                 }
@@ -145,7 +145,7 @@ impl Child {
         });
         let mut child = Self {
             stdin: process.stdin.take(),
-            began: (Instant::now(), cpu_of(process.id())),
+            began: (Instant::now(), process_cpu_time(process.id())),
             process,
             messages,
             diagnostics,
@@ -167,8 +167,8 @@ impl Child {
     }
 
     /// Sends jobs to the worker. A write error is not reported: the pipe may still hold reports of
-    /// a dead worker, so its death is left for [`Self::hear`] to detect.
-    pub fn hand<'i>(&mut self, items: impl Iterator<Item = &'i Item>) {
+    /// a dead worker, so its death is left for [`Self::receive`] to detect.
+    pub fn send_jobs<'i>(&mut self, items: impl Iterator<Item = &'i Job>) {
         for item in items {
             if self.write(item).is_err() {
                 self.stdin = None;
@@ -177,16 +177,16 @@ impl Child {
     }
 
     /// Waits up to 100 ms for the worker's next message.
-    pub fn hear(&self) -> Heard {
+    pub fn receive(&self) -> Received {
         match self.messages.recv_timeout(Duration::from_millis(100)) {
-            Ok(message) => Heard::Said(message),
-            Err(RecvTimeoutError::Timeout) => Heard::Nothing,
-            Err(RecvTimeoutError::Disconnected) => Heard::Gone,
+            Ok(message) => Received::Said(message),
+            Err(RecvTimeoutError::Timeout) => Received::Nothing,
+            Err(RecvTimeoutError::Disconnected) => Received::Gone,
         }
     }
 
     /// Shuts down an idle worker by closing its standard input.
-    pub fn finish(&mut self) {
+    pub fn shut_down(&mut self) {
         self.stdin = None;
         self.wait();
     }
@@ -206,8 +206,8 @@ impl Child {
     }
 
     /// Restarts the timers for a new run.
-    pub fn begins(&mut self) {
-        self.began = (Instant::now(), cpu_of(self.process.id()));
+    pub fn restart_timers(&mut self) {
+        self.began = (Instant::now(), process_cpu_time(self.process.id()));
     }
 
     /// Returns a hang if the current run has used `most` CPU time.
@@ -215,9 +215,9 @@ impl Child {
     /// Measuring CPU time keeps a busy machine from causing false hangs. A blocked run uses no CPU
     /// time, so it is limited to ten times as much wall time.
     #[must_use]
-    pub fn overdue(&self, most: Duration) -> Option<Death> {
+    pub fn check_time_limit(&self, most: Duration) -> Option<LossReason> {
         let wall = self.began.0.elapsed();
-        let cpu = self.began.1.zip(cpu_of(self.process.id()));
+        let cpu = self.began.1.zip(process_cpu_time(self.process.id()));
         let used = cpu.map_or(wall, |(before, now)| now.saturating_sub(before));
         let words = if used >= most {
             format!("the run did not finish within {most:?} of CPU time")
@@ -227,12 +227,12 @@ impl Child {
         } else {
             return None;
         };
-        Some(Death::new(Cause::Hang, words))
+        Some(LossReason::new(Cause::Hang, words))
     }
 
     /// Reaps a worker whose output has closed, and classifies its death from its exit status and
     /// standard error.
-    pub fn last_words(&mut self) -> Death {
+    pub fn reap(&mut self) -> LossReason {
         self.stdin = None;
         // Give the worker time to exit. If it is still alive, it is useless without its output.
         std::thread::sleep(Duration::from_millis(20));
@@ -255,11 +255,11 @@ impl Child {
         if diagnostics.allocation_failed {
             // The size of the failed allocation is omitted, because it is rarely the cause.
             let message = format!("the worker exceeded its address space limit{step}");
-            return Death::new(Cause::OutOfMemory, message);
+            return LossReason::new(Cause::OutOfMemory, message);
         }
         let mut lines = diagnostics.last.iter();
-        if let Some(message) = lines.find_map(|line| line.strip_prefix(ENDLESS)) {
-            return Death::new(Cause::Hang, message.to_owned());
+        if let Some(message) = lines.find_map(|line| line.strip_prefix(HUNG_STEP_PREFIX)) {
+            return LossReason::new(Cause::Hang, message.to_owned());
         }
         let last_line = diagnostics
             .last
@@ -267,7 +267,7 @@ impl Child {
             .rfind(|line| !line.starts_with("note:"));
         let detail =
             last_line.map_or_else(String::new, |line| format!(": {}", without_thread_id(line)));
-        Death::new(
+        LossReason::new(
             Cause::Crash,
             format!("the worker died{step}: {status}{detail}"),
         )

@@ -12,22 +12,22 @@ use std::time::{Duration, Instant};
 
 use synod_core::run::final_verdict::Cause;
 use synod_reports::line::ResultLine;
-use synod_reports::summary::{Cost, Failure, Summary};
+use synod_reports::summary::{Failure, ResourceUsage, Summary};
 use synod_reports::tally::Tally;
 
-use crate::cost::{cpu_of_all, peak_rss_of_this};
-use crate::folder::{Folder, RunInfo};
-use crate::job::Report;
-use crate::order::Reorder;
-use crate::pool::{Broken, Place, Pool};
-use crate::repeats::{self, Repeats, Waiting};
-use crate::results::Placed;
-use crate::roster::Roster;
-use crate::settings::{Item, Keep};
-use crate::spent::{SAVE_INTERVAL, Spent};
+use crate::cost::{cpu_time_with_children, own_peak_rss};
+use crate::folder::{ResultFolder, RunInfo};
+use crate::job::JobReport;
+use crate::order::ReorderBuffer;
+use crate::pool::{Executor, HarnessError, WorkerPool};
+use crate::repeats::{self, FailureReruns, RerunQueue};
+use crate::results::IndexedResult;
+use crate::roster::RunIndex;
+use crate::settings::{Artifacts, Job};
+use crate::spent::{MeasuredCost, SAVE_INTERVAL};
 
 /// The execution options of a sweep. They do not change the result of any run that finishes.
-pub struct Conduct<'a> {
+pub struct ExecutionOptions<'a> {
     /// The number of workers.
     pub jobs: usize,
     /// The wall time after which no new run starts.
@@ -39,14 +39,14 @@ pub struct Conduct<'a> {
     /// When resuming, the indexes of the runs that have already finished.
     pub known: BTreeSet<u64>,
     /// The results of the finished runs, in order.
-    pub results: Box<dyn Iterator<Item = Placed> + 'a>,
+    pub results: Box<dyn Iterator<Item = IndexedResult> + 'a>,
     /// The cost of the finished runs. A CPU time of 0 means unknown, and is estimated from the new
     /// runs.
-    pub known_cost: Cost,
+    pub known_cost: ResourceUsage,
 }
 
 /// Receives the results and the progress of a running sweep.
-pub trait Audience {
+pub trait ProgressListener {
     /// Called with each result, in seed order.
     fn line(&mut self, line: &ResultLine);
 
@@ -56,7 +56,7 @@ pub trait Audience {
 
 /// The result of a sweep.
 #[derive(Debug)]
-pub struct Outcome {
+pub struct SweepResult {
     /// The aggregated results.
     pub summary: Summary,
     /// A message for each failure of the harness itself.
@@ -70,46 +70,46 @@ pub struct Outcome {
 /// Runs a sweep. Without a `folder`, the results go only to `audience` and the returned summary.
 pub fn sweep(
     info: &RunInfo,
-    conduct: Conduct<'_>,
-    place_of_work: &mut Place<'_>,
-    folder: Option<&mut Folder>,
-    audience: &mut dyn Audience,
-) -> Outcome {
-    let (began, cpu_before) = (Instant::now(), cpu_of_all());
+    conduct: ExecutionOptions<'_>,
+    place_of_work: &mut Executor<'_>,
+    folder: Option<&mut ResultFolder>,
+    audience: &mut dyn ProgressListener,
+) -> SweepResult {
+    let (began, cpu_before) = (Instant::now(), cpu_time_with_children());
     let mut broken = Vec::new();
     let read_error = RefCell::new(None);
-    let read = |line: Placed| line.map_err(|error| read_error.replace(Some(error))).ok();
-    let mut order = Reorder::knowing(conduct.results.map_while(read));
-    let (known, roster) = (conduct.known, Roster::of(info));
+    let read = |line: IndexedResult| line.map_err(|error| read_error.replace(Some(error))).ok();
+    let mut order = ReorderBuffer::with_known(conduct.results.map_while(read));
+    let (known, roster) = (conduct.known, RunIndex::of(info));
     let mut recorder = ResultRecorder {
-        tally: Tally::knowing(&info.known),
+        tally: Tally::with_known_failures(&info.known),
         folder,
-        audience,
+        listener: audience,
         error: None,
         max_fail: info.max_fail,
     };
     let mut seen = (known.len() as u64, 0);
     let before = conduct.known_cost;
-    let mut spent = Spent {
+    let mut spent = MeasuredCost {
         runs: if before.cpu_seconds > 0.0 { seen.0 } else { 0 },
         cost: before.clone(),
     };
-    spent.cost.peak_rss_bytes = peak_rss_of_this().max(before.peak_rss_bytes);
+    spent.cost.peak_rss_bytes = own_peak_rss().max(before.peak_rss_bytes);
     let mut next_save = began;
-    let waiting = Waiting::default();
-    let mut repeats = Repeats::new(roster, &waiting);
+    let waiting = RerunQueue::default();
+    let mut repeats = FailureReruns::new(roster, &waiting);
     let mut reached_max_fail = recorder.drain(&mut order, &mut repeats).is_break();
     let mut places = (0..roster.size()).filter(|place| !known.contains(place));
     let mut next = || {
         repeats::next(&waiting).or_else(|| {
-            places.next().map(|place| Item {
+            places.next().map(|place| Job {
                 number: place,
                 target: roster.target(place),
-                keep: Keep::Line,
+                keep: Artifacts::Line,
             })
         })
     };
-    let pool = Pool {
+    let pool = WorkerPool {
         settings: &info.settings,
         jobs: conduct.jobs,
         hang_after: conduct.hang_after,
@@ -127,8 +127,8 @@ pub fn sweep(
                 .by_scenario
                 .entry(report.line.record.scenario.clone())
                 .or_default() += cpu;
-            if Repeats::is_one(&report) {
-                recorder.keep(&mut repeats, &report);
+            if FailureReruns::is_rerun(&report) {
+                recorder.save_rerun(&mut repeats, &report);
                 return ControlFlow::Continue(());
             }
             spent.runs += 1;
@@ -138,41 +138,41 @@ pub fn sweep(
             }
             seen.0 += 1;
             seen.1 += u64::from(report.line.record.verdict.is_failure());
-            recorder.audience.progress(seen.0, seen.1);
+            recorder.listener.progress(seen.0, seen.1);
             order.push(report.number, report.line);
             let flow = recorder.drain(&mut order, &mut repeats);
             reached_max_fail = flow.is_break();
             flow
         });
-        broken.extend(worked.err().map(|Broken(reason)| reason));
+        broken.extend(worked.err().map(|HarnessError(reason)| reason));
     }
     let interrupted = conduct.interrupted.load(Ordering::Relaxed);
     if !reached_max_fail {
         // If the sweep was cut short, also keep the results behind a gap. Resuming fills the gap.
-        for line in order.into_rest() {
+        for line in order.into_remaining() {
             recorder.add(&line);
         }
     }
     if recorder.folder.is_some() {
         let halt = AtomicBool::new(false);
-        let again = Pool {
+        let again = WorkerPool {
             until: None,
             halt: &halt,
             ..pool
         };
         // Finish the recording re-runs that were still outstanding.
-        while repeats.ask_again(&recorder.tally) {
+        while repeats.request_unfinished(&recorder.tally) {
             let mut next = || repeats::next(&waiting);
             let worked = again.work(place_of_work, &mut next, &mut |report| {
-                recorder.keep(&mut repeats, &report);
+                recorder.save_rerun(&mut repeats, &report);
                 ControlFlow::Continue(())
             });
-            if let Err(Broken(reason)) = worked {
+            if let Err(HarnessError(reason)) = worked {
                 broken.push(reason);
                 break;
             }
         }
-        recorder.came_otherwise(&repeats.otherwise);
+        recorder.mark_nondeterministic(&repeats.otherwise);
     }
     let ResultRecorder {
         tally,
@@ -181,11 +181,11 @@ pub fn sweep(
         ..
     } = recorder;
     // Unlike the sum over runs, this includes the coordinator and the start of each worker.
-    if let (Some(start), Some(end)) = (cpu_before, cpu_of_all()) {
+    if let (Some(start), Some(end)) = (cpu_before, cpu_time_with_children()) {
         spent.cost.cpu_seconds = before.cpu_seconds + end.saturating_sub(start).as_secs_f64();
     }
     spent.cost.wall_seconds = before.wall_seconds + began.elapsed().as_secs_f64();
-    let cost = spent.extended_to(seen.0);
+    let cost = spent.extrapolated_to(seen.0);
     let read_error = read_error.take();
     let read_all = read_error.is_none();
     broken.extend(read_error);
@@ -212,7 +212,7 @@ pub fn sweep(
     {
         unwritten.get_or_insert_with(|| format!("{}: {error}", folder.path().display()));
     }
-    Outcome {
+    SweepResult {
         summary,
         broken,
         unwritten,
@@ -223,8 +223,8 @@ pub fn sweep(
 /// Passes results, in order, to the tally, the result folder and the progress listener.
 struct ResultRecorder<'a> {
     tally: Tally,
-    folder: Option<&'a mut Folder>,
-    audience: &'a mut dyn Audience,
+    folder: Option<&'a mut ResultFolder>,
+    listener: &'a mut dyn ProgressListener,
     error: Option<String>,
     max_fail: Option<u64>,
 }
@@ -234,8 +234,8 @@ impl ResultRecorder<'_> {
     /// once `max_fail` runs have failed; later results are discarded.
     fn drain(
         &mut self,
-        order: &mut Reorder<'_, ResultLine>,
-        repeats: &mut Repeats<'_>,
+        order: &mut ReorderBuffer<'_, ResultLine>,
+        repeats: &mut FailureReruns<'_>,
     ) -> ControlFlow<()> {
         let mut flow = ControlFlow::Continue(());
         while flow.is_continue()
@@ -249,17 +249,17 @@ impl ResultRecorder<'_> {
                 flow = ControlFlow::Break(());
             }
         }
-        self.write(Folder::flush);
+        self.write(ResultFolder::flush);
         if self.folder.is_some() {
-            repeats.ask(&self.tally);
+            repeats.request_new(&self.tally);
         }
         flow
     }
 
     /// Saves the artifacts of a re-run.
-    fn keep(&mut self, repeats: &mut Repeats<'_>, report: &Report) {
+    fn save_rerun(&mut self, repeats: &mut FailureReruns<'_>, report: &JobReport) {
         if let Some(folder) = self.folder.as_deref_mut()
-            && let Err(error) = repeats.take(&self.tally, folder, report)
+            && let Err(error) = repeats.save(&self.tally, folder, report)
         {
             self.error
                 .get_or_insert_with(|| format!("{}: {error}", folder.path().display()));
@@ -267,21 +267,21 @@ impl ResultRecorder<'_> {
     }
 
     /// Marks the results whose re-run differed, in the tally and in `results.jsonl`.
-    fn came_otherwise(&mut self, failures: &[Failure]) {
-        let of = |failure: &Failure| self.tally.came_otherwise(&failure.fingerprint);
+    fn mark_nondeterministic(&mut self, failures: &[Failure]) {
+        let of = |failure: &Failure| self.tally.record_replay_mismatch(&failure.fingerprint);
         let lines: Vec<ResultLine> = failures.iter().filter_map(of).collect();
         if !lines.is_empty() {
-            self.write(|folder| folder.came_otherwise(&lines));
+            self.write(|folder| folder.mark_nondeterministic(&lines));
         }
     }
 
     fn add(&mut self, line: &ResultLine) {
         self.tally.add(line);
-        self.audience.line(line);
+        self.listener.line(line);
         self.write(|folder| folder.add(line));
     }
 
-    fn write(&mut self, action: impl FnOnce(&mut Folder) -> std::io::Result<()>) {
+    fn write(&mut self, action: impl FnOnce(&mut ResultFolder) -> std::io::Result<()>) {
         if let Some(folder) = self.folder.as_deref_mut()
             && self.error.is_none()
             && let Err(error) = action(folder)
@@ -293,10 +293,12 @@ impl ResultRecorder<'_> {
 
 #[cfg(test)]
 mod tests {
-    use synod_reports::summary::Ending;
+    use synod_reports::summary::SweepOutcome;
 
     use super::*;
-    use crate::fake::{Behaviour, Fake, Silence, conduct, info, read_results, sweep_into};
+    use crate::fake::{
+        Behaviour, NullListener, ScriptedSource, execution_options, info, read_results, sweep_into,
+    };
     use crate::lost;
     use crate::merge::merge;
     use crate::seeds::Seeds;
@@ -305,7 +307,7 @@ mod tests {
         info: &RunInfo,
         behaviour: Behaviour,
         known: Vec<ResultLine>,
-    ) -> (Outcome, tempfile::TempDir) {
+    ) -> (SweepResult, tempfile::TempDir) {
         let path = tempfile::tempdir().expect("a temporary folder is available");
         (sweep_into(path.path(), info, behaviour, known), path)
     }
@@ -398,21 +400,21 @@ mod tests {
         let (_, merged) = merge(&[folder.path().to_owned()], &folder.path().join("merged"))
             .expect("the folder merges");
         assert_eq!(merged.determinism, outcome.summary.determinism);
-        assert_eq!(merged.ending(), Ending::Nondeterministic);
+        assert_eq!(merged.ending(), SweepOutcome::Nondeterministic);
     }
 
     /// Resumes a sweep with three finished runs, using a worker program that does not exist.
-    fn broken(path: &std::path::Path) -> Outcome {
+    fn broken(path: &std::path::Path) -> SweepResult {
         let info = info(&[], Seeds { start: 0, end: 9 }, None, None);
         let (_, before) = run(&info, Behaviour::Pass, Vec::new());
         let mut known = read_results(before.path()).expect("the read succeeds");
         known.truncate(3);
         sweep(
             &info,
-            conduct(&info, &AtomicBool::new(false), known),
-            &mut Place::Children("/nowhere/synod".into(), Vec::new()),
-            Some(&mut Folder::create(path, &info).expect("the write succeeds")),
-            &mut Silence,
+            execution_options(&info, &AtomicBool::new(false), known),
+            &mut Executor::Children("/nowhere/synod".into(), Vec::new()),
+            Some(&mut ResultFolder::create(path, &info).expect("the write succeeds")),
+            &mut NullListener,
         )
     }
 
@@ -423,7 +425,10 @@ mod tests {
         let outcome = broken(&shard);
         assert_eq!((outcome.broken.len(), outcome.summary.runs), (1, 3));
         let (_, merged) = merge(&[shard], &place.path().join("merged")).expect("the folder merges");
-        assert_eq!((merged.runs, merged.ending()), (3, Ending::Interrupted));
+        assert_eq!(
+            (merged.runs, merged.ending()),
+            (3, SweepOutcome::Interrupted)
+        );
     }
 
     #[cfg(target_os = "linux")]
@@ -441,7 +446,7 @@ mod tests {
     fn reproducer_is_written_while_the_sweep_is_running() {
         /// Counts the reproducers in the folder at each result.
         struct ReproducerCounter<'a>(&'a std::path::Path, Vec<(u64, usize)>);
-        impl Audience for ReproducerCounter<'_> {
+        impl ProgressListener for ReproducerCounter<'_> {
             fn line(&mut self, line: &ResultLine) {
                 let kept = std::fs::read_dir(self.0.join("failures")).map_or(0, |folders| {
                     let repro = |folder: std::io::Result<std::fs::DirEntry>| {
@@ -462,9 +467,9 @@ mod tests {
         let mut counter = ReproducerCounter(path.path(), Vec::new());
         sweep(
             &info,
-            conduct(&info, &AtomicBool::new(false), Vec::new()),
-            &mut Place::Here(&mut Fake::new(Behaviour::FailEvery(3))),
-            Some(&mut Folder::create(path.path(), &info).expect("the write succeeds")),
+            execution_options(&info, &AtomicBool::new(false), Vec::new()),
+            &mut Executor::Here(&mut ScriptedSource::new(Behaviour::FailEvery(3))),
+            Some(&mut ResultFolder::create(path.path(), &info).expect("the write succeeds")),
             &mut counter,
         );
         assert_eq!(counter.1, [(1, 0), (2, 0), (3, 0), (4, 1), (5, 1)]);
@@ -482,10 +487,10 @@ mod tests {
         )];
         let outcome = sweep(
             &info,
-            conduct(&info, &interrupted, known),
-            &mut Place::Here(&mut Fake::new(Behaviour::Pass)),
+            execution_options(&info, &interrupted, known),
+            &mut Executor::Here(&mut ScriptedSource::new(Behaviour::Pass)),
             None,
-            &mut Silence,
+            &mut NullListener,
         );
         assert!(outcome.summary.interrupted);
         assert_eq!(outcome.summary.runs, 1);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 /// Returns the user and system time of this process and of all children that it has waited for.
 #[must_use]
-pub fn cpu_of_all() -> Option<Duration> {
+pub fn cpu_time_with_children() -> Option<Duration> {
     #[cfg(unix)]
     {
         use nix::sys::resource::{UsageWho, getrusage};
@@ -25,9 +25,9 @@ pub fn cpu_of_all() -> Option<Duration> {
     None
 }
 
-/// Returns the CPU time of this process, at a finer resolution than [`cpu_of_all`].
+/// Returns the CPU time of this process, at a finer resolution than [`cpu_time_with_children`].
 #[must_use]
-pub fn cpu_of_this() -> Option<Duration> {
+pub fn own_cpu_time() -> Option<Duration> {
     #[cfg(unix)]
     {
         nix::time::ClockId::CLOCK_PROCESS_CPUTIME_ID
@@ -41,7 +41,7 @@ pub fn cpu_of_this() -> Option<Duration> {
 
 /// Returns the CPU time so far of the process with this id. Linux only.
 #[must_use]
-pub fn cpu_of(process: u32) -> Option<Duration> {
+pub fn process_cpu_time(process: u32) -> Option<Duration> {
     #[cfg(target_os = "linux")]
     {
         let process = nix::unistd::Pid::from_raw(i32::try_from(process).ok()?);
@@ -57,7 +57,7 @@ pub fn cpu_of(process: u32) -> Option<Duration> {
 
 /// Returns the peak resident set size of this process in bytes. Linux only.
 #[must_use]
-pub fn peak_rss_of_this() -> Option<u64> {
+pub fn own_peak_rss() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status
         .lines()
@@ -72,13 +72,13 @@ mod tests {
 
     #[test]
     fn cpu_time_and_memory_are_measured_on_linux() {
-        let before = cpu_of_this().expect("Linux has the clock");
+        let before = own_cpu_time().expect("Linux has the clock");
         let mut word = 1_u64;
         for step in 0..20_000_000_u64 {
             word = std::hint::black_box(word.wrapping_mul(3) ^ step);
         }
-        assert!(cpu_of_this().expect("Linux has the clock") > before);
-        assert!(cpu_of_all().expect("Linux has getrusage") > Duration::ZERO);
-        assert!(peak_rss_of_this().expect("Linux has /proc") > 100_000);
+        assert!(own_cpu_time().expect("Linux has the clock") > before);
+        assert!(cpu_time_with_children().expect("Linux has getrusage") > Duration::ZERO);
+        assert!(own_peak_rss().expect("Linux has /proc") > 100_000);
     }
 }

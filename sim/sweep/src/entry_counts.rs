@@ -9,7 +9,7 @@ use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 use synod_scenario::plan::{EntryDraw, Verb};
 
-use crate::source::{can_strike, sees_what_it_waits_for};
+use crate::source::{exposes_awaited_conditions, fault_can_affect};
 
 /// Adds each entry that took effect to `faults` and `planned`, and each entry that should have
 /// taken effect to `planned` only. `counts` has the effects by fault number.
@@ -20,8 +20,8 @@ pub(super) fn add(
     counts: &BTreeMap<FaultNumber, u64>,
 ) {
     let (plan, subject) = (&spec.plan, catalog::find(&spec.subject));
-    let can_strike = can_strike(subject, plan.network.beyond_contract);
-    let script_is_timed = subject.is_none_or(|subject| sees_what_it_waits_for(plan, subject));
+    let can_strike = fault_can_affect(subject, plan.network.beyond_contract);
+    let script_is_timed = subject.is_none_or(|subject| exposes_awaited_conditions(plan, subject));
     let random = plan.nemesis.iter();
     let random = random.map(|timed| (timed.number, can_strike(&timed.fault)));
     let scripted = plan.script.iter().filter_map(|step| match &step.verb {

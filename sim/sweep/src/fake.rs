@@ -9,31 +9,31 @@ use std::time::Duration;
 
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::process::ProbeLevel;
-use synod_adapter::settings::Knobs;
+use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::{Instant, Span};
-use synod_check::checkers::jury::Jury;
-use synod_check::trace::about::About;
-use synod_check::trace::tale::{Depth, Line};
+use synod_check::checkers::jury::CheckFilter;
+use synod_check::trace::about::LineTags;
+use synod_check::trace::tale::{Line, LogDepth};
 use synod_core::run::{Recording, RunOutcome, RunSpec};
 use synod_core::world::tally::Milestone;
 use synod_reports::line::ResultLine;
 use synod_reports::record::{RunRecord, Verdict};
-use synod_reports::summary::Cost;
+use synod_reports::summary::ResourceUsage;
 use synod_scenario::choices::Strategy;
-use synod_scenario::fault::{DamageBudget, Fault, Outside, Who};
+use synod_scenario::fault::{Fault, FaultBudget, NonCoreFault, ReplicaTarget};
 use synod_scenario::plan::{
-    Cluster, Disk, Distribution, End, Heal, Mix, Network, Plan, Timed, Workload,
+    Cluster, Disk, Distribution, Heal, Network, OperationMix, Plan, RunLimits, TimedFault, Workload,
 };
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::coordinator::{Audience, Conduct, Outcome, sweep};
-use crate::folder::{Folder, RunInfo, read_info};
-use crate::pool::Place;
+use crate::coordinator::{ExecutionOptions, ProgressListener, SweepResult, sweep};
+use crate::folder::{ResultFolder, RunInfo, read_info};
+use crate::pool::Executor;
 use crate::results::results;
-use crate::roster::Roster;
+use crate::roster::RunIndex;
 use crate::seeds::{Seeds, Shard};
 use crate::settings::{Settings, Target};
-use crate::source::{Origin, Planned, Selection, Source};
+use crate::source::{LoadedPlan, PlanSource, ReproMetadata, Selection};
 
 /// The scripted behaviour of every run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -66,9 +66,9 @@ pub enum Behaviour {
 }
 
 /// A source with a scripted behaviour and a count of its executions.
-pub struct Fake(Behaviour, u64);
+pub struct ScriptedSource(Behaviour, u64);
 
-impl Fake {
+impl ScriptedSource {
     /// Creates a source whose runs follow `behaviour`.
     pub const fn new(behaviour: Behaviour) -> Self {
         Self(behaviour, 0)
@@ -76,9 +76,9 @@ impl Fake {
 }
 
 /// A progress listener that ignores everything.
-pub struct Silence;
+pub struct NullListener;
 
-impl Audience for Silence {
+impl ProgressListener for NullListener {
     fn line(&mut self, _: &ResultLine) {}
     fn progress(&mut self, _: u64, _: u64) {}
 }
@@ -108,25 +108,25 @@ pub fn info(
 }
 
 /// Returns the options for a sweep with one worker that resumes after the results in `known`.
-pub fn conduct<'a>(
+pub fn execution_options<'a>(
     info: &RunInfo,
     interrupted: &'a AtomicBool,
     known: Vec<ResultLine>,
-) -> Conduct<'a> {
+) -> ExecutionOptions<'a> {
     let place = |line: &ResultLine| {
-        Roster::of(info)
-            .place(line)
+        RunIndex::of(info)
+            .index_of(line)
             .expect("the run belongs to the sweep")
     };
     let known: BTreeMap<u64, ResultLine> =
         known.into_iter().map(|line| (place(&line), line)).collect();
-    let known_cost = Cost {
+    let known_cost = ResourceUsage {
         cpu_seconds: 0.0,
         wall_seconds: 0.0,
         peak_rss_bytes: None,
         by_scenario: BTreeMap::new(),
     };
-    Conduct {
+    ExecutionOptions {
         jobs: 1,
         time: None,
         hang_after: Duration::from_secs(9),
@@ -143,15 +143,15 @@ pub fn sweep_into(
     info: &RunInfo,
     behaviour: Behaviour,
     known: Vec<ResultLine>,
-) -> Outcome {
-    let mut folder = Folder::create(path, info).expect("the write succeeds");
+) -> SweepResult {
+    let mut folder = ResultFolder::create(path, info).expect("the write succeeds");
     let interrupted = AtomicBool::new(false);
     sweep(
         info,
-        conduct(info, &interrupted, known),
-        &mut Place::Here(&mut Fake::new(behaviour)),
+        execution_options(info, &interrupted, known),
+        &mut Executor::Here(&mut ScriptedSource::new(behaviour)),
         Some(&mut folder),
-        &mut Silence,
+        &mut NullListener,
     )
 }
 
@@ -170,7 +170,7 @@ pub fn plan(scenario: &str, seed: u64) -> Plan {
         seed,
         cluster: Cluster {
             replicas: 3,
-            knobs: Knobs::default(),
+            knobs: EngineSettings::default(),
         },
         network: Network {
             latency: still,
@@ -195,7 +195,7 @@ pub fn plan(scenario: &str, seed: u64) -> Plan {
             sticky: 0,
             keys: 1,
             hot: 0,
-            mix: Mix::default(),
+            mix: OperationMix::default(),
             pipeline: 1,
             think: still,
             open: false,
@@ -207,16 +207,16 @@ pub fn plan(scenario: &str, seed: u64) -> Plan {
         },
         script: Vec::new(),
         nemesis: Vec::new(),
-        budget: DamageBudget::Survivable,
+        budget: FaultBudget::Survivable,
         heal: Heal {
             at: Instant(1),
             core: Vec::new(),
-            others: Outside::Gone,
+            others: NonCoreFault::Gone,
             progress_within: Span(1),
             first_answer_within: Span(1),
         },
         checks: synod_scenario::plan::Checks::default(),
-        end: End {
+        end: RunLimits {
             time: Instant(1),
             events: 1,
         },
@@ -227,7 +227,7 @@ pub fn plan(scenario: &str, seed: u64) -> Plan {
     }
 }
 
-impl Source for Fake {
+impl PlanSource for ScriptedSource {
     fn scenario(&mut self, target: &Target) -> Result<String, String> {
         match target {
             Target::Mix(seed) => Ok(format!("smoke/mix-{}", seed % 3)),
@@ -236,7 +236,7 @@ impl Source for Fake {
         }
     }
 
-    fn plan(&mut self, target: &Target) -> Result<Planned, String> {
+    fn plan(&mut self, target: &Target) -> Result<LoadedPlan, String> {
         let scenario = self.scenario(target)?;
         let (Target::Mix(seed) | Target::Scenario(_, seed)) = target else {
             return Err("no seed".to_owned());
@@ -246,25 +246,25 @@ impl Source for Fake {
             self.0,
             Behaviour::BugFailsEvery(_) | Behaviour::BugFailsTogether(_)
         ) {
-            let fault = Fault::Pause(Who::All);
-            plan.nemesis.push(Timed {
+            let fault = Fault::Pause(ReplicaTarget::All);
+            plan.nemesis.push(TimedFault {
                 number: FaultNumber(1),
                 at: Instant(0),
                 hold: Span(1),
                 fault,
             });
         }
-        Ok(Planned {
+        Ok(LoadedPlan {
             plan,
             subject: None,
             bug: None,
-            only: Jury::default(),
+            only: CheckFilter::default(),
             judges: None,
             origin: None,
         })
     }
 
-    fn pin(&self, plan: &Plan, origin: &Origin) -> String {
+    fn pin(&self, plan: &Plan, origin: &ReproMetadata) -> String {
         format!("# {} {} {}\n", plan.scenario, plan.seed, origin.digest)
     }
 
@@ -287,13 +287,13 @@ impl Source for Fake {
                 let alone = self.0 == Behaviour::BugFailsEvery(every);
                 spec.bug.is_some()
                     && paused
-                    && spec.jury.has("agreement")
-                    && (alone || spec.jury.has("ghost"))
+                    && spec.jury.is_enabled("agreement")
+                    && (alone || spec.jury.is_enabled("ghost"))
                     && seed.is_multiple_of(every)
             }
             _ => follows(Behaviour::VerdictFollowsRecording),
         };
-        let facts = u64::from(self.0 == Behaviour::FactsFollowProbe && spec.probe.tells_facts());
+        let facts = u64::from(self.0 == Behaviour::FactsFollowProbe && spec.probe.emits_facts());
         let once = |name: &str, times: u64| {
             (0..times.min(1))
                 .map(|_| (name.to_owned(), times))
@@ -350,10 +350,10 @@ impl Source for Fake {
             replicas: Vec::new(),
             tale: if recorded {
                 vec![Line {
-                    depth: Depth::Story,
+                    depth: LogDepth::Story,
                     time: Instant(0),
                     number: 0,
-                    about: About::default(),
+                    about: LineTags::default(),
                     state: None,
                     text: match self.0 {
                         Behaviour::FollowsChance => format!("run {} begins", self.1),

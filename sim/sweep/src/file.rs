@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 ///
 /// # Errors
 /// Fails if the file cannot be written.
-pub fn put(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
+pub fn write_atomically(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
     if fs::symlink_metadata(path).is_ok_and(|there| !there.is_file()) {
         return fs::write(path, content);
     }
@@ -31,7 +31,7 @@ pub fn put(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
     }
 }
 
-/// The temporary file that [`put`] renames to `path`.
+/// The temporary file that [`write_atomically`] renames to `path`.
 pub(crate) fn staging_path(path: &Path) -> PathBuf {
     let mut name = path.file_name().unwrap_or_default().to_owned();
     name.push(".part");
@@ -48,11 +48,11 @@ mod tests {
         let (path, part) = (place.path().join("x"), place.path().join("x.part"));
         let full = || std::os::unix::fs::symlink("/dev/full", &part).expect("the link is created");
         full();
-        assert!(put(&path, "new").is_err());
+        assert!(write_atomically(&path, "new").is_err());
         assert!(!path.exists() && fs::symlink_metadata(&part).is_err());
-        put(&path, "old").expect("the disk has space");
+        write_atomically(&path, "old").expect("the disk has space");
         full();
-        assert!(put(&path, "new").is_err());
+        assert!(write_atomically(&path, "new").is_err());
         assert_eq!(fs::read_to_string(&path).expect("the file exists"), "old");
         assert!(fs::symlink_metadata(&part).is_err());
     }
@@ -62,7 +62,7 @@ mod tests {
         let place = tempfile::tempdir().expect("a temporary folder is available");
         let path = place.path().join("x");
         std::os::unix::fs::symlink("/dev/null", &path).expect("the link is created");
-        put(&path, "gone").expect("write to the device");
+        write_atomically(&path, "gone").expect("write to the device");
         assert!(fs::symlink_metadata(&path).is_ok_and(|it| it.is_symlink()));
     }
 }

@@ -13,23 +13,25 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use synod_adapter::catalog::{self, default_subject};
 use synod_check::checkers::suite::Suite;
-use synod_check::trace::tale::{Depth, text_of};
-use synod_core::run::judges;
-use synod_reports::known::Known;
+use synod_check::trace::tale::{LogDepth, text_of};
+use synod_core::run::is_check_enabled;
+use synod_reports::known::KnownFailure;
 use synod_reports::line::ResultLine;
-use synod_reports::summary::{Cost, Demand, Ending, FORMAT, Failure, Summary, Vacuity};
+use synod_reports::summary::{
+    FORMAT, Failure, ResourceUsage, ScenarioRequirements, Summary, SweepOutcome, Vacuity,
+};
 use synod_reports::table::count;
 use synod_reports::tally::Tally;
-use synod_scenario::library::cell_of;
+use synod_scenario::library::split_cell;
 
 use crate::build;
-use crate::file::put;
-use crate::job::Report;
+use crate::file::write_atomically;
+use crate::job::JobReport;
 use crate::outputs::OutputGuard;
 use crate::seeds::{Seeds, Shard};
-use crate::settings::{Judges, Settings};
+use crate::settings::{CheckScope, Settings};
 use crate::source::Selection;
-use crate::spent::{self, Spent};
+use crate::spent::{self, MeasuredCost};
 
 /// The content of `run.json`: exactly the inputs that determine a sweep's results.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -60,13 +62,13 @@ pub struct RunInfo {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub once: Vec<(String, u64)>,
     /// Each scenario's requirements on the aggregate of its runs.
-    pub demands: BTreeMap<String, Demand>,
+    pub demands: BTreeMap<String, ScenarioRequirements>,
     /// The budget in simulator events for shrinking each of the first failures.
     #[serde(default)]
     pub shrink: u64,
     /// The known failures (`--known`) at the start of the sweep.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub known: Vec<Known>,
+    pub known: Vec<KnownFailure>,
 }
 
 impl RunInfo {
@@ -103,10 +105,10 @@ impl RunInfo {
 
     /// Returns the first scenario argument whose path is inside `folder` or contains it.
     #[must_use]
-    pub fn given_in(&self, folder: &Path) -> Option<&str> {
+    pub fn scenario_overlapping(&self, folder: &Path) -> Option<&str> {
         let folder = folder.canonicalize().ok()?;
         let overlaps = |given: &&String| {
-            let given = Path::new(cell_of(given).0).canonicalize();
+            let given = Path::new(split_cell(given).0).canonicalize();
             given.is_ok_and(|given| given.starts_with(&folder) || folder.starts_with(given))
         };
         let mut given = self.settings.scenarios.iter();
@@ -116,16 +118,17 @@ impl RunInfo {
     /// Whether `failure` matches one of the known failures.
     #[must_use]
     pub fn is_known(&self, failure: &Failure) -> bool {
-        failure.is_among(&self.known, &failure.scenario)
+        failure.is_known(&self.known, &failure.scenario)
     }
 
     /// Returns the summary of the runs in `tally`.
     #[must_use]
-    pub fn summary(&self, tally: &Tally, cost: Cost, interrupted: bool) -> Summary {
+    pub fn summary(&self, tally: &Tally, cost: ResourceUsage, interrupted: bool) -> Summary {
         let mut summary = tally.finish(&self.demands, cost, interrupted);
-        summary.unjudged = self.unjudged();
+        summary.unjudged = self.unavailable_checks();
         // A shard has too few runs to be checked for vacuity.
-        let is_green = [Ending::Passed, Ending::Inconclusive].contains(&summary.ending());
+        let is_green =
+            [SweepOutcome::Passed, SweepOutcome::Inconclusive].contains(&summary.ending());
         if is_green && self.shard.is_none() {
             summary.vacuous = self.vacuous_checks(&summary);
         }
@@ -147,14 +150,14 @@ impl RunInfo {
 
     /// Returns the enabled checks that cannot run on the system under test, each with the
     /// instrumentation that it lacks.
-    fn unjudged(&self) -> BTreeMap<String, String> {
+    fn unavailable_checks(&self) -> BTreeMap<String, String> {
         let settings = &self.settings;
         let name = settings.subject.as_deref().unwrap_or(default_subject());
         let checks = settings.judges.unwrap_or_default().checks();
-        let judges = |(check, _): &(&str, &str)| judges(check, checks, &settings.only);
+        let judges = |(check, _): &(&str, &str)| is_check_enabled(check, checks, &settings.only);
         catalog::find(name)
             .into_iter()
-            .flat_map(Suite::unjudged)
+            .flat_map(Suite::unsupported_checks)
             .filter(judges)
             .map(|(check, lacks)| (check.to_owned(), lacks.to_owned()))
             .collect()
@@ -193,13 +196,13 @@ impl RunInfo {
         let bug = self.settings.bug.as_deref();
         let bug = bug.map(wording.bug).unwrap_or_default();
         let only = &self.settings.only;
-        let filter = if only.is_everybody() {
+        let filter = if only.is_unrestricted() {
             String::new()
         } else {
-            (wording.only)(&only.named().join(", "))
+            (wording.only)(&only.selected().join(", "))
         };
         let scope = match self.settings.judges {
-            Some(Judges::Client) => wording.black_box,
+            Some(CheckScope::Client) => wording.black_box,
             _ => "",
         };
         let shard = self
@@ -225,38 +228,38 @@ struct Wording {
 }
 
 /// The file that holds the [`RunInfo`]. Its presence marks a result folder.
-pub const RUN: &str = "run.json";
+pub const RUN_INFO_FILE: &str = "run.json";
 
 /// The file that holds one result line per run.
-pub const RESULTS: &str = "results.jsonl";
+pub const RESULTS_FILE: &str = "results.jsonl";
 
 /// The file name of a failure's reproducer.
-pub const REPRO: &str = "repro.toml";
+pub const REPRO_FILE: &str = "repro.toml";
 
 /// The file name of a failure's shrunk reproducer.
-pub const SHRUNK: &str = "shrunk.toml";
+pub const SHRUNK_FILE: &str = "shrunk.toml";
 
 /// The file name of a failure's HTML report.
-pub const PAGE: &str = "report.html";
+pub const HTML_REPORT_FILE: &str = "report.html";
 
 /// The file that holds the summary in JUnit format.
-pub const JUNIT: &str = "junit.xml";
+pub const JUNIT_FILE: &str = "junit.xml";
 
-/// The file that a resumed sweep writes its results to. It replaces [`RESULTS`] at the end.
-pub const BESIDE: &str = "results.jsonl.new";
+/// The file that a resumed sweep writes its results to. It replaces [`RESULTS_FILE`] at the end.
+pub const RESUMED_RESULTS_FILE: &str = "results.jsonl.new";
 
 /// A result folder that is open for writing.
-pub struct Folder {
+pub struct ResultFolder {
     path: PathBuf,
     results: BufWriter<File>,
-    /// Whether results go to [`BESIDE`], because the sweep was resumed and has not finished.
-    beside: bool,
+    /// Whether results go to [`RESUMED_RESULTS_FILE`], because the sweep was resumed and has not finished.
+    is_resuming: bool,
     /// The lock that keeps other processes from writing or pruning the folder. `None` if the system
     /// cannot lock folders.
     _lock: Option<File>,
 }
 
-impl Folder {
+impl ResultFolder {
     /// Creates the folder, or clears the results of an earlier sweep from it.
     ///
     /// # Errors
@@ -264,10 +267,10 @@ impl Folder {
     /// file would be deleted.
     pub fn create(path: &Path, info: &RunInfo) -> io::Result<Self> {
         fs::create_dir_all(path)?;
-        let lock = hold(path)?;
-        if path.join(RUN).exists() {
+        let lock = lock_folder(path)?;
+        if path.join(RUN_INFO_FILE).exists() {
             let failures = path.join("failures");
-            if let Some(given) = info.given_in(&failures) {
+            if let Some(given) = info.scenario_overlapping(&failures) {
                 let message = format!(
                     "{given} belongs to the sweep in this folder and would be deleted; choose \
                      another folder with --out"
@@ -275,9 +278,9 @@ impl Folder {
                 return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
             }
             remove_summaries(path)?;
-            remove(fs::remove_file(path.join(BESIDE)))?;
-            remove(fs::remove_file(path.join(spent::FILE)))?;
-            remove(fs::remove_dir_all(failures))?;
+            ignore_not_found(fs::remove_file(path.join(RESUMED_RESULTS_FILE)))?;
+            ignore_not_found(fs::remove_file(path.join(spent::FILE)))?;
+            ignore_not_found(fs::remove_dir_all(failures))?;
         } else if let Some(file) = overwritten_files().find(|name| is_nonempty(&path.join(name))) {
             let message = format!(
                 "{file} was not written by a sweep and would be overwritten; choose another folder \
@@ -287,15 +290,15 @@ impl Folder {
         }
         // Truncate the results before replacing `run.json`, so that a crash in between cannot
         // attribute the old results to the new sweep.
-        let results = File::create(path.join(RESULTS))?;
+        let results = File::create(path.join(RESULTS_FILE))?;
         let mut text = serde_json::to_string_pretty(info).expect("the value serializes to JSON");
         text.push('\n');
-        put(&path.join(RUN), text)?;
+        write_atomically(&path.join(RUN_INFO_FILE), text)?;
         Ok(Self {
             path: path.to_owned(),
             _lock: lock,
             results: BufWriter::new(results),
-            beside: false,
+            is_resuming: false,
         })
     }
 
@@ -310,12 +313,12 @@ impl Folder {
         path: &Path,
         known: impl Iterator<Item = Result<(u64, ResultLine), String>>,
     ) -> io::Result<Self> {
-        let lock = hold(path)?;
+        let lock = lock_folder(path)?;
         let spent = read_spent(path).map_err(io::Error::other)?;
         // Save the cost before the summary is removed, because this process may be killed too.
         spent.save(path)?;
         let spent = Duration::try_from_secs_f64(spent.cost.wall_seconds).unwrap_or_default();
-        let beside = path.join(BESIDE);
+        let beside = path.join(RESUMED_RESULTS_FILE);
         if beside.exists() {
             let both = path.join("results.jsonl.both");
             let mut joined = BufWriter::new(File::create(&both)?);
@@ -324,10 +327,10 @@ impl Folder {
                 writeln!(joined, "{}", line.to_json())?;
             }
             joined.flush()?;
-            fs::rename(both, path.join(RESULTS))?;
+            fs::rename(both, path.join(RESULTS_FILE))?;
             fs::remove_file(&beside)?;
         }
-        let run = File::options().write(true).open(path.join(RUN));
+        let run = File::options().write(true).open(path.join(RUN_INFO_FILE));
         if let (Ok(run), Some(began)) = (run, SystemTime::now().checked_sub(spent)) {
             let _ = run.set_modified(began);
         }
@@ -335,7 +338,7 @@ impl Folder {
         Ok(Self {
             path: path.to_owned(),
             results: BufWriter::new(File::create(beside)?),
-            beside: true,
+            is_resuming: true,
             _lock: lock,
         })
     }
@@ -348,8 +351,8 @@ impl Folder {
 
     /// Returns the folder for the artifacts of a failure.
     #[must_use]
-    pub fn of_failure(&self, fingerprint: &str) -> PathBuf {
-        of_failure(&self.path, fingerprint)
+    pub fn failure_folder(&self, fingerprint: &str) -> PathBuf {
+        failure_folder(&self.path, fingerprint)
     }
 
     /// Appends a line to the results.
@@ -373,9 +376,9 @@ impl Folder {
     ///
     /// # Errors
     /// Fails if the results cannot be rewritten.
-    pub fn came_otherwise(&mut self, lines: &[ResultLine]) -> io::Result<()> {
+    pub fn mark_nondeterministic(&mut self, lines: &[ResultLine]) -> io::Result<()> {
         self.commit_results()?;
-        let file = self.path.join(RESULTS);
+        let file = self.path.join(RESULTS_FILE);
         let mut text = fs::read_to_string(&file)?;
         for line in lines {
             let marked = ResultLine {
@@ -384,16 +387,19 @@ impl Folder {
             };
             text = text.replacen(&line.to_json(), &marked.to_json(), 1);
         }
-        put(&file, text)
+        write_atomically(&file, text)
     }
 
     /// Flushes the results and, in a resumed sweep, replaces the old file with them. Old results
     /// that were not copied are dropped.
     fn commit_results(&mut self) -> io::Result<()> {
         self.flush()?;
-        if self.beside {
-            fs::rename(self.path.join(BESIDE), self.path.join(RESULTS))?;
-            self.beside = false;
+        if self.is_resuming {
+            fs::rename(
+                self.path.join(RESUMED_RESULTS_FILE),
+                self.path.join(RESULTS_FILE),
+            )?;
+            self.is_resuming = false;
         }
         Ok(())
     }
@@ -402,36 +408,39 @@ impl Folder {
     ///
     /// # Errors
     /// Fails if a file cannot be written.
-    pub fn keep_failure(&self, fingerprint: &str, report: &Report) -> io::Result<()> {
-        let place = self.of_failure(fingerprint);
+    pub fn save_failure(&self, fingerprint: &str, report: &JobReport) -> io::Result<()> {
+        let place = self.failure_folder(fingerprint);
         fs::create_dir_all(&place)?;
         if let Some(repro) = &report.repro {
-            put(&place.join(REPRO), repro)?;
+            write_atomically(&place.join(REPRO_FILE), repro)?;
         }
         if let Some(history) = &report.history {
-            put(&place.join("history.jsonl"), history)?;
+            write_atomically(&place.join("history.jsonl"), history)?;
         }
         // Use a relative path, because the folder may be moved before the report is read.
-        let again = format!("synod replay {REPRO}  # run in the folder of this report");
+        let again = format!("synod replay {REPRO_FILE}  # run in the folder of this report");
         if let Some(page) = report.html(&again) {
-            put(&place.join(PAGE), page)?;
+            write_atomically(&place.join(HTML_REPORT_FILE), page)?;
         }
         if !report.tale.is_empty() {
-            put(&place.join("tale.txt"), text_of(&report.tale, Depth::Story))?;
+            write_atomically(
+                &place.join("tale.txt"),
+                text_of(&report.tale, LogDepth::Story),
+            )?;
         }
         Ok(())
     }
 
-    /// Finalizes the results and writes the summary. The caller writes [`JUNIT`], which needs the
+    /// Finalizes the results and writes the summary. The caller writes [`JUNIT_FILE`], which needs the
     /// program's name.
     ///
     /// # Errors
     /// Fails if a file cannot be written.
     pub fn finish(&mut self, summary: &Summary, title: &str) -> io::Result<()> {
         self.commit_results()?;
-        put(&self.path.join("summary.json"), summary.to_json())?;
-        remove(fs::remove_file(self.path.join(spent::FILE)))?;
-        put(
+        write_atomically(&self.path.join("summary.json"), summary.to_json())?;
+        ignore_not_found(fs::remove_file(self.path.join(spent::FILE)))?;
+        write_atomically(
             &self.path.join("summary.md"),
             synod_reports::markdown::summary(summary, title),
         )
@@ -445,7 +454,7 @@ impl Folder {
 ///
 /// # Errors
 /// Fails if another process holds the lock.
-pub fn hold(path: &Path) -> io::Result<Option<File>> {
+pub fn lock_folder(path: &Path) -> io::Result<Option<File>> {
     let Ok(folder) = File::open(path) else {
         return Ok(None);
     };
@@ -462,33 +471,33 @@ pub fn hold(path: &Path) -> io::Result<Option<File>> {
 
 /// Whether `error` means that the user must choose another folder, rather than an I/O failure.
 #[must_use]
-pub fn is_refused(error: &io::Error) -> bool {
+pub fn is_folder_conflict(error: &io::Error) -> bool {
     [io::ErrorKind::WouldBlock, io::ErrorKind::InvalidInput].contains(&error.kind())
 }
 
 /// Returns the folder for the artifacts of a failure, within the result folder `path`.
 #[must_use]
-pub fn of_failure(path: &Path, fingerprint: &str) -> PathBuf {
+pub fn failure_folder(path: &Path, fingerprint: &str) -> PathBuf {
     path.join("failures").join(fingerprint)
 }
 
 /// Returns the path of a failure's reproducer, relative to the result folder.
 #[must_use]
 pub fn repro_path(fingerprint: &str) -> String {
-    format!("failures/{fingerprint}/{REPRO}")
+    format!("failures/{fingerprint}/{REPRO_FILE}")
 }
 
-const SUMMARIES: [&str; 3] = ["summary.json", "summary.md", JUNIT];
+const SUMMARIES: [&str; 3] = ["summary.json", "summary.md", JUNIT_FILE];
 
 /// Returns the names of the files that a new sweep overwrites.
 fn overwritten_files() -> impl Iterator<Item = &'static str> {
-    SUMMARIES.into_iter().chain([RESULTS, spent::FILE])
+    SUMMARIES.into_iter().chain([RESULTS_FILE, spent::FILE])
 }
 
 /// Returns the paths of the files that a result folder may hold, apart from `failures/`.
 pub fn files(path: &Path) -> impl Iterator<Item = PathBuf> {
     overwritten_files()
-        .chain([RUN, BESIDE])
+        .chain([RUN_INFO_FILE, RESUMED_RESULTS_FILE])
         .map(|name| path.join(name))
 }
 
@@ -506,7 +515,7 @@ pub fn check_output(
 fn remove_summaries(path: &Path) -> io::Result<()> {
     SUMMARIES
         .into_iter()
-        .try_for_each(|stale| remove(fs::remove_file(path.join(stale))))
+        .try_for_each(|stale| ignore_not_found(fs::remove_file(path.join(stale))))
 }
 
 /// Whether `path` exists and is not empty.
@@ -518,7 +527,7 @@ fn is_nonempty(path: &Path) -> bool {
 ///
 /// # Errors
 /// Returns any other error unchanged.
-pub fn remove(result: io::Result<()>) -> io::Result<()> {
+pub fn ignore_not_found(result: io::Result<()>) -> io::Result<()> {
     match result {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),
@@ -530,7 +539,7 @@ pub fn remove(result: io::Result<()>) -> io::Result<()> {
 /// # Errors
 /// Fails if the file is missing or invalid, or has another format version.
 pub fn read_info(path: &Path) -> Result<RunInfo, String> {
-    let file = path.join(RUN);
+    let file = path.join(RUN_INFO_FILE);
     let text = fs::read_to_string(&file).map_err(|error| {
         format!(
             "{}: {error}; expected the result folder of a sweep",
@@ -578,12 +587,12 @@ pub fn read_summary(path: &Path) -> Result<Option<Summary>, String> {
 ///
 /// # Errors
 /// See [`read_summary`].
-pub fn read_cost(path: &Path) -> Result<Cost, String> {
+pub fn read_cost(path: &Path) -> Result<ResourceUsage, String> {
     read_spent(path).map(|spent| spent.cost)
 }
 
 /// Reads the cost from the summary or, for a sweep that was killed, from its last saved cost.
-pub fn read_spent(path: &Path) -> Result<Spent, String> {
+pub fn read_spent(path: &Path) -> Result<MeasuredCost, String> {
     if let Some(summary) = read_summary(path)? {
         let cost = summary.cost();
         let runs = if cost.cpu_seconds > 0.0 {
@@ -591,14 +600,14 @@ pub fn read_spent(path: &Path) -> Result<Spent, String> {
         } else {
             0
         };
-        return Ok(Spent { runs, cost });
+        return Ok(MeasuredCost { runs, cost });
     }
     // Resuming backdates `run.json`, so its age is the sweep's wall time without pauses.
     let written = |name: &str| fs::metadata(path.join(name)).and_then(|file| file.modified());
-    let last = written(BESIDE).or_else(|_| written(RESULTS));
-    let elapsed = last.ok().zip(written(RUN).ok());
+    let last = written(RESUMED_RESULTS_FILE).or_else(|_| written(RESULTS_FILE));
+    let elapsed = last.ok().zip(written(RUN_INFO_FILE).ok());
     let elapsed = elapsed.and_then(|(last, began)| last.duration_since(began).ok());
-    let mut spent = Spent::load(path);
+    let mut spent = MeasuredCost::load(path);
     let wall_seconds = &mut spent.cost.wall_seconds;
     *wall_seconds = wall_seconds.max(elapsed.unwrap_or_default().as_secs_f64());
     Ok(spent)

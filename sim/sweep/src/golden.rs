@@ -5,7 +5,7 @@
 use synod_reports::record::Verdict;
 
 use crate::job::execute;
-use crate::settings::{Item, Keep, Settings, Target};
+use crate::settings::{Artifacts, Job, Settings, Target};
 use crate::shelf;
 
 /// The path of the digest file, relative to the workspace root.
@@ -26,10 +26,10 @@ pub fn digests() -> Result<String, String> {
     let mut source = shelf::open(&settings)?;
     let mut text = HEADING.to_owned();
     for seed in 0..SEEDS {
-        let item = Item {
+        let item = Job {
             number: seed,
             target: Target::Mix(seed),
-            keep: Keep::Line,
+            keep: Artifacts::Line,
         };
         let record = execute(source.as_mut(), &settings, &item, &mut |_| ())?
             .line

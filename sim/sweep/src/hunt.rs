@@ -4,19 +4,19 @@ use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use synod_check::checkers::jury::Jury;
+use synod_check::checkers::jury::CheckFilter;
 use synod_core::run::final_verdict::Cause;
-use synod_reports::hunt::{Count, Share};
-use synod_reports::known::Known;
+use synod_reports::hunt::{DetectionCounts, HuntCounters};
+use synod_reports::known::KnownFailure;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 
 use crate::ablation::ablate;
-use crate::cost::cpu_of_all;
-use crate::pool::{Broken, Place};
+use crate::cost::cpu_time_with_children;
+use crate::pool::{Executor, HarnessError};
 use crate::seeds::Seeds;
-use crate::settings::{Judges, Settings, Target};
-use crate::trials::{Detection, Trials, fails};
+use crate::settings::{CheckScope, Settings, Target};
+use crate::trials::{BatchRunner, Detection, failed_a_check};
 
 /// The number of detections that are confirmed per batch. At most this many are also re-run with
 /// black-box checks and passed to the ablation study.
@@ -24,13 +24,13 @@ const CONFIRMATION_BATCH: usize = 20;
 
 /// The options of a hunt.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub struct HuntOptions {
     /// The run settings, including the bug, the system under test and the check scope.
     pub settings: Settings,
     /// The scenarios to run. Empty for the default suite.
     pub scenarios: Vec<String>,
     /// The engine's known failures. They count neither as detections nor as unsound.
-    pub known: Vec<Known>,
+    pub known: Vec<KnownFailure>,
     /// The first batch of seeds.
     pub seeds: Seeds,
     /// The maximum number of seeds. Batches of the same size are added until the bug is detected or
@@ -52,18 +52,18 @@ pub struct Plan {
 /// # Errors
 /// Fails if the harness itself fails.
 pub fn hunt<'a>(
-    plan: &Plan,
+    plan: &HuntOptions,
     halt: &AtomicBool,
-    place: &mut dyn FnMut(&Settings) -> Result<Place<'a>, String>,
-    progress: &mut dyn FnMut(&Count),
-) -> Result<Count, Broken> {
+    place: &mut dyn FnMut(&Settings) -> Result<Executor<'a>, String>,
+    progress: &mut dyn FnMut(&HuntCounters),
+) -> Result<HuntCounters, HarnessError> {
     hunt_within(plan, None, halt, place, progress).map(|hunted| hunted.count)
 }
 
 /// The result of [`hunt_within`].
-pub struct Hunted {
+pub struct HuntResult {
     /// The counts of runs and detections.
-    pub count: Count,
+    pub count: HuntCounters,
     /// Whether the CPU limit ended the search early.
     pub cpu_limit_reached: bool,
 }
@@ -71,27 +71,29 @@ pub struct Hunted {
 /// Like [`hunt`], but stops searching once the runs have used `cpu_limit`. Detections made until
 /// then are still confirmed, and ablated if the plan asks for it.
 pub fn hunt_within<'a>(
-    plan: &Plan,
+    plan: &HuntOptions,
     cpu_limit: Option<Duration>,
     halt: &AtomicBool,
-    place: &mut dyn FnMut(&Settings) -> Result<Place<'a>, String>,
-    progress: &mut dyn FnMut(&Count),
-) -> Result<Hunted, Broken> {
-    let cpu_before = cpu_of_all().unwrap_or_default();
+    place: &mut dyn FnMut(&Settings) -> Result<Executor<'a>, String>,
+    progress: &mut dyn FnMut(&HuntCounters),
+) -> Result<HuntResult, HarnessError> {
+    let cpu_before = cpu_time_with_children().unwrap_or_default();
     // A run that hangs or crashes reports no CPU time; the system counts that of its dead worker.
-    let is_spent = |count: &Count, limit: Duration| {
-        let by_system = cpu_of_all().unwrap_or_default().saturating_sub(cpu_before);
+    let is_spent = |count: &HuntCounters, limit: Duration| {
+        let by_system = cpu_time_with_children()
+            .unwrap_or_default()
+            .saturating_sub(cpu_before);
         count.cpu_seconds >= limit.as_secs_f64() || count.lost > 0 && by_system >= limit
     };
     let mut out_of_cpu = false;
-    let mut trials = Trials {
+    let mut trials = BatchRunner {
         jobs: plan.jobs,
         hang_after: plan.hang_after,
         halt,
         known: &plan.known,
         place,
     };
-    let mut count = Count::default();
+    let mut count = HuntCounters::default();
     let mut found: Vec<Detection> = Vec::new();
     let each = plan.scenarios.len().max(1) as u64;
     let batch = (plan.seeds.end - plan.seeds.start).max(1);
@@ -105,7 +107,7 @@ pub fn hunt_within<'a>(
             [count.runs, most - count.runs].map(|runs| usize::try_from(runs).unwrap_or(usize::MAX));
         let targets = all.clone().skip(done).take(left);
         let mut new = Vec::new();
-        trials.make(&plan.settings, targets, &mut |target, line, cpu_ns| {
+        trials.for_each_result(&plan.settings, targets, &mut |target, line, cpu_ns| {
             let found_now = add(&mut count, &line, cpu_ns);
             if found_now {
                 new.push(Detection { target, line });
@@ -142,8 +144,8 @@ pub fn hunt_within<'a>(
     }
     found.truncate(CONFIRMATION_BATCH);
     count.client_visible = match plan.settings.judges.unwrap_or_default() {
-        Judges::Client => count.detections > 0,
-        Judges::All => is_client_visible(plan, &mut trials, &found)?,
+        CheckScope::Client => count.detections > 0,
+        CheckScope::All => is_client_visible(plan, &mut trials, &found)?,
     };
     if plan.ablate && !found.is_empty() {
         let ablation = ablate(&plan.settings, &mut trials, &found)?;
@@ -151,7 +153,7 @@ pub fn hunt_within<'a>(
         let whole = !halt.load(std::sync::atomic::Ordering::Relaxed);
         count.ablation = whole.then_some(ablation);
     }
-    Ok(Hunted {
+    Ok(HuntResult {
         count,
         cpu_limit_reached,
     })
@@ -171,7 +173,7 @@ fn targets_of(scenarios: &[String], seeds: Seeds) -> impl Iterator<Item = Target
 }
 
 /// Counts a run, and returns whether it detected the bug.
-fn add(count: &mut Count, line: &ResultLine, cpu_ns: u64) -> bool {
+fn add(count: &mut HuntCounters, line: &ResultLine, cpu_ns: u64) -> bool {
     let record = &line.record;
     let (reached, triggered) = record.bug.unwrap_or((0, 0));
     count.runs += 1;
@@ -182,7 +184,7 @@ fn add(count: &mut Count, line: &ResultLine, cpu_ns: u64) -> bool {
     for share in shares(count, line) {
         share.runs += 1;
     }
-    if !fails(line) {
+    if !failed_a_check(line) {
         return false;
     }
     // A failure is not a detection if the bug never triggered, or if the harness itself panicked.
@@ -199,7 +201,10 @@ fn add(count: &mut Count, line: &ResultLine, cpu_ns: u64) -> bool {
 }
 
 /// Returns the counters for the run's scenario and for its strategy.
-fn shares<'c>(count: &'c mut Count, line: &ResultLine) -> impl Iterator<Item = &'c mut Share> {
+fn shares<'c>(
+    count: &'c mut HuntCounters,
+    line: &ResultLine,
+) -> impl Iterator<Item = &'c mut DetectionCounts> {
     let scenario = count.scenarios.entry(line.record.scenario.clone());
     let strategy = line.strategy.clone();
     let strategy = strategy.map(|name| count.strategies.entry(name).or_default());
@@ -209,11 +214,11 @@ fn shares<'c>(count: &'c mut Count, line: &ResultLine) -> impl Iterator<Item = &
 /// Returns the detections that reproduce and that pass without the bug, and recounts the others as
 /// unsound. If the whole first batch is confirmed, the rest is accepted without re-runs.
 fn confirm(
-    plan: &Plan,
-    trials: &mut Trials<'_, '_>,
+    plan: &HuntOptions,
+    trials: &mut BatchRunner<'_, '_>,
     new: Vec<Detection>,
-    count: &mut Count,
-) -> Result<Vec<Detection>, Broken> {
+    count: &mut HuntCounters,
+) -> Result<Vec<Detection>, HarnessError> {
     let without_bug = Settings {
         bug: None,
         ..plan.settings.clone()
@@ -224,8 +229,8 @@ fn confirm(
     while new.peek().is_some() {
         let some: Vec<Detection> = new.by_ref().take(CONFIRMATION_BATCH).collect();
         let targets: Vec<Target> = some.iter().map(|one| one.target.clone()).collect();
-        let again = trials.lines(&plan.settings, &targets)?;
-        let without = trials.lines(&without_bug, &targets)?;
+        let again = trials.collect_results(&plan.settings, &targets)?;
+        let without = trials.collect_results(&without_bug, &targets)?;
         if again.len() < some.len() || without.len() < some.len() {
             sound.extend(some);
             break; // Interrupted.
@@ -257,20 +262,20 @@ fn confirm(
 /// Whether any detection also fails with only black-box checks, without assertions or
 /// instrumentation.
 fn is_client_visible(
-    plan: &Plan,
-    trials: &mut Trials<'_, '_>,
+    plan: &HuntOptions,
+    trials: &mut BatchRunner<'_, '_>,
     found: &[Detection],
-) -> Result<bool, Broken> {
+) -> Result<bool, HarnessError> {
     // Enable every black-box check, regardless of the hunt's own filter.
     let settings = Settings {
-        judges: Some(Judges::Client),
-        only: Jury::default(),
+        judges: Some(CheckScope::Client),
+        only: CheckFilter::default(),
         ..plan.settings.clone()
     };
     let targets = found.iter().map(|one| one.target.clone());
     let mut seen = false;
-    trials.make(&settings, targets, &mut |_, line, _| {
-        seen |= fails(&line);
+    trials.for_each_result(&settings, targets, &mut |_, line, _| {
+        seen |= failed_a_check(&line);
         if seen {
             ControlFlow::Break(())
         } else {
@@ -285,15 +290,15 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::fake::{Behaviour, Fake};
+    use crate::fake::{Behaviour, ScriptedSource};
     use crate::lost;
     use synod_check::verdict::HARNESS;
-    use synod_reports::ablation::Part;
+    use synod_reports::ablation::AblationCounts;
     use synod_reports::fingerprint::fingerprint;
     use synod_scenario::choices::Strategy;
 
-    fn plan(seeds: Seeds, up_to: u64, until_found: bool) -> Plan {
-        Plan {
+    fn plan(seeds: Seeds, up_to: u64, until_found: bool) -> HuntOptions {
+        HuntOptions {
             settings: Settings {
                 bug: Some("accept-below-promise".to_owned()),
                 ..Settings::default()
@@ -309,13 +314,17 @@ mod tests {
         }
     }
 
-    fn count(behaviour: Behaviour, seeds: Seeds, up_to: u64, until_found: bool) -> Count {
+    fn count(behaviour: Behaviour, seeds: Seeds, up_to: u64, until_found: bool) -> HuntCounters {
         counted(behaviour, &plan(seeds, up_to, until_found))
     }
 
-    fn counted(behaviour: Behaviour, plan: &Plan) -> Count {
+    fn counted(behaviour: Behaviour, plan: &HuntOptions) -> HuntCounters {
         let halt = AtomicBool::new(false);
-        let mut open = |_: &Settings| Ok(Place::Here(Box::leak(Box::new(Fake::new(behaviour)))));
+        let mut open = |_: &Settings| {
+            Ok(Executor::Here(Box::leak(Box::new(ScriptedSource::new(
+                behaviour,
+            )))))
+        };
         hunt(plan, &halt, &mut open, &mut |_| ()).expect("the harness does not fail")
     }
 
@@ -341,7 +350,8 @@ mod tests {
         let seeds = Seeds { start: 1, end: 101 };
         let count = count(Behaviour::BugFailsEvery(20), seeds, 0, false);
         let ablation = count.ablation.expect("the ablation was requested");
-        let part = |of: &BTreeMap<String, Part>, name| (of[name].present, of[name].needed);
+        let part =
+            |of: &BTreeMap<String, AblationCounts>, name| (of[name].present, of[name].needed);
         assert_eq!(ablation.detections, 5);
         assert_eq!(part(&ablation.checks, "agreement"), (5, 5));
         assert_eq!(part(&ablation.checks, "ghost"), (0, 0));
@@ -384,8 +394,8 @@ mod tests {
         let plan = plan(seeds, 0, false);
         let halt = AtomicBool::new(false);
         let mut open = |_: &Settings| {
-            let fake = Fake::new(Behaviour::BugFailsEvery(20));
-            Ok(Place::Here(Box::leak(Box::new(fake))))
+            let fake = ScriptedSource::new(Behaviour::BugFailsEvery(20));
+            Ok(Executor::Here(Box::leak(Box::new(fake))))
         };
         let interrupted = hunt(&plan, &halt, &mut open, &mut |count| {
             halt.store(count.detections == 2, std::sync::atomic::Ordering::Relaxed);
@@ -407,7 +417,7 @@ mod tests {
     #[test]
     fn known_failure_is_not_a_detection() {
         let mut plan = plan(Seeds { start: 0, end: 50 }, 0, false);
-        plan.known = vec![Known {
+        plan.known = vec![KnownFailure {
             fingerprint: fingerprint("agreement", "slot 0: two values"),
             scenarios: vec!["smoke/mix-0".to_owned()],
             reason: "#7".to_owned(),
@@ -421,7 +431,7 @@ mod tests {
 
     #[test]
     fn lost_runs_are_not_detections() {
-        let mut count = Count::default();
+        let mut count = HuntCounters::default();
         for check in [synod_check::verdict::HANG, synod_check::verdict::CRASH] {
             assert!(!add(
                 &mut count,
@@ -435,7 +445,7 @@ mod tests {
 
     #[test]
     fn harness_panic_is_not_a_detection() {
-        let mut count = Count::default();
+        let mut count = HuntCounters::default();
         let mut line = lost::line("a", 1, HARNESS, String::new());
         line.record.verdict = Verdict::Panic;
         assert!(!add(&mut count, &line, 0));

@@ -15,18 +15,20 @@ use synod_scenario::value::name;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::build;
-use crate::cost::cpu_of_this;
+use crate::cost::own_cpu_time;
 use crate::entry_counts;
 use crate::lost;
 use crate::page::run as page;
-use crate::settings::{Item, Judges, Keep, Settings};
-use crate::shrink::case::Goal;
-use crate::smaller::{Smaller, smaller};
-use crate::source::{Origin, Planned, Source, leave_out, planned};
+use crate::settings::{Artifacts, CheckScope, Job, Settings};
+use crate::shrink::case::TargetFailure;
+use crate::smaller::{ShrinkResult, shrink_run};
+use crate::source::{
+    LoadedPlan, PlanSource, ReproMetadata, planned_fault_kinds, remove_fault_kind,
+};
 
 /// The result of a job. [`Item::keep`] selects which artifacts are present.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct Report {
+pub struct JobReport {
     /// The job's [`Item::number`].
     pub number: u64,
     /// The run's line in `results.jsonl`.
@@ -53,13 +55,13 @@ pub struct Report {
     pub repro: Option<String>,
     /// The shrunk reproducer, or the reason why shrinking failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub shrunk: Option<Result<Smaller, String>>,
+    pub shrunk: Option<Result<ShrinkResult, String>>,
     /// The metadata of the reproducer, if the job ran a reproducer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub origin: Option<Origin>,
+    pub origin: Option<ReproMetadata>,
 }
 
-impl Report {
+impl JobReport {
     /// Creates a report without artifacts.
     #[must_use]
     pub const fn new(number: u64, line: ResultLine) -> Self {
@@ -96,29 +98,29 @@ impl Report {
 /// # Errors
 /// Fails if the item's scenario is unknown or invalid.
 pub fn execute(
-    source: &mut dyn Source,
+    source: &mut dyn PlanSource,
     settings: &Settings,
-    item: &Item,
+    item: &Job,
     announce: &mut dyn FnMut(&str),
-) -> Result<Report, String> {
-    let started = cpu_of_this();
+) -> Result<JobReport, String> {
+    let started = own_cpu_time();
     let scenario = source.scenario(&item.target)?;
     announce(&scenario);
     let drawn = source.plan(&item.target)?;
     let origin = drawn.origin.clone();
     let record = match item.keep {
-        Keep::Line | Keep::Plan(_) | Keep::Shrunk(_) => Recording::Nothing,
-        Keep::Story => Recording::Story,
-        Keep::Page(_) => Recording::Page,
-        Keep::Everything => Recording::Everything,
+        Artifacts::Line | Artifacts::Plan(_) | Artifacts::Shrunk(_) => Recording::Nothing,
+        Artifacts::Story => Recording::Story,
+        Artifacts::Page(_) => Recording::Page,
+        Artifacts::Everything => Recording::Everything,
     };
-    let (mut spec, judges) = spec_of(settings, drawn);
+    let (mut spec, judges) = run_spec(settings, drawn);
     spec.record = record;
     for kind in &settings.without {
-        leave_out(&mut spec.plan, kind);
+        remove_fault_kind(&mut spec.plan, kind);
     }
-    let mut report = if let Keep::Plan(check) = &item.keep {
-        Report::new(
+    let mut report = if let Artifacts::Plan(check) = &item.keep {
+        JobReport::new(
             item.number,
             lost::line(&spec.plan.scenario, spec.plan.seed, check, String::new()),
         )
@@ -141,13 +143,14 @@ pub fn execute(
         spec.plan.branches.extend_from_slice(&outcome.branches);
         let mut line = ResultLine::new(outcome.record);
         line.strategy = Some(name(spec.plan.strategy).to_owned());
-        line.planned = planned(&spec.plan, catalog::find(&spec.subject), outcome.in_weather);
+        line.planned =
+            planned_fault_kinds(&spec.plan, catalog::find(&spec.subject), outcome.in_weather);
         line.expected = decided.expected_failure.occurred();
         line.twice = rerun == Rerun::Compare;
-        let rows = if let Keep::Page(rows) = item.keep {
+        let rows = if let Artifacts::Page(rows) = item.keep {
             rows
         } else {
-            page::ROWS
+            page::REPORT_ROWS_MAX
         };
         let page = outcome
             .spacetime
@@ -155,29 +158,29 @@ pub fn execute(
             .map(|seen| page::of_run(&line.record, outcome.history.as_deref(), seen, rows));
         let draws = source.entry_draws(&item.target, &spec.subject);
         entry_counts::add(&mut line, &spec, &draws, &effects);
-        Report {
+        JobReport {
             page,
             history: outcome.history,
             tale: outcome.tale,
             replicas: outcome.replicas,
-            ..Report::new(item.number, line)
+            ..JobReport::new(item.number, line)
         }
     };
-    let metadata = || origin_of(&spec, judges, &report.line.record);
+    let metadata = || repro_metadata(&spec, judges, &report.line.record);
     match item.keep {
-        Keep::Line => {}
-        Keep::Story | Keep::Page(_) | Keep::Everything | Keep::Plan(_) => {
+        Artifacts::Line => {}
+        Artifacts::Story | Artifacts::Page(_) | Artifacts::Everything | Artifacts::Plan(_) => {
             report.repro = Some(source.pin(&spec.plan, &metadata()));
         }
-        Keep::Shrunk(budget) => {
-            let shrunk = Goal::of(&report.line.record)
+        Artifacts::Shrunk(budget) => {
+            let shrunk = TargetFailure::of(&report.line.record)
                 .ok_or_else(|| "the failure did not recur".to_owned())
-                .and_then(|goal| smaller(&spec, &metadata(), goal, budget));
+                .and_then(|goal| shrink_run(&spec, &metadata(), goal, budget));
             report.shrunk = Some(shrunk);
         }
     }
     report.origin = origin;
-    report.cpu_ns = match (started, cpu_of_this()) {
+    report.cpu_ns = match (started, own_cpu_time()) {
         (Some(started), Some(ended)) => {
             u64::try_from(ended.saturating_sub(started).as_nanos()).unwrap_or(u64::MAX)
         }
@@ -188,11 +191,11 @@ pub fn execute(
 
 /// Returns the inputs of a run and its check scope. `settings` override the scenario file.
 #[must_use]
-pub fn spec_of(settings: &Settings, drawn: Planned) -> (RunSpec, Judges) {
+pub fn run_spec(settings: &Settings, drawn: LoadedPlan) -> (RunSpec, CheckScope) {
     let mut plan = drawn.plan;
     plan.strategy = settings.strategy.unwrap_or(plan.strategy);
     let subject = settings.subject.clone().or(drawn.subject);
-    let jury = if settings.only.is_everybody() {
+    let jury = if settings.only.is_unrestricted() {
         drawn.only
     } else {
         settings.only.clone()
@@ -213,8 +216,8 @@ pub fn spec_of(settings: &Settings, drawn: Planned) -> (RunSpec, Judges) {
 
 /// Returns the metadata for a reproducer of the run that produced `record`.
 #[must_use]
-pub fn origin_of(spec: &RunSpec, judges: Judges, record: &RunRecord) -> Origin {
-    Origin {
+pub fn repro_metadata(spec: &RunSpec, judges: CheckScope, record: &RunRecord) -> ReproMetadata {
+    ReproMetadata {
         subject: spec.subject.clone(),
         bug: spec.bug.clone(),
         only: spec.jury.clone(),

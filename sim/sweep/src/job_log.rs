@@ -6,17 +6,17 @@ use std::sync::LazyLock;
 use synod_reports::github::without_commands;
 
 /// Returns `text` in a form that is safe to print. Outside of GitHub Actions it is unchanged.
-pub fn inert(text: &str) -> Cow<'_, str> {
+pub fn escape_workflow_commands(text: &str) -> Cow<'_, str> {
     static IS_GITHUB: LazyLock<bool> =
         LazyLock::new(|| std::env::var_os("GITHUB_ACTIONS").is_some_and(|it| it == "true"));
     if *IS_GITHUB {
-        defused(text).into()
+        escaped(text).into()
     } else {
         text.into()
     }
 }
 
-fn defused(text: &str) -> String {
+fn escaped(text: &str) -> String {
     // The terminal writer may strip ANSI escapes later, which could expose a command.
     let plain = anstream::adapter::strip_str(text).to_string();
     let safe = without_commands(&plain);
@@ -33,8 +33,8 @@ mod tests {
 
     #[test]
     fn ansi_escapes_cannot_hide_a_command() {
-        assert_eq!(defused("\x1b[0m::error::x"), r"\u003a:error::x");
-        assert_eq!(defused("#\x1b[0m#[error]"), r"##\u005berror]");
-        assert_eq!(defused("\x1b[1mbold\x1b[0m"), "\x1b[1mbold\x1b[0m");
+        assert_eq!(escaped("\x1b[0m::error::x"), r"\u003a:error::x");
+        assert_eq!(escaped("#\x1b[0m#[error]"), r"##\u005berror]");
+        assert_eq!(escaped("\x1b[1mbold\x1b[0m"), "\x1b[1mbold\x1b[0m");
     }
 }

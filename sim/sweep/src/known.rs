@@ -8,7 +8,7 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde::Deserialize;
-use synod_reports::known::{Known, is_fingerprint};
+use synod_reports::known::{KnownFailure, is_fingerprint};
 use toml::value::Datetime;
 
 /// The content of the file.
@@ -33,7 +33,7 @@ struct Entry {
 ///
 /// # Errors
 /// Fails if the file cannot be read, or if an entry has an invalid fingerprint, reason or date.
-pub fn read(path: &Path) -> Result<(Vec<Known>, Vec<String>), String> {
+pub fn read(path: &Path) -> Result<(Vec<KnownFailure>, Vec<String>), String> {
     let shown = path.display();
     let text = fs::read_to_string(path).map_err(|error| format!("{shown}: {error}"))?;
     parse(&text, &today()).map_err(|error| format!("{shown}: {error}"))
@@ -49,7 +49,7 @@ pub fn today() -> String {
     timestamp
 }
 
-fn parse(text: &str, today: &str) -> Result<(Vec<Known>, Vec<String>), String> {
+fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), String> {
     let file: File = toml::from_str(text).map_err(|error| {
         format!(
             "{error}write each entry as [[known]] with fingerprint = \"agreement-1a2b3c4d\", \
@@ -86,7 +86,7 @@ fn parse(text: &str, today: &str) -> Result<(Vec<Known>, Vec<String>), String> {
                  again: {reason}"
             ));
         } else {
-            known.push(Known {
+            known.push(KnownFailure {
                 fingerprint,
                 scenarios,
                 reason,
@@ -101,7 +101,7 @@ fn parse(text: &str, today: &str) -> Result<(Vec<Known>, Vec<String>), String> {
 /// Returns a warning for each scenario name in `known` that is not in `swept` but resembles a name
 /// that is.
 #[must_use]
-pub fn misspelt(known: &[Known], swept: &[String]) -> Vec<String> {
+pub fn misspelt_scenarios(known: &[KnownFailure], swept: &[String]) -> Vec<String> {
     let named = known.iter().flat_map(|known| &known.scenarios);
     let hint = |name: &String| {
         let is_near = |own: &&String| {
@@ -123,7 +123,7 @@ pub fn misspelt(known: &[Known], swept: &[String]) -> Vec<String> {
 /// Returns a warning for each check name in `known` that is not in `checks` but resembles a name
 /// that is. Other names are accepted, because a system under test may define its own checks.
 #[must_use]
-pub fn misspelt_checks(known: &[Known], checks: &[&str]) -> Vec<String> {
+pub fn misspelt_checks(known: &[KnownFailure], checks: &[&str]) -> Vec<String> {
     let hint = |name: &str| {
         let near = (checks.iter()).find(|own| strsim::osa_distance(name, own) <= 2)?;
         Some(format!(
@@ -171,7 +171,7 @@ mod tests {
                 "[[known]]\nfingerprint = \"a\"\nscenarios = [{name:?}]\nreason = \"#7\"\nuntil = \"2030-01-01\"\n"
             );
             let (known, _) = parse(&text, "2026-01-01").expect("the file is valid");
-            misspelt(&known, &["some/disk".to_owned()]).len()
+            misspelt_scenarios(&known, &["some/disk".to_owned()]).len()
         };
         let near = ["some/disc", "disk", "some/", "some/disk.toml"];
         assert_eq!(near.map(hints), [1; 4]);

@@ -8,7 +8,7 @@ use synod_reports::line::ResultLine;
 use synod_reports::record::{RunRecord, Verdict};
 
 /// The prefix of the line on standard error with which a worker reports a hung step.
-pub const ENDLESS: &str = "synod-worker endless: ";
+pub const HUNG_STEP_PREFIX: &str = "synod-worker endless: ";
 
 /// Returns the result line of a lost run.
 #[must_use]

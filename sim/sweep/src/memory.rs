@@ -6,7 +6,7 @@
 
 /// A worker's address space limit in bytes, about 50 times its normal use. It includes the 1 GiB
 /// that the allocator reserves at startup.
-pub const ADDRESS_SPACE: u64 = 2 << 30;
+pub const ADDRESS_SPACE_BYTES: u64 = 2 << 30;
 
 /// Limits the address space of this process to `bytes`, unless the limit is already lower.
 /// This has no effect on macOS, which rejects or ignores the limit, or on systems other than Unix.
@@ -24,7 +24,7 @@ pub fn limit(bytes: u64) {
 
 /// Whether a line of standard error is the Rust runtime's message for a failed allocation.
 #[must_use]
-pub fn is_refusal(line: &str) -> bool {
+pub fn is_allocation_failure(line: &str) -> bool {
     line.split_once("memory allocation of ")
         .is_some_and(|(_, rest)| rest.ends_with(" bytes failed"))
 }

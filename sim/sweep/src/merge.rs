@@ -9,17 +9,18 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use synod_reports::fingerprint::fingerprint;
-use synod_reports::summary::{Cost, Summary};
-use synod_reports::tally::{Tally, said};
+use synod_reports::summary::{ResourceUsage, Summary};
+use synod_reports::tally::{Tally, check_and_message};
 
 use crate::folder::{
-    self, Folder, REPRO, RunInfo, is_refused, of_failure, read_info, read_summary, repro_path,
+    self, REPRO_FILE, ResultFolder, RunInfo, failure_folder, is_folder_conflict, read_info,
+    read_summary, repro_path,
 };
 use crate::outputs::OutputGuard;
-use crate::results::{Joined, Placed, results};
-use crate::roster::Roster;
-use crate::shrinking::keep_first;
-use crate::spent::Spent;
+use crate::results::{IndexedResult, MergedResults, results};
+use crate::roster::RunIndex;
+use crate::shrinking::remove_surplus_shrunk_files;
+use crate::spent::MeasuredCost;
 
 /// Why a merge failed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -52,7 +53,7 @@ struct ShardFolder {
     path: PathBuf,
     info: RunInfo,
     runs: u64,
-    spent: Spent,
+    spent: MeasuredCost,
     interrupted: bool,
 }
 
@@ -125,9 +126,9 @@ impl ShardSet {
     /// Writes the merged folder. Without all shards it is marked as interrupted.
     pub fn merge_into(&self, out: &Path) -> Result<(RunInfo, Summary), Error> {
         folder::check_output(&mut self.output_guard(), "--out", out).map_err(Error::Input)?;
-        let mut spent = Spent::default();
+        let mut spent = MeasuredCost::default();
         self.shards.iter().for_each(|it| spent.add_shard(&it.spent));
-        let cost = spent.extended_to(self.shards.iter().map(|it| it.runs).sum());
+        let cost = spent.extrapolated_to(self.shards.iter().map(|it| it.runs).sum());
         let interrupted = !self.missing.is_empty() || self.shards.iter().any(|it| it.interrupted);
         write(self, out, cost, interrupted)
     }
@@ -222,39 +223,39 @@ fn missing(shards: &[ShardFolder]) -> Result<Vec<String>, String> {
 }
 
 /// Returns the results of all shards, in the order of the unsharded sweep.
-fn lines(shards: &[ShardFolder]) -> Result<impl Iterator<Item = Placed>, String> {
+fn lines(shards: &[ShardFolder]) -> Result<impl Iterator<Item = IndexedResult>, String> {
     let all = shards.iter().map(|ShardFolder { path, info, .. }| {
-        let (roster, lines) = (Roster::of(info), results(path, info)?);
-        let numbered = move |(place, line)| (roster.number(place), line);
+        let (roster, lines) = (RunIndex::of(info), results(path, info)?);
+        let numbered = move |(place, line)| (roster.global_index(place), line);
         Ok(lines.map(move |line| line.map(numbered)))
     });
-    all.collect::<Result<_, _>>().map(Joined::of)
+    all.collect::<Result<_, _>>().map(MergedResults::of)
 }
 
 fn write(
     set: &ShardSet,
     out: &Path,
-    cost: Cost,
+    cost: ResourceUsage,
     interrupted: bool,
 ) -> Result<(RunInfo, Summary), Error> {
     let (shards, whole) = (&set.shards, set.whole.clone());
     let failed = |error: std::io::Error| {
         let message = format!("{}: {error}", out.display());
-        if is_refused(&error) {
+        if is_folder_conflict(&error) {
             Error::Input(message)
         } else {
             Error::Output(message)
         }
     };
     let lines = lines(shards).map_err(Error::Input)?;
-    let mut folder = Folder::create(out, &whole).map_err(failed)?;
-    let mut tally = Tally::knowing(&whole.known);
+    let mut folder = ResultFolder::create(out, &whole).map_err(failed)?;
+    let mut tally = Tally::with_known_failures(&whole.known);
     let mut first_shards = BTreeMap::new();
     for line in lines {
         let (number, line) = line.map_err(Error::Input)?;
         if tally.add(&line) {
-            let takes = |it: &ShardFolder| it.info.shard.is_none_or(|shard| shard.takes(number));
-            let (check, message) = said(&line.record);
+            let takes = |it: &ShardFolder| it.info.shard.is_none_or(|shard| shard.contains(number));
+            let (check, message) = check_and_message(&line.record);
             let shard = shards.iter().position(takes);
             first_shards.extend(shard.map(|shard| (fingerprint(check, message), shard)));
         }
@@ -268,13 +269,13 @@ fn write(
         let Some(&shard) = first_shards.get(&failure.fingerprint) else {
             continue;
         };
-        let kept = of_failure(&shards[shard].path, &failure.fingerprint);
-        if kept.join(REPRO).is_file() {
-            copy_folder(&kept, &folder.of_failure(&failure.fingerprint)).map_err(failed)?;
+        let kept = failure_folder(&shards[shard].path, &failure.fingerprint);
+        if kept.join(REPRO_FILE).is_file() {
+            copy_folder(&kept, &folder.failure_folder(&failure.fingerprint)).map_err(failed)?;
             failure.repro = Some(repro_path(&failure.fingerprint));
         }
     }
-    keep_first(&whole, &summary.failures, &folder).map_err(failed)?;
+    remove_surplus_shrunk_files(&whole, &summary.failures, &folder).map_err(failed)?;
     folder.finish(&summary, &set.title()).map_err(failed)?;
     Ok((whole, summary))
 }
@@ -296,10 +297,10 @@ mod tests {
 
     use super::*;
     use crate::fake::{Behaviour, info, sweep_into};
-    use crate::folder::{SHRUNK, hold};
+    use crate::folder::{SHRUNK_FILE, lock_folder};
     use crate::lost;
     use crate::seeds::{Seeds, Shard};
-    use crate::shrinking::MOST;
+    use crate::shrinking::SHRUNK_FAILURES_MAX;
 
     fn run(path: &Path, shard: Option<Shard>) {
         sweep_into(
@@ -402,7 +403,7 @@ mod tests {
                 format!("it died of {word}"),
             )
         };
-        let most = MOST as u64;
+        let most = SHRUNK_FAILURES_MAX as u64;
         let shards: Vec<PathBuf> = (1..=2)
             .map(|index| {
                 let path = place.path().join(index.to_string());
@@ -411,12 +412,12 @@ mod tests {
                     start: 0,
                     end: most + 1,
                 };
-                let known = (0..=most).filter(|seed| shard.takes(*seed)).map(lost);
+                let known = (0..=most).filter(|seed| shard.contains(*seed)).map(lost);
                 let info = info(&["a"], seeds, Some(shard), None);
                 let made = sweep_into(&path, &info, Behaviour::Pass, known.collect());
                 for failure in &made.summary.failures {
                     let folder = path.join("failures").join(&failure.fingerprint);
-                    fs::write(folder.join(SHRUNK), "smaller").expect("the write succeeds");
+                    fs::write(folder.join(SHRUNK_FILE), "smaller").expect("the write succeeds");
                 }
                 path
             })
@@ -427,13 +428,20 @@ mod tests {
             .failures
             .iter()
             .map(|failure| {
-                let folder = of_failure(&out, &failure.fingerprint);
-                folder.join(SHRUNK).exists()
+                let folder = failure_folder(&out, &failure.fingerprint);
+                folder.join(SHRUNK_FILE).exists()
             })
             .collect();
-        assert_eq!(kept.len(), MOST + 1, "each message has its own fingerprint");
-        assert_eq!(kept.iter().filter(|kept| **kept).count(), MOST);
-        assert!(!kept[MOST]);
+        assert_eq!(
+            kept.len(),
+            SHRUNK_FAILURES_MAX + 1,
+            "each message has its own fingerprint"
+        );
+        assert_eq!(
+            kept.iter().filter(|kept| **kept).count(),
+            SHRUNK_FAILURES_MAX
+        );
+        assert!(!kept[SHRUNK_FAILURES_MAX]);
     }
 
     #[test]
@@ -471,7 +479,7 @@ mod tests {
         assert!(refused(&["nowhere"]).contains("run.json"));
         run(&at("three"), Some(Shard { index: 3, of: 3 }));
         fs::create_dir(at("out")).expect("the write succeeds");
-        let held = hold(&at("out")).expect("the folder is unlocked");
+        let held = lock_folder(&at("out")).expect("the folder is unlocked");
         let all = refused(&["one", "two", "three"]);
         assert!(all.contains("another sweep is writing"), "{all}");
         drop(held);

@@ -8,7 +8,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::folder::{RUN, hold};
+use crate::folder::{RUN_INFO_FILE, lock_folder};
 
 /// Returns a name for a new result folder: `YYYYMMDD-HHMMSS-PID`, in UTC. The process id separates
 /// sweeps that start in the same second.
@@ -53,7 +53,7 @@ pub fn prune(runs: &Path, keep: usize) -> Vec<PathBuf> {
     old.retain(|folder| folder.file_name() != latest.file_name());
     old.retain(|folder| {
         // Hold the lock during deletion. Without the lock, a sweep might be writing there.
-        let Ok(Some(_held)) = hold(folder) else {
+        let Ok(Some(_held)) = lock_folder(folder) else {
             return false;
         };
         remove(folder).is_ok()
@@ -64,7 +64,7 @@ pub fn prune(runs: &Path, keep: usize) -> Vec<PathBuf> {
 /// If `given` is inside the target of `runs/latest`, returns its path without that link. The link
 /// moves as soon as another sweep starts.
 #[must_use]
-pub fn past_latest(runs: &Path, given: &str) -> Option<String> {
+pub fn resolve_latest(runs: &Path, given: &str) -> Option<String> {
     let latest = runs.join("latest").canonicalize().ok()?;
     let file = Path::new(given).canonicalize().ok()?;
     let rest = file.strip_prefix(&latest).ok()?;
@@ -79,7 +79,7 @@ fn generated_folders(runs: &Path) -> io::Result<Vec<PathBuf>> {
         // `file_type` does not follow symbolic links, so links are never deleted.
         let is_generated = entry.file_type()?.is_dir()
             && entry.file_name().to_str().is_some_and(is_run_id)
-            && entry.path().join(RUN).is_file();
+            && entry.path().join(RUN_INFO_FILE).is_file();
         if is_generated {
             found.push(entry.path());
         }
@@ -94,11 +94,11 @@ fn remove(folder: &Path) -> io::Result<()> {
         let entry = entry?;
         if entry.file_type()?.is_dir() {
             fs::remove_dir_all(entry.path())?;
-        } else if entry.file_name() != RUN {
+        } else if entry.file_name() != RUN_INFO_FILE {
             fs::remove_file(entry.path())?;
         }
     }
-    fs::remove_file(folder.join(RUN))?;
+    fs::remove_file(folder.join(RUN_INFO_FILE))?;
     fs::remove_dir(folder)
 }
 
@@ -106,7 +106,7 @@ fn remove(folder: &Path) -> io::Result<()> {
 mod tests {
     use super::*;
     use crate::fake::{Behaviour, info, sweep_into};
-    use crate::folder::{Folder, link_latest};
+    use crate::folder::{ResultFolder, link_latest};
     use crate::seeds::Seeds;
 
     /// Creates one result folder per day, and points `latest` at the last.
@@ -154,13 +154,16 @@ mod tests {
         assert_eq!(prune(runs, 6), [""; 0].map(PathBuf::from));
         // Protected: a renamed folder, a folder without `run.json`, and a symbolic link.
         fs::rename(&all[0], runs.join("precious")).expect("the rename succeeds");
-        fs::remove_file(all[1].join(RUN)).expect("the file exists");
+        fs::remove_file(all[1].join(RUN_INFO_FILE)).expect("the file exists");
         let elsewhere = place.path().join("elsewhere");
         fs::rename(&all[2], &elsewhere).expect("the rename succeeds");
         std::os::unix::fs::symlink(&elsewhere, &all[2]).expect("the link is created");
         assert_eq!(prune(runs, 1), [all[3].clone(), all[4].clone()]);
         assert_eq!(left(&all), [1, 2, 5]);
-        assert!(runs.join("precious").join(RUN).exists() && elsewhere.join(RUN).exists());
+        assert!(
+            runs.join("precious").join(RUN_INFO_FILE).exists()
+                && elsewhere.join(RUN_INFO_FILE).exists()
+        );
     }
 
     #[test]
@@ -180,15 +183,15 @@ mod tests {
         link_latest(&runs.join("one"));
         let own = runs.join("one/failures").display().to_string();
         let given = runs.join("latest/failures").display().to_string();
-        assert_eq!(past_latest(runs, &given), Some(own));
-        assert_eq!(past_latest(runs, "smoke/healthy-3"), None);
+        assert_eq!(resolve_latest(runs, &given), Some(own));
+        assert_eq!(resolve_latest(runs, "smoke/healthy-3"), None);
     }
 
     #[test]
     fn locked_folder_is_not_pruned() {
         let place = tempfile::tempdir().expect("a temporary folder is available");
         let all = create_sweeps(place.path(), 4);
-        let resumed = Folder::resume(&all[0], std::iter::empty()).expect("resume the sweep");
+        let resumed = ResultFolder::resume(&all[0], std::iter::empty()).expect("resume the sweep");
         assert_eq!(prune(place.path(), 2), [all[1].clone()]);
         drop(resumed);
         assert_eq!(prune(place.path(), 2), [all[0].clone()]);

@@ -17,12 +17,12 @@ use std::time::{Duration, Instant};
 use synod_core::run::final_verdict::Cause;
 use synod_scenario::plan::length;
 
-use crate::child::{Child, Death, Heard};
-use crate::job::{Report, execute};
+use crate::child::{LossReason, Received, WorkerProcess};
+use crate::job::{JobReport, execute};
 use crate::lost;
-use crate::settings::{Item, Settings, Target};
-use crate::source::Source;
-use crate::worker::Said;
+use crate::settings::{Job, Settings, Target};
+use crate::source::PlanSource;
+use crate::worker::WorkerMessage;
 
 /// The number of jobs that are sent to a worker at once.
 const BATCH_SIZE: usize = 8;
@@ -34,15 +34,15 @@ const REFILL_BELOW: usize = 4;
 const MAX_FAILED_STARTS: u32 = 3;
 
 /// The place where jobs are executed.
-pub enum Place<'a> {
+pub enum Executor<'a> {
     /// In child processes, started with this program and these arguments.
     Children(PathBuf, Vec<String>),
     /// In the calling thread, for debuggers and tests. Crashes and hangs are not handled.
-    Here(&'a mut dyn Source),
+    Here(&'a mut dyn PlanSource),
 }
 
 /// The configuration of a worker pool.
-pub struct Pool<'a> {
+pub struct WorkerPool<'a> {
     /// The settings that all runs share.
     pub settings: &'a Settings,
     /// The number of workers.
@@ -58,9 +58,9 @@ pub struct Pool<'a> {
 /// A failure of the harness itself, with a message for the user.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{0}")]
-pub struct Broken(pub String);
+pub struct HarnessError(pub String);
 
-impl Pool<'_> {
+impl WorkerPool<'_> {
     /// Executes the jobs that `next` yields. `sink` receives their reports in any order, and can
     /// stop the pool by returning `Break`.
     ///
@@ -68,20 +68,20 @@ impl Pool<'_> {
     /// Fails if workers cannot be started, or if a job names an unknown or invalid scenario.
     pub fn work(
         &self,
-        place: &mut Place<'_>,
-        next: &mut (dyn FnMut() -> Option<Item> + Send),
-        sink: &mut dyn FnMut(Report) -> ControlFlow<()>,
-    ) -> Result<(), Broken> {
+        place: &mut Executor<'_>,
+        next: &mut (dyn FnMut() -> Option<Job> + Send),
+        sink: &mut dyn FnMut(JobReport) -> ControlFlow<()>,
+    ) -> Result<(), HarnessError> {
         match place {
-            Place::Here(source) => self.work_in_process(*source, next, sink),
-            Place::Children(program, arguments) => {
+            Executor::Here(source) => self.work_in_process(*source, next, sink),
+            Executor::Children(program, arguments) => {
                 self.work_in_children(program, arguments, next, sink)
             }
         }
     }
 
     fn hang_after(&self) -> Duration {
-        length::time(self.hang_after, self.settings.length)
+        length::time_limit(self.hang_after, self.settings.length)
     }
 
     fn is_draining(&self) -> bool {
@@ -90,13 +90,14 @@ impl Pool<'_> {
 
     fn work_in_process(
         &self,
-        source: &mut dyn Source,
-        next: &mut dyn FnMut() -> Option<Item>,
-        sink: &mut dyn FnMut(Report) -> ControlFlow<()>,
-    ) -> Result<(), Broken> {
+        source: &mut dyn PlanSource,
+        next: &mut dyn FnMut() -> Option<Job>,
+        sink: &mut dyn FnMut(JobReport) -> ControlFlow<()>,
+    ) -> Result<(), HarnessError> {
         while !self.is_draining() {
             let Some(item) = next() else { break };
-            let report = execute(source, self.settings, &item, &mut |_| ()).map_err(Broken)?;
+            let report =
+                execute(source, self.settings, &item, &mut |_| ()).map_err(HarnessError)?;
             if sink(report).is_break() {
                 break;
             }
@@ -108,9 +109,9 @@ impl Pool<'_> {
         &self,
         program: &PathBuf,
         arguments: &[String],
-        next: &mut (dyn FnMut() -> Option<Item> + Send),
-        sink: &mut dyn FnMut(Report) -> ControlFlow<()>,
-    ) -> Result<(), Broken> {
+        next: &mut (dyn FnMut() -> Option<Job> + Send),
+        sink: &mut dyn FnMut(JobReport) -> ControlFlow<()>,
+    ) -> Result<(), HarnessError> {
         let next = Mutex::new(next);
         let next = || (next.lock().unwrap_or_else(PoisonError::into_inner))();
         let stopping = AtomicBool::new(false);
@@ -151,12 +152,12 @@ impl Pool<'_> {
 
 /// Runs one worker process at a time, and restarts it when it dies.
 struct Supervisor<'a> {
-    pool: &'a Pool<'a>,
+    pool: &'a WorkerPool<'a>,
     program: &'a PathBuf,
     arguments: &'a [String],
-    next: &'a (dyn Fn() -> Option<Item> + Sync),
+    next: &'a (dyn Fn() -> Option<Job> + Sync),
     stopping: &'a AtomicBool,
-    sender: Sender<Result<Report, Broken>>,
+    sender: Sender<Result<JobReport, HarnessError>>,
 }
 
 /// The reason why a supervisor stopped serving a worker.
@@ -180,15 +181,16 @@ impl Supervisor<'_> {
             let next = pending.front().map(|item| item.number);
             let settings = self.pool.settings;
             let after_death = suspect.is_some() && suspect == next;
-            let child = match Child::start(self.program, self.arguments, settings, after_death) {
-                Ok(child) => child,
-                Err(error) => {
-                    return self.send(Err(Broken(format!(
-                        "cannot start a worker ({}): {error}",
-                        self.program.display()
-                    ))));
-                }
-            };
+            let child =
+                match WorkerProcess::start(self.program, self.arguments, settings, after_death) {
+                    Ok(child) => child,
+                    Err(error) => {
+                        return self.send(Err(HarnessError(format!(
+                            "cannot start a worker ({}): {error}",
+                            self.program.display()
+                        ))));
+                    }
+                };
             match self.serve(child, &mut pending, &mut suspect) {
                 Ok(WorkerExit::Finished) => return,
                 Ok(WorkerExit::Died { began: true }) => failed_starts = 0,
@@ -196,7 +198,7 @@ impl Supervisor<'_> {
                 Err(broken) => return self.send(Err(broken)),
             }
             if failed_starts == MAX_FAILED_STARTS {
-                return self.send(Err(Broken(format!(
+                return self.send(Err(HarnessError(format!(
                     "workers exit before they start a run ({MAX_FAILED_STARTS} in a row); try \
                      --in-process to see why"
                 ))));
@@ -208,13 +210,13 @@ impl Supervisor<'_> {
         self.pool.halt.load(Ordering::Relaxed) || self.stopping.load(Ordering::Relaxed)
     }
 
-    fn send(&self, report: Result<Report, Broken>) {
+    fn send(&self, report: Result<JobReport, HarnessError>) {
         // The receiver is gone only if the pool is already shutting down.
         let _ = self.sender.send(report);
     }
 
     /// Adds a batch to `pending` if it is nearly empty, and returns the number of jobs added.
-    fn refill(&self, pending: &mut VecDeque<Item>) -> usize {
+    fn refill(&self, pending: &mut VecDeque<Job>) -> usize {
         let before = pending.len();
         if before < REFILL_BELOW && !self.pool.is_draining() {
             while pending.len() < before + BATCH_SIZE {
@@ -229,10 +231,10 @@ impl Supervisor<'_> {
     /// during which the previous worker died.
     fn serve(
         &self,
-        mut child: Child,
-        pending: &mut VecDeque<Item>,
+        mut child: WorkerProcess,
+        pending: &mut VecDeque<Job>,
         suspect: &mut Option<u64>,
-    ) -> Result<WorkerExit, Broken> {
+    ) -> Result<WorkerExit, HarnessError> {
         let mut sent = 0;
         let mut began = false;
         let mut started: Option<(u64, String)> = None;
@@ -243,31 +245,31 @@ impl Supervisor<'_> {
             }
             self.refill(pending);
             let Some(next) = pending.front().map(|item| item.number) else {
-                child.finish();
+                child.shut_down();
                 return Ok(WorkerExit::Finished);
             };
-            child.hand(pending.iter().skip(sent));
+            child.send_jobs(pending.iter().skip(sent));
             sent = pending.len();
-            match child.hear() {
-                Heard::Said(Said::Start { seed, scenario, .. }) => {
+            match child.receive() {
+                Received::Said(WorkerMessage::Start { seed, scenario, .. }) => {
                     (began, started) = (true, Some((seed, scenario)));
-                    child.begins();
+                    child.restart_timers();
                 }
-                Heard::Said(Said::Done(report)) => {
+                Received::Said(WorkerMessage::Done(report)) => {
                     if next == report.number {
                         pending.pop_front();
                         sent -= 1;
                         started = None;
-                        child.begins();
+                        child.restart_timers();
                         self.send(Ok(*report));
                     }
                 }
-                Heard::Said(Said::Fail(reason)) => {
+                Received::Said(WorkerMessage::Fail(reason)) => {
                     child.kill();
-                    return Err(Broken(reason));
+                    return Err(HarnessError(reason));
                 }
-                Heard::Gone => {
-                    let death = child.last_words();
+                Received::Gone => {
+                    let death = child.reap();
                     let is_certain = Cause::from_check_name(death.check) == Some(Cause::Hang);
                     if started.is_some() && *suspect != Some(next) && !is_certain {
                         *suspect = Some(next);
@@ -276,8 +278,8 @@ impl Supervisor<'_> {
                     }
                     return Ok(WorkerExit::Died { began });
                 }
-                Heard::Nothing => {
-                    if let Some(death) = child.overdue(self.pool.hang_after()) {
+                Received::Nothing => {
+                    if let Some(death) = child.check_time_limit(self.pool.hang_after()) {
                         child.kill();
                         self.report_lost(started, pending, death);
                         return Ok(WorkerExit::Died { began });
@@ -291,8 +293,8 @@ impl Supervisor<'_> {
     fn report_lost(
         &self,
         started: Option<(u64, String)>,
-        pending: &mut VecDeque<Item>,
-        death: Death,
+        pending: &mut VecDeque<Job>,
+        death: LossReason,
     ) {
         let Some((announced, scenario)) = started else {
             return;
@@ -304,7 +306,7 @@ impl Supervisor<'_> {
             Target::Mix(seed) | Target::Scenario(_, seed) => seed,
             Target::Repro(_) => announced,
         };
-        self.send(Ok(Report::new(
+        self.send(Ok(JobReport::new(
             item.number,
             lost::line(&scenario, seed, death.check, death.words),
         )));
@@ -314,12 +316,12 @@ impl Supervisor<'_> {
 #[cfg(all(test, unix))]
 mod tests {
     use super::*;
-    use crate::settings::Keep;
-    use crate::worker::MARK;
+    use crate::settings::Artifacts;
+    use crate::worker::PROTOCOL_PREFIX;
 
     /// Returns a shell script that speaks the worker protocol. `case` holds extra `case` arms on
     /// the job number.
-    fn shell(case: &str) -> Place<'static> {
+    fn shell(case: &str) -> Executor<'static> {
         let record = concat!(
             r#"{"scenario":"s","seed":'$n',"verdict":"pass","digest":"d","events":1,"#,
             r#""messages_delivered":1,"virtual_seconds":1.0,"client_operations":1,"#,
@@ -328,33 +330,33 @@ mod tests {
         let done = format!(r#"{{"number":'$n',"cpu_ns":0,"line":{record}}}"#);
         let script = format!(
             "read settings; while read item; do n=${{item#*:}}; n=${{n%%,*}}; \
-             echo \"{MARK}start $n $n s\"; case $n in {case} esac; echo '{MARK}done {done}'; done"
+             echo \"{PROTOCOL_PREFIX}start $n $n s\"; case $n in {case} esac; echo '{PROTOCOL_PREFIX}done {done}'; done"
         );
-        Place::Children("/bin/sh".into(), vec!["-c".to_owned(), script])
+        Executor::Children("/bin/sh".into(), vec!["-c".to_owned(), script])
     }
 
     /// A job's number, and the check and message if its run was lost.
     type Ended = (u64, Option<String>, Option<String>);
 
     fn work(
-        mut place: Place<'_>,
+        mut place: Executor<'_>,
         jobs: usize,
         count: u64,
         hang_after: Duration,
-    ) -> Result<Vec<Ended>, Broken> {
+    ) -> Result<Vec<Ended>, HarnessError> {
         let settings = Settings::default();
         let halt = AtomicBool::new(false);
-        let pool = Pool {
+        let pool = WorkerPool {
             settings: &settings,
             jobs,
             hang_after,
             until: None,
             halt: &halt,
         };
-        let mut items = (0..count).map(|number| Item {
+        let mut items = (0..count).map(|number| Job {
             number,
             target: Target::Scenario("s".to_owned(), number),
-            keep: Keep::Line,
+            keep: Artifacts::Line,
         });
         let mut reports = Vec::new();
         pool.work(&mut place, &mut || items.next(), &mut |report| {
@@ -473,7 +475,7 @@ mod tests {
     #[test]
     fn pool_fails_if_workers_cannot_start() {
         let exits_at_once = work(
-            Place::Children("/bin/sh".into(), vec!["-c".to_owned(), "exit 1".to_owned()]),
+            Executor::Children("/bin/sh".into(), vec!["-c".to_owned(), "exit 1".to_owned()]),
             2,
             6,
             Duration::from_secs(10),
@@ -485,7 +487,7 @@ mod tests {
                 .contains("3 in a row")
         );
         let absent = work(
-            Place::Children("/nowhere/synod".into(), Vec::new()),
+            Executor::Children("/nowhere/synod".into(), Vec::new()),
             1,
             6,
             Duration::from_secs(10),
@@ -502,7 +504,7 @@ mod tests {
     fn time_limit_scales_with_run_length() {
         let halt = AtomicBool::new(false);
         let hang_after = |length| {
-            let pool = Pool {
+            let pool = WorkerPool {
                 settings: &Settings {
                     length,
                     ..Settings::default()
@@ -521,7 +523,7 @@ mod tests {
     fn sink_can_stop_the_pool() {
         let settings = Settings::default();
         let halt = AtomicBool::new(false);
-        let pool = Pool {
+        let pool = WorkerPool {
             settings: &settings,
             jobs: 2,
             hang_after: Duration::from_secs(10),
@@ -531,10 +533,10 @@ mod tests {
         let mut numbers = 0..;
         let mut seen = 0;
         let mut next = || {
-            numbers.next().map(|number| Item {
+            numbers.next().map(|number| Job {
                 number,
                 target: Target::Mix(number),
-                keep: Keep::Line,
+                keep: Artifacts::Line,
             })
         };
         let ended = pool.work(&mut shell(""), &mut next, &mut |_| {

@@ -11,27 +11,27 @@ use synod_reports::record::Verdict;
 use synod_reports::summary::Failure;
 use synod_reports::tally::Tally;
 
-use crate::folder::{Folder, repro_path};
-use crate::job::Report;
-use crate::roster::Roster;
-use crate::settings::{Item, Keep};
+use crate::folder::{ResultFolder, repro_path};
+use crate::job::JobReport;
+use crate::roster::RunIndex;
+use crate::settings::{Artifacts, Job};
 
 /// The queue of pending re-runs, shared with the pool's threads.
-pub type Waiting = Mutex<VecDeque<Item>>;
+pub type RerunQueue = Mutex<VecDeque<Job>>;
 
 /// The job number of the first re-run, which is above the number of any ordinary run.
 const FIRST_JOB_NUMBER: u64 = 1 << 63;
 
 /// Takes the next pending re-run from the queue.
-pub fn next(waiting: &Waiting) -> Option<Item> {
+pub fn next(waiting: &RerunQueue) -> Option<Job> {
     let mut waiting = waiting.lock().unwrap_or_else(PoisonError::into_inner);
     waiting.pop_front()
 }
 
 /// Tracks the requested re-runs and their results.
-pub struct Repeats<'a> {
-    roster: Roster<'a>,
-    waiting: &'a Waiting,
+pub struct FailureReruns<'a> {
+    roster: RunIndex<'a>,
+    waiting: &'a RerunQueue,
     /// The failure of each requested re-run, indexed by re-run number.
     requested: Vec<Failure>,
     /// The latest re-run number for each of the tally's failures. A failure is re-run again if an
@@ -47,10 +47,10 @@ pub struct Repeats<'a> {
     pub otherwise: Vec<Failure>,
 }
 
-impl<'a> Repeats<'a> {
+impl<'a> FailureReruns<'a> {
     /// Creates a tracker that queues its re-runs in `waiting`.
     #[must_use]
-    pub const fn new(roster: Roster<'a>, waiting: &'a Waiting) -> Self {
+    pub const fn new(roster: RunIndex<'a>, waiting: &'a RerunQueue) -> Self {
         Self {
             roster,
             waiting,
@@ -64,7 +64,7 @@ impl<'a> Repeats<'a> {
     }
 
     /// Queues a re-run for each failure that is new or has a new representative run.
-    pub fn ask(&mut self, tally: &Tally) {
+    pub fn request_new(&mut self, tally: &Tally) {
         let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
         for (place, failure) in tally.failures().iter().enumerate() {
             let before = self
@@ -84,8 +84,8 @@ impl<'a> Repeats<'a> {
     }
 
     /// Refills the queue with all unfinished re-runs, and returns whether there are any.
-    pub fn ask_again(&mut self, tally: &Tally) -> bool {
-        self.ask(tally);
+    pub fn request_unfinished(&mut self, tally: &Tally) -> bool {
+        self.request_new(tally);
         let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
         let missing = self.latest.iter().filter(|it| !self.finished.contains(it));
         *waiting = missing.filter_map(|number| self.item(*number)).collect();
@@ -93,37 +93,42 @@ impl<'a> Repeats<'a> {
     }
 
     /// Returns the job for a re-run, or `None` if there is no failing run to record.
-    fn item(&self, number: usize) -> Option<Item> {
+    fn item(&self, number: usize) -> Option<Job> {
         let failure = &self.requested[number];
         let cause = Cause::from_check_name(&failure.check);
-        (cause != Some(Cause::MissingFailure)).then(|| Item {
+        (cause != Some(Cause::MissingFailure)).then(|| Job {
             number: FIRST_JOB_NUMBER + number as u64,
-            target: self.roster.repeat(&failure.scenario, failure.seed),
+            target: self.roster.rerun_target(&failure.scenario, failure.seed),
             // A run that hung or killed its worker would do so again.
             keep: if failure.class == Verdict::Lost.name()
                 || self.lost_while_recording.contains(&number)
             {
-                Keep::Plan(failure.check.clone())
+                Artifacts::Plan(failure.check.clone())
             } else {
-                Keep::Everything
+                Artifacts::Everything
             },
         })
     }
 
     /// Whether `report` belongs to a re-run.
     #[must_use]
-    pub const fn is_one(report: &Report) -> bool {
+    pub const fn is_rerun(report: &JobReport) -> bool {
         report.number >= FIRST_JOB_NUMBER
     }
 
     /// Saves the artifacts of a finished re-run.
     ///
     /// Recording needs more time and memory, so a re-run may be lost although the first run was
-    /// not. [`Self::ask_again`] then requests only its plan.
+    /// not. [`Self::request_unfinished`] then requests only its plan.
     ///
     /// # Errors
     /// Fails if the artifacts cannot be written.
-    pub fn take(&mut self, tally: &Tally, folder: &Folder, report: &Report) -> std::io::Result<()> {
+    pub fn save(
+        &mut self,
+        tally: &Tally,
+        folder: &ResultFolder,
+        report: &JobReport,
+    ) -> std::io::Result<()> {
         let number =
             usize::try_from(report.number - FIRST_JOB_NUMBER).expect("a re-run number is an index");
         let Some(place) = self.latest.iter().position(|latest| *latest == number) else {
@@ -143,7 +148,7 @@ impl<'a> Repeats<'a> {
         if comparable && first.is_some_and(|first| first.record != report.line.record) {
             self.otherwise.push(failure.clone());
         }
-        folder.keep_failure(&failure.fingerprint, report)?;
+        folder.save_failure(&failure.fingerprint, report)?;
         if report.repro.is_some() {
             let path = repro_path(&failure.fingerprint);
             self.repros.insert(failure.fingerprint.clone(), path);
@@ -166,27 +171,27 @@ mod tests {
     fn plan_is_saved_if_recording_kills_the_worker() {
         let place = tempfile::tempdir().expect("a temporary folder is available");
         let info = info(&["a"], Seeds { start: 0, end: 1 }, None, None);
-        let folder = Folder::create(place.path(), &info).expect("the write succeeds");
+        let folder = ResultFolder::create(place.path(), &info).expect("the write succeeds");
         let mut tally = Tally::new();
         tally.add(&ResultLine::new(RunRecord {
             check: Some("agreement".to_owned()),
             ..RunRecord::blank("a", 0, Verdict::Safety)
         }));
-        let waiting = Waiting::default();
-        let mut repeats = Repeats::new(Roster::of(&info), &waiting);
+        let waiting = RerunQueue::default();
+        let mut repeats = FailureReruns::new(RunIndex::of(&info), &waiting);
         let asked = || next(&waiting).expect("a re-run is queued").keep;
-        repeats.ask(&tally);
-        assert_eq!(asked(), Keep::Everything);
+        repeats.request_new(&tally);
+        assert_eq!(asked(), Artifacts::Everything);
         let died = lost::line("a", 0, synod_check::verdict::OUT_OF_MEMORY, String::new());
-        let mut report = Report::new(FIRST_JOB_NUMBER, died);
+        let mut report = JobReport::new(FIRST_JOB_NUMBER, died);
         repeats
-            .take(&tally, &folder, &report)
+            .save(&tally, &folder, &report)
             .expect("the write succeeds");
-        assert!(repeats.repros.is_empty() && repeats.ask_again(&tally));
-        assert_eq!(asked(), Keep::Plan("agreement".to_owned()));
+        assert!(repeats.repros.is_empty() && repeats.request_unfinished(&tally));
+        assert_eq!(asked(), Artifacts::Plan("agreement".to_owned()));
         report.repro = Some("format = 1\n".to_owned());
         repeats
-            .take(&tally, &folder, &report)
+            .save(&tally, &folder, &report)
             .expect("the write succeeds");
         let repro = repeats
             .repros
@@ -194,6 +199,6 @@ mod tests {
             .next()
             .expect("the reproducer was saved");
         assert!(place.path().join(repro).is_file());
-        assert!(!repeats.ask_again(&tally));
+        assert!(!repeats.request_unfinished(&tally));
     }
 }

@@ -7,29 +7,32 @@ use std::path::{Path, PathBuf};
 
 use synod_reports::line::ResultLine;
 
-use crate::folder::{BESIDE, RESULTS, RunInfo};
-use crate::roster::Roster;
+use crate::folder::{RESULTS_FILE, RESUMED_RESULTS_FILE, RunInfo};
+use crate::roster::RunIndex;
 
 /// A result line with its run's index, or an error message.
-pub type Placed = Result<(u64, ResultLine), String>;
+pub type IndexedResult = Result<(u64, ResultLine), String>;
 
-/// Returns the results in a folder, including those that a resumed sweep wrote to [`BESIDE`]. A
+/// Returns the results in a folder, including those that a resumed sweep wrote to [`RESUMED_RESULTS_FILE`]. A
 /// truncated last line, left by a killed sweep, is ignored.
 ///
 /// # Errors
 /// Fails if a file cannot be opened. The iterator yields an error for a line that is invalid, out
 /// of order or not from this sweep.
-pub fn results<'a>(path: &Path, info: &'a RunInfo) -> Result<Joined<Lines<'a>>, String> {
-    let beside = Some(path.join(BESIDE)).filter(|file| file.exists());
-    let files = [path.join(RESULTS)].into_iter().chain(beside);
-    let files = files.map(|file| Lines::of(file, Roster::of(info)));
-    files.collect::<Result<_, _>>().map(Joined::of)
+pub fn results<'a>(
+    path: &Path,
+    info: &'a RunInfo,
+) -> Result<MergedResults<ResultsReader<'a>>, String> {
+    let beside = Some(path.join(RESUMED_RESULTS_FILE)).filter(|file| file.exists());
+    let files = [path.join(RESULTS_FILE)].into_iter().chain(beside);
+    let files = files.map(|file| ResultsReader::of(file, RunIndex::of(info)));
+    files.collect::<Result<_, _>>().map(MergedResults::of)
 }
 
 /// Merges ordered streams of results. If several streams contain a run, the last stream wins.
-pub struct Joined<I: Iterator<Item = Placed>>(Vec<Peekable<I>>);
+pub struct MergedResults<I: Iterator<Item = IndexedResult>>(Vec<Peekable<I>>);
 
-impl<I: Iterator<Item = Placed>> Joined<I> {
+impl<I: Iterator<Item = IndexedResult>> MergedResults<I> {
     /// Merges `all`. Each stream must be sorted by run index.
     #[must_use]
     pub fn of(all: Vec<I>) -> Self {
@@ -37,12 +40,12 @@ impl<I: Iterator<Item = Placed>> Joined<I> {
     }
 }
 
-impl<I: Iterator<Item = Placed>> Iterator for Joined<I> {
-    type Item = Placed;
+impl<I: Iterator<Item = IndexedResult>> Iterator for MergedResults<I> {
+    type Item = IndexedResult;
 
-    fn next(&mut self) -> Option<Placed> {
+    fn next(&mut self) -> Option<IndexedResult> {
         // An error has the index `None`, which sorts first.
-        let place = |next: &Placed| next.as_ref().ok().map(|(place, _)| *place);
+        let place = |next: &IndexedResult| next.as_ref().ok().map(|(place, _)| *place);
         let all = self.0.iter_mut();
         let least = all.filter_map(|one| one.peek().map(place)).min()?;
         let all = self.0.iter_mut();
@@ -52,8 +55,8 @@ impl<I: Iterator<Item = Placed>> Iterator for Joined<I> {
 }
 
 /// An iterator over the lines of one results file.
-pub struct Lines<'a> {
-    roster: Roster<'a>,
+pub struct ResultsReader<'a> {
+    roster: RunIndex<'a>,
     path: PathBuf,
     file: BufReader<File>,
     /// The number of lines read so far.
@@ -62,8 +65,8 @@ pub struct Lines<'a> {
     next: u64,
 }
 
-impl<'a> Lines<'a> {
-    fn of(path: PathBuf, roster: Roster<'a>) -> Result<Self, String> {
+impl<'a> ResultsReader<'a> {
+    fn of(path: PathBuf, roster: RunIndex<'a>) -> Result<Self, String> {
         match File::open(&path) {
             Ok(file) => Ok(Self {
                 roster,
@@ -88,7 +91,7 @@ impl<'a> Lines<'a> {
             line => line.map_err(|error| error.to_string())?,
         };
         let (scenario, seed) = (&line.record.scenario, line.record.seed);
-        let Some(place) = self.roster.place(&line) else {
+        let Some(place) = self.roster.index_of(&line) else {
             return Err(format!(
                 "seed {seed} of {scenario} is not a run of this sweep"
             ));
@@ -101,10 +104,10 @@ impl<'a> Lines<'a> {
     }
 }
 
-impl Iterator for Lines<'_> {
-    type Item = Placed;
+impl Iterator for ResultsReader<'_> {
+    type Item = IndexedResult;
 
-    fn next(&mut self) -> Option<Placed> {
+    fn next(&mut self) -> Option<IndexedResult> {
         self.number += 1;
         let line = self.read().transpose()?;
         Some(line.map_err(|error| format!("{}:{}: {error}", self.path.display(), self.number)))
@@ -127,9 +130,9 @@ mod tests {
     /// Reads a folder with `old` in `results.jsonl` and `new` in the file of a resumed sweep.
     fn read(old: &str, new: Option<&str>) -> Result<Vec<ResultLine>, String> {
         let folder = tempfile::tempdir().expect("a temporary folder is available");
-        fs::write(folder.path().join(RESULTS), old).expect("the write succeeds");
+        fs::write(folder.path().join(RESULTS_FILE), old).expect("the write succeeds");
         if let Some(new) = new {
-            fs::write(folder.path().join(BESIDE), new).expect("the write succeeds");
+            fs::write(folder.path().join(RESUMED_RESULTS_FILE), new).expect("the write succeeds");
         }
         let info = info(&["a", "b"], Seeds { start: 5, end: 12 }, None, None);
         results(folder.path(), &info)?

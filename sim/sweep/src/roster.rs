@@ -10,11 +10,11 @@ use crate::settings::Target;
 
 /// Maps between the runs of a sweep or shard and their indexes, which count from 0 without gaps.
 #[derive(Clone, Copy, Debug)]
-pub struct Roster<'a> {
+pub struct RunIndex<'a> {
     info: &'a RunInfo,
 }
 
-impl<'a> Roster<'a> {
+impl<'a> RunIndex<'a> {
     /// Returns the index of the sweep that `info` describes.
     #[must_use]
     pub const fn of(info: &'a RunInfo) -> Self {
@@ -35,7 +35,7 @@ impl<'a> Roster<'a> {
 
     /// Converts an index within the shard to an index within the whole sweep.
     #[must_use]
-    pub fn number(self, place: u64) -> u64 {
+    pub fn global_index(self, place: u64) -> u64 {
         let shard = self.info.shard;
         shard.map_or(place, |shard| place * shard.of + shard.index - 1)
     }
@@ -43,7 +43,7 @@ impl<'a> Roster<'a> {
     /// Returns the run at index `place`, which must be below [`Self::size`].
     #[must_use]
     pub fn target(self, place: u64) -> Target {
-        let number = self.number(place);
+        let number = self.global_index(place);
         let Some(number) = number.checked_sub(self.info.once.len() as u64) else {
             let (name, seed) = &self.info.once
                 [usize::try_from(number).expect("the index is below the number of reproducers")];
@@ -61,7 +61,7 @@ impl<'a> Roster<'a> {
     /// Returns the index of the run that produced `line`, or `None` if the run is not in this sweep
     /// or shard.
     #[must_use]
-    pub fn place(self, line: &ResultLine) -> Option<u64> {
+    pub fn index_of(self, line: &ResultLine) -> Option<u64> {
         let (scenario, seed) = (&line.record.scenario, line.record.seed);
         let number = match self
             .info
@@ -89,13 +89,13 @@ impl<'a> Roster<'a> {
         };
         match self.info.shard {
             None => Some(number),
-            Some(shard) => shard.takes(number).then(|| number / shard.of),
+            Some(shard) => shard.contains(number).then(|| number / shard.of),
         }
     }
 
     /// Returns the target that repeats a finished run.
     #[must_use]
-    pub fn repeat(self, scenario: &str, seed: u64) -> Target {
+    pub fn rerun_target(self, scenario: &str, seed: u64) -> Target {
         if self.is_default_suite() {
             Target::Mix(seed)
         } else {
@@ -162,17 +162,22 @@ mod tests {
             (&[], 1, 1),
         ] {
             let once = &reproducers[..once];
-            assert_eq!(Roster::of(&info(names, once, None)).size(), size);
+            assert_eq!(RunIndex::of(&info(names, once, None)).size(), size);
             for shard in [None, Some(Shard { index: 2, of: 3 })] {
                 let info = info(names, once, shard);
-                for place in 0..Roster::of(&info).size() {
-                    let (scenario, seed) = match Roster::of(&info).target(place) {
+                for place in 0..RunIndex::of(&info).size() {
+                    let (scenario, seed) = match RunIndex::of(&info).target(place) {
                         Target::Mix(seed) => ("drawn".to_owned(), seed),
                         Target::Scenario(scenario, seed) => (scenario, seed),
                         Target::Repro(path) => panic!("{path}"),
                     };
                     assert_eq!(
-                        Roster::of(&info).place(&lost::line(&scenario, seed, "", String::new())),
+                        RunIndex::of(&info).index_of(&lost::line(
+                            &scenario,
+                            seed,
+                            "",
+                            String::new()
+                        )),
                         Some(place)
                     );
                 }
@@ -185,7 +190,7 @@ mod tests {
         let info = info(&["a"], &[("r", 900)], None);
         for (scenario, seed) in [("a", 4), ("a", 12), ("b", 5), ("r", 901)] {
             assert_eq!(
-                Roster::of(&info).place(&lost::line(scenario, seed, "", String::new())),
+                RunIndex::of(&info).index_of(&lost::line(scenario, seed, "", String::new())),
                 None,
                 "{scenario} {seed}"
             );

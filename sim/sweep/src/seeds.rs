@@ -112,7 +112,7 @@ pub struct Shard {
 impl Shard {
     /// Whether this shard executes run `number`, counted from 0 over the whole sweep.
     #[must_use]
-    pub const fn takes(self, number: u64) -> bool {
+    pub const fn contains(self, number: u64) -> bool {
         number % self.of == self.index - 1
     }
 
@@ -224,7 +224,10 @@ mod tests {
     fn shards_partition_the_runs() {
         let shards: Vec<Shard> = (1..=3).map(|index| Shard { index, of: 3 }).collect();
         for number in 0..20 {
-            assert_eq!(shards.iter().filter(|shard| shard.takes(number)).count(), 1);
+            assert_eq!(
+                shards.iter().filter(|shard| shard.contains(number)).count(),
+                1
+            );
         }
         assert_eq!("2/4".parse(), Ok(Shard { index: 2, of: 4 }));
         for wrong in ["", "0/4", "5/4", "1", "a/b", "1/0"] {

@@ -7,10 +7,10 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use synod_adapter::process::ProbeLevel;
-use synod_check::checkers::jury::{CONTRACT, Jury};
+use synod_check::checkers::jury::{CONTRACT, CheckFilter};
 use synod_core::run::Checks;
 use synod_scenario::choices::Strategy;
-use synod_scenario::library::cell_of;
+use synod_scenario::library::split_cell;
 
 /// The `--set` override that `--beyond-contract` stands for.
 pub const BEYOND_CONTRACT: &str = "network.beyond-contract=true";
@@ -18,7 +18,7 @@ pub const BEYOND_CONTRACT: &str = "network.beyond-contract=true";
 /// The check scope (`--checks`): all checks, or only the black-box checks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "kebab-case")]
-pub enum Judges {
+pub enum CheckScope {
     /// All checks, with engine assertions and instrumentation enabled.
     #[default]
     All,
@@ -26,12 +26,12 @@ pub enum Judges {
     Client,
 }
 
-impl Judges {
+impl CheckScope {
     /// Parses `all` or `client`.
     ///
     /// # Errors
     /// Fails for any other name.
-    pub fn named(name: &str) -> Result<Self, String> {
+    pub fn from_name(name: &str) -> Result<Self, String> {
         [Self::All, Self::Client]
             .into_iter()
             .find(|judges| judges.name() == name)
@@ -59,9 +59,9 @@ impl Judges {
     /// Returns the instrumentation level for this scope. A failed assertion ends a run, so
     /// assertions are not evaluated if `jury` disables the `contract` check.
     #[must_use]
-    pub fn probe(self, jury: &Jury) -> ProbeLevel {
+    pub fn probe(self, jury: &CheckFilter) -> ProbeLevel {
         match self {
-            Self::All if jury.has(CONTRACT) => ProbeLevel::Full,
+            Self::All if jury.is_enabled(CONTRACT) => ProbeLevel::Full,
             Self::All => ProbeLevel::Facts,
             Self::Client => ProbeLevel::BugsOnly,
         }
@@ -86,8 +86,8 @@ pub struct Settings {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without: Vec<String>,
     /// The check filter (`--only`). If it is unrestricted, a reproducer's own filter applies.
-    #[serde(default, skip_serializing_if = "Jury::is_everybody")]
-    pub only: Jury,
+    #[serde(default, skip_serializing_if = "CheckFilter::is_unrestricted")]
+    pub only: CheckFilter,
     /// The system under test. If `None`, the scenario's choice or the default applies.
     #[serde(default)]
     pub subject: Option<String>,
@@ -99,7 +99,7 @@ pub struct Settings {
     pub strategy: Option<Strategy>,
     /// The check scope. If `None`, a reproducer's own scope applies, or else all checks.
     #[serde(default)]
-    pub judges: Option<Judges>,
+    pub judges: Option<CheckScope>,
     /// Each scenario's content hash at the start of the sweep, by name. Loading fails if a scenario
     /// no longer matches. An empty map disables the comparison.
     ///
@@ -121,9 +121,9 @@ impl Settings {
     /// Returns the command-line argument that selects `scenario`: its file if the user gave a path,
     /// and otherwise its name.
     #[must_use]
-    pub fn named(&self, scenario: &str) -> String {
-        let (name, cell) = cell_of(scenario);
-        let names: Vec<&str> = self.hashes.keys().map(|name| cell_of(name).0).collect();
+    pub fn argument_for(&self, scenario: &str) -> String {
+        let (name, cell) = split_cell(scenario);
+        let names: Vec<&str> = self.hashes.keys().map(|name| split_cell(name).0).collect();
         let file = |given: &String| {
             let whole = || given.strip_suffix(".toml").map(str::len);
             let end = given.find(".toml@").or_else(whole)?;
@@ -162,7 +162,7 @@ pub enum Target {
 /// The artifacts that a job returns in addition to the result line.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Keep {
+pub enum Artifacts {
     /// No artifacts.
     #[default]
     Line,
@@ -181,14 +181,14 @@ pub enum Keep {
 
 /// One job for a worker.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Item {
+pub struct Job {
     /// The job's index in the sweep, from 0.
     pub number: u64,
     /// The run to execute.
     pub target: Target,
     /// The artifacts to return.
     #[serde(default)]
-    pub keep: Keep,
+    pub keep: Artifacts,
 }
 
 #[cfg(test)]
@@ -214,14 +214,14 @@ mod tests {
             ("three@x=1", "three.toml@x=1"),
             ("four@x=1", "four@x=1"),
         ] {
-            assert_eq!(settings.named(name), command);
+            assert_eq!(settings.argument_for(name), command);
         }
         settings.hashes = ["same/x", "b/same/x"]
             .map(|name| (name.to_owned(), String::new()))
             .into();
         settings.scenarios = ["a/same", "b/same/x.toml"].map(str::to_owned).to_vec();
-        assert_eq!(settings.named("same/x"), "same/x");
-        assert_eq!(settings.named("b/same/x"), "b/same/x.toml");
+        assert_eq!(settings.argument_for("same/x"), "same/x");
+        assert_eq!(settings.argument_for("b/same/x"), "b/same/x.toml");
     }
 
     #[test]
@@ -236,7 +236,7 @@ mod tests {
                 scenarios: vec![mine.display().to_string()],
                 ..Settings::default()
             };
-            assert_eq!(settings.named(name), file.display().to_string());
+            assert_eq!(settings.argument_for(name), file.display().to_string());
         }
     }
 }

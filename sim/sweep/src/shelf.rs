@@ -6,31 +6,31 @@ use std::path::{Path, PathBuf};
 use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::process::Subject;
-use synod_check::checkers::jury::Jury;
+use synod_check::checkers::jury::CheckFilter;
 use synod_core::glossary::names;
-use synod_core::run::{RunOutcome, RunSpec, checks, run_counting};
+use synod_core::run::{RunOutcome, RunSpec, checks, run_with_effect_counts};
 use synod_reports::record::NO_DIGEST;
 use synod_scenario::embedded;
 use synod_scenario::form::Repro;
 use synod_scenario::layers;
-use synod_scenario::library::{Library, cell_of, located, resolve_with_warnings};
+use synod_scenario::library::{Library, resolve_with_paths, resolve_with_warnings, split_cell};
 use synod_scenario::load::{Loaded, load_all};
-use synod_scenario::mix::Mix;
+use synod_scenario::mix::DefaultSuite;
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::{draw, entry_draws};
 use synod_scenario::plan::pin;
 use synod_scenario::plan::{EntryDraw, Plan};
 use synod_scenario::problem::LoadError;
 
-use crate::applying::{lacking, of_others};
-use crate::bug_card::{bugs, unknown};
-use crate::settings::{Judges, Settings, Target};
-use crate::source::{Origin, Planned, Selection, Source, demand};
+use crate::applying::{scenarios_for_other_engines, why_inapplicable};
+use crate::bug_card::{bugs, unknown_bug_message};
+use crate::settings::{CheckScope, Settings, Target};
+use crate::source::{LoadedPlan, PlanSource, ReproMetadata, Selection, sweep_requirements};
 
 /// The scenarios of a sweep, each loaded once.
 struct ScenarioSource {
     /// The default suite, loaded on first use.
-    mix: Option<Mix>,
+    mix: Option<DefaultSuite>,
     /// The scenarios that the user named, by name.
     named: BTreeMap<String, Scenario>,
     /// The path and content of the most recently used reproducer.
@@ -43,7 +43,7 @@ struct ScenarioSource {
 /// # Errors
 /// Fails if a named scenario is invalid or does not match [`Settings::hashes`], or if the system
 /// under test, the bug or a check is unknown.
-pub fn open(settings: &Settings) -> Result<Box<dyn Source>, String> {
+pub fn open(settings: &Settings) -> Result<Box<dyn PlanSource>, String> {
     check_names(settings)?;
     let named = load_named(settings)?;
     check_hashes(settings, &named)?;
@@ -77,7 +77,7 @@ pub fn select(settings: &Settings) -> Result<Selection, String> {
         }
         selection.demands.insert(
             scenario.name.clone(),
-            demand(
+            sweep_requirements(
                 &draw(&scenario, 0),
                 subject_of(settings, &scenario),
                 &settings.only,
@@ -101,7 +101,7 @@ pub fn input_files(settings: &Settings) -> Vec<PathBuf> {
         files.extend(Library::standard(&names()).iter().flat_map(Library::files));
     }
     for argument in &settings.scenarios {
-        let found = located(argument, &settings.set, &names()).unwrap_or_default();
+        let found = resolve_with_paths(argument, &settings.set, &names()).unwrap_or_default();
         files.extend(found.into_iter().map(|(file, _)| file));
     }
     files.iter().flat_map(|file| layers::files(file)).collect()
@@ -139,7 +139,7 @@ fn hashed(scenario: Scenario, content_hash: u64) -> Hashed {
     (scenario, format!("{content_hash:016x}"))
 }
 
-fn hashed_suite(suite: &Mix) -> Vec<Hashed> {
+fn hashed_suite(suite: &DefaultSuite) -> Vec<Hashed> {
     let all = suite.with_hashes();
     all.map(|(scenario, hash)| hashed(scenario.clone(), hash))
         .collect()
@@ -190,18 +190,18 @@ fn check_hashes(settings: &Settings, scenarios: &[Hashed]) -> Result<(), String>
 }
 
 /// Loads the scenarios of the default suite that apply to the system under test.
-fn load_default_suite(settings: &Settings) -> Result<Mix, String> {
-    let mut mix = Mix::of(
+fn load_default_suite(settings: &Settings) -> Result<DefaultSuite, String> {
+    let mut mix = DefaultSuite::of(
         &Library::standard(&names()).map_err(error_text)?,
         &settings.set,
     )
     .map_err(error_text)?;
     let mut first_reason = None;
     let asked = settings.subject.as_deref();
-    let others = of_others(asked, default_subject(), mix.scenarios());
+    let others = scenarios_for_other_engines(asked, default_subject(), mix.scenarios());
     mix.retain(|scenario| !others.contains(&scenario.name));
     mix.retain(|scenario| {
-        let why = why_inapplicable(settings, scenario);
+        let why = why_skipped(settings, scenario);
         first_reason = first_reason.take().or(why.clone());
         why.is_none()
     });
@@ -224,12 +224,12 @@ fn load_named(settings: &Settings) -> Result<Vec<Hashed>, String> {
         if found.iter().any(|loaded| loaded.file != found[0].file) {
             let asked = settings.subject.as_deref();
             let scenarios = found.iter().map(|loaded| &loaded.scenario);
-            let others = of_others(asked, default_subject(), scenarios);
+            let others = scenarios_for_other_engines(asked, default_subject(), scenarios);
             found.retain(|loaded| !others.contains(&loaded.scenario.name));
         }
         let (mut any_applies, mut first_reason) = (false, None);
         for loaded in found {
-            match why_inapplicable(settings, &loaded.scenario) {
+            match why_skipped(settings, &loaded.scenario) {
                 Some(why) => _ = first_reason.get_or_insert(why),
                 None => {
                     any_applies = true;
@@ -251,10 +251,10 @@ fn load_named(settings: &Settings) -> Result<Vec<Hashed>, String> {
 /// uses the same scenario name, `new` is renamed to its path.
 fn with_unique_name(all: &[Loaded], mut new: Loaded) -> Option<Loaded> {
     let canonical = new.file.canonicalize().unwrap_or_else(|_| new.file.clone());
-    let cell = cell_of(&new.scenario.name).1;
+    let cell = split_cell(&new.scenario.name).1;
     if all
         .iter()
-        .any(|other| other.file == canonical && cell_of(&other.scenario.name).1 == cell)
+        .any(|other| other.file == canonical && split_cell(&other.scenario.name).1 == cell)
     {
         return None;
     }
@@ -296,8 +296,8 @@ pub fn subject_name(settings: &Settings, scenario: &str) -> Result<&'static str,
 }
 
 /// Returns the reason why `scenario` does not apply to its system under test, if there is one.
-fn why_inapplicable(settings: &Settings, scenario: &Scenario) -> Option<String> {
-    lacking(
+fn why_skipped(settings: &Settings, scenario: &Scenario) -> Option<String> {
+    why_inapplicable(
         subject_of(settings, scenario)?,
         settings.bug.as_ref(),
         scenario,
@@ -345,7 +345,7 @@ impl ScenarioSource {
                     "{path} is a scenario, not a reproducer: choose a seed, such as --seed 0"
                 ));
             }
-            if let Some(why) = why_inapplicable(&self.settings, &scenario) {
+            if let Some(why) = why_skipped(&self.settings, &scenario) {
                 return Err(why);
             }
             self.repro = Some((path.to_owned(), scenario));
@@ -354,7 +354,7 @@ impl ScenarioSource {
     }
 }
 
-impl Source for ScenarioSource {
+impl PlanSource for ScenarioSource {
     fn scenario(&mut self, target: &Target) -> Result<String, String> {
         let scenario = self.scenario_of(target)?;
         match (&scenario.repro, target) {
@@ -365,7 +365,7 @@ impl Source for ScenarioSource {
         }
     }
 
-    fn plan(&mut self, target: &Target) -> Result<Planned, String> {
+    fn plan(&mut self, target: &Target) -> Result<LoadedPlan, String> {
         let name = self.scenario(target)?;
         let scenario = self.scenario_of(target)?;
         let seed = match (target, &scenario.repro) {
@@ -390,7 +390,7 @@ impl Source for ScenarioSource {
             .and_then(|repro| repro.subject.clone())
             .or_else(|| scenario.subject.clone());
         let judges = repro.map(check_scope).transpose()?.flatten();
-        let origin = repro.map(|repro| Origin {
+        let origin = repro.map(|repro| ReproMetadata {
             subject: subject
                 .clone()
                 .unwrap_or_else(|| default_subject().to_owned()),
@@ -406,7 +406,7 @@ impl Source for ScenarioSource {
             repro.and_then(|repro| repro.bug.clone()),
             repro.map(check_filter).unwrap_or_default(),
         );
-        Ok(Planned {
+        Ok(LoadedPlan {
             plan,
             bug,
             only,
@@ -416,8 +416,8 @@ impl Source for ScenarioSource {
         })
     }
 
-    fn pin(&self, plan: &Plan, origin: &Origin) -> String {
-        pin::to_toml(plan, &repro_of(plan, origin))
+    fn pin(&self, plan: &Plan, origin: &ReproMetadata) -> String {
+        pin::to_toml(plan, &repro_section(plan, origin))
     }
 
     fn run_counting(
@@ -425,7 +425,7 @@ impl Source for ScenarioSource {
         spec: &RunSpec,
         effects: &mut BTreeMap<FaultNumber, u64>,
     ) -> RunOutcome {
-        run_counting(spec, effects)
+        run_with_effect_counts(spec, effects)
     }
 
     fn entry_draws(&mut self, target: &Target, subject: &str) -> Vec<EntryDraw> {
@@ -436,7 +436,7 @@ impl Source for ScenarioSource {
             return Vec::new();
         };
         // The built-in scenarios have triggers that only the built-in engine is sure to reach.
-        let file = cell_of(&scenario.name).0;
+        let file = split_cell(&scenario.name).0;
         let is_borrowed = scenario.subject.is_none()
             && Some(subject) != embedded::subject()
             && embedded::files().iter().any(|(name, _)| *name == file);
@@ -449,14 +449,14 @@ impl Source for ScenarioSource {
 
 /// Returns the `[repro]` section for a reproducer of `plan`.
 #[must_use]
-pub fn repro_of(plan: &Plan, origin: &Origin) -> Repro {
+pub fn repro_section(plan: &Plan, origin: &ReproMetadata) -> Repro {
     Repro {
         scenario: plan.scenario.clone(),
         seed: plan.seed,
         subject: Some(origin.subject.clone()),
         bug: origin.bug.clone(),
-        only: (!origin.only.is_everybody()).then(|| origin.only.named().to_vec()),
-        checks: (origin.judges != Judges::default()).then(|| origin.judges.name().to_owned()),
+        only: (!origin.only.is_unrestricted()).then(|| origin.only.selected().to_vec()),
+        checks: (origin.judges != CheckScope::default()).then(|| origin.judges.name().to_owned()),
         check: origin.check.clone(),
         digest: (!origin.digest.is_empty()).then(|| origin.digest.clone()),
         build: Some(origin.build.clone()),
@@ -491,13 +491,13 @@ pub fn check_library() -> Result<(), String> {
 }
 
 /// Returns a reproducer's check filter. A name that this build does not know enables no check.
-fn check_filter(repro: &Repro) -> Jury {
-    Jury::only(repro.only.iter().flatten())
+fn check_filter(repro: &Repro) -> CheckFilter {
+    CheckFilter::only(repro.only.iter().flatten())
 }
 
 /// Returns a reproducer's check scope, if it names one.
-fn check_scope(repro: &Repro) -> Result<Option<Judges>, String> {
-    let named = repro.checks.as_deref().map(Judges::named);
+fn check_scope(repro: &Repro) -> Result<Option<CheckScope>, String> {
+    let named = repro.checks.as_deref().map(CheckScope::from_name);
     named.transpose()
 }
 
@@ -508,7 +508,7 @@ fn check_names(settings: &Settings) -> Result<(), String> {
     if let Some(bug) = &settings.bug {
         let subject = subject.unwrap_or(default_subject());
         if !bugs(subject).iter().any(|card| card.name == *bug) {
-            return Err(unknown(subject, bug));
+            return Err(unknown_bug_message(subject, bug));
         }
     }
     Ok(())
@@ -517,9 +517,9 @@ fn check_names(settings: &Settings) -> Result<(), String> {
 fn validate_check_filter(settings: &Settings) -> Result<(), String> {
     let scope = settings.judges.unwrap_or_default().checks();
     let available: Vec<&str> = checks()
-        .filter(|name| synod_core::run::judges(name, scope, &Jury::default()))
+        .filter(|name| synod_core::run::is_check_enabled(name, scope, &CheckFilter::default()))
         .collect();
-    for name in settings.only.named() {
+    for name in settings.only.selected() {
         if !checks().any(|check| check == name) {
             return Err(format!(
                 "unknown check `{name}`; available checks: {}",

@@ -9,19 +9,19 @@ use std::{fs, io};
 use synod_reports::record::Verdict;
 use synod_reports::summary::Failure;
 
-use crate::file::put;
-use crate::folder::{Folder, RunInfo, SHRUNK, remove};
-use crate::job::Report;
-use crate::pool::{Broken, Place, Pool};
-use crate::roster::Roster;
-use crate::settings::{Item, Keep};
-use crate::smaller::Smaller;
+use crate::file::write_atomically;
+use crate::folder::{ResultFolder, RunInfo, SHRUNK_FILE, ignore_not_found};
+use crate::job::JobReport;
+use crate::pool::{Executor, HarnessError, WorkerPool};
+use crate::roster::RunIndex;
+use crate::settings::{Artifacts, Job};
+use crate::smaller::ShrinkResult;
 
 /// The maximum number of failures that a sweep shrinks.
-pub const MOST: usize = 5;
+pub const SHRUNK_FAILURES_MAX: usize = 5;
 
 /// The shrunk reproducer of a failure, or the reason why there is none.
-pub type Became = Result<Smaller, String>;
+pub type ShrinkOutcome = Result<ShrinkResult, String>;
 
 /// Returns whether the failure has a reproducer whose runs terminate and are deterministic.
 fn is_shrinkable(failure: &Failure) -> bool {
@@ -29,7 +29,7 @@ fn is_shrinkable(failure: &Failure) -> bool {
     failure.repro.is_some() && !unrepeatable.contains(&&*failure.class)
 }
 
-/// Shrinks the first [`MOST`] failures that are not known, and writes each result beside its
+/// Shrinks the first [`SHRUNK_FAILURES_MAX`] failures that are not known, and writes each result beside its
 /// reproducer. Returns one entry per failure, which is `None` if it was skipped.
 ///
 /// # Errors
@@ -37,25 +37,25 @@ fn is_shrinkable(failure: &Failure) -> bool {
 pub fn shrink_failures(
     info: &RunInfo,
     failures: &[Failure],
-    pool: &Pool<'_>,
-    place: &mut Place<'_>,
-    folder: &Folder,
-) -> Result<Vec<Option<Became>>, String> {
+    pool: &WorkerPool<'_>,
+    place: &mut Executor<'_>,
+    folder: &ResultFolder,
+) -> Result<Vec<Option<ShrinkOutcome>>, String> {
     let failed = |error| format!("{}: {error}", folder.path().display());
-    keep_first(info, failures, folder).map_err(failed)?;
-    let roster = Roster::of(info);
+    remove_surplus_shrunk_files(info, failures, folder).map_err(failed)?;
+    let roster = RunIndex::of(info);
     let mut items = failures
         .iter()
         .enumerate()
         .filter(|(_, failure)| !info.is_known(failure))
-        .take(MOST)
+        .take(SHRUNK_FAILURES_MAX)
         .filter(|(_, failure)| is_shrinkable(failure))
-        .map(|(number, failure)| Item {
+        .map(|(number, failure)| Job {
             number: number as u64,
-            target: roster.repeat(&failure.scenario, failure.seed),
-            keep: Keep::Shrunk(info.shrink),
+            target: roster.rerun_target(&failure.scenario, failure.seed),
+            keep: Artifacts::Shrunk(info.shrink),
         });
-    let mut outcomes: Vec<Option<Became>> = failures.iter().map(|_| None).collect();
+    let mut outcomes: Vec<Option<ShrinkOutcome>> = failures.iter().map(|_| None).collect();
     let mut unwritten = None;
     let worked = pool.work(place, &mut || items.next(), &mut |report| {
         let number =
@@ -63,9 +63,9 @@ pub fn shrink_failures(
         let smaller = outcome_of(report);
         if let Ok(smaller) = &smaller {
             let file = folder
-                .of_failure(&failures[number].fingerprint)
-                .join(SHRUNK);
-            if let Err(error) = put(&file, &smaller.file) {
+                .failure_folder(&failures[number].fingerprint)
+                .join(SHRUNK_FILE);
+            if let Err(error) = write_atomically(&file, &smaller.file) {
                 unwritten.get_or_insert(failed(error));
             }
         }
@@ -73,28 +73,34 @@ pub fn shrink_failures(
         ControlFlow::Continue(())
     });
     match (worked, unwritten) {
-        (Err(Broken(reason)), _) | (Ok(()), Some(reason)) => Err(reason),
+        (Err(HarnessError(reason)), _) | (Ok(()), Some(reason)) => Err(reason),
         (Ok(()), None) => Ok(outcomes),
     }
 }
 
-/// Removes the shrunk files of failures that are no longer among the first [`MOST`]. Such files
+/// Removes the shrunk files of failures that are no longer among the first [`SHRUNK_FAILURES_MAX`]. Such files
 /// remain after a sweep is resumed or shards are merged.
 ///
 /// # Errors
 /// Fails if a file cannot be removed.
-pub fn keep_first(info: &RunInfo, failures: &[Failure], folder: &Folder) -> io::Result<()> {
+pub fn remove_surplus_shrunk_files(
+    info: &RunInfo,
+    failures: &[Failure],
+    folder: &ResultFolder,
+) -> io::Result<()> {
     let counting = failures.iter().filter(|failure| !info.is_known(failure));
-    for failure in counting.skip(MOST) {
-        remove(fs::remove_file(
-            folder.of_failure(&failure.fingerprint).join(SHRUNK),
+    for failure in counting.skip(SHRUNK_FAILURES_MAX) {
+        ignore_not_found(fs::remove_file(
+            folder
+                .failure_folder(&failure.fingerprint)
+                .join(SHRUNK_FILE),
         ))?;
     }
     Ok(())
 }
 
 /// Returns the job's result. If the job hung or crashed, its record gives the reason.
-fn outcome_of(report: Report) -> Became {
+fn outcome_of(report: JobReport) -> ShrinkOutcome {
     report.shrunk.unwrap_or_else(|| {
         let record = report.line.record;
         Err(record

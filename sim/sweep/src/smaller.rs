@@ -4,15 +4,15 @@ use serde::{Deserialize, Serialize};
 use synod_core::run::RunSpec;
 use synod_scenario::form::Repro;
 
-use crate::shelf::repro_of;
-use crate::shrink::brief::Scribe;
-use crate::shrink::case::{Case, Goal, Spent};
+use crate::shelf::repro_section;
+use crate::shrink::brief::ReproWriter;
+use crate::shrink::case::{TargetFailure, TrialRunner, WorkDone};
 use crate::shrink::search::{Shrunk, shrink};
-use crate::source::Origin;
+use crate::source::ReproMetadata;
 
 /// The result of a shrink job.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Smaller {
+pub struct ShrinkResult {
     /// The reproducer's TOML.
     pub file: String,
     /// The number of lines of faults, steps and overrides in the file.
@@ -21,29 +21,29 @@ pub struct Smaller {
     pub is_done: bool,
 }
 
-/// Creates the [`Case`] for a run that fails with `goal`. `budget` is in events.
+/// Creates the [`TrialRunner`] for a run that fails with `goal`. `budget` is in events.
 #[must_use]
-pub fn case_of<'a>(
+pub fn trial_runner_for<'a>(
     spec: RunSpec,
-    origin: &Origin,
-    goal: Goal,
+    origin: &ReproMetadata,
+    goal: TargetFailure,
     jobs: usize,
     budget: u64,
     halt: &'a (dyn Fn() -> bool + Sync),
-) -> Case<'a> {
-    Case {
+) -> TrialRunner<'a> {
+    TrialRunner {
         goal,
         // Intermediate files describe different runs, so they must not carry the original digest.
-        scribe: Scribe::new(Repro {
+        scribe: ReproWriter::new(Repro {
             digest: None,
-            ..repro_of(&spec.plan, origin)
+            ..repro_section(&spec.plan, origin)
         }),
         jobs,
         budget,
         halt,
         ground: None,
         is_by_the_bug: false,
-        spent: Spent::default(),
+        spent: WorkDone::default(),
         tried: std::collections::BTreeSet::new(),
         spec,
     }
@@ -53,20 +53,20 @@ pub fn case_of<'a>(
 ///
 /// # Errors
 /// Fails if the run cannot be written as a reproducer that fails in the same way.
-pub fn smaller(
+pub fn shrink_run(
     spec: &RunSpec,
-    origin: &Origin,
-    goal: Goal,
+    origin: &ReproMetadata,
+    goal: TargetFailure,
     budget: u64,
-) -> Result<Smaller, String> {
-    let case = case_of(spec.clone(), origin, goal, 1, budget, &|| false);
+) -> Result<ShrinkResult, String> {
+    let case = trial_runner_for(spec.clone(), origin, goal, 1, budget, &|| false);
     let Shrunk {
         file,
         decisions,
         is_done,
         ..
     } = shrink(case, &spec.plan, &mut |_, _| ())?;
-    Ok(Smaller {
+    Ok(ShrinkResult {
         file,
         decisions,
         is_done,
@@ -84,18 +84,18 @@ mod tests {
     #[test]
     fn intermediate_files_have_no_digest() {
         let plan = samples::plan(3);
-        let origin = Origin {
+        let origin = ReproMetadata {
             subject: default_subject().to_owned(),
             digest: "0123456789abcdef".to_owned(),
-            ..Origin::default()
+            ..ReproMetadata::default()
         };
-        let goal = Goal {
+        let goal = TargetFailure {
             class: Verdict::Safety,
             check: "agreement".to_owned(),
             site: None,
         };
-        let case = case_of(RunSpec::new(plan.clone()), &origin, goal, 1, 1, &|| false);
-        let file = case.scribe.brief(&plan).text();
+        let case = trial_runner_for(RunSpec::new(plan.clone()), &origin, goal, 1, 1, &|| false);
+        let file = case.scribe.minimal_file(&plan).text();
         assert!(!file.contains("digest = "), "{file}");
     }
 }

@@ -1,41 +1,41 @@
-//! The [`Source`] trait, which supplies and runs a sweep's plans, and queries about which faults
+//! The [`PlanSource`] trait, which supplies and runs a sweep's plans, and queries about which faults
 //! and milestones a plan can produce in a given system under test.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use synod_adapter::contract::Links;
-use synod_adapter::declared::Contract;
+use synod_adapter::declared::FaultModel;
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::kit::cell;
 use synod_adapter::process::Subject;
 use synod_adapter::time::Span;
-use synod_check::checkers::jury::Jury;
+use synod_check::checkers::jury::CheckFilter;
 use synod_core::glossary::library_subject;
 use synod_core::run::final_verdict::required_failure;
 use synod_core::run::{Checks, RunOutcome, RunSpec};
-use synod_core::world::bookmark::is_shown;
+use synod_core::world::bookmark::is_client_visible;
 use synod_core::world::tally::{Effect, Milestone};
-use synod_reports::summary::Demand;
-use synod_scenario::choices::{CERTAIN, Strategy};
-use synod_scenario::fault::{Fault, Moment, Who};
+use synod_reports::summary::ScenarioRequirements;
+use synod_scenario::choices::{PPM_CERTAIN, Strategy};
+use synod_scenario::fault::{Fault, ReplicaTarget, Trigger};
 use synod_scenario::plan::{Distribution, EntryDraw, Network, Plan, Verb};
 
-use crate::settings::{Judges, Target};
+use crate::settings::{CheckScope, Target};
 
 /// A reproducer's metadata: how the original run was configured, and how it ended.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct Origin {
+pub struct ReproMetadata {
     /// The name of the system under test.
     pub subject: String,
     /// The injected bug.
     pub bug: Option<String>,
     /// The check filter (`--only`).
-    #[serde(default, skip_serializing_if = "Jury::is_everybody")]
-    pub only: Jury,
+    #[serde(default, skip_serializing_if = "CheckFilter::is_everybody")]
+    pub only: CheckFilter,
     /// The check scope (`--checks`).
     #[serde(default)]
-    pub judges: Judges,
+    pub judges: CheckScope,
     /// The check that failed.
     pub check: Option<String>,
     /// The digest of the original run.
@@ -49,7 +49,7 @@ pub struct Origin {
 
 /// A plan, with the run options from its scenario file.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Planned {
+pub struct LoadedPlan {
     /// The plan.
     pub plan: Plan,
     /// The system under test that the file names, or `None` for the default.
@@ -57,15 +57,15 @@ pub struct Planned {
     /// The injected bug that a reproducer names.
     pub bug: Option<String>,
     /// The check filter that a reproducer names.
-    pub only: Jury,
+    pub only: CheckFilter,
     /// The check scope that a reproducer names.
-    pub judges: Option<Judges>,
+    pub judges: Option<CheckScope>,
     /// The reproducer's metadata, or `None` if the file is an ordinary scenario.
-    pub origin: Option<Origin>,
+    pub origin: Option<ReproMetadata>,
 }
 
 /// Builds and runs the plans of a sweep. Errors are messages for the user.
-pub trait Source {
+pub trait PlanSource {
     /// Returns the scenario name under which results list `target`.
     ///
     /// # Errors
@@ -76,10 +76,10 @@ pub trait Source {
     ///
     /// # Errors
     /// Fails as [`Self::scenario`] does, or if no plan can be generated.
-    fn plan(&mut self, target: &Target) -> Result<Planned, String>;
+    fn plan(&mut self, target: &Target) -> Result<LoadedPlan, String>;
 
     /// Serializes a plan as a reproducer file.
-    fn pin(&self, plan: &Plan, origin: &Origin) -> String;
+    fn pin(&self, plan: &Plan, origin: &ReproMetadata) -> String;
 
     /// Runs a plan and returns its raw verdict.
     fn run(&mut self, spec: &RunSpec) -> RunOutcome {
@@ -112,7 +112,7 @@ pub struct Selection {
     /// The name and seed of each reproducer. A reproducer runs only once.
     pub once: Vec<(String, u64)>,
     /// Each scenario's requirements on the aggregate of its runs.
-    pub demands: BTreeMap<String, Demand>,
+    pub demands: BTreeMap<String, ScenarioRequirements>,
     /// Each scenario's content hash, with `--set` overrides applied.
     pub hashes: BTreeMap<String, String>,
 }
@@ -129,7 +129,7 @@ impl Selection {
     ///
     /// # Errors
     /// Fails if the selection includes a reproducer, whose seed is fixed.
-    pub fn of_any_seed(self) -> Result<Vec<String>, String> {
+    pub fn into_scenario_names(self) -> Result<Vec<String>, String> {
         match self.once.first() {
             None => Ok(self.names),
             Some((name, seed)) => Err(format!(
@@ -143,7 +143,12 @@ impl Selection {
 /// Returns what `plan` requires of all runs of its scenario together. Milestones that cannot be
 /// observed in `subject`, or under the scope `judging`, are omitted.
 #[must_use]
-pub fn demand(plan: &Plan, subject: Option<&dyn Subject>, jury: &Jury, judging: Checks) -> Demand {
+pub fn sweep_requirements(
+    plan: &Plan,
+    subject: Option<&dyn Subject>,
+    jury: &CheckFilter,
+    judging: Checks,
+) -> ScenarioRequirements {
     let checks = &plan.checks;
     let is_observable = |name: &String| {
         Milestone::named(name).is_none_or(|milestone| {
@@ -158,7 +163,7 @@ pub fn demand(plan: &Plan, subject: Option<&dyn Subject>, jury: &Jury, judging: 
         .filter(|name| is_observable(name))
         .cloned()
         .collect();
-    Demand {
+    ScenarioRequirements {
         milestones,
         expect_failure: required_failure(plan, jury, judging).map(str::to_owned),
         at_least_ppm: checks.at_least_ppm,
@@ -167,10 +172,10 @@ pub fn demand(plan: &Plan, subject: Option<&dyn Subject>, jury: &Jury, judging: 
 
 /// Returns the fault kinds that occur in `plans` but can never affect `subject`.
 #[must_use]
-pub fn out_of_reach(plans: &[Plan], subject: &dyn Subject) -> Vec<String> {
+pub fn ineffective_fault_kinds(plans: &[Plan], subject: &dyn Subject) -> Vec<String> {
     let mut effective = BTreeMap::new();
     for plan in plans {
-        let can_affect = can_strike(Some(subject), plan.network.beyond_contract);
+        let can_affect = fault_can_affect(Some(subject), plan.network.beyond_contract);
         for fault in nemesis_faults(plan).chain(scripted_faults(plan)) {
             *effective.entry(fault.kind()).or_insert(false) |= can_affect(fault);
         }
@@ -196,7 +201,11 @@ fn scripted_faults(plan: &Plan) -> impl Iterator<Item = &Fault> {
 /// are likely to occur among `messages` deliveries. A sweep in which such a kind never takes effect
 /// is vacuous.
 #[must_use]
-pub fn planned(plan: &Plan, subject: Option<&dyn Subject>, messages: u64) -> Vec<String> {
+pub fn planned_fault_kinds(
+    plan: &Plan,
+    subject: Option<&dyn Subject>,
+    messages: u64,
+) -> Vec<String> {
     let mut kinds: Vec<&str> = fault_kinds(plan, subject)
         .chain(likely_background_faults(
             &plan.network,
@@ -210,8 +219,8 @@ pub fn planned(plan: &Plan, subject: Option<&dyn Subject>, messages: u64) -> Vec
 }
 
 fn fault_kinds(plan: &Plan, subject: Option<&dyn Subject>) -> impl Iterator<Item = &'static str> {
-    let can_affect = can_strike(subject, plan.network.beyond_contract);
-    let script_is_timed = subject.is_none_or(|subject| sees_what_it_waits_for(plan, subject));
+    let can_affect = fault_can_affect(subject, plan.network.beyond_contract);
+    let script_is_timed = subject.is_none_or(|subject| exposes_awaited_conditions(plan, subject));
     nemesis_faults(plan)
         .chain(scripted_faults(plan).filter(move |_| script_is_timed))
         .filter(move |fault| can_affect(fault))
@@ -220,25 +229,27 @@ fn fault_kinds(plan: &Plan, subject: Option<&dyn Subject>) -> impl Iterator<Item
 
 /// Whether `subject` exposes every condition that the script waits for. If not, such a step ends
 /// immediately or times out, so later faults are mistimed and may have no effect.
-pub(super) fn sees_what_it_waits_for(plan: &Plan, subject: &dyn Subject) -> bool {
-    plan.script.iter().all(|step| is_shown(&step.verb, subject))
+pub(super) fn exposes_awaited_conditions(plan: &Plan, subject: &dyn Subject) -> bool {
+    plan.script
+        .iter()
+        .all(|step| is_client_visible(&step.verb, subject))
 }
 
 /// Returns a predicate for whether a fault can affect `subject`, or any system if that is `None`.
-pub(super) fn can_strike(
+pub(super) fn fault_can_affect(
     subject: Option<&dyn Subject>,
     beyond_contract: bool,
 ) -> impl Fn(&Fault) -> bool {
-    let has_target = finds_its_aim(subject);
+    let has_target = fault_has_target(subject);
     let ignores_wall_clock = subject.is_some_and(|subject| !subject.reads_wall_clock());
     let assumed = subject.filter(|_| !beyond_contract);
-    let assumed = assumed.map_or_else(Contract::default, Contract::of);
+    let assumed = assumed.map_or_else(FaultModel::default, FaultModel::of);
     let files = subject.map(Subject::files);
     move |fault| {
         let is_noop = match fault {
             // The fault takes effect at the file's next fsync, and the kit's durable blob syncs
             // each file only once.
-            Fault::MisdirectedWrite(_) => files == Some(&cell::FILES),
+            Fault::MisdirectedWrite(_) => files == Some(&cell::FILE_PREFIXES),
             Fault::ClockJump { .. } => ignores_wall_clock || assumed.clocks.wall == Some(Span(0)),
             Fault::ClockDrift { .. } => assumed.clocks.drift == Some(0),
             _ => false,
@@ -246,7 +257,8 @@ pub(super) fn can_strike(
         // Links that are stronger than datagrams discard duplicates.
         let is_deduplicated =
             assumed.links > Links::Datagrams && fault.kind() == Effect::Duplicate.name();
-        let misses_files = files.is_some_and(|own| matches_only_built_in_files(fault.files(), own));
+        let misses_files =
+            files.is_some_and(|own| matches_only_built_in_files(fault.file_prefix(), own));
         has_target(fault) && !(is_noop || is_deduplicated || misses_files)
     }
 }
@@ -264,7 +276,7 @@ fn matches_only_built_in_files(prefix: &str, own: &[&str]) -> bool {
 /// in any system if that is `None`.
 ///
 /// Targeting by message kind, by accepts or by disk contents needs a reader that decodes them.
-pub fn finds_its_aim(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> bool {
+pub fn fault_has_target(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> bool {
     let kinds = subject.map(|subject| subject.reader().map_or(&[][..], |reader| reader.kinds()));
     let has_none_of = move |named: &[String]| {
         let known = |kind: &String| kinds.is_none_or(|kinds| kinds.contains(&kind.as_str()));
@@ -275,32 +287,33 @@ pub fn finds_its_aim(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> bool {
     let can_snapshot = subject.is_none_or(Subject::snapshots_when_asked);
     let has_leader = subject.is_none_or(Subject::has_leader);
     move |fault| {
-        let needs_reader = |who: &Who| who.is_by_votes() || who.is_by_media();
+        let needs_reader =
+            |who: &ReplicaTarget| who.needs_accept_tracking() || who.needs_storage_inspection();
         let is_unsupported = match fault {
             Fault::Campaign(_) => !can_campaign,
             Fault::Snapshot(_) => !can_snapshot,
             _ => false,
         };
-        let never_triggers = match fault.moment() {
-            Some(Moment::CompletesQuorum) => hides_storage,
-            Some(Moment::FirstAck) => !has_leader,
+        let never_triggers = match fault.trigger() {
+            Some(Trigger::CompletesQuorum) => hides_storage,
+            Some(Trigger::FirstAck) => !has_leader,
             _ => false,
         };
-        !(has_none_of(fault.kinds())
-            || hides_storage && fault.means(needs_reader)
+        !(has_none_of(fault.message_kinds())
+            || hides_storage && fault.any_target(needs_reader)
             || is_unsupported
             || never_triggers)
     }
 }
 
 /// Removes all faults of `kind` from the plan, or zeroes that background rate. `kind` is a name
-/// that [`planned`] returns.
+/// that [`planned_fault_kinds`] returns.
 ///
 /// All other faults keep their timing and their random decisions: a removed step becomes a no-op
 /// with the same start condition. Reordering has no rate, and cannot be removed. The plan is left
 /// unchanged unless its strategy is `random`, because the decisions of other strategies depend on
 /// each other.
-pub fn leave_out(plan: &mut Plan, kind: &str) {
+pub fn remove_fault_kind(plan: &mut Plan, kind: &str) {
     if plan.strategy != Strategy::Random {
         return;
     }
@@ -339,7 +352,7 @@ fn likely_background_faults(
     ];
     let hit = rates
         .into_iter()
-        .filter(move |(_, ppm)| u64::from(*ppm).saturating_mul(messages) >= u64::from(CERTAIN));
+        .filter(move |(_, ppm)| u64::from(*ppm).saturating_mul(messages) >= u64::from(PPM_CERTAIN));
     let spreads = matches!(
         network.latency,
         Distribution::Exponential {
@@ -360,7 +373,9 @@ mod tests {
     use synod_builtin::abd::Abd;
     use synod_builtin::paxos::Synod;
     use synod_core::ping::Ping;
-    use synod_scenario::fault::{Aim, Boundary, MessageFault, Spots, Who};
+    use synod_scenario::fault::{
+        CrashTiming, MessageFault, MessageFilter, ReplicaTarget, SectorSelection,
+    };
     use synod_scenario::plan::Expectation;
     use synod_scenario::plan::samples;
     use synod_scenario::plan::{Step, When};
@@ -369,7 +384,9 @@ mod tests {
     fn black_box_checking_requires_no_instrumented_milestone() {
         let mut plan = samples::plan(3);
         plan.checks.milestones = vec!["elected".to_owned(), "repaired".to_owned()];
-        let asked = |judging| demand(&plan, Some(&Synod), &Jury::default(), judging).milestones;
+        let asked = |judging| {
+            sweep_requirements(&plan, Some(&Synod), &CheckFilter::default(), judging).milestones
+        };
         assert_eq!(asked(Checks::All), ["elected", "repaired"]);
         assert_eq!(asked(Checks::Client), ["elected"]);
     }
@@ -377,15 +394,18 @@ mod tests {
     #[test]
     fn background_fault_is_planned_once_a_hit_is_likely() {
         let mut plan = samples::with(&[
-            (100, 100, Fault::Pause(Who::All)),
-            (300, 100, Fault::Pause(Who::All)),
+            (100, 100, Fault::Pause(ReplicaTarget::All)),
+            (300, 100, Fault::Pause(ReplicaTarget::All)),
         ]);
-        assert_eq!(planned(&plan, None, 1_000_000), ["pause"]);
+        assert_eq!(planned_fault_kinds(&plan, None, 1_000_000), ["pause"]);
         (plan.network.loss, plan.network.duplicate) = (1000, 10);
-        assert_eq!(planned(&plan, None, 999), ["pause"]);
-        assert_eq!(planned(&plan, None, 1000), ["network.loss", "pause"]);
+        assert_eq!(planned_fault_kinds(&plan, None, 999), ["pause"]);
         assert_eq!(
-            planned(&plan, None, 100_000),
+            planned_fault_kinds(&plan, None, 1000),
+            ["network.loss", "pause"]
+        );
+        assert_eq!(
+            planned_fault_kinds(&plan, None, 100_000),
             ["network.duplicate", "network.loss", "pause"]
         );
     }
@@ -393,11 +413,13 @@ mod tests {
     #[test]
     fn removed_fault_kind_is_not_planned() {
         let kill = Fault::Kill {
-            who: Who::All,
-            boundary: Boundary::Now,
+            who: ReplicaTarget::All,
+            boundary: CrashTiming::Now,
         };
-        let mut plan =
-            samples::with(&[(100, 100, Fault::Pause(Who::All)), (300, 100, kill.clone())]);
+        let mut plan = samples::with(&[
+            (100, 100, Fault::Pause(ReplicaTarget::All)),
+            (300, 100, kill.clone()),
+        ]);
         plan.script.push(Step {
             when: When::After(Span(7)),
             verb: Verb::Inject {
@@ -408,41 +430,41 @@ mod tests {
             line: 0,
         });
         plan.network.loss = 1000;
-        let of = |plan: &Plan| planned(plan, None, 1_000_000);
+        let of = |plan: &Plan| planned_fault_kinds(plan, None, 1_000_000);
         assert_eq!(of(&plan), ["kill", "network.loss", "pause"]);
-        leave_out(&mut plan, "kill");
+        remove_fault_kind(&mut plan, "kill");
         assert_eq!(of(&plan), ["network.loss", "pause"]);
         assert_eq!(
             plan.script[0].when,
             When::After(Span(7)),
             "later steps keep their timing"
         );
-        leave_out(&mut plan, "network.loss");
+        remove_fault_kind(&mut plan, "network.loss");
         assert_eq!(of(&plan), ["pause"]);
     }
 
     #[test]
     fn fault_that_cannot_affect_the_subject_is_not_planned() {
-        let voters = Who::Acknowledgers((0..3).map(Node).collect());
+        let voters = ReplicaTarget::Acknowledgers((0..3).map(Node).collect());
         let jump = Fault::ClockJump {
-            who: Who::All,
+            who: ReplicaTarget::All,
             by: 1,
         };
         let plan = samples::with(&[(100, 100, Fault::Pause(voters)), (300, 0, jump)]);
-        let of = |subject| planned(&plan, subject, 0);
+        let of = |subject| planned_fault_kinds(&plan, subject, 0);
         assert_eq!(of(None), ["clock-jump", "pause"]);
         assert_eq!(of(Some(&Synod)), ["pause"]);
         assert!(of(Some(&Abd)).is_empty(), "ABD has no message reader");
         let lost = |kind: &str| {
-            let aim = Aim {
-                from: Who::All,
-                to: Who::All,
+            let aim = MessageFilter {
+                from: ReplicaTarget::All,
+                to: ReplicaTarget::All,
                 kinds: vec![kind.to_owned()],
                 nth: None,
             };
             let fault = MessageFault::Lose(1_000_000);
             let plan = samples::with(&[(100, 100, Fault::Messages { aim, fault })]);
-            planned(&plan, Some(&Synod), 0)
+            planned_fault_kinds(&plan, Some(&Synod), 0)
         };
         assert_eq!(lost("accept"), ["lose"]);
         assert!(lost("no-such-kind").is_empty());
@@ -451,22 +473,22 @@ mod tests {
     #[test]
     fn faults_on_files_and_milestones_that_the_subject_lacks_are_not_required() {
         let rot = |files: &str| Fault::BitRot {
-            who: Who::All,
-            spots: Spots::anywhere(1).of(files),
+            who: ReplicaTarget::All,
+            spots: SectorSelection::anywhere(1).in_files(files),
         };
         let kill = |files: &str| Fault::Kill {
-            who: Who::All,
-            boundary: Boundary::Before(Moment::Sync(files.to_owned())),
+            who: ReplicaTarget::All,
+            boundary: CrashTiming::Before(Trigger::Sync(files.to_owned())),
         };
         for (fault, asked) in [
             (rot(""), [true, true]),
             (rot("log-"), [true, false]),
             (rot("cell"), [true, true]),
             (kill("promise"), [true, false]),
-            (Fault::MisdirectedWrite(Who::All), [true, false]),
+            (Fault::MisdirectedWrite(ReplicaTarget::All), [true, false]),
         ] {
             let plan = samples::with(&[(100, 100, fault)]);
-            let is_asked = |subject| !planned(&plan, Some(subject), 0).is_empty();
+            let is_asked = |subject| !planned_fault_kinds(&plan, Some(subject), 0).is_empty();
             assert_eq!([&Synod as &dyn Subject, &Abd].map(is_asked), asked);
         }
         let can = |subject| Milestone::SessionReopened.can_show(subject);
@@ -480,7 +502,7 @@ mod tests {
             verb,
             line: 0,
         };
-        let mut plan = samples::with(&[(100, 100, Fault::DiskStall(Who::All))]);
+        let mut plan = samples::with(&[(100, 100, Fault::DiskStall(ReplicaTarget::All))]);
         let waits = |what| Verb::Expect {
             what,
             within: Some(Span::from_secs(1)),
@@ -488,18 +510,18 @@ mod tests {
         };
         let pause = Verb::Inject {
             number: FaultNumber(9),
-            fault: Fault::Pause(Who::All),
+            fault: Fault::Pause(ReplicaTarget::All),
             hold: Some(Span::from_millis(50)),
         };
         for (what, shown) in [
-            (Expectation::Leader(Who::All), false),
-            (Expectation::CaughtUp(Who::All), false),
+            (Expectation::Leader(ReplicaTarget::All), false),
+            (Expectation::CaughtUp(ReplicaTarget::All), false),
             (Expectation::Operations(5), true),
         ] {
             plan.script = vec![step(waits(what)), step(pause.clone())];
             let both = ["disk-stall", "pause"];
-            assert_eq!(planned(&plan, Some(&Synod), 0), both);
-            let of = planned(&plan, Some(&Abd), 0);
+            assert_eq!(planned_fault_kinds(&plan, Some(&Synod), 0), both);
+            let of = planned_fault_kinds(&plan, Some(&Abd), 0);
             assert_eq!(of, if shown { &both[..] } else { &both[..1] });
         }
     }
@@ -518,11 +540,11 @@ mod tests {
         ] {
             plan.network.latency = latency;
             assert_eq!(
-                planned(&plan, None, 1000).contains(&"reorder".to_owned()),
+                planned_fault_kinds(&plan, None, 1000).contains(&"reorder".to_owned()),
                 judged,
                 "{latency:?}"
             );
-            assert!(planned(&plan, None, 999).is_empty());
+            assert!(planned_fault_kinds(&plan, None, 999).is_empty());
         }
     }
 }

@@ -8,9 +8,9 @@ use std::time::Duration;
 use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
-use synod_reports::summary::Cost;
+use synod_reports::summary::ResourceUsage;
 
-use crate::file::put;
+use crate::file::write_atomically;
 
 /// The file's name in a result folder.
 pub(super) const FILE: &str = "cost.json";
@@ -20,12 +20,12 @@ pub(super) const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A cost, and the number of runs that it was measured over.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
-pub struct Spent {
+pub struct MeasuredCost {
     pub runs: u64,
-    pub cost: Cost,
+    pub cost: ResourceUsage,
 }
 
-impl Spent {
+impl MeasuredCost {
     /// Reads the file. If it is missing or damaged, nothing was measured.
     pub fn load(folder: &Path) -> Self {
         let text = fs::read_to_string(folder.join(FILE)).unwrap_or_default();
@@ -33,7 +33,7 @@ impl Spent {
     }
 
     pub fn save(&self, folder: &Path) -> io::Result<()> {
-        put(&folder.join(FILE), serde_json::to_string(self)?)
+        write_atomically(&folder.join(FILE), serde_json::to_string(self)?)
     }
 
     /// Adds a shard that ran at the same time.
@@ -49,7 +49,7 @@ impl Spent {
     /// Extrapolates the cost to `runs` runs, at the average cost of the measured runs. If no run
     /// was measured, the CPU time is 0, for which reports show no rate.
     #[expect(clippy::cast_precision_loss, reason = "counts are far below 2^53")]
-    pub fn extended_to(self, runs: u64) -> Cost {
+    pub fn extrapolated_to(self, runs: u64) -> ResourceUsage {
         let mut cost = self.cost;
         if runs <= self.runs {
             return cost;
@@ -74,20 +74,20 @@ mod tests {
 
     #[test]
     fn unmeasured_runs_cost_the_average_without_the_start_up() {
-        let spent = |runs| Spent {
+        let spent = |runs| MeasuredCost {
             runs,
-            cost: Cost {
+            cost: ResourceUsage {
                 cpu_seconds: 5.0,
                 by_scenario: [("a".to_owned(), 4.0)].into(),
-                ..Cost::default()
+                ..ResourceUsage::default()
             },
         };
-        assert_eq!(spent(10).extended_to(8), spent(10).cost);
-        let extended = spent(10).extended_to(30);
+        assert_eq!(spent(10).extrapolated_to(8), spent(10).cost);
+        let extended = spent(10).extrapolated_to(30);
         assert_eq!(
             (extended.cpu_seconds, extended.by_scenario["a"]),
             (13.0, 12.0)
         );
-        assert_eq!(spent(0).extended_to(30), Cost::default());
+        assert_eq!(spent(0).extrapolated_to(30), ResourceUsage::default());
     }
 }

@@ -4,17 +4,17 @@ use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use synod_reports::known::Known;
+use synod_reports::known::KnownFailure;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 use synod_reports::tally::failure_of;
 
-use crate::order::Reorder;
-use crate::pool::{Broken, Place, Pool};
-use crate::settings::{Item, Keep, Settings, Target};
+use crate::order::ReorderBuffer;
+use crate::pool::{Executor, HarnessError, WorkerPool};
+use crate::settings::{Artifacts, Job, Settings, Target};
 
 /// Executes batches of runs on a worker pool, and returns their results in order.
-pub struct Trials<'t, 'a> {
+pub struct BatchRunner<'t, 'a> {
     /// The number of workers.
     pub jobs: usize,
     /// The CPU time after which a run counts as hung.
@@ -22,32 +22,32 @@ pub struct Trials<'t, 'a> {
     /// Set to stop all work immediately.
     pub halt: &'t AtomicBool,
     /// The known failures. A run that matches one gets the verdict `excused`.
-    pub known: &'t [Known],
+    pub known: &'t [KnownFailure],
     /// Provides the workers for given settings.
-    pub place: &'t mut dyn FnMut(&Settings) -> Result<Place<'a>, String>,
+    pub place: &'t mut dyn FnMut(&Settings) -> Result<Executor<'a>, String>,
 }
 
-impl Trials<'_, '_> {
+impl BatchRunner<'_, '_> {
     /// Runs `targets`. `sink` receives each result in order, with its CPU time in nanoseconds, and
     /// can stop the batch by returning `Break`.
     ///
     /// # Errors
     /// Fails if the harness itself fails.
-    pub fn make(
+    pub fn for_each_result(
         &mut self,
         settings: &Settings,
         targets: impl Iterator<Item = Target> + Clone + Send,
         sink: &mut dyn FnMut(Target, ResultLine, u64) -> ControlFlow<()>,
-    ) -> Result<(), Broken> {
+    ) -> Result<(), HarnessError> {
         let mut done = targets.clone();
-        let mut items = (0..).zip(targets).map(|(number, target)| Item {
+        let mut items = (0..).zip(targets).map(|(number, target)| Job {
             number,
             target,
-            keep: Keep::Line,
+            keep: Artifacts::Line,
         });
-        let mut order: Reorder<(ResultLine, u64)> = Reorder::default();
-        let mut place = (self.place)(settings).map_err(Broken)?;
-        let pool = Pool {
+        let mut order: ReorderBuffer<(ResultLine, u64)> = ReorderBuffer::default();
+        let mut place = (self.place)(settings).map_err(HarnessError)?;
+        let pool = WorkerPool {
             settings,
             jobs: self.jobs,
             hang_after: self.hang_after,
@@ -59,7 +59,7 @@ impl Trials<'_, '_> {
             while let Some((mut line, cpu_ns)) = order.pop() {
                 let record = &mut line.record;
                 if record.verdict.is_failure()
-                    && failure_of(record).is_among(self.known, &record.scenario)
+                    && failure_of(record).is_known(self.known, &record.scenario)
                 {
                     record.verdict = Verdict::Excused;
                 }
@@ -76,16 +76,16 @@ impl Trials<'_, '_> {
     ///
     /// # Errors
     /// Fails if the harness itself fails.
-    pub fn lines(
+    pub fn collect_results(
         &mut self,
         settings: &Settings,
         targets: &[Target],
-    ) -> Result<Vec<ResultLine>, Broken> {
+    ) -> Result<Vec<ResultLine>, HarnessError> {
         let mut lines = Vec::with_capacity(targets.len());
         if targets.is_empty() {
             return Ok(lines);
         }
-        self.make(settings, targets.iter().cloned(), &mut |_, line, _| {
+        self.for_each_result(settings, targets.iter().cloned(), &mut |_, line, _| {
             lines.push(line);
             ControlFlow::Continue(())
         })?;
@@ -103,12 +103,12 @@ pub struct Detection {
 
 /// Whether a run had no fault of `kind` planned. A kind that could not be removed is still planned,
 /// and the run then says nothing about that kind.
-pub fn is_without(line: &ResultLine, kind: &str) -> bool {
+pub fn lacks_fault_kind(line: &ResultLine, kind: &str) -> bool {
     !line.planned.iter().any(|planned| planned == kind)
 }
 
 /// Whether a check failed in this run. A lost run does not count, because no check detected it.
-pub fn fails(line: &ResultLine) -> bool {
+pub fn failed_a_check(line: &ResultLine) -> bool {
     let verdict = line.record.verdict;
     verdict.is_failure() && verdict != Verdict::Lost
 }

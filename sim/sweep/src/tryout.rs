@@ -15,14 +15,14 @@ use synod_reports::FaultEntry;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 
-use crate::pool::Broken;
+use crate::pool::HarnessError;
 use crate::seeds::Seeds;
 use crate::settings::{Settings, Target};
-use crate::trials::{Trials, fails, is_without};
+use crate::trials::{BatchRunner, failed_a_check, lacks_fault_kind};
 
 /// The options of a scenario evaluation.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub struct EvaluationOptions {
     /// The run settings, without an injected bug.
     pub settings: Settings,
     /// The scenario's name.
@@ -43,7 +43,7 @@ pub struct Plan {
 
 /// The result of a scenario evaluation.
 #[derive(Clone, PartialEq, Debug, Default, Serialize)]
-pub struct Tryout {
+pub struct Evaluation {
     /// The scenario's name.
     pub scenario: String,
     /// The first seed.
@@ -55,27 +55,27 @@ pub struct Tryout {
     /// The number of baseline runs with each verdict.
     pub verdicts: BTreeMap<String, u64>,
     /// The baseline runs that failed.
-    pub failed: Vec<Failed>,
+    pub failed: Vec<FailedRun>,
     /// The baseline runs that were inconclusive.
-    pub undecided: Vec<Failed>,
+    pub undecided: Vec<FailedRun>,
     /// The effects of each kind of fault and background rate, and of each [`FaultEntry`].
-    pub faults: BTreeMap<String, Felt>,
+    pub faults: BTreeMap<String, FaultEffect>,
     /// The fault kinds that cannot affect the system under test. They are not in `faults`.
     pub out_of_reach: Vec<String>,
     /// The number of runs that reached each milestone. A required milestone is listed even if its
     /// count is 0.
     pub milestones: BTreeMap<String, u64>,
     /// The detected bugs, in the order in which they were tried.
-    pub caught: Vec<Caught>,
+    pub caught: Vec<DetectedBug>,
     /// The bugs that were tried but not detected.
-    pub missed: Vec<Missed>,
+    pub missed: Vec<MissedBug>,
     /// The bugs that were skipped because of the time limit or an interruption.
     pub untried: Vec<String>,
 }
 
 /// A baseline run that did not pass.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Failed {
+pub struct FailedRun {
     /// The run's seed.
     pub seed: u64,
     /// The check that failed.
@@ -86,7 +86,7 @@ pub struct Failed {
 
 /// The measured effect of a fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
-pub struct Felt {
+pub struct FaultEffect {
     /// The number of runs whose plan contains the fault.
     pub runs: u64,
     /// The number of those runs in which the fault took effect.
@@ -101,7 +101,7 @@ pub struct Felt {
 
 /// An injected bug that the scenario detected.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Caught {
+pub struct DetectedBug {
     /// The bug's name.
     pub bug: String,
     /// The seed of the run that failed.
@@ -114,7 +114,7 @@ pub struct Caught {
 
 /// An injected bug that the scenario did not detect.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Missed {
+pub struct MissedBug {
     /// The bug's name.
     pub bug: String,
     /// The number of runs with the bug.
@@ -125,11 +125,11 @@ pub struct Missed {
     pub triggered: u64,
 }
 
-impl Tryout {
+impl Evaluation {
     /// Returns the fault kinds that changed no run, and the steps and nemesis faults that never
     /// took effect.
     #[must_use]
-    pub fn unfelt(&self) -> Vec<&str> {
+    pub fn ineffective_faults(&self) -> Vec<&str> {
         let idle = self.faults.iter().filter(|(key, effect)| {
             if FaultEntry::is_key(key) {
                 effect.took_effect == 0 && FaultEntry::had_a_fair_chance(effect.runs, self.runs)
@@ -142,7 +142,7 @@ impl Tryout {
 
     /// Returns the required milestones that no run reached.
     #[must_use]
-    pub fn unreached(&self) -> Vec<&str> {
+    pub fn unreached_milestones(&self) -> Vec<&str> {
         let never = self.milestones.iter().filter(|(_, runs)| **runs == 0);
         never.map(|(name, _)| name.as_str()).collect()
     }
@@ -152,17 +152,20 @@ impl Tryout {
 ///
 /// # Errors
 /// Fails if the harness itself fails.
-pub fn tryout(plan: &Plan, trials: &mut Trials<'_, '_>) -> Result<Tryout, Broken> {
-    let mut report = Tryout {
+pub fn evaluate(
+    plan: &EvaluationOptions,
+    trials: &mut BatchRunner<'_, '_>,
+) -> Result<Evaluation, HarnessError> {
+    let mut report = Evaluation {
         scenario: plan.scenario.clone(),
         first_seed: plan.seeds.start,
         out_of_reach: plan.out_of_reach.clone(),
-        ..Tryout::default()
+        ..Evaluation::default()
     };
     let targets: Vec<Target> = (plan.seeds.start..plan.seeds.end)
         .map(|seed| Target::Scenario(plan.scenario.clone(), seed))
         .collect();
-    let baseline = trials.lines(&plan.settings, &targets)?;
+    let baseline = trials.collect_results(&plan.settings, &targets)?;
     count_baseline(plan, &baseline, &mut report);
     compare_without_each_fault(plan, trials, &targets, &baseline, &mut report)?;
     for bug in &plan.bugs {
@@ -177,7 +180,7 @@ pub fn tryout(plan: &Plan, trials: &mut Trials<'_, '_>) -> Result<Tryout, Broken
 }
 
 /// Counts the verdicts, milestones and fault effects of the baseline runs.
-fn count_baseline(plan: &Plan, baseline: &[ResultLine], report: &mut Tryout) {
+fn count_baseline(plan: &EvaluationOptions, baseline: &[ResultLine], report: &mut Evaluation) {
     report.runs = baseline.len() as u64;
     let digests: BTreeSet<&str> = baseline.iter().map(|line| &*line.record.digest).collect();
     report.distinct = digests.len() as u64;
@@ -190,7 +193,7 @@ fn count_baseline(plan: &Plan, baseline: &[ResultLine], report: &mut Tryout) {
             .verdicts
             .entry(record.verdict.name().to_owned())
             .or_default() += 1;
-        let failed = || Failed {
+        let failed = || FailedRun {
             seed: record.seed,
             check: record.check.clone(),
             message: record.message.clone(),
@@ -215,12 +218,12 @@ fn count_baseline(plan: &Plan, baseline: &[ResultLine], report: &mut Tryout) {
 
 /// Repeats each run without each of its fault kinds, and counts the changed outcomes.
 fn compare_without_each_fault(
-    plan: &Plan,
-    trials: &mut Trials<'_, '_>,
+    plan: &EvaluationOptions,
+    trials: &mut BatchRunner<'_, '_>,
     targets: &[Target],
     baseline: &[ResultLine],
-    report: &mut Tryout,
-) -> Result<(), Broken> {
+    report: &mut Evaluation,
+) -> Result<(), HarnessError> {
     let kinds = report.faults.iter_mut();
     for (kind, effect) in kinds.filter(|(key, _)| !FaultEntry::is_key(key)) {
         let with: Vec<(&Target, &ResultLine)> = targets
@@ -233,9 +236,9 @@ fn compare_without_each_fault(
             ..plan.settings.clone()
         };
         let again: Vec<Target> = with.iter().map(|(target, _)| (*target).clone()).collect();
-        let again = trials.lines(&without, &again)?;
+        let again = trials.collect_results(&without, &again)?;
         for ((_, line), again) in with.iter().zip(&again) {
-            if is_without(again, kind) {
+            if lacks_fault_kind(again, kind) {
                 effect.compared += 1;
                 effect.changed += u64::from(outcome(line) != outcome(again));
             }
@@ -265,19 +268,19 @@ fn outcome(line: &ResultLine) -> Value {
 
 /// Runs the first seeds with `bug` injected, until a check detects it.
 fn try_bug(
-    plan: &Plan,
-    trials: &mut Trials<'_, '_>,
+    plan: &EvaluationOptions,
+    trials: &mut BatchRunner<'_, '_>,
     targets: &[Target],
     baseline: &[ResultLine],
     bug: &str,
-    report: &mut Tryout,
-) -> Result<(), Broken> {
+    report: &mut Evaluation,
+) -> Result<(), HarnessError> {
     let with_bug = Settings {
         bug: Some(bug.to_owned()),
         ..plan.settings.clone()
     };
     let most = usize::try_from(plan.bug_seeds).unwrap_or(usize::MAX);
-    let mut missed = Missed {
+    let mut missed = MissedBug {
         bug: bug.to_owned(),
         runs: 0,
         reached: 0,
@@ -292,8 +295,8 @@ fn try_bug(
         missed.reached += u64::from(reached > 0);
         missed.triggered += u64::from(triggered > 0);
         // A run that also fails without the bug is not a detection.
-        if fails(&line) && triggered > 0 && !without.is_failure() {
-            caught = Some(Caught {
+        if failed_a_check(&line) && triggered > 0 && !without.is_failure() {
+            caught = Some(DetectedBug {
                 bug: bug.to_owned(),
                 seed: line.record.seed,
                 check: line.record.check,
@@ -303,7 +306,7 @@ fn try_bug(
         }
         std::ops::ControlFlow::Continue(())
     };
-    trials.make(&with_bug, targets.iter().take(most).cloned(), &mut sink)?;
+    trials.for_each_result(&with_bug, targets.iter().take(most).cloned(), &mut sink)?;
     match caught {
         Some(caught) => report.caught.push(caught),
         None => report.missed.push(missed),
@@ -317,11 +320,11 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::fake::{Behaviour, Fake};
-    use crate::pool::Place;
+    use crate::fake::{Behaviour, ScriptedSource};
+    use crate::pool::Executor;
     use synod_scenario::choices::Strategy;
 
-    fn of(behaviour: Behaviour, bugs: &[&str], until: Option<Instant>) -> Tryout {
+    fn of(behaviour: Behaviour, bugs: &[&str], until: Option<Instant>) -> Evaluation {
         tried(behaviour, bugs, until, Settings::default())
     }
 
@@ -330,17 +333,21 @@ mod tests {
         bugs: &[&str],
         until: Option<Instant>,
         settings: Settings,
-    ) -> Tryout {
+    ) -> Evaluation {
         let halt = AtomicBool::new(false);
-        let mut place = |_: &Settings| Ok(Place::Here(Box::leak(Box::new(Fake::new(behaviour)))));
-        let mut trials = Trials {
+        let mut place = |_: &Settings| {
+            Ok(Executor::Here(Box::leak(Box::new(ScriptedSource::new(
+                behaviour,
+            )))))
+        };
+        let mut trials = BatchRunner {
             jobs: 1,
             hang_after: Duration::from_secs(9),
             halt: &halt,
             known: &[],
             place: &mut place,
         };
-        let plan = Plan {
+        let plan = EvaluationOptions {
             settings,
             scenario: "smoke/fake".to_owned(),
             seeds: Seeds { start: 1, end: 13 },
@@ -350,7 +357,7 @@ mod tests {
             out_of_reach: Vec::new(),
             until,
         };
-        tryout(&plan, &mut trials).expect("the harness does not fail")
+        evaluate(&plan, &mut trials).expect("the harness does not fail")
     }
 
     #[test]
@@ -361,7 +368,7 @@ mod tests {
             None,
         );
         assert_eq!((report.runs, report.failed.len()), (12, 0));
-        assert_eq!(report.unreached(), ["leader-changed"]);
+        assert_eq!(report.unreached_milestones(), ["leader-changed"]);
         let [caught] = report.caught.as_slice() else {
             panic!("{report:?}")
         };
@@ -390,7 +397,7 @@ mod tests {
                 (12, compared),
                 "{strategy:?}"
             );
-            assert_eq!(report.unfelt().is_empty(), compared == 0);
+            assert_eq!(report.ineffective_faults().is_empty(), compared == 0);
         }
     }
 

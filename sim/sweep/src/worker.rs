@@ -3,7 +3,7 @@
 //! Standard input carries the [`Settings`] as one line of JSON, then one line per [`Item`]. When it
 //! closes, the worker exits immediately.
 //!
-//! On standard output, each protocol line starts with [`MARK`]. Other lines come from the system
+//! On standard output, each protocol line starts with [`PROTOCOL_PREFIX`]. Other lines come from the system
 //! under test.
 //!
 //! | Line | Meaning |
@@ -19,20 +19,20 @@ use std::time::Duration;
 use synod_core::vigil;
 use synod_scenario::plan::length;
 
-use crate::cost::{cpu_of_this, peak_rss_of_this};
+use crate::cost::{own_cpu_time, own_peak_rss};
 use crate::job::execute;
-use crate::lost::ENDLESS;
+use crate::lost::HUNG_STEP_PREFIX;
 use crate::memory;
-use crate::settings::{Item, Settings, Target};
+use crate::settings::{Job, Settings, Target};
 use crate::shelf;
-use crate::source::Source;
+use crate::source::PlanSource;
 
 /// The prefix of a worker's protocol lines.
-pub const MARK: &str = "synod-worker ";
+pub const PROTOCOL_PREFIX: &str = "synod-worker ";
 
 /// A message from a worker to the coordinator.
 #[derive(Clone, PartialEq, Debug)]
-pub enum Said {
+pub enum WorkerMessage {
     /// A job is about to run.
     Start {
         /// The job's number.
@@ -43,16 +43,16 @@ pub enum Said {
         scenario: String,
     },
     /// A job has finished.
-    Done(Box<crate::job::Report>),
+    Done(Box<crate::job::JobReport>),
     /// The settings or the job are invalid, for this reason.
     Fail(String),
 }
 
-impl Said {
+impl WorkerMessage {
     /// Parses a line of a worker's output. Returns `None` if it is not a protocol line.
     #[must_use]
     pub fn parse(line: &str) -> Option<Self> {
-        let (word, rest) = line.strip_prefix(MARK)?.split_once(' ')?;
+        let (word, rest) = line.strip_prefix(PROTOCOL_PREFIX)?.split_once(' ')?;
         match word {
             "start" => {
                 let mut parts = rest.splitn(3, ' ');
@@ -75,12 +75,12 @@ impl Said {
 
 /// The environment variable that tells a worker that its first job killed the previous worker. The
 /// worker then logs each replica step of that job, so that the fatal step can be reported.
-pub const AFTER_A_DEATH: &str = "SYNOD_WORKER_AFTER_A_DEATH";
+pub const LOG_STEPS_ENV: &str = "SYNOD_WORKER_AFTER_A_DEATH";
 
 /// Executes jobs until standard input closes. Returns the exit status.
 #[must_use]
 pub fn work() -> u8 {
-    work_from(memory::ADDRESS_SPACE, shelf::open)
+    work_from(memory::ADDRESS_SPACE_BYTES, shelf::open)
 }
 
 /// As [`work`], with the source that `open` returns. `address_space` is the memory limit in bytes
@@ -88,7 +88,7 @@ pub fn work() -> u8 {
 #[must_use]
 pub fn work_from(
     address_space: u64,
-    open: impl FnOnce(&Settings) -> Result<Box<dyn Source>, String>,
+    open: impl FnOnce(&Settings) -> Result<Box<dyn PlanSource>, String>,
 ) -> u8 {
     let (sender, lines) = mpsc::sync_channel(64);
     std::thread::spawn(move || {
@@ -108,7 +108,7 @@ pub fn work_from(
     let opened = serde_json::from_str::<Settings>(&first)
         .map_err(|error| error.to_string())
         .and_then(|settings| {
-            memory::limit(length::memory(address_space, settings.length));
+            memory::limit(length::memory_limit(address_space, settings.length));
             Ok((open(&settings)?, settings))
         });
     let (mut source, settings) = match opened {
@@ -119,9 +119,9 @@ pub fn work_from(
         }
     };
     let mut jobs = 0_u32;
-    vigil::tell_steps(std::env::var_os(AFTER_A_DEATH).is_some());
+    vigil::set_step_logging(std::env::var_os(LOG_STEPS_ENV).is_some());
     while let Ok(line) = lines.recv() {
-        let item: Item = match serde_json::from_str(&line) {
+        let item: Job = match serde_json::from_str(&line) {
             Ok(item) => item,
             Err(error) => {
                 send(
@@ -140,11 +140,11 @@ pub fn work_from(
         let done = execute(source.as_mut(), &settings, &item, &mut |scenario| {
             send("start", &format!("{} {seed} {scenario}", item.number))
         });
-        vigil::tell_steps(false);
+        vigil::set_step_logging(false);
         match done {
             Ok(mut report) => {
                 if jobs.is_multiple_of(16) {
-                    report.rss = peak_rss_of_this();
+                    report.rss = own_peak_rss();
                 }
                 jobs = jobs.wrapping_add(1);
                 send("done", &json(&report));
@@ -161,13 +161,13 @@ const STEP_MAX: Duration = Duration::from_secs(10);
 /// Exits the process, with a message on standard error, if a replica step exceeds [`STEP_MAX`].
 fn watch_for_hung_step() {
     let mut watched: Option<(vigil::Step, Duration)> = None;
-    while let Some(used) = cpu_of_this() {
-        watched = match (vigil::now(), watched) {
+    while let Some(used) = own_cpu_time() {
+        watched = match (vigil::current_step(), watched) {
             (Some(step), Some((before, since))) if step.number == before.number => {
                 if used.saturating_sub(since) >= STEP_MAX {
                     let vigil::Step { node, event, .. } = step;
                     eprintln!(
-                        "\n{ENDLESS}a step of {node} did not return: it hung at event #{event}"
+                        "\n{HUNG_STEP_PREFIX}a step of {node} did not return: it hung at event #{event}"
                     );
                     std::process::exit(70);
                 }
@@ -187,7 +187,7 @@ fn json<T: serde::Serialize>(value: &T) -> String {
 /// printed. Exits if the coordinator has closed the pipe.
 fn send(word: &str, rest: &str) {
     let mut out = std::io::stdout().lock();
-    if writeln!(out, "\n{MARK}{word} {rest}")
+    if writeln!(out, "\n{PROTOCOL_PREFIX}{word} {rest}")
         .and_then(|()| out.flush())
         .is_err()
     {
@@ -198,30 +198,30 @@ fn send(word: &str, rest: &str) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::job::Report;
+    use crate::job::JobReport;
     use crate::lost;
 
     #[test]
     fn protocol_lines_are_parsed_and_other_output_is_ignored() {
-        let start = Said::Start {
+        let start = WorkerMessage::Start {
             number: 3,
             seed: 9,
             scenario: "safety/a b".to_owned(),
         };
-        let marked = |line: &str| Said::parse(&format!("{MARK}{line}"));
+        let marked = |line: &str| WorkerMessage::parse(&format!("{PROTOCOL_PREFIX}{line}"));
         assert_eq!(marked("start 3 9 safety/a b"), Some(start));
-        assert_eq!(Said::parse("start 3 9 safety/a b"), None);
-        let report = Report::new(
+        assert_eq!(WorkerMessage::parse("start 3 9 safety/a b"), None);
+        let report = JobReport::new(
             3,
             lost::line("a", 9, synod_check::verdict::CRASH, "gone".to_owned()),
         );
         assert_eq!(
             marked(&format!("done {}", json(&report))),
-            Some(Said::Done(Box::new(report)))
+            Some(WorkerMessage::Done(Box::new(report)))
         );
         assert_eq!(
             marked(r#"fail "no \"x\"""#),
-            Some(Said::Fail("no \"x\"".to_owned()))
+            Some(WorkerMessage::Fail("no \"x\"".to_owned()))
         );
         for noise in [
             "",

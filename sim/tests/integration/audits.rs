@@ -3,30 +3,30 @@
 
 use synod_adapter::process::ProbeLevel;
 use synod_builtin::paxos::Synod;
-use synod_check::checkers::jury::Jury;
-use synod_check::verdict::court::Court;
+use synod_check::checkers::jury::CheckFilter;
+use synod_check::verdict::court::RunChecker;
 use synod_core::glossary::names;
-use synod_core::run::{Checks, RunSpec, run_judged};
+use synod_core::run::{Checks, RunSpec, run_with_checker};
 use synod_core::world::clock::EPOCH;
 use synod_reports::record::Verdict;
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 use synod_sim::prelude::*;
-use synod_sweep::job::{Report, execute};
-use synod_sweep::settings::{Item, Judges, Keep, Settings, Target};
+use synod_sweep::job::{JobReport, execute};
+use synod_sweep::settings::{Artifacts, CheckScope, Job, Settings, Target};
 use synod_sweep::shelf;
 
 /// Returns the full report of the first run, among 400 seeds starting at `from`, that fails
 /// `check`.
 #[track_caller]
-fn first_failure(scenario: &str, from: u64, check: &str, settings: &Settings) -> Report {
+fn first_failure(scenario: &str, from: u64, check: &str, settings: &Settings) -> JobReport {
     let settings = &Settings {
         scenarios: vec![scenario.to_owned()],
         ..settings.clone()
     };
     let mut source = shelf::open(settings).expect("the scenario library loads");
     let mut run = |seed, keep| {
-        let item = Item {
+        let item = Job {
             number: 0,
             target: Target::Scenario(scenario.to_owned(), seed),
             keep,
@@ -34,17 +34,20 @@ fn first_failure(scenario: &str, from: u64, check: &str, settings: &Settings) ->
         execute(source.as_mut(), settings, &item, &mut |_| ()).expect("the scenario yields a plan")
     };
     let found = (from..from + 400).find(|seed| {
-        let record = run(*seed, Keep::Line).line.record;
+        let record = run(*seed, Artifacts::Line).line.record;
         record.check.as_deref() == Some(check)
     });
-    let report = run(found.expect("some seed fails the check"), Keep::Everything);
+    let report = run(
+        found.expect("some seed fails the check"),
+        Artifacts::Everything,
+    );
     assert_eq!(report.line.record.check.as_deref(), Some(check));
     report
 }
 
 /// Returns the event log from the start of the fork. Asserts that its first line contains `why`.
 #[track_caller]
-fn fork<'a>(report: &'a Report, why: &str) -> Vec<&'a str> {
+fn fork<'a>(report: &'a JobReport, why: &str) -> Vec<&'a str> {
     let lines = report.tale.iter().map(|line| line.text.as_str());
     let fork: Vec<&str> = lines
         .skip_while(|line| !line.starts_with("fork of the run"))
@@ -60,7 +63,7 @@ fn fork<'a>(report: &'a Report, why: &str) -> Vec<&'a str> {
 fn fencing_audit_log_ends_with_the_accept_below_the_promise() {
     let settings = Settings {
         bug: Some("accept-below-promise".to_owned()),
-        only: Jury::only(["fencing-audit", "ghost"]),
+        only: CheckFilter::only(["fencing-audit", "ghost"]),
         ..Settings::default()
     };
     let report = first_failure("safety/weather-3", 0, "fencing-audit", &settings);
@@ -90,7 +93,7 @@ fn fencing_audit_log_ends_with_the_accept_below_the_promise() {
 fn last_quorum_audit_log_shows_the_isolated_quorum() {
     let settings = Settings {
         bug: Some("fsync-error-ignored".to_owned()),
-        only: Jury::only(["last-quorum-audit"]),
+        only: CheckFilter::only(["last-quorum-audit"]),
         ..Settings::default()
     };
     let report = first_failure("safety/small-pages", 0, "last-quorum-audit", &settings);
@@ -108,7 +111,7 @@ fn last_quorum_audit_log_shows_the_isolated_quorum() {
 fn panic_in_a_last_quorum_audit_is_attributed_to_the_bug() {
     let settings = Settings {
         bug: Some("commit-assert-on-regressed-peer".to_owned()),
-        only: Jury::only(["last-quorum-audit"]),
+        only: CheckFilter::only(["last-quorum-audit"]),
         ..Settings::default()
     };
     let record = first_failure("safety/late-votes", 0, "panic", &settings)
@@ -127,8 +130,8 @@ fn panic_in_a_last_quorum_audit_is_attributed_to_the_bug() {
 fn fencing_audit_finds_a_write_lost_in_a_leader_succession() {
     let settings = Settings {
         bug: Some("promise-omits-votes-in-flight".to_owned()),
-        judges: Some(Judges::Client),
-        only: Jury::only(["fencing-audit"]),
+        judges: Some(CheckScope::Client),
+        only: CheckFilter::only(["fencing-audit"]),
         ..Settings::default()
     };
     let report = first_failure("storage/full-disk", 60, "fencing-audit", &settings);
@@ -157,7 +160,7 @@ struct DefectiveProcess {
 /// Removes log positions from replies, so that only the final history check can find a lost put.
 struct WithoutLogPositions;
 
-impl Dialect for WithoutLogPositions {
+impl ClientCodec for WithoutLogPositions {
     fn register(&self, nonce: u64) -> Option<Bytes> {
         Synod.dialect().register(nonce)
     }
@@ -166,9 +169,9 @@ impl Dialect for WithoutLogPositions {
         Synod.dialect().request(session, sequence, below, call)
     }
 
-    fn reply(&self, bytes: &[u8]) -> Option<Answer> {
+    fn reply(&self, bytes: &[u8]) -> Option<ClientReply> {
         let mut answer = Synod.dialect().reply(bytes)?;
-        if let Answer::Done { place, .. } = &mut answer {
+        if let ClientReply::Done { place, .. } = &mut answer {
             *place = None;
         }
         Some(answer)
@@ -193,7 +196,7 @@ impl Subject for Defective {
         })
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
+    fn dialect(&self) -> &'static dyn ClientCodec {
         &WithoutLogPositions
     }
 
@@ -255,11 +258,11 @@ fn assert_lost_write_is_reported(subject: &'static Defective, replicas: u8, expe
             bug: bug.map(str::to_owned),
             probe: ProbeLevel::BugsOnly,
             checks: Checks::Client,
-            jury: Jury::only(["last-quorum-audit"]),
+            jury: CheckFilter::only(["last-quorum-audit"]),
             ..RunSpec::new(draw(&scenario, seed))
         };
-        let court = Court::new(replicas, subject.reader(), spec.checks, spec.jury.clone());
-        run_judged(&spec, subject, court).record.verdict
+        let court = RunChecker::new(replicas, subject.reader(), spec.checks, spec.jury.clone());
+        run_with_checker(&spec, subject, court).record.verdict
     };
     assert_eq!(verdict(0, None), expected);
     let bug = Some("accepted-before-fsync");

@@ -2,17 +2,17 @@
 
 use synod_adapter::contract::Clocks;
 use synod_adapter::ids::Node;
-use synod_adapter::process::{Dialect, Process, Setup, Subject};
+use synod_adapter::process::{ClientCodec, Process, Setup, Subject};
 use synod_adapter::time::Span;
 use synod_builtin::paxos::Synod;
 use synod_core::glossary::names;
 use synod_core::ping::Ping;
 use synod_port::files::FileName;
-use synod_scenario::fault::{Fault, Who};
+use synod_scenario::fault::{Fault, ReplicaTarget};
 use synod_scenario::library::Library;
 use synod_scenario::plan::samples;
-use synod_sweep::applying::lacking;
-use synod_sweep::source::planned;
+use synod_sweep::applying::why_inapplicable;
+use synod_sweep::source::planned_fault_kinds;
 use toml::Spanned;
 
 /// An engine whose only assumption is a pair of clock bounds. The tests never run it.
@@ -31,7 +31,7 @@ impl Subject for AssumesClocks {
         Ping.make(setup, node)
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
+    fn dialect(&self) -> &'static dyn ClientCodec {
         Ping.dialect()
     }
 
@@ -51,7 +51,7 @@ static EXACT: AssumesClocks = AssumesClocks(Clocks {
 
 #[test]
 fn clock_fault_that_the_bounds_cancel_does_not_count_as_planned() {
-    let r1 = || Who::Nodes(vec![Node(0)]);
+    let r1 = || ReplicaTarget::Nodes(vec![Node(0)]);
     let drift = Fault::ClockDrift {
         who: r1(),
         ppm: 1000,
@@ -62,10 +62,10 @@ fn clock_fault_that_the_bounds_cancel_does_not_count_as_planned() {
     };
     let mut plan = samples::with(&[(100, 100, drift), (200, 0, jump)]);
     let both = ["clock-drift", "clock-jump"];
-    assert_eq!(planned(&plan, Some(&BOUNDED), 0), both);
-    assert!(planned(&plan, Some(&EXACT), 0).is_empty());
+    assert_eq!(planned_fault_kinds(&plan, Some(&BOUNDED), 0), both);
+    assert!(planned_fault_kinds(&plan, Some(&EXACT), 0).is_empty());
     plan.network.beyond_contract = true;
-    assert_eq!(planned(&plan, Some(&EXACT), 0), both);
+    assert_eq!(planned_fault_kinds(&plan, Some(&EXACT), 0), both);
 }
 
 #[test]
@@ -74,7 +74,7 @@ fn beyond_contract_applies_to_an_engine_that_assumes_only_clock_bounds() {
         .and_then(|library| library.get("smoke/healthy-3"))
         .unwrap_or_else(|error| panic!("{error}"));
     scenario.network.beyond_contract = Some(Spanned::new(0..0, true));
-    assert_eq!(lacking(&BOUNDED, None, &scenario), None);
-    let reason = lacking(&Synod, None, &scenario).unwrap_or_default();
+    assert_eq!(why_inapplicable(&BOUNDED, None, &scenario), None);
+    let reason = why_inapplicable(&Synod, None, &scenario).unwrap_or_default();
     assert!(reason.contains("`synod` relies on nothing"), "{reason}");
 }

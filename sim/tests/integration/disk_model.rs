@@ -13,13 +13,13 @@ use std::collections::BTreeSet;
 
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestCaseError, TestRng, TestRunner};
-use synod_core::world::disk::{Disk, Fate, SECTOR, Ticket};
+use synod_core::world::disk::{DeviceOutcome, Disk, SECTOR, Ticket};
 use synod_port::files::{DiskError, DiskOp, FileName};
-use synod_scenario::choices::{FaultAt, Seeded};
-use synod_scenario::fault::Keep;
+use synod_scenario::choices::{FaultSite, SeededSource};
+use synod_scenario::fault::UnsyncedSurvival;
 
 const SECTORS: usize = 8;
-const FAULT_SITE: FaultAt = FaultAt::nobody(0);
+const FAULT_SITE: FaultSite = FaultSite::no_fault(0);
 
 #[derive(Clone, Debug)]
 enum Step {
@@ -327,7 +327,7 @@ struct Harness {
     disk: Disk,
     models: [Model; 2],
     open: Vec<(Ticket, PendingOp)>,
-    choices: Seeded,
+    choices: SeededSource,
     now: u64,
     /// Whether the latest fsync of each file succeeded.
     good_sync: [bool; 2],
@@ -379,9 +379,9 @@ impl Harness {
         let (ticket, open) = self.open.remove(which % self.open.len());
         let fails = fails && matches!(open, PendingOp::Sync { .. });
         let fate = if fails {
-            Fate::Fail(DiskError::Io)
+            DeviceOutcome::Fail(DiskError::Io)
         } else {
-            Fate::Ok
+            DeviceOutcome::Ok
         };
         let completion = self
             .disk
@@ -462,7 +462,7 @@ impl Harness {
         let before = self.disk.durable_image();
         let report = self
             .disk
-            .lose_power(Keep::Any, &mut self.choices, FAULT_SITE);
+            .lose_power(UnsyncedSurvival::Any, &mut self.choices, FAULT_SITE);
         if report.torn_writes > 0 {
             count(&coverage.torn);
         }
@@ -556,7 +556,7 @@ fn durable_content_and_power_loss_match_the_model() {
             disk,
             models,
             open: Vec::new(),
-            choices: Seeded::new(seed),
+            choices: SeededSource::new(seed),
             now: 0,
             good_sync: [false; 2],
         };
@@ -602,10 +602,10 @@ proptest! {
         seed in any::<u64>(),
     ) {
         let names = ["a", "b", "c", "d"].map(|text| FileName::new(text).expect("a valid file name"));
-        let (mut disk, mut choices) = (Disk::formatted(&[], 1 << 20), Seeded::new(seed));
+        let (mut disk, mut choices) = (Disk::formatted(&[], 1 << 20), SeededSource::new(seed));
         let mut run = |disk: &mut Disk, op: DiskOp| {
             let ticket = disk.submit(op);
-            disk.complete(ticket, Fate::Ok, &mut choices, FAULT_SITE).result.is_ok()
+            disk.complete(ticket, DeviceOutcome::Ok, &mut choices, FAULT_SITE).result.is_ok()
         };
         let mut pairs = BTreeSet::new();
         let mut durable = BTreeSet::new();
@@ -641,9 +641,9 @@ proptest! {
         }
         prop_assert_eq!(&disk.durable_image(), &synced);
         let mut everything = disk.clone();
-        everything.lose_power(Keep::Everything, &mut choices, FAULT_SITE);
+        everything.lose_power(UnsyncedSurvival::Everything, &mut choices, FAULT_SITE);
         prop_assert_eq!(everything.durable_image(), disk.visible_image());
-        disk.lose_power(Keep::Any, &mut choices, FAULT_SITE);
+        disk.lose_power(UnsyncedSurvival::Any, &mut choices, FAULT_SITE);
         let left = disk.durable_image();
         let distinct: BTreeSet<_> = left.values().cloned().collect();
         prop_assert_eq!(distinct.len(), left.len(), "a file has two names");

@@ -8,9 +8,9 @@ use std::io::{ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::PathBuf;
 
 use proptest::prelude::*;
-use synod_core::world::disk::{Disk, Fate};
+use synod_core::world::disk::{DeviceOutcome, Disk};
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
-use synod_scenario::choices::{FaultAt, Seeded};
+use synod_scenario::choices::{FaultSite, SeededSource};
 
 /// Performs [`DiskOp`]s in a real folder.
 struct Folder {
@@ -143,15 +143,15 @@ proptest! {
     #[test]
     fn fault_free_disk_matches_a_folder(operations in prop::collection::vec(operation(), 1..60)) {
         let folder = Folder { root: tempfile::tempdir().expect("a temporary folder") };
-        let (mut disk, mut choices) = (Disk::formatted(&[], 1 << 30), Seeded::new(0));
+        let (mut disk, mut choices) = (Disk::formatted(&[], 1 << 30), SeededSource::new(0));
         for operation in &operations {
             let ticket = disk.submit(operation.clone());
-            let simulated = disk.complete(ticket, Fate::Ok, &mut choices, FaultAt::nobody(0)).result;
+            let simulated = disk.complete(ticket, DeviceOutcome::Ok, &mut choices, FaultSite::no_fault(0)).result;
             prop_assert_eq!(simulated, folder.perform(operation), "{:?}", operation);
         }
         let content: Vec<_> = disk.visible_image().into_iter().collect();
         prop_assert_eq!(&content, &folder.content());
-        disk.kill(&mut choices, FaultAt::nobody(0));
+        disk.kill(&mut choices, FaultSite::no_fault(0));
         let content: Vec<_> = disk.visible_image().into_iter().collect();
         prop_assert_eq!(content, folder.content(), "a kill must not undo completed writes");
     }

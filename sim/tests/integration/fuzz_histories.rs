@@ -16,7 +16,7 @@ use synod_linearizability::checker::budget::Budget;
 use synod_linearizability::checker::check::{Verdict, check};
 use synod_linearizability::checker::models::check_data_type;
 use synod_linearizability::history::input::{
-    DataType, Format, HistoryReader, Model, ReadOptions, read,
+    BuiltinModel, DataType, Format, HistoryReader, ReadOptions, read,
 };
 use synod_linearizability::history::jsonl;
 use synod_reports::page::html::html;
@@ -75,7 +75,7 @@ fn read_and_check(bytes: &[u8]) {
         }
     }
     for format in [Format::Auto, Format::Synod, Format::Jepsen] {
-        for model in [Model::Register, Model::KeyValue] {
+        for model in [BuiltinModel::Register, BuiltinModel::KeyValue] {
             let Ok(history) = read(bytes, format, model) else {
                 continue;
             };
@@ -231,7 +231,7 @@ fn evolving_corpus_never_panics() {
         }
         bytes.truncate(8192);
         read_and_check(&bytes);
-        if [Model::Register, Model::KeyValue]
+        if [BuiltinModel::Register, BuiltinModel::KeyValue]
             .iter()
             .any(|model| read(&bytes[..], Format::Auto, *model).is_ok())
         {

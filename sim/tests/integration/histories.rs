@@ -12,7 +12,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use synod_cli::check_history::{CheckHistoryArgs, FormatArg, InputArg, ModelArg, run};
-use synod_linearizability::history::input::{Format, Model, read};
+use synod_linearizability::history::input::{BuiltinModel, Format, read};
 
 fn args(file: &Path, model: ModelArg, input: InputArg) -> CheckHistoryArgs {
     CheckHistoryArgs {
@@ -131,7 +131,7 @@ fn exhausted_budget_gives_an_unknown_verdict() {
     let history = read(
         &fs::read(file).expect("the file can be read")[..],
         Format::Auto,
-        Model::Register,
+        BuiltinModel::Register,
     )
     .expect("a history");
     let report = check(

@@ -4,16 +4,16 @@ use synod_reports::record::{RunRecord, Verdict};
 
 use synod_adapter::ids::Node;
 use synod_adapter::kit::frame::{Packed, pack, unpack};
-use synod_adapter::kit::host::{Host, Label, Leaves};
-use synod_adapter::kit::served::Served;
+use synod_adapter::kit::host::{Host, MessageLabel, SendPolicy};
+use synod_adapter::kit::served::LogSubject;
+use synod_adapter::kit::service::BootInfo;
 use synod_adapter::kit::service::ReplicatedLog;
-use synod_adapter::kit::service::Start;
 use synod_adapter::process::Refusal;
 use synod_adapter::process::{Setup, Subject};
-use synod_check::checkers::jury::Jury;
+use synod_check::checkers::jury::CheckFilter;
 use synod_check::checkers::suite::Suite;
-use synod_check::verdict::court::Court;
-use synod_core::run::{Checks, RunSpec, run_judged};
+use synod_check::verdict::court::RunChecker;
+use synod_core::run::{Checks, RunSpec, run_with_checker};
 use synod_scenario::plan::samples;
 
 /// A toy log in which r1 commits alone and sends its whole log to the others. Unless `CORRECT`, r3
@@ -35,7 +35,7 @@ impl<const CORRECT: bool> ReplicatedLog for CopiedLog<CORRECT> {
         vec![vec![Node(0)]]
     }
 
-    fn start(start: &Start, _: &[u8], _: &mut Host) -> Self {
+    fn start(start: &BootInfo, _: &[u8], _: &mut Host) -> Self {
         let others = (1..start.setup.replicas).map(Node);
         Self {
             node: start.node,
@@ -73,12 +73,17 @@ impl<const CORRECT: bool> ReplicatedLog for CopiedLog<CORRECT> {
             pack(&[], &[entry], &mut whole);
         }
         for other in &self.others {
-            host.send(*other, Label { kind, ballot }, &whole, Leaves::AtOnce);
+            host.send(
+                *other,
+                MessageLabel { kind, ballot },
+                &whole,
+                SendPolicy::AtOnce,
+            );
         }
         host.decided(self.log.len() as u64);
         for (entry, index) in self.log[applied..].iter().zip(applied..) {
             let is_lost = !CORRECT && self.node == Node(2) && index >= 20;
-            host.apply(if is_lost { &[] } else { &entry[..] }, Leaves::AtOnce);
+            host.apply(if is_lost { &[] } else { &entry[..] }, SendPolicy::AtOnce);
         }
     }
 
@@ -96,33 +101,33 @@ const EVENT_CHECKS: [&str; 3] = ["agreement", "convergence", "prefix"];
 fn record(subject: &'static dyn Subject, only: &[&str]) -> RunRecord {
     let spec = RunSpec {
         subject: subject.name().to_owned(),
-        jury: Jury::only(only.iter().copied()),
+        jury: CheckFilter::only(only.iter().copied()),
         ..RunSpec::new(samples::plan(3))
     };
-    let court = Court::new(3, subject.reader(), Checks::All, spec.jury.clone());
-    run_judged(&spec, subject, court).record
+    let court = RunChecker::new(3, subject.reader(), Checks::All, spec.jury.clone());
+    run_with_checker(&spec, subject, court).record
 }
 
 #[test]
 fn applied_entries_are_checked_without_instrumentation() {
-    let right = record(&Served::<CopiedLog<true>>::SUBJECT, &EVENT_CHECKS);
+    let right = record(&LogSubject::<CopiedLog<true>>::SUBJECT, &EVENT_CHECKS);
     assert_eq!(right.verdict, Verdict::Pass, "{right:?}");
     for check in EVENT_CHECKS {
         assert!(right.checks[check] > 0, "{check}: {:?}", right.checks);
     }
     for check in EVENT_CHECKS {
-        let wrong = record(&Served::<CopiedLog<false>>::SUBJECT, &[check]);
+        let wrong = record(&LogSubject::<CopiedLog<false>>::SUBJECT, &[check]);
         assert_eq!(wrong.check.as_deref(), Some(check), "{:?}", wrong.message);
     }
 }
 
 #[test]
 fn subject_forwards_the_declarations_of_the_log() {
-    let subject = Served::<CopiedLog<true>>::SUBJECT;
+    let subject = LogSubject::<CopiedLog<true>>::SUBJECT;
     let setup = Setup {
         cluster: 1,
         replicas: 3,
-        knobs: synod_adapter::settings::Knobs::default(),
+        knobs: synod_adapter::settings::EngineSettings::default(),
         bug: None,
         probe: synod_adapter::process::ProbeLevel::Full,
     };
@@ -132,7 +137,8 @@ fn subject_forwards_the_declarations_of_the_log() {
 
 #[test]
 fn checks_without_their_inputs_are_listed_as_skipped() {
-    let unjudged: Vec<_> = Suite::unjudged(&Served::<CopiedLog<true>>::SUBJECT).collect();
+    let unjudged: Vec<_> =
+        Suite::unsupported_checks(&LogSubject::<CopiedLog<true>>::SUBJECT).collect();
     for check in EVENT_CHECKS {
         assert!(unjudged.iter().all(|(name, _)| *name != check), "{check}");
     }

@@ -8,7 +8,7 @@
 use std::path::PathBuf;
 
 use synod_sweep::job::execute;
-use synod_sweep::settings::{Item, Keep, Settings, Target};
+use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 use synod_sweep::shelf;
 
 fn files() -> Vec<PathBuf> {
@@ -28,10 +28,10 @@ fn reproducers_from_earlier_builds_fail_the_same_check() {
     let mut mismatches = Vec::new();
     let files = files();
     for file in &files {
-        let item = Item {
+        let item = Job {
             number: 0,
             target: Target::Repro(file.display().to_string()),
-            keep: Keep::Line,
+            keep: Artifacts::Line,
         };
         let report = execute(source.as_mut(), &settings, &item, &mut |_| ())
             .unwrap_or_else(|error| panic!("{}: {error}", file.display()));

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use criterion::{BatchSize, Criterion, criterion_group, criterion_main};
 use synod_adapter::time::Instant;
-use synod_core::world::agenda::Agenda;
-use synod_core::world::disk::{Disk, Fate};
+use synod_core::world::agenda::EventQueue;
+use synod_core::world::disk::{DeviceOutcome, Disk};
 use synod_core::world::pinging::ping;
 use synod_engine::codec::message::{decode, encode};
 use synod_engine::command::Value;
@@ -18,16 +18,16 @@ use synod_engine::ids::{Ballot, ClusterId, Incarnation, NodeId, Slot};
 use synod_engine::message::Message;
 use synod_linearizability::checker::budget::Budget;
 use synod_linearizability::checker::check::check;
-use synod_linearizability::checker::generate::{Shape, generate};
+use synod_linearizability::checker::generate::{HistoryShape, generate};
 use synod_port::files::{DiskOp, FileName};
-use synod_scenario::choices::{FaultAt, Seeded};
+use synod_scenario::choices::{FaultSite, SeededSource};
 
 /// The allocator of the `synod` command.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn event_queue(criterion: &mut Criterion) {
-    let mut queue = Agenda::default();
+    let mut queue = EventQueue::default();
     let mut word = 1_u64;
     let mut next = move || {
         word = word.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(1);
@@ -54,7 +54,7 @@ fn network(criterion: &mut Criterion) {
 fn disk(criterion: &mut Criterion) {
     let name = FileName::new("log").expect("the name is valid");
     let disk = Disk::formatted(&[(name, vec![0; 1 << 16])], 1 << 20);
-    let mut choices = Seeded::new(1);
+    let mut choices = SeededSource::new(1);
     criterion.bench_function("disk: a write of 512 bytes and its fsync", |bencher| {
         bencher.iter_batched_ref(
             || disk.clone(),
@@ -68,7 +68,12 @@ fn disk(criterion: &mut Criterion) {
                     DiskOp::Sync(name),
                 ] {
                     let ticket = disk.submit(op);
-                    black_box(disk.complete(ticket, Fate::Ok, &mut choices, FaultAt::nobody(0)));
+                    black_box(disk.complete(
+                        ticket,
+                        DeviceOutcome::Ok,
+                        &mut choices,
+                        FaultSite::no_fault(0),
+                    ));
                 }
             },
             BatchSize::SmallInput,
@@ -109,17 +114,17 @@ fn checkers(criterion: &mut Criterion) {
     for (name, shape) in [
         (
             "witness",
-            Shape {
+            HistoryShape {
                 places: true,
-                ..Shape::new(1_000, 5)
+                ..HistoryShape::new(1_000, 5)
             },
         ),
-        ("zones", Shape::new(1_000, 5)),
+        ("zones", HistoryShape::new(1_000, 5)),
         (
             "search",
-            Shape {
+            HistoryShape {
                 values: Some(10),
-                ..Shape::new(1_000, 5)
+                ..HistoryShape::new(1_000, 5)
             },
         ),
     ] {

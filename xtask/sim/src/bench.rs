@@ -7,11 +7,11 @@
 use std::path::Path;
 use std::process::Command;
 
-use synod_reports::figure::Figure;
+use synod_reports::figure::Measurement;
 use synod_sweep::bench::{alone, mix};
 use synod_sweep::build;
-use synod_sweep::child::KEEPS_MEMORY;
-use synod_sweep::pool::Place;
+use synod_sweep::child::RETAIN_MEMORY_ENV;
+use synod_sweep::pool::Executor;
 use synod_sweep::settings::Settings;
 use synod_sweep::shelf;
 
@@ -103,7 +103,7 @@ fn rerun_in_pgo_build() -> Result<(), String> {
     let program = pgo::build()?.join("xtask-sim");
     let status = Command::new(&program)
         .args(std::env::args_os().skip(1))
-        .envs([KEEPS_MEMORY])
+        .envs([RETAIN_MEMORY_ENV])
         .status()
         .map_err(|error| format!("{}: {error}", program.display()))?;
     if status.success() {
@@ -119,7 +119,7 @@ fn measure_subjects(
     times: u64,
     size: &workload::Size,
     only: &str,
-) -> Result<Vec<Figure>, String> {
+) -> Result<Vec<Measurement>, String> {
     let seeds = format!("{}..{}", size.suite.start, size.suite.end);
     let figure = |(name, options): &(&str, &[&str])| {
         let options = [options, &["--jobs", "1"][..]].concat();
@@ -128,7 +128,7 @@ fn measure_subjects(
             Ok(summary.seeds_per_cpu_minute().unwrap_or(0.0))
         };
         let speeds = (0..times).map(speed).collect::<Result<Vec<_>, String>>()?;
-        Ok(Figure::new(name, "seeds per CPU minute", &speeds))
+        Ok(Measurement::new(name, "seeds per CPU minute", &speeds))
     };
     let wanted = workload::SUBJECTS
         .iter()
@@ -140,12 +140,12 @@ fn measure(
     arguments: &Arguments,
     times: u64,
     size: &workload::Size,
-) -> Result<(Vec<Figure>, Vec<String>), String> {
-    let wanted = |figure: &Figure| figure.name.contains(&arguments.only);
+) -> Result<(Vec<Measurement>, Vec<String>), String> {
+    let wanted = |figure: &Measurement| figure.name.contains(&arguments.only);
     let any = |names: &[&str]| names.iter().any(|name| name.contains(&arguments.only));
     let (mut figures, mut notes) = (Vec::new(), Vec::new());
     if any(&goals::SINGLE_THREAD) {
-        figures.extend(alone::figures(
+        figures.extend(alone::measure_all(
             times,
             &workload::single_thread(size)?,
             &mut |what| eprintln!("{what}"),
@@ -165,12 +165,17 @@ fn measure(
             selection.names.len()
         );
         let program = std::env::current_exe().map_err(|error| error.to_string())?;
-        let mut open = || Ok(Place::Children(program.clone(), vec!["worker".to_owned()]));
+        let mut open = || {
+            Ok(Executor::Children(
+                program.clone(),
+                vec!["worker".to_owned()],
+            ))
+        };
         figures.extend(
             mix::measure(times, &size.suite, &mut open, &mut || ()).map_err(|broken| broken.0)?,
         );
         if let Some(seeds) = &size.rates {
-            let kinds = mix::kinds(seeds, &mut open).map_err(|broken| broken.0)?;
+            let kinds = mix::fault_kind_shares(seeds, &mut open).map_err(|broken| broken.0)?;
             let (figure, below) = workload::rates(&kinds);
             figures.push(figure);
             notes.extend(below);

@@ -4,10 +4,10 @@
 
 use std::time::Instant;
 
-use synod_check::checkers::jury::Jury;
+use synod_check::checkers::jury::CheckFilter;
 use synod_reports::table;
 use synod_sweep::job::execute;
-use synod_sweep::settings::{Item, Keep, Settings, Target};
+use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 use synod_sweep::shelf;
 
 /// The first seed. No other sweep of this project uses this range.
@@ -75,15 +75,15 @@ pub fn run() -> Result<(), String> {
 fn runs_to_detect(check: &str, bug: &str, max_runs: u64) -> Result<Option<u64>, String> {
     let settings = Settings {
         bug: Some(bug.to_owned()),
-        only: Jury::only([check]),
+        only: CheckFilter::only([check]),
         ..Settings::default()
     };
     let mut source = shelf::open(&settings)?;
     for number in 0..max_runs {
-        let item = Item {
+        let item = Job {
             number,
             target: Target::Mix(FIRST_SEED + number),
-            keep: Keep::Line,
+            keep: Artifacts::Line,
         };
         let record = execute(source.as_mut(), &settings, &item, &mut |_| ())?
             .line

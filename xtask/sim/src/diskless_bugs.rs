@@ -17,7 +17,7 @@ const REPAIR_BUGS: [Bug; 3] = [
 pub fn parse(name: &str) -> Result<Bug, String> {
     let bug = Bug::named(name)
         .ok_or_else(|| format!("unknown bug {name}; `synod bugs list` shows the names"))?;
-    let component = bug.card().component;
+    let component = bug.description().component;
     if DISK_COMPONENTS.contains(&component) && !REPAIR_BUGS.contains(&bug) {
         return Err(format!(
             "{name} needs a disk ({component}), and these replicas have none; use \
@@ -41,7 +41,9 @@ mod tests {
         assert!(unknown.contains("bugs list"), "{unknown}");
         for component in DISK_COMPONENTS {
             assert!(
-                Bug::ALL.iter().any(|bug| bug.card().component == component),
+                Bug::ALL
+                    .iter()
+                    .any(|bug| bug.description().component == component),
                 "{component}"
             );
         }

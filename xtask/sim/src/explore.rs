@@ -2,14 +2,14 @@
 //! finds an injected bug, or looks for a violation in the unmodified engine.
 
 use clap::{Args, ValueEnum};
-use synod_check::panics::caught;
+use synod_check::panics::catch_panic;
 use synod_engine::bugs::Bug;
-use synod_explore::cluster::Setup;
-use synod_explore::search::{Found, Search, Strategy};
+use synod_explore::cluster::ClusterConfig;
+use synod_explore::search::{Counterexample, Search, Strategy};
 use synod_explore::shrink::{replay, shrink};
 use synod_reports::interval::median_time;
 use synod_reports::table::rounded;
-use synod_sweep::cost::cpu_of_this;
+use synod_sweep::cost::own_cpu_time;
 
 use crate::diskless_bugs;
 
@@ -71,7 +71,7 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
         let trace = arguments.trace && !tries.iter().any(|(_, found)| *found);
         // The search catches failed assertions itself. `caught` keeps their panics from being
         // printed.
-        let tried = caught(|| try_once(arguments, bug, try_seed, trace))
+        let tried = catch_panic(|| try_once(arguments, bug, try_seed, trace))
             .map_err(|panic| format!("the search itself panicked: {panic}"))?;
         tries.push(tried);
     }
@@ -100,9 +100,9 @@ fn summary(tries: &[(f64, bool)]) -> String {
 
 /// Runs and prints one try. Returns its CPU seconds and whether it found a violation.
 fn try_once(arguments: &Arguments, bug: Option<Bug>, try_seed: u64, trace: bool) -> (f64, bool) {
-    let begin = cpu_of_this().unwrap_or_default();
+    let begin = own_cpu_time().unwrap_or_default();
     let (found, steps) = search(arguments, bug, try_seed);
-    let seconds = cpu_of_this().unwrap_or_default().saturating_sub(begin);
+    let seconds = own_cpu_time().unwrap_or_default().saturating_sub(begin);
     let seconds = seconds.as_secs_f64();
     let Some((setup, found)) = found else {
         println!("try {try_seed}: no violation in {steps} steps, {seconds:.1} CPU seconds");
@@ -113,20 +113,24 @@ fn try_once(arguments: &Arguments, bug: Option<Bug>, try_seed: u64, trace: bool)
         "try {try_seed}: {steps} steps, {seconds:.1} CPU seconds, {} actions, shrunk to {}: {}",
         found.actions.len(),
         shrunk.actions.len(),
-        found.what
+        found.violation
     );
     if trace {
         for event in replay(&setup, &shrunk.actions).events {
             println!("  {event}");
         }
-        println!("  {}", shrunk.what);
+        println!("  {}", shrunk.violation);
     }
     (seconds, true)
 }
 
 /// Runs searches with varying cluster settings until one finds a violation. Also returns the total
 /// number of steps.
-fn search(arguments: &Arguments, bug: Option<Bug>, try_seed: u64) -> (Option<(Setup, Found)>, u64) {
+fn search(
+    arguments: &Arguments,
+    bug: Option<Bug>,
+    try_seed: u64,
+) -> (Option<(ClusterConfig, Counterexample)>, u64) {
     let strategy = match arguments.strategy {
         StrategyName::Walk => Strategy::Walk,
         StrategyName::Whole => Strategy::Whole,
@@ -135,11 +139,11 @@ fn search(arguments: &Arguments, bug: Option<Bug>, try_seed: u64) -> (Option<(Se
     let mut steps = 0;
     for turn in 0..arguments.millions {
         let seed = try_seed * 1_000_000 + turn;
-        let setup = Setup {
+        let setup = ClusterConfig {
             nodes: 5,
             window: [1, 4, 32][usize::try_from(seed % 3).unwrap_or(0)],
             message_bytes: [1, 100, 1 << 16, 1][usize::try_from(seed % 4).unwrap_or(0)],
-            contracts: !arguments.without_assertions,
+            assertions: !arguments.without_assertions,
             bug,
         };
         let mut search = Search::new(setup.clone(), strategy, seed);

@@ -2,11 +2,11 @@
 //! See [`synod_explore::worlds`].
 
 use clap::{Args, ValueEnum};
-use synod_check::panics::caught;
+use synod_check::panics::catch_panic;
 use synod_engine::bugs::Bug;
-use synod_explore::worlds::bounds::{Bounds, Judges, Plan, Reductions, WORLDS, World};
-use synod_explore::worlds::{Counts, End, search};
-use synod_sweep::cost::cpu_of_this;
+use synod_explore::worlds::bounds::{Bounds, CheckDepth, Reductions, SearchConfig, WORLDS, World};
+use synod_explore::worlds::{Counts, SearchEnd, search};
+use synod_sweep::cost::own_cpu_time;
 
 use crate::diskless_bugs;
 
@@ -78,7 +78,7 @@ pub struct Arguments {
     trace: bool,
 }
 
-/// The command-line name of a [`Judges`] value.
+/// The command-line name of a [`CheckScope`] value.
 #[derive(Clone, Copy, ValueEnum)]
 enum CheckLevel {
     /// Only count states
@@ -118,38 +118,38 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
     let mut problems = Vec::new();
     let mut found = false;
     for (name, bounds) in selected_worlds(arguments) {
-        if bounds.damages > bounds.restarts {
+        if bounds.corruptions > bounds.restarts {
             return Err(format!(
                 "{name}: each corruption needs a restart; pass at least `--restarts {}`",
-                bounds.damages
+                bounds.corruptions
             ));
         }
-        let plan = Plan {
+        let plan = SearchConfig {
             bounds,
-            judges: match arguments.checks {
-                CheckLevel::None => Judges::Nobody,
-                CheckLevel::Agreement => Judges::Agreement,
-                CheckLevel::Invariants => Judges::Ledger,
-                CheckLevel::Assertions => Judges::Contracts,
+            checks: match arguments.checks {
+                CheckLevel::None => CheckDepth::Unchecked,
+                CheckLevel::Agreement => CheckDepth::Agreement,
+                CheckLevel::Invariants => CheckDepth::ReferenceModel,
+                CheckLevel::Assertions => CheckDepth::Assertions,
             },
             bug,
             reductions: reductions(arguments),
-            bytes_max: arguments.memory << 20,
+            max_bytes: arguments.memory << 20,
         };
-        match caught(|| search_world(arguments, name, plan))
+        match catch_panic(|| search_world(arguments, name, plan))
             .map_err(|panic| format!("the search itself panicked: {panic}"))?
         {
-            End::Broken(_) if bug.is_some() => {
+            SearchEnd::Violation(_) if bug.is_some() => {
                 found = true;
                 break;
             }
-            End::Broken(broken) => problems.push(format!("{name}: {}", broken.what)),
-            End::Memory | End::Told
-                if bug.is_none() && World::named(name).is_none_or(|world| world.ends) =>
+            SearchEnd::Violation(broken) => problems.push(format!("{name}: {}", broken.violation)),
+            SearchEnd::MemoryLimit | SearchEnd::Stopped
+                if bug.is_none() && World::named(name).is_none_or(|world| world.is_exhaustible) =>
             {
                 problems.push(format!("{name}: the search did not complete"));
             }
-            End::Complete | End::Memory | End::Told => {}
+            SearchEnd::Complete | SearchEnd::MemoryLimit | SearchEnd::Stopped => {}
         }
     }
     if bug.is_some() && !found {
@@ -187,20 +187,20 @@ fn selected_worlds(arguments: &Arguments) -> Vec<(&'static str, Bounds)> {
         (None, None) => {
             let three = WORLDS
                 .iter()
-                .filter(|world| world.bounds.nodes == 3 && world.ends);
+                .filter(|world| world.bounds.nodes == 3 && world.is_exhaustible);
             three.map(|world| (world.name, world.bounds)).collect()
         }
     };
     for (_, bounds) in &mut worlds {
         let set = |to: &mut u8, from: Option<u8>| *to = from.unwrap_or(*to);
         set(&mut bounds.campaigns, arguments.campaigns);
-        set(&mut bounds.asks, arguments.writes);
+        set(&mut bounds.commands, arguments.writes);
         let each = arguments.writes_per_replica.or(arguments.writes);
-        set(&mut bounds.asks_each, each);
+        set(&mut bounds.commands_per_replica, each);
         set(&mut bounds.reads, arguments.reads);
-        set(&mut bounds.beats, arguments.heartbeats);
+        set(&mut bounds.heartbeats, arguments.heartbeats);
         set(&mut bounds.restarts, arguments.restarts);
-        set(&mut bounds.damages, arguments.corruptions);
+        set(&mut bounds.corruptions, arguments.corruptions);
         bounds.message_bytes = arguments.message_bytes.unwrap_or(bounds.message_bytes);
     }
     worlds
@@ -214,22 +214,22 @@ fn reductions(arguments: &Arguments) -> Reductions {
     };
     for without in &arguments.without {
         *match without {
-            Reduction::Candidates => &mut reductions.candidates,
-            Reduction::PreVote => &mut reductions.canvass,
-            Reduction::Durable => &mut reductions.durable,
-            Reduction::Idle => &mut reductions.idle,
-            Reduction::Answers => &mut reductions.answers,
-            Reduction::Spent => &mut reductions.spent,
+            Reduction::Candidates => &mut reductions.symmetry,
+            Reduction::PreVote => &mut reductions.instant_pre_vote,
+            Reduction::Durable => &mut reductions.instant_sync,
+            Reduction::Idle => &mut reductions.omit_no_ops,
+            Reduction::Answers => &mut reductions.instant_replies,
+            Reduction::Spent => &mut reductions.discard_obsolete,
         } = false;
     }
     reductions
 }
 
 /// Searches one model and prints the result.
-fn search_world(arguments: &Arguments, name: &str, plan: Plan) -> End {
-    let begin = cpu_of_this().unwrap_or_default();
+fn search_world(arguments: &Arguments, name: &str, plan: SearchConfig) -> SearchEnd {
+    let begin = own_cpu_time().unwrap_or_default();
     let seconds = || {
-        let spent = cpu_of_this().unwrap_or_default().saturating_sub(begin);
+        let spent = own_cpu_time().unwrap_or_default().saturating_sub(begin);
         spent.as_secs_f64()
     };
     println!("{name}: {}", plan.bounds);
@@ -238,16 +238,16 @@ fn search_world(arguments: &Arguments, name: &str, plan: Plan) -> End {
     println!("  {}", summary(&counts, seconds()));
     let visited = format!("visited every state within {} steps", counts.depth);
     match &end {
-        End::Complete => println!("  complete: visited every state"),
-        End::Memory => println!("  stopped at the memory limit: {visited}"),
-        End::Told => println!("  stopped at the time limit: {visited}"),
-        End::Broken(broken) => {
+        SearchEnd::Complete => println!("  complete: visited every state"),
+        SearchEnd::MemoryLimit => println!("  stopped at the memory limit: {visited}"),
+        SearchEnd::Stopped => println!("  stopped at the time limit: {visited}"),
+        SearchEnd::Violation(broken) => {
             println!(
                 "  violation after {} steps: {}",
-                broken.way.len(),
-                broken.what
+                broken.trace.len(),
+                broken.violation
             );
-            for step in broken.way.iter().filter(|_| arguments.trace) {
+            for step in broken.trace.iter().filter(|_| arguments.trace) {
                 println!("    {step}");
             }
         }

@@ -5,7 +5,7 @@ use std::fs;
 
 use synod_sweep::bug_card::bugs;
 use synod_sweep::job::execute;
-use synod_sweep::settings::{Item, Keep, Settings, Target};
+use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 use synod_sweep::shelf;
 
 const PAGE: &str = "sim/docs/bugs-of-others.md";
@@ -77,10 +77,10 @@ fn is_detected(scenario: &str, bug: &str, checks: &[String]) -> Result<bool, Str
     };
     let mut source = shelf::open(&settings)?;
     for number in 0..SEEDS {
-        let item = Item {
+        let item = Job {
             number,
             target: Target::Scenario(scenario.to_owned(), number),
-            keep: Keep::Line,
+            keep: Artifacts::Line,
         };
         let report = execute(source.as_mut(), &settings, &item, &mut |_| ())?;
         let record = report.line.record;

@@ -13,17 +13,17 @@ pub struct Bounds {
     /// The number of campaigns, and so of ballots. It also limits the round of a ballot.
     pub campaigns: u8,
     /// The number of client commands. Each takes one slot.
-    pub asks: u8,
+    pub commands: u8,
     /// The number of client commands that any one replica receives.
-    pub asks_each: u8,
+    pub commands_per_replica: u8,
     /// The number of client reads.
     pub reads: u8,
     /// The number of heartbeats, not counting each new leader's first.
-    pub beats: u8,
+    pub heartbeats: u8,
     /// The number of restarts.
     pub restarts: u8,
     /// The number of those restarts that find a corrupt log.
-    pub damages: u8,
+    pub corruptions: u8,
     /// The number of slots that a leader keeps in flight.
     pub window: u64,
     /// The limit on the accepts or values in one message, in bytes. With 1, each gets its own page.
@@ -38,12 +38,12 @@ impl Bounds {
         Self {
             nodes,
             campaigns,
-            asks,
-            asks_each: asks,
+            commands: asks,
+            commands_per_replica: asks,
             reads: 0,
-            beats: 0,
+            heartbeats: 0,
             restarts: 0,
-            damages: 0,
+            corruptions: 0,
             window: 4,
             message_bytes: 1 << 16,
         }
@@ -55,12 +55,12 @@ impl fmt::Display for Bounds {
         let Self {
             nodes,
             campaigns,
-            asks,
-            asks_each,
+            commands: asks,
+            commands_per_replica: asks_each,
             reads,
-            beats,
+            heartbeats: beats,
             restarts,
-            damages,
+            corruptions: damages,
             window,
             message_bytes,
         } = self;
@@ -81,7 +81,7 @@ pub struct World {
     /// The limits.
     pub bounds: Bounds,
     /// Whether an exhaustive search fits into the default memory limit.
-    pub ends: bool,
+    pub is_exhaustible: bool,
 }
 
 /// The predefined worlds. The exhaustible worlds of three replicas take under ten CPU minutes in
@@ -91,37 +91,37 @@ pub const WORLDS: [World; 10] = [
     World {
         name: "duel",
         bounds: Bounds {
-            asks_each: 1,
+            commands_per_replica: 1,
             ..Bounds::new(3, 3, 2)
         },
-        ends: true,
+        is_exhaustible: true,
     },
     // Three slots in flight, and a leader change.
     World {
         name: "slots",
         bounds: Bounds::new(3, 2, 3),
-        ends: true,
+        is_exhaustible: true,
     },
     // Two slots, one accept per promise page, a leader change, and a heartbeat that carries the
     // commit index.
     World {
         name: "pages",
         bounds: Bounds {
-            beats: 1,
+            heartbeats: 1,
             message_bytes: 1,
             ..Bounds::new(3, 2, 2)
         },
-        ends: true,
+        is_exhaustible: true,
     },
     // A crash, a leader change, and two competing values for one slot.
     World {
         name: "restart",
         bounds: Bounds {
-            asks_each: 1,
+            commands_per_replica: 1,
             restarts: 1,
             ..Bounds::new(3, 2, 2)
         },
-        ends: true,
+        is_exhaustible: true,
     },
     // Two crashes and a leader change.
     World {
@@ -130,28 +130,28 @@ pub const WORLDS: [World; 10] = [
             restarts: 2,
             ..Bounds::new(3, 2, 1)
         },
-        ends: true,
+        is_exhaustible: true,
     },
     // A corrupt log, a leader change, and two competing values for one slot.
     World {
         name: "damage",
         bounds: Bounds {
-            asks_each: 1,
+            commands_per_replica: 1,
             restarts: 1,
-            damages: 1,
+            corruptions: 1,
             ..Bounds::new(3, 2, 2)
         },
-        ends: true,
+        is_exhaustible: true,
     },
     // A corrupt log and a third leader, whose quorum may include the repaired replica.
     World {
         name: "repair",
         bounds: Bounds {
             restarts: 1,
-            damages: 1,
+            corruptions: 1,
             ..Bounds::new(3, 3, 1)
         },
-        ends: false,
+        is_exhaustible: false,
     },
     // A read and a leader change.
     World {
@@ -160,25 +160,25 @@ pub const WORLDS: [World; 10] = [
             reads: 1,
             ..Bounds::new(3, 2, 1)
         },
-        ends: true,
+        is_exhaustible: true,
     },
     // Five replicas, a leader change, and two competing values for one slot.
     World {
         name: "five",
         bounds: Bounds {
-            asks_each: 1,
+            commands_per_replica: 1,
             ..Bounds::new(5, 2, 2)
         },
-        ends: true,
+        is_exhaustible: true,
     },
     // Like `five`, with three ballots.
     World {
         name: "deep",
         bounds: Bounds {
-            asks_each: 1,
+            commands_per_replica: 1,
             ..Bounds::new(5, 3, 2)
         },
-        ends: false,
+        is_exhaustible: false,
     },
 ];
 
@@ -192,16 +192,16 @@ impl World {
 
 /// The checks to run. Each level includes the levels before it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Judges {
+pub enum CheckDepth {
     /// No checks: states are only counted.
-    Nobody,
+    Unchecked,
     /// No two replicas commit different values in a slot, even across restarts. Every read sees
     /// all slots that were acknowledged to a client before the read was invoked.
     Agreement,
     /// The reference model: committed values are chosen, proposals are safe, and messages are true.
-    Ledger,
+    ReferenceModel,
     /// The engine's own assertions.
-    Contracts,
+    Assertions,
 }
 
 /// State-space reductions. Each one merges or skips states whose behaviour other states cover.
@@ -211,69 +211,69 @@ pub struct Reductions {
     /// ballots are compared, and a replica that never campaigns is in no ballot. So an
     /// order-preserving renaming maps any trace to one with these candidates. A replica may
     /// campaign only if a campaign remains for each lower-numbered replica that has not had one.
-    pub candidates: bool,
+    pub symmetry: bool,
     /// A pre-vote succeeds instantly, without messages, if a quorum has promised only lower
     /// ballots. A later success is equivalent to an instant one with delayed prepares, and a failed
     /// pre-vote has no effect. A leader steps down and starts its pre-vote in one step: in between
     /// it would only ignore messages, which could equally be lost. The grants may date from before
     /// a crash, so a replica in a pre-vote receives them whether or not it sent a request.
-    pub canvass: bool,
+    pub instant_pre_vote: bool,
     /// Once no restart remains, a write becomes durable in the step that issues it. Other replicas
     /// cannot tell a slow write from a delayed message. A ballot that is superseded before its
     /// promise is durable is never sent, which is equivalent to not campaigning.
-    pub durable: bool,
+    pub instant_sync: bool,
     /// Messages that add no behaviour are not sent: a leader's resignation, which only expires a
     /// timer that may expire anyway, and heartbeat replies in a world without reads.
-    pub idle: bool,
+    pub omit_no_ops: bool,
     /// Rejections and catch-up replies are delivered at once, from the sender's current state, and
     /// are not stored. A crashing replica may forget chosen values, so its possible catch-up
     /// replies are stored then. A rejection from before a crash has no more effect than a timeout.
     /// Each page of a promise is sent only once.
-    pub answers: bool,
+    pub instant_replies: bool,
     /// A promise or an accept acknowledgement is discarded once it has no effect on its recipient.
     /// It can never have one again: it was counted, or the recipient has abandoned its ballot.
-    pub spent: bool,
+    pub discard_obsolete: bool,
 }
 
 impl Reductions {
     /// Every reduction enabled.
     pub const ALL: Self = Self {
-        candidates: true,
-        canvass: true,
-        durable: true,
-        idle: true,
-        answers: true,
-        spent: true,
+        symmetry: true,
+        instant_pre_vote: true,
+        instant_sync: true,
+        omit_no_ops: true,
+        instant_replies: true,
+        discard_obsolete: true,
     };
     /// Every reduction disabled.
     pub const NONE: Self = Self {
-        candidates: false,
-        canvass: false,
-        durable: false,
-        idle: false,
-        answers: false,
-        spent: false,
+        symmetry: false,
+        instant_pre_vote: false,
+        instant_sync: false,
+        omit_no_ops: false,
+        instant_replies: false,
+        discard_obsolete: false,
     };
 }
 
 /// The configuration of one search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Plan {
+pub struct SearchConfig {
     /// The limits of the world.
     pub bounds: Bounds,
     /// The checks to run.
-    pub judges: Judges,
+    pub checks: CheckDepth,
     /// The injected bug, if any.
     pub bug: Option<Bug>,
     /// The enabled reductions.
     pub reductions: Reductions,
     /// The search stops when its own estimate of its memory exceeds this many bytes.
-    pub bytes_max: u64,
+    pub max_bytes: u64,
 }
 
-impl Plan {
+impl SearchConfig {
     /// Returns whether writes become durable immediately once `restarts` restarts have happened.
     pub(super) const fn instant_sync(&self, restarts: u8) -> bool {
-        self.reductions.durable && restarts == self.bounds.restarts
+        self.reductions.instant_sync && restarts == self.bounds.restarts
     }
 }

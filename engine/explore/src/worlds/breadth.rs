@@ -4,36 +4,36 @@ use std::collections::BTreeSet;
 
 use synod_engine::ids::NodeId;
 
-use super::bounds::Plan;
-use super::cell::{Input, Used};
-use super::judge::judge;
+use super::bounds::SearchConfig;
+use super::cell::{ActionCounts, Input};
+use super::judge::check_step;
 use super::tables::{Step, Tables};
 use super::visited::Visited;
-use super::way::Move;
+use super::way::TraceStep;
 
 /// The committed `(slot, value digest)` pairs of each replica, indexed by node.
-pub type Taken = Vec<Vec<(u64, u64)>>;
+pub type CommittedValues = Vec<Vec<(u64, u64)>>;
 
 /// A violation and a shortest trace that leads to it.
 #[derive(Clone, Debug)]
-pub struct Broken {
+pub struct Counterexample {
     /// The description of the violation.
-    pub what: String,
+    pub violation: String,
     /// The trace, from the initial state.
-    pub way: Vec<Move>,
+    pub trace: Vec<TraceStep>,
 }
 
 /// Why a search ended.
 #[derive(Clone, Debug)]
-pub enum End {
+pub enum SearchEnd {
     /// Every reachable state was visited.
     Complete,
     /// A check failed.
-    Broken(Broken),
+    Violation(Counterexample),
     /// The memory limit was reached.
-    Memory,
+    MemoryLimit,
     /// The caller's callback stopped the search.
-    Told,
+    Stopped,
 }
 
 /// The progress of a search.
@@ -59,19 +59,19 @@ pub struct Counts {
 }
 
 /// The number of states expanded between checks of the memory limit and the callback.
-const BETWEEN: u64 = 1 << 14;
+const PROGRESS_INTERVAL: u64 = 1 << 14;
 
 /// A breadth-first search of a world with `N` replicas.
 #[derive(Debug)]
-pub(super) struct Breadth<const N: usize> {
+pub(super) struct BreadthFirstSearch<const N: usize> {
     tables: Tables,
     visited: Visited<N>,
     counts: Counts,
     inputs: Vec<(usize, Input)>,
 }
 
-impl<const N: usize> Breadth<N> {
-    pub(super) fn new(plan: Plan) -> Self {
+impl<const N: usize> BreadthFirstSearch<N> {
+    pub(super) fn new(plan: SearchConfig) -> Self {
         let mut search = Self {
             tables: Tables::new(plan),
             visited: Visited::new(),
@@ -79,7 +79,7 @@ impl<const N: usize> Breadth<N> {
             inputs: Vec::new(),
         };
         let nodes = (0..).map(NodeId).take(N);
-        let cells: Vec<u32> = nodes.map(|node| search.tables.first(node)).collect();
+        let cells: Vec<u32> = nodes.map(|node| search.tables.initial_cell(node)).collect();
         let first = cells.try_into().expect("there is one cell per node");
         search.visited.insert(first, 0);
         search
@@ -87,22 +87,25 @@ impl<const N: usize> Breadth<N> {
 
     /// Runs the search to its end. Calls `keep_going` periodically, and stops if it returns
     /// `false`.
-    pub(super) fn run(&mut self, keep_going: &mut dyn FnMut(&Counts) -> bool) -> (End, Counts) {
+    pub(super) fn run(
+        &mut self,
+        keep_going: &mut dyn FnMut(&Counts) -> bool,
+    ) -> (SearchEnd, Counts) {
         let end = self.visit_all(keep_going);
         self.count();
         (end, self.counts)
     }
 
     /// Returns the distinct combinations of committed values among the visited states.
-    pub(super) fn taken(&self) -> BTreeSet<Taken> {
+    pub(super) fn reachable_commits(&self) -> BTreeSet<CommittedValues> {
         let cell = |cell: &u32| &self.tables.cells[*cell as usize].cell;
-        let taken = |state: &[u32; N]| state.iter().map(|at| cell(at).taken.clone()).collect();
+        let taken = |state: &[u32; N]| state.iter().map(|at| cell(at).committed.clone()).collect();
         (0..self.visited.len())
             .map(|at| taken(&self.visited.state(at)))
             .collect()
     }
 
-    fn visit_all(&mut self, keep_going: &mut dyn FnMut(&Counts) -> bool) -> End {
+    fn visit_all(&mut self, keep_going: &mut dyn FnMut(&Counts) -> bool) -> SearchEnd {
         let mut at = 0;
         let mut layer_end = 1;
         while at < self.visited.len() {
@@ -111,40 +114,40 @@ impl<const N: usize> Breadth<N> {
                 layer_end = self.visited.len();
             }
             if let Err(what) = self.expand(at) {
-                return End::Broken(what);
+                return SearchEnd::Violation(what);
             }
             at += 1;
             self.counts.expanded += 1;
-            if self.counts.expanded.is_multiple_of(BETWEEN) {
+            if self.counts.expanded.is_multiple_of(PROGRESS_INTERVAL) {
                 self.count();
-                if self.counts.bytes > self.tables.plan.bytes_max {
-                    return End::Memory;
+                if self.counts.bytes > self.tables.plan.max_bytes {
+                    return SearchEnd::MemoryLimit;
                 }
                 if !keep_going(&self.counts) {
-                    return End::Told;
+                    return SearchEnd::Stopped;
                 }
             }
         }
-        End::Complete
+        SearchEnd::Complete
     }
 
     fn count(&mut self) {
         self.counts.states = self.visited.len() as u64;
         self.counts.cells = self.tables.cells.len() as u64;
         self.counts.messages = self.tables.messages.len() as u64;
-        self.counts.engine_steps = self.tables.taken;
+        self.counts.engine_steps = self.tables.engine_steps;
         self.counts.bytes = self.visited.bytes() + self.tables.bytes();
     }
 
-    fn used(&self, state: &[u32; N]) -> Used {
+    fn used(&self, state: &[u32; N]) -> ActionCounts {
         let all = state
             .iter()
             .map(|cell| self.tables.cells[*cell as usize].used);
-        all.fold(Used::default(), Used::plus)
+        all.fold(ActionCounts::default(), ActionCounts::plus)
     }
 
     /// Visits and checks all successors of state `at`.
-    fn expand(&mut self, at: usize) -> Result<(), Broken> {
+    fn expand(&mut self, at: usize) -> Result<(), Counterexample> {
         let state = self.visited.state(at);
         let used = self.used(&state);
         let instant_sync = self.tables.plan.instant_sync(used.restarts);
@@ -155,29 +158,29 @@ impl<const N: usize> Breadth<N> {
             at_input += 1;
             let (next, outputs) = match self.tables.step(state[node], input, instant_sync) {
                 Step::Idle => continue,
-                Step::Answers(list) => {
-                    self.tables.hear_answers(list, &mut inputs);
+                Step::Replies(list) => {
+                    self.tables.push_reply_deliveries(list, &mut inputs);
                     continue;
                 }
-                Step::Broken(violation) => {
-                    let what = self.tables.broken[violation as usize].clone();
-                    return Err(self.broken(what, at, node, input));
+                Step::Panicked(violation) => {
+                    let what = self.tables.panics[violation as usize].clone();
+                    return Err(self.counterexample(what, at, node, input));
                 }
                 Step::Next(next, outputs) => (next, outputs),
             };
-            if !self.is_within(&state, used, node, next, input) {
+            if !self.is_within_bounds(&state, used, node, next, input) {
                 continue;
             }
-            let other = self.after(state, node, next, instant_sync);
+            let other = self.successor(state, node, next, instant_sync);
             if other == state {
                 continue;
             }
             self.counts.transitions += 1;
             let is_new = self.visited.insert(other, at);
             if (is_new || self.tables.answers_reads(outputs))
-                && let Err(what) = judge(&self.tables, &other, node, outputs)
+                && let Err(what) = check_step(&self.tables, &other, node, outputs)
             {
-                return Err(self.broken(what, at, node, input));
+                return Err(self.counterexample(what, at, node, input));
             }
         }
         self.inputs = inputs;
@@ -185,7 +188,7 @@ impl<const N: usize> Breadth<N> {
     }
 
     /// Returns the global state after `node` moves to cell `next`, without obsolete messages.
-    fn after(
+    fn successor(
         &mut self,
         mut state: [u32; N],
         node: usize,
@@ -193,10 +196,14 @@ impl<const N: usize> Breadth<N> {
         instant_sync: bool,
     ) -> [u32; N] {
         state[node] = next;
-        if self.tables.plan.reductions.spent {
+        if self.tables.plan.reductions.discard_obsolete {
             for other in (0..N).filter(|other| *other != node) {
-                state[other] = self.tables.unspent(state[other], next, instant_sync);
-                state[node] = self.tables.unspent(state[node], state[other], instant_sync);
+                state[other] = self
+                    .tables
+                    .discard_obsolete(state[other], next, instant_sync);
+                state[node] = self
+                    .tables
+                    .discard_obsolete(state[node], state[other], instant_sync);
             }
         }
         state
@@ -206,19 +213,19 @@ impl<const N: usize> Breadth<N> {
     fn inputs(
         &self,
         state: &[u32; N],
-        used: Used,
+        used: ActionCounts,
         instant_sync: bool,
         into: &mut Vec<(usize, Input)>,
     ) {
         into.clear();
         let plan = &self.tables.plan;
         let entry = |node: usize| &self.tables.cells[state[node] as usize];
-        if instant_sync && let Some(node) = (0..N).find(|node| entry(*node).pends) {
+        if instant_sync && let Some(node) = (0..N).find(|node| entry(*node).has_pending_write) {
             // This happens only after the last restart: first complete the other replicas' writes.
             let input = if entry(node).cell.writes_promise() {
-                Input::Promised
+                Input::SyncPromise
             } else {
-                Input::Logged
+                Input::SyncLog
             };
             into.push((node, input));
             return;
@@ -227,44 +234,46 @@ impl<const N: usize> Breadth<N> {
         for node in 0..N {
             let here = entry(node);
             let left = used.campaigns < plan.bounds.campaigns;
-            let first = !plan.reductions.candidates || node < usize::from(plan.bounds.campaigns);
-            if !plan.reductions.canvass && (here.leads || left && first) {
-                into.push((node, Input::Patience));
-            } else if plan.reductions.canvass && left {
+            let first = !plan.reductions.symmetry || node < usize::from(plan.bounds.campaigns);
+            if !plan.reductions.instant_pre_vote && (here.leads || left && first) {
+                into.push((node, Input::Timeout));
+            } else if plan.reductions.instant_pre_vote && left {
                 into.push((node, Input::Campaign));
             }
             if here.leads {
-                if used.asks < plan.bounds.asks && here.used.asks < plan.bounds.asks_each {
-                    into.push((node, Input::Ask));
+                if used.commands < plan.bounds.commands
+                    && here.used.commands < plan.bounds.commands_per_replica
+                {
+                    into.push((node, Input::Command));
                 }
                 if used.reads < plan.bounds.reads {
                     let floor = u8::try_from(floor.unwrap_or(0)).unwrap_or(u8::MAX);
                     into.push((node, Input::Read(floor)));
                 }
-                if used.beats < plan.bounds.beats {
-                    into.push((node, Input::Beat));
+                if used.heartbeats < plan.bounds.heartbeats {
+                    into.push((node, Input::Heartbeat));
                 }
             }
             if here.cell.writes_promise() {
-                into.push((node, Input::Promised));
+                into.push((node, Input::SyncPromise));
             }
             if here.cell.pending() > 1 {
-                into.push((node, Input::LoggedOne));
+                into.push((node, Input::SyncOneRecord));
             }
             if here.cell.pending() > 0 {
-                into.push((node, Input::Logged));
+                into.push((node, Input::SyncLog));
             }
             if used.restarts < plan.bounds.restarts {
                 into.push((node, Input::Restart));
-                if used.damages < plan.bounds.damages {
-                    into.push((node, Input::Damage));
+                if used.corruptions < plan.bounds.corruptions {
+                    into.push((node, Input::RestartCorrupt));
                 }
             }
             for other in 0..N {
                 for msg in &entry(other).to[node] {
-                    into.push((node, Input::Hear(*msg)));
-                    if !plan.reductions.canvass && self.tables.is_canvass(*msg) {
-                        into.push((node, Input::HearLate(*msg)));
+                    into.push((node, Input::Deliver(*msg)));
+                    if !plan.reductions.instant_pre_vote && self.tables.is_pre_vote(*msg) {
+                        into.push((node, Input::DeliverAfterTimeout(*msg)));
                     }
                 }
             }
@@ -272,10 +281,10 @@ impl<const N: usize> Breadth<N> {
     }
 
     /// Returns whether a step stays within the bounds and is allowed by the reductions.
-    fn is_within(
+    fn is_within_bounds(
         &self,
         state: &[u32; N],
-        used: Used,
+        used: ActionCounts,
         node: usize,
         next: u32,
         input: Input,
@@ -287,7 +296,7 @@ impl<const N: usize> Breadth<N> {
         if campaigns > plan.bounds.campaigns {
             return false;
         }
-        if plan.reductions.candidates && after.used.campaigns > before.used.campaigns {
+        if plan.reductions.symmetry && after.used.campaigns > before.used.campaigns {
             let count = |at: usize| {
                 let cell = if at == node { next } else { state[at] };
                 self.tables.cells[cell as usize].used.campaigns
@@ -304,23 +313,32 @@ impl<const N: usize> Breadth<N> {
             let grants = |other: &u32| self.tables.cells[*other as usize].cell.promised < ballot;
             return state.iter().filter(|other| grants(other)).count() > N / 2;
         }
-        input != Input::Patience || after.cell.canvass_round() <= u64::from(plan.bounds.campaigns)
+        input != Input::Timeout || after.cell.pre_vote_round() <= u64::from(plan.bounds.campaigns)
     }
 
-    fn broken(&mut self, what: String, at: usize, node: usize, input: Input) -> Broken {
-        let mut way = vec![self.named(node, input)];
+    fn counterexample(
+        &mut self,
+        what: String,
+        at: usize,
+        node: usize,
+        input: Input,
+    ) -> Counterexample {
+        let mut way = vec![self.trace_step(node, input)];
         let mut at = at;
         while at > 0 {
             let parent = self.visited.parent(at);
-            way.push(self.between(parent, at));
+            way.push(self.step_between(parent, at));
             at = parent;
         }
         way.reverse();
-        Broken { what, way }
+        Counterexample {
+            violation: what,
+            trace: way,
+        }
     }
 
     /// Reconstructs the step from state `from` to its successor `to`.
-    fn between(&mut self, from: usize, to: usize) -> Move {
+    fn step_between(&mut self, from: usize, to: usize) -> TraceStep {
         let (state, next) = (self.visited.state(from), self.visited.state(to));
         let used = self.used(&state);
         let instant_sync = self.tables.plan.instant_sync(used.restarts);
@@ -330,24 +348,24 @@ impl<const N: usize> Breadth<N> {
         while let Some((node, input)) = inputs.get(at).copied() {
             at += 1;
             match self.tables.step(state[node], input, instant_sync) {
-                Step::Next(cell, _) if self.after(state, node, cell, instant_sync) == next => {
-                    return self.named(node, input);
+                Step::Next(cell, _) if self.successor(state, node, cell, instant_sync) == next => {
+                    return self.trace_step(node, input);
                 }
-                Step::Answers(list) => self.tables.hear_answers(list, &mut inputs),
+                Step::Replies(list) => self.tables.push_reply_deliveries(list, &mut inputs),
                 _ => {}
             }
         }
         unreachable!("every state is a successor of its parent")
     }
 
-    fn named(&self, node: usize, input: Input) -> Move {
+    fn trace_step(&self, node: usize, input: Input) -> TraceStep {
         let received = match input {
-            Input::Hear(msg) | Input::HearLate(msg) => {
+            Input::Deliver(msg) | Input::DeliverAfterTimeout(msg) => {
                 Some(self.tables.messages[msg as usize].clone())
             }
             _ => None,
         };
-        Move {
+        TraceStep {
             node: NodeId(u8::try_from(node).expect("a node index fits in a u8")),
             input,
             received,

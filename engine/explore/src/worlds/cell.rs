@@ -13,23 +13,23 @@ use std::hash::Hash;
 
 use synod_engine::bugs::Bug;
 use synod_engine::config::Config;
-use synod_engine::effects::{Effects, To};
+use synod_engine::effects::{Destination, Effects};
 use synod_engine::fact::Fact;
 use synod_engine::ids::{Ballot, ClientAddr, ClusterId, Lsn, NodeId, SessionId, Slot};
 use synod_engine::io::Halt;
 use synod_engine::key_value::KeyValue;
 use synod_engine::message::{Message, Outcome, Reply, Request, RequestId};
-use synod_engine::probe::{Full, Probe};
+use synod_engine::probe::{FullProbe, Probe};
 use synod_engine::record::Record;
 use synod_engine::recovered::Recovered;
 use synod_engine::replica::Replica;
-use synod_engine::roles::elector::Stand;
+use synod_engine::roles::elector::ElectionState;
 use synod_engine::snapshot::Snapshot;
 use synod_engine::time::{Mono, Now, Span, Wall};
 use xxhash_rust::xxh3::Xxh3Default;
 
-use super::bounds::{Bounds, Judges, Plan};
-use crate::ledger::{Cast, digest};
+use super::bounds::{Bounds, CheckDepth, SearchConfig};
+use crate::ledger::{AcceptRecord, digest};
 
 /// The time of an ordinary step.
 const NOW: Now = now(Mono(0));
@@ -47,54 +47,54 @@ const fn now(mono: Mono) -> Now {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Input {
     /// Delivers the message with this id.
-    Hear(u32),
+    Deliver(u32),
     /// Delivers the message with this id after the replica's timers have expired.
-    HearLate(u32),
+    DeliverAfterTimeout(u32),
     /// Fires the replica's timers.
-    Patience,
+    Timeout,
     /// Fires the election timer and grants the pre-vote at once, so that the replica campaigns.
     Campaign,
     /// Submits a new command.
-    Ask,
+    Command,
     /// Submits a read that must see this many slots, because clients have had replies for them.
     Read(u8),
     /// Fires the heartbeat timer.
-    Beat,
+    Heartbeat,
     /// Makes the pending promise durable.
-    Promised,
+    SyncPromise,
     /// Makes the oldest unsynced log record durable.
-    LoggedOne,
+    SyncOneRecord,
     /// Makes all log records durable.
-    Logged,
+    SyncLog,
     /// Crashes the replica and restarts it from its durable state.
     Restart,
     /// Crashes the replica and restarts it with a corrupt log.
-    Damage,
+    RestartCorrupt,
     /// Discards the sent message with this id, which can no longer affect its recipient.
-    Forget(u32),
+    Discard(u32),
 }
 
 /// How many of each bounded action have happened.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub(super) struct Used {
+pub(super) struct ActionCounts {
     pub(super) campaigns: u8,
-    pub(super) asks: u8,
+    pub(super) commands: u8,
     pub(super) reads: u8,
-    pub(super) beats: u8,
+    pub(super) heartbeats: u8,
     pub(super) restarts: u8,
-    pub(super) damages: u8,
+    pub(super) corruptions: u8,
 }
 
-impl Used {
+impl ActionCounts {
     /// Returns the field-wise sum.
     pub(super) const fn plus(self, other: Self) -> Self {
         Self {
             campaigns: self.campaigns + other.campaigns,
-            asks: self.asks + other.asks,
+            commands: self.commands + other.commands,
             reads: self.reads + other.reads,
-            beats: self.beats + other.beats,
+            heartbeats: self.heartbeats + other.heartbeats,
             restarts: self.restarts + other.restarts,
-            damages: self.damages + other.damages,
+            corruptions: self.corruptions + other.corruptions,
         }
     }
 }
@@ -113,7 +113,7 @@ struct Disk {
     /// Whether the log is corrupt. Saving a snapshot clears the flag.
     damaged: bool,
     /// The accepts that were in the log when it was corrupted.
-    lost: Vec<Cast>,
+    lost: Vec<AcceptRecord>,
     /// The latest snapshot. It becomes durable in the step that takes it.
     snapshot: Option<Snapshot>,
     /// The unsynced records, oldest first.
@@ -144,15 +144,15 @@ fn slot(record: &Record) -> Slot {
     }
 }
 
-fn cast(voter: NodeId, record: &Record) -> Option<Cast> {
+fn accept_of(voter: NodeId, record: &Record) -> Option<AcceptRecord> {
     match record {
         Record::Vote {
             slot,
             ballot,
             value,
-        } => Some(Cast {
+        } => Some(AcceptRecord {
             slot: slot.0,
-            voter,
+            acceptor: voter,
             ballot: *ballot,
             value: digest(&value.0),
             lost: false,
@@ -163,52 +163,52 @@ fn cast(voter: NodeId, record: &Record) -> Option<Cast> {
 
 /// The externally visible outputs of a step.
 #[derive(Debug, Default)]
-pub(super) struct Outward {
+pub(super) struct RawOutputs {
     /// The messages sent.
-    pub(super) sends: Vec<(To, Message)>,
+    pub(super) sends: Vec<(Destination, Message)>,
     /// The newly committed `(slot, value digest)` pairs.
-    pub(super) taken: Vec<(u64, u64)>,
+    pub(super) committed: Vec<(u64, u64)>,
     /// For each answered read, the number of slots that it saw and the number that it had to see.
     pub(super) reads: Vec<(u64, u64)>,
 }
 
 /// A replica, its disk, and its externally visible history.
 #[derive(Clone, Hash, Debug)]
-pub(super) struct Cell {
+pub(super) struct ReplicaCell {
     node: NodeId,
-    replica: Replica<KeyValue, Full>,
+    replica: Replica<KeyValue, FullProbe>,
     disk: Disk,
     /// The ids of the messages that the replica has sent, sorted.
-    pub(super) said: Vec<u32>,
+    pub(super) sent: Vec<u32>,
     /// Every `(slot, value digest)` pair that the replica has committed, across restarts.
-    pub(super) taken: Vec<(u64, u64)>,
-    pub(super) used: Used,
+    pub(super) committed: Vec<(u64, u64)>,
+    pub(super) used: ActionCounts,
     /// The highest promise since the last restart, durable or not.
     pub(super) promised: Ballot,
     /// One more than the highest slot that the replica has revealed in a reply to a client.
     pub(super) answered: u64,
     /// The number of slots that each pending read must see, by nonce.
-    floors: BTreeMap<u64, u64>,
+    read_floors: BTreeMap<u64, u64>,
 }
 
-impl Cell {
+impl ReplicaCell {
     /// Creates the cell of a replica with an empty disk.
-    pub(super) fn new(plan: &Plan, node: NodeId) -> Self {
+    pub(super) fn new(plan: &SearchConfig, node: NodeId) -> Self {
         Self {
             node,
             replica: boot(plan, node, Recovered::default(), &mut Effects::default()),
             disk: Disk::default(),
-            said: Vec::new(),
-            taken: Vec::new(),
-            used: Used::default(),
+            sent: Vec::new(),
+            committed: Vec::new(),
+            used: ActionCounts::default(),
             promised: Ballot::ZERO,
             answered: 0,
-            floors: BTreeMap::new(),
+            read_floors: BTreeMap::new(),
         }
     }
 
     /// Returns a 128-bit hash of the whole cell.
-    pub(super) fn print(&self) -> u128 {
+    pub(super) fn fingerprint(&self) -> u128 {
         let mut hasher = Xxh3Default::new();
         self.hash(&mut hasher);
         hasher.digest128()
@@ -219,13 +219,13 @@ impl Cell {
     }
 
     pub(super) fn leads(&self) -> bool {
-        matches!(self.replica.stand(), Stand::Leading(_))
+        matches!(self.replica.election_state(), ElectionState::Leading(_))
     }
 
     /// Returns the round of the replica's pre-vote, or 0 if none is running.
-    pub(super) fn canvass_round(&self) -> u64 {
-        match self.replica.stand() {
-            Stand::Canvassing { ballot, .. } => ballot.round,
+    pub(super) fn pre_vote_round(&self) -> u64 {
+        match self.replica.election_state() {
+            ElectionState::Canvassing { ballot, .. } => ballot.round,
             _ => 0,
         }
     }
@@ -246,72 +246,72 @@ impl Cell {
     }
 
     /// Returns the durable accepts, including those lost to corruption.
-    pub(super) fn casts(&self) -> impl Iterator<Item = Cast> + '_ {
+    pub(super) fn durable_accepts(&self) -> impl Iterator<Item = AcceptRecord> + '_ {
         let voter = self.node;
         let records = self.disk.records.iter();
         records
-            .filter_map(move |record| cast(voter, record))
+            .filter_map(move |record| accept_of(voter, record))
             .chain(self.disk.lost.iter().copied())
     }
 
     /// Returns the unsynced accepts.
-    pub(super) fn pending_casts(&self) -> impl Iterator<Item = Cast> + '_ {
+    pub(super) fn unsynced_accepts(&self) -> impl Iterator<Item = AcceptRecord> + '_ {
         let voter = self.node;
         self.disk
             .pending
             .iter()
-            .filter_map(move |record| cast(voter, record))
+            .filter_map(move |record| accept_of(voter, record))
     }
 
     /// Applies an input. For a delivery, `received` is the sender and the message.
     pub(super) fn step(
         &mut self,
-        plan: &Plan,
+        plan: &SearchConfig,
         input: Input,
         received: Option<(NodeId, &Message)>,
-        out: &mut Outward,
+        out: &mut RawOutputs,
     ) {
         let mut fx = Effects::default();
         match input {
-            Input::Hear(_) | Input::HearLate(_) => {
+            Input::Deliver(_) | Input::DeliverAfterTimeout(_) => {
                 if let Some((from, message)) = received {
-                    let late = matches!(input, Input::HearLate(_));
+                    let late = matches!(input, Input::DeliverAfterTimeout(_));
                     let now = if late { LATE } else { NOW };
                     self.replica.on_message(now, from, message.clone(), &mut fx);
                 }
             }
-            Input::Patience => self.replica.on_deadline(LATE, &mut fx),
+            Input::Timeout => self.replica.on_deadline(LATE, &mut fx),
             Input::Campaign => self.campaign(plan, &mut fx),
-            Input::Ask => {
-                self.used.asks += 1;
-                self.ask(false, &mut fx);
+            Input::Command => {
+                self.used.commands += 1;
+                self.submit(false, &mut fx);
             }
             Input::Read(floor) => {
                 self.used.reads += 1;
-                let nonce = self.ask(true, &mut fx);
-                self.floors.insert(nonce, u64::from(floor));
+                let nonce = self.submit(true, &mut fx);
+                self.read_floors.insert(nonce, u64::from(floor));
             }
-            Input::Beat => {
-                self.used.beats += 1;
+            Input::Heartbeat => {
+                self.used.heartbeats += 1;
                 self.replica.on_deadline(NOW, &mut fx);
             }
-            Input::Promised => self.promise_is_durable(&mut fx),
-            Input::LoggedOne => self.records_are_durable(1, &mut fx),
-            Input::Logged => self.records_are_durable(self.disk.pending.len(), &mut fx),
+            Input::SyncPromise => self.promise_is_durable(&mut fx),
+            Input::SyncOneRecord => self.records_are_durable(1, &mut fx),
+            Input::SyncLog => self.records_are_durable(self.disk.pending.len(), &mut fx),
             Input::Restart => self.restart(plan, &mut fx),
-            Input::Damage => {
-                self.used.damages += 1;
+            Input::RestartCorrupt => {
+                self.used.corruptions += 1;
                 self.disk.damaged = true;
                 self.restart(plan, &mut fx);
             }
-            Input::Forget(msg) => self.said.retain(|other| *other != msg),
+            Input::Discard(msg) => self.sent.retain(|other| *other != msg),
         }
-        self.settle(fx, out);
+        self.apply_effects(fx, out);
     }
 
     /// Submits a command, or a read if `reads` is set. Returns the request's globally unique nonce.
-    fn ask(&mut self, reads: bool, fx: &mut Effects) -> u64 {
-        let count = self.used.asks + self.used.reads;
+    fn submit(&mut self, reads: bool, fx: &mut Effects) -> u64 {
+        let count = self.used.commands + self.used.reads;
         let nonce = u64::from(self.node.0 + 1) << 8 | u64::from(count);
         let request = if reads {
             Request::Read {
@@ -326,12 +326,15 @@ impl Cell {
     }
 
     /// Starts a pre-vote, after stepping down if necessary, and delivers a grant from every peer.
-    fn campaign(&mut self, plan: &Plan, fx: &mut Effects) {
+    fn campaign(&mut self, plan: &SearchConfig, fx: &mut Effects) {
         self.replica.on_deadline(LATE, fx);
-        if !matches!(self.replica.stand(), Stand::Canvassing { .. }) {
+        if !matches!(
+            self.replica.election_state(),
+            ElectionState::Canvassing { .. }
+        ) {
             self.replica.on_deadline(LATE, fx);
         }
-        let Stand::Canvassing { ballot, .. } = self.replica.stand() else {
+        let ElectionState::Canvassing { ballot, .. } = self.replica.election_state() else {
             return;
         };
         for peer in self.peers(plan) {
@@ -368,10 +371,10 @@ impl Cell {
         }
     }
 
-    fn restart(&mut self, plan: &Plan, fx: &mut Effects) {
-        let catch_up_replies = self.last_words(plan);
+    fn restart(&mut self, plan: &SearchConfig, fx: &mut Effects) {
+        let catch_up_replies = self.possible_catch_up_replies(plan);
         self.used.restarts += 1;
-        self.floors.clear();
+        self.read_floors.clear();
         let Disk {
             promise,
             mut records,
@@ -383,8 +386,8 @@ impl Cell {
         if damaged {
             let casts = records
                 .drain(..)
-                .filter_map(|record| cast(self.node, &record));
-            lost.extend(casts.map(|cast| Cast { lost: true, ..cast }));
+                .filter_map(|record| accept_of(self.node, &record));
+            lost.extend(casts.map(|cast| AcceptRecord { lost: true, ..cast }));
         }
         self.promised = Ballot::ZERO;
         let (segment, sector) = (1, 0);
@@ -413,10 +416,10 @@ impl Cell {
 
     /// Returns every catch-up reply that the replica could send now. Such a reply can arrive after
     /// a crash has made the sender forget the chosen values.
-    fn last_words(&mut self, plan: &Plan) -> Vec<(To, Message)> {
+    fn possible_catch_up_replies(&mut self, plan: &SearchConfig) -> Vec<(Destination, Message)> {
         let mut fx = Effects::default();
-        for peer in self.peers(plan).filter(|_| plan.reductions.answers) {
-            for (slot, _) in &self.taken {
+        for peer in self.peers(plan).filter(|_| plan.reductions.instant_replies) {
+            for (slot, _) in &self.committed {
                 let question = Message::CatchUp { from: Slot(*slot) };
                 self.replica.on_message(NOW, peer, question, &mut fx);
             }
@@ -424,19 +427,19 @@ impl Cell {
         fx.sends
     }
 
-    fn peers(&self, plan: &Plan) -> impl Iterator<Item = NodeId> + use<> {
+    fn peers(&self, plan: &SearchConfig) -> impl Iterator<Item = NodeId> + use<> {
         let me = self.node;
         let all = (0..plan.bounds.nodes).map(NodeId);
         all.filter(move |peer| *peer != me)
     }
 
     /// Records the outputs of a step and starts the writes that it requests.
-    fn settle(&mut self, mut fx: Effects, out: &mut Outward) {
+    fn apply_effects(&mut self, mut fx: Effects, out: &mut RawOutputs) {
         loop {
             self.observe(out);
             out.sends.append(&mut fx.sends);
             for (_, reply) in fx.replies.drain(..) {
-                self.answer(&reply, out);
+                self.record_reply(&reply, out);
             }
             let recorded = !fx.records.is_empty();
             self.disk.pending.append(&mut fx.records);
@@ -470,8 +473,8 @@ impl Cell {
         }
     }
 
-    fn observe(&mut self, out: &mut Outward) {
-        self.replica.holds_together();
+    fn observe(&mut self, out: &mut RawOutputs) {
+        self.replica.assert_invariants();
         for fact in self.replica.probe_mut().drain() {
             match fact {
                 Fact::Promised(ballot)
@@ -481,9 +484,9 @@ impl Cell {
                 Fact::Campaigned(_) => self.used.campaigns += 1,
                 Fact::Chosen { slot, value } | Fact::Applied { slot, value, .. } => {
                     let taken = (slot.0, digest(&value.0));
-                    if let Err(at) = self.taken.binary_search(&taken) {
-                        self.taken.insert(at, taken);
-                        out.taken.push(taken);
+                    if let Err(at) = self.committed.binary_search(&taken) {
+                        self.committed.insert(at, taken);
+                        out.committed.push(taken);
                     }
                 }
                 _ => {}
@@ -491,13 +494,13 @@ impl Cell {
         }
     }
 
-    fn answer(&mut self, reply: &Reply, out: &mut Outward) {
+    fn record_reply(&mut self, reply: &Reply, out: &mut RawOutputs) {
         match &reply.outcome {
             Outcome::Registered(SessionId(id)) => self.answered = self.answered.max(id >> 16),
             Outcome::Read { below, .. } => {
                 self.answered = self.answered.max(below.0);
                 if let RequestId::Nonce(nonce) = reply.to
-                    && let Some(floor) = self.floors.remove(&nonce)
+                    && let Some(floor) = self.read_floors.remove(&nonce)
                 {
                     out.reads.push((below.0, floor));
                 }
@@ -508,11 +511,11 @@ impl Cell {
 }
 
 fn boot(
-    plan: &Plan,
+    plan: &SearchConfig,
     node: NodeId,
     recovered: Recovered,
     fx: &mut Effects,
-) -> Replica<KeyValue, Full> {
+) -> Replica<KeyValue, FullProbe> {
     let Bounds {
         nodes,
         window,
@@ -530,10 +533,10 @@ fn boot(
         retransmit: endless,
         ..Config::new(ClusterId(1), node, nodes)
     };
-    let probe = if plan.judges == Judges::Contracts {
-        Full::new(plan.bug)
+    let probe = if plan.checks == CheckDepth::Assertions {
+        FullProbe::new(plan.bug)
     } else {
-        Full::without_contracts(plan.bug)
+        FullProbe::without_assertions(plan.bug)
     };
     let replica = Replica::new(
         config,

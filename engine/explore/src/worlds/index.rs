@@ -3,14 +3,14 @@
 /// An open-addressing map from `u64` to `u64` that doubles when half full. The key `u64::MAX` is
 /// reserved.
 #[derive(Debug)]
-pub(super) struct Index {
+pub(super) struct WordMap {
     slots: Vec<(u64, u64)>,
     count: usize,
 }
 
 const FREE: u64 = u64::MAX;
 
-impl Index {
+impl WordMap {
     /// Creates an empty table.
     pub(super) fn new() -> Self {
         Self {

@@ -11,31 +11,31 @@
 use synod_engine::ids::{Ballot, NodeId};
 use synod_engine::message::Message;
 
-use super::bounds::Judges;
-use super::tables::{Deeds, Kept, Tables};
-use crate::ledger::{Ledger, digest};
+use super::bounds::CheckDepth;
+use super::tables::{CellEntry, StepOutputs, Tables};
+use crate::ledger::{ReferenceModel, digest};
 
 /// Checks the outputs, with id `outputs`, of `node`'s last step. `cells` holds each node's cell id.
 ///
 /// # Errors
 /// The description of the violation.
-pub(super) fn judge(
+pub(super) fn check_step(
     tables: &Tables,
     cells: &[u32],
     node: usize,
     outputs: u32,
 ) -> Result<(), String> {
     let plan = &tables.plan;
-    if outputs == 0 || plan.judges == Judges::Nobody {
+    if outputs == 0 || plan.checks == CheckDepth::Unchecked {
         return Ok(());
     }
     let outputs = &tables.outputs[outputs as usize];
     let entry = |at: usize| &tables.cells[cells[at] as usize];
     let me = entry(node).cell.node();
-    for (slot, value) in &outputs.taken {
+    for (slot, value) in &outputs.committed {
         let other = (0..cells.len()).find(|at| {
             let differs = |(at, other): &(u64, u64)| at == slot && other != value;
-            entry(*at).cell.taken.iter().any(differs)
+            entry(*at).cell.committed.iter().any(differs)
         });
         if other.is_some() {
             return Err(format!(
@@ -48,24 +48,32 @@ pub(super) fn judge(
             "reads: stale read at {me}: it sees {below} slots, but {floor} were acknowledged earlier"
         ));
     }
-    if plan.judges < Judges::Ledger {
+    if plan.checks < CheckDepth::ReferenceModel {
         return Ok(());
     }
-    ledger(tables, cells, me, outputs)
+    check_against_model(tables, cells, me, outputs)
 }
 
-fn ledger(tables: &Tables, cells: &[u32], me: NodeId, outputs: &Deeds) -> Result<(), String> {
-    let entry = |at: usize| -> &Kept { &tables.cells[cells[at] as usize] };
-    let mut durable = Ledger::new(tables.plan.bounds.nodes);
+fn check_against_model(
+    tables: &Tables,
+    cells: &[u32],
+    me: NodeId,
+    outputs: &StepOutputs,
+) -> Result<(), String> {
+    let entry = |at: usize| -> &CellEntry { &tables.cells[cells[at] as usize] };
+    let mut durable = ReferenceModel::new(tables.plan.bounds.nodes);
     for at in 0..cells.len() {
-        entry(at).cell.casts().for_each(|cast| durable.vote(cast));
+        entry(at)
+            .cell
+            .durable_accepts()
+            .for_each(|cast| durable.record_accept(cast));
     }
-    for (slot, value) in &outputs.taken {
-        durable.take(me, *slot, *value)?;
+    for (slot, value) in &outputs.committed {
+        durable.record_commit(me, *slot, *value)?;
     }
-    for msg in &outputs.said {
+    for msg in &outputs.sent {
         let message = &*tables.messages[*msg as usize].message;
-        durable.says(me, message)?;
+        durable.check_message(me, message)?;
         if let Message::Accept {
             ballot,
             slot,
@@ -77,10 +85,11 @@ fn ledger(tables: &Tables, cells: &[u32], me: NodeId, outputs: &Deeds) -> Result
             let mut all = durable.clone();
             for at in 0..cells.len() {
                 let cell = &entry(at).cell;
-                cell.pending_casts().for_each(|cast| all.vote(cast));
+                cell.unsynced_accepts()
+                    .for_each(|cast| all.record_accept(cast));
             }
             let promised = |node: NodeId| entry(usize::from(node.0)).cell.durable_promise();
-            propose_once(tables, entry(usize::from(me.0)), *ballot, slot.0, &value.0)?;
+            check_single_proposal(tables, entry(usize::from(me.0)), *ballot, slot.0, &value.0)?;
             all.propose(*ballot, slot.0, digest(&value.0), promised)?;
         }
     }
@@ -88,9 +97,9 @@ fn ledger(tables: &Tables, cells: &[u32], me: NodeId, outputs: &Deeds) -> Result
 }
 
 /// Checks that a replica has proposed no other value for the same ballot and slot.
-fn propose_once(
+fn check_single_proposal(
     tables: &Tables,
-    entry: &Kept,
+    entry: &CellEntry,
     target_ballot: Ballot,
     target_slot: u64,
     proposed: &[u8],
@@ -104,7 +113,7 @@ fn propose_once(
         } => (*ballot, slot.0) == (target_ballot, target_slot) && *value.0 != *proposed,
         _ => false,
     };
-    match entry.cell.said.iter().find(differs) {
+    match entry.cell.sent.iter().find(differs) {
         Some(_) => Err(format!(
             "safety: ballot {target_ballot} proposes two values in slot {target_slot}"
         )),

@@ -61,26 +61,29 @@ pub mod way;
 
 use std::collections::BTreeSet;
 
-pub use breadth::{Broken, Counts, End, Taken};
+pub use breadth::{CommittedValues, Counterexample, Counts, SearchEnd};
 pub use cell::Input;
-pub use tables::Said;
+pub use tables::SentMessage;
 
-use bounds::Plan;
-use breadth::Breadth;
+use bounds::SearchConfig;
+use breadth::BreadthFirstSearch;
 
 /// Searches the world of `plan`. Calls `keep_going` periodically, and stops if it returns `false`.
-pub fn search(plan: Plan, keep_going: &mut dyn FnMut(&Counts) -> bool) -> (End, Counts) {
+pub fn search(
+    plan: SearchConfig,
+    keep_going: &mut dyn FnMut(&Counts) -> bool,
+) -> (SearchEnd, Counts) {
     if plan.bounds.nodes == 3 {
-        Breadth::<3>::new(plan).run(keep_going)
+        BreadthFirstSearch::<3>::new(plan).run(keep_going)
     } else {
-        Breadth::<5>::new(plan).run(keep_going)
+        BreadthFirstSearch::<5>::new(plan).run(keep_going)
     }
 }
 
 /// Returns every reachable combination of committed values in a world of three replicas.
 #[must_use]
-pub fn taken(plan: Plan) -> BTreeSet<Taken> {
-    let mut search = Breadth::<3>::new(plan);
+pub fn reachable_commits(plan: SearchConfig) -> BTreeSet<CommittedValues> {
+    let mut search = BreadthFirstSearch::<3>::new(plan);
     search.run(&mut |_| true);
-    search.taken()
+    search.reachable_commits()
 }

@@ -6,19 +6,19 @@ use std::collections::BTreeMap;
 use std::hash::Hash;
 use std::sync::Arc;
 
-use synod_engine::effects::To;
+use synod_engine::effects::Destination;
 use synod_engine::ids::{NodeId, Slot};
 use synod_engine::message::Message;
 use xxhash_rust::xxh3::Xxh3Default;
 
-use super::bounds::Plan;
-use super::cell::{Cell, Input, Outward, Used};
-use super::index::Index;
-use crate::broken::judged;
+use super::bounds::SearchConfig;
+use super::cell::{ActionCounts, Input, RawOutputs, ReplicaCell};
+use super::index::WordMap;
+use crate::broken::catch_violation;
 
 /// A sent message. It can be delivered at any later time, any number of times.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Said {
+pub struct SentMessage {
     /// The sender.
     pub from: NodeId,
     /// The recipient, or `None` for a broadcast.
@@ -29,24 +29,24 @@ pub struct Said {
 
 /// A cell, with cached values that the search reads often.
 #[derive(Debug)]
-pub(super) struct Kept {
-    pub(super) cell: Cell,
-    pub(super) used: Used,
+pub(super) struct CellEntry {
+    pub(super) cell: ReplicaCell,
+    pub(super) used: ActionCounts,
     pub(super) leads: bool,
     /// Whether a write is pending.
-    pub(super) pends: bool,
+    pub(super) has_pending_write: bool,
     /// The ids of the sent messages, indexed by recipient.
     pub(super) to: Vec<Vec<u32>>,
     /// The subset of `to` that may become obsolete.
-    spends: Vec<Vec<u32>>,
+    discardable: Vec<Vec<u32>>,
 }
 
 /// The interned outputs of a step: the ids of newly sent messages, and the commits and reads as in
-/// [`Outward`]. Id 0 is the empty set of outputs.
+/// [`RawOutputs`]. Id 0 is the empty set of outputs.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub(super) struct Deeds {
-    pub(super) said: Vec<u32>,
-    pub(super) taken: Vec<(u64, u64)>,
+pub(super) struct StepOutputs {
+    pub(super) sent: Vec<u32>,
+    pub(super) committed: Vec<(u64, u64)>,
     pub(super) reads: Vec<(u64, u64)>,
 }
 
@@ -55,32 +55,32 @@ pub(super) struct Deeds {
 pub(super) enum Step {
     /// Nothing changes.
     Idle,
-    /// The replica moves to a new cell. Holds the ids of that cell and of the step's [`Deeds`].
+    /// The replica moves to a new cell. Holds the ids of that cell and of the step's [`StepOutputs`].
     Next(u32, u32),
-    /// The cell is unchanged, but the replica replies. Holds an index into [`Tables::answers`].
-    Answers(u32),
-    /// The engine panicked. Holds an index into [`Tables::broken`].
-    Broken(u32),
+    /// The cell is unchanged, but the replica replies. Holds an index into [`Tables::replies`].
+    Replies(u32),
+    /// The engine panicked. Holds an index into [`Tables::panics`].
+    Panicked(u32),
 }
 
 /// The limit on message ids. An encoded input has its kind in the bits above the id.
-const MESSAGES_MAX: u32 = 1 << 24;
+const MAX_MESSAGES: u32 = 1 << 24;
 
 fn code(input: Input) -> u32 {
     match input {
-        Input::Hear(message) => message,
-        Input::HearLate(message) => message | MESSAGES_MAX,
-        Input::Patience => 2 << 24,
+        Input::Deliver(message) => message,
+        Input::DeliverAfterTimeout(message) => message | MAX_MESSAGES,
+        Input::Timeout => 2 << 24,
         Input::Campaign => 3 << 24,
-        Input::Ask => 4 << 24,
+        Input::Command => 4 << 24,
         Input::Read(floor) => 5 << 24 | u32::from(floor),
-        Input::Beat => 6 << 24,
-        Input::Promised => 7 << 24,
-        Input::LoggedOne => 8 << 24,
-        Input::Logged => 9 << 24,
+        Input::Heartbeat => 6 << 24,
+        Input::SyncPromise => 7 << 24,
+        Input::SyncOneRecord => 8 << 24,
+        Input::SyncLog => 9 << 24,
         Input::Restart => 10 << 24,
-        Input::Damage => 11 << 24,
-        Input::Forget(message) => message | 16 << 24,
+        Input::RestartCorrupt => 11 << 24,
+        Input::Discard(message) => message | 16 << 24,
     }
 }
 
@@ -92,33 +92,33 @@ const BROKEN: u64 = (u32::MAX - 1) as u64;
 const ANSWERS: u64 = (u32::MAX - 2) as u64;
 
 /// How the model treats a sent message.
-enum Fate {
+enum Delivery {
     /// The message is omitted.
-    LeftOut,
+    Omitted,
     /// The message is delivered in the next step or never.
-    Answer,
+    Instant,
     /// The message is stored, and can be delivered at any time.
-    Kept,
+    Stored,
 }
 
 /// The interning tables and the transition cache of one search.
 #[derive(Debug)]
 pub(super) struct Tables {
-    pub(super) plan: Plan,
-    pub(super) cells: Vec<Kept>,
-    by_print: BTreeMap<u128, u32>,
-    pub(super) messages: Vec<Said>,
-    by_message: BTreeMap<u128, u32>,
-    pub(super) outputs: Vec<Deeds>,
+    pub(super) plan: SearchConfig,
+    pub(super) cells: Vec<CellEntry>,
+    cell_ids: BTreeMap<u128, u32>,
+    pub(super) messages: Vec<SentMessage>,
+    message_ids: BTreeMap<u128, u32>,
+    pub(super) outputs: Vec<StepOutputs>,
     output_ids: BTreeMap<u128, u32>,
-    pub(super) broken: Vec<String>,
-    pub(super) answers: Vec<Vec<u32>>,
-    steps: Index,
+    pub(super) panics: Vec<String>,
+    pub(super) replies: Vec<Vec<u32>>,
+    steps: WordMap,
     /// The number of times the engine has run.
-    pub(super) taken: u64,
+    pub(super) engine_steps: u64,
 }
 
-fn print(what: &impl Hash) -> u128 {
+fn fingerprint(what: &impl Hash) -> u128 {
     let mut hasher = Xxh3Default::new();
     what.hash(&mut hasher);
     hasher.digest128()
@@ -126,28 +126,28 @@ fn print(what: &impl Hash) -> u128 {
 
 impl Tables {
     /// Creates empty tables.
-    pub(super) fn new(plan: Plan) -> Self {
+    pub(super) fn new(plan: SearchConfig) -> Self {
         let mut tables = Self {
             plan,
             cells: Vec::new(),
-            by_print: BTreeMap::new(),
+            cell_ids: BTreeMap::new(),
             messages: Vec::new(),
-            by_message: BTreeMap::new(),
+            message_ids: BTreeMap::new(),
             outputs: Vec::new(),
             output_ids: BTreeMap::new(),
-            broken: Vec::new(),
-            answers: Vec::new(),
-            steps: Index::new(),
-            taken: 0,
+            panics: Vec::new(),
+            replies: Vec::new(),
+            steps: WordMap::new(),
+            engine_steps: 0,
         };
-        assert_eq!(tables.intern_outputs(Deeds::default()), 0);
+        assert_eq!(tables.intern_outputs(StepOutputs::default()), 0);
         tables
     }
 
     /// Returns the id of `node`'s initial cell.
-    pub(super) fn first(&mut self, node: NodeId) -> u32 {
-        let cell = Cell::new(&self.plan, node);
-        self.cell_number(cell)
+    pub(super) fn initial_cell(&mut self, node: NodeId) -> u32 {
+        let cell = ReplicaCell::new(&self.plan, node);
+        self.intern_cell(cell)
     }
 
     /// Returns the result of `input` on cell `at`, running the engine on a cache miss. If
@@ -158,7 +158,7 @@ impl Tables {
         let value = match self.steps.get(key) {
             Some(value) => value,
             None => {
-                let value = self.take(at, input, instant_sync);
+                let value = self.run_engine(at, input, instant_sync);
                 self.steps.insert(key, value);
                 value
             }
@@ -166,8 +166,8 @@ impl Tables {
         let (next, outputs) = ((value >> 32) as u32, value as u32);
         match (value, u64::from(next)) {
             (IDLE, _) => Step::Idle,
-            (_, BROKEN) => Step::Broken(outputs),
-            (_, ANSWERS) => Step::Answers(outputs),
+            (_, BROKEN) => Step::Panicked(outputs),
+            (_, ANSWERS) => Step::Replies(outputs),
             _ => Step::Next(next, outputs),
         }
     }
@@ -183,20 +183,25 @@ impl Tables {
     }
 
     /// Appends a delivery to `into` for each reply in the list with this id.
-    pub(super) fn hear_answers(&self, list: u32, into: &mut Vec<(usize, Input)>) {
-        for answer in &self.answers[list as usize] {
+    pub(super) fn push_reply_deliveries(&self, list: u32, into: &mut Vec<(usize, Input)>) {
+        for answer in &self.replies[list as usize] {
             if let Some(to) = self.messages[*answer as usize].to {
-                into.push((usize::from(to.0), Input::Hear(*answer)));
+                into.push((usize::from(to.0), Input::Deliver(*answer)));
             }
         }
     }
 
     /// Returns the cell `sender` without the messages that no longer affect the cell `recipient`.
-    pub(super) fn unspent(&mut self, mut sender: u32, recipient: u32, instant_sync: bool) -> u32 {
+    pub(super) fn discard_obsolete(
+        &mut self,
+        mut sender: u32,
+        recipient: u32,
+        instant_sync: bool,
+    ) -> u32 {
         let to = usize::from(self.cells[recipient as usize].cell.node().0);
-        for msg in self.cells[sender as usize].spends[to].clone() {
-            if self.step(recipient, Input::Hear(msg), instant_sync) == Step::Idle
-                && let Step::Next(next, _) = self.step(sender, Input::Forget(msg), false)
+        for msg in self.cells[sender as usize].discardable[to].clone() {
+            if self.step(recipient, Input::Deliver(msg), instant_sync) == Step::Idle
+                && let Step::Next(next, _) = self.step(sender, Input::Discard(msg), false)
             {
                 sender = next;
             }
@@ -204,7 +209,7 @@ impl Tables {
         sender
     }
 
-    fn can_be_spent(&self, msg: u32) -> bool {
+    fn can_become_obsolete(&self, msg: u32) -> bool {
         let hints = |below: Slot| below > Slot(0) && self.plan.bounds.restarts > 0;
         match &*self.messages[msg as usize].message {
             Message::Accepted { .. } => true,
@@ -215,10 +220,15 @@ impl Tables {
 
     /// Returns whether a message can be delivered in the state `cells`: either it was sent, or it
     /// is an instant reply to a message that was sent.
-    pub(super) fn was_said(&mut self, cells: &[u32], message: u32, instant_sync: bool) -> bool {
+    pub(super) fn is_deliverable(
+        &mut self,
+        cells: &[u32],
+        message: u32,
+        instant_sync: bool,
+    ) -> bool {
         let msg = self.messages[message as usize].clone();
         let by = cells[usize::from(msg.from.0)];
-        if self.cells[by as usize].cell.said.contains(&message) {
+        if self.cells[by as usize].cell.sent.contains(&message) {
             return true;
         }
         let Some(to) = msg.to else {
@@ -226,66 +236,66 @@ impl Tables {
         };
         let asked = cells[usize::from(to.0)];
         let asked = self.cells[asked as usize].to[usize::from(msg.from.0)].clone();
-        asked.into_iter().any(
-            |question| match self.step(by, Input::Hear(question), instant_sync) {
-                Step::Answers(list) => self.answers[list as usize].contains(&message),
+        asked.into_iter().any(|question| {
+            match self.step(by, Input::Deliver(question), instant_sync) {
+                Step::Replies(list) => self.replies[list as usize].contains(&message),
                 _ => false,
-            },
-        )
+            }
+        })
     }
 
     /// Returns whether a message is a pre-vote request.
-    pub(super) fn is_canvass(&self, msg: u32) -> bool {
+    pub(super) fn is_pre_vote(&self, msg: u32) -> bool {
         matches!(
             &*self.messages[msg as usize].message,
             Message::Canvass { .. }
         )
     }
 
-    fn take(&mut self, at: u32, input: Input, instant_sync: bool) -> u64 {
-        self.taken += 1;
+    fn run_engine(&mut self, at: u32, input: Input, instant_sync: bool) -> u64 {
+        self.engine_steps += 1;
         let plan = self.plan;
         let received = match input {
-            Input::Hear(message) | Input::HearLate(message) => {
+            Input::Deliver(message) | Input::DeliverAfterTimeout(message) => {
                 Some(self.messages[message as usize].clone())
             }
             _ => None,
         };
         let mut cell = self.cells[at as usize].cell.clone();
-        let mut out = Outward::default();
-        let done = judged(|| {
+        let mut out = RawOutputs::default();
+        let done = catch_violation(|| {
             let received = received.as_ref().map(|msg| (msg.from, &*msg.message));
             cell.step(&plan, input, received, &mut out);
             while instant_sync && (cell.writes_promise() || cell.pending() > 0) {
                 let next = if cell.writes_promise() {
-                    Input::Promised
+                    Input::SyncPromise
                 } else {
-                    Input::Logged
+                    Input::SyncLog
                 };
                 cell.step(&plan, next, None, &mut out);
             }
             Ok(())
         });
         if let Err(what) = done {
-            self.broken.push(what);
-            return BROKEN << 32 | (self.broken.len() as u64 - 1);
+            self.panics.push(what);
+            return BROKEN << 32 | (self.panics.len() as u64 - 1);
         }
-        let mut outputs = Deeds {
-            said: Vec::new(),
-            taken: out.taken,
+        let mut outputs = StepOutputs {
+            sent: Vec::new(),
+            committed: out.committed,
             reads: out.reads,
         };
         let from = cell.node();
         let mut answers = Vec::new();
-        let mut sent: Vec<Said> = Vec::new();
+        let mut sent: Vec<SentMessage> = Vec::new();
         for (to, message) in out.sends {
             let to = match to {
-                To::One(to) => Some(to),
-                To::Peers => None,
+                Destination::One(to) => Some(to),
+                Destination::Peers => None,
             };
-            if self.plan.reductions.answers {
-                shorter(&message, |message| {
-                    sent.push(Said {
+            if self.plan.reductions.instant_replies {
+                for_each_prefix(&message, |message| {
+                    sent.push(SentMessage {
                         from,
                         to,
                         message: Arc::new(message),
@@ -293,67 +303,71 @@ impl Tables {
                 });
             }
             let message = Arc::new(message);
-            sent.push(Said { from, to, message });
+            sent.push(SentMessage { from, to, message });
         }
-        let crashes = matches!(input, Input::Restart | Input::Damage);
+        let crashes = matches!(input, Input::Restart | Input::RestartCorrupt);
         for msg in sent {
             let fate = match &*msg.message {
                 // The replica could have sent this reply before it crashed.
-                Message::CatchUpReply { .. } if crashes => Fate::Kept,
-                _ => self.fate(&cell, &msg),
+                Message::CatchUpReply { .. } if crashes => Delivery::Stored,
+                _ => self.delivery(&cell, &msg),
             };
             match fate {
-                Fate::LeftOut => {}
-                Fate::Answer => answers.push(self.message_number(msg)),
-                Fate::Kept => {
-                    let msg = self.message_number(msg);
-                    if let Err(place) = cell.said.binary_search(&msg) {
-                        cell.said.insert(place, msg);
-                        outputs.said.push(msg);
+                Delivery::Omitted => {}
+                Delivery::Instant => answers.push(self.intern_message(msg)),
+                Delivery::Stored => {
+                    let msg = self.intern_message(msg);
+                    if let Err(place) = cell.sent.binary_search(&msg) {
+                        cell.sent.insert(place, msg);
+                        outputs.sent.push(msg);
                     }
                 }
             }
         }
-        let next = self.cell_number(cell);
+        let next = self.intern_cell(cell);
         if next != at {
             return u64::from(next) << 32 | u64::from(self.intern_outputs(outputs));
         }
         if answers.is_empty() {
             return IDLE;
         }
-        self.answers.push(answers);
-        ANSWERS << 32 | (self.answers.len() as u64 - 1)
+        self.replies.push(answers);
+        ANSWERS << 32 | (self.replies.len() as u64 - 1)
     }
 
     /// Decides how to treat a message under the enabled reductions.
-    fn fate(&self, cell: &Cell, msg: &Said) -> Fate {
-        let Plan {
+    fn delivery(&self, cell: &ReplicaCell, msg: &SentMessage) -> Delivery {
+        let SearchConfig {
             bounds, reductions, ..
         } = self.plan;
         let left_out = match &*msg.message {
-            Message::Canvass { .. } | Message::CanvassReply { .. } => reductions.canvass,
-            Message::Resign { .. } => reductions.idle,
-            Message::HeartbeatReply { .. } => reductions.idle && bounds.reads == 0,
-            Message::Promise { ballot, from, .. } if reductions.answers => {
+            Message::Canvass { .. } | Message::CanvassReply { .. } => reductions.instant_pre_vote,
+            Message::Resign { .. } => reductions.omit_no_ops,
+            Message::HeartbeatReply { .. } => reductions.omit_no_ops && bounds.reads == 0,
+            Message::Promise { ballot, from, .. } if reductions.instant_replies => {
                 let again = |other: &u32| {
                     let other = &self.messages[*other as usize];
                     other.to == msg.to
                         && matches!(&*other.message, Message::Promise { ballot: earlier, from: page, .. }
                             if (earlier, page) == (ballot, from))
                 };
-                cell.said.iter().any(again)
+                cell.sent.iter().any(again)
             }
-            Message::Reject { .. } | Message::CatchUpReply { .. } if reductions.answers => {
-                return Fate::Answer;
+            Message::Reject { .. } | Message::CatchUpReply { .. } if reductions.instant_replies => {
+                return Delivery::Instant;
             }
             _ => false,
         };
-        if left_out { Fate::LeftOut } else { Fate::Kept }
+        if left_out {
+            Delivery::Omitted
+        } else {
+            Delivery::Stored
+        }
     }
 
-    fn cell_number(&mut self, cell: Cell) -> u32 {
+    fn intern_cell(&mut self, cell: ReplicaCell) -> u32 {
         let next = number(self.cells.len());
-        let found = *self.by_print.entry(cell.print()).or_insert(next);
+        let found = *self.cell_ids.entry(cell.fingerprint()).or_insert(next);
         if found == next {
             let nodes = self.plan.bounds.nodes;
             let to = |node: u8| {
@@ -361,20 +375,20 @@ impl Tables {
                     let msg = &self.messages[*msg as usize];
                     msg.to.is_none_or(|to| to.0 == node) && cell.node().0 != node
                 };
-                cell.said.iter().copied().filter(for_it).collect()
+                cell.sent.iter().copied().filter(for_it).collect()
             };
             let to: Vec<Vec<u32>> = (0..nodes).map(to).collect();
             let spends = to.iter().map(|msg| {
                 let msg = msg.iter().copied();
-                msg.filter(|msg| self.can_be_spent(*msg)).collect()
+                msg.filter(|msg| self.can_become_obsolete(*msg)).collect()
             });
             let spends = spends.collect();
-            self.cells.push(Kept {
+            self.cells.push(CellEntry {
                 used: cell.used,
                 leads: cell.leads(),
-                pends: cell.writes_promise() || cell.pending() > 0,
+                has_pending_write: cell.writes_promise() || cell.pending() > 0,
                 to,
-                spends,
+                discardable: spends,
                 cell,
             });
         }
@@ -382,19 +396,19 @@ impl Tables {
     }
 
     /// Returns the id of a message, interning it if it is new.
-    pub(super) fn message_number(&mut self, msg: Said) -> u32 {
+    pub(super) fn intern_message(&mut self, msg: SentMessage) -> u32 {
         let next = number(self.messages.len());
-        assert!(next < MESSAGES_MAX, "too many distinct messages");
-        let found = *self.by_message.entry(print(&msg)).or_insert(next);
+        assert!(next < MAX_MESSAGES, "too many distinct messages");
+        let found = *self.message_ids.entry(fingerprint(&msg)).or_insert(next);
         if found == next {
             self.messages.push(msg);
         }
         found
     }
 
-    fn intern_outputs(&mut self, outputs: Deeds) -> u32 {
+    fn intern_outputs(&mut self, outputs: StepOutputs) -> u32 {
         let next = number(self.outputs.len());
-        let found = *self.output_ids.entry(print(&outputs)).or_insert(next);
+        let found = *self.output_ids.entry(fingerprint(&outputs)).or_insert(next);
         if found == next {
             self.outputs.push(outputs);
         }
@@ -404,7 +418,7 @@ impl Tables {
 
 /// Calls `each` with every proper prefix of a catch-up reply: the replies that the sender could
 /// have sent when fewer slots were chosen.
-fn shorter(message: &Message, mut each: impl FnMut(Message)) {
+fn for_each_prefix(message: &Message, mut each: impl FnMut(Message)) {
     if let Message::CatchUpReply { from, values, .. } = message {
         for count in 1..values.len() {
             each(Message::CatchUpReply {
@@ -422,7 +436,7 @@ fn number(count: usize) -> u32 {
 
 #[cfg(test)]
 mod tests {
-    use super::super::bounds::{Bounds, Judges, Reductions};
+    use super::super::bounds::{Bounds, CheckDepth, Reductions};
     use super::*;
 
     /// Takes a step in which all writes become durable.
@@ -434,26 +448,26 @@ mod tests {
 
     #[test]
     fn crash_leaves_catch_up_replies_in_flight() {
-        let mut tables = Tables::new(Plan {
+        let mut tables = Tables::new(SearchConfig {
             bounds: Bounds {
                 restarts: 1,
                 ..Bounds::new(3, 1, 1)
             },
-            judges: Judges::Contracts,
+            checks: CheckDepth::Assertions,
             bug: None,
             reductions: Reductions::ALL,
-            bytes_max: 1 << 30,
+            max_bytes: 1 << 30,
         });
-        let mut cells = [0, 1, 2].map(|node| tables.first(NodeId(node)));
-        for input in [Input::Campaign, Input::Ask] {
+        let mut cells = [0, 1, 2].map(|node| tables.initial_cell(NodeId(node)));
+        for input in [Input::Campaign, Input::Command] {
             step(&mut tables, &mut cells, 0, input);
             for (from, to) in [(0, 1), (1, 0)] {
                 for msg in tables.cells[cells[from] as usize].to[to].clone() {
-                    step(&mut tables, &mut cells, to, Input::Hear(msg));
+                    step(&mut tables, &mut cells, to, Input::Deliver(msg));
                 }
             }
         }
-        assert_eq!(tables.cells[cells[0] as usize].cell.taken.len(), 1);
+        assert_eq!(tables.cells[cells[0] as usize].cell.committed.len(), 1);
         let catch_up_replies = |tables: &Tables, cell: u32| {
             let msg = tables.cells[cell as usize].to[2].iter();
             msg.filter(|msg| {

@@ -3,39 +3,46 @@
 //! Each hook is named after its [`Bug`]. Unless that bug is injected, a hook has no effect: it
 //! returns the correct value that it was given, `false` or `None`.
 
-use super::{Archive, Archived, Base, Filed, KEPT, Kept, Work};
+use super::{
+    DurableSnapshot, LogPosition, PendingSnapshot, RETAINED_SNAPSHOTS, RetainedSnapshot,
+    SnapshotFile, SnapshotFiles,
+};
 use crate::bugs::Bug;
 use crate::probe::Probe;
 
 /// Drops a snapshot whose write has failed, instead of retrying it.
-pub(super) fn failed_snapshot_dropped<P: Probe>(archive: &mut Archive, probe: &mut P) {
+pub(super) fn failed_snapshot_dropped<P: Probe>(archive: &mut SnapshotFiles, probe: &mut P) {
     if probe.flip(Bug::FailedSnapshotDropped, false, true) {
-        archive.work = None;
+        archive.pending = None;
     }
 }
 
 /// Reports a snapshot as durable when it is written but not yet synced.
 pub(super) fn truncate_before_snapshot_durable<P: Probe>(
-    work: &Work,
-    kept: &[Kept],
+    work: &PendingSnapshot,
+    kept: &[RetainedSnapshot],
     probe: &mut P,
-) -> Option<Archived> {
+) -> Option<DurableSnapshot> {
     let is_written = || work.is_written();
     if !probe.flip_with(Bug::TruncateBeforeSnapshotDurable, false, is_written) {
         return None;
     }
-    let Filed { base, snapshot, .. } = &work.filed;
+    let SnapshotFile { base, snapshot, .. } = &work.file;
     let oldest = kept.first().map_or(*base, |kept| kept.base);
-    Some(Archived {
+    Some(DurableSnapshot {
         below: snapshot.below,
         base: oldest.max(*base),
     })
 }
 
 /// Keeps the log only from the newest snapshot on, instead of from `needed`.
-pub(super) fn log_cut_behind_newest<P: Probe>(needed: Base, kept: &[Kept], probe: &mut P) -> Base {
+pub(super) fn log_cut_behind_newest<P: Probe>(
+    needed: LogPosition,
+    kept: &[RetainedSnapshot],
+    probe: &mut P,
+) -> LogPosition {
     let newest = kept.last().map_or(needed, |kept| kept.base);
-    let removes_more = kept.len() >= KEPT && newest > needed;
+    let removes_more = kept.len() >= RETAINED_SNAPSHOTS && newest > needed;
     if probe.flip(Bug::LogCutBehindNewest, false, removes_more) {
         newest
     } else {

@@ -7,19 +7,22 @@ use super::Recovery;
 use crate::bugs::Bug;
 use crate::config::SECTOR;
 use crate::ids::{Ballot, Incarnation};
-use crate::log::archive::Base;
-use crate::log::promise::{Copy, SyncedEnd};
+use crate::log::archive::LogPosition;
+use crate::log::promise::{PromiseCopy, SyncedEnd};
 use crate::log::sector::Sector;
-use crate::log::segment::Header;
+use crate::log::segment::SegmentHeader;
 use crate::probe::Probe;
 
 /// Returns the zero promise when no copy is intact. [`Bug::CorruptPromiseIsFreshStart`] always does
 /// so, and [`Bug::AmnesiacRejoinsAsVoter`] does on an empty disk.
-pub(super) fn start_without_promise<P: Probe>(recovery: &Recovery, probe: &mut P) -> Option<Copy> {
+pub(super) fn start_without_promise<P: Probe>(
+    recovery: &Recovery,
+    probe: &mut P,
+) -> Option<PromiseCopy> {
     let is_blank = recovery.promises.is_empty() && recovery.segments.is_empty();
     let starts = probe.flip(Bug::CorruptPromiseIsFreshStart, false, true)
         || probe.flip(Bug::AmnesiacRejoinsAsVoter, false, is_blank);
-    starts.then(|| Copy {
+    starts.then(|| PromiseCopy {
         identity: recovery.identity,
         generation: recovery.generation,
         incarnation: Incarnation(recovery.generation),
@@ -52,22 +55,25 @@ pub(super) fn short_lives_pile_up<P: Probe>(superseded: usize, probe: &mut P) ->
 /// if the snapshot before that segment is lost.
 pub(super) fn corrupt_snapshot_means_empty<P: Probe>(
     recovery: &Recovery,
-    orphan: Option<Header>,
+    orphan: Option<SegmentHeader>,
     probe: &mut P,
-) -> Option<Base> {
+) -> Option<LogPosition> {
     let is_detected = probe.flip(Bug::CorruptSnapshotMeansEmpty, orphan.is_some(), false);
     let header = orphan.filter(|_| !is_detected)?;
     let segment = header.number;
     let group = first_group(&recovery.segments[&segment], segment).unwrap_or(header.first);
-    Some(Base { segment, group })
+    Some(LogPosition { segment, group })
 }
 
 /// Returns the number of the first group in a segment.
 fn first_group(bytes: &[u8], segment: u64) -> Option<u64> {
-    let first = Header::read(bytes)?.ok()?.grid.first();
+    let first = SegmentHeader::read(bytes)?
+        .ok()?
+        .alignment
+        .first_group_sector();
     let start = first as usize * SECTOR;
     match Sector::read(segment, first, bytes.get(start..start + SECTOR)?) {
-        Sector::Sound(head, _) => Some(head.group),
+        Sector::Valid(head, _) => Some(head.group),
         _ => None,
     }
 }

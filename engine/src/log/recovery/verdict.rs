@@ -2,33 +2,33 @@
 
 use synod_port::files::FileName;
 
-use super::{Found, ROUNDS, Recovery, What, injected};
+use super::{ROUNDS, ReadTarget, RecoveredFiles, Recovery, injected};
 use crate::bugs::Bug;
 use crate::fact::Fact;
 use crate::ids::Slot;
 use crate::io::Halt;
-use crate::log::archive::{self, Base, Filed};
-use crate::log::promise::Copy;
+use crate::log::archive::{self, LogPosition, SnapshotFile};
+use crate::log::promise::PromiseCopy;
 use crate::log::replay::salvage::salvage;
-use crate::log::replay::{Extent, Replayed, highest_group, replay};
-use crate::log::segment::{Header, NO_CUT, log_name, name};
+use crate::log::replay::{Replayed, SegmentSummary, highest_group, replay};
+use crate::log::segment::{NO_CUT, SegmentHeader, log_name, numbered_name};
 use crate::probe::Probe;
 use crate::record::Record;
 
 impl Recovery {
     /// Evaluates the files as they have been read so far.
-    pub(super) fn conclude<P: Probe>(&self, probe: &mut P) -> Result<Found, Halt> {
-        let copy = self.promise(probe)?;
+    pub(super) fn evaluate<P: Probe>(&self, probe: &mut P) -> Result<RecoveredFiles, Halt> {
+        let copy = self.merge_promises(probe)?;
         let mut files = self.clone();
         let abandoned = files.take_abandoned_segments();
         files.add_missing_segments(copy.synced.segment);
-        files.ruin_unread_snapshots()?;
-        let mut found = match files.clone().whole(copy, probe) {
+        files.mark_unread_snapshots_corrupt()?;
+        let mut found = match files.clone().replay_intact(copy, probe) {
             // An intact record of a newer version is not corruption, and a repair would destroy it.
             Err(_) if self.unsupported().is_some() => return Err(Halt::Foreign),
             Err(cause @ (Halt::LogDamaged { .. } | Halt::SnapshotLost)) => {
-                if self.identity.others_elect() {
-                    files.lost(copy, cause, probe)
+                if self.identity.others_form_quorum() {
+                    files.start_repair(copy, cause, probe)
                 } else if self.unread.is_empty() {
                     return Err(cause);
                 } else {
@@ -37,7 +37,7 @@ impl Recovery {
             }
             found => found?,
         };
-        found.spent.extend(abandoned);
+        found.superseded_segments.extend(abandoned);
         if found.lost.is_some() && !found.lost_is_chosen && !self.unread.is_empty() {
             found.reread = Some(Box::new(self.clone()));
         }
@@ -50,7 +50,7 @@ impl Recovery {
     fn take_abandoned_segments(&mut self) -> Vec<FileName> {
         let mut abandoned = Vec::new();
         self.segments.retain(|number, bytes| {
-            let header = Header::read(bytes).and_then(Result::ok);
+            let header = SegmentHeader::read(bytes).and_then(Result::ok);
             let is_abandoned = header.is_some_and(|header| {
                 header.number == *number && header.provisional_since > self.newest_snapshot
             });
@@ -62,45 +62,51 @@ impl Recovery {
 
     /// Treats unreadable snapshots as corrupt. Halts instead if the newest snapshot is unreadable
     /// and the whole disk may be failing.
-    fn ruin_unread_snapshots(&mut self) -> Result<(), Halt> {
+    fn mark_unread_snapshots_corrupt(&mut self) -> Result<(), Halt> {
         let newest = self.snapshots.last_key_value().map(|(number, _)| *number);
         for target in &self.unread {
-            if let What::Snapshot(number, _) = target {
-                if !self.is_damage() && Some(*number) > newest {
+            if let ReadTarget::Snapshot(number, _) = target {
+                if !self.unreadable_means_corrupt() && Some(*number) > newest {
                     return Err(Halt::Unreadable);
                 }
-                self.ruined.push(name(archive::PREFIX, *number));
+                self.corrupt_snapshots
+                    .push(numbered_name(archive::PREFIX, *number));
             }
         }
         Ok(())
     }
 
     /// Returns the starting point of a repair: the newest intact snapshot and the salvaged records.
-    fn lost<P: Probe>(self, copy: Copy, cause: Halt, probe: &mut P) -> Found {
+    fn start_repair<P: Probe>(
+        self,
+        copy: PromiseCopy,
+        cause: Halt,
+        probe: &mut P,
+    ) -> RecoveredFiles {
         let logs = self.segments.keys().copied().chain(self.unread_segments());
         let snapshots = self.snapshots.keys();
         let mut ruins: Vec<_> = logs.map(log_name).collect();
-        ruins.extend(snapshots.map(|number| name(archive::PREFIX, *number)));
-        ruins.extend(&self.ruined);
+        ruins.extend(snapshots.map(|number| numbered_name(archive::PREFIX, *number)));
+        ruins.extend(&self.corrupt_snapshots);
         let newest = self.snapshots.values().next_back();
         let base = newest.map(|newest| newest.base);
         let highest = highest_group(&self.segments).max(copy.synced.group);
         let highest = highest.max(base.unwrap_or_default().group);
         let salvaged = self.salvage(base, copy.synced.group, probe);
-        Found {
-            copy,
+        RecoveredFiles {
+            promise: copy,
             lost: Some(cause),
             lost_is_chosen: salvaged.is_some(),
             reread: None,
             log: Replayed {
                 records: salvaged.unwrap_or_default(),
-                ..Replayed::nothing_above(highest)
+                ..Replayed::empty_after(highest)
             },
             snapshots: newest.cloned().into_iter().collect(),
-            spent: Vec::new(),
-            litter: Vec::new(),
-            ruins,
-            promises: self.promises,
+            superseded_segments: Vec::new(),
+            obsolete_files: Vec::new(),
+            corrupt_files: ruins,
+            promise_files: self.promises,
             part: self.part,
             reserve: self.reserve,
             number: self.number,
@@ -115,7 +121,7 @@ impl Recovery {
     fn add_missing_segments(&mut self, promised: u64) {
         let (mut named, mut limit) = (vec![promised], NO_CUT);
         for bytes in self.segments.values().rev() {
-            if let Some(Ok(header)) = Header::read(bytes) {
+            if let Some(Ok(header)) = SegmentHeader::read(bytes) {
                 // Segments that hold only void groups are removed in any order.
                 named.extend((header.first <= limit).then_some(header.previous));
                 limit = limit.min(header.cut);
@@ -135,17 +141,17 @@ impl Recovery {
     /// All groups up to `known` were synced.
     fn salvage<P: Probe>(
         &self,
-        newest: Option<Base>,
+        newest: Option<LogPosition>,
         known: u64,
         probe: &mut P,
     ) -> Option<Vec<Record>> {
-        let base = newest.unwrap_or(Base {
+        let base = newest.unwrap_or(LogPosition {
             segment: *self.segments.first_key_value()?.0,
             group: 1,
         });
         let mut unread = self.unread_segments();
         // A misdirected last write of the log may be the cause of a corrupt snapshot.
-        if unread.any(|segment| segment >= base.segment) || !self.ruined.is_empty() {
+        if unread.any(|segment| segment >= base.segment) || !self.corrupt_snapshots.is_empty() {
             return None;
         }
         let needed = self.segments.range(base.segment..);
@@ -155,9 +161,14 @@ impl Recovery {
 
     /// Replays the log from the newest intact snapshot, and selects the files to remove. Fails if
     /// data that the node needs is corrupt.
-    fn whole<P: Probe>(mut self, copy: Copy, probe: &mut P) -> Result<Found, Halt> {
-        let snapshots: Vec<Filed> = std::mem::take(&mut self.snapshots).into_values().collect();
-        let base = self.base(&snapshots, probe)?;
+    fn replay_intact<P: Probe>(
+        mut self,
+        copy: PromiseCopy,
+        probe: &mut P,
+    ) -> Result<RecoveredFiles, Halt> {
+        let snapshots: Vec<SnapshotFile> =
+            std::mem::take(&mut self.snapshots).into_values().collect();
+        let base = self.replay_start(&snapshots, probe)?;
         // An older snapshot is useful only if the log after it exists.
         let newest = snapshots.last().map(|newest| newest.number);
         let (mut snapshots, mut useless): (Vec<_>, Vec<_>) = snapshots
@@ -165,7 +176,7 @@ impl Recovery {
             .partition(|filed| Some(filed.number) == newest || self.has_log(filed.base));
         // A power loss can undo the removal of a snapshot, and the disk may have no room for an
         // extra one.
-        let older = snapshots.len().saturating_sub(archive::KEPT);
+        let older = snapshots.len().saturating_sub(archive::RETAINED_SNAPSHOTS);
         useless.extend(snapshots.drain(..older));
         let segments = self.segments.split_off(&base.segment);
         let segments: Vec<_> = segments.into_iter().collect();
@@ -176,7 +187,7 @@ impl Recovery {
             .last()
             .map_or(Slot(0), |newest| newest.snapshot.below);
         let lost = |record: &Record| matches!(record, Record::Installed { slot } if *slot > known);
-        let lost = self.identity.others_elect() && log.records.iter().any(lost);
+        let lost = self.identity.others_form_quorum() && log.records.iter().any(lost);
         if probe.flip(Bug::CorruptSnapshotMeansEmpty, lost, false) {
             return Err(Halt::SnapshotLost);
         }
@@ -185,54 +196,60 @@ impl Recovery {
         let older = self.segments.split_off(&needed.segment);
         let (maybe_needed, unneeded): (Vec<_>, Vec<_>) = self
             .unread_segments()
-            .partition(|segment| *segment >= needed.segment && !self.is_damage());
-        let older = older.iter().map(|(segment, bytes)| Extent {
-            early: Header::read(bytes).is_some_and(|header| header.is_ok_and(|it| it.cuts())),
-            ..Extent::of(*segment)
+            .partition(|segment| *segment >= needed.segment && !self.unreadable_means_corrupt());
+        let older = older.iter().map(|(segment, bytes)| SegmentSummary {
+            started_early: SegmentHeader::read(bytes)
+                .is_some_and(|header| header.is_ok_and(|it| it.cuts())),
+            ..SegmentSummary::unreplayed(*segment)
         });
         let mut older: Vec<_> = older
-            .chain(maybe_needed.into_iter().map(Extent::of))
+            .chain(maybe_needed.into_iter().map(SegmentSummary::unreplayed))
             .collect();
-        older.sort_unstable_by_key(|extent| extent.base.segment);
-        log.extents.splice(0..0, older);
+        older.sort_unstable_by_key(|extent| extent.start.segment);
+        log.segments.splice(0..0, older);
         // Every boot creates a segment, which may never get a synced group. This boot's segment
         // repeats the cuts of such segments, so they can be removed, unless a snapshot names them.
         // A snapshot that seems corrupt may name any segment, and may be readable at the next boot.
-        let has_all_snapshots = self.ruined.is_empty();
-        let newest = newest.map(|newest| name(archive::PREFIX, newest));
-        if newest.is_some_and(|newest| self.ruined.iter().any(|ruined| *ruined > newest)) {
+        let has_all_snapshots = self.corrupt_snapshots.is_empty();
+        let newest = newest.map(|newest| numbered_name(archive::PREFIX, newest));
+        if newest.is_some_and(|newest| self.corrupt_snapshots.iter().any(|ruined| *ruined > newest))
+        {
             probe.fact(|| Fact::FellBack);
         }
-        let named = |extent: &Extent| {
+        let named = |extent: &SegmentSummary| {
             let mut bases = snapshots.iter().map(|filed| filed.base.segment);
-            bases.any(|segment| segment == extent.base.segment)
+            bases.any(|segment| segment == extent.start.segment)
         };
         let synced = log.synced;
-        let void =
-            |extent: &mut Extent| has_all_snapshots && extent.base.group > synced && !named(extent);
-        let mut spent: Vec<_> = log.extents.extract_if(.., void).collect();
-        let last = spent.iter().rposition(|extent| extent.early).unwrap_or(0);
+        let void = |extent: &mut SegmentSummary| {
+            has_all_snapshots && extent.start.group > synced && !named(extent)
+        };
+        let mut spent: Vec<_> = log.segments.extract_if(.., void).collect();
+        let last = spent
+            .iter()
+            .rposition(|extent| extent.started_early)
+            .unwrap_or(0);
         let needed = spent.split_off(injected::short_lives_pile_up(last, probe));
-        let file = |extent: &Extent| log_name(extent.base.segment);
+        let file = |extent: &SegmentSummary| log_name(extent.start.segment);
         let mut litter: Vec<_> = needed.iter().map(file).collect();
         litter.extend(self.segments.keys().map(|segment| log_name(*segment)));
         let useless = useless.iter().map(|filed| filed.number);
-        let mut ruins = std::mem::take(&mut self.ruined);
-        ruins.extend(useless.map(|number| name(archive::PREFIX, number)));
+        let mut ruins = std::mem::take(&mut self.corrupt_snapshots);
+        ruins.extend(useless.map(|number| numbered_name(archive::PREFIX, number)));
         // An unreadable segment stays, because without it an older snapshot would seem to have a
         // complete log.
         ruins.extend(unneeded.into_iter().map(log_name));
-        if snapshots.len() >= archive::KEPT {
+        if snapshots.len() >= archive::RETAINED_SNAPSHOTS {
             litter.append(&mut ruins);
         }
-        Ok(Found {
-            copy,
-            promises: std::mem::take(&mut self.promises),
+        Ok(RecoveredFiles {
+            promise: copy,
+            promise_files: std::mem::take(&mut self.promises),
             log,
             snapshots,
-            spent: spent.iter().map(file).collect(),
-            litter,
-            ruins,
+            superseded_segments: spent.iter().map(file).collect(),
+            obsolete_files: litter,
+            corrupt_files: ruins,
             lost: None,
             lost_is_chosen: false,
             reread: None,
@@ -244,21 +261,21 @@ impl Recovery {
 
     fn unread_segments(&self) -> impl Iterator<Item = u64> {
         self.unread.iter().filter_map(|target| match target {
-            What::Segment(number, _) => Some(*number),
+            ReadTarget::Segment(number, _) => Some(*number),
             _ => None,
         })
     }
 
     /// Whether unreadable files count as corrupt, because the disk has passed its tests.
-    pub(super) const fn is_damage(&self) -> bool {
+    pub(super) const fn unreadable_means_corrupt(&self) -> bool {
         self.rounds == ROUNDS
     }
 
     /// Whether the log from `base` on seems usable: its first segment exists, and no later segment
     /// is known to be corrupt.
-    fn has_log(&self, base: Base) -> bool {
+    fn has_log(&self, base: LogPosition) -> bool {
         let mut unread = self.unread_segments();
-        if self.is_damage() {
+        if self.unreadable_means_corrupt() {
             let lost = unread.any(|number| number >= base.segment);
             !lost && self.segments.contains_key(&base.segment)
         } else {
@@ -267,10 +284,14 @@ impl Recovery {
     }
 
     /// Returns where replay starts: at the position in the newest snapshot, or else at group 1.
-    fn base<P: Probe>(&self, snapshots: &[Filed], probe: &mut P) -> Result<Base, Halt> {
+    fn replay_start<P: Probe>(
+        &self,
+        snapshots: &[SnapshotFile],
+        probe: &mut P,
+    ) -> Result<LogPosition, Halt> {
         let needed = snapshots.last().map_or(0, |newest| newest.base.segment);
         if let Some(segment) = self.unread_segments().find(|number| *number >= needed) {
-            let damaged = self.is_damage() && self.identity.others_elect();
+            let damaged = self.unreadable_means_corrupt() && self.identity.others_form_quorum();
             return Err(if damaged {
                 Halt::LogDamaged { segment, sector: 0 }
             } else {
@@ -280,8 +301,9 @@ impl Recovery {
         let first = self.segments.first_key_value();
         let Some(newest) = snapshots.last() else {
             // If the first segment starts after group 1, the log was compacted after a snapshot.
-            let header = first.and_then(|(_, bytes)| Header::read(bytes)?.ok());
-            let orphan = header.filter(|header| header.first > 1 && !self.ruined.is_empty());
+            let header = first.and_then(|(_, bytes)| SegmentHeader::read(bytes)?.ok());
+            let orphan =
+                header.filter(|header| header.first > 1 && !self.corrupt_snapshots.is_empty());
             if let Some(base) = injected::corrupt_snapshot_means_empty(self, orphan, probe) {
                 return Ok(base);
             }
@@ -289,7 +311,7 @@ impl Recovery {
                 return Err(Halt::SnapshotLost);
             }
             let segment = first.map_or(0, |(number, _)| *number);
-            return Ok(Base { segment, group: 1 });
+            return Ok(LogPosition { segment, group: 1 });
         };
         if self.segments.contains_key(&newest.base.segment) {
             Ok(newest.base)
@@ -302,10 +324,10 @@ impl Recovery {
     }
 
     /// Merges the intact promise copies, taking the highest value of each field.
-    fn promise<P: Probe>(&self, probe: &mut P) -> Result<Copy, Halt> {
+    fn merge_promises<P: Probe>(&self, probe: &mut P) -> Result<PromiseCopy, Halt> {
         let (identity, generation) = (self.identity, self.generation);
         if self.copies.is_empty() {
-            let halt = if self.unreadable.is_empty() {
+            let halt = if self.unreadable_promises.is_empty() {
                 Halt::PromiseLost
             } else {
                 Halt::Unreadable
@@ -326,7 +348,7 @@ impl Recovery {
             .max()
             .unwrap_or_default();
         let synced = self.copies.iter().map(|copy| copy.synced).max();
-        Ok(Copy {
+        Ok(PromiseCopy {
             identity,
             generation,
             incarnation,

@@ -5,11 +5,11 @@
 
 use std::ops::Range;
 
-use super::{Corruption, CorruptionKind, Segment, Walk, index, whole};
+use super::{Corruption, CorruptionKind, Replayer, Segment, complete_group_end, index};
 use crate::bugs::Bug;
 use crate::codec::record;
 use crate::config::SECTOR;
-use crate::log::sector::{PAYLOAD, Sector};
+use crate::log::sector::{PAYLOAD_BYTES, Sector};
 use crate::log::segment::NO_CUT;
 use crate::probe::Probe;
 
@@ -20,7 +20,7 @@ pub(super) fn corrupt_entry_forwarded<'a, P: Probe>(
     probe: &mut P,
 ) {
     for (at, sector) in sectors.iter_mut().enumerate() {
-        if *sector == Sector::Bad && probe.flip(Bug::CorruptEntryForwarded, false, true) {
+        if *sector == Sector::Invalid && probe.flip(Bug::CorruptEntryForwarded, false, true) {
             *sector = Sector::unverified(sector_bytes(bytes, at));
         }
     }
@@ -34,7 +34,7 @@ pub(super) fn checksum_excludes_position<'a, P: Probe>(
     probe: &mut P,
 ) {
     for at in 0..sectors.len() {
-        if sectors[at] != Sector::Bad {
+        if sectors[at] != Sector::Invalid {
             continue;
         }
         let intended = || intended_position(segment, sector_bytes(bytes, at), sectors);
@@ -63,14 +63,14 @@ fn intended_position<'a>(
     let mut unused = (0..sectors.len()).filter(|at| sectors[*at] == Sector::Zero);
     unused.find_map(|at| {
         let sector = Sector::read(segment, index(at + 1), bytes);
-        matches!(sector, Sector::Sound(..)).then_some((at, sector))
+        matches!(sector, Sector::Valid(..)).then_some((at, sector))
     })
 }
 
 /// Advances `at` past an incomplete group, and returns whether it did. [`Bug::ZeroedRecordValid`]
 /// reads the unwritten sectors as zeros, and [`Bug::FaultyEntrySaysAbsent`] skips a corrupt group.
 pub(super) fn pass_incomplete_group<P: Probe>(
-    walk: &mut Walk,
+    walk: &mut Replayer,
     segment: &Segment<'_>,
     at: &mut usize,
     probe: &mut P,
@@ -94,31 +94,31 @@ pub(super) fn pass_incomplete_group<P: Probe>(
 /// Returns the end of the group at sector `start`, if its first sector is valid and each other
 /// sector is valid or unwritten.
 fn end_of_torn_group(segment: &Segment<'_>, start: usize, group: u64) -> Option<usize> {
-    let Some(Sector::Sound(first, _)) = segment.sectors.get(start - 1) else {
+    let Some(Sector::Valid(first, _)) = segment.sectors.get(start - 1) else {
         return None;
     };
     let end = start + usize::from(first.count);
     let fits = |at: usize| match segment.sectors.get(at - 1) {
-        Some(Sector::Sound(head, _)) => {
+        Some(Sector::Valid(head, _)) => {
             head.group == group && usize::from(head.index) == at - start
         }
-        Some(Sector::Bad) => false,
+        Some(Sector::Invalid) => false,
         Some(Sector::Zero) | None => true,
     };
     (end <= segment.header.sectors as usize && (start..end).all(fits)).then_some(end)
 }
 
 /// Collects the records that decode from a group whose unwritten sectors are read as zeros.
-fn take_zero_filled(walk: &mut Walk, segment: &Segment<'_>, sectors: Range<usize>) {
-    let mut payload = vec![0; sectors.len() * PAYLOAD];
-    for (at, chunk) in sectors.zip(payload.chunks_mut(PAYLOAD)) {
-        if let Some(Sector::Sound(_, written)) = segment.sectors.get(at - 1) {
+fn take_zero_filled(walk: &mut Replayer, segment: &Segment<'_>, sectors: Range<usize>) {
+    let mut payload = vec![0; sectors.len() * PAYLOAD_BYTES];
+    for (at, chunk) in sectors.zip(payload.chunks_mut(PAYLOAD_BYTES)) {
+        if let Some(Sector::Valid(_, written)) = segment.sectors.get(at - 1) {
             chunk[..written.len()].copy_from_slice(written);
         }
     }
     for record in record::records(&payload).map_while(Result::ok) {
         if walk.next > walk.watermark {
-            record::put(&mut walk.above, &record);
+            record::put(&mut walk.tail_payload, &record);
         }
         walk.records.push(record);
     }
@@ -128,17 +128,17 @@ fn take_zero_filled(walk: &mut Walk, segment: &Segment<'_>, sectors: Range<usize
 /// sector.
 fn group_after_corruption(segment: &Segment<'_>, start: usize, group: u64) -> Option<usize> {
     let next = (start..segment.end()).find(|at| {
-        matches!(segment.sector(*at), Sector::Sound(head, _)
+        matches!(segment.sector(*at), Sector::Valid(head, _)
             if head.group == group + 1 && head.index == 0)
     })?;
-    let is_corrupt = (start..next).any(|at| segment.sector(at) == Sector::Bad);
+    let is_corrupt = (start..next).any(|at| segment.sector(at) == Sector::Invalid);
     is_corrupt.then_some(next)
 }
 
 /// Ends the log after `segment` if that has a torn group which a later segment voids. Returns
 /// whether it did.
 pub(super) fn replay_stops_before_last_segment<P: Probe>(
-    walk: &mut Walk,
+    walk: &mut Replayer,
     segment: &Segment<'_>,
     segments: &[Segment<'_>],
     probe: &mut P,
@@ -151,7 +151,7 @@ pub(super) fn replay_stops_before_last_segment<P: Probe>(
     let continues = || {
         let is_last = segments.last().map(|last| last.header.number) == Some(segment.header.number);
         let is_torn = (at..segment.end()).any(|at| segment.sector(at) != Sector::Zero)
-            && whole(segment, at, walk.next).is_none();
+            && complete_group_end(segment, at, walk.next).is_none();
         is_last || !is_torn
     };
     let stops = !probe.flip_with(Bug::ReplayStopsBeforeLastSegment, true, continues);
@@ -164,7 +164,7 @@ pub(super) fn replay_stops_before_last_segment<P: Probe>(
 /// Mistakes `corruption` for the end of the log, and returns whether it did. Four bugs do so, each
 /// for one kind of corruption.
 pub(super) fn corruption_ends_log<P: Probe>(
-    walk: &mut Walk,
+    walk: &mut Replayer,
     corruption: Corruption,
     probe: &mut P,
 ) -> bool {
@@ -186,7 +186,7 @@ pub(super) fn corruption_ends_log<P: Probe>(
 }
 
 /// Treats the next group as a torn tail, even if later groups are known to be synced.
-fn end_log(walk: &mut Walk) {
+fn end_log(walk: &mut Replayer) {
     walk.watermark = walk.watermark.min(walk.next - 1);
     walk.torn = true;
 }

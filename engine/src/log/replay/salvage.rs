@@ -10,15 +10,15 @@
 
 use synod_port::files::Bytes;
 
-use super::{Segment, UNHEARD_OF, behind, header, whole};
+use super::{REPAIR_GROUP_GAP, Segment, complete_group_end, decode_bodies, decode_header};
 use crate::bugs::Bug;
 use crate::codec::record;
 use crate::config::SECTOR;
 use crate::ids::Slot;
-use crate::log::archive::Base;
+use crate::log::archive::LogPosition;
 use crate::log::identity::Identity;
 use crate::log::sector::{Sector, u64_at};
-use crate::log::segment::Header;
+use crate::log::segment::SegmentHeader;
 use crate::probe::Probe;
 use crate::record::Record;
 
@@ -30,7 +30,7 @@ use crate::record::Record;
 pub(crate) fn salvage<P: Probe>(
     identity: Identity,
     segments: &[(u64, Bytes)],
-    base: Base,
+    base: LogPosition,
     known: u64,
     probe: &mut P,
 ) -> Option<Vec<Record>> {
@@ -38,39 +38,40 @@ pub(crate) fn salvage<P: Probe>(
         next: base.group,
         chosen: Slot(0),
         lost_below: Slot(0),
-        rotten: segments
+        has_corrupt_tail: segments
             .first()
             .is_none_or(|(first, _)| *first != base.segment),
         records: Vec::new(),
     };
     let with_headers = segments.iter().rev().map(|(number, bytes)| {
-        let header = header(identity, *number, bytes).ok();
-        let header = header.unwrap_or(Header::unknown(*number));
+        let header = decode_header(identity, *number, bytes).ok();
+        let header = header.unwrap_or(SegmentHeader::unknown(*number));
         (header, &**bytes)
     });
-    let mut opened = behind(with_headers.collect(), &mut ());
+    let mut opened = decode_bodies(with_headers.collect(), &mut ());
     let synced = opened.iter().map(Segment::watermark).max();
     assume_strictest_cuts(&mut opened, base);
     let synced = synced.unwrap_or(0).max(known);
     // A repair has replaced this log with a later one, so the end of this one is unknown.
-    let is_new_log = |segment: &Segment<'_>| segment.header.first >= base.group + UNHEARD_OF;
-    if synced >= base.group + UNHEARD_OF || opened.iter().any(is_new_log) {
+    let is_new_log = |segment: &Segment<'_>| segment.header.first >= base.group + REPAIR_GROUP_GAP;
+    if synced >= base.group + REPAIR_GROUP_GAP || opened.iter().any(is_new_log) {
         return None;
     }
     for segment in &opened {
         salvage.segment(segment, probe);
     }
-    let is_end_known =
-        !salvage.rotten && salvage.next > synced && !went_astray(segments, salvage.next);
+    let is_end_known = !salvage.has_corrupt_tail
+        && salvage.next > synced
+        && !has_misdirected_sector(segments, salvage.next);
     (is_end_known && salvage.lost_below <= salvage.chosen).then_some(salvage.records)
 }
 
 /// Whether any invalid sector may be a misdirected write of `group`.
-fn went_astray(segments: &[(u64, Bytes)], group: u64) -> bool {
+fn has_misdirected_sector(segments: &[(u64, Bytes)], group: u64) -> bool {
     let has_stray = |(number, bytes): &(u64, Bytes)| {
         let mut sectors = (0..).zip(bytes.chunks_exact(SECTOR));
         sectors.any(|(index, sector)| {
-            u64_at(sector, 4) == group && Sector::read(*number, index, sector) == Sector::Bad
+            u64_at(sector, 4) == group && Sector::read(*number, index, sector) == Sector::Invalid
         })
     };
     segments.iter().any(has_stray)
@@ -81,7 +82,7 @@ fn went_astray(segments: &[(u64, Bytes)], group: u64) -> bool {
 /// A header voids the groups above the watermark of its time, and their numbers are then reused. So
 /// before a segment without a header, a group is valid only if the earlier segments prove it
 /// synced.
-fn assume_strictest_cuts(segments: &mut [Segment<'_>], base: Base) {
+fn assume_strictest_cuts(segments: &mut [Segment<'_>], base: LogPosition) {
     let mut watermark = base.group - 1;
     for at in 0..segments.len() {
         if segments[at].header.is_unknown() {
@@ -101,53 +102,53 @@ struct Salvage {
     /// Every record lost so far was for a slot below this one.
     lost_below: Slot,
     /// Whether corruption follows the last valid group.
-    rotten: bool,
+    has_corrupt_tail: bool,
     records: Vec<Record>,
 }
 
 impl Salvage {
     fn segment<P: Probe>(&mut self, segment: &Segment<'_>, probe: &mut P) {
-        let mut at = segment.header.grid.first() as usize;
+        let mut at = segment.header.alignment.first_group_sector() as usize;
         while at < segment.end() {
             let sector = segment.sector(at);
-            self.rotten |= sector == Sector::Bad;
+            self.has_corrupt_tail |= sector == Sector::Invalid;
             let group = match sector {
-                Sector::Sound(head, _) => head.group,
-                Sector::Zero | Sector::Bad => 0,
+                Sector::Valid(head, _) => head.group,
+                Sector::Zero | Sector::Invalid => 0,
             };
             let counts = (self.next..=segment.limit).contains(&group);
-            let Some(end) = whole(segment, at, group).filter(|_| counts) else {
+            let Some(end) = complete_group_end(segment, at, group).filter(|_| counts) else {
                 at += 1;
                 continue;
             };
             if group > self.next {
-                self.lose(probe);
+                self.on_lost_groups(probe);
             }
-            self.rotten = false;
+            self.has_corrupt_tail = false;
             self.next = group + 1;
             for record in record::records(&segment.payload(at..end)) {
                 match record {
                     Ok(record) => self.take(record),
-                    Err(_) => self.lose(probe),
+                    Err(_) => self.on_lost_groups(probe),
                 }
             }
             at = end;
         }
         // Without a header the length is unknown, so later groups, or all of them, may be missing.
-        self.rotten |= segment.header.is_unknown();
+        self.has_corrupt_tail |= segment.header.is_unknown();
     }
 
     /// Accounts for one or more lost groups.
-    fn lose<P: Probe>(&mut self, probe: &mut P) {
+    fn on_lost_groups<P: Probe>(&mut self, probe: &mut P) {
         let chosen = self.chosen;
         self.lost_below = Slot::MAX;
         if probe.flip(Bug::OverruledVotesAreLeft, true, false) {
-            self.trust(|slot| slot < chosen);
+            self.retain_slots(|slot| slot < chosen);
         }
     }
 
     /// Keeps only the accepts and learned values whose slot satisfies `is_trusted`.
-    fn trust(&mut self, is_trusted: impl Fn(Slot) -> bool) {
+    fn retain_slots(&mut self, is_trusted: impl Fn(Slot) -> bool) {
         self.records.retain(|record| match record {
             Record::Vote { slot, .. } | Record::Learned { slot, .. } => is_trusted(*slot),
             Record::ChosenBelow { .. } | Record::Installed { .. } => true,
@@ -164,7 +165,7 @@ impl Salvage {
             // Only the snapshot has the chosen values of the slots below.
             Record::Installed { slot: below } => {
                 self.chosen = self.chosen.max(*below);
-                self.trust(|slot| slot >= *below);
+                self.retain_slots(|slot| slot >= *below);
             }
         }
         self.records.push(record);

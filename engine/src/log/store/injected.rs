@@ -8,8 +8,8 @@ use synod_port::files::FileName;
 use crate::bugs::Bug;
 use crate::ids::Incarnation;
 use crate::log::disk::Disk;
-use crate::log::promise::Copy;
-use crate::log::segment::Grid;
+use crate::log::promise::PromiseCopy;
+use crate::log::segment::GroupAlignment;
 use crate::probe::Probe;
 
 /// Drops the payload of the group above the watermark, so that the new segment voids that group
@@ -23,9 +23,16 @@ pub(super) fn recovered_tail_not_rewritten<P: Probe>(payload: Vec<u8>, probe: &m
 }
 
 /// Aligns groups to sectors instead of blocks.
-pub(super) fn groups_share_a_block<P: Probe>(grid: Grid, probe: &mut P) -> Grid {
-    if probe.flip(Bug::GroupsShareABlock, false, grid != Grid::SECTORS) {
-        Grid::SECTORS
+pub(super) fn groups_share_a_block<P: Probe>(
+    grid: GroupAlignment,
+    probe: &mut P,
+) -> GroupAlignment {
+    if probe.flip(
+        Bug::GroupsShareABlock,
+        false,
+        grid != GroupAlignment::SECTORS,
+    ) {
+        GroupAlignment::SECTORS
     } else {
         grid
     }
@@ -34,7 +41,7 @@ pub(super) fn groups_share_a_block<P: Probe>(grid: Grid, probe: &mut P) -> Grid 
 /// Stores the incarnation of the `recovered` promise again, instead of this boot's.
 pub(super) fn incarnation_not_kept<P: Probe>(
     incarnation: Incarnation,
-    recovered: &Copy,
+    recovered: &PromiseCopy,
     probe: &mut P,
 ) -> Incarnation {
     if probe.flip(Bug::IncarnationNotKept, true, false) {

@@ -5,50 +5,50 @@ use synod_port::files::{DiskError, FileName, OpId};
 
 use super::repair::Repair;
 use super::space_state::Space;
-use super::{Told, injected};
+use super::{StoreEvent, injected};
 use crate::contract;
 use crate::fact::Fact;
 use crate::ids::Lsn;
-use crate::log::archive::Archive;
-use crate::log::cold::{Cold, Holds};
-use crate::log::disk::{Disk, Ended};
-use crate::log::fetched::Fetched;
-use crate::log::promise::{Keeper, Kept, SyncedEnd};
+use crate::log::archive::SnapshotFiles;
+use crate::log::cold::{ExpectedContent, ScrubTarget};
+use crate::log::disk::{Disk, DiskResult};
+use crate::log::fetched::PartialSnapshot;
+use crate::log::promise::{DurablePromise, PromiseWriter, SyncedEnd};
 use crate::log::scrub::Scrubber;
-use crate::log::writer::{Writer, Wrote};
+use crate::log::writer::{LogWriter, WriterEvent};
 use crate::probe::Probe;
 use crate::time::{Mono, Now};
 
 /// The components of a store that has read its files.
 #[derive(Clone, Debug)]
-pub(super) struct Open {
-    pub(super) writer: Writer,
-    pub(super) keeper: Keeper,
-    pub(super) archive: Archive,
-    pub(super) fetched: Fetched,
+pub(super) struct OpenStore {
+    pub(super) writer: LogWriter,
+    pub(super) promises: PromiseWriter,
+    pub(super) snapshots: SnapshotFiles,
+    pub(super) partial_snapshot: PartialSnapshot,
     pub(super) scrubber: Scrubber,
     /// Corrupt files for which the replica has not been asked for a snapshot yet.
-    pub(super) damaged: Vec<FileName>,
+    pub(super) unreported_corrupt: Vec<FileName>,
     /// Corrupt snapshots and the files of a corrupt log. They are removed once a new snapshot is
     /// durable.
-    pub(super) ruins: Vec<FileName>,
+    pub(super) corrupt_files: Vec<FileName>,
     pub(super) repair: Option<Repair>,
     pub(super) space: Space,
 }
 
-impl Open {
+impl OpenStore {
     pub(super) fn on_disk<P: Probe>(
         &mut self,
         now: Now,
         op: OpId,
-        result: &Ended,
+        result: &DiskResult,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<Told> {
+    ) -> Option<StoreEvent> {
         // These two components go first. `on_no_space` removes their files, and would wait forever
         // for an operation that has just completed.
-        if let Some((of, bytes)) = self.fetched.on_disk(op, result, disk) {
-            return Some(Told::Begun(of, bytes));
+        if let Some((of, bytes)) = self.partial_snapshot.on_disk(op, result, disk) {
+            return Some(StoreEvent::PartialSnapshot(of, bytes));
         }
         self.space.reserve.on_disk(now.mono, op, result, disk);
         if *result == Err(DiskError::NoSpace) {
@@ -56,53 +56,55 @@ impl Open {
         }
         if let Some(written) = self.writer.on_disk(now, op, result, disk, probe) {
             // Only the promise can reveal the loss of the last segment.
-            if self.writer.has_begun_another() {
+            if self.writer.take_new_synced_segment() {
                 self.space.check_at = 0;
-                self.keeper.note(self.synced_end(), disk, probe);
+                self.promises.record_log_end(self.synced_end(), disk, probe);
             }
             return Some(match written {
-                Wrote::Opened => Told::Durable(Lsn(0)),
-                Wrote::Durable(lsn) => {
-                    self.writer.let_go(lsn);
-                    Told::Durable(lsn)
+                WriterEvent::Opened => StoreEvent::Durable(Lsn(0)),
+                WriterEvent::Durable(lsn) => {
+                    self.writer.finish_rewrite(lsn);
+                    StoreEvent::Durable(lsn)
                 }
             });
         }
-        if let Some(Kept(ballot)) = self.keeper.on_disk(now, op, result, disk, probe) {
-            return Some(Told::Promised(ballot));
+        if let Some(DurablePromise(ballot)) = self.promises.on_disk(now, op, result, disk, probe) {
+            return Some(StoreEvent::PromiseDurable(ballot));
         }
         if let Some(cold) = self.scrubber.on_disk(now.mono, op, result) {
-            return self.replace(cold, disk, probe);
+            return self.replace_corrupt_file(cold, disk, probe);
         }
         if let Some(repair) = &mut self.repair
             && let Some(event) = repair.on_disk(now, op, result, disk, probe)
         {
             return Some(event);
         }
-        let Some(archived) = self.archive.on_disk(now, op, result, disk, probe) else {
-            return self.tell_of_damage();
+        let Some(archived) = self.snapshots.on_disk(now, op, result, disk, probe) else {
+            return self.report_corruption();
         };
         self.space.check_at = 0;
-        self.fetched.forget_below(archived.below, disk);
-        self.writer.forget(archived.base.segment, disk);
-        let oldest = self.archive.oldest();
+        self.partial_snapshot
+            .on_snapshot_durable(archived.below, disk);
+        self.writer
+            .remove_segments_below(archived.base.segment, disk);
+        let oldest = self.snapshots.oldest();
         contract!(
             probe,
             EachSnapshotHasItsLog,
-            self.writer.begins_at() <= oldest,
+            self.writer.log_start() <= oldest,
             "the log starts at {:?}, but the oldest snapshot needs it from {oldest:?} onwards",
-            self.writer.begins_at()
+            self.writer.log_start()
         );
-        for file in self.ruins.drain(..) {
+        for file in self.corrupt_files.drain(..) {
             disk.remove(file);
         }
         let below = archived.below;
         let Some(repair) = &mut self.repair else {
-            return Some(Told::Saved(below));
+            return Some(StoreEvent::Saved(below));
         };
         let new_end = self.writer.synced_end();
         self.writer.confirm();
-        self.keeper.note(new_end, disk, probe);
+        self.promises.record_log_end(new_end, disk, probe);
         *repair = Repair::Confirming { below, new_end };
         None
     }
@@ -114,70 +116,80 @@ impl Open {
     }
 
     /// Reports the repair's snapshot as saved, once the repair is complete.
-    pub(super) fn finish_repair(&mut self) -> Option<Told> {
-        let below = self.repair.as_ref()?.completed(&self.keeper)?;
+    pub(super) fn finish_repair(&mut self) -> Option<StoreEvent> {
+        let below = self.repair.as_ref()?.completed(&self.promises)?;
         self.repair = None;
-        Some(Told::Saved(below))
+        Some(StoreEvent::Saved(below))
     }
 
     /// Submits the scrubber's next read if it is due.
     pub(super) fn scrub(&mut self, now: Mono, disk: &mut Disk<'_>) {
-        let (writer, keeper, archive) = (&self.writer, &self.keeper, &self.archive);
+        let (writer, keeper, archive) = (&self.writer, &self.promises, &self.snapshots);
         let all = || {
-            let files = writer.cold().chain(archive.cold());
-            files.chain(keeper.cold()).collect()
+            let files = writer.scrub_targets().chain(archive.scrub_targets());
+            files.chain(keeper.scrub_targets()).collect()
         };
         self.scrubber.on_deadline(now, all, disk);
     }
 
     /// Starts to replace a file that the scrubber found corrupt, unless it is no longer in use.
-    fn replace<P: Probe>(
+    fn replace_corrupt_file<P: Probe>(
         &mut self,
-        Cold { file, holds }: Cold,
+        ScrubTarget {
+            file,
+            content: holds,
+        }: ScrubTarget,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<Told> {
+    ) -> Option<StoreEvent> {
         let is_in_use = match holds {
-            Holds::Promise(writes) => self.keeper.replace(file, writes, disk, probe),
-            Holds::Segment(..) if self.writer.drop_spare(file, disk, probe) => true,
-            Holds::Segment(..) => {
-                let is_in_use = self.writer.leave(file, disk, probe);
+            ExpectedContent::Promise(writes) => self.promises.replace(file, writes, disk, probe),
+            ExpectedContent::Segment(..) if self.writer.replace_spare(file, disk, probe) => true,
+            ExpectedContent::Segment(..) => {
+                let is_in_use = self.writer.leave_segment(file, disk, probe);
                 if is_in_use {
-                    self.miss(file);
+                    self.mark_corrupt(file);
                 }
                 injected::damaged_segment_goes_first(file, is_in_use, disk, probe);
                 is_in_use
             }
-            Holds::Snapshot(..) => {
-                let is_in_use = self.archive.distrust(file);
+            ExpectedContent::Snapshot(..) => {
+                let is_in_use = self.snapshots.discard_corrupt(file);
                 if is_in_use {
-                    self.miss(file);
+                    self.mark_corrupt(file);
                 }
-                self.ruins.extend(is_in_use.then_some(file));
+                self.corrupt_files.extend(is_in_use.then_some(file));
                 is_in_use
             }
         };
         if is_in_use {
             probe.fact(|| Fact::FoundDamage(file));
         }
-        self.tell_of_damage()
+        self.report_corruption()
     }
 
     /// Notes that `file` needs a snapshot to replace it.
-    fn miss(&mut self, file: FileName) {
-        if !self.damaged.contains(&file) {
-            self.damaged.push(file);
+    fn mark_corrupt(&mut self, file: FileName) {
+        if !self.unreported_corrupt.contains(&file) {
+            self.unreported_corrupt.push(file);
         }
     }
 
     /// Requests a snapshot that makes the corrupt files unnecessary. Waits until the log has left a
     /// corrupt segment, because an earlier snapshot would still depend on that segment.
-    fn tell_of_damage(&mut self) -> Option<Told> {
+    fn report_corruption(&mut self) -> Option<StoreEvent> {
         let writer = &self.writer;
-        if self.damaged.iter().any(|file| writer.ends_in(*file)) {
+        if self
+            .unreported_corrupt
+            .iter()
+            .any(|file| writer.is_last_segment(*file))
+        {
             return None;
         }
-        let ends = self.damaged.drain(..).map(|file| writer.end_of(file));
-        ends.max().map(Told::Damaged)
+        let ends = self
+            .unreported_corrupt
+            .drain(..)
+            .map(|file| writer.covering_slot(file));
+        ends.max().map(StoreEvent::Corruption)
     }
 }

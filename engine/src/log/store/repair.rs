@@ -7,10 +7,10 @@
 
 use synod_port::files::OpId;
 
-use super::Told;
+use super::StoreEvent;
 use crate::ids::Slot;
-use crate::log::disk::{Disk, Ended};
-use crate::log::promise::{Keeper, SyncedEnd};
+use crate::log::disk::{Disk, DiskResult};
+use crate::log::promise::{PromiseWriter, SyncedEnd};
 use crate::log::recovery::Recovery;
 use crate::probe::Probe;
 use crate::time::{Mono, Now};
@@ -47,9 +47,9 @@ impl Repair {
     }
 
     /// Returns the first slot that is not in the repair's snapshot, once the repair is complete.
-    pub(super) fn completed(&self, keeper: &Keeper) -> Option<Slot> {
+    pub(super) fn completed(&self, keeper: &PromiseWriter) -> Option<Slot> {
         match self {
-            Self::Confirming { below, new_end } if keeper.has_noted(*new_end) => Some(*below),
+            Self::Confirming { below, new_end } if keeper.has_recorded(*new_end) => Some(*below),
             _ => None,
         }
     }
@@ -75,10 +75,10 @@ impl Repair {
         &mut self,
         now: Now,
         op: OpId,
-        result: &Ended,
+        result: &DiskResult,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<Told> {
+    ) -> Option<StoreEvent> {
         let Self::Provisional { reread, .. } = self else {
             return None;
         };
@@ -87,10 +87,10 @@ impl Repair {
             .on_disk(now, op, result.clone(), disk, probe)?;
         let mut found = match verdict {
             Ok(found) => found,
-            Err(halt) => return Some(Told::Halt(halt)),
+            Err(halt) => return Some(StoreEvent::Halt(halt)),
         };
         *reread = found.reread;
-        (found.lost.is_none() || found.lost_is_chosen).then(|| Told::Reread {
+        (found.lost.is_none() || found.lost_is_chosen).then(|| StoreEvent::Reread {
             snapshot: found.snapshots.pop().map(|filed| filed.snapshot),
             records: found.log.records,
         })

@@ -4,7 +4,7 @@
 //! snapshot can be, and
 //! learns from a `NoSpace` error that space is low. Until the reserve is full again:
 //!
-//! 1. The replica takes no new commands ([`Told::Space`]).
+//! 1. The replica takes no new commands ([`BlobEvent::Space`]).
 //! 2. The reserve, a partly fetched snapshot, the older snapshot and the log before the newest one
 //!    are removed.
 //! 3. A snapshot is taken whenever it would free a segment. The log waits while a snapshot is
@@ -17,11 +17,11 @@ use std::ops::ControlFlow;
 
 use synod_port::files::FileName;
 
-use super::Told;
-use super::open::Open;
+use super::StoreEvent;
+use super::open::OpenStore;
 use super::space_state::{Compaction, FullCompaction, SpaceLevel};
 use crate::ids::Slot;
-use crate::log::archive::Base;
+use crate::log::archive::LogPosition;
 use crate::log::disk::Disk;
 use crate::probe::Probe;
 
@@ -34,7 +34,7 @@ const SLACK_BLOCKS: u64 = 16;
 /// Room for new promise copies, a small segment and the sessions of a snapshot.
 const SLACK_BYTES: u64 = 16 << 10;
 
-impl Open {
+impl OpenStore {
     /// Handles a `NoSpace` error: marks space as low, and removes the files that nothing depends
     /// on.
     pub(super) fn on_no_space(&mut self, disk: &mut Disk<'_>) {
@@ -45,12 +45,12 @@ impl Open {
         };
         self.space.level = SpaceLevel::Low;
         self.space.reserve.release(disk);
-        self.fetched.remove(disk);
+        self.partial_snapshot.remove(disk);
         self.writer.shrink_segments(disk);
         // A newer snapshot may have been unreadable only briefly, and may be the only copy of the
         // state.
-        let is_superseded = |file: &mut FileName| self.archive.supersedes(*file);
-        self.ruins
+        let is_superseded = |file: &mut FileName| self.snapshots.supersedes(*file);
+        self.corrupt_files
             .extract_if(.., is_superseded)
             .for_each(|file| disk.remove(file));
     }
@@ -58,8 +58,8 @@ impl Open {
     /// Removes the older snapshot and the log that only it needs. The newest one's name must be
     /// durable.
     pub(super) fn keep_newest_snapshot_only(&mut self, disk: &mut Disk<'_>) {
-        if let Some(base) = self.archive.keep_newest_only(disk) {
-            self.writer.forget(base.segment, disk);
+        if let Some(base) = self.snapshots.keep_newest_only(disk) {
+            self.writer.remove_segments_below(base.segment, disk);
         }
     }
 
@@ -71,7 +71,7 @@ impl Open {
         compaction: Compaction,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<Told> {
+    ) -> Option<StoreEvent> {
         if self.space.is_low() {
             return self.recover_space(compaction, disk, probe);
         }
@@ -80,9 +80,10 @@ impl Open {
         }
         // A rewrite makes the log larger at first, so it waits for a full reserve.
         let reserve = &self.space.reserve;
-        let is_due = self.writer.crowded && reserve.held_bytes() >= reserve.target_bytes();
-        self.writer.crowded &= !is_due;
-        is_due.then_some(Told::Crowded)
+        let is_due =
+            self.writer.has_too_many_segments && reserve.held_bytes() >= reserve.target_bytes();
+        self.writer.has_too_many_segments &= !is_due;
+        is_due.then_some(StoreEvent::RewriteDue)
     }
 
     /// Returns the bytes that the reserve must hold.
@@ -91,7 +92,7 @@ impl Open {
     /// with unapplied accepts count in full: a lagging replica can free them only with a peer's
     /// snapshot of unknown size, so it keeps half of its disk for that snapshot.
     fn needed_bytes(&self, applied_below: Slot) -> u64 {
-        let (snapshot, base) = self.archive.newest();
+        let (snapshot, base) = self.snapshots.newest();
         snapshot + self.writer.usage(base, applied_below).to_reserve + self.slack_bytes()
     }
 
@@ -100,7 +101,7 @@ impl Open {
     }
 
     fn top_up_reserve(&mut self, applied_below: Slot, disk: &mut Disk<'_>) {
-        let (snapshot, base) = self.archive.newest();
+        let (snapshot, base) = self.snapshots.newest();
         let written = self.writer.usage(base, applied_below).on_disk;
         let used = snapshot + written.max(self.writer.closed_segment_bytes());
         let headroom = if used < SMALL_BYTES {
@@ -121,18 +122,18 @@ impl Open {
         compaction: Compaction,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<Told> {
+    ) -> Option<StoreEvent> {
         if self.space.reported != SpaceLevel::Low {
             self.space.reported = SpaceLevel::Low;
-            return Some(Told::Space(SpaceLevel::Low));
+            return Some(StoreEvent::Space(SpaceLevel::Low));
         }
         self.keep_newest_snapshot_only(disk);
         let applied_below = compaction.applied_below;
         let can_free = compaction.is_possible && self.writer.frees_a_segment(applied_below);
         // A peer's snapshot that does not fit is cancelled, so that a local one can make room for
         // it.
-        if can_free && self.archive.cancel_failed_above(applied_below) {
-            return Some(Told::Compact);
+        if can_free && self.snapshots.cancel_failed_above(applied_below) {
+            return Some(StoreEvent::Compact);
         }
         if compaction.is_running {
             self.writer.pause();
@@ -140,10 +141,10 @@ impl Open {
             return None;
         }
         if can_free {
-            return Some(Told::Compact);
+            return Some(StoreEvent::Compact);
         }
         self.writer.resume(disk, probe);
-        if !self.writer.is_idle() || !self.keeper.is_idle() {
+        if !self.writer.is_idle() || !self.promises.is_idle() {
             return None;
         }
         if compaction.is_possible
@@ -160,7 +161,7 @@ impl Open {
         self.space.full_compaction = FullCompaction::NotNeeded;
         (self.space.level, self.space.reported) = (SpaceLevel::Enough, SpaceLevel::Enough);
         self.space.check_at = 0;
-        Some(Told::Space(SpaceLevel::Enough))
+        Some(StoreEvent::Space(SpaceLevel::Enough))
     }
 
     /// Advances a full compaction while the log is idle. Returns `Break` until the compaction is
@@ -170,7 +171,7 @@ impl Open {
         applied_below: Slot,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> ControlFlow<Option<Told>> {
+    ) -> ControlFlow<Option<StoreEvent>> {
         let done = FullCompaction::Done {
             logged_bytes: self.writer.logged_bytes(),
             applied_below,
@@ -189,7 +190,7 @@ impl Open {
             state if state == done => ControlFlow::Continue(()),
             FullCompaction::Due | FullCompaction::Done { .. } => {
                 space.reserve.release(disk);
-                ControlFlow::Break(Some(Told::MeasureOpenSlots))
+                ControlFlow::Break(Some(StoreEvent::MeasureOpenSlots))
             }
             FullCompaction::Reserving { bytes } => {
                 space.reserve.grow(bytes, disk);
@@ -202,7 +203,7 @@ impl Open {
                 has_open_slots: true,
             } => {
                 space.full_compaction = FullCompaction::Ending;
-                ControlFlow::Break(Some(Told::Crowded))
+                ControlFlow::Break(Some(StoreEvent::RewriteDue))
             }
             FullCompaction::Rotating { .. } | FullCompaction::Ending => {
                 space.full_compaction = done;
@@ -215,13 +216,13 @@ impl Open {
     /// little, and after a crash it takes the room that a lagging replica needs for a peer's
     /// snapshot.
     pub(super) fn plan_rewrite(&mut self, open_bytes: u64) {
-        let log_bytes = self.writer.usage(Base::default(), Slot(0)).on_disk;
+        let log_bytes = self.writer.usage(LogPosition::default(), Slot(0)).on_disk;
         // Headers and padding take up to two thirds of a small segment.
         let copy_bytes = 3 * open_bytes;
         self.space.full_compaction = if open_bytes == 0 {
             FullCompaction::Reserving { bytes: 0 }
         } else if copy_bytes <= self.slack_bytes().max(log_bytes / 2) {
-            let bytes = copy_bytes + self.archive.newest().0 + self.slack_bytes() / 4;
+            let bytes = copy_bytes + self.snapshots.newest().0 + self.slack_bytes() / 4;
             FullCompaction::Reserving { bytes }
         } else {
             FullCompaction::Ending

@@ -10,20 +10,26 @@ use crate::ids::{Ballot, NodeId};
 use crate::io::Halt;
 use crate::log::fake_disk::FakeDisk;
 use crate::log::store;
-use crate::log::tests::host::{Host, Step, boot, boot_under, config, lived, lives, on_blocks, run};
-use crate::probe::{BugsOnly, Full};
+use crate::log::tests::host::{
+    Host, Step, boot, boot_with_probe, config, disk_after, host_with_large_blocks, run,
+    steps_with_snapshots,
+};
+use crate::probe::{BugInjector, FullProbe};
 
 /// Whether any of 3,000 random runs of a store with `bug` violates the model.
-fn caught(bug: Bug, faults: bool) -> bool {
+fn is_detected(bug: Bug, faults: bool) -> bool {
     let mut runner = proptest::test_runner::TestRunner::deterministic();
-    let strategy = (any::<u64>(), lives(faults));
+    let strategy = (any::<u64>(), steps_with_snapshots(faults));
     (0..3000).any(|_| {
         let (seed, steps) = strategy
             .new_tree(&mut runner)
             .expect("the strategy has no filter")
             .current();
         let random_run = std::panic::AssertUnwindSafe(|| {
-            run(&mut on_blocks(seed, BugsOnly::new(Some(bug))), &steps)
+            run(
+                &mut host_with_large_blocks(seed, BugInjector::new(Some(bug))),
+                &steps,
+            )
         });
         std::panic::catch_unwind(random_run).is_err()
     })
@@ -52,7 +58,7 @@ fn random_runs_detect_the_injected_storage_bugs() {
     ];
     let missed: Vec<_> = bugs
         .into_iter()
-        .filter(|(bug, faults)| !caught(*bug, *faults))
+        .filter(|(bug, faults)| !is_detected(*bug, *faults))
         .collect();
     assert_eq!(missed, []);
 }
@@ -66,11 +72,15 @@ fn compaction_before_the_snapshot_is_durable_fails_an_assertion() {
         Step::Save,
         Step::Settle,
     ];
-    let probe = Full::new(Some(Bug::TruncateBeforeSnapshotDurable));
-    run(&mut on_blocks(1, probe), &some.repeat(6));
+    let probe = FullProbe::new(Some(Bug::TruncateBeforeSnapshotDurable));
+    run(&mut host_with_large_blocks(1, probe), &some.repeat(6));
 }
 
-fn damaged(files: &[(FileName, Vec<u8>)], file: usize, at: usize) -> Vec<(FileName, Vec<u8>)> {
+fn with_bit_flipped(
+    files: &[(FileName, Vec<u8>)],
+    file: usize,
+    at: usize,
+) -> Vec<(FileName, Vec<u8>)> {
     let mut files = files.to_vec();
     files[file].1[at] ^= 1;
     files
@@ -79,7 +89,7 @@ fn damaged(files: &[(FileName, Vec<u8>)], file: usize, at: usize) -> Vec<(FileNa
 /// Returns the files of a node that wrote one group in its first boot and two in its second, and
 /// the number of records in them.
 fn three_groups() -> (Vec<(FileName, Vec<u8>)>, usize) {
-    let (disk, whole) = lived(1, &[Step::Settle, Step::Append(9), Step::Settle]);
+    let (disk, whole) = disk_after(1, &[Step::Settle, Step::Append(9), Step::Settle]);
     (disk.image(), whole.records.len())
 }
 
@@ -91,7 +101,7 @@ fn corrupt_last_group_is_detected_unless_the_bug_is_injected() {
         .iter()
         .position(|(name, _)| name.as_str() == "log-00000002")
         .expect("each boot creates a segment");
-    let bad = damaged(&files, at, 4 * SECTOR + 100);
+    let bad = with_bit_flipped(&files, at, 4 * SECTOR + 100);
     assert_eq!(
         boot(bad.clone()),
         Err(Halt::LogDamaged {
@@ -99,7 +109,7 @@ fn corrupt_last_group_is_detected_unless_the_bug_is_injected() {
             sector: 4
         })
     );
-    let found = boot_under(bad, BugsOnly::new(Some(Bug::BitrotTailTakenAsTorn)));
+    let found = boot_with_probe(bad, BugInjector::new(Some(Bug::BitrotTailTakenAsTorn)));
     assert_eq!(found.map(|found| found.records.len()), Ok(count - 1));
 }
 
@@ -110,7 +120,7 @@ fn corrupt_earlier_group_is_detected_unless_a_bug_is_injected() {
         .iter()
         .position(|(name, _)| name.as_str() == "log-00000002")
         .expect("each boot creates a segment");
-    let bad = damaged(&files, at, 2 * SECTOR + 100);
+    let bad = with_bit_flipped(&files, at, 2 * SECTOR + 100);
     assert_eq!(
         boot(bad.clone()),
         Err(Halt::LogDamaged {
@@ -118,26 +128,26 @@ fn corrupt_earlier_group_is_detected_unless_a_bug_is_injected() {
             sector: 2
         })
     );
-    let found = boot_under(
+    let found = boot_with_probe(
         bad.clone(),
-        BugsOnly::new(Some(Bug::MidlogCorruptionIsTail)),
+        BugInjector::new(Some(Bug::MidlogCorruptionIsTail)),
     );
     assert_eq!(found.map(|found| found.records.len()), Ok(count - 2));
-    let found = boot_under(bad, BugsOnly::new(Some(Bug::FaultyEntrySaysAbsent)));
+    let found = boot_with_probe(bad, BugInjector::new(Some(Bug::FaultyEntrySaysAbsent)));
     assert_eq!(found.map(|found| found.records.len()), Ok(count - 1));
 }
 
 #[test]
 fn corrupt_payload_is_detected_unless_the_bug_is_injected() {
-    let (disk, whole) = lived(1, &[Step::Settle, Step::Append(9), Step::Settle]);
+    let (disk, whole) = disk_after(1, &[Step::Settle, Step::Append(9), Step::Settle]);
     let files = disk.image();
     let at = files
         .iter()
         .position(|(name, _)| name.as_str() == "log-00000002")
         .expect("each boot creates a segment");
-    let bad = damaged(&files, at, 2 * SECTOR + 100);
+    let bad = with_bit_flipped(&files, at, 2 * SECTOR + 100);
     assert!(matches!(boot(bad.clone()), Err(Halt::LogDamaged { .. })));
-    let found = boot_under(bad, BugsOnly::new(Some(Bug::CorruptEntryForwarded)));
+    let found = boot_with_probe(bad, BugInjector::new(Some(Bug::CorruptEntryForwarded)));
     let found = found.expect("the corrupt record decodes");
     assert_eq!(found.records.len(), whole.records.len());
     assert_ne!(found.records, whole.records);
@@ -146,10 +156,10 @@ fn corrupt_payload_is_detected_unless_the_bug_is_injected() {
 #[test]
 fn misdirected_group_is_detected_unless_the_bug_is_injected() {
     let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
-    host.settle();
+    host.run_until_idle();
     for size in [9, 12] {
         host.append(size);
-        host.settle();
+        host.run_until_idle();
     }
     let mut files = host.disk.image();
     assert_eq!(boot(files.clone()).map(|found| found.records.len()), Ok(2));
@@ -164,30 +174,30 @@ fn misdirected_group_is_detected_unless_the_bug_is_injected() {
         sector: 2,
     };
     assert_eq!(boot(files.clone()), Err(damage));
-    let probe = BugsOnly::new(Some(Bug::ChecksumExcludesPosition));
-    let found = boot_under(files, probe);
+    let probe = BugInjector::new(Some(Bug::ChecksumExcludesPosition));
+    let found = boot_with_probe(files, probe);
     assert_eq!(found.map(|found| found.records.len()), Ok(1));
 }
 
 #[test]
 fn empty_disk_halts_unless_the_bug_is_injected() {
     assert_eq!(boot(Vec::new()), Err(Halt::PromiseLost));
-    let probe = BugsOnly::new(Some(Bug::AmnesiacRejoinsAsVoter));
-    let found = boot_under(Vec::new(), probe);
+    let probe = BugInjector::new(Some(Bug::AmnesiacRejoinsAsVoter));
+    let found = boot_with_probe(Vec::new(), probe);
     assert_eq!(found.map(|found| found.promised), Ok(Ballot::ZERO));
 }
 
 #[test]
 fn lost_promise_halts_unless_the_bug_is_injected() {
-    let (disk, whole) = lived(1, &[Step::Settle, Step::Promise, Step::Settle]);
+    let (disk, whole) = disk_after(1, &[Step::Settle, Step::Promise, Step::Settle]);
     let files = disk.image();
     let copies: Vec<_> = (0..files.len())
         .filter(|at| files[*at].0.as_str().starts_with("promise-"))
         .collect();
     assert_eq!(copies.len(), 2);
-    let bad = damaged(&damaged(&files, copies[0], 33), copies[1], 40);
+    let bad = with_bit_flipped(&with_bit_flipped(&files, copies[0], 33), copies[1], 40);
     assert_eq!(boot(bad.clone()), Err(Halt::PromiseLost));
-    let found = boot_under(bad, BugsOnly::new(Some(Bug::CorruptPromiseIsFreshStart)));
+    let found = boot_with_probe(bad, BugInjector::new(Some(Bug::CorruptPromiseIsFreshStart)));
     assert_eq!(
         found.map(|found| (found.promised, whole.promised > Ballot::ZERO)),
         Ok((Ballot::ZERO, true))
@@ -197,24 +207,24 @@ fn lost_promise_halts_unless_the_bug_is_injected() {
 /// Raises the promise, corrupts copy A, and returns the promise that recovery finds.
 fn with_one_copy_left(bug: Option<Bug>) -> Result<Ballot, Halt> {
     let disk = FakeDisk::with(store::format(&config()));
-    let mut host = Host::new(config(), disk, 0, BugsOnly::new(bug));
-    host.settle();
+    let mut host = Host::new(config(), disk, 0, BugInjector::new(bug));
+    host.run_until_idle();
     host.promise();
-    host.settle();
+    host.run_until_idle();
     let files = host.disk.image();
     let a = files
         .iter()
         .position(|(name, _)| name.as_str().starts_with("promise-a"))
         .expect("copy A exists");
-    boot(damaged(&files, a, 33)).map(|found| found.promised)
+    boot(with_bit_flipped(&files, a, 33)).map(|found| found.promised)
 }
 
 #[test]
 fn injected_bug_forgets_the_promise_at_restart() {
-    let (disk, whole) = lived(1, &[Step::Settle, Step::Promise, Step::Settle]);
+    let (disk, whole) = disk_after(1, &[Step::Settle, Step::Promise, Step::Settle]);
     assert!(whole.promised > Ballot::ZERO);
-    let probe = BugsOnly::new(Some(Bug::PromiseForgottenAtRestart));
-    let found = boot_under(disk.image(), probe);
+    let probe = BugInjector::new(Some(Bug::PromiseForgottenAtRestart));
+    let found = boot_with_probe(disk.image(), probe);
     assert_eq!(found.map(|found| found.promised), Ok(Ballot::ZERO));
 }
 
@@ -240,13 +250,13 @@ fn writing_after_an_unsynced_group_fails_an_assertion() {
         config(),
         FakeDisk::with(store::format(&config())),
         0,
-        Full::new(Some(Bug::WriteAfterFailedFsyncAcked)),
+        FullProbe::new(Some(Bug::WriteAfterFailedFsyncAcked)),
     );
-    host.settle();
+    host.run_until_idle();
     host.append(9);
     host.append(9);
     host.disk.fail_sync = true;
-    host.settle();
+    host.run_until_idle();
 }
 
 #[test]
@@ -256,10 +266,10 @@ fn lower_promise_fails_an_assertion() {
         config(),
         FakeDisk::with(store::format(&config())),
         0,
-        Full::new(None),
+        FullProbe::new(None),
     );
-    host.settle();
+    host.run_until_idle();
     host.promise();
-    host.settle();
+    host.run_until_idle();
     host.with(|store, disk, probe| store.promise(Ballot::ZERO, disk, probe));
 }

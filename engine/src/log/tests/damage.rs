@@ -7,24 +7,24 @@ use synod_port::files::{DiskError, DiskOp, FileName};
 use crate::config::{Config, SECTOR};
 use crate::ids::{Ballot, NodeId};
 use crate::io::Halt;
-use crate::log::fake_disk::{Dice, FakeDisk};
+use crate::log::fake_disk::{FakeDisk, TestRng};
 use crate::log::store;
 use crate::log::tests::host::{
-    Host, Step, boot, boot_twice, config, lived, lived_and_promised, run, segments_of_short_lives,
-    steps,
+    Host, Step, boot, boot_twice, config, disk_after, disk_after_final_promise,
+    peak_segments_in_crash_loop, run, steps,
 };
-use crate::probe::Full;
+use crate::probe::FullProbe;
 use crate::recovered::Recovered;
 
 /// Asserts that recovery either failed or returned all records and the promise.
-fn judge(found: &Result<Recovered, Halt>, whole: &Recovered, case: &str) {
+fn assert_complete_or_failed(found: &Result<Recovered, Halt>, whole: &Recovered, case: &str) {
     if let Ok(found) = found {
         assert_eq!(found.records, whole.records, "{case}");
         assert_eq!(found.promised, whole.promised, "{case}");
     }
 }
 
-fn some_life() -> Vec<Step> {
+fn example_steps() -> Vec<Step> {
     use Step::{Append, Complete, CutPower, FailSync, Promise, Settle};
     let mut life = vec![
         Settle,
@@ -45,7 +45,7 @@ fn some_life() -> Vec<Step> {
 
 #[test]
 fn bit_flip_in_any_byte_is_detected_or_harmless() {
-    let (disk, whole) = lived(1, &some_life());
+    let (disk, whole) = disk_after(1, &example_steps());
     let mut files = disk.image();
     // Nothing reads the reserve.
     files.retain(|(name, _)| !name.as_str().starts_with("reserve-"));
@@ -56,7 +56,7 @@ fn bit_flip_in_any_byte_is_detected_or_harmless() {
             let mut bad = files.clone();
             bad[file].1[at] ^= 1 << (at % 8);
             let found = boot(bad);
-            judge(&found, &whole, &format!("{} byte {at}", files[file].0));
+            assert_complete_or_failed(&found, &whole, &format!("{} byte {at}", files[file].0));
             let sector = at / SECTOR * SECTOR;
             let written = files[file].1[sector..sector + SECTOR] != [0; SECTOR];
             assert!(
@@ -71,7 +71,7 @@ fn bit_flip_in_any_byte_is_detected_or_harmless() {
 
 #[test]
 fn loss_of_groups_synced_before_the_last_promise_is_detected() {
-    let (disk, _) = lived_and_promised(3, &some_life());
+    let (disk, _) = disk_after_final_promise(3, &example_steps());
     let files = disk.image();
     let mut logless = files.clone();
     logless.retain(|(name, _)| !name.as_str().starts_with("log-"));
@@ -92,13 +92,13 @@ fn loss_of_groups_synced_before_the_last_promise_is_detected() {
 
 #[test]
 fn truncation_at_any_byte_is_detected_or_harmless() {
-    let (disk, whole) = lived(2, &some_life());
+    let (disk, whole) = disk_after(2, &example_steps());
     let files = disk.image();
     for file in 0..files.len() {
         for length in 0..files[file].1.len() {
             let mut bad = files.clone();
             bad[file].1.truncate(length);
-            judge(
+            assert_complete_or_failed(
                 &boot(bad),
                 &whole,
                 &format!("{} truncated to {length}", files[file].0),
@@ -109,14 +109,14 @@ fn truncation_at_any_byte_is_detected_or_harmless() {
 
 #[test]
 fn trailing_bytes_are_detected_or_harmless() {
-    let (disk, whole) = lived(2, &some_life());
+    let (disk, whole) = disk_after(2, &example_steps());
     let files = disk.image();
     for file in 0..files.len() {
         for more in [1, SECTOR, 8 * SECTOR] {
             for byte in [0, 1] {
                 let mut bad = files.clone();
                 bad[file].1.resize(files[file].1.len() + more, byte);
-                judge(
+                assert_complete_or_failed(
                     &boot_twice(bad, &whole),
                     &whole,
                     &format!("{} grown by {more}", files[file].0),
@@ -128,7 +128,7 @@ fn trailing_bytes_are_detected_or_harmless() {
 
 #[test]
 fn misdirected_sector_is_detected_or_harmless() {
-    let (disk, whole) = lived(4, &some_life());
+    let (disk, whole) = disk_after(4, &example_steps());
     let files = disk.image();
     let places: Vec<_> = files
         .iter()
@@ -145,7 +145,7 @@ fn misdirected_sector_is_detected_or_harmless() {
             let mut bad = files.clone();
             bad[to.0].1[to.1 * SECTOR..(to.1 + 1) * SECTOR].copy_from_slice(sector(*from));
             let found = boot(bad);
-            judge(
+            assert_complete_or_failed(
                 &found,
                 &whole,
                 &format!(
@@ -161,7 +161,7 @@ fn misdirected_sector_is_detected_or_harmless() {
 
 #[test]
 fn misnamed_file_is_detected_or_harmless() {
-    let (disk, whole) = lived(5, &some_life());
+    let (disk, whole) = disk_after(5, &example_steps());
     let files = disk.image();
     let last = last_used(&files);
     let free = ["log-00000099", "promise-a-00000099", "promise-b-00000099"];
@@ -180,12 +180,12 @@ fn misnamed_file_is_detected_or_harmless() {
             let mut copied = files.clone();
             copied.retain(|known| known.0 != *name);
             copied.push((*name, files[file].1.clone()));
-            judge(&boot_twice(copied.clone(), &whole), &whole, &case);
+            assert_complete_or_failed(&boot_twice(copied.clone(), &whole), &whole, &case);
             // Then remove the original. Skip the last segment if its new name is not a segment's,
             // because recovery may be unable to detect that loss.
             copied.retain(|known| known.0 != files[file].0);
             if files[file].0 != last || name.as_str().starts_with("log-") {
-                judge(
+                assert_complete_or_failed(
                     &boot_twice(copied, &whole),
                     &whole,
                     &format!("{case}, original removed"),
@@ -211,13 +211,13 @@ pub(super) fn last_used(files: &[(FileName, Vec<u8>)]) -> FileName {
 #[test]
 fn loss_of_the_replacement_segment_after_a_failed_fsync_is_detected() {
     let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 4, ());
-    host.settle();
+    host.run_until_idle();
     host.append(600);
-    host.settle();
+    host.run_until_idle();
     host.disk.fail_sync = true;
     host.append(700);
-    host.settle();
-    host.disk.cut_power(&mut Dice(3));
+    host.run_until_idle();
+    host.disk.cut_power(&mut TestRng(3));
     let mut files = host.disk.image();
     let last = last_used(&files);
     files.retain(|(name, _)| *name != last);
@@ -228,15 +228,15 @@ fn loss_of_the_replacement_segment_after_a_failed_fsync_is_detected() {
 #[test]
 fn older_snapshot_without_its_log_is_replaced() {
     let disk = FakeDisk::with(store::format(&config()));
-    let mut host = Host::new(config(), disk, 4, Full::new(None));
-    host.settle();
-    let grow = |host: &mut Host<Full>| {
+    let mut host = Host::new(config(), disk, 4, FullProbe::new(None));
+    host.run_until_idle();
+    let grow = |host: &mut Host<FullProbe>| {
         for size in [1500, 1500, 1500] {
             host.append(size);
-            host.settle();
+            host.run_until_idle();
         }
         host.save();
-        host.settle();
+        host.run_until_idle();
     };
     (0..3).for_each(|_| grow(&mut host));
     let mut files = host.disk.image();
@@ -245,10 +245,10 @@ fn older_snapshot_without_its_log_is_replaced() {
     files.remove(first.expect("a segment exists"));
     host.disk = FakeDisk::with(files);
     host.restart(false);
-    host.settle();
+    host.run_until_idle();
     assert!(host.ready && host.halted.is_none());
     grow(&mut host);
-    assert!(host.misses, "only one snapshot is usable");
+    assert!(host.reported_corruption, "only one snapshot is usable");
     let files = host.disk.image();
     let snapshots = files.iter().filter(|file| has_prefix(file, "snap-"));
     assert_eq!(snapshots.count(), 2);
@@ -256,13 +256,13 @@ fn older_snapshot_without_its_log_is_replaced() {
 
 #[test]
 fn missing_file_is_detected_or_harmless() {
-    let (disk, whole) = lived(6, &some_life());
+    let (disk, whole) = disk_after(6, &example_steps());
     let files = disk.image();
     for file in 0..files.len() {
         let mut bad = files.clone();
         let (name, _) = bad.remove(file);
         let found = boot_twice(bad, &whole);
-        judge(&found, &whole, &format!("{name} is missing"));
+        assert_complete_or_failed(&found, &whole, &format!("{name} is missing"));
         // One promise copy suffices, and the loss of the last segment must be detected.
         if name.as_str().starts_with("promise-") {
             assert!(found.is_ok(), "{name}");
@@ -274,7 +274,7 @@ fn missing_file_is_detected_or_harmless() {
 
 #[test]
 fn unrelated_files_are_ignored() {
-    let (disk, whole) = lived(7, &some_life());
+    let (disk, whole) = disk_after(7, &example_steps());
     for name in [
         "core",
         "log-1",
@@ -292,7 +292,7 @@ fn unrelated_files_are_ignored() {
             FileName::new(name).expect("the name is valid"),
             b"anything".to_vec(),
         ));
-        judge(
+        assert_complete_or_failed(
             &Ok(boot_twice(files, &whole).expect("the files are intact")),
             &whole,
             name,
@@ -303,7 +303,7 @@ fn unrelated_files_are_ignored() {
         FileName::new("tmp-00000099").expect("the name is valid"),
         b"half a segment".to_vec(),
     ));
-    judge(
+    assert_complete_or_failed(
         &Ok(boot_twice(files, &whole).expect("the files are intact")),
         &whole,
         "a segment that was being prepared",
@@ -312,7 +312,7 @@ fn unrelated_files_are_ignored() {
 
 #[test]
 fn zeroed_sector_loses_at_most_the_group_above_the_watermark() {
-    let (disk, whole) = lived(3, &some_life());
+    let (disk, whole) = disk_after(3, &example_steps());
     let files = disk.image();
     let mut lost = 0;
     for file in 0..files.len() {
@@ -362,7 +362,7 @@ fn files_of_another_node_are_rejected() {
 fn unreadable_disk_halts_after_retries() {
     let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
     for _ in 0..100 {
-        if let Some((op, _)) = host.under_way.pop_front() {
+        if let Some((op, _)) = host.running.pop_front() {
             let now = host.now;
             host.with(|store, disk, probe| store.on_disk(now, op, Err(DiskError::Io), disk, probe));
         } else {
@@ -374,7 +374,7 @@ fn unreadable_disk_halts_after_retries() {
 
 #[test]
 fn unreadable_segment_is_corrupt_only_if_the_rest_of_the_disk_works() {
-    let (disk, whole) = lived(3, &some_life());
+    let (disk, whole) = disk_after(3, &example_steps());
     let damaged = Halt::LogDamaged {
         segment: 1,
         sector: 0,
@@ -387,11 +387,11 @@ fn unreadable_segment_is_corrupt_only_if_the_rest_of_the_disk_works() {
         (12, 12, true, None),
     ] {
         let mut host = Host::new(config(), FakeDisk::with(disk.image()), 0, ());
-        host.asked = whole.promised;
+        host.requested = whole.promised;
         host.appended.clone_from(&whole.records);
         let mut failures = 0;
         while host.halted.is_none() && !host.ready {
-            let next = host.under_way.front().map(|(op, what)| (*op, what.clone()));
+            let next = host.running.front().map(|(op, what)| (*op, what.clone()));
             let is_outage = (from..until).contains(&failures);
             let bad = !heals || failures < until;
             match next {
@@ -402,7 +402,7 @@ fn unreadable_segment_is_corrupt_only_if_the_rest_of_the_disk_works() {
                         || (bad && file.as_str() == "log-00000001")
                         || (halt == Some(damaged) && file.as_str().starts_with("promise-a")) =>
                 {
-                    host.under_way.pop_front();
+                    host.running.pop_front();
                     failures += 1;
                     let now = host.now;
                     host.with(|store, disk, probe| {
@@ -428,14 +428,14 @@ fn corrupt_log_halts_a_cluster_of_one() {
     let mut host = Host::new(alone.clone(), disk, 3, ());
     for size in [700, 10] {
         host.append(size);
-        host.settle();
+        host.run_until_idle();
     }
     let mut files = host.disk.image();
     let mut logs = files.iter_mut();
     let log = logs.find(|(name, _)| name.as_str().starts_with("log-"));
     log.expect("a segment exists").1[SECTOR + 100] ^= 1;
     let mut host = Host::new(alone, FakeDisk::with(files), 0, ());
-    host.settle();
+    host.run_until_idle();
     let halt = host.halted;
     assert!(matches!(halt, Some(Halt::LogDamaged { .. })), "{halt:?}");
 }
@@ -444,11 +444,11 @@ fn corrupt_log_halts_a_cluster_of_one() {
 fn unreadable_snapshot_on_a_failing_disk_halts_only_if_it_is_the_newest() {
     for (is_newest, halt) in [(false, None), (true, Some(Halt::Unreadable))] {
         let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
-        host.settle();
+        host.run_until_idle();
         for _ in 0..2 {
             host.append(701);
             host.save();
-            host.settle();
+            host.run_until_idle();
         }
         let names = host.disk.image().into_iter().map(|(name, _)| name);
         let mut names = names.filter(|name| name.as_str().starts_with("snap-"));
@@ -466,8 +466,8 @@ fn unreadable_snapshot_on_a_failing_disk_halts_only_if_it_is_the_newest() {
                 DiskOp::Create(_) => !tried,
                 _ => false,
             };
-            let at = host.under_way.iter().position(|(_, what)| fails(what));
-            if let Some((op, what)) = at.and_then(|at| host.under_way.remove(at)) {
+            let at = host.running.iter().position(|(_, what)| fails(what));
+            if let Some((op, what)) = at.and_then(|at| host.running.remove(at)) {
                 tried |= matches!(what, DiskOp::Create(_));
                 let now = host.now;
                 host.with(|store, disk, probe| {
@@ -483,7 +483,7 @@ fn unreadable_snapshot_on_a_failing_disk_halts_only_if_it_is_the_newest() {
 
 #[test]
 fn misdirected_header_is_corruption_and_not_an_unknown_format() {
-    let (disk, whole) = lived(3, &some_life());
+    let (disk, whole) = disk_after(3, &example_steps());
     let files = disk.image();
     let of = |prefix| {
         let has_prefix = |file: &(FileName, Vec<u8>)| file.0.as_str().starts_with(prefix);
@@ -505,15 +505,15 @@ fn misdirected_header_is_corruption_and_not_an_unknown_format() {
 fn boots_without_writes_leak_no_files() {
     let files = FakeDisk::with(store::format(&config()));
     let mut host = Host::new(config(), files, 3, ());
-    host.settle();
-    run(&mut host, &some_life());
-    host.settle();
+    host.run_until_idle();
+    run(&mut host, &example_steps());
+    host.run_until_idle();
     host.restart(true);
-    host.settle();
+    host.run_until_idle();
     let files = host.disk.image().len();
     for _ in 0..20 {
         host.restart(true);
-        host.settle();
+        host.run_until_idle();
         assert_eq!(host.disk.image().len(), files);
     }
 }
@@ -527,7 +527,7 @@ proptest! {
         steps in steps(true),
         bytes in prop::collection::vec((any::<usize>(), any::<usize>(), 1u8..), 1..4),
     ) {
-        let (disk, whole) = lived(seed, &steps);
+        let (disk, whole) = disk_after(seed, &steps);
         let mut files = disk.image();
         for (file, at, mask) in bytes {
             let file = file % files.len();
@@ -537,17 +537,17 @@ proptest! {
                 *byte ^= mask;
             }
         }
-        judge(&boot_twice(files, &whole), &whole, "flipped bytes");
+        assert_complete_or_failed(&boot_twice(files, &whole), &whole, "flipped bytes");
     }
 }
 
 /// Boots, and returns whether the log is corrupt. If so, the host continues as a node under repair.
-fn goes_on_lost(host: &mut Host<()>, whole: &Recovered) -> bool {
-    host.asked = whole.promised;
+fn boot_into_repair(host: &mut Host<()>, whole: &Recovered) -> bool {
+    host.requested = whole.promised;
     host.base.clear();
     host.appended.clone_from(&whole.records);
     host.acked = 0;
-    host.settle();
+    host.run_until_idle();
     let lost = matches!(
         host.halted.take(),
         Some(Halt::LogDamaged { .. } | Halt::SnapshotLost)
@@ -558,7 +558,7 @@ fn goes_on_lost(host: &mut Host<()>, whole: &Recovered) -> bool {
 
 #[test]
 fn every_boot_detects_a_corrupt_log_until_a_snapshot_ends_the_repair() {
-    let (disk, whole) = lived(1, &some_life());
+    let (disk, whole) = disk_after(1, &example_steps());
     let files = disk.image();
     let mut lost = 0;
     for file in 0..files.len() {
@@ -566,28 +566,28 @@ fn every_boot_detects_a_corrupt_log_until_a_snapshot_ends_the_repair() {
             let mut bad = files.clone();
             bad[file].1[at] ^= 1;
             let mut host = Host::new(config(), FakeDisk::with(bad), at as u64, ());
-            if !goes_on_lost(&mut host, &whole) {
+            if !boot_into_repair(&mut host, &whole) {
                 continue;
             }
             lost += 1;
             for _ in 0..2 {
                 (0..9).for_each(|_| host.append(300));
-                host.settle();
+                host.run_until_idle();
                 host.restart(true);
                 assert!(
-                    goes_on_lost(&mut host, &whole),
+                    boot_into_repair(&mut host, &whole),
                     "the provisional log must not hide the corruption"
                 );
             }
             host.append(300);
             host.save();
-            host.settle();
+            host.run_until_idle();
             host.restart(true);
-            host.settle();
+            host.run_until_idle();
             assert_eq!(host.halted, None, "{} byte {at}", files[file].0);
             host.append(300);
             host.save();
-            host.settle();
+            host.run_until_idle();
             let number_of = |prefix: &str| {
                 let files = host.disk.image();
                 let named = files
@@ -603,7 +603,7 @@ fn every_boot_detects_a_corrupt_log_until_a_snapshot_ends_the_repair() {
 
 #[test]
 fn crash_loop_during_a_repair_leaves_a_bounded_number_of_segments() {
-    let (disk, whole) = lived(1, &some_life());
+    let (disk, whole) = disk_after(1, &example_steps());
     let mut files = disk.image();
     let log = files
         .iter_mut()
@@ -612,10 +612,13 @@ fn crash_loop_during_a_repair_leaves_a_bounded_number_of_segments() {
     let before = files.len();
     for operations in 0..60 {
         let mut host = Host::new(config(), FakeDisk::with(files.clone()), operations, ());
-        assert!(goes_on_lost(&mut host, &whole));
-        let most = segments_of_short_lives(&mut host, operations);
+        assert!(boot_into_repair(&mut host, &whole));
+        let most = peak_segments_in_crash_loop(&mut host, operations);
         assert!(most < before + 7, "{most} segments, of {before} files");
         host.restart(true);
-        assert!(goes_on_lost(&mut host, &whole), "the log is still corrupt");
+        assert!(
+            boot_into_repair(&mut host, &whole),
+            "the log is still corrupt"
+        );
     }
 }

@@ -6,16 +6,16 @@ use synod_port::files::{DiskOp, FileName};
 
 use crate::bugs::Bug;
 use crate::config::{Config, SECTOR};
-use crate::effects::Rewritten;
+use crate::effects::LogRewrite;
 use crate::ids::{Incarnation, Lsn, Slot};
 use crate::io::Halt;
 use crate::log::fake_disk::FakeDisk;
 use crate::log::store;
 use crate::log::tests::host::{
-    Host, boot, boot_as, config, lives, on_blocks, run, segments, segments_of_short_lives,
-    some_snapshot,
+    Host, boot, boot_with_config, config, host_with_large_blocks, peak_segments_in_crash_loop, run,
+    segments, some_snapshot, steps_with_snapshots,
 };
-use crate::probe::Full;
+use crate::probe::FullProbe;
 use crate::record::Record;
 use crate::recovered::Recovered;
 
@@ -34,17 +34,17 @@ fn first_incarnation_is_one() {
 #[test]
 fn segment_with_open_accepts_is_removed_once_their_rewrite_is_durable() {
     let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
-    host.settle();
+    host.run_until_idle();
     // Appends an accept, and takes the two snapshots that compaction needs. No slot is chosen.
     let has_the_first_after_a_vote = |host: &mut Host<()>| {
         host.append(2000);
-        host.settle();
+        host.run_until_idle();
         for _ in 0..2 {
             host.with(|store, disk, probe| {
-                store.save(some_snapshot(Slot(0)), disk, probe);
+                store.save_snapshot(some_snapshot(Slot(0)), disk, probe);
                 None
             });
-            host.settle();
+            host.run_until_idle();
         }
         let files = host.disk.image();
         files
@@ -55,7 +55,7 @@ fn segment_with_open_accepts_is_removed_once_their_rewrite_is_durable() {
         assert!(has_the_first_after_a_vote(&mut host));
     }
     let (from, last) = (Slot(0), Lsn(host.acked + 2));
-    host.store.rewrites(Rewritten { from, last });
+    host.store.begin_rewrite(LogRewrite { from, last });
     assert!(
         has_the_first_after_a_vote(&mut host),
         "the rewrite lacks a record"
@@ -66,12 +66,12 @@ fn segment_with_open_accepts_is_removed_once_their_rewrite_is_durable() {
 #[test]
 fn promise_survives_a_misdirected_write_of_copy_b_over_copy_a() {
     let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
-    host.settle();
+    host.run_until_idle();
     host.promise();
-    host.settle();
+    host.run_until_idle();
     let before = host.disk.image();
     host.promise();
-    host.settle();
+    host.run_until_idle();
     let is_copy = |(name, _): &(FileName, Vec<u8>)| name.as_str().starts_with("promise-");
     let first = before.iter().position(is_copy).expect("the copies exist");
     // The file of copy B is stale, or is new and still empty.
@@ -85,11 +85,11 @@ fn promise_survives_a_misdirected_write_of_copy_b_over_copy_a() {
 #[test]
 fn queued_records_share_an_fsync() {
     let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
-    host.settle();
+    host.run_until_idle();
     (0..10).for_each(|_| host.append(8));
     let mut syncs = Vec::new();
     while !host.idle() {
-        for (op, what) in &host.under_way {
+        for (op, what) in &host.running {
             let of_log = matches!(what, DiskOp::Sync(file) if file.as_str().starts_with("log-"));
             if of_log && !syncs.contains(op) {
                 syncs.push(*op);
@@ -114,12 +114,12 @@ fn longer_segments_of_an_earlier_configuration_are_read_in_full() {
         longer,
         FakeDisk::with(store::format(&config())),
         0,
-        Full::new(None),
+        FullProbe::new(None),
     );
-    host.settle();
+    host.run_until_idle();
     for _ in 0..20 {
         host.append(700);
-        host.settle();
+        host.run_until_idle();
     }
     let found = boot(host.disk.image()).expect("the files are intact");
     assert_eq!((found.records.len(), found.records), (20, host.appended));
@@ -130,13 +130,13 @@ fn crash_loop_leaves_a_bounded_number_of_segments() {
     for (bug, few) in [(None, true), (Some(Bug::ShortLivesPileUp), false)] {
         let most = (0..300).map(|seed| {
             let disk = FakeDisk::with(store::format(&config()));
-            let mut host = Host::new(config(), disk, seed, Full::new(bug));
-            host.settle();
+            let mut host = Host::new(config(), disk, seed, FullProbe::new(bug));
+            host.run_until_idle();
             host.append(300);
             host.promise();
-            host.settle();
-            let most = segments_of_short_lives(&mut host, seed % 30);
-            host.settle();
+            host.run_until_idle();
+            let most = peak_segments_in_crash_loop(&mut host, seed % 30);
+            host.run_until_idle();
             assert!(host.ready && host.last.records.len() == 1);
             most
         });
@@ -149,16 +149,16 @@ fn crash_loop_leaves_a_bounded_number_of_segments() {
 fn nearly_empty_segments_of_restarts_and_io_errors_are_compacted() {
     for restarts in [true, false] {
         let disk = FakeDisk::with(store::format(&config()));
-        let mut host = Host::new(config(), disk, 7, Full::new(None));
+        let mut host = Host::new(config(), disk, 7, FullProbe::new(None));
         let mut most = 0;
         for _ in 0..60 {
-            host.settle();
+            host.run_until_idle();
             host.disk.fail_sync = !restarts;
             host.append(9);
-            host.settle();
-            if std::mem::take(&mut host.crowded) {
+            host.run_until_idle();
+            if std::mem::take(&mut host.reported_rewrite_due) {
                 host.save();
-                host.settle();
+                host.run_until_idle();
             }
             most = most.max(segments(&host));
             if restarts {
@@ -173,12 +173,12 @@ fn nearly_empty_segments_of_restarts_and_io_errors_are_compacted() {
 fn boot_reports_a_corrupt_snapshot_or_removes_it_on_a_full_disk() {
     for full in [false, true] {
         let disk = FakeDisk::with(store::format(&config()));
-        let mut host = Host::new(config(), disk, 0, Full::new(None));
-        host.settle();
+        let mut host = Host::new(config(), disk, 0, FullProbe::new(None));
+        host.run_until_idle();
         for _ in 0..2 {
             host.append(9);
             host.save();
-            host.settle();
+            host.run_until_idle();
         }
         let damaged = |host: &Host<_>| {
             let names = host.disk.image().into_iter().map(|(name, _)| name);
@@ -187,10 +187,10 @@ fn boot_reports_a_corrupt_snapshot_or_removes_it_on_a_full_disk() {
                 .max()
         };
         let newest = damaged(&host).expect("snapshots exist");
-        host.disk.rot(newest, 100);
+        host.disk.corrupt(newest, 100);
         host.lose_snapshot(Slot(1));
         for _ in 0..3 {
-            host.misses = false;
+            host.reported_corruption = false;
             host.restart(false);
             if full {
                 for _ in 0..100 {
@@ -198,9 +198,9 @@ fn boot_reports_a_corrupt_snapshot_or_removes_it_on_a_full_disk() {
                     host.complete();
                 }
             }
-            host.settle();
+            host.run_until_idle();
             assert!(host.ready);
-            assert_eq!(host.misses, !full);
+            assert_eq!(host.reported_corruption, !full);
         }
     }
 }
@@ -208,13 +208,13 @@ fn boot_reports_a_corrupt_snapshot_or_removes_it_on_a_full_disk() {
 #[test]
 fn snapshot_restored_by_a_power_loss_is_removed_again() {
     let disk = FakeDisk::with(store::format(&config()));
-    let mut host = Host::new(config(), disk, 0, Full::new(None));
-    host.settle();
+    let mut host = Host::new(config(), disk, 0, FullProbe::new(None));
+    host.run_until_idle();
     let mut files = Vec::new();
     for _ in 0..3 {
         host.append(9);
         host.save();
-        host.settle();
+        host.run_until_idle();
         let image = host.disk.image();
         files.retain(|(old, _): &(FileName, _)| image.iter().all(|(name, _)| name != old));
         files.extend(image);
@@ -226,7 +226,7 @@ fn snapshot_restored_by_a_power_loss_is_removed_again() {
     assert_eq!(snapshots(&files), 3);
     host.disk = FakeDisk::with(files);
     host.restart(false);
-    host.settle();
+    host.run_until_idle();
     assert!(host.ready);
     assert_eq!(snapshots(&host.disk.image()), 2);
 }
@@ -236,7 +236,7 @@ fn boot_on_a_full_disk_removes_the_partly_received_snapshot() {
     let mut files = store::format(&config());
     let part = FileName::new("part-00000007").expect("the name is valid");
     files.push((part, vec![1; SECTOR]));
-    let mut host = Host::new(config(), FakeDisk::with(files), 0, Full::new(None));
+    let mut host = Host::new(config(), FakeDisk::with(files), 0, FullProbe::new(None));
     for _ in 0..100 {
         host.disk.full = host.disk.image().iter().any(|(name, _)| *name == part);
         host.complete();
@@ -252,7 +252,7 @@ fn failed_fsync_and_crash_at_any_points_lose_nothing() {
                 config(),
                 FakeDisk::with(store::format(&config())),
                 fail * 64 + kill,
-                Full::new(None),
+                FullProbe::new(None),
             );
             for at in 0..fail + kill {
                 host.disk.fail_sync |= at == fail;
@@ -263,7 +263,7 @@ fn failed_fsync_and_crash_at_any_points_lose_nothing() {
                 host.complete();
             }
             host.restart(kill % 2 == 0);
-            host.settle();
+            host.run_until_idle();
             assert!(
                 host.ready,
                 "failed at {fail}, killed {kill} later: {:?}",
@@ -276,13 +276,13 @@ fn failed_fsync_and_crash_at_any_points_lose_nothing() {
 #[test]
 fn possibly_durable_segment_is_kept_until_its_replacement_is_durable() {
     let disk = FakeDisk::with(store::format(&config()));
-    let mut host = Host::new(config(), disk, 1, Full::new(None));
-    host.settle();
+    let mut host = Host::new(config(), disk, 1, FullProbe::new(None));
+    host.run_until_idle();
     host.append(701);
     // The record's fsync fails, and then the directory fsync for the replacement segment.
     let (mut failures, mut most) = (0, 0);
     while !host.idle() {
-        let next = host.under_way.front().map(|(_, what)| what);
+        let next = host.running.front().map(|(_, what)| what);
         host.disk.fail_sync = match failures {
             0 => matches!(next, Some(DiskOp::Sync(_))),
             1 => matches!(next, Some(DiskOp::SyncDir)),
@@ -297,37 +297,40 @@ fn possibly_durable_segment_is_kept_until_its_replacement_is_durable() {
 
 /// Boots a node of a cluster of `nodes` after the snapshot that it installed from a peer was
 /// corrupted.
-fn boots_without_what_was_installed(nodes: u8) -> Result<Recovered, Halt> {
+fn boot_with_corrupt_installed_snapshot(nodes: u8) -> Result<Recovered, Halt> {
     let config = Config { nodes, ..config() };
     let disk = FakeDisk::with(store::format(&config));
     let mut host = Host::new(config.clone(), disk, 0, ());
-    host.settle();
+    host.run_until_idle();
     for _ in 0..2 {
         host.append(701);
         host.save();
-        host.settle();
+        host.run_until_idle();
     }
     host.with(|store, disk, probe| {
         let installed = Record::Installed { slot: Slot(2) };
         store.append(std::iter::once(installed), disk, probe);
         None
     });
-    host.settle();
+    host.run_until_idle();
     let mut files = host.disk.image();
-    assert!(boot_as(config.clone(), files.clone(), ()).is_ok());
+    assert!(boot_with_config(config.clone(), files.clone(), ()).is_ok());
     let is_snapshot = |file: &(FileName, Vec<u8>)| file.0.as_str().starts_with("snap-");
     let newest = files
         .iter()
         .rposition(is_snapshot)
         .expect("snapshots exist");
     files[newest].1[SECTOR] ^= 1;
-    boot_as(config, files, ())
+    boot_with_config(config, files, ())
 }
 
 #[test]
 fn older_snapshot_replaces_an_installed_one_only_if_quorums_need_every_node() {
-    assert_eq!(boots_without_what_was_installed(3), Err(Halt::SnapshotLost));
-    assert!(boots_without_what_was_installed(2).is_ok());
+    assert_eq!(
+        boot_with_corrupt_installed_snapshot(3),
+        Err(Halt::SnapshotLost)
+    );
+    assert!(boot_with_corrupt_installed_snapshot(2).is_ok());
 }
 
 #[test]
@@ -338,19 +341,19 @@ fn crash_and_power_loss_during_a_snapshot_lose_nothing() {
                 config(),
                 FakeDisk::with(store::format(&config())),
                 kill * 64 + cut,
-                Full::new(None),
+                FullProbe::new(None),
             );
-            host.settle();
+            host.run_until_idle();
             for _ in 0..3 {
                 (0..8).for_each(|_| host.append(701));
-                host.settle();
+                host.run_until_idle();
                 host.save();
             }
             (0..kill).for_each(|_| host.complete());
             host.restart(false);
             (0..cut).for_each(|_| host.complete());
             host.restart(true);
-            host.settle();
+            host.run_until_idle();
             let halted = host.halted;
             assert!(
                 host.ready,
@@ -366,14 +369,14 @@ proptest! {
     #[test]
     fn durable_records_survive_power_loss(
         seed in any::<u64>(),
-        steps in lives(false),
+        steps in steps_with_snapshots(false),
     ) {
         run(
             &mut Host::new(
                 config(),
                 FakeDisk::with(store::format(&config())),
                 seed,
-                Full::new(None),
+                FullProbe::new(None),
             ),
             &steps,
         );
@@ -382,22 +385,22 @@ proptest! {
     #[test]
     fn durable_records_survive_power_loss_that_destroys_whole_blocks(
         seed in any::<u64>(),
-        steps in lives(true),
+        steps in steps_with_snapshots(true),
     ) {
-        run(&mut on_blocks(seed, Full::new(None)), &steps);
+        run(&mut host_with_large_blocks(seed, FullProbe::new(None)), &steps);
     }
 
     #[test]
     fn durable_records_survive_io_errors(
         seed in any::<u64>(),
-        steps in lives(true),
+        steps in steps_with_snapshots(true),
     ) {
         run(
             &mut Host::new(
                 config(),
                 FakeDisk::with(store::format(&config())),
                 seed,
-                Full::new(None),
+                FullProbe::new(None),
             ),
             &steps,
         );

@@ -10,10 +10,10 @@ use crate::command::Value;
 use crate::config::{Config, SECTOR};
 use crate::ids::{Ballot, ClusterId, Lsn, NodeId, Slot};
 use crate::io::{Halt, Output, Outputs};
-use crate::log::disk::{Disk, Ops};
-use crate::log::fake_disk::{Dice, FakeDisk};
-use crate::log::store::{self, Compaction, Store, Told};
-use crate::probe::{Full, Probe};
+use crate::log::disk::{Disk, DiskState};
+use crate::log::fake_disk::{FakeDisk, TestRng};
+use crate::log::store::{self, Compaction, Store, StoreEvent};
+use crate::probe::{FullProbe, Probe};
 use crate::record::Record;
 use crate::recovered::Recovered;
 use crate::snapshot::Snapshot;
@@ -29,7 +29,7 @@ pub(super) fn config() -> Config {
 }
 
 /// Returns a new store on a disk with 4 KiB blocks, configured to match.
-pub(super) fn on_blocks<P: Probe>(seed: u64, probe: P) -> Host<P> {
+pub(super) fn host_with_large_blocks<P: Probe>(seed: u64, probe: P) -> Host<P> {
     let config = Config {
         block_bytes: 8 * SECTOR as u32,
         ..config()
@@ -43,12 +43,12 @@ pub(super) fn on_blocks<P: Probe>(seed: u64, probe: P) -> Host<P> {
 pub(super) struct Host<P: Probe> {
     config: Config,
     pub(super) disk: FakeDisk,
-    dice: Dice,
+    dice: TestRng,
     pub(super) store: Store,
     pub(super) probe: P,
     pub(super) now: Now,
-    pub(super) ops: Ops,
-    pub(super) under_way: VecDeque<(OpId, DiskOp)>,
+    pub(super) ops: DiskState,
+    pub(super) running: VecDeque<(OpId, DiskOp)>,
     pub(super) halted: Option<Halt>,
     pub(super) ready: bool,
     pub(super) last: Recovered,
@@ -62,23 +62,23 @@ pub(super) struct Host<P: Probe> {
     /// The records of this boot. Recovery must return a prefix of at least `acked` of them.
     pub(super) appended: Vec<Record>,
     pub(super) acked: u64,
-    pub(super) asked: Ballot,
+    pub(super) requested: Ballot,
     pub(super) promised: Ballot,
     pub(super) torn: u64,
     /// Whether the store requested a snapshot to replace a corrupt file.
-    pub(super) misses: bool,
+    pub(super) reported_corruption: bool,
     /// Whether the store requested a snapshot because it has too many segments.
-    pub(super) crowded: bool,
+    pub(super) reported_rewrite_due: bool,
 }
 
 impl<P: Probe> Host<P> {
     pub(super) fn new(config: Config, disk: FakeDisk, seed: u64, probe: P) -> Self {
-        let (mut ops, mut out) = (Ops::default(), Outputs::new());
+        let (mut ops, mut out) = (DiskState::default(), Outputs::new());
         let store = Store::boot(&config, &mut Disk::new(&mut ops, &mut out));
         let mut host = Self {
             config,
             disk,
-            dice: Dice(seed),
+            dice: TestRng(seed),
             store,
             probe,
             now: Now {
@@ -86,7 +86,7 @@ impl<P: Probe> Host<P> {
                 wall: Wall(0),
             },
             ops,
-            under_way: VecDeque::new(),
+            running: VecDeque::new(),
             halted: None,
             ready: false,
             last: Recovered::default(),
@@ -95,11 +95,11 @@ impl<P: Probe> Host<P> {
             saving: Slot(0),
             appended: Vec::new(),
             acked: 0,
-            asked: Ballot::ZERO,
+            requested: Ballot::ZERO,
             promised: Ballot::ZERO,
             torn: 0,
-            misses: false,
-            crowded: false,
+            reported_corruption: false,
+            reported_rewrite_due: false,
         };
         host.collect(out);
         host
@@ -110,13 +110,13 @@ impl<P: Probe> Host<P> {
             let Output::Disk { op, what } = output else {
                 panic!("expected only disk operations");
             };
-            self.under_way.push_back((op, what));
+            self.running.push_back((op, what));
         }
     }
 
     pub(super) fn with(
         &mut self,
-        act: impl FnOnce(&mut Store, &mut Disk<'_>, &mut P) -> Option<Told>,
+        act: impl FnOnce(&mut Store, &mut Disk<'_>, &mut P) -> Option<StoreEvent>,
     ) {
         let mut out = Outputs::new();
         let event = act(
@@ -124,12 +124,12 @@ impl<P: Probe> Host<P> {
             &mut Disk::new(&mut self.ops, &mut out),
             &mut self.probe,
         );
-        self.store.holds_together(&self.probe);
+        self.store.check_invariants(&self.probe);
         self.collect(out);
-        self.on_told(event);
+        self.on_event(event);
         let compaction = Compaction {
             applied_below: self.saving,
-            is_running: self.store.saves(),
+            is_running: self.store.is_saving_snapshot(),
             is_possible: false,
         };
         loop {
@@ -140,26 +140,30 @@ impl<P: Probe> Host<P> {
             if polled.is_none() {
                 return;
             }
-            self.on_told(polled);
+            self.on_event(polled);
         }
     }
 
-    fn on_told(&mut self, event: Option<Told>) {
+    fn on_event(&mut self, event: Option<StoreEvent>) {
         match event {
             None
-            | Some(Told::Reread { .. } | Told::Space(_) | Told::Compact | Told::MeasureOpenSlots) =>
-                {}
-            Some(Told::Ready(recovered)) => self.on_ready(recovered),
-            Some(Told::Durable(Lsn(lsn))) => self.acked = self.acked.max(lsn),
-            Some(Told::Promised(ballot)) => self.promised = self.promised.max(ballot),
-            Some(Told::Saved(below)) => {
+            | Some(
+                StoreEvent::Reread { .. }
+                | StoreEvent::Space(_)
+                | StoreEvent::Compact
+                | StoreEvent::MeasureOpenSlots,
+            ) => {}
+            Some(StoreEvent::Ready(recovered)) => self.on_ready(recovered),
+            Some(StoreEvent::Durable(Lsn(lsn))) => self.acked = self.acked.max(lsn),
+            Some(StoreEvent::PromiseDurable(ballot)) => self.promised = self.promised.max(ballot),
+            Some(StoreEvent::Saved(below)) => {
                 assert_eq!(below, self.saving);
                 self.saved = below;
             }
-            Some(Told::Damaged(_)) => self.misses = true,
-            Some(Told::Crowded) => self.crowded = true,
-            Some(Told::Begun(..)) => panic!("no peer sends a snapshot"),
-            Some(Told::Halt(halt)) => self.halted = Some(halt),
+            Some(StoreEvent::Corruption(_)) => self.reported_corruption = true,
+            Some(StoreEvent::RewriteDue) => self.reported_rewrite_due = true,
+            Some(StoreEvent::PartialSnapshot(..)) => panic!("no peer sends a snapshot"),
+            Some(StoreEvent::Halt(halt)) => self.halted = Some(halt),
         }
     }
 
@@ -193,7 +197,7 @@ impl<P: Probe> Host<P> {
         );
         assert!(
             recovered.promised >= self.promised
-                && recovered.promised <= self.asked.max(self.last.promised)
+                && recovered.promised <= self.requested.max(self.last.promised)
         );
         assert!(
             recovered.incarnation > self.last.incarnation,
@@ -213,7 +217,7 @@ impl<P: Probe> Host<P> {
         if self.halted.is_some() {
             return;
         }
-        if self.under_way.is_empty() {
+        if self.running.is_empty() {
             let Some(deadline) = self.store.deadline() else {
                 return;
             };
@@ -224,18 +228,18 @@ impl<P: Probe> Host<P> {
                 None
             });
         }
-        let at = self.dice.roll(self.under_way.len() as u64) as usize;
-        let (op, what) = self.under_way.remove(at).expect("the index is in range");
+        let at = self.dice.below(self.running.len() as u64) as usize;
+        let (op, what) = self.running.remove(at).expect("the index is in range");
         let (result, now) = (self.disk.run(&what), self.now);
         self.with(|store, disk, probe| store.on_disk(now, op, result, disk, probe));
     }
 
     pub(super) fn idle(&self) -> bool {
-        self.halted.is_some() || (self.under_way.is_empty() && self.store.deadline().is_none())
+        self.halted.is_some() || (self.running.is_empty() && self.store.deadline().is_none())
     }
 
     /// Runs until the store is idle. A store that scrubs never is, so it runs for 200 steps.
-    pub(super) fn settle(&mut self) {
+    pub(super) fn run_until_idle(&mut self) {
         let scrubs = self.config.scrub_interval > Span(0);
         for _ in 0..if scrubs { 200 } else { 10_000 } {
             if self.idle() {
@@ -277,7 +281,7 @@ impl<P: Probe> Host<P> {
         if self.ready && below > self.saving {
             self.saving = below;
             self.with(|store, disk, probe| {
-                store.save(some_snapshot(below), disk, probe);
+                store.save_snapshot(some_snapshot(below), disk, probe);
                 None
             });
         }
@@ -290,11 +294,11 @@ impl<P: Probe> Host<P> {
 
     pub(super) fn promise(&mut self) {
         if self.ready {
-            self.asked = Ballot {
-                round: self.asked.round.max(self.promised.round) + 1,
+            self.requested = Ballot {
+                round: self.requested.round.max(self.promised.round) + 1,
                 node: NodeId(0),
             };
-            let ballot = self.asked;
+            let ballot = self.requested;
             self.with(|store, disk, probe| store.promise(ballot, disk, probe));
         }
     }
@@ -302,16 +306,16 @@ impl<P: Probe> Host<P> {
     /// Kills the process, with a power loss if `power` is set, and boots with a random segment
     /// length.
     pub(super) fn restart(&mut self, power: bool) {
-        for (_, op) in std::mem::take(&mut self.under_way) {
+        for (_, op) in std::mem::take(&mut self.running) {
             self.disk.tear(&op, &mut self.dice);
         }
         if power {
             self.disk.cut_power(&mut self.dice);
         }
-        let sectors = 8 << self.dice.roll(4);
+        let sectors = 8 << self.dice.below(4);
         self.config.segment_bytes = sectors * SECTOR as u32;
         let mut out = Outputs::new();
-        self.ops = Ops::default();
+        self.ops = DiskState::default();
         self.ready = false;
         self.store = Store::boot(&self.config, &mut Disk::new(&mut self.ops, &mut out));
         self.collect(out);
@@ -349,7 +353,7 @@ pub(super) enum Step {
 }
 
 /// Like [`steps`], with snapshots.
-pub(super) fn lives(faults: bool) -> impl Strategy<Value = Vec<Step>> {
+pub(super) fn steps_with_snapshots(faults: bool) -> impl Strategy<Value = Vec<Step>> {
     let saves = prop::collection::vec(any::<prop::sample::Index>(), 0..6);
     (steps(faults), saves).prop_map(|(mut steps, saves)| {
         for at in saves {
@@ -388,7 +392,7 @@ pub(super) fn run<P: Probe>(host: &mut Host<P>, steps: &[Step]) {
             Step::Save => host.save(),
             Step::Complete(count) => (0..count).for_each(|_| host.complete()),
             Step::Settle if host.disk.full => (0..100).for_each(|_| host.complete()),
-            Step::Settle => host.settle(),
+            Step::Settle => host.run_until_idle(),
             Step::Kill => host.restart(false),
             Step::CutPower => host.restart(true),
             Step::FailSync => host.disk.fail_sync = true,
@@ -397,15 +401,15 @@ pub(super) fn run<P: Probe>(host: &mut Host<P>, steps: &[Step]) {
         }
         assert_eq!(host.halted, None, "after {step:?}");
         assert!(
-            !host.misses || was_full,
+            !host.reported_corruption || was_full,
             "false report of corruption after {step:?}"
         );
     }
     host.disk.full = false;
-    host.settle();
+    host.run_until_idle();
     host.restart(true);
-    host.settle();
-    assert!(host.ready && host.halted.is_none() && (!host.misses || was_full));
+    host.run_until_idle();
+    assert!(host.ready && host.halted.is_none() && (!host.reported_corruption || was_full));
 }
 
 /// Returns the number of segment files.
@@ -417,7 +421,7 @@ pub(super) fn segments<P: Probe>(host: &Host<P>) -> usize {
 
 /// Runs a crash loop with `operations` disk operations per boot, and returns the peak number of
 /// segments.
-pub(super) fn segments_of_short_lives<P: Probe>(host: &mut Host<P>, operations: u64) -> usize {
+pub(super) fn peak_segments_in_crash_loop<P: Probe>(host: &mut Host<P>, operations: u64) -> usize {
     let mut peak = 0;
     for boot_number in 1..=40 {
         host.restart(boot_number % 8 == 0);
@@ -430,26 +434,26 @@ pub(super) fn segments_of_short_lives<P: Probe>(host: &mut Host<P>, operations: 
 
 /// Runs `steps`, and then appends two records and a promise. Returns the disk and the state that
 /// recovery must find on it.
-pub(super) fn lived(seed: u64, steps: &[Step]) -> (FakeDisk, Recovered) {
-    let mut host = grown(seed, steps);
+pub(super) fn disk_after(seed: u64, steps: &[Step]) -> (FakeDisk, Recovered) {
+    let mut host = host_after(seed, steps);
     host.promise();
-    ended(host)
+    finish(host)
 }
 
-/// Like [`lived`], but the last promise is written after the whole log is synced.
-pub(super) fn lived_and_promised(seed: u64, steps: &[Step]) -> (FakeDisk, Recovered) {
-    let mut host = grown(seed, steps);
-    host.settle();
+/// Like [`disk_after`], but the last promise is written after the whole log is synced.
+pub(super) fn disk_after_final_promise(seed: u64, steps: &[Step]) -> (FakeDisk, Recovered) {
+    let mut host = host_after(seed, steps);
+    host.run_until_idle();
     host.promise();
-    ended(host)
+    finish(host)
 }
 
-fn grown(seed: u64, steps: &[Step]) -> Host<Full> {
+fn host_after(seed: u64, steps: &[Step]) -> Host<FullProbe> {
     let mut host = Host::new(
         config(),
         FakeDisk::with(store::format(&config())),
         seed,
-        Full::new(None),
+        FullProbe::new(None),
     );
     run(&mut host, steps);
     host.append(1301);
@@ -457,8 +461,8 @@ fn grown(seed: u64, steps: &[Step]) -> Host<Full> {
     host
 }
 
-fn ended(mut host: Host<Full>) -> (FakeDisk, Recovered) {
-    host.settle();
+fn finish(mut host: Host<FullProbe>) -> (FakeDisk, Recovered) {
+    host.run_until_idle();
     let mut all = host.base.clone();
     all.extend(host.appended.iter().cloned());
     (
@@ -473,7 +477,7 @@ fn ended(mut host: Host<Full>) -> (FakeDisk, Recovered) {
 
 /// Boots on `files`, without a probe.
 pub(super) fn boot(files: Vec<(FileName, Vec<u8>)>) -> Result<Recovered, Halt> {
-    boot_under(files, ())
+    boot_with_probe(files, ())
 }
 
 /// Boots on `files`, cuts the power and boots again. The first boot must find a prefix of `whole`,
@@ -483,15 +487,15 @@ pub(super) fn boot_twice(
     whole: &Recovered,
 ) -> Result<Recovered, Halt> {
     let mut host = Host::new(config(), FakeDisk::with(files), 0, ());
-    host.asked = whole.promised;
+    host.requested = whole.promised;
     host.appended.clone_from(&whole.records);
-    host.settle();
+    host.run_until_idle();
     if let Some(halt) = host.halted {
         return Err(halt);
     }
     let found = host.last.clone();
     host.restart(true);
-    host.settle();
+    host.run_until_idle();
     assert!(
         host.ready && host.halted.is_none(),
         "the second boot rejected files that the first accepted: {:?}",
@@ -501,15 +505,15 @@ pub(super) fn boot_twice(
 }
 
 /// Boots on `files` with a probe.
-pub(super) fn boot_under(
+pub(super) fn boot_with_probe(
     files: Vec<(FileName, Vec<u8>)>,
     probe: impl Probe,
 ) -> Result<Recovered, Halt> {
-    boot_as(config(), files, probe)
+    boot_with_config(config(), files, probe)
 }
 
 /// Boots with `config`. A corrupt log is returned as an error, even if it could be repaired.
-pub(super) fn boot_as(
+pub(super) fn boot_with_config(
     config: Config,
     files: Vec<(FileName, Vec<u8>)>,
     probe: impl Probe,
@@ -527,7 +531,7 @@ pub(super) fn recover(
     let mut host = Host::new(config, FakeDisk::with(files), 0, probe);
     let mut recovered = None;
     while recovered.is_none() && host.halted.is_none() {
-        let Some((op, what)) = host.under_way.pop_front() else {
+        let Some((op, what)) = host.running.pop_front() else {
             panic!("the store is idle, but neither ready nor halted");
         };
         let (result, now) = (host.disk.run(&what), host.now);
@@ -539,8 +543,8 @@ pub(super) fn recover(
             &mut Disk::new(&mut host.ops, &mut out),
             &mut host.probe,
         ) {
-            Some(Told::Halt(halt)) => host.halted = Some(halt),
-            Some(Told::Ready(found)) => recovered = Some(found),
+            Some(StoreEvent::Halt(halt)) => host.halted = Some(halt),
+            Some(StoreEvent::Ready(found)) => recovered = Some(found),
             _ => (),
         }
         host.collect(out);

@@ -9,15 +9,15 @@ use crate::bugs::Bug;
 use crate::command::Value;
 use crate::config::SECTOR;
 use crate::ids::{Ballot, NodeId, Slot};
-use crate::log::fake_disk::{Dice, FakeDisk};
+use crate::log::fake_disk::{FakeDisk, TestRng};
 use crate::log::store;
 use crate::log::tests::damage::last_used;
 use crate::log::tests::host::{Host, config, recover};
-use crate::probe::Full;
+use crate::probe::FullProbe;
 use crate::record::Record;
 
 /// Returns the slot of an accept or a learned value.
-const fn about(record: &Record) -> Option<Slot> {
+const fn slot_of(record: &Record) -> Option<Slot> {
     match record {
         Record::Vote { slot, .. } | Record::Learned { slot, .. } => Some(*slot),
         Record::ChosenBelow { .. } | Record::Installed { .. } => None,
@@ -26,12 +26,12 @@ const fn about(record: &Record) -> Option<Slot> {
 
 /// Returns a random log in which records supersede each other: accepts in a few open slots, learned
 /// values, and an occasional commit index.
-fn some_records(dice: &mut Dice) -> Vec<Record> {
+fn some_records(dice: &mut TestRng) -> Vec<Record> {
     let (mut records, mut chosen_below, mut end) = (Vec::new(), 0, 0);
     let mut known = BTreeSet::new();
     for round in 1..300 {
-        let slot = chosen_below + dice.roll(6);
-        let value = Value([dice.roll(4) as u8; 99].into());
+        let slot = chosen_below + dice.below(6);
+        let value = Value([dice.below(4) as u8; 99].into());
         let (ballot, slot) = (
             Ballot {
                 round,
@@ -42,7 +42,7 @@ fn some_records(dice: &mut Dice) -> Vec<Record> {
         if known.contains(&slot) {
             continue;
         }
-        records.push(if dice.roll(3) > 0 {
+        records.push(if dice.below(3) > 0 {
             Record::Vote {
                 slot,
                 ballot,
@@ -56,7 +56,7 @@ fn some_records(dice: &mut Dice) -> Vec<Record> {
         while known.contains(&Slot(chosen_below)) {
             chosen_below += 1;
         }
-        if dice.roll(8) == 0 {
+        if dice.below(8) == 0 {
             let (slot, end) = (Slot(chosen_below), Slot(end));
             records.push(Record::ChosenBelow { slot, end });
         }
@@ -65,10 +65,10 @@ fn some_records(dice: &mut Dice) -> Vec<Record> {
 }
 
 /// Returns the last record of each slot.
-fn last_words(records: &[Record]) -> BTreeMap<Slot, &Record> {
+fn latest_records(records: &[Record]) -> BTreeMap<Slot, &Record> {
     let by_slot = records
         .iter()
-        .filter_map(|record| Some((about(record)?, record)));
+        .filter_map(|record| Some((slot_of(record)?, record)));
     by_slot.collect()
 }
 
@@ -76,25 +76,25 @@ fn last_words(records: &[Record]) -> BTreeMap<Slot, &Record> {
 /// `promises` is set.
 fn logged(seed: u64, records: &[Record], promises: bool) -> Vec<(FileName, Vec<u8>)> {
     let files = FakeDisk::with(store::format(&config()));
-    let mut host = Host::new(config(), files, seed, Full::new(None));
-    host.settle();
+    let mut host = Host::new(config(), files, seed, FullProbe::new(None));
+    host.run_until_idle();
     for group in records.chunks(3) {
         host.with(|store, disk, probe| {
             store.append(group.iter().cloned(), disk, probe);
             None
         });
-        host.settle();
+        host.run_until_idle();
     }
     if promises {
         host.promise();
-        host.settle();
+        host.run_until_idle();
     }
     host.disk.image()
 }
 
 #[test]
 fn misdirected_last_write_prevents_salvage() {
-    let records = some_records(&mut Dice(1));
+    let records = some_records(&mut TestRng(1));
     let files = logged(1, &records, false);
     let last = last_used(&files);
     let last = files.iter().position(|(name, _)| *name == last);
@@ -122,23 +122,23 @@ fn misdirected_last_write_prevents_salvage() {
 
 /// Corrupts random logs, and returns the number of salvaged records that a lost record had
 /// superseded.
-fn overruled(bug: Option<Bug>) -> usize {
+fn count_superseded(bug: Option<Bug>) -> usize {
     let (mut salvaged, mut lost, mut kept, mut wrong) = (0, 0, 0, 0);
     for seed in 0..300 {
-        let mut dice = Dice(seed);
+        let mut dice = TestRng(seed);
         let records = some_records(&mut dice);
         let mut files = logged(seed, &records, true);
-        for _ in 0..=dice.roll(3) {
-            let file = dice.roll(files.len() as u64) as usize;
+        for _ in 0..=dice.below(3) {
+            let file = dice.below(files.len() as u64) as usize;
             let (name, bytes) = &mut files[file];
-            let sector = dice.roll((bytes.len() / SECTOR) as u64) as usize * SECTOR;
-            if name.as_str().starts_with("log-") && dice.roll(2) == 0 {
+            let sector = dice.below((bytes.len() / SECTOR) as u64) as usize * SECTOR;
+            if name.as_str().starts_with("log-") && dice.below(2) == 0 {
                 bytes[sector..][..SECTOR].fill(0);
             } else if name.as_str().starts_with("log-") {
                 bytes[sector + 30] ^= 1;
             }
         }
-        let found = recover(config(), files, Full::new(bug)).expect("the promise is intact");
+        let found = recover(config(), files, FullProbe::new(bug)).expect("the promise is intact");
         if found.lost.is_none() {
             assert_eq!(found.records, records, "seed {seed}");
             continue;
@@ -149,7 +149,7 @@ fn overruled(bug: Option<Bug>) -> usize {
             continue;
         }
         salvaged += 1;
-        let (truth, latest) = (last_words(&records), last_words(&found.records));
+        let (truth, latest) = (latest_records(&records), latest_records(&found.records));
         let is_wrong = |(slot, record): &(&Slot, &&Record)| truth.get(slot) != Some(record);
         wrong += latest.iter().filter(is_wrong).count();
         let chosen = found.records.iter().filter_map(|record| match record {
@@ -170,6 +170,6 @@ fn overruled(bug: Option<Bug>) -> usize {
 
 #[test]
 fn salvage_returns_no_record_that_a_lost_record_superseded() {
-    assert_eq!(overruled(None), 0);
-    assert!(overruled(Some(Bug::OverruledVotesAreLeft)) > 0);
+    assert_eq!(count_superseded(None), 0);
+    assert!(count_superseded(Some(Bug::OverruledVotesAreLeft)) > 0);
 }

@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use synod_port::files::{Bytes, DiskOp};
 
-use super::{Flight, Place, Writer, Wrote};
+use super::{InFlightGroup, LogWriter, WritePosition, WriterEvent};
 use crate::bugs::Bug;
 use crate::config::SECTOR;
 use crate::ids::Lsn;
 use crate::log::disk::Disk;
-use crate::log::replay::Extent;
+use crate::log::replay::SegmentSummary;
 use crate::log::sector;
 use crate::probe::Probe;
 
@@ -34,7 +34,7 @@ impl Withheld {
 #[inline]
 pub(super) fn batch_acked_after_first_record<P: Probe>(
     data: &mut Bytes,
-    place: Place,
+    place: WritePosition,
     probe: &mut P,
 ) -> Withheld {
     if !probe.flip(Bug::BatchAckedAfterFirstRecord, false, data.len() > SECTOR) {
@@ -48,7 +48,7 @@ pub(super) fn batch_acked_after_first_record<P: Probe>(
 
 /// Starts to write the withheld sectors of a group. Returns whether there were any.
 #[inline]
-pub(super) fn write_withheld(flight: &mut Flight, disk: &mut Disk<'_>) -> bool {
+pub(super) fn write_withheld(flight: &mut InFlightGroup, disk: &mut Disk<'_>) -> bool {
     let Some((offset, rest)) = flight.withheld.0.take() else {
         return false;
     };
@@ -64,27 +64,30 @@ pub(super) fn write_withheld(flight: &mut Flight, disk: &mut Disk<'_>) -> bool {
 
 /// Reports a group as durable when it is written but not yet synced.
 #[inline]
-pub(super) fn accepted_before_fsync<P: Probe>(flight: &Flight, probe: &mut P) -> Option<Wrote> {
+pub(super) fn accepted_before_fsync<P: Probe>(
+    flight: &InFlightGroup,
+    probe: &mut P,
+) -> Option<WriterEvent> {
     let is_reported = probe.flip(Bug::AcceptedBeforeFsync, false, true);
-    is_reported.then_some(Wrote::Durable(flight.last))
+    is_reported.then_some(WriterEvent::Durable(flight.last))
 }
 
 /// Stays in the same segment after a failed fsync, and returns whether it did.
 /// [`Bug::FsyncRetryTrusted`] repeats the fsync, and [`Bug::WriteAfterFailedFsyncAcked`] continues
 /// with the next group.
 pub(super) fn mishandle_failed_fsync<P: Probe>(
-    writer: &mut Writer,
+    writer: &mut LogWriter,
     disk: &mut Disk<'_>,
     probe: &mut P,
 ) -> bool {
     if probe.flip(Bug::FsyncRetryTrusted, false, true) {
-        if let Some(flight) = &mut writer.flight {
+        if let Some(flight) = &mut writer.in_flight {
             flight.op = disk.submit(DiskOp::Sync(flight.file));
         }
         true
     } else if probe.flip(Bug::WriteAfterFailedFsyncAcked, false, true) {
-        writer.flight = None;
-        writer.pump(disk, probe);
+        writer.in_flight = None;
+        writer.start_next_group(disk, probe);
         true
     } else {
         false
@@ -106,8 +109,8 @@ pub(super) fn sync_covers_what_came_later<P: Probe>(
 }
 
 /// Drops the group that was being copied to a new segment, after the first attempt has failed.
-pub(super) fn second_rescue_forgets_group<P: Probe>(writer: &mut Writer, probe: &mut P) {
-    let Some(rescue) = &mut writer.rescue else {
+pub(super) fn second_rescue_forgets_group<P: Probe>(writer: &mut LogWriter, probe: &mut P) {
+    let Some(rescue) = &mut writer.replacement else {
         return;
     };
     let has_group = !rescue.payload.is_empty();
@@ -118,10 +121,10 @@ pub(super) fn second_rescue_forgets_group<P: Probe>(writer: &mut Writer, probe: 
 
 /// Ignores the first `needed` segment, so that compaction keeps only the last one.
 pub(super) fn log_cut_through_open_votes<'a, P: Probe>(
-    needed: Option<&'a Extent>,
-    extents: &[Extent],
+    needed: Option<&'a SegmentSummary>,
+    extents: &[SegmentSummary],
     probe: &mut P,
-) -> Option<&'a Extent> {
+) -> Option<&'a SegmentSummary> {
     let is_earlier = || needed.is_some() && needed != extents.last();
     let is_ignored = probe.flip_with(Bug::LogCutThroughOpenVotes, false, is_earlier);
     needed.filter(|_| !is_ignored)

@@ -2,17 +2,18 @@
 
 use synod_port::files::FileName;
 
-use super::Writer;
+use super::LogWriter;
 use crate::contract;
 use crate::contract::OrNothing;
 use crate::log::segment::{log_name, tmp_name};
 use crate::probe::Probe;
 
-impl Writer {
+impl LogWriter {
     /// Asserts the invariants that hold between steps.
-    pub(crate) fn holds_together<P: Probe>(&self, probe: &P) {
-        let has_work = self.rescue.is_some() || self.active.is_none() || !self.queue.is_empty();
-        let is_busy = self.flight.is_some() || self.making.is_some();
+    pub(crate) fn check_invariants<P: Probe>(&self, probe: &P) {
+        let has_work =
+            self.replacement.is_some() || self.active.is_none() || !self.queue.is_empty();
+        let is_busy = self.in_flight.is_some() || self.preparing.is_some();
         contract!(
             probe,
             WhatIsToBeWrittenIsSeenTo,
@@ -20,7 +21,7 @@ impl Writer {
             "the log has work and {} queued records, but no write, new segment or retry is pending",
             self.queue.len()
         );
-        let last = self.extents.last().map(|extent| extent.base.segment);
+        let last = self.segments.last().map(|extent| extent.start.segment);
         contract!(
             probe,
             TheSpareComesNext,
@@ -33,12 +34,12 @@ impl Writer {
     /// Returns the segment files that exist or may exist. A segment that is being prepared is
     /// listed under both of its names.
     pub(crate) fn files(&self) -> impl Iterator<Item = FileName> {
-        let used = self.extents.iter().map(|extent| extent.base.segment);
-        let preparing = self.making.iter().map(|making| making.number);
+        let used = self.segments.iter().map(|extent| extent.start.segment);
+        let preparing = self.preparing.iter().map(|making| making.number);
         let next = self.spare.iter().map(|spare| spare.file);
         let temporary = preparing.clone().map(tmp_name);
         let kept = self
-            .rescue
+            .replacement
             .iter()
             .flat_map(|it| it.attempts.iter().copied());
         let next = next.chain(temporary).chain(kept);
@@ -47,42 +48,43 @@ impl Writer {
 
     /// Returns the first group of the last segment that has a synced group. The promise must record
     /// at least this group, so that recovery detects the loss of the segment.
-    pub(crate) fn last_begun(&self) -> Option<u64> {
-        let mut first = self.extents.iter().map(|extent| extent.base.group);
+    pub(crate) fn last_synced_segment_start(&self) -> Option<u64> {
+        let mut first = self.segments.iter().map(|extent| extent.start.group);
         first.rfind(|group| *group <= self.synced)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::Place;
+    use super::super::WritePosition;
     use super::super::making::tests::start;
     use super::*;
-    use crate::log::disk::{Disk, Ops};
-    use crate::probe::Full;
+    use crate::log::disk::{Disk, DiskState};
+    use crate::probe::FullProbe;
 
     /// Checks the invariants of a new writer before and after `act` modifies it.
-    fn check_after(act: impl FnOnce(&mut Writer)) {
-        let (mut ops, mut out, mut probe) = (Ops::default(), Vec::new(), Full::default());
+    fn check_after(act: impl FnOnce(&mut LogWriter)) {
+        let (mut ops, mut out, mut probe) =
+            (DiskState::default(), Vec::new(), FullProbe::default());
         let mut disk = Disk::new(&mut ops, &mut out);
-        let mut writer = Writer::open(start(), &mut disk, &mut probe);
-        writer.holds_together(&probe);
+        let mut writer = LogWriter::open(start(), &mut disk, &mut probe);
+        writer.check_invariants(&probe);
         act(&mut writer);
-        writer.holds_together(&probe);
+        writer.check_invariants(&probe);
     }
 
     #[test]
     #[should_panic(expected = "contract WhatIsToBeWrittenIsSeenTo")]
     fn stalled_writer_fails_an_assertion() {
-        check_after(|writer| writer.making = None);
+        check_after(|writer| writer.preparing = None);
     }
 
     #[test]
     #[should_panic(expected = "contract TheSpareComesNext")]
     fn spare_older_than_the_active_segment_fails_an_assertion() {
         check_after(|writer| {
-            writer.enter(5);
-            writer.spare = Some(Place {
+            writer.push_segment(5);
+            writer.spare = Some(WritePosition {
                 segment: 4,
                 file: log_name(4),
                 sector: 1,

@@ -3,28 +3,28 @@
 
 use synod_port::files::{Bytes, DiskOp, FileName};
 
-use super::{Place, Writer, Wrote};
+use super::{LogWriter, WritePosition, WriterEvent};
 use crate::codec::record;
 use crate::contract;
 use crate::contract::OrNothing;
 use crate::ids::Lsn;
 use crate::log::disk::{Disk, Script};
 use crate::log::sector;
-use crate::log::segment::{Header, NO_CUT, log_name, preparation, tmp_name};
+use crate::log::segment::{NO_CUT, SegmentHeader, log_name, preparation_ops, tmp_name};
 use crate::probe::Probe;
 
 /// When boots and I/O errors have started more segments than this (8 MiB by default), each further
 /// one makes a snapshot due. An idle cluster takes no other snapshots, so restarts would otherwise
 /// fill its disk. The second snapshot removes the segments.
-const EARLY_MAX: usize = 8;
+const MAX_EARLY_SEGMENTS: usize = 8;
 
 /// The maximum number of segments that are kept after a rename that reported an error but may have
 /// taken effect.
-const ATTEMPTS_MAX: usize = 8;
+const MAX_KEPT_ATTEMPTS: usize = 8;
 
 /// A segment that is being prepared.
 #[derive(Clone, Debug)]
-pub(super) struct Making {
+pub(super) struct SegmentPreparation {
     pub(super) number: u64,
     sectors: u32,
     pub(super) script: Script,
@@ -33,7 +33,7 @@ pub(super) struct Making {
 /// The cut and the first group that a new segment must hold before the log can continue, after a
 /// boot or a failed write or fsync.
 #[derive(Clone, Debug)]
-pub(super) struct Rescue {
+pub(super) struct Replacement {
     pub(super) cut: u64,
     pub(super) payload: Bytes,
     /// The last record in `payload`, or `None` at boot.
@@ -48,7 +48,7 @@ pub(super) struct Rescue {
     is_named: bool,
 }
 
-impl Rescue {
+impl Replacement {
     pub(super) const fn new(cut: u64, payload: Bytes, last: Option<Lsn>) -> Self {
         Self {
             cut,
@@ -60,27 +60,31 @@ impl Rescue {
     }
 }
 
-impl Writer {
+impl LogWriter {
     /// Handles a failed write or fsync: abandons the active segment, and starts to copy the group
     /// in flight to a new one.
-    pub(super) fn fail<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
-        let flight = self.flight.take().expect("a group is in flight");
+    pub(super) fn replace_active_segment<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
+        let flight = self.in_flight.take().expect("a group is in flight");
         let mut payload = sector::payload_of(&flight.data);
         flight.withheld.append_payload(&mut payload);
-        self.rescue = Some(Rescue::new(self.synced, payload.into(), Some(flight.last)));
+        self.replacement = Some(Replacement::new(
+            self.synced,
+            payload.into(),
+            Some(flight.last),
+        ));
         self.group = flight.group;
         self.active = None;
         if let Some(spare) = self.spare.take() {
             disk.remove(spare.file);
         }
-        self.abandon(disk);
-        self.make(disk, probe);
+        self.abandon_preparation(disk);
+        self.prepare_segment(disk, probe);
     }
 
     /// Keeps the segment whose preparation failed at `step`, if it may be the only copy of the
     /// payload under a `log-` name.
-    pub(super) fn keep_named(&mut self, step: usize, disk: &mut Disk<'_>) {
-        let (Some(rescue), Some(making)) = (&mut self.rescue, &self.making) else {
+    pub(super) fn keep_if_renamed(&mut self, step: usize, disk: &mut Disk<'_>) {
+        let (Some(rescue), Some(making)) = (&mut self.replacement, &self.preparing) else {
             return;
         };
         if rescue.is_named || rescue.payload.is_empty() {
@@ -88,35 +92,35 @@ impl Writer {
         }
         match making.script.operation(step) {
             DiskOp::SyncDir => rescue.is_named = true,
-            DiskOp::Rename { .. } if rescue.attempts.len() < ATTEMPTS_MAX => {
+            DiskOp::Rename { .. } if rescue.attempts.len() < MAX_KEPT_ATTEMPTS => {
                 disk.remove(tmp_name(making.number));
             }
             _ => return,
         }
         rescue.attempts.push(log_name(making.number));
-        self.making = None;
+        self.preparing = None;
     }
 
     /// Abandons the segment that is being prepared, and removes its file.
-    pub(super) fn abandon(&mut self, disk: &mut Disk<'_>) {
-        self.backoff.interrupt();
-        if let Some(making) = self.making.take() {
+    pub(super) fn abandon_preparation(&mut self, disk: &mut Disk<'_>) {
+        self.backoff.cancel();
+        if let Some(making) = self.preparing.take() {
             let files = [tmp_name(making.number), log_name(making.number)];
-            disk.give_up(&making.script, files);
+            disk.abandon(&making.script, files);
         }
     }
 
     pub(super) fn prepare_spare<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
-        if self.spare.is_none() && self.making.is_none() && self.backoff.until().is_none() {
-            self.make(disk, probe);
+        if self.spare.is_none() && self.preparing.is_none() && self.backoff.until().is_none() {
+            self.prepare_segment(disk, probe);
         }
     }
 
-    pub(super) fn make<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
+    pub(super) fn prepare_segment<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
         contract!(
             probe,
             OneSegmentIsMadeAtATime,
-            self.making.is_none(),
+            self.preparing.is_none(),
             "segment {} was started while another segment was being prepared",
             self.number
         );
@@ -127,56 +131,57 @@ impl Writer {
         self.number += 1;
         let sectors = self.next_sectors();
         let (cut, payload) = self
-            .rescue
+            .replacement
             .as_ref()
             .map_or((NO_CUT, [].as_slice()), |rescue| {
                 (rescue.cut, &rescue.payload)
             });
         let next = self.queue.front().map_or(0, record::encoded_len);
         // The rescued payload or the next record must fit, even in a small segment.
-        let needed = self.grid.first() + sector::sectors(payload.len().max(next)).max(1);
+        let needed = self.alignment.first_group_sector()
+            + sector::sectors_for(payload.len().max(next)).max(1);
         // A rescue voids all groups after the last synced one, so it continues from that group's
         // segment.
-        let previous = match self.rescue {
+        let previous = match self.replacement {
             Some(_) => self.synced_end().segment,
-            None => self.extents.last().map_or(0, |last| last.base.segment),
+            None => self.segments.last().map_or(0, |last| last.start.segment),
         };
-        let header = Header {
+        let header = SegmentHeader {
             identity: self.identity,
             number,
             first: self.group,
             synced: self.synced,
             cut,
             sectors: sectors.max(needed.next_multiple_of(8)),
-            grid: self.grid,
+            alignment: self.alignment,
             previous,
             provisional_since: self.provisional_since,
         };
-        self.making = Some(Making {
+        self.preparing = Some(SegmentPreparation {
             number,
             sectors: header.sectors,
-            script: Script::start(preparation(&header, payload, probe), disk),
+            script: Script::start(preparation_ops(&header, payload, probe), disk),
         });
     }
 
-    pub(super) fn on_made<P: Probe>(
+    pub(super) fn on_prepared<P: Probe>(
         &mut self,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<Wrote> {
-        let Making {
+    ) -> Option<WriterEvent> {
+        let SegmentPreparation {
             number, sectors, ..
-        } = self.making.take()?;
+        } = self.preparing.take()?;
         self.backoff.reset();
-        let place = Place {
+        let place = WritePosition {
             segment: number,
             file: log_name(number),
-            sector: self.grid.first(),
+            sector: self.alignment.first_group_sector(),
             end: sectors,
         };
-        let Some(rescue) = self.rescue.take() else {
+        let Some(rescue) = self.replacement.take() else {
             self.spare = Some(place);
-            self.pump(disk, probe);
+            self.start_next_group(disk, probe);
             return None;
         };
         rescue.attempts.iter().for_each(|file| disk.remove(*file));
@@ -189,27 +194,31 @@ impl Writer {
             OrNothing(cut),
             self.synced
         );
-        self.active = Some(Place {
-            sector: self.behind(place.sector, &rescue.payload),
+        self.active = Some(WritePosition {
+            sector: self.sector_after(place.sector, &rescue.payload),
             ..place
         });
-        self.enter(number);
-        if let Some(extent) = self.extents.last_mut() {
-            extent.early = true;
+        self.push_segment(number);
+        if let Some(extent) = self.segments.last_mut() {
+            extent.started_early = true;
             let records = record::records(&rescue.payload).map_while(Result::ok);
-            records.for_each(|record| extent.hold(&record));
+            records.for_each(|record| extent.add_record(&record));
         }
-        let early = self.extents.iter().filter(|extent| extent.early);
-        self.crowded = early.count() > EARLY_MAX;
+        let early = self.segments.iter().filter(|extent| extent.started_early);
+        self.has_too_many_segments = early.count() > MAX_EARLY_SEGMENTS;
         let has_group = !rescue.payload.is_empty();
-        self.untold |= has_group;
+        self.has_unreported_segment |= has_group;
         if has_group {
             self.synced = self.group;
             self.group += 1;
         }
-        self.sole = self.group;
-        self.pump(disk, probe);
-        Some(rescue.last.map_or(Wrote::Opened, Wrote::Durable))
+        self.first_unreported_group = self.group;
+        self.start_next_group(disk, probe);
+        Some(
+            rescue
+                .last
+                .map_or(WriterEvent::Opened, WriterEvent::Durable),
+        )
     }
 }
 
@@ -218,23 +227,23 @@ pub(super) mod tests {
     use super::*;
     use crate::config::Config;
     use crate::ids::{ClusterId, NodeId};
-    use crate::log::disk::Ops;
+    use crate::log::disk::DiskState;
     use crate::log::identity::Identity;
-    use crate::log::segment::Grid;
-    use crate::log::writer::Start;
-    use crate::probe::Full;
+    use crate::log::segment::GroupAlignment;
+    use crate::log::writer::WriterStart;
+    use crate::probe::FullProbe;
 
     /// Returns an initial state whose cut is not at the watermark.
-    pub(in super::super) fn start() -> Start {
-        Start {
-            identity: Identity::SOME,
+    pub(in super::super) fn start() -> WriterStart {
+        WriterStart {
+            identity: Identity::EXAMPLE,
             sectors: 8,
-            grid: Grid::of(&Config::new(ClusterId(1), NodeId(0), 3)),
+            alignment: GroupAlignment::of(&Config::new(ClusterId(1), NodeId(0), 3)),
             number: 1,
             synced: 3,
             cut: NO_CUT,
-            above: [].into(),
-            extents: Vec::new(),
+            tail_payload: [].into(),
+            segments: Vec::new(),
             is_provisional: false,
             begins_small: false,
         }
@@ -243,16 +252,18 @@ pub(super) mod tests {
     #[test]
     #[should_panic(expected = "contract EachFileCutsAtTheWatermark")]
     fn cut_away_from_the_watermark_fails_an_assertion() {
-        let (mut ops, mut out, mut probe) = (Ops::default(), Vec::new(), Full::default());
+        let (mut ops, mut out, mut probe) =
+            (DiskState::default(), Vec::new(), FullProbe::default());
         let mut disk = Disk::new(&mut ops, &mut out);
-        Writer::open(start(), &mut disk, &mut probe).on_made(&mut disk, &mut probe);
+        LogWriter::open(start(), &mut disk, &mut probe).on_prepared(&mut disk, &mut probe);
     }
 
     #[test]
     #[should_panic(expected = "contract OneSegmentIsMadeAtATime")]
     fn preparing_two_segments_at_once_fails_an_assertion() {
-        let (mut ops, mut out, mut probe) = (Ops::default(), Vec::new(), Full::default());
+        let (mut ops, mut out, mut probe) =
+            (DiskState::default(), Vec::new(), FullProbe::default());
         let mut disk = Disk::new(&mut ops, &mut out);
-        Writer::open(start(), &mut disk, &mut probe).make(&mut disk, &mut probe);
+        LogWriter::open(start(), &mut disk, &mut probe).prepare_segment(&mut disk, &mut probe);
     }
 }

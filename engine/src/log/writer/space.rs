@@ -1,12 +1,12 @@
 //! The writer's part in space management: it measures the log, and shrinks or pauses it when the
 //! disk is full.
 
-use super::{Place, Writer};
+use super::{LogWriter, WritePosition};
 use crate::config::SECTOR;
 use crate::ids::Slot;
-use crate::log::archive::Base;
+use crate::log::archive::LogPosition;
 use crate::log::disk::Disk;
-use crate::log::sector::PAYLOAD;
+use crate::log::sector::PAYLOAD_BYTES;
 use crate::probe::Probe;
 
 /// The size policy for new segments. On some hosts a segment takes all its space at once.
@@ -28,32 +28,32 @@ pub(crate) struct Usage {
     pub to_reserve: u64,
 }
 
-impl Writer {
+impl LogWriter {
     /// Returns the disk space that the groups of this boot have taken, in bytes.
     pub(crate) const fn logged_bytes(&self) -> u64 {
         self.logged_bytes
     }
 
     pub(crate) fn block_bytes(&self) -> u64 {
-        u64::from(self.grid.first()) * SECTOR as u64
+        u64::from(self.alignment.first_group_sector()) * SECTOR as u64
     }
 
     /// Returns the bytes that all segments but the last take on a host that preallocates them.
     pub(crate) fn closed_segment_bytes(&self) -> u64 {
-        (self.extents.len().saturating_sub(1) * SECTOR) as u64 * u64::from(self.sectors)
+        (self.segments.len().saturating_sub(1) * SECTOR) as u64 * u64::from(self.sectors)
     }
 
     /// Returns the size of the log from `base` on, for a replica that has applied the slots below
     /// `applied_below`.
-    pub(crate) fn usage(&self, base: Base, applied_below: Slot) -> Usage {
+    pub(crate) fn usage(&self, base: LogPosition, applied_below: Slot) -> Usage {
         let block_bytes = self.block_bytes();
-        let ends = self.extents.iter().skip(1).map(|next| next.base.group);
-        let extents = self.extents.iter().zip(ends.chain([self.group]));
+        let ends = self.segments.iter().skip(1).map(|next| next.start.group);
+        let extents = self.segments.iter().zip(ends.chain([self.group]));
         let (mut usage, mut is_pinned) = (Usage::default(), false);
-        for (extent, end) in extents.filter(|(extent, _)| extent.base.segment >= base.segment) {
-            let records = extent.record_bytes * SECTOR as u64 / PAYLOAD as u64;
+        for (extent, end) in extents.filter(|(extent, _)| extent.start.segment >= base.segment) {
+            let records = extent.record_bytes * SECTOR as u64 / PAYLOAD_BYTES as u64;
             // The header takes a block, and each group is padded to one.
-            let blocks = 1 + end.saturating_sub(extent.base.group);
+            let blocks = 1 + end.saturating_sub(extent.start.group);
             let padded = records + blocks * block_bytes;
             is_pinned |= extent.end > applied_below;
             usage.on_disk += padded;
@@ -65,15 +65,16 @@ impl Writer {
     /// Whether a snapshot of the slots below `applied_below` would make the first segment
     /// unnecessary.
     pub(crate) fn frees_a_segment(&self, applied_below: Slot) -> bool {
-        matches!(self.extents[..], [first, _, ..] if first.end <= applied_below)
+        matches!(self.segments[..], [first, _, ..] if first.end <= applied_below)
     }
 
     /// Switches to a new segment, unless the active one is small and empty.
     pub(crate) fn rotate<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
         if let Some(active) = self.active
-            && (active.sector > self.grid.first() || active.end > self.small_sectors())
+            && (active.sector > self.alignment.first_group_sector()
+                || active.end > self.small_sectors())
         {
-            self.leave(active.file, disk, probe);
+            self.leave_segment(active.file, disk, probe);
         }
     }
 
@@ -105,13 +106,13 @@ impl Writer {
     }
 
     /// Whether to prepare a spare segment: the active one is half full, and space is not low.
-    pub(super) fn wants_spare(&self, active: Place) -> bool {
+    pub(super) fn wants_spare(&self, active: WritePosition) -> bool {
         let has_room = matches!(self.segment_size, SegmentSize::UpTo(_));
         has_room && active.sector > active.end.min(self.sectors) / 2
     }
 
     fn small_sectors(&self) -> u32 {
-        (4 * self.grid.first()).max(16)
+        (4 * self.alignment.first_group_sector()).max(16)
     }
 
     /// Starts no group and no segment until [`resume`](Self::resume).
@@ -125,7 +126,7 @@ impl Writer {
             if self.active.is_none() {
                 self.prepare_spare(disk, probe);
             }
-            self.pump(disk, probe);
+            self.start_next_group(disk, probe);
         }
     }
 }

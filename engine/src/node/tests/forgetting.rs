@@ -9,7 +9,7 @@ use synod_port::files::DiskError;
 fn disk_usage_stays_bounded() {
     let mut config = config(0, 1);
     (config.snapshot_slots, config.block_bytes) = (40, SECTOR as u32);
-    let mut host = Host::new(config, Full::new(None));
+    let mut host = Host::new(config, FullProbe::new(None));
     let session = host.register();
     let value = [7; 50];
     let (mut most, mut reserve) = (0, 0);
@@ -30,11 +30,11 @@ fn disk_usage_stays_bounded() {
     // Of the 400 KB written, only two snapshots and the log since the older one remain.
     assert!((20_000..100_000).contains(&most), "{most} bytes");
     assert!((1..most).contains(&reserve), "{reserve} bytes");
-    host.cut_power(Full::new(None));
+    host.cut_power(FullProbe::new(None));
     let found = host.apply(session, 3_000, Operation::Get { key: b"x" });
     assert_eq!(
-        Returned::decode(&found),
-        Some(Returned::Value(Some(&value)))
+        OperationResult::decode(&found),
+        Some(OperationResult::Value(Some(&value)))
     );
 }
 
@@ -42,15 +42,15 @@ fn disk_usage_stays_bounded() {
 fn snapshot_is_taken_at_the_byte_threshold_and_on_request() {
     let mut config = config(0, 1);
     (config.snapshot_slots, config.snapshot_bytes) = (0, 1_000);
-    let mut host = Host::new(config, Full::new(None));
+    let mut host = Host::new(config, FullProbe::new(None));
     let session = host.register();
-    let snapshots = |host: &mut Host<Full>| {
-        (0..40).for_each(|_| host.turn());
+    let snapshots = |host: &mut Host<FullProbe>| {
+        (0..40).for_each(|_| host.advance());
         let files = host.disk.image();
         let names = files.iter().map(|(name, _)| name.as_str());
         names.filter(|name| name.starts_with("snap-")).count()
     };
-    let put = |host: &mut Host<Full>, at, size| {
+    let put = |host: &mut Host<FullProbe>, at, size| {
         let value = vec![7; size];
         let put = Operation::Put {
             key: b"x",
@@ -68,14 +68,14 @@ fn snapshot_is_taken_at_the_byte_threshold_and_on_request() {
     host.step(Input::Snapshot);
     assert_eq!(snapshots(&mut host), 2);
     host.step(Input::Snapshot);
-    assert!(host.under_way.is_empty(), "nothing new was applied");
+    assert!(host.running.is_empty(), "nothing new was applied");
 }
 
 #[test]
 fn bytes_applied_before_a_restart_count_towards_the_next_snapshot() {
     let mut config = config(0, 1);
     (config.snapshot_slots, config.snapshot_bytes) = (0, 1_000);
-    let mut host = Host::new(config, Full::new(None));
+    let mut host = Host::new(config, FullProbe::new(None));
     let session = host.register();
     let value = [7; 450];
     for at in 0..2 {
@@ -84,10 +84,10 @@ fn bytes_applied_before_a_restart_count_towards_the_next_snapshot() {
             value: &value,
         };
         host.apply(session, at, put);
-        host.cut_power(Full::new(None));
+        host.cut_power(FullProbe::new(None));
     }
     host.apply(session, 2, Operation::Get { key: b"x" });
-    (0..20).for_each(|_| host.turn());
+    (0..20).for_each(|_| host.advance());
     let files = host.disk.image();
     assert!(
         files
@@ -99,7 +99,10 @@ fn bytes_applied_before_a_restart_count_towards_the_next_snapshot() {
 #[test]
 #[should_panic(expected = "contract SnapshotRestoresState")]
 fn incomplete_snapshot_fails_an_assertion() {
-    let mut host = Host::new(config(0, 1), Full::new(Some(Bug::SnapshotOmitsSessions)));
+    let mut host = Host::new(
+        config(0, 1),
+        FullProbe::new(Some(Bug::SnapshotOmitsSessions)),
+    );
     let session = host.register();
     host.apply(session, 0, Operation::Get { key: b"x" });
     host.step(Input::Snapshot);
@@ -107,16 +110,16 @@ fn incomplete_snapshot_fails_an_assertion() {
 
 #[test]
 fn restarts_of_an_idle_node_leak_no_files() {
-    let mut host = Host::new(config(0, 1), Full::new(None));
+    let mut host = Host::new(config(0, 1), FullProbe::new(None));
     let session = host.register();
     for at in 0..3 {
         host.apply(session, at, Operation::Get { key: b"x" });
     }
     let mut left = [0; 8];
     for left in &mut left {
-        host.cut_power(Full::new(None));
+        host.cut_power(FullProbe::new(None));
         host.boot();
-        (0..200).for_each(|_| host.turn());
+        (0..200).for_each(|_| host.advance());
         *left = host.disk.image().len();
     }
     assert_eq!(left[2], left[7], "{left:?}");
@@ -127,14 +130,14 @@ fn failed_removal_is_retried() {
     let mut config = config(0, 1);
     (config.snapshot_slots, config.block_bytes) = (40, SECTOR as u32);
     config.scrub_interval = Span(0);
-    let mut host = Host::new(config, Full::new(None));
+    let mut host = Host::new(config, FullProbe::new(None));
     let session = host.register();
     let mut at = 0;
     // Run until a snapshot causes the first removal.
     let (op, file) = loop {
         host.apply(session, at, Operation::Get { key: b"x" });
         at += 1;
-        let removal = host.under_way.iter().find_map(|(op, what)| match what {
+        let removal = host.running.iter().find_map(|(op, what)| match what {
             DiskOp::Remove(file) => Some((*op, *file)),
             _ => None,
         });
@@ -142,23 +145,23 @@ fn failed_removal_is_retried() {
             break removal;
         }
     };
-    host.under_way.retain(|(running, _)| *running != op);
+    host.running.retain(|(running, _)| *running != op);
     let result = Err(DiskError::Io);
     host.step(Input::Disk { op, result });
-    let is_there = |host: &Host<Full>| host.disk.image().iter().any(|(name, _)| *name == file);
+    let is_there = |host: &Host<FullProbe>| host.disk.image().iter().any(|(name, _)| *name == file);
     assert!(is_there(&host));
     let soon = host.now.mono + Span::from_millis(500);
     while is_there(&host) {
-        host.turn();
+        host.advance();
         assert!(host.now.mono < soon, "{file} still exists");
     }
 }
 
 #[test]
 fn snapshot_transfer_resumes_after_a_restart() {
-    let mut host = Host::new(config(0, 3), Full::new(None));
+    let mut host = Host::new(config(0, 3), FullProbe::new(None));
     host.boot();
-    let hear = |host: &mut Host<Full>, message| {
+    let hear = |host: &mut Host<FullProbe>, message| {
         let cluster = host.config.peer_cluster();
         let peer = (NodeId(1), Incarnation(1));
         let bytes = message::encode(&mut Vec::new(), cluster, peer.0, peer.1, &message);
@@ -180,11 +183,11 @@ fn snapshot_transfer_resumes_after_a_restart() {
     };
     for at in [0, 300] {
         hear(&mut host, part(at, 300));
-        (0..10).for_each(|_| host.turn());
+        (0..10).for_each(|_| host.advance());
     }
-    host.cut_power(Full::new(None));
+    host.cut_power(FullProbe::new(None));
     host.boot();
-    (0..10).for_each(|_| host.turn());
+    (0..10).for_each(|_| host.advance());
     // A peer reports a higher commit index, so the node asks that peer for the rest.
     let ballot = Ballot {
         round: 1,

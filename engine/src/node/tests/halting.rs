@@ -4,15 +4,15 @@ use synod_port::files::DiskError;
 
 use super::*;
 use crate::io::Halt;
-use crate::log::disk::Ended;
+use crate::log::disk::DiskResult;
 
 /// Steps the node, with `run` as its disk, until it halts or has nothing to do.
-fn halts(
-    host: &mut Host<BugsOnly>,
-    mut run: impl FnMut(&mut FakeDisk, &DiskOp) -> Ended,
+fn run_until_halt(
+    host: &mut Host<BugInjector>,
+    mut run: impl FnMut(&mut FakeDisk, &DiskOp) -> DiskResult,
 ) -> Option<Halt> {
     for _ in 0..1000 {
-        let input = match host.under_way.pop_front() {
+        let input = match host.running.pop_front() {
             Some((op, what)) => Input::Disk {
                 op,
                 result: run(&mut host.disk, &what),
@@ -27,7 +27,7 @@ fn halts(
         for output in out {
             match output {
                 Output::Halt(halt) => return Some(halt),
-                Output::Disk { op, what } => host.under_way.push_back((op, what)),
+                Output::Disk { op, what } => host.running.push_back((op, what)),
                 _ => {}
             }
         }
@@ -36,7 +36,7 @@ fn halts(
 }
 
 /// Returns a node that has been sent two different chosen values for slot 0.
-fn contradicted<P: Probe + Clone>(probe: P) -> Host<P> {
+fn node_with_conflicting_values<P: Probe + Clone>(probe: P) -> Host<P> {
     let mut host = Host::new(config(1, 3), probe);
     host.boot();
     for value in ["a", "a", "b"] {
@@ -45,7 +45,7 @@ fn contradicted<P: Probe + Clone>(probe: P) -> Host<P> {
             values: vec![Value::with_operation(value.as_bytes())],
             chosen_below: Slot(1),
         };
-        assert_eq!(hears(&mut host, 0, &reply), 0);
+        assert_eq!(deliver(&mut host, 0, &reply), 0);
     }
     host
 }
@@ -55,24 +55,31 @@ const TWO_VALUES: Option<Halt> = Some(Halt::TwoValuesChosen(Slot(0)));
 #[test]
 fn conflicting_chosen_value_halts_every_later_boot() {
     // Assertions are off, as in production.
-    let mut host = contradicted(BugsOnly::default());
+    let mut host = node_with_conflicting_values(BugInjector::default());
     for boot in 1..4 {
-        assert_eq!(halts(&mut host, FakeDisk::run), TWO_VALUES, "boot {boot}");
-        host.cut_power(BugsOnly::default());
+        assert_eq!(
+            run_until_halt(&mut host, FakeDisk::run),
+            TWO_VALUES,
+            "boot {boot}"
+        );
+        host.cut_power(BugInjector::default());
     }
 }
 
 #[test]
 #[should_panic(expected = "contract ChosenQuorumsMatchValue")]
 fn conflicting_chosen_value_fails_an_assertion() {
-    contradicted(Full::new(None));
+    node_with_conflicting_values(FullProbe::new(None));
 }
 
 #[test]
 fn failing_or_hung_disk_does_not_prevent_the_halt() {
-    let mut host = contradicted(BugsOnly::default());
-    assert_eq!(halts(&mut host, |_, _| Err(DiskError::Io)), TWO_VALUES);
-    let mut host = contradicted(BugsOnly::default());
-    host.under_way.clear();
-    assert_eq!(halts(&mut host, FakeDisk::run), TWO_VALUES);
+    let mut host = node_with_conflicting_values(BugInjector::default());
+    assert_eq!(
+        run_until_halt(&mut host, |_, _| Err(DiskError::Io)),
+        TWO_VALUES
+    );
+    let mut host = node_with_conflicting_values(BugInjector::default());
+    host.running.clear();
+    assert_eq!(run_until_halt(&mut host, FakeDisk::run), TWO_VALUES);
 }

@@ -5,14 +5,14 @@ use crate::io::Halt;
 
 #[test]
 fn node_reports_the_corruption_until_the_repair_ends() {
-    let mut host = Host::new(config(1, 3), Full::new(None));
+    let mut host = Host::new(config(1, 3), FullProbe::new(None));
     host.boot();
     assert_eq!(host.node.repairs(), None);
     let mut files = host.disk.image().into_iter().map(|(name, _)| name);
     let log = files.find(|name| name.as_str().starts_with("log-"));
     host.disk
-        .rot(log.expect("each boot creates a segment"), 100);
-    host.cut_power(Full::new(None));
+        .corrupt(log.expect("each boot creates a segment"), 100);
+    host.cut_power(FullProbe::new(None));
     host.boot();
     let header = Halt::LogDamaged {
         segment: 1,
@@ -29,9 +29,9 @@ fn node_reports_the_corruption_until_the_repair_ends() {
         chosen_below: Slot(0),
         reported_below: Slot(0),
     };
-    hears(&mut host, 0, &above);
+    deliver(&mut host, 0, &above);
     for _ in 0..100 {
-        host.turn();
+        host.advance();
     }
     assert_eq!(host.node.repairs(), None, "the repair has ended");
 }

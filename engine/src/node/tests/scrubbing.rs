@@ -6,11 +6,11 @@ use crate::time::Span;
 use synod_port::files::FileName;
 
 /// Returns a cluster of one, which has no peer to repair it.
-fn host() -> Host<Full> {
+fn host() -> Host<FullProbe> {
     let mut config = config(0, 1);
     (config.snapshot_slots, config.block_bytes) = (40, SECTOR as u32);
     config.scrub_interval = Span::from_millis(1);
-    Host::new(config, Full::new(None))
+    Host::new(config, FullProbe::new(None))
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn corrupt_file_is_replaced_while_the_node_runs() {
             files.next_back()
         };
         let bad = bad.expect("a file of each kind exists");
-        let read = |host: &Host<Full>| {
+        let read = |host: &Host<FullProbe>| {
             let files = host.disk.image();
             let file = files.into_iter().find(|(name, _)| *name == bad);
             file.map(|(_, bytes)| bytes)
@@ -48,31 +48,31 @@ fn corrupt_file_is_replaced_while_the_node_runs() {
         } else {
             read(&host).map_or(0, |bytes| bytes.len() - 2)
         };
-        host.disk.rot(bad, at);
-        host.disk.rot(bad, at + 1);
-        let byte = |host: &Host<Full>| read(host).map(|bytes| bytes[at]);
+        host.disk.corrupt(bad, at);
+        host.disk.corrupt(bad, at + 1);
+        let byte = |host: &Host<FullProbe>| read(host).map(|bytes| bytes[at]);
         // Wait until the file is removed or rewritten.
         let corrupt_byte = byte(&host);
         for _ in 0..3_000 {
             if byte(&host) != corrupt_byte {
                 break;
             }
-            host.turn();
+            host.advance();
         }
         assert_ne!(byte(&host), corrupt_byte, "{bad}, round {round}");
-        host.cut_power(Full::new(None));
+        host.cut_power(FullProbe::new(None));
         let session = host.register();
         let found = host.apply(session, 0, Operation::Get { key: b"x" });
         let expected = vec![b'1'; written];
         assert_eq!(
-            Returned::decode(&found),
-            Some(Returned::Value(Some(&expected)))
+            OperationResult::decode(&found),
+            Some(OperationResult::Value(Some(&expected)))
         );
     }
 }
 
 /// Applies `damage` to a non-empty segment, and checks that the next snapshot preserves its data.
-fn without_its_log(damage: impl FnOnce(&mut FakeDisk, FileName)) {
+fn assert_survives_segment_damage(damage: impl FnOnce(&mut FakeDisk, FileName)) {
     let mut host = host();
     let session = host.register();
     let put = Operation::Put {
@@ -80,7 +80,7 @@ fn without_its_log(damage: impl FnOnce(&mut FakeDisk, FileName)) {
         value: b"1",
     };
     host.apply(session, 0, put);
-    let first_file = |host: &Host<Full>, prefix| {
+    let first_file = |host: &Host<FullProbe>, prefix| {
         let files = host.disk.image().into_iter().map(|(name, _)| name);
         let mut files = files.filter(|name| name.as_str().starts_with(prefix));
         files.next()
@@ -91,25 +91,28 @@ fn without_its_log(damage: impl FnOnce(&mut FakeDisk, FileName)) {
         if first_file(&host, "snap-").is_some() {
             break;
         }
-        host.turn();
+        host.advance();
     }
     assert!(first_file(&host, "snap-").is_some());
     // The snapshot has been renamed. Complete the directory fsync.
-    host.turn();
-    host.cut_power(Full::new(None));
+    host.advance();
+    host.cut_power(FullProbe::new(None));
     let session = host.register();
     let found = host.apply(session, 0, Operation::Get { key: b"x" });
-    assert_eq!(Returned::decode(&found), Some(Returned::Value(Some(b"1"))));
+    assert_eq!(
+        OperationResult::decode(&found),
+        Some(OperationResult::Value(Some(b"1")))
+    );
 }
 
 #[test]
 fn snapshot_replaces_a_corrupt_segment() {
-    without_its_log(|disk, log| disk.rot(log, SECTOR + 100));
+    assert_survives_segment_damage(|disk, log| disk.corrupt(log, SECTOR + 100));
 }
 
 #[test]
 fn snapshot_replaces_a_missing_segment() {
-    without_its_log(|disk, log| {
+    assert_survives_segment_damage(|disk, log| {
         for op in [DiskOp::Remove(log), DiskOp::SyncDir] {
             disk.run(&op).expect("the segment exists");
         }
@@ -123,16 +126,16 @@ fn boot_replaces_a_corrupt_snapshot() {
     for at in 0..90 {
         host.apply(session, at, Operation::Get { key: b"x" });
     }
-    let snapshots = |host: &Host<Full>| {
+    let snapshots = |host: &Host<FullProbe>| {
         let files = host.disk.image().into_iter().map(|(name, _)| name);
         let files = files.filter(|name| name.as_str().starts_with("snap-"));
         files.collect::<Vec<_>>()
     };
     let before = snapshots(&host);
-    host.disk.rot(before[1], 100);
-    host.cut_power(Full::new(None));
+    host.disk.corrupt(before[1], 100);
+    host.cut_power(FullProbe::new(None));
     host.boot();
-    (0..100).for_each(|_| host.turn());
+    (0..100).for_each(|_| host.advance());
     let after = snapshots(&host);
     assert_eq!((before.len(), after.len(), after[0]), (2, 2, before[0]));
     assert!(after[1] > before[1], "a snapshot is taken before it is due");
@@ -148,17 +151,18 @@ fn corrupt_snapshot_without_a_replacement_fails_an_assertion() {
     }
     let files = host.disk.image().into_iter().map(|(name, _)| name);
     let mut files = files.filter(|name| name.as_str().starts_with("snap-"));
-    host.disk.rot(files.next().expect("a snapshot exists"), 100);
+    host.disk
+        .corrupt(files.next().expect("a snapshot exists"), 100);
     for _ in 0..3_000 {
         if host.node.store.as_ref().is_some_and(Store::needs_snapshot) {
             break;
         }
-        host.turn();
+        host.advance();
     }
     // Falsely tell the replica that the replacement is durable.
     let replica = host.node.replica.as_mut().expect("the node has booted");
     for below in (0..200).map(Slot) {
         replica.on_saved(host.now.mono, below, &mut Effects::default());
     }
-    host.turn();
+    host.advance();
 }

@@ -3,24 +3,24 @@
 use crate::bugs::Bug;
 use crate::command::Value;
 use crate::effects::Effects;
-use crate::ids::{NodeId, Place, Slot};
+use crate::ids::{CommandPosition, NodeId, Slot};
 use crate::message::{Outcome, Reply};
 use crate::probe::Probe;
 use crate::replica::Replica;
-use crate::replica::desk::{Key, Read, Reads};
-use crate::roles::executor::Ending;
+use crate::replica::desk::{PendingRead, PendingReads, RequestKey};
+use crate::roles::executor::CommandOutcome;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     #[inline]
     pub(in crate::replica) fn bug_definite_fail_on_stepdown(&mut self, fx: &mut Effects) {
-        let any = !self.desk.waiting.is_empty();
+        let any = !self.pending_commands.waiting.is_empty();
         if self.flip(Bug::DefiniteFailOnStepdown, false, any) {
-            let mut waiting: Vec<_> = self.desk.waiting.drain().collect();
+            let mut waiting: Vec<_> = self.pending_commands.waiting.drain().collect();
             waiting.sort_unstable();
             for (key, (client, _)) in waiting {
-                self.refuse(client, key.id, fx);
+                self.reply_not_leader(client, key.id, fx);
             }
         }
     }
@@ -33,12 +33,16 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx: &mut Effects,
     ) {
         if value.is_noop()
-            && self.flip(Bug::NoopConsumesReply, false, !self.desk.waiting.is_empty())
-            && let Some(key) = self.desk.waiting.keys().copied().min()
-            && let Some(client) = self.desk.leave(key)
+            && self.flip(
+                Bug::NoopConsumesReply,
+                false,
+                !self.pending_commands.waiting.is_empty(),
+            )
+            && let Some(key) = self.pending_commands.waiting.keys().copied().min()
+            && let Some(client) = self.pending_commands.remove(key)
         {
             let outcome = Outcome::Done {
-                place: Place { slot, index: 0 },
+                place: CommandPosition { slot, index: 0 },
                 result: [1].into(),
             };
             let to = key.id;
@@ -49,19 +53,19 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     #[inline]
     pub(in crate::replica) fn bug_one_nonce_one_session(
         &mut self,
-        key: Key,
-        ended: Ending,
+        key: RequestKey,
+        ended: CommandOutcome,
         fx: &mut Effects,
     ) {
         let same_nonce = || {
-            let waiting = self.desk.waiting.keys().copied();
+            let waiting = self.pending_commands.waiting.keys().copied();
             waiting.filter(|other| other.id == key.id).min()
         };
         let any = || same_nonce().is_some();
         if self.probe.flip_with(Bug::OneNonceOneSession, false, any)
             && let Some(other) = same_nonce()
         {
-            self.answer(other, ended, fx);
+            self.reply_to_command(other, ended, fx);
         }
     }
 
@@ -126,26 +130,26 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     ) -> bool {
         let is_duplicate = !is_new && node != self.config.node;
         let counts_twice = self.flip(Bug::ReadConfirmedByOnePeerTwice, false, is_duplicate);
-        is_quorum || (counts_twice && self.reads.answers.len() + 1 >= self.quorum.size())
+        is_quorum || (counts_twice && self.reads.acks.len() + 1 >= self.quorum.size())
     }
 
     #[inline]
     pub(in crate::replica) fn bug_read_names_its_index(
         &mut self,
-        read: &Read,
+        read: &PendingRead,
         applied_below: Slot,
     ) -> Slot {
-        let read_index = read.below.min(applied_below);
+        let read_index = read.read_index.min(applied_below);
         self.flip_slot(Bug::ReadNamesItsIndex, applied_below, read_index)
     }
 }
 
-impl Reads {
+impl PendingReads {
     #[inline]
     pub(in crate::replica) fn bug_read_acks_of_earlier_round(
         &self,
         probe: &mut impl Probe,
     ) -> bool {
-        probe.flip(Bug::ReadAcksOfEarlierRound, false, !self.answers.is_empty())
+        probe.flip(Bug::ReadAcksOfEarlierRound, false, !self.acks.is_empty())
     }
 }

@@ -8,14 +8,14 @@ mod storage;
 
 use super::Replica;
 use crate::bugs::Bug;
-use crate::dice::Dice;
+use crate::dice::TimeoutRng;
 use crate::ids::Slot;
 use crate::probe::Probe;
 use crate::state_machine::StateMachine;
 use crate::time::Span;
 
 /// Draws the per-replica number with which bugs imitate hash-order nondeterminism.
-pub(super) fn draw_salt(dice: &mut Dice) -> u64 {
+pub(super) fn draw_salt(dice: &mut TimeoutRng) -> u64 {
     dice.between(Span(0), Span(u64::MAX - 1)).0
 }
 
@@ -40,6 +40,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// enabled.
     #[inline]
     fn flip_to_peer_commit_index(&mut self, bug: Bug, commit_index: Slot) -> Slot {
-        self.flip_slot(bug, commit_index, commit_index.max(self.librarian.target()))
+        self.flip_slot(
+            bug,
+            commit_index,
+            commit_index.max(self.chosen_log.target()),
+        )
     }
 }

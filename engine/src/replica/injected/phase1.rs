@@ -14,7 +14,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     pub(in crate::replica) fn bug_ballot_reuse_after_restart(&mut self, next: Ballot) -> Ballot {
         let promised = self.acceptor.promised();
         let is_own = promised.node == self.config.node && promised > Ballot::ZERO;
-        let is_reusable = is_own && self.elector.is_fresh() && self.seen == promised;
+        let is_reusable = is_own && self.elector.is_fresh() && self.highest_ballot == promised;
         if self.flip(Bug::BallotReuseAfterRestart, false, is_reusable) {
             promised
         } else {
@@ -52,11 +52,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         from: Slot,
         fx: &mut Effects,
     ) -> bool {
-        if !self.flip(Bug::SkipPhase1IfWasLeader, false, self.led.is_some()) {
+        if !self.flip(Bug::SkipPhase1IfWasLeader, false, self.last_led.is_some()) {
             return false;
         }
-        self.proposer.usurp(ballot, self.acceptor.end().max(from));
-        self.take_over(now, ballot, fx);
+        self.proposer
+            .lead_without_phase1(ballot, self.acceptor.end().max(from));
+        self.become_leader(now, ballot, fx);
         true
     }
 
@@ -92,8 +93,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     #[inline]
     pub(in crate::replica) fn bug_promise_omits_votes_in_flight(&mut self, page: &mut Vec<Vote>) {
         let is_unsynced = |vote: &Vote| {
-            let cast = self.acceptor.vote(vote.slot);
-            !vote.chosen && cast.is_some_and(|cast| !self.outbox.has_record(cast.lsn))
+            let cast = self.acceptor.accepted(vote.slot);
+            !vote.chosen && cast.is_some_and(|cast| !self.outbox.is_record_durable(cast.lsn))
         };
         let any = || page.iter().any(is_unsynced);
         if self
@@ -129,7 +130,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         let bumped = promised.next_for(self.config.node);
         let next = self.proposer.next().unwrap_or_default();
-        self.proposer.usurp(bumped, next);
+        self.proposer.lead_without_phase1(bumped, next);
         self.elector.lead(bumped, now, &mut self.probe);
         self.learner.lead(bumped, &mut self.probe);
         true
@@ -147,7 +148,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         {
             return false;
         }
-        self.elector.on_answer(from, now);
+        self.elector.on_peer_reply(from, now);
         true
     }
 
@@ -159,7 +160,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         ballot: Ballot,
         is_deposed: bool,
     ) {
-        let resets = is_deposed && !self.strives();
+        let resets = is_deposed && !self.is_leader_or_candidate();
         if self.flip(Bug::TimerResetByDeposedLeader, false, resets) {
             self.elector.on_leader(ballot, now, &mut self.probe);
         }

@@ -5,8 +5,8 @@ use std::iter::Take;
 use crate::bugs::Bug;
 use crate::codec::command::commands;
 use crate::command::Value;
-use crate::effects::{Effects, To};
-use crate::ids::{Ballot, NodeId, Place, Slot};
+use crate::effects::{Destination, Effects};
+use crate::ids::{Ballot, CommandPosition, NodeId, Slot};
 use crate::message::Message;
 use crate::probe::Probe;
 use crate::replica::Replica;
@@ -22,7 +22,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         slot: Slot,
     ) {
         if self.flip(Bug::LeaderSelfAckBeforeFsync, false, true) {
-            self.count_vote(now, self.config.node, ballot, slot);
+            self.count_ack(now, self.config.node, ballot, slot);
         }
     }
 
@@ -41,7 +41,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let has_gap = || range().end - range().start > slots.len() as u64;
         if self.probe.flip_with(Bug::AckRunFillsGaps, false, has_gap) {
             for slot in range().map(Slot) {
-                self.count_vote(now, from, ballot, slot);
+                self.count_ack(now, from, ballot, slot);
             }
         }
     }
@@ -85,13 +85,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         let slots = vec![slot];
         fx.sends
-            .push((To::One(from), Message::Accepted { ballot, slots }));
+            .push((Destination::One(from), Message::Accepted { ballot, slots }));
         true
     }
 
     #[inline]
     pub(in crate::replica) fn bug_accept_into_truncated_slot(&mut self, slot: Slot) {
-        let first = self.librarian.first();
+        let first = self.chosen_log.first();
         if self.flip(Bug::AcceptIntoTruncatedSlot, false, slot < first) {
             panic!("slot {slot} is out of bounds: the compacted log starts at slot {first}");
         }
@@ -106,7 +106,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let first = slots.first().copied().unwrap_or_default();
         let earlier = (self.learner.chosen_below().0..first.0).map(Slot);
         let has_gap = || {
-            let mut accepts = earlier.clone().map(|slot| self.acceptor.vote(slot));
+            let mut accepts = earlier.clone().map(|slot| self.acceptor.accepted(slot));
             accepts.any(|cast| cast.is_none_or(|cast| cast.ballot != ballot))
         };
         if self
@@ -141,7 +141,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let is_repeated = below == self.learner.chosen_below() && below > Slot(0);
         if self.flip(Bug::CommitRedeliveryReapplies, false, is_repeated) {
             let last = Slot(below.0 - 1);
-            if let Some(value) = self.librarian.get(last).cloned() {
+            if let Some(value) = self.chosen_log.get(last).cloned() {
                 self.apply(now, last, &value, fx);
             }
         }
@@ -150,7 +150,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     #[inline]
     pub(in crate::replica) fn bug_commit_assert_on_regressed_peer(&mut self, below: Slot) {
         let end = self.learner.chosen_below();
-        let lags_after_restart = || self.outbox.is_untouched() && self.acceptor.vote(end).is_none();
+        let lags_after_restart =
+            || self.outbox.has_appended_nothing() && self.acceptor.accepted(end).is_none();
         if self
             .probe
             .flip_with(Bug::CommitAssertOnRegressedPeer, false, lags_after_restart)
@@ -169,7 +170,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if !is_logged && self.is_low_on_space() {
             return false;
         }
-        let has_accept = || self.acceptor.vote(slot).is_some();
+        let has_accept = || self.acceptor.accepted(slot).is_some();
         self.probe
             .flip_with(Bug::LearnedValueOnlyInMemory, is_logged, has_accept)
     }
@@ -185,9 +186,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// continue.
     #[inline]
     pub(in crate::replica) fn bug_pad_skipped_slots(&mut self, slot: Slot) {
-        while self.librarian.end() < slot {
-            let end = self.librarian.end();
-            self.librarian.push(end, Value::noop(), &mut self.probe);
+        while self.chosen_log.end() < slot {
+            let end = self.chosen_log.end();
+            self.chosen_log.push(end, Value::noop(), &mut self.probe);
         }
     }
 
@@ -203,14 +204,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         let batch: Vec<_> = (0..=u16::MAX).zip(commands(value)).collect();
         for (index, command) in batch.into_iter().rev() {
-            self.execute(Place { slot, index }, command, fx);
+            self.execute(CommandPosition { slot, index }, command, fx);
         }
         true
     }
 
     #[inline]
     pub(in crate::replica) fn bug_leader_below_truncation_stays(&mut self) -> bool {
-        let lags = self.learner.chosen_below() < self.librarian.target();
+        let lags = self.learner.chosen_below() < self.chosen_log.target();
         let is_lagging_leader = lags && self.elector.leads().is_some();
         self.flip(Bug::LeaderBelowTruncationStays, false, is_lagging_leader)
     }
@@ -222,12 +223,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         values: &mut Vec<Value>,
     ) {
         let end = || Slot(first.0 + values.len() as u64);
-        let has_undecided = || end() == self.librarian.end() && self.acceptor.vote(end()).is_some();
+        let has_undecided =
+            || end() == self.chosen_log.end() && self.acceptor.accepted(end()).is_some();
         if self
             .probe
             .flip_with(Bug::RepairFromUndecidedCopy, false, has_undecided)
         {
-            let accepts = (end().0..).map_while(|slot| self.acceptor.vote(Slot(slot)));
+            let accepts = (end().0..).map_while(|slot| self.acceptor.accepted(Slot(slot)));
             values.extend(accepts.map(|cast| cast.value.clone()));
         }
     }

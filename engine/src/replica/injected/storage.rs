@@ -8,7 +8,7 @@ use crate::probe::Probe;
 use crate::record::Record;
 use crate::replica::Replica;
 use crate::roles::acceptor::Acceptor;
-use crate::sorted::Sorted;
+use crate::sorted::SortedDeque;
 use crate::state_machine::StateMachine;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
@@ -28,7 +28,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let Some(frozen) = &mut self.frozen else {
             return;
         };
-        let has_changed = || !frozen.is_where(&self.executor);
+        let has_changed = || !frozen.matches(&self.executor);
         if self
             .probe
             .flip_with(Bug::UnfrozenSnapshot, false, has_changed)
@@ -67,7 +67,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     pub(in crate::replica) fn bug_corrupt_snapshot_means_empty(
         &mut self,
         start: Slot,
-        prefix: &mut Sorted<Slot, Value>,
+        prefix: &mut SortedDeque<Slot, Value>,
     ) {
         let first = prefix.first().map_or(start, |(first, _)| first);
         if self.flip(Bug::CorruptSnapshotMeansEmpty, false, first > start) {
@@ -80,7 +80,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     #[inline]
     pub(in crate::replica) fn bug_replay_keeps_first_record(
         &mut self,
-        prefix: &Sorted<Slot, Value>,
+        prefix: &SortedDeque<Slot, Value>,
         slot: Slot,
         value: &Value,
     ) -> bool {

@@ -14,14 +14,17 @@ const RIVAL: Ballot = Ballot {
 fn heartbeat_at_a_lower_ballot_of_the_same_round_is_rejected() {
     let refused = |bug| {
         let (mut replica, mut fx) = replica(bug);
-        replica.probe = Full::without_contracts(bug);
+        replica.probe = FullProbe::without_assertions(bug);
         replica.acceptor.on_prepare(RIVAL, &mut replica.probe);
         let lower = Ballot {
             round: 1,
             node: NodeId(1),
         };
         replica.on_heartbeat(NOW, NodeId(1), lower, 1, (Slot(0), Slot(0)), &mut fx);
-        matches!(fx.sends[..], [(To::One(NodeId(1)), Message::Reject { .. })])
+        matches!(
+            fx.sends[..],
+            [(Destination::One(NodeId(1)), Message::Reject { .. })]
+        )
     };
     assert!(refused(None));
     assert!(!refused(Some(Bug::HeartbeatComparesRoundOnly)));
@@ -43,8 +46,8 @@ fn lagging_candidate_gets_a_promise() {
 fn refused_pre_vote_raises_the_next_ballot() {
     let seen = |bug| {
         let (mut replica, mut fx) = replica(bug);
-        replica.on_canvass_reply(NOW, NodeId(2), BALLOT, false, (RIVAL, Slot(0)), &mut fx);
-        replica.seen
+        replica.on_pre_vote_reply(NOW, NodeId(2), BALLOT, false, (RIVAL, Slot(0)), &mut fx);
+        replica.highest_ballot
     };
     assert_eq!(seen(None), RIVAL);
     assert_eq!(seen(Some(Bug::RefusalTeachesNoBallot)), Ballot::ZERO);
@@ -57,7 +60,9 @@ fn retry_of_a_request_from_an_earlier_ballot_is_proposed() {
         let (session, sequence) = (SessionId(1), Sequence(0));
         let id = RequestId::Numbered(session, sequence);
         let client = ClientAddr(1);
-        replica.desk.wait(Key::of(id, client), client, Ballot::ZERO);
+        replica
+            .pending_commands
+            .insert(RequestKey::of(id, client), client, Ballot::ZERO);
         let request = Request::Apply {
             session,
             sequence,
@@ -80,14 +85,14 @@ fn half_of_the_replicas_are_not_a_quorum() {
             [7; 32],
             Recovered::default(),
             KeyValue::default(),
-            Full::new(bug),
+            FullProbe::new(bug),
             Now::default(),
             &mut Effects::default(),
         );
         replica.learner.lead(BALLOT, &mut replica.probe);
         let mut vote = |voter| {
             let learner = &mut replica.learner;
-            learner.on_vote(
+            learner.on_ack(
                 NodeId(voter),
                 BALLOT,
                 Slot(0),
@@ -137,7 +142,7 @@ fn unused_session_is_not_evicted_during_its_grace_period() {
         batch.push_register(5, origin);
         replica.apply(NOW, Slot(0), &batch.finish(), &mut fx);
         if is_used {
-            let session = SessionId::at(Place::default());
+            let session = SessionId::at(CommandPosition::default());
             batch.push_apply(session, Sequence(0), Sequence(0), &[]);
             replica.apply(NOW, Slot(1), &batch.finish(), &mut fx);
         }
@@ -169,7 +174,7 @@ fn session_with_a_pending_command_is_not_idle() {
     let refused = |is_busy| {
         let (mut replica, mut fx) = leader(None, Slot(0));
         replica.executor = Executor::new(KeyValue::default(), 2, 0);
-        let session = SessionId::at(Place::default());
+        let session = SessionId::at(CommandPosition::default());
         let mut batch = BatchBuilder::new();
         for (slot, client) in [(0, 1), (2, 2)] {
             let origin = Origin {

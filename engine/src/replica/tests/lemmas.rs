@@ -2,31 +2,31 @@
 
 use super::*;
 use crate::ids::{Sequence, SessionId};
-use crate::roles::proposer::{Queued, REACH_MAX};
+use crate::roles::proposer::{MAX_WINDOW_SPAN, QueuedCommand};
 
 const CHOSEN: Slot = Slot(0);
 
 /// Applies `act` to a consistent leader, and checks the invariants before and after.
-fn check_after(act: impl FnOnce(&mut Replica<KeyValue, Full>)) {
+fn check_after(act: impl FnOnce(&mut Replica<KeyValue, FullProbe>)) {
     let (mut replica, _) = leader(None, Slot(0));
     replica.outbox = Outbox::new(BALLOT);
     replica.learner.lead(BALLOT, &mut replica.probe);
-    replica.holds_together();
-    replica.wakes_in_time(NOW);
+    replica.assert_invariants();
+    replica.assert_deadlines_bounded(NOW);
     act(&mut replica);
-    replica.holds_together();
-    replica.wakes_in_time(NOW);
+    replica.assert_invariants();
+    replica.assert_deadlines_bounded(NOW);
 }
 
 /// Makes both the elector and the proposer step down.
-fn step_down_both(replica: &mut Replica<KeyValue, Full>) {
+fn step_down_both(replica: &mut Replica<KeyValue, FullProbe>) {
     replica.elector.step_down(NOW, &mut replica.probe);
     replica.proposer.resign(&mut replica.probe);
 }
 
 /// Returns a registration for the proposer's queue.
-const fn command() -> Queued {
-    Queued {
+const fn command() -> QueuedCommand {
+    QueuedCommand {
         from: ClientAddr(1),
         id: RequestId::Nonce(1),
         operation: None,
@@ -75,7 +75,7 @@ fn overfull_window_fails_an_assertion() {
 #[should_panic(expected = "contract WindowSpanIsBounded")]
 fn window_that_spans_too_many_slots_fails_an_assertion() {
     check_after(|replica| {
-        for slot in [0, REACH_MAX].map(Slot) {
+        for slot in [0, MAX_WINDOW_SPAN].map(Slot) {
             let (value, probe) = (Value::noop(), &mut replica.probe);
             replica.proposer.start(slot, value, NOW, probe);
         }
@@ -90,7 +90,7 @@ fn prepare_that_skips_an_uncommitted_slot_fails_an_assertion() {
         let probe = &mut replica.probe;
         replica.acceptor.on_prepare(next, probe);
         replica.elector.campaign(next, NOW, probe);
-        replica.proposer.recover(next, Slot(1), NOW);
+        replica.proposer.start_phase1(next, Slot(1), NOW);
     });
 }
 
@@ -109,7 +109,9 @@ fn committed_slot_in_the_window_fails_an_assertion() {
 fn pending_request_that_is_neither_queued_nor_in_flight_fails_an_assertion() {
     check_after(|replica| {
         let (id, from) = (RequestId::Nonce(1), ClientAddr(1));
-        replica.desk.wait(Key::of(id, from), from, BALLOT);
+        replica
+            .pending_commands
+            .insert(RequestKey::of(id, from), from, BALLOT);
         replica.heartbeat(NOW, &mut Effects::default());
     });
 }
@@ -121,7 +123,7 @@ fn acknowledgement_without_a_proposal_fails_an_assertion() {
         let probe = &mut replica.probe;
         replica
             .learner
-            .on_vote(NodeId(1), BALLOT, Slot(0), &replica.quorum, probe);
+            .on_ack(NodeId(1), BALLOT, Slot(0), &replica.quorum, probe);
     });
 }
 
@@ -131,7 +133,7 @@ fn unapplied_chosen_slot_fails_an_assertion() {
     check_after(|replica| {
         let (value, probe) = (Value::noop(), &mut replica.probe);
         replica.learner.choose(CHOSEN, value, probe);
-        replica.proposer.settle(CHOSEN, NOW);
+        replica.proposer.on_chosen(CHOSEN, NOW);
     });
 }
 
@@ -140,16 +142,18 @@ fn unapplied_chosen_slot_fails_an_assertion() {
 fn accept_kept_for_a_committed_slot_fails_an_assertion() {
     check_after(|replica| {
         let (value, probe) = (Value::noop(), &mut replica.probe);
-        replica.acceptor.cast(BALLOT, CHOSEN, value, Lsn(0), probe);
+        replica
+            .acceptor
+            .store_accept(BALLOT, CHOSEN, value, Lsn(0), probe);
         replica.learner.resume(CHOSEN.next(), probe);
-        replica.proposer.settle(CHOSEN, NOW);
+        replica.proposer.on_chosen(CHOSEN, NOW);
     });
 }
 
 #[test]
 #[should_panic(expected = "contract CompactedSlotsAreInSnapshot")]
 fn compaction_without_a_snapshot_fails_an_assertion() {
-    check_after(|replica| replica.librarian.restart(Slot(3)));
+    check_after(|replica| replica.chosen_log.restart(Slot(3)));
 }
 
 #[test]
@@ -211,9 +215,9 @@ fn overfull_read_queue_fails_an_assertion() {
 fn overfull_disk_backlog_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
     for _ in 0..replica.backlog_max() + 2 {
-        replica.log_chosen(Slot(0), &mut fx);
+        replica.log_commit_index(Slot(0), &mut fx);
     }
-    replica.had_room_for(1);
+    replica.assert_backlog_bounded(1);
 }
 
 #[test]
@@ -234,7 +238,7 @@ fn counting_a_heartbeat_reply_twice_fails_an_assertion() {
     let (mut replica, mut fx) = leader(Some(Bug::ReadConfirmedByOnePeerTwice), Slot(0));
     replica.reads.round = 1;
     for _ in 0..2 {
-        replica.confirm(NodeId(1), 1, &mut fx);
+        replica.count_heartbeat_ack(NodeId(1), 1, &mut fx);
     }
 }
 
@@ -264,10 +268,10 @@ fn acknowledgement_left_after_a_step_fails_an_assertion() {
 #[should_panic(expected = "contract RepairingReplicaDoesNotLead")]
 fn leading_during_a_repair_fails_an_assertion() {
     check_after(|replica| {
-        replica.lost = Some(Lost {
-            at_most: BALLOT,
-            bound: None,
-            rewritten: Lsn(0),
+        replica.repair = Some(RepairState {
+            max_lost_ballot: BALLOT,
+            target: None,
+            last_copied_record: Lsn(0),
         });
     });
 }
@@ -278,10 +282,10 @@ fn pending_requests_from_three_ballots_fails_an_assertion() {
     check_after(|replica| {
         for round in 2..5 {
             let (client, ballot) = (ClientAddr(round), Ballot { round, ..BALLOT });
-            let key = Key::of(RequestId::Nonce(1), client);
-            replica.desk.wait(key, client, ballot);
+            let key = RequestKey::of(RequestId::Nonce(1), client);
+            replica.pending_commands.insert(key, client, ballot);
         }
-        replica.forgets_nobody(BALLOT);
+        replica.assert_no_request_lost(BALLOT);
     });
 }
 
@@ -311,7 +315,7 @@ fn read_left_in_an_unconfirmed_round_fails_an_assertion() {
 fn installing_a_stale_snapshot_fails_an_assertion() {
     check_after(|replica| {
         let snapshot = replica.executor.save(&mut replica.probe);
-        replica.install(NOW, &snapshot, &mut Effects::default());
+        replica.install_snapshot(NOW, &snapshot, &mut Effects::default());
     });
 }
 
@@ -319,8 +323,8 @@ fn installing_a_stale_snapshot_fails_an_assertion() {
 #[should_panic(expected = "contract LaggingReplicaCatchesUp")]
 fn lagging_without_a_catch_up_request_fails_an_assertion() {
     let (mut replica, mut fx) = leader(Some(Bug::LeaderBelowTruncationStays), Slot(0));
-    replica.librarian.hear_of(Slot(1), NodeId(1));
-    replica.fetch(NOW, &mut fx);
+    replica.chosen_log.on_peer_commit_index(Slot(1), NodeId(1));
+    replica.request_catch_up(NOW, &mut fx);
 }
 
 #[test]
@@ -329,7 +333,7 @@ fn reporting_a_future_session_as_gone_fails_an_assertion() {
     let (mut replica, mut fx) = leader(Some(Bug::UnknownSessionIsGone), Slot(0));
     let (slot, index) = (Slot(5), 0);
     let write = Request::Apply {
-        session: SessionId::at(Place { slot, index }),
+        session: SessionId::at(CommandPosition { slot, index }),
         sequence: Sequence(0),
         answered_below: Sequence(0),
         operation: [].into(),

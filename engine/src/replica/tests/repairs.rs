@@ -30,7 +30,7 @@ fn without(lost: u64) -> Recovered {
 
 /// Two of three replicas, with disks that complete at once. The third replica is down.
 struct Pair {
-    replicas: Vec<Replica<KeyValue, Full>>,
+    replicas: Vec<Replica<KeyValue, FullProbe>>,
     effects: Vec<Effects>,
     logged: [u64; 2],
     now: Now,
@@ -42,7 +42,7 @@ impl Pair {
         let booted = recovered.into_iter().zip(&mut effects).zip(0..);
         let replicas = booted.map(|((recovered, fx), node)| {
             let config = Config::new(ClusterId(1), NodeId(node), 3);
-            let (machine, probe) = (KeyValue::default(), Full::new(None));
+            let (machine, probe) = (KeyValue::default(), FullProbe::new(None));
             Replica::new(config, [7; 32], recovered, machine, probe, CLOCKS, fx)
         });
         Self {
@@ -90,7 +90,7 @@ impl Pair {
                 NodeId(u8::try_from(node).expect("the index is 0 or 1")),
             );
             for (to, message) in done.sends {
-                if to == To::Peers || to == To::One(NodeId(1 - from.0)) {
+                if to == Destination::Peers || to == Destination::One(NodeId(1 - from.0)) {
                     let fx = &mut self.effects[other];
                     self.replicas[other].on_message(now, from, message, fx);
                 }
@@ -102,12 +102,12 @@ impl Pair {
 #[test]
 fn majority_of_corrupt_replicas_repair_each_other() {
     let mut pair = Pair::boot([without(1), without(3)]);
-    assert!(pair.replicas.iter().all(Replica::has_lost_votes));
+    assert!(pair.replicas.iter().all(Replica::is_repairing));
     pair.run_for(10);
     for replica in &pair.replicas {
-        assert!(!replica.has_lost_votes());
+        assert!(!replica.is_repairing());
         // Slot 5 was uncommitted, so the next leader must recover it.
-        assert_eq!(replica.librarian.get(Slot(5)), Some(&value(5)));
+        assert_eq!(replica.chosen_log.get(Slot(5)), Some(&value(5)));
     }
 }
 

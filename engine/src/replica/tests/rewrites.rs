@@ -1,11 +1,11 @@
 //! Tests of log cleaning, which rewrites the uncommitted slots when many accepts are superseded.
 
 use super::*;
-use crate::effects::Rewritten;
+use crate::effects::LogRewrite;
 
 /// Durably accepts slots 1 and 2 at a peer's next ballot, and clears the records of those accepts
 /// from `fx`.
-fn accept_at_next_ballot(replica: &mut Replica<KeyValue, Full>, fx: &mut Effects) -> Ballot {
+fn accept_at_next_ballot(replica: &mut Replica<KeyValue, FullProbe>, fx: &mut Effects) -> Ballot {
     let ballot = replica.acceptor.promised().next_for(NodeId(1));
     replica.acceptor.on_prepare(ballot, &mut replica.probe);
     replica
@@ -19,7 +19,7 @@ fn accept_at_next_ballot(replica: &mut Replica<KeyValue, Full>, fx: &mut Effects
     ballot
 }
 
-fn durable(replica: &mut Replica<KeyValue, Full>, fx: &mut Effects) {
+fn durable(replica: &mut Replica<KeyValue, FullProbe>, fx: &mut Effects) {
     let last = replica.outbox.append();
     replica.on_durable(CLOCKS, last, fx);
 }
@@ -39,7 +39,7 @@ fn eight_segments_of_superseded_accepts_trigger_a_rewrite_and_a_snapshot() {
         value: Value::noop(),
     };
     assert_eq!(fx.records, [vote(1), vote(2)]);
-    let Some(Rewritten { from, last }) = fx.rewritten.take() else {
+    let Some(LogRewrite { from, last }) = fx.rewritten.take() else {
         panic!("the rewrite is not reported");
     };
     assert_eq!(from, Slot(0));
@@ -55,11 +55,11 @@ fn rewrite_with_superseded_accept() -> (Ballot, Vec<Record>) {
     let ballot = accept_at_next_ballot(&mut replica, &mut fx);
     replica.learn(NOW, Slot(2), Value([1].into()), &mut fx);
     fx.records.clear();
-    replica.clean(&mut fx);
+    replica.clean_log(&mut fx);
     (ballot, fx.records)
 }
 
-fn booted_from(promised: Ballot, records: Vec<Record>) -> (Replica<KeyValue, Full>, Effects) {
+fn booted_from(promised: Ballot, records: Vec<Record>) -> (Replica<KeyValue, FullProbe>, Effects) {
     let recovered = Recovered {
         promised,
         records,

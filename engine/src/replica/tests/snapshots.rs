@@ -10,7 +10,7 @@ fn corruption_triggers_a_snapshot_once_enough_is_applied() {
         replica.on_saved(NOW, below, fx);
         Some(below.0)
     };
-    replica.on_damage(Slot(2), &mut fx);
+    replica.on_corruption(Slot(2), &mut fx);
     assert_eq!(
         saved(&mut replica, &mut fx),
         Some(0),
@@ -18,7 +18,7 @@ fn corruption_triggers_a_snapshot_once_enough_is_applied() {
     );
     for (slot, expected) in [(0, None), (1, Some(2)), (2, None)] {
         replica.learn(NOW, Slot(slot), Value::noop(), &mut fx);
-        replica.advance(NOW, &mut fx);
+        replica.apply_chosen(NOW, &mut fx);
         assert_eq!(saved(&mut replica, &mut fx), expected, "slot {slot}");
     }
 }
@@ -26,11 +26,11 @@ fn corruption_triggers_a_snapshot_once_enough_is_applied() {
 #[test]
 fn snapshot_for_corruption_waits_for_the_snapshot_in_progress() {
     let (mut replica, mut fx) = replica(None);
-    replica.on_damage(Slot(0), &mut fx);
-    replica.on_damage(Slot(1), &mut fx);
+    replica.on_corruption(Slot(0), &mut fx);
+    replica.on_corruption(Slot(1), &mut fx);
     for slot in 0..2 {
         replica.learn(NOW, Slot(slot), Value::noop(), &mut fx);
-        replica.advance(NOW, &mut fx);
+        replica.apply_chosen(NOW, &mut fx);
     }
     for expected in [0, 2] {
         let snapshot = fx.snapshot.take().expect("a snapshot is being saved");
@@ -45,7 +45,7 @@ fn snapshot_already_being_saved_does_not_replace_corrupt_data() {
     let (mut replica, mut fx) = replica(None);
     replica.on_snapshot(&mut fx);
     fx.snapshot.take().expect("a snapshot was requested");
-    replica.on_damage(Slot(0), &mut fx);
+    replica.on_corruption(Slot(0), &mut fx);
     assert_eq!(fx.snapshot, None);
     replica.on_saved(NOW, Slot(0), &mut fx);
     assert!(
@@ -61,7 +61,7 @@ fn large_state_is_serialised_in_consecutive_steps() {
     for key in 0..300u16 {
         let (key, value) = (&key.to_le_bytes()[..], &b""[..]);
         let put = encoded(Operation::Put { key, value });
-        state.apply(Place::default(), &put, &mut Vec::new());
+        state.apply(CommandPosition::default(), &put, &mut Vec::new());
     }
     replica.executor = Executor::new(state, 256, 0);
     replica.config.message_bytes = 1;
@@ -96,14 +96,14 @@ fn skipping_a_due_snapshot_fails_an_assertion() {
     replica.config.snapshot_slots = 1;
     let probe = &mut replica.probe;
     replica.learner.choose(Slot(0), Value::noop(), probe);
-    replica.advance(NOW, &mut fx);
+    replica.apply_chosen(NOW, &mut fx);
 }
 
 /// Returns a replica that is saving its own snapshot, and that snapshot.
-fn saving() -> (Replica<KeyValue, Full>, Effects, Snapshot) {
+fn saving() -> (Replica<KeyValue, FullProbe>, Effects, Snapshot) {
     let (mut replica, mut fx) = replica(None);
     let snapshot = replica.executor.save(&mut replica.probe);
-    replica.save(snapshot.clone(), &mut fx);
+    replica.save_snapshot(snapshot.clone(), &mut fx);
     (replica, fx, snapshot)
 }
 
@@ -111,14 +111,14 @@ fn saving() -> (Replica<KeyValue, Full>, Effects, Snapshot) {
 #[should_panic(expected = "contract LocalSnapshotIsNotInterrupted")]
 fn replacing_a_snapshot_in_progress_fails_an_assertion() {
     let (mut replica, mut fx, snapshot) = saving();
-    replica.save(snapshot, &mut fx);
+    replica.save_snapshot(snapshot, &mut fx);
 }
 
 #[test]
 #[should_panic(expected = "contract NoInstallDuringSnapshotWrite")]
 fn installing_during_a_snapshot_write_fails_an_assertion() {
     let (mut replica, mut fx, snapshot) = saving();
-    replica.install(NOW, &snapshot, &mut fx);
+    replica.install_snapshot(NOW, &snapshot, &mut fx);
 }
 
 #[test]
@@ -126,7 +126,7 @@ fn starting_from_a_snapshot_ahead_of_the_log_is_logged() {
     let first = |records: Vec<Record>| {
         let (mut source, mut fx) = replica(None);
         (0..9).for_each(|slot| source.learn(NOW, Slot(slot), Value::noop(), &mut fx));
-        source.advance(NOW, &mut fx);
+        source.apply_chosen(NOW, &mut fx);
         let snapshot = Some(source.executor.save(&mut source.probe));
         let recovered = Recovered {
             snapshot,
@@ -146,7 +146,7 @@ fn starting_from_a_snapshot_ahead_of_the_log_is_logged() {
 fn snapshot_logs_its_commit_index() {
     let (mut replica, mut fx) = replica(None);
     (0..3).for_each(|slot| replica.learn(NOW, Slot(slot), Value::noop(), &mut fx));
-    replica.advance(NOW, &mut fx);
+    replica.apply_chosen(NOW, &mut fx);
     replica.on_snapshot(&mut fx);
     let slot = fx.snapshot.expect("a snapshot was requested").below;
     let last = fx.records.last();
@@ -188,9 +188,9 @@ fn stalled_download_is_retried_before_switching_snapshots() {
         at,
         bytes: [0; 10].into(),
     };
-    replica.librarian.hear_of(Slot(20), NodeId(1));
+    replica.chosen_log.on_peer_commit_index(Slot(20), NodeId(1));
     let mut asked_for = |replica: &mut Replica<_, _>, offered, at| {
-        replica.librarian.stay(NodeId(1), NOW);
+        replica.chosen_log.continue_with_source(NodeId(1), NOW);
         replica.on_message(CLOCKS, NodeId(1), part(offered, at), &mut fx);
         match fx.sends.pop() {
             Some((_, Message::FetchSnapshot { below, at })) => (below.0, at),
@@ -201,7 +201,7 @@ fn stalled_download_is_retried_before_switching_snapshots() {
     // A peer responds again and offers a newer snapshot. The replica switches only after a last
     // retry.
     for next in [(9, 10), (12, 10)] {
-        while replica.snapshots.question(Slot(0), 2) != (Message::CatchUp { from: Slot(0) }) {}
+        while replica.snapshots.next_request(Slot(0), 2) != (Message::CatchUp { from: Slot(0) }) {}
         assert_eq!(asked_for(&mut replica, 12, 0), next);
     }
 }
@@ -226,12 +226,12 @@ fn request_for_compacted_slots_is_offered_the_newest_snapshot() {
     let (mut replica, mut fx) = replica(None);
     for below in [4, 8] {
         let snapshot = replica.executor.save(&mut replica.probe);
-        replica.snapshots.keep(Snapshot {
+        replica.snapshots.retain(Snapshot {
             below: Slot(below),
             ..snapshot
         });
     }
-    replica.librarian.restart(Slot(8));
+    replica.chosen_log.restart(Slot(8));
     replica.on_catch_up(NodeId(1), Slot(4), &mut fx);
     let [(_, Message::SnapshotPart { below, .. })] = &fx.sends[..] else {
         panic!("{:?}", fx.sends);

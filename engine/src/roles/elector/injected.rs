@@ -1,6 +1,6 @@
 //! The hooks of the bugs that are injected into the elector. [`crate::bugs`] has the conventions.
 
-use super::{Elector, Stand};
+use super::{ElectionState, Elector};
 use crate::bugs::Bug;
 use crate::ids::Ballot;
 use crate::probe::Probe;
@@ -15,20 +15,22 @@ impl Elector {
     /// Only [`Bug::BallotReuseAfterRestart`] uses this.
     #[must_use]
     pub fn is_fresh(&self) -> bool {
-        self.stand == Stand::Following && self.leader.is_none() && self.campaigned == Ballot::ZERO
+        self.stand == ElectionState::Following
+            && self.leader.is_none()
+            && self.campaigned == Ballot::ZERO
     }
 
     /// Whether a quorum has replied to this leader within the minimum election timeout. Only
     /// [`Bug::ReadLeaseFromAckReceipt`] uses this, as a lease.
     #[must_use]
     pub fn hears_quorum(&self, now: Mono, quorum: &Quorum) -> bool {
-        quorum.is_reached(self.answering(now, self.timeout.0))
+        quorum.is_reached(self.recent_repliers(now, self.timeout.0))
     }
 
     /// Whether the bug keeps a campaign alive for ever.
     #[inline]
     pub(super) fn bug_phase1_reply_lost_no_retry(&self, probe: &mut impl Probe) -> bool {
-        matches!(self.stand, Stand::Campaigning(_))
+        matches!(self.stand, ElectionState::Campaigning(_))
             && probe.flip(Bug::Phase1ReplyLostNoRetry, false, true)
     }
 

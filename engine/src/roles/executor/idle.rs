@@ -11,14 +11,14 @@ const SLACK: usize = 64;
 /// The uses of sessions in slot order. Only a session's latest entry is valid. Stale entries are
 /// dropped when they reach the front, or when they make up more than half of the queue.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Idle(VecDeque<(Slot, SessionId)>);
+pub(super) struct SessionLru(VecDeque<(Slot, SessionId)>);
 
 /// Excluded from the hash, because the order can be derived from the sessions.
-impl Hash for Idle {
+impl Hash for SessionLru {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
-impl Idle {
+impl SessionLru {
     /// Builds the queue from the sessions of a snapshot, each with the slot of its latest command.
     pub(super) fn of(sessions: impl Iterator<Item = (Slot, SessionId)>) -> Self {
         let mut all: Vec<_> = sessions.collect();
@@ -60,7 +60,7 @@ impl Idle {
     }
 
     /// The least recently used session. Of several in the same slot, this is the lowest id.
-    pub(super) fn longest(
+    pub(super) fn least_recent(
         &mut self,
         active: impl Fn(SessionId) -> Option<Slot>,
     ) -> Option<SessionId> {

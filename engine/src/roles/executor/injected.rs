@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::saved::Frozen;
-use super::{Answer, Asked, Ending, Executor, Session, SessionRequest};
+use super::saved::FrozenState;
+use super::{CachedReply, CommandOutcome, Executor, Registration, Session, SessionRequest};
 use crate::bugs::Bug;
-use crate::ids::{Place, Sequence, SessionId, Slot};
+use crate::ids::{CommandPosition, Sequence, SessionId, Slot};
 use crate::message::Outcome;
 use crate::probe::Probe;
 use crate::state_machine::StateMachine;
@@ -106,16 +106,16 @@ impl<M: StateMachine> Executor<M> {
     #[inline]
     pub(super) fn bug_evicted_session_reopened<P: Probe>(
         &mut self,
-        place: Place,
+        place: CommandPosition,
         request: SessionRequest<'_>,
-        ending: Ending,
+        ending: CommandOutcome,
         probe: &mut P,
-    ) -> Ending {
+    ) -> CommandOutcome {
         if !probe.flip(Bug::EvictedSessionReopened, false, true) {
             return ending;
         }
         self.open(request.session, None, place, probe);
-        self.apply_numbered(place, request, probe)
+        self.apply_in_session(place, request, probe)
     }
 }
 
@@ -123,9 +123,9 @@ impl Session {
     #[inline]
     pub(super) fn bug_cached_reply_of_wrong_seq<'a>(
         &'a self,
-        own: &'a Answer,
+        own: &'a CachedReply,
         probe: &mut impl Probe,
-    ) -> &'a Answer {
+    ) -> &'a CachedReply {
         let newest = self.replies.last().map_or(own, |(_, newest)| newest);
         if probe.flip(Bug::CachedReplyOfWrongSeq, false, newest.place != own.place) {
             newest
@@ -138,9 +138,9 @@ impl Session {
     pub(super) fn bug_seq_skip_counts_as_dup<'a>(
         &'a self,
         sequence: Sequence,
-        cached: Option<&'a Answer>,
+        cached: Option<&'a CachedReply>,
         probe: &mut impl Probe,
-    ) -> Option<&'a Answer> {
+    ) -> Option<&'a CachedReply> {
         let Some((highest, newest)) = self.replies.last() else {
             return cached;
         };
@@ -164,7 +164,7 @@ impl Session {
     }
 }
 
-impl<M: StateMachine> Frozen<M> {
+impl<M: StateMachine> FrozenState<M> {
     /// Continues the snapshot from the executor's current state machine, which makes the snapshot
     /// inconsistent. Only [`Bug::UnfrozenSnapshot`] uses this.
     pub fn thaw(&mut self, executor: &Executor<M>) {
@@ -198,9 +198,9 @@ pub(super) fn bug_dedup_in_leader_memory(
 /// leader.
 #[inline]
 pub(super) fn bug_no_dedup_at_apply<'a>(
-    cached: Option<&'a Answer>,
+    cached: Option<&'a CachedReply>,
     probe: &mut impl Probe,
-) -> Option<&'a Answer> {
+) -> Option<&'a CachedReply> {
     cached.filter(|_| {
         !probe.flip(Bug::DedupAtProposeOnly, false, true)
             && !probe.flip(Bug::DedupInLeaderMemory, false, true)
@@ -215,9 +215,9 @@ pub(super) fn bug_fuzzy_snapshot(below: Slot, probe: &mut impl Probe) -> Slot {
 
 #[inline]
 pub(super) fn bug_snapshot_forgets_who_asked(
-    asked: Option<Asked>,
+    asked: Option<Registration>,
     probe: &mut impl Probe,
-) -> Option<Asked> {
+) -> Option<Registration> {
     let is_omitted = probe.flip(Bug::SnapshotForgetsWhoAsked, false, asked.is_some());
     asked.filter(|_| !is_omitted)
 }

@@ -6,26 +6,26 @@ use std::ops::Deref;
 use synod_port::files::Bytes;
 
 /// The longest inline result, in bytes. With its length it fills a 64-bit word.
-const SHORT: usize = 7;
+const MAX_INLINE_BYTES: usize = 7;
 
 /// The result of a command. Most results are short, and are stored inline to avoid an allocation
 /// and reference counting.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) enum Kept {
+pub(super) enum CachedResult {
     /// The bytes, padded with zeros. The last byte is the length.
-    Short([u8; SHORT + 1]),
+    Short([u8; MAX_INLINE_BYTES + 1]),
     Long(Bytes),
 }
 
-impl Kept {
+impl CachedResult {
     #[inline]
     pub(super) fn of(result: &[u8]) -> Self {
-        if result.len() > SHORT {
+        if result.len() > MAX_INLINE_BYTES {
             return Self::Long(result.into());
         }
         let bytes = result.iter().rev();
         let word = bytes.fold(0, |word, byte| word << 8 | u64::from(*byte));
-        Self::Short((word | (result.len() as u64) << (8 * SHORT)).to_le_bytes())
+        Self::Short((word | (result.len() as u64) << (8 * MAX_INLINE_BYTES)).to_le_bytes())
     }
 
     /// Returns the result as shared bytes for a reply.
@@ -37,19 +37,19 @@ impl Kept {
     }
 }
 
-impl Default for Kept {
+impl Default for CachedResult {
     fn default() -> Self {
         Self::of(&[])
     }
 }
 
-impl Deref for Kept {
+impl Deref for CachedResult {
     type Target = [u8];
 
     #[inline]
     fn deref(&self) -> &[u8] {
         match self {
-            Self::Short(bytes) => &bytes[..usize::from(bytes[SHORT])],
+            Self::Short(bytes) => &bytes[..usize::from(bytes[MAX_INLINE_BYTES])],
             Self::Long(bytes) => bytes,
         }
     }
@@ -57,38 +57,38 @@ impl Deref for Kept {
 
 /// The result of the command that was applied last.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Last {
-    pub(super) result: Kept,
+pub(super) struct LastResult {
+    pub(super) result: CachedResult,
     /// The last short result that was sent to a client, and its allocated copy.
-    told: (Kept, Bytes),
+    last_sent: (CachedResult, Bytes),
 }
 
-impl Last {
+impl LastResult {
     /// Stores the result of a new command. A long result that equals the previous result shares its
     /// bytes, because many sessions may read and cache the same large value.
     #[inline]
-    pub(super) fn keep(&mut self, result: &[u8]) -> Kept {
-        if result.len() <= SHORT || *self.result != *result {
-            self.result = Kept::of(result);
+    pub(super) fn store(&mut self, result: &[u8]) -> CachedResult {
+        if result.len() <= MAX_INLINE_BYTES || *self.result != *result {
+            self.result = CachedResult::of(result);
         }
         self.result.clone()
     }
 
     /// Returns the result as shared bytes for a reply. Consecutive equal results share an
     /// allocation.
-    pub(super) fn tell(&mut self) -> Bytes {
-        if let Kept::Long(bytes) = &self.result {
+    pub(super) fn reply_bytes(&mut self) -> Bytes {
+        if let CachedResult::Long(bytes) = &self.result {
             return bytes.clone();
         }
-        if self.told.0 != self.result {
-            self.told = (self.result.clone(), self.result.bytes());
+        if self.last_sent.0 != self.result {
+            self.last_sent = (self.result.clone(), self.result.bytes());
         }
-        self.told.1.clone()
+        self.last_sent.1.clone()
     }
 }
 
 /// Excluded from the hash, because this is only a cache.
-impl Hash for Last {
+impl Hash for LastResult {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
@@ -98,18 +98,18 @@ mod tests {
 
     #[test]
     fn results_of_any_length_are_returned_unchanged() {
-        let mut last = Last::default();
+        let mut last = LastResult::default();
         for length in (0..20).chain([0, 1, 1]) {
             let result: Vec<u8> = (0..length).map(|at| at * 13).collect();
-            assert_eq!(*last.keep(&result), *result);
-            assert_eq!(*last.tell(), *result);
+            assert_eq!(*last.store(&result), *result);
+            assert_eq!(*last.reply_bytes(), *result);
         }
     }
 
     #[test]
     fn equal_long_results_share_their_bytes() {
-        let mut last = Last::default();
-        let [one, two] = [(); 2].map(|()| last.keep(&[7; 100]));
+        let mut last = LastResult::default();
+        let [one, two] = [(); 2].map(|()| last.store(&[7; 100]));
         assert_eq!(one.as_ptr(), two.as_ptr());
     }
 }

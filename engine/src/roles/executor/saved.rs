@@ -14,30 +14,30 @@
 
 use std::collections::BTreeMap;
 
-use super::idle::Idle;
+use super::idle::SessionLru;
 use super::injected::{
     ExecutorBugState, bug_fuzzy_snapshot, bug_snapshot_forgets_who_asked,
     bug_snapshot_omits_sessions,
 };
-use super::kept::{Kept, Last};
-use super::{Answer, Executor, Session};
+use super::kept::{CachedResult, LastResult};
+use super::{CachedReply, Executor, Session};
 use crate::codec::Malformed;
 use crate::codec::wire::{Reader, put_bytes, put_count, put_slot, put_u8, put_u64};
 use crate::hash::Table;
-use crate::ids::{ClientAddr, Incarnation, Origin, Place, Sequence, SessionId, Slot};
+use crate::ids::{ClientAddr, CommandPosition, Incarnation, Origin, Sequence, SessionId, Slot};
 use crate::probe::Probe;
 use crate::snapshot::Snapshot;
-use crate::sorted::Sorted;
+use crate::sorted::SortedDeque;
 use crate::state_machine::StateMachine;
 
 /// The minimum size of a serialised session, in bytes.
-const SESSION_LEAST: usize = 3 * 8 + 1 + 4;
+const MIN_SESSION_BYTES: usize = 3 * 8 + 1 + 4;
 /// The minimum size of a serialised reply, in bytes.
-const ANSWER_LEAST: usize = 2 * 8 + 2 + 4;
+const MIN_REPLY_BYTES: usize = 2 * 8 + 2 + 4;
 
 /// A point-in-time copy of the executor's state that is being serialised.
 #[derive(Clone, Hash, Debug)]
-pub struct Frozen<M> {
+pub struct FrozenState<M> {
     /// The bytes that have been serialised so far.
     snapshot: Snapshot,
     pub(super) machine: M,
@@ -45,10 +45,10 @@ pub struct Frozen<M> {
     piece: u64,
     applied_below: Slot,
     /// The wrapping sum of the sessions' digests.
-    sum: u64,
+    session_digest_sum: u64,
 }
 
-impl<M: StateMachine> Frozen<M> {
+impl<M: StateMachine> FrozenState<M> {
     /// Serialises whole pieces until at least `bytes` more bytes are written or the state ends.
     /// Returns whether the snapshot is complete.
     pub fn write(&mut self, bytes: usize) -> bool {
@@ -73,8 +73,8 @@ impl<M: StateMachine> Frozen<M> {
 
     /// Whether `other` has the same applied index and digest as the frozen state.
     #[must_use]
-    pub fn is_where(&self, other: &Executor<M>) -> bool {
-        let digest = self.machine.digest() ^ self.sum;
+    pub fn matches(&self, other: &Executor<M>) -> bool {
+        let digest = self.machine.digest() ^ self.session_digest_sum;
         (self.applied_below, digest) == (other.applied_below, other.digest())
     }
 }
@@ -90,16 +90,16 @@ impl<M: StateMachine> Executor<M> {
 
     /// Copies the applied state, so that it can be serialised in several steps.
     #[must_use]
-    pub fn freeze<P: Probe>(&self, probe: &mut P) -> Frozen<M> {
+    pub fn freeze<P: Probe>(&self, probe: &mut P) -> FrozenState<M> {
         let below = bug_fuzzy_snapshot(self.applied_below, probe);
         let mut out = Vec::new();
         put_slot(&mut out, below);
         put_count(&mut out, self.sessions.len());
         for (id, session) in self.sessions.in_order() {
             put_u64(&mut out, id.0);
-            put_slot(&mut out, session.active);
+            put_slot(&mut out, session.last_used);
             put_u64(&mut out, session.answered_below.0);
-            let asked = bug_snapshot_forgets_who_asked(session.asked, probe);
+            let asked = bug_snapshot_forgets_who_asked(session.registration, probe);
             put_u8(&mut out, u8::from(asked.is_some()));
             if let Some((origin, nonce)) = asked {
                 put_u8(&mut out, origin.node.0);
@@ -116,12 +116,12 @@ impl<M: StateMachine> Executor<M> {
                 put_bytes(&mut out, &answer.result);
             }
         }
-        Frozen {
+        FrozenState {
             snapshot: Snapshot::new(below, out),
             machine: self.machine.clone(),
             piece: 0,
             applied_below: self.applied_below,
-            sum: self.sum,
+            session_digest_sum: self.session_digest_sum,
         }
     }
 
@@ -132,31 +132,35 @@ impl<M: StateMachine> Executor<M> {
     pub fn load(bytes: &[u8], sessions_max: usize, salt: u64) -> Result<Self, Malformed> {
         let mut from = Reader::new(bytes);
         let applied_below = from.slot()?;
-        let count = from.count(SESSION_LEAST)?;
+        let count = from.count(MIN_SESSION_BYTES)?;
         let (mut sessions, mut unused) = (Table::default(), BTreeMap::new());
         for _ in 0..count {
-            let (id, session) = session(&mut from)?;
-            unused.extend(session.asked.map(|asked| (asked, id)));
+            let (id, session) = read_session(&mut from)?;
+            unused.extend(session.registration.map(|asked| (asked, id)));
             sessions.insert(id, session);
         }
         let digests = sessions.iter().map(|(id, session)| session.digest(*id));
         Ok(Self {
             machine: M::load(from.rest()).ok_or(Malformed::Unknown("state"))?,
-            sum: digests.fold(0, u64::wrapping_add),
-            idle: Idle::of(sessions.iter().map(|(id, session)| (session.active, *id))),
+            session_digest_sum: digests.fold(0, u64::wrapping_add),
+            lru: SessionLru::of(
+                sessions
+                    .iter()
+                    .map(|(id, session)| (session.last_used, *id)),
+            ),
             sessions,
             unused,
             sessions_max,
             applied_below,
             scratch: Vec::new(),
-            last: Last::default(),
+            last: LastResult::default(),
             injected: ExecutorBugState::new(salt),
         })
     }
 }
 
 /// Reads the next session.
-pub(super) fn session(from: &mut Reader<'_>) -> Result<(SessionId, Session), Malformed> {
+pub(super) fn read_session(from: &mut Reader<'_>) -> Result<(SessionId, Session), Malformed> {
     let id = SessionId(from.u64()?);
     let (active, answered_below) = (from.slot()?, Sequence(from.counter("sequence")?));
     let asked = if from.flag()? {
@@ -170,19 +174,19 @@ pub(super) fn session(from: &mut Reader<'_>) -> Result<(SessionId, Session), Mal
         None
     };
     let mut session = Session {
-        asked,
-        active,
+        registration: asked,
+        last_used: active,
         answered_below,
-        replies: Sorted::new(),
+        replies: SortedDeque::new(),
         bytes: 0,
     };
-    for _ in 0..from.count(ANSWER_LEAST)? {
+    for _ in 0..from.count(MIN_REPLY_BYTES)? {
         let sequence = Sequence(from.counter("sequence")?);
         let slot: Slot = from.slot()?;
         let index = from.u16()?;
-        let place = Place { slot, index };
-        let result = Kept::of(from.bytes()?);
-        session.keep(sequence, Answer { place, result });
+        let place = CommandPosition { slot, index };
+        let result = CachedResult::of(from.bytes()?);
+        session.cache_reply(sequence, CachedReply { place, result });
     }
     Ok((id, session))
 }

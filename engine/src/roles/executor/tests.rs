@@ -4,10 +4,10 @@ use std::collections::VecDeque;
 
 use super::*;
 use crate::codec::wire::Reader;
-use crate::dice::Dice;
+use crate::dice::TimeoutRng;
 use crate::ids::{ClientAddr, Incarnation, NodeId, Origin};
-use crate::key_value::{KeyValue, Operation, Returned};
-use crate::probe::Full;
+use crate::key_value::{KeyValue, Operation, OperationResult};
+use crate::probe::FullProbe;
 use crate::time::Span;
 
 const fn register(client: u64) -> Command<'static> {
@@ -35,10 +35,10 @@ impl Fixture {
     }
 
     fn run(&mut self, command: Command<'_>) -> Outcome {
-        let (slot, mut probe) = (Slot(self.slot), Full::default());
+        let (slot, mut probe) = (Slot(self.slot), FullProbe::default());
         self.slot += 1;
-        self.executor.enter(slot, Mono(0), &mut probe);
-        let place = Place { slot, index: 0 };
+        self.executor.begin_slot(slot, Mono(0), &mut probe);
+        let place = CommandPosition { slot, index: 0 };
         let ended = self.executor.apply(place, command, &mut probe);
         self.executor.outcome(ended)
     }
@@ -81,8 +81,8 @@ impl Fixture {
         let (mut operation, mut result) = (Vec::new(), Vec::new());
         Operation::Get { key: b"line" }.encode(&mut operation);
         self.executor.machine.read(&operation, &mut result);
-        match Returned::decode(&result) {
-            Some(Returned::Value(Some(line))) => line.to_vec(),
+        match OperationResult::decode(&result) {
+            Some(OperationResult::Value(Some(line))) => line.to_vec(),
             other => panic!("{other:?}"),
         }
     }
@@ -111,7 +111,7 @@ fn duplicate_request_gets_the_original_reply() {
 #[test]
 fn eviction_order_stays_correct_and_bounded_under_random_use() {
     let (mut fixture, mut open) = (Fixture::new(5), VecDeque::new());
-    let mut rng = Dice::new([3; 32]);
+    let mut rng = TimeoutRng::new([3; 32]);
     for sequence in 0..5000 {
         let pick = rng.between(Span(0), Span(9)).0;
         match open.get(pick as usize) {
@@ -122,7 +122,7 @@ fn eviction_order_stays_correct_and_bounded_under_random_use() {
             }
         }
         open.truncate(6);
-        assert!(fixture.executor.idle.entries() <= 75);
+        assert!(fixture.executor.lru.entries() <= 75);
     }
 }
 
@@ -133,7 +133,7 @@ fn least_recently_used_session_is_evicted() {
     fixture.append(one, 0, 0, b"a");
     let three = fixture.register();
     assert_eq!(fixture.append(two, 0, 0, b"x"), Outcome::SessionGone);
-    assert!(fixture.executor.knows(one) && fixture.executor.knows(three));
+    assert!(fixture.executor.has_session(one) && fixture.executor.has_session(three));
 }
 
 #[test]
@@ -161,13 +161,17 @@ fn repeated_registration_returns_the_unused_session() {
 #[test]
 #[should_panic(expected = "contract AppliedPrefixIsContiguous")]
 fn skipping_a_slot_fails_an_assertion() {
-    Executor::new(KeyValue::new(), 1, 0).enter(Slot(1), Mono(0), &mut Full::default());
+    Executor::new(KeyValue::new(), 1, 0).begin_slot(Slot(1), Mono(0), &mut FullProbe::default());
 }
 
 #[test]
 #[should_panic(expected = "contract CommandBelongsToCurrentSlot")]
 fn command_of_another_slot_fails_an_assertion() {
-    Executor::new(KeyValue::new(), 1, 0).apply(Place::default(), register(1), &mut Full::default());
+    Executor::new(KeyValue::new(), 1, 0).apply(
+        CommandPosition::default(),
+        register(1),
+        &mut FullProbe::default(),
+    );
 }
 
 #[test]
@@ -179,16 +183,16 @@ fn cached_reply_of_an_unapplied_slot_fails_an_assertion() {
     fixture.executor.applied_below = Slot(1);
     fixture
         .executor
-        .answered(session, Sequence(0), Slot(0), &mut Full::default());
+        .cached_outcome(session, Sequence(0), Slot(0), &mut FullProbe::default());
 }
 
 /// Returns a session with two executed requests, and a probe that injects `bug`.
-fn two_done(bug: Bug) -> (Fixture, SessionId, Full) {
+fn two_done(bug: Bug) -> (Fixture, SessionId, FullProbe) {
     let mut fixture = Fixture::new(4);
     let session = fixture.register();
     fixture.append(session, 1, 0, b"a");
     fixture.append(session, 2, 0, b"b");
-    (fixture, session, Full::new(Some(bug)))
+    (fixture, session, FullProbe::new(Some(bug)))
 }
 
 #[test]
@@ -196,7 +200,7 @@ fn two_done(bug: Bug) -> (Fixture, SessionId, Full) {
 fn cached_reply_of_another_request_fails_an_assertion() {
     let (fixture, session, mut probe) = two_done(Bug::CachedReplyOfWrongSeq);
     let executor = &fixture.executor;
-    executor.answered(session, Sequence(1), Slot(0), &mut probe);
+    executor.cached_outcome(session, Sequence(1), Slot(0), &mut probe);
 }
 
 #[test]
@@ -210,8 +214,8 @@ fn applied_result_of_another_request_fails_an_assertion() {
         answered_below: Sequence(0),
         operation: b"c",
     };
-    fixture.executor.enter(slot, Mono(0), &mut probe);
-    let place = Place { slot, index };
+    fixture.executor.begin_slot(slot, Mono(0), &mut probe);
+    let place = CommandPosition { slot, index };
     fixture.executor.apply(place, skipped, &mut probe);
 }
 
@@ -225,9 +229,13 @@ fn exceeding_the_session_limit_fails_an_assertion() {
 #[should_panic(expected = "contract SessionIdsAreUnique")]
 fn opening_a_session_twice_fails_an_assertion() {
     let mut executor = Executor::new(KeyValue::new(), 4, 0);
-    executor.enter(Slot(0), Mono(0), &mut Full::default());
+    executor.begin_slot(Slot(0), Mono(0), &mut FullProbe::default());
     for client in 0..2 {
-        executor.apply(Place::default(), register(client), &mut Full::default());
+        executor.apply(
+            CommandPosition::default(),
+            register(client),
+            &mut FullProbe::default(),
+        );
     }
 }
 
@@ -236,8 +244,8 @@ fn opening_a_session_twice_fails_an_assertion() {
 fn executing_a_request_twice_fails_an_assertion() {
     let mut fixture = Fixture::new(4);
     let session = fixture.register();
-    let mut probe = Full::new(Some(Bug::DedupAtProposeOnly));
-    fixture.executor.enter(Slot(1), Mono(0), &mut probe);
+    let mut probe = FullProbe::new(Some(Bug::DedupAtProposeOnly));
+    fixture.executor.begin_slot(Slot(1), Mono(0), &mut probe);
     for _ in 0..2 {
         let command = Command::Apply {
             session,
@@ -246,7 +254,7 @@ fn executing_a_request_twice_fails_an_assertion() {
             operation: b"a",
         };
         fixture.executor.apply(
-            Place {
+            CommandPosition {
                 slot: Slot(1),
                 index: 0,
             },
@@ -259,11 +267,11 @@ fn executing_a_request_twice_fails_an_assertion() {
 #[test]
 fn evicted_session_stays_closed_unless_the_bug_is_injected() {
     for (bug, closed) in [(None, true), (Some(Bug::EvictedSessionReopened), false)] {
-        let (mut fixture, mut probe) = (Fixture::new(1), Full::without_contracts(bug));
+        let (mut fixture, mut probe) = (Fixture::new(1), FullProbe::without_assertions(bug));
         let (session, other) = (fixture.register(), fixture.register());
-        assert!(!fixture.executor.knows(session) && fixture.executor.knows(other));
-        fixture.executor.enter(Slot(2), Mono(0), &mut probe);
-        let place = Place {
+        assert!(!fixture.executor.has_session(session) && fixture.executor.has_session(other));
+        fixture.executor.begin_slot(Slot(2), Mono(0), &mut probe);
+        let place = CommandPosition {
             slot: Slot(2),
             index: 0,
         };
@@ -274,7 +282,7 @@ fn evicted_session_stays_closed_unless_the_bug_is_injected() {
             operation: b"a",
         };
         let ended = fixture.executor.apply(place, again, &mut probe);
-        assert_eq!(ended == Ending::Gone, closed);
+        assert_eq!(ended == CommandOutcome::Gone, closed);
     }
 }
 
@@ -282,13 +290,13 @@ fn evicted_session_stays_closed_unless_the_bug_is_injected() {
 fn full_session_continues_once_replies_are_acknowledged() {
     let mut fixture = Fixture::new(4);
     let session = fixture.register();
-    for sequence in 0..PIPELINE_MAX as u64 {
+    for sequence in 0..MAX_CACHED_REPLIES as u64 {
         assert!(matches!(
             fixture.append(session, sequence, 0, b"a"),
             Outcome::Done { .. }
         ));
     }
-    let next = PIPELINE_MAX as u64;
+    let next = MAX_CACHED_REPLIES as u64;
     assert_eq!(fixture.append(session, next, 0, b"b"), Outcome::SessionGone);
     // The same request again, now acknowledging all earlier replies.
     assert!(matches!(
@@ -302,7 +310,7 @@ fn full_session_continues_once_replies_are_acknowledged() {
 fn cached_results_are_bounded_in_bytes() {
     let mut fixture = Fixture::new(4);
     let session = fixture.register();
-    let half = vec![b'a'; RESULTS_MAX / 2];
+    let half = vec![b'a'; MAX_CACHED_BYTES / 2];
     fixture.append(session, 0, 0, &half);
     let mut operation = Vec::new();
     Operation::Get { key: b"line" }.encode(&mut operation);
@@ -368,10 +376,14 @@ fn sessions_are_saved_in_order_of_their_ids() {
         fixture.append(*session, 0, 0, b"a");
     }
     open.push(fixture.register());
-    assert!(!fixture.executor.knows(evicted));
+    assert!(!fixture.executor.has_session(evicted));
     let saved = fixture.executor.save(&mut ());
     let mut from = Reader::new(&saved.state[8 + 4..]);
-    let mut next = || saved::session(&mut from).expect("the snapshot is valid").0;
+    let mut next = || {
+        saved::read_session(&mut from)
+            .expect("the snapshot is valid")
+            .0
+    };
     let found: Vec<_> = open.iter().map(|_| next()).collect();
     assert_eq!(found, open);
 }
@@ -379,23 +391,29 @@ fn sessions_are_saved_in_order_of_their_ids() {
 #[test]
 #[should_panic(expected = "contract SessionsNeedRegistration")]
 fn session_without_a_registration_fails_an_assertion() {
-    let place = Place {
+    let place = CommandPosition {
         slot: Slot(0),
         index: 0,
     };
     let mut fixture = Fixture::new(1);
     let id = SessionId::at(place);
-    fixture.executor.open(id, None, place, &mut Full::default());
+    fixture
+        .executor
+        .open(id, None, place, &mut FullProbe::default());
 }
 
 #[test]
 #[should_panic(expected = "contract LeastRecentSessionIsEvicted")]
 fn evicting_a_recently_used_session_fails_an_assertion() {
     let mut executor = Executor::new(KeyValue::new(), 3, 7);
-    let mut probe = Full::new(Some(Bug::EvictionOrderNondeterministic));
+    let mut probe = FullProbe::new(Some(Bug::EvictionOrderNondeterministic));
     for slot in (0..20).map(Slot) {
-        executor.enter(slot, Mono(0), &mut probe);
-        executor.apply(Place { slot, index: 0 }, register(slot.0), &mut probe);
+        executor.begin_slot(slot, Mono(0), &mut probe);
+        executor.apply(
+            CommandPosition { slot, index: 0 },
+            register(slot.0),
+            &mut probe,
+        );
     }
 }
 
@@ -445,5 +463,5 @@ fn frozen_state_is_unaffected_by_later_commands() {
     }
     assert!(number > 303, "serialising takes several steps");
     assert_eq!(*frozen.snapshot(), saved);
-    assert!(!frozen.is_where(&fixture.executor));
+    assert!(!frozen.matches(&fixture.executor));
 }

@@ -25,7 +25,7 @@ impl Tally {
         if probe.flip(Bug::AcceptAckCountedTwice, false, !is_new) {
             *duplicates += 1;
         }
-        is_chosen || (*duplicates > 0 && self.voters.len() + *duplicates >= quorum.size())
+        is_chosen || (*duplicates > 0 && self.acked_by.len() + *duplicates >= quorum.size())
     }
 
     #[inline]
@@ -35,7 +35,7 @@ impl Tally {
         quorum: &Quorum,
         probe: &mut impl Probe,
     ) -> bool {
-        let has_two = self.voters.len() >= 2.min(quorum.size());
+        let has_two = self.acked_by.len() >= 2.min(quorum.size());
         probe.flip(Bug::ReplyBeforeQuorum, is_chosen, has_two)
     }
 }

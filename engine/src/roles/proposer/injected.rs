@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::{Lead, Phase, Proposer, Queued, Recovery};
+use super::{Phase, Phase1State, Phase2State, Proposer, QueuedCommand};
 use crate::bugs::Bug;
 use crate::ids::{Ballot, Slot};
 use crate::message::Vote;
 use crate::probe::Probe;
 use crate::quorum::Quorum;
-use crate::sorted::Sorted;
+use crate::sorted::SortedDeque;
 
 /// The state of a [`Proposer`] that only injected bugs need.
 #[derive(Clone, Hash, Debug, Default)]
@@ -31,14 +31,14 @@ pub(super) struct RecoveryBugState {
 impl Proposer {
     /// Starts phase 2 at `ballot` without phase 1, with `next` as the first free slot. This is
     /// unsafe for the protocol: only injected bugs and tests use it.
-    pub fn usurp(&mut self, ballot: Ballot, next: Slot) {
+    pub fn lead_without_phase1(&mut self, ballot: Ballot, next: Slot) {
         let in_flight = match std::mem::take(&mut self.phase) {
             Phase::Leading(lead) => lead.in_flight,
-            _ => Sorted::new(),
+            _ => SortedDeque::new(),
         };
-        self.phase = Phase::Leading(Lead {
+        self.phase = Phase::Leading(Phase2State {
             in_flight,
-            ..Lead::new(ballot, next, self.resend)
+            ..Phase2State::new(ballot, next, self.resend)
         });
     }
 
@@ -60,7 +60,7 @@ impl Proposer {
     #[inline]
     pub(super) fn bug_refused_command_stays_queued(
         &mut self,
-        refused: &[Queued],
+        refused: &[QueuedCommand],
         probe: &mut impl Probe,
     ) {
         if probe.flip(Bug::RefusedCommandStaysQueued, false, !refused.is_empty()) {
@@ -77,7 +77,7 @@ impl Proposer {
     }
 }
 
-impl Recovery {
+impl Phase1State {
     #[inline]
     pub(super) fn bug_earlier_promise_counts(
         &self,

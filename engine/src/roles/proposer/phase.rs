@@ -8,12 +8,12 @@ use super::injected::RecoveryBugState;
 use crate::command::Value;
 use crate::ids::{Ballot, ClientAddr, NodeId, NodeSet, Sequence, Slot};
 use crate::message::{RequestId, Vote};
-use crate::sorted::Sorted;
+use crate::sorted::SortedDeque;
 use crate::time::{Mono, Span};
 
 /// The most slots that the proposals in flight may span. Without this limit, a leader could run
 /// arbitrarily far ahead of a lost accept, and every replica would hold the later values in memory.
-pub const REACH_MAX: u64 = 1 << 16;
+pub const MAX_WINDOW_SPAN: u64 = 1 << 16;
 
 /// The phase of the proposer.
 #[derive(Clone, Hash, Debug, Default)]
@@ -22,14 +22,14 @@ pub enum Phase {
     #[default]
     Idle,
     /// Phase 1.
-    Recovering(Recovery),
+    Recovering(Phase1State),
     /// Phase 2.
-    Leading(Lead),
+    Leading(Phase2State),
 }
 
 /// A client's command that waits to be proposed.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Queued {
+pub struct QueuedCommand {
     /// The client to reply to.
     pub from: ClientAddr,
     /// The id of the request.
@@ -41,7 +41,7 @@ pub struct Queued {
     pub since: Mono,
 }
 
-impl Queued {
+impl QueuedCommand {
     /// An upper bound on the command's encoded length in a batch, in bytes.
     pub(super) fn size(&self) -> usize {
         32 + self.operation.as_ref().map_or(0, |(_, bytes)| bytes.len())
@@ -50,7 +50,7 @@ impl Queued {
 
 /// A page of a promise: an acceptor's accepts and chosen values in a range of slots.
 #[derive(Clone, Debug)]
-pub struct Page {
+pub struct PromisePage {
     /// The first slot that the page covers.
     pub from: Slot,
     /// The accepts and chosen values, in slot order.
@@ -61,7 +61,7 @@ pub struct Page {
 
 /// The effect of a promise page on phase 1.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Progress {
+pub enum PromiseProgress {
     /// No action is needed: the page was stale, or it completed a promise but not a quorum.
     Nothing,
     /// The sender has another page, which [has to be requested](super::Proposer::next_pages).
@@ -72,27 +72,27 @@ pub enum Progress {
 
 /// The next page of a partly received promise.
 #[derive(Clone, Copy, Hash, Debug)]
-pub(super) struct Cursor {
+pub(super) struct PromiseCursor {
     /// The first slot of the page.
     pub from: Slot,
     /// Whether the page has been requested. If not, it waits for catch-up.
-    pub is_asked: bool,
+    pub is_requested: bool,
     /// When the page was requested or began to wait.
     pub since: Mono,
     /// How long the page waits for each catch-up reply: twice the round-trip time of this promise's
     /// fastest page.
-    pub patience: Span,
+    pub catch_up_wait: Span,
 }
 
 /// The state of phase 1.
 #[derive(Clone, Hash, Debug)]
-pub struct Recovery {
+pub struct Phase1State {
     /// The ballot of the campaign.
     pub ballot: Ballot,
     /// The first slot for which accepts are requested.
     pub from: Slot,
     /// The next page of each acceptor whose promise is partly received.
-    pub(super) cursors: BTreeMap<NodeId, Cursor>,
+    pub(super) cursors: BTreeMap<NodeId, PromiseCursor>,
     /// When catch-up last advanced the commit index.
     pub(super) caught_up_at: Option<Mono>,
     /// When the first prepare was sent.
@@ -102,17 +102,17 @@ pub struct Recovery {
     /// For each slot, the reported chosen value, or else the accept with the highest ballot.
     pub(super) reported: BTreeMap<Slot, Vote>,
     /// The retransmission timeout of a prepare.
-    pub(super) pace: Span,
+    pub(super) retransmit_timeout: Span,
     pub(super) resend_at: Mono,
     /// The number of retransmission timeouts since a further page was last requested.
     pub(super) failures: u32,
     pub(super) injected: RecoveryBugState,
 }
 
-impl Recovery {
+impl Phase1State {
     /// The first slot of the page that is expected from `node`, and the time since which it is
     /// expected.
-    pub(super) fn wanted(&self, node: NodeId) -> (Slot, Mono) {
+    pub(super) fn expected_page(&self, node: NodeId) -> (Slot, Mono) {
         let first = (self.from, self.began);
         let cursor = self.cursors.get(&node);
         cursor.map_or(first, |cursor| (cursor.from, cursor.since))
@@ -121,15 +121,15 @@ impl Recovery {
     /// When a page that waits for catch-up is requested anyway. Earlier pages may have been slow by
     /// chance, so the wait is also limited to the time that phase 1 had taken when the wait began.
     /// The request then measures the round-trip time again.
-    pub(super) fn waits_until(&self, cursor: &Cursor) -> Mono {
+    pub(super) fn waits_until(&self, cursor: &PromiseCursor) -> Mono {
         let anew = cursor.since + (cursor.since - self.began);
-        let late = |at| anew.min(at + cursor.patience);
+        let late = |at| anew.min(at + cursor.catch_up_wait);
         self.caught_up_at.map_or(cursor.since, late)
     }
 
     /// When the next prepare is due.
     pub(super) fn deadline(&self) -> Mono {
-        let waiting = self.cursors.values().filter(|cursor| !cursor.is_asked);
+        let waiting = self.cursors.values().filter(|cursor| !cursor.is_requested);
         let ends = waiting.map(|cursor| self.waits_until(cursor));
         ends.fold(self.resend_at, Mono::min)
     }
@@ -147,12 +147,12 @@ pub struct Proposal {
     /// The latest heartbeat round when the accept was first sent.
     pub(super) round: u64,
     /// For each peer, the latest heartbeat round when the accept was last retransmitted to it.
-    pub(super) copied: Sorted<NodeId, u64>,
+    pub(super) retransmit_rounds: SortedDeque<NodeId, u64>,
 }
 
 /// The state of phase 2.
 #[derive(Clone, Hash, Debug)]
-pub struct Lead {
+pub struct Phase2State {
     /// The leader's ballot.
     pub ballot: Ballot,
     /// The end of the slots that were recovered in phase 1.
@@ -161,18 +161,18 @@ pub struct Lead {
     pub(super) recovered: VecDeque<(Slot, Value)>,
     /// The first slot without a proposal.
     pub(super) next: Slot,
-    pub(super) in_flight: Sorted<Slot, Proposal>,
+    pub(super) in_flight: SortedDeque<Slot, Proposal>,
     /// The retransmission timeout of a new accept.
-    pub(super) pace: Span,
+    pub(super) retransmit_timeout: Span,
     /// No retransmission is due before this time.
     pub(super) resend_at: Mono,
     /// The latest heartbeat round.
     pub(super) round: u64,
     /// For each peer, the latest round that it acknowledged while proposals were in flight.
-    pub(super) answered: Sorted<NodeId, u64>,
+    pub(super) acked_rounds: SortedDeque<NodeId, u64>,
 }
 
-impl Lead {
+impl Phase2State {
     /// Creates the state of a leader without proposals, whose first free slot is `next`.
     pub(super) const fn new(ballot: Ballot, next: Slot, pace: Span) -> Self {
         Self {
@@ -180,38 +180,38 @@ impl Lead {
             recovered_end: next,
             recovered: VecDeque::new(),
             next,
-            in_flight: Sorted::new(),
-            pace,
+            in_flight: SortedDeque::new(),
+            retransmit_timeout: pace,
             resend_at: Mono(0),
             round: 0,
-            answered: Sorted::new(),
+            acked_rounds: SortedDeque::new(),
         }
     }
 
     /// The proposals in flight, in slot order.
-    pub fn on_their_way(&self) -> impl Iterator<Item = (Slot, &Value)> {
+    pub fn proposals(&self) -> impl Iterator<Item = (Slot, &Value)> {
         let all = self.in_flight.iter();
         all.map(|(slot, proposal)| (slot, &proposal.value))
     }
 
     /// The number of proposals in flight.
     #[must_use]
-    pub fn places(&self) -> usize {
+    pub fn proposal_count(&self) -> usize {
         self.in_flight.len()
     }
 
     /// The number of slots from the first proposal in flight to the last, inclusive.
     #[must_use]
-    pub fn reach(&self) -> u64 {
+    pub fn span(&self) -> u64 {
         let ends = self.in_flight.first().zip(self.in_flight.last());
         ends.map_or(0, |((first, _), (last, _))| last.next().since(first))
     }
 
     /// Whether the window has room for a proposal in `slot`, which follows all others: fewer than
-    /// `most` are in flight, and they would span at most [`REACH_MAX`] slots.
-    pub(super) fn takes(&self, slot: Slot, most: usize) -> bool {
+    /// `most` are in flight, and they would span at most [`MAX_WINDOW_SPAN`] slots.
+    pub(super) fn has_room_for(&self, slot: Slot, most: usize) -> bool {
         let first = self.in_flight.first();
-        let is_near = first.is_none_or(|(first, _)| slot.since(first) < REACH_MAX);
+        let is_near = first.is_none_or(|(first, _)| slot.since(first) < MAX_WINDOW_SPAN);
         is_near && self.in_flight.len() < most
     }
 }

@@ -2,7 +2,7 @@
 //! when it is full by count or by bytes, or when its first command has waited for `batch_delay`.
 
 use super::Proposer;
-use super::phase::{Phase, Queued};
+use super::phase::{Phase, QueuedCommand};
 use crate::command::Value;
 use crate::contract;
 use crate::ids::{Origin, Slot};
@@ -15,7 +15,7 @@ impl Proposer {
     ///
     /// # Errors
     /// Returns the command if the queue is full. The client should retry later.
-    pub fn enqueue(&mut self, command: Queued) -> Result<(), Queued> {
+    pub fn enqueue(&mut self, command: QueuedCommand) -> Result<(), QueuedCommand> {
         if self.queue.len() >= self.queue_max {
             return Err(command);
         }
@@ -31,7 +31,7 @@ impl Proposer {
 
     /// Whether `command` alone exceeds the byte limit of a batch.
     #[must_use]
-    pub fn too_large(&self, command: &Queued) -> bool {
+    pub fn too_large(&self, command: &QueuedCommand) -> bool {
         command.size() > self.batch.1
     }
 
@@ -49,7 +49,7 @@ impl Proposer {
             "the leader's next free slot {slot} at ballot {} is not above all proposals in flight",
             lead.ballot
         );
-        let has_room = lead.recovered.is_empty() && lead.takes(slot, self.places());
+        let has_room = lead.recovered.is_empty() && lead.has_room_for(slot, self.window_size());
         if !has_room || !self.batch_is_due(now) {
             return None;
         }
@@ -97,6 +97,6 @@ impl Proposer {
         };
         let full = self.queue.len() >= self.batch.0;
         full || now >= first.since + self.delay
-            || self.queue.iter().map(Queued::size).sum::<usize>() >= self.batch.1
+            || self.queue.iter().map(QueuedCommand::size).sum::<usize>() >= self.batch.1
     }
 }

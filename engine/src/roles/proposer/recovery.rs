@@ -12,7 +12,7 @@ use super::injected::{
     RecoveryBugState, bug_overtaken_candidate_proposes_anew, bug_phase1_ranks_by_ballot_alone,
     bug_prepare_is_not_resent, bug_recovered_end_off_by_one,
 };
-use super::phase::{Cursor, Lead, Page, Phase, Progress, Recovery};
+use super::phase::{Phase, Phase1State, Phase2State, PromiseCursor, PromisePage, PromiseProgress};
 use crate::bugs::{Bug, return_if};
 use crate::command::Value;
 use crate::contract;
@@ -23,7 +23,7 @@ use crate::quorum::Quorum;
 use crate::time::Mono;
 
 /// Describes an entry of a promise for an assertion message.
-fn reported((chosen, ballot): (bool, Ballot)) -> String {
+fn describe_entry((chosen, ballot): (bool, Ballot)) -> String {
     if chosen {
         "a value known to be chosen".to_owned()
     } else {
@@ -33,8 +33,8 @@ fn reported((chosen, ballot): (bool, Ballot)) -> String {
 
 impl Proposer {
     /// Starts phase 1 of `ballot` for the slots from `from` on.
-    pub fn recover(&mut self, ballot: Ballot, from: Slot, now: Mono) {
-        self.phase = Phase::Recovering(Recovery {
+    pub fn start_phase1(&mut self, ballot: Ballot, from: Slot, now: Mono) {
+        self.phase = Phase::Recovering(Phase1State {
             ballot,
             from,
             cursors: BTreeMap::new(),
@@ -42,7 +42,7 @@ impl Proposer {
             complete: NodeSet::default(),
             reported: BTreeMap::new(),
             began: now,
-            pace: self.resend,
+            retransmit_timeout: self.resend,
             resend_at: now + self.resend,
             failures: 0,
             injected: RecoveryBugState::default(),
@@ -51,7 +51,7 @@ impl Proposer {
 
     /// If the retransmission timeout has expired, returns the peers to send a prepare to again,
     /// each with the first slot of the missing page.
-    pub fn ask_again<P: Probe>(
+    pub fn overdue_prepares<P: Probe>(
         &mut self,
         now: Mono,
         peers: impl Iterator<Item = NodeId>,
@@ -65,17 +65,24 @@ impl Proposer {
             return Vec::new();
         }
         recovery.failures += 1;
-        recovery.resend_at = now + recovery.pace.backed_off(recovery.failures).min(longest);
+        recovery.resend_at = now
+            + recovery
+                .retransmit_timeout
+                .backed_off(recovery.failures)
+                .min(longest);
         return_if!(bug_prepare_is_not_resent(probe), Vec::new());
         let waiting = peers.filter(|peer| !recovery.complete.contains(*peer));
         // Always retry a peer that has sent no page. Its reply may be lost, however slow the others
         // are.
         let is_late = |peer: &NodeId| {
             let next = recovery.cursors.get(peer);
-            next.is_none_or(|next| next.is_asked && now - next.since >= recovery.pace)
+            next.is_none_or(|next| {
+                next.is_requested && now - next.since >= recovery.retransmit_timeout
+            })
         };
         let late = waiting.filter(is_late);
-        late.map(|peer| (peer, recovery.wanted(peer).0)).collect()
+        late.map(|peer| (peer, recovery.expected_page(peer).0))
+            .collect()
     }
 
     /// Notes that catch-up has advanced. Returns whether that is progress for phase 1, which it is
@@ -95,18 +102,18 @@ impl Proposer {
         let Phase::Recovering(recovery) = &mut self.phase else {
             return Vec::new();
         };
-        let due = |(node, cursor): (&NodeId, &Cursor)| {
+        let due = |(node, cursor): (&NodeId, &PromiseCursor)| {
             let from = cursor.from.max(known);
             let waits = from < heard && now < recovery.waits_until(cursor);
-            (!cursor.is_asked && !waits).then_some((*node, from))
+            (!cursor.is_requested && !waits).then_some((*node, from))
         };
         let pages: Vec<_> = recovery.cursors.iter().filter_map(due).collect();
         for (node, from) in &pages {
             recovery.cursors.entry(*node).and_modify(|cursor| {
-                (cursor.from, cursor.is_asked, cursor.since) = (*from, true, now);
+                (cursor.from, cursor.is_requested, cursor.since) = (*from, true, now);
             });
             recovery.failures = 0;
-            recovery.resend_at = recovery.resend_at.min(now + recovery.pace);
+            recovery.resend_at = recovery.resend_at.min(now + recovery.retransmit_timeout);
         }
         pages
     }
@@ -119,28 +126,28 @@ impl Proposer {
         now: Mono,
         node: NodeId,
         ballot: Ballot,
-        page: Page,
+        page: PromisePage,
         quorum: &Quorum,
         probe: &mut P,
-    ) -> Progress {
-        let Page { from, votes, next } = page;
+    ) -> PromiseProgress {
+        let PromisePage { from, votes, next } = page;
         let (own, shortest, longest) = (node == self.me.0, self.resend, self.resend_max);
         let Phase::Recovering(recovery) = &mut self.phase else {
-            return Progress::Nothing;
+            return PromiseProgress::Nothing;
         };
         if ballot != recovery.ballot && !recovery.bug_earlier_promise_counts(ballot, probe) {
-            return Progress::Nothing;
+            return PromiseProgress::Nothing;
         }
-        let (wanted, since) = recovery.wanted(node);
+        let (wanted, since) = recovery.expected_page(node);
         // A repeated prepare gets a shorter page, so the longer reply is still useful if it arrives
         // later.
         let is_old = from > wanted || next.is_some_and(|next| next <= wanted);
         let repeated = is_old || recovery.complete.contains(node);
         if repeated && !probe.flip(Bug::PromiseCountedTwice, false, next.is_none()) {
-            return Progress::Nothing;
+            return PromiseProgress::Nothing;
         }
         if !own {
-            recovery.pace = (now - since).twice().clamp(shortest, longest);
+            recovery.retransmit_timeout = (now - since).twice().clamp(shortest, longest);
         }
         let injected = &mut recovery.injected;
         injected.bug_note_own_accepts(own, &votes);
@@ -164,9 +171,9 @@ impl Proposer {
                         kept >= rank,
                         "phase 1 kept {} for slot {}, although a promise reported {}, which takes \
                          precedence",
-                        reported(kept),
+                        describe_entry(kept),
                         best.slot,
-                        reported(rank)
+                        describe_entry(rank)
                     );
                 }
             }
@@ -175,24 +182,24 @@ impl Proposer {
             && probe.flip(Bug::PromisePageTruncatedSilently, true, false)
         {
             let before = recovery.cursors.get(&node);
-            let most = before.map_or(self.wait_max, |before| before.patience);
-            let cursor = Cursor {
+            let most = before.map_or(self.max_catch_up_wait, |before| before.catch_up_wait);
+            let cursor = PromiseCursor {
                 from: next,
-                is_asked: false,
+                is_requested: false,
                 since: now,
-                patience: (now - since).twice().min(most),
+                catch_up_wait: (now - since).twice().min(most),
             };
             recovery.cursors.insert(node, cursor);
-            return Progress::More;
+            return PromiseProgress::More;
         }
         recovery.cursors.remove(&node);
         recovery.complete.insert(node);
         let is_complete = quorum.is_reached(recovery.complete);
         let is_complete = recovery.bug_promise_counted_twice(is_complete, quorum, probe);
         if is_complete {
-            Progress::Complete
+            PromiseProgress::Complete
         } else {
-            Progress::Nothing
+            PromiseProgress::Nothing
         }
     }
 
@@ -203,7 +210,7 @@ impl Proposer {
     /// A candidate that a higher ballot has overtaken may know more chosen slots than its promises
     /// report. New commands must go after those slots. Otherwise a follower could accept another
     /// value in such a slot, and treat it as chosen when the leader's commit index passes it.
-    pub fn lead<P: Probe>(
+    pub fn finish_phase1<P: Probe>(
         &mut self,
         chosen_end: Slot,
         quorum: &Quorum,
@@ -224,11 +231,11 @@ impl Proposer {
             recovery.complete.len(),
             quorum.size()
         );
-        let Recovery {
+        let Phase1State {
             ballot,
             from,
             mut reported,
-            pace,
+            retransmit_timeout: pace,
             injected,
             ..
         } = recovery;
@@ -245,9 +252,9 @@ impl Proposer {
             "the leader of ballot {ballot} starts new proposals at slot {end}, but promises \
              reported accepts up to {reported_end}"
         );
-        self.phase = Phase::Leading(Lead {
+        self.phase = Phase::Leading(Phase2State {
             recovered_end: bug_recovered_end_off_by_one(from, end, probe),
-            ..Lead::new(ballot, end, pace)
+            ..Phase2State::new(ballot, end, pace)
         });
         let mut recovered = Vec::new();
         for slot in (from.0..end.0).map(Slot) {

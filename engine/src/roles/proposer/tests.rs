@@ -5,7 +5,7 @@ use crate::bugs::Bug;
 use crate::command::Value;
 use crate::ids::{Ballot, ClientAddr, ClusterId, Sequence, Slot};
 use crate::message::{RequestId, Vote};
-use crate::probe::Full;
+use crate::probe::FullProbe;
 use crate::quorum::Quorum;
 
 const BALLOT: Ballot = Ballot {
@@ -36,8 +36,8 @@ fn vote(slot: u64, round: u64, text: &str) -> Vote {
     }
 }
 
-fn register(nonce: u64) -> Queued {
-    Queued {
+fn register(nonce: u64) -> QueuedCommand {
+    QueuedCommand {
         from: ClientAddr(0),
         id: RequestId::Nonce(nonce),
         operation: None,
@@ -47,14 +47,14 @@ fn register(nonce: u64) -> Queued {
 
 #[test]
 fn phase_1_takes_the_highest_accept_and_fills_gaps() {
-    let (mut proposer, mut probe) = (proposer(), Full::default());
-    proposer.recover(BALLOT, Slot(0), Mono(0));
+    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
+    proposer.start_phase1(BALLOT, Slot(0), Mono(0));
     let mut hear = |node, from, votes, next| {
         proposer.on_promise(
             Mono(0),
             NodeId(node),
             BALLOT,
-            Page {
+            PromisePage {
                 from: Slot(from),
                 votes,
                 next,
@@ -68,12 +68,16 @@ fn phase_1_takes_the_highest_accept_and_fills_gaps() {
     let page = hear(2, 0, vec![vote(0, 1, "older")], Some(Slot(2)));
     assert_eq!(
         (first, again, page),
-        (Progress::Nothing, Progress::Nothing, Progress::More)
+        (
+            PromiseProgress::Nothing,
+            PromiseProgress::Nothing,
+            PromiseProgress::More
+        )
     );
     let last = hear(2, 2, vec![vote(2, 2, "y")], None);
-    assert_eq!(last, Progress::Complete);
+    assert_eq!(last, PromiseProgress::Complete);
     let plan: Vec<_> = proposer
-        .lead(Slot(0), &three(), &mut probe)
+        .finish_phase1(Slot(0), &three(), &mut probe)
         .into_iter()
         .map(|vote| String::from_utf8_lossy(&vote.value.0).into_owned())
         .collect();
@@ -83,8 +87,8 @@ fn phase_1_takes_the_highest_accept_and_fills_gaps() {
 
 #[test]
 fn unacknowledged_accepts_back_off() {
-    let (mut proposer, mut probe) = (proposer(), Full::default());
-    proposer.usurp(BALLOT, Slot(0));
+    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
+    proposer.lead_without_phase1(BALLOT, Slot(0));
     let usual = proposer.resend.0;
     proposer.start(Slot(0), Value::noop(), Mono(0), &mut probe);
     let mut sent = Vec::new();
@@ -98,13 +102,13 @@ fn unacknowledged_accepts_back_off() {
 
 #[test]
 fn unanswered_prepares_back_off() {
-    let (mut proposer, mut probe) = (proposer(), Full::default());
-    proposer.recover(BALLOT, Slot(0), Mono(0));
+    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
+    proposer.start_phase1(BALLOT, Slot(0), Mono(0));
     let mut asked = vec![Mono(0)];
     while asked.len() < 9 {
         let now = proposer.deadline().expect("phase 1 is in progress");
         let peers = [NodeId(1)].into_iter();
-        assert_eq!(proposer.ask_again(now, peers, &mut probe).len(), 1);
+        assert_eq!(proposer.overdue_prepares(now, peers, &mut probe).len(), 1);
         asked.push(now);
     }
     let waits: Vec<u64> = asked.windows(2).map(|pair| (pair[1] - pair[0]).0).collect();
@@ -116,7 +120,7 @@ fn unanswered_prepares_back_off() {
 /// slot of catch-up takes `fetch`.
 fn asked(page: impl Fn(usize) -> u64, fetch: u64) -> Vec<u64> {
     let mut proposer = proposer();
-    proposer.recover(BALLOT, Slot(0), Mono(0));
+    proposer.start_phase1(BALLOT, Slot(0), Mono(0));
     let (open, mut asked) = (Slot(100), vec![0]);
     let mut coming = (page(0), Slot(0));
     for now in (1..).map(Mono) {
@@ -124,7 +128,7 @@ fn asked(page: impl Fn(usize) -> u64, fetch: u64) -> Vec<u64> {
         let (has_come, has_fetched) = (now.0 == at, now.0 % fetch == 0);
         if has_come {
             let (votes, next) = (vec![vote(from.0, 1, "x")], Some(from.next()));
-            let page = Page { from, votes, next };
+            let page = PromisePage { from, votes, next };
             proposer.on_promise(now, NodeId(1), BALLOT, page, &three(), &mut ());
         }
         if has_fetched {
@@ -168,26 +172,29 @@ fn late_promise_pages_do_not_cause_a_wait_for_slow_catch_up() {
 #[test]
 fn waiting_page_is_not_retransmitted_and_waits_at_most_an_election_timeout() {
     let mut proposer = proposer();
-    let (patience, now) = (proposer.wait_max, Mono(9 * proposer.wait_max.0));
-    proposer.recover(BALLOT, Slot(0), Mono(0));
+    let (patience, now) = (
+        proposer.max_catch_up_wait,
+        Mono(9 * proposer.max_catch_up_wait.0),
+    );
+    proposer.start_phase1(BALLOT, Slot(0), Mono(0));
     let (from, votes, next) = (Slot(0), vec![vote(0, 1, "x")], Some(Slot(1)));
-    let page = Page { from, votes, next };
+    let page = PromisePage { from, votes, next };
     proposer.on_promise(now, NodeId(1), BALLOT, page, &three(), &mut ());
     proposer.on_caught_up(now);
-    let again = proposer.ask_again(Mono(9 * now.0), (1..3).map(NodeId), &mut ());
+    let again = proposer.overdue_prepares(Mono(9 * now.0), (1..3).map(NodeId), &mut ());
     assert_eq!(again, [(NodeId(2), Slot(0))]);
     assert_eq!(proposer.deadline(), Some(now + patience));
 }
 
 #[test]
 fn slow_promise_delays_retransmission_in_both_phases() {
-    let (mut proposer, mut probe) = (proposer(), Full::default());
+    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
     let usual = proposer.resend.0;
-    proposer.recover(BALLOT, Slot(0), Mono(0));
+    proposer.start_phase1(BALLOT, Slot(0), Mono(0));
     let mut hear = |proposer: &mut Proposer, now, node, from, next: Option<u64>| {
         let votes = vec![vote(from, 1, "x")];
         let (from, next) = (Slot(from), next.map(Slot));
-        let page = Page { from, votes, next };
+        let page = PromisePage { from, votes, next };
         proposer.on_promise(Mono(now), NodeId(node), BALLOT, page, &three(), &mut probe)
     };
     // The short reply to a repeated prepare arrives first.
@@ -199,7 +206,7 @@ fn slow_promise_delays_retransmission_in_both_phases() {
         "the retry is already due"
     );
     let peers = || [NodeId(1), NodeId(2)].into_iter();
-    let again = proposer.ask_again(Mono(3 * usual), peers(), &mut ());
+    let again = proposer.overdue_prepares(Mono(3 * usual), peers(), &mut ());
     assert_eq!(
         again,
         [(NodeId(2), Slot(0))],
@@ -207,22 +214,26 @@ fn slow_promise_delays_retransmission_in_both_phases() {
     );
     assert_eq!(proposer.deadline(), Some(Mono(9 * usual)));
     let whole = hear(&mut proposer, 4 * usual, 1, 0, None);
-    assert_eq!(whole, Progress::Nothing, "one promise is not a quorum");
+    assert_eq!(
+        whole,
+        PromiseProgress::Nothing,
+        "one promise is not a quorum"
+    );
     assert_eq!(
         hear(&mut proposer, 4 * usual, 2, 0, None),
-        Progress::Complete
+        PromiseProgress::Complete
     );
-    proposer.lead(Slot(0), &three(), &mut ());
+    proposer.finish_phase1(Slot(0), &three(), &mut ());
     proposer.start(Slot(1), Value::noop(), Mono(0), &mut ());
     assert_eq!(proposer.deadline(), Some(Mono(8 * usual)));
 }
 
 #[test]
 fn batch_is_due_when_full_or_after_its_delay() {
-    let (mut proposer, mut probe) = (proposer(), Full::default());
+    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
     (proposer.delay, proposer.batch) = (Span(10), (4, 100));
-    proposer.usurp(BALLOT, Slot(0));
-    let command = |since, length| Queued {
+    proposer.lead_without_phase1(BALLOT, Slot(0));
+    let command = |since, length| QueuedCommand {
         since: Mono(since),
         operation: Some((Sequence(1), vec![0; length].into())),
         ..register(1)
@@ -242,8 +253,8 @@ fn batch_is_due_when_full_or_after_its_delay() {
 
 #[test]
 fn overtaken_proposal_is_retransmitted_early() {
-    let (mut proposer, mut probe) = (proposer(), Full::default());
-    proposer.usurp(BALLOT, Slot(0));
+    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
+    proposer.lead_without_phase1(BALLOT, Slot(0));
     proposer.start(Slot(0), Value::noop(), Mono(0), &mut probe);
     let mut now = Mono(0);
     for _ in 0..5 {
@@ -252,7 +263,7 @@ fn overtaken_proposal_is_retransmitted_early() {
     }
     let (later, took) = (now + Span(1), Span(3));
     proposer.start(Slot(1), Value::noop(), later, &mut probe);
-    proposer.settle(Slot(1), later + took);
+    proposer.on_chosen(Slot(1), later + took);
     let again = later + took + proposer.resend;
     assert_eq!(proposer.deadline(), Some(again));
     assert_eq!(proposer.overdue(again, &mut probe).len(), 1);
@@ -260,12 +271,12 @@ fn overtaken_proposal_is_retransmitted_early() {
 
 #[test]
 fn later_proposals_count_as_lost_only_after_a_later_heartbeat_reply() {
-    let (mut proposer, mut probe) = (proposer(), Full::default());
+    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
     let lost = |proposer: &mut Proposer, peer| {
-        [0, 1, 2].map(|slot| proposer.sends_again(Slot(slot), NodeId(peer)))
+        [0, 1, 2].map(|slot| proposer.should_retransmit(Slot(slot), NodeId(peer)))
     };
     assert_eq!(lost(&mut proposer, 1), [false; 3], "the window is empty");
-    proposer.usurp(BALLOT, Slot(0));
+    proposer.lead_without_phase1(BALLOT, Slot(0));
     for (slot, round) in [(0, 5), (1, 5), (2, 6)] {
         proposer.on_heartbeat(round);
         proposer.start(Slot(slot), Value::noop(), Mono(0), &mut probe);
@@ -276,7 +287,7 @@ fn later_proposals_count_as_lost_only_after_a_later_heartbeat_reply() {
     proposer.on_heartbeat_reply(NodeId(1), 4);
     assert_eq!(lost(&mut proposer, 1), [true, true, false]);
     assert_eq!(lost(&mut proposer, 2), [true, false, false], "another peer");
-    proposer.settle(Slot(0), Mono(0));
+    proposer.on_chosen(Slot(0), Mono(0));
     assert_eq!(lost(&mut proposer, 2), [false, true, false]);
     proposer.on_heartbeat(7);
     proposer.on_heartbeat_reply(NodeId(1), 7);
@@ -293,8 +304,8 @@ fn later_proposals_count_as_lost_only_after_a_later_heartbeat_reply() {
 #[test]
 fn whole_window_is_retransmitted_soon_after_a_short_outage() {
     let config = Config::new(ClusterId(1), NodeId(0), 3);
-    let (mut proposer, mut probe) = (Proposer::new(&config, Incarnation(0)), Full::default());
-    proposer.usurp(BALLOT, Slot(0));
+    let (mut proposer, mut probe) = (Proposer::new(&config, Incarnation(0)), FullProbe::default());
+    proposer.lead_without_phase1(BALLOT, Slot(0));
     for slot in 0..8 {
         let began = Mono(Span::from_millis(slot).0);
         proposer.start(Slot(slot), Value::noop(), began, &mut probe);
@@ -309,8 +320,8 @@ fn whole_window_is_retransmitted_soon_after_a_short_outage() {
 
 #[test]
 fn window_and_batch_size_bound_the_commands_in_flight() {
-    let (mut proposer, mut probe) = (proposer(), Full::default());
-    proposer.usurp(BALLOT, Slot(0));
+    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
+    proposer.lead_without_phase1(BALLOT, Slot(0));
     for nonce in 0..7 {
         proposer
             .enqueue(register(nonce))
@@ -322,18 +333,18 @@ fn window_and_batch_size_bound_the_commands_in_flight() {
         started += 1;
     }
     assert_eq!((started, proposer.queue.len()), (2, 3));
-    proposer.settle(Slot(0), Mono(0));
+    proposer.on_chosen(Slot(0), Mono(0));
     assert!(proposer.batch(Mono(0), &mut probe).is_some());
 }
 
 #[test]
 fn leader_runs_a_bounded_distance_ahead_of_a_lost_accept() {
-    let (mut proposer, mut probe) = (proposer(), Full::default());
-    proposer.usurp(BALLOT, Slot(0));
+    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
+    proposer.lead_without_phase1(BALLOT, Slot(0));
     proposer.start(Slot(0), Value::noop(), Mono(0), &mut probe);
     proposer.enqueue(register(0)).expect("the queue has room");
-    for (chosen, has_room) in [(REACH_MAX - 2, true), (REACH_MAX - 1, false)] {
-        proposer.settle(Slot(chosen), Mono(0));
+    for (chosen, has_room) in [(MAX_WINDOW_SPAN - 2, true), (MAX_WINDOW_SPAN - 1, false)] {
+        proposer.on_chosen(Slot(chosen), Mono(0));
         assert_eq!(
             proposer.deadline() == Some(Mono(0)),
             has_room,
@@ -342,9 +353,9 @@ fn leader_runs_a_bounded_distance_ahead_of_a_lost_accept() {
         let mut next = proposer.clone();
         assert_eq!(next.batch(Mono(0), &mut probe).is_some(), has_room);
         next.propose_again(Slot(chosen + 1), Value::noop());
-        assert_eq!(next.recovered().is_some(), has_room);
+        assert_eq!(next.next_recovered().is_some(), has_room);
     }
-    proposer.settle(Slot(0), Mono(0));
+    proposer.on_chosen(Slot(0), Mono(0));
     assert!(proposer.batch(Mono(0), &mut probe).is_some());
 }
 
@@ -352,17 +363,17 @@ fn leader_runs_a_bounded_distance_ahead_of_a_lost_accept() {
 #[should_panic(expected = "contract LeadsWithQuorumOfPromises")]
 fn leading_without_a_quorum_of_promises_fails_an_assertion() {
     let mut proposer = proposer();
-    proposer.recover(BALLOT, Slot(0), Mono(0));
-    proposer.lead(Slot(0), &three(), &mut Full::default());
+    proposer.start_phase1(BALLOT, Slot(0), Mono(0));
+    proposer.finish_phase1(Slot(0), &three(), &mut FullProbe::default());
 }
 
 /// Returns a proposer with `bug` injected, to which two peers have reported a lower and then a
 /// higher accept in slot 0.
-fn recovered(bug: Bug) -> (Proposer, Full) {
-    let (mut proposer, mut probe) = (proposer(), Full::new(Some(bug)));
-    proposer.recover(BALLOT, Slot(0), Mono(0));
+fn recovered(bug: Bug) -> (Proposer, FullProbe) {
+    let (mut proposer, mut probe) = (proposer(), FullProbe::new(Some(bug)));
+    proposer.start_phase1(BALLOT, Slot(0), Mono(0));
     for (node, round) in [(1, 1), (2, 2)] {
-        let page = Page {
+        let page = PromisePage {
             from: Slot(0),
             votes: vec![vote(0, round, "x")],
             next: None,
@@ -385,7 +396,7 @@ fn keeping_a_lower_accept_fails_an_assertion() {
 fn new_proposals_follow_the_slots_learned_during_phase_1() {
     let (mut proposer, mut probe) = recovered(Bug::NoAcceptRetransmit);
     let plan: Vec<_> = proposer
-        .lead(Slot(3), &three(), &mut probe)
+        .finish_phase1(Slot(3), &three(), &mut probe)
         .into_iter()
         .map(|vote| (vote.slot, vote.value.is_noop()))
         .collect();
@@ -397,20 +408,20 @@ fn new_proposals_follow_the_slots_learned_during_phase_1() {
 #[should_panic(expected = "contract ReportedSlotsAreProposed")]
 fn omitting_a_reported_slot_fails_an_assertion() {
     let (mut proposer, mut probe) = recovered(Bug::NextSlotFromOwnLog);
-    proposer.lead(Slot(0), &three(), &mut probe);
+    proposer.finish_phase1(Slot(0), &three(), &mut probe);
 }
 
 #[test]
 #[should_panic(expected = "contract ProposesWhileLeading")]
 fn proposing_as_a_follower_fails_an_assertion() {
-    proposer().start(Slot(0), Value::noop(), Mono(0), &mut Full::default());
+    proposer().start(Slot(0), Value::noop(), Mono(0), &mut FullProbe::default());
 }
 
 #[test]
 #[should_panic(expected = "contract NextSlotIsFree")]
 fn next_slot_that_is_in_flight_fails_an_assertion() {
-    let (mut proposer, mut probe) = (proposer(), Full::default());
-    proposer.usurp(BALLOT, Slot(0));
+    let (mut proposer, mut probe) = (proposer(), FullProbe::default());
+    proposer.lead_without_phase1(BALLOT, Slot(0));
     proposer.start(Slot(0), Value::noop(), Mono(0), &mut probe);
     if let Phase::Leading(lead) = &mut proposer.phase {
         lead.next = Slot(0);
@@ -422,18 +433,18 @@ fn next_slot_that_is_in_flight_fails_an_assertion() {
 #[should_panic(expected = "contract OneValuePerBallotAndSlot")]
 fn two_proposals_in_a_slot_fails_an_assertion() {
     let mut proposer = proposer();
-    proposer.usurp(BALLOT, Slot(0));
+    proposer.lead_without_phase1(BALLOT, Slot(0));
     for _ in 0..2 {
-        proposer.start(Slot(0), Value::noop(), Mono(0), &mut Full::default());
+        proposer.start(Slot(0), Value::noop(), Mono(0), &mut FullProbe::default());
     }
 }
 
 #[test]
 fn a_command_that_does_not_fit_is_in_the_next_batch() {
     let left = |bug| {
-        let (mut proposer, mut probe) = (proposer(), Full::without_contracts(bug));
+        let (mut proposer, mut probe) = (proposer(), FullProbe::without_assertions(bug));
         proposer.batch.1 = register(0).size();
-        proposer.usurp(BALLOT, Slot(0));
+        proposer.lead_without_phase1(BALLOT, Slot(0));
         for nonce in 0..2 {
             proposer
                 .enqueue(register(nonce))
@@ -448,15 +459,15 @@ fn a_command_that_does_not_fit_is_in_the_next_batch() {
 #[test]
 #[should_panic(expected = "contract EverySlotIsProposed")]
 fn leaving_a_gap_after_phase_1_fails_an_assertion() {
-    let (mut proposer, mut probe) = (proposer(), Full::new(Some(Bug::TakeoverLeavesHoles)));
-    proposer.recover(BALLOT, Slot(0), Mono(0));
+    let (mut proposer, mut probe) = (proposer(), FullProbe::new(Some(Bug::TakeoverLeavesHoles)));
+    proposer.start_phase1(BALLOT, Slot(0), Mono(0));
     for node in 1..3 {
-        let page = Page {
+        let page = PromisePage {
             from: Slot(0),
             votes: vec![vote(1, 1, "x")],
             next: None,
         };
         proposer.on_promise(Mono(0), NodeId(node), BALLOT, page, &three(), &mut probe);
     }
-    proposer.lead(Slot(0), &three(), &mut probe);
+    proposer.finish_phase1(Slot(0), &three(), &mut probe);
 }

@@ -7,7 +7,7 @@ use crate::command::Value;
 use crate::contract;
 use crate::ids::{NodeId, Slot};
 use crate::probe::Probe;
-use crate::sorted::Sorted;
+use crate::sorted::SortedDeque;
 use crate::time::Mono;
 
 impl Proposer {
@@ -19,13 +19,13 @@ impl Proposer {
     }
 
     /// Dequeues the next value recovered in phase 1, if the window has room.
-    pub fn recovered(&mut self) -> Option<(Slot, Value)> {
-        let places = self.places();
+    pub fn next_recovered(&mut self) -> Option<(Slot, Value)> {
+        let places = self.window_size();
         let Phase::Leading(lead) = &mut self.phase else {
             return None;
         };
         let (slot, _) = lead.recovered.front()?;
-        let takes = lead.takes(*slot, places);
+        let takes = lead.has_room_for(*slot, places);
         takes.then(|| lead.recovered.pop_front()).flatten()
     }
 
@@ -55,7 +55,7 @@ impl Proposer {
                 lead.ballot
             );
             lead.next = lead.next.max(slot.next());
-            let resend_at = now + lead.pace;
+            let resend_at = now + lead.retransmit_timeout;
             lead.resend_at = if lead.in_flight.is_empty() {
                 resend_at
             } else {
@@ -67,7 +67,7 @@ impl Proposer {
                 sent: now,
                 resend_at,
                 round: lead.round,
-                copied: Sorted::new(),
+                retransmit_rounds: SortedDeque::new(),
             };
             lead.in_flight.insert(slot, proposal);
         }
@@ -88,13 +88,13 @@ impl Proposer {
     /// and Partridge, SIGCOMM '87). Proposals that were last sent before it, or their
     /// acknowledgements, are then presumed lost. They are retransmitted within that timeout,
     /// regardless of their backoff.
-    pub fn settle(&mut self, slot: Slot, now: Mono) {
+    pub fn on_chosen(&mut self, slot: Slot, now: Mono) {
         if let Phase::Leading(lead) = &mut self.phase {
             let settled = lead.in_flight.remove(slot);
             if let Some(once) = settled.filter(|proposal| proposal.sent == proposal.since) {
                 let took = now - once.since;
-                lead.pace = took.twice().clamp(self.resend, self.resend_max);
-                let soon = now + lead.pace;
+                lead.retransmit_timeout = took.twice().clamp(self.resend, self.resend_max);
+                let soon = now + lead.retransmit_timeout;
                 let earlier = lead.in_flight.iter_mut().map(|(_, proposal)| proposal);
                 for overtaken in earlier.take_while(|proposal| proposal.since < once.since) {
                     if overtaken.sent < once.since && overtaken.resend_at > soon {
@@ -119,7 +119,7 @@ impl Proposer {
         if let Phase::Leading(lead) = &mut self.phase
             && !lead.in_flight.is_empty()
         {
-            let answered = lead.answered.get_or_default(peer);
+            let answered = lead.acked_rounds.get_or_default(peer);
             *answered = round.max(*answered);
         }
     }
@@ -132,7 +132,7 @@ impl Proposer {
     /// make all later proposals overdue too. The first proposal in the window is always
     /// retransmitted, so progress does not depend on heartbeats. TCP detects loss by the same two
     /// rules (RACK, RFC 8985; RFC 6298, 5.4).
-    pub fn sends_again(&mut self, slot: Slot, peer: NodeId) -> bool {
+    pub fn should_retransmit(&mut self, slot: Slot, peer: NodeId) -> bool {
         let Phase::Leading(lead) = &mut self.phase else {
             return false;
         };
@@ -140,10 +140,13 @@ impl Proposer {
         let Some(proposal) = lead.in_flight.get_mut(slot) else {
             return false;
         };
-        let last = proposal.copied.get(peer).unwrap_or(&proposal.round);
-        let is_lost = is_first || lead.answered.get(peer) > Some(last);
+        let last = proposal
+            .retransmit_rounds
+            .get(peer)
+            .unwrap_or(&proposal.round);
+        let is_lost = is_first || lead.acked_rounds.get(peer) > Some(last);
         if is_lost {
-            proposal.copied.insert(peer, lead.round);
+            proposal.retransmit_rounds.insert(peer, lead.round);
         }
         is_lost
     }
@@ -165,7 +168,7 @@ impl Proposer {
                 proposal.resend_at = now + age.min(longest);
                 proposal.sent = now;
                 // A round trip takes at least as long as this proposal has waited.
-                lead.pace = lead.pace.max(age.twice()).min(longest);
+                lead.retransmit_timeout = lead.retransmit_timeout.max(age.twice()).min(longest);
                 if probe.flip(Bug::NoAcceptRetransmit, true, false) {
                     overdue.push((slot, proposal.value.clone()));
                 }

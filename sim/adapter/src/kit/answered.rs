@@ -12,7 +12,7 @@ use crate::kit::frame::{Packed, pack, unpack};
 
 /// The status of a request in the reply cache.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Before {
+pub enum DedupStatus {
     /// The request has not been executed.
     New,
     /// The request was executed, with this result.
@@ -26,50 +26,54 @@ pub enum Before {
 /// The cache is part of the replicated state and belongs in snapshots. A replica that loses it
 /// executes retried commands twice.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Answered {
-    by: BTreeMap<u64, Of>,
+pub struct ReplyCache {
+    clients: BTreeMap<u64, ClientResults>,
 }
 
 /// The cached results of one client, by sequence number.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-struct Of {
+struct ClientResults {
     /// The highest `answered_below` of the client's requests.
-    floor: u64,
+    answered_below: u64,
     results: BTreeMap<u64, Return>,
 }
 
-impl Answered {
+impl ReplyCache {
     /// Looks up request `sequence` of `client`, after evicting that client's results below
     /// `answered_below`.
-    pub fn before(&mut self, client: u64, sequence: u64, answered_below: u64) -> Before {
-        let replies = self.by.entry(client).or_default();
-        replies.floor = replies.floor.max(answered_below);
+    pub fn lookup(&mut self, client: u64, sequence: u64, answered_below: u64) -> DedupStatus {
+        let replies = self.clients.entry(client).or_default();
+        replies.answered_below = replies.answered_below.max(answered_below);
         while let Some(oldest) = replies
             .results
             .first_entry()
-            .filter(|entry| *entry.key() < replies.floor)
+            .filter(|entry| *entry.key() < replies.answered_below)
         {
             oldest.remove();
         }
         match replies.results.get(&sequence) {
-            Some(result) => Before::Done(result.clone()),
-            None if sequence < replies.floor => Before::Past,
-            None => Before::New,
+            Some(result) => DedupStatus::Done(result.clone()),
+            None if sequence < replies.answered_below => DedupStatus::Past,
+            None => DedupStatus::New,
         }
     }
 
     /// Records the result of a request that was just executed.
-    pub fn done(&mut self, client: u64, sequence: u64, result: Return) {
-        let replies = self.by.entry(client).or_default();
+    pub fn record(&mut self, client: u64, sequence: u64, result: Return) {
+        let replies = self.clients.entry(client).or_default();
         replies.results.insert(sequence, result);
     }
 
     /// Appends the encoded cache to `into`, for a snapshot.
     pub fn write(&self, into: &mut Vec<u8>) {
-        pack(&[self.by.len() as u64], &[], into);
-        for (client, replies) in &self.by {
+        pack(&[self.clients.len() as u64], &[], into);
+        for (client, replies) in &self.clients {
             pack(
-                &[*client, replies.floor, replies.results.len() as u64],
+                &[
+                    *client,
+                    replies.answered_below,
+                    replies.results.len() as u64,
+                ],
                 &[],
                 into,
             );
@@ -81,7 +85,7 @@ impl Answered {
         }
     }
 
-    /// Decodes the output of [`Answered::write`]. Returns the cache and the remaining bytes, or
+    /// Decodes the output of [`ReplyCache::write`]. Returns the cache and the remaining bytes, or
     /// `None` if the input is malformed.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<(Self, &[u8])> {
@@ -107,10 +111,16 @@ impl Answered {
                 results.insert(sequence, read_return(result)?);
                 after = rest;
             }
-            by.insert(client, Of { floor, results });
+            by.insert(
+                client,
+                ClientResults {
+                    answered_below: floor,
+                    results,
+                },
+            );
             rest = after;
         }
-        Some((Self { by }, rest))
+        Some((Self { clients: by }, rest))
     }
 }
 
@@ -120,26 +130,29 @@ mod tests {
 
     #[test]
     fn results_are_cached_until_the_client_acknowledges_them() {
-        let mut answered = Answered::default();
-        assert_eq!(answered.before(7, 0, 0), Before::New);
-        answered.done(7, 0, Return::Done);
+        let mut answered = ReplyCache::default();
+        assert_eq!(answered.lookup(7, 0, 0), DedupStatus::New);
+        answered.record(7, 0, Return::Done);
         assert_eq!(
-            answered.before(8, 0, 0),
-            Before::New,
+            answered.lookup(8, 0, 0),
+            DedupStatus::New,
             "clients are independent"
         );
-        assert_eq!(answered.before(7, 0, 0), Before::Done(Return::Done));
-        answered.done(7, 2, Return::Value(None));
+        assert_eq!(answered.lookup(7, 0, 0), DedupStatus::Done(Return::Done));
+        answered.record(7, 2, Return::Value(None));
         let mut bytes = Vec::new();
         answered.write(&mut bytes);
-        assert_eq!(Answered::read(&bytes), Some((answered.clone(), &[][..])));
-        assert_eq!(answered.before(7, 2, 2), Before::Done(Return::Value(None)));
-        assert_eq!(answered.before(7, 0, 0), Before::Past);
+        assert_eq!(ReplyCache::read(&bytes), Some((answered.clone(), &[][..])));
         assert_eq!(
-            answered.before(7, 1, 1),
-            Before::Past,
+            answered.lookup(7, 2, 2),
+            DedupStatus::Done(Return::Value(None))
+        );
+        assert_eq!(answered.lookup(7, 0, 0), DedupStatus::Past);
+        assert_eq!(
+            answered.lookup(7, 1, 1),
+            DedupStatus::Past,
             "the floor only rises"
         );
-        assert_eq!(answered.before(7, 3, 2), Before::New);
+        assert_eq!(answered.lookup(7, 3, 2), DedupStatus::New);
     }
 }

@@ -14,21 +14,21 @@ use std::collections::VecDeque;
 
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 
-use crate::kit::frame::{Packed, SEAL_BYTES, pack, sealed, unpack, unsealed};
+use crate::kit::frame::{CHECKSUM_BYTES, Packed, pack, strip_checksum, unpack, with_checksum};
 use crate::process::Output;
 
 /// The file name prefixes of a blob: for complete files, and for the temporary file.
-pub const FILES: [&str; 2] = ["cell", "next"];
+pub const FILE_PREFIXES: [&str; 2] = ["cell", "next"];
 
-/// The effect of a completed disk operation on a [`Cell`].
+/// The effect of a completed disk operation on a [`DurableBlob`].
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Told {
+pub enum BlobEvent {
     /// The current read or write is still in progress.
     Nothing,
     /// Recovery has read this content, including all appends.
     ///
     /// The blob now saves the content again, because an earlier boot may have written it without a
-    /// successful fsync. [`Told::Saved`] follows.
+    /// successful fsync. [`BlobEvent::Saved`] follows.
     Read(Vec<u8>),
     /// The recovered content, or the last save or append, is now durable.
     Saved,
@@ -41,44 +41,44 @@ pub enum Told {
 /// Call [`boot`](Self::boot) on [`Input::Boot`](crate::Input::Boot), [`on_disk`](Self::on_disk) on
 /// every [`Input::Disk`](crate::Input::Disk), and [`pump`](Self::pump) at the end of every step.
 #[derive(Clone, Debug, Default)]
-pub struct Cell {
+pub struct DurableBlob {
     /// The disk operations that have not been submitted yet.
     queue: VecDeque<DiskOp>,
     busy: bool,
-    operations: u64,
+    last_op_id: u64,
     /// The files that recovery has read so far. `None` outside recovery.
-    found: Option<Vec<(Place, Vec<u8>)>>,
-    last: Place,
+    recovered_files: Option<Vec<(FilePosition, Vec<u8>)>>,
+    last_position: FilePosition,
     /// The number of the save that this boot's recovery wrote.
     boot_number: u64,
     /// The size in bytes of the last save. `added` is the total size of the appends since.
-    saved: usize,
-    added: usize,
+    saved_bytes: usize,
+    appended_bytes: usize,
 }
 
 /// The position of a file as [save number, append number]. Append number 0 is the save itself.
-type Place = [u64; 2];
+type FilePosition = [u64; 2];
 
-/// The number of appends at which [`Cell::is_long`] asks for a save.
-const ADDITIONS_MAX: u64 = 32;
+/// The number of appends at which [`DurableBlob::is_long`] asks for a save.
+const APPENDS_MAX: u64 = 32;
 
-impl Cell {
+impl DurableBlob {
     /// Returns the initial file of a blob with this content, for
     /// [`Subject::format`](crate::Subject::format).
     #[must_use]
     pub fn format(bytes: &[u8]) -> (FileName, Vec<u8>) {
-        (name(0), written([0, 0], bytes))
+        (file_name(0), encode_file([0, 0], bytes))
     }
 
-    /// Starts recovery, which yields [`Told::Read`] and then [`Told::Saved`].
+    /// Starts recovery, which yields [`BlobEvent::Read`] and then [`BlobEvent::Saved`].
     pub fn boot(&mut self) {
-        self.found = Some(Vec::new());
+        self.recovered_files = Some(Vec::new());
         self.queue.push_back(DiskOp::List);
     }
 
-    /// Returns a boot counter, which is valid from [`Told::Read`] on.
+    /// Returns a boot counter, which is valid from [`BlobEvent::Read`] on.
     ///
-    /// The value exceeds that of every earlier boot that reached [`Told::Saved`], unless the disk
+    /// The value exceeds that of every earlier boot that reached [`BlobEvent::Saved`], unless the disk
     /// was lost. Values are not consecutive.
     #[must_use]
     pub const fn boot_number(&self) -> u64 {
@@ -97,45 +97,51 @@ impl Cell {
     /// write amplification near 2. It is also true after 32 appends, which bounds the number of
     /// files that recovery reads.
     #[must_use]
-    pub fn is_long(&self) -> bool {
-        self.added > self.saved.max(1 << 12) || self.last[1] >= ADDITIONS_MAX
+    pub fn needs_rewrite(&self) -> bool {
+        self.appended_bytes > self.saved_bytes.max(1 << 12) || self.last_position[1] >= APPENDS_MAX
     }
 
     /// Starts replacing the content with `bytes`. The blob must be [idle](Self::is_idle).
     pub fn save(&mut self, bytes: &[u8]) {
-        (self.saved, self.added) = (bytes.len(), 0);
-        self.write([self.last[0] + 1, 0], bytes);
+        (self.saved_bytes, self.appended_bytes) = (bytes.len(), 0);
+        self.write([self.last_position[0] + 1, 0], bytes);
     }
 
     /// Starts appending `bytes` to the content. The blob must be [idle](Self::is_idle).
-    pub fn add(&mut self, bytes: &[u8]) {
-        self.added += bytes.len();
-        self.write([self.last[0], self.last[1] + 1], bytes);
+    pub fn append(&mut self, bytes: &[u8]) {
+        self.appended_bytes += bytes.len();
+        self.write([self.last_position[0], self.last_position[1] + 1], bytes);
     }
 
-    fn write(&mut self, place: Place, bytes: &[u8]) {
-        self.last = place;
+    fn write(&mut self, place: FilePosition, bytes: &[u8]) {
+        self.last_position = place;
         let write = DiskOp::Write {
-            file: next(),
+            file: temporary_file_name(),
             offset: 0,
-            data: written(place, bytes).into(),
+            data: encode_file(place, bytes).into(),
         };
         let rename = DiskOp::Rename {
-            from: next(),
-            to: name(place[1]),
+            from: temporary_file_name(),
+            to: file_name(place[1]),
         };
-        let sync = DiskOp::Sync(next());
-        let steps = [DiskOp::Create(next()), write, sync, rename, DiskOp::SyncDir];
+        let sync = DiskOp::Sync(temporary_file_name());
+        let steps = [
+            DiskOp::Create(temporary_file_name()),
+            write,
+            sync,
+            rename,
+            DiskOp::SyncDir,
+        ];
         self.queue.extend(steps);
     }
 
     /// Handles the completion of the blob's disk operation.
-    pub fn on_disk(&mut self, result: Result<DiskOk, DiskError>) -> Told {
+    pub fn on_disk(&mut self, result: Result<DiskOk, DiskError>) -> BlobEvent {
         self.busy = false;
-        match (result, &mut self.found) {
+        match (result, &mut self.recovered_files) {
             (Ok(DiskOk::Names(names)), _) => {
                 self.queue.extend(names.into_iter().map(|file| {
-                    if file == next() {
+                    if file == temporary_file_name() {
                         return DiskOp::Remove(file);
                     }
                     let (offset, length) = (0, u32::MAX);
@@ -147,7 +153,8 @@ impl Cell {
                 }));
             }
             (Ok(DiskOk::Data(data)), Some(found)) => {
-                let Some(Packed { words, rest, .. }) = unsealed(&data).and_then(unpack::<2, 0>)
+                let Some(Packed { words, rest, .. }) =
+                    strip_checksum(&data).and_then(unpack::<2, 0>)
                 else {
                     return halt("a stored file failed its checksum", true);
                 };
@@ -157,10 +164,10 @@ impl Cell {
             (Err(error), _) => return halt(&format!("the disk failed: {error:?}"), false),
         }
         if !self.is_idle() {
-            return Told::Nothing;
+            return BlobEvent::Nothing;
         }
-        let Some(mut found) = self.found.take() else {
-            return Told::Saved;
+        let Some(mut found) = self.recovered_files.take() else {
+            return BlobEvent::Saved;
         };
         found.sort_unstable();
         let saves = found.iter().filter(|(place, _)| place[1] == 0);
@@ -175,12 +182,12 @@ impl Cell {
             }
             bytes.extend(part);
         }
-        self.last = [save, 0];
+        self.last_position = [save, 0];
         self.save(&bytes);
-        self.boot_number = self.last[0];
+        self.boot_number = self.last_position[0];
         // Count the content as appended. Much of it may be obsolete, so a save is due soon.
-        (self.saved, self.added) = (0, bytes.len());
-        Told::Read(bytes)
+        (self.saved_bytes, self.appended_bytes) = (0, bytes.len());
+        BlobEvent::Read(bytes)
     }
 
     /// Submits the next queued disk operation, unless one is in flight.
@@ -190,39 +197,39 @@ impl Cell {
         }
         if let Some(what) = self.queue.pop_front() {
             self.busy = true;
-            self.operations += 1;
+            self.last_op_id += 1;
             out.push(Output::Disk {
-                op: OpId(self.operations),
+                op: OpId(self.last_op_id),
                 what,
             });
         }
     }
 }
 
-fn halt(reason: &str, damaged: bool) -> Told {
-    Told::Halt(Output::Halt {
+fn halt(reason: &str, damaged: bool) -> BlobEvent {
+    BlobEvent::Halt(Output::Halt {
         reason: reason.to_owned(),
         damaged,
     })
 }
 
-fn written(place: Place, bytes: &[u8]) -> Vec<u8> {
-    let mut file = Vec::with_capacity(size_of::<Place>() + bytes.len() + SEAL_BYTES);
+fn encode_file(place: FilePosition, bytes: &[u8]) -> Vec<u8> {
+    let mut file = Vec::with_capacity(size_of::<FilePosition>() + bytes.len() + CHECKSUM_BYTES);
     pack(&place, &[], &mut file);
     file.extend_from_slice(bytes);
-    sealed(file)
+    with_checksum(file)
 }
 
-fn name(addition: u64) -> FileName {
+fn file_name(addition: u64) -> FileName {
     let number = match addition {
         0 => String::new(),
         number => format!("-{number}"),
     };
-    FileName::joined(FILES[0], &number).expect("the name is valid")
+    FileName::joined(FILE_PREFIXES[0], &number).expect("the name is valid")
 }
 
-fn next() -> FileName {
-    FileName::new(FILES[1]).expect("the name is valid")
+fn temporary_file_name() -> FileName {
+    FileName::new(FILE_PREFIXES[1]).expect("the name is valid")
 }
 
 #[cfg(test)]
@@ -235,8 +242,8 @@ mod tests {
 
     /// Executes the blob's disk operations until it is idle, or crashes at operation `crash_at`
     /// (from 1). A write at the crash is torn. Returns the last event and the operation count.
-    fn run_disk(cell: &mut Cell, files: &mut Files, crash_at: usize) -> (Told, usize) {
-        let mut event = Told::Nothing;
+    fn run_disk(cell: &mut DurableBlob, files: &mut Files, crash_at: usize) -> (BlobEvent, usize) {
+        let mut event = BlobEvent::Nothing;
         for done in 0.. {
             let mut out = Vec::new();
             cell.pump(&mut out);
@@ -251,9 +258,9 @@ mod tests {
             }
             event = match cell.on_disk(Ok(operate(files, what))) {
                 // Keep the recovered content, and not the `Saved` that follows it.
-                Told::Saved if matches!(event, Told::Read(_)) => event,
-                Told::Nothing => event,
-                halt @ Told::Halt(_) => return (halt, done),
+                BlobEvent::Saved if matches!(event, BlobEvent::Read(_)) => event,
+                BlobEvent::Nothing => event,
+                halt @ BlobEvent::Halt(_) => return (halt, done),
                 new => new,
             };
         }
@@ -279,8 +286,8 @@ mod tests {
         DiskOk::Done
     }
 
-    fn boot(files: &mut Files) -> (Cell, Told) {
-        let mut cell = Cell::default();
+    fn boot(files: &mut Files) -> (DurableBlob, BlobEvent) {
+        let mut cell = DurableBlob::default();
         cell.boot();
         let (event, _) = run_disk(&mut cell, files, usize::MAX);
         (cell, event)
@@ -291,9 +298,9 @@ mod tests {
     ///
     /// Returns the files, the content after each started write, and whether all writes finished.
     fn write_until_crash(crash_at: usize) -> (Files, Vec<&'static [u8]>, bool) {
-        let mut files = Files::from([Cell::format(b"one")]);
+        let mut files = Files::from([DurableBlob::format(b"one")]);
         let (mut cell, event) = boot(&mut files);
-        assert_eq!(event, Told::Read(b"one".to_vec()));
+        assert_eq!(event, BlobEvent::Read(b"one".to_vec()));
         let (mut left, mut states) = (crash_at, vec![&b"one"[..]]);
         for (whole, bytes, state) in [
             (false, &b"two"[..], &b"onetwo"[..]),
@@ -305,14 +312,14 @@ mod tests {
             if whole {
                 cell.save(bytes);
             } else {
-                cell.add(bytes);
+                cell.append(bytes);
             }
             let (event, done) = run_disk(&mut cell, &mut files, left);
             left -= done;
             if left == 0 {
                 return (files, states, false);
             }
-            assert_eq!(event, Told::Saved);
+            assert_eq!(event, BlobEvent::Saved);
         }
         (files, states, true)
     }
@@ -321,7 +328,7 @@ mod tests {
     fn a_crash_at_any_operation_leaves_the_old_or_the_new_content() {
         for crash_at in 1.. {
             let (mut files, states, is_over) = write_until_crash(crash_at);
-            let (mut cell, Told::Read(bytes)) = boot(&mut files) else {
+            let (mut cell, BlobEvent::Read(bytes)) = boot(&mut files) else {
                 panic!("recovery failed after a crash at operation {crash_at}");
             };
             assert!(
@@ -334,11 +341,11 @@ mod tests {
                 "{crash_at}: {bytes:?}, {last:?}"
             );
             // An append after recovery extends the recovered content, and no older save.
-            cell.add(b"more");
+            cell.append(b"more");
             run_disk(&mut cell, &mut files, usize::MAX);
             let more = [&bytes[..], b"more"].concat();
             let (next, event) = boot(&mut files);
-            assert_eq!(event, Told::Read(more), "{crash_at}");
+            assert_eq!(event, BlobEvent::Read(more), "{crash_at}");
             assert!(next.boot_number() > cell.boot_number(), "{crash_at}");
             if is_over {
                 assert!(crash_at > 15, "{crash_at}");
@@ -350,7 +357,7 @@ mod tests {
     #[test]
     fn corruption_is_distinguished_from_an_io_error() {
         let damaged = |files: &mut Files| match boot(files).1 {
-            Told::Halt(Output::Halt { damaged, .. }) => damaged,
+            BlobEvent::Halt(Output::Halt { damaged, .. }) => damaged,
             _ => false,
         };
         let (files, _, _) = write_until_crash(usize::MAX);
@@ -369,11 +376,11 @@ mod tests {
             }
         }
         let mut gone = files;
-        gone.remove(&name(0));
+        gone.remove(&file_name(0));
         assert!(damaged(&mut gone));
-        let mut cell = Cell::default();
+        let mut cell = DurableBlob::default();
         cell.boot();
-        let Told::Halt(Output::Halt { damaged, .. }) = cell.on_disk(Err(DiskError::Io)) else {
+        let BlobEvent::Halt(Output::Halt { damaged, .. }) = cell.on_disk(Err(DiskError::Io)) else {
             panic!("an I/O error must halt");
         };
         assert!(!damaged);

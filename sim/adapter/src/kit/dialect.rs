@@ -5,12 +5,12 @@ use synod_linearizability::history::operation::{Action, Call, Return};
 use synod_port::files::Bytes;
 
 use crate::ids::{Client, Node};
-use crate::kit::frame::{Packed, pack, sealed, unpack, unsealed};
-use crate::process::{Answer, Dialect, Output, Refusal, Session};
+use crate::kit::frame::{Packed, pack, strip_checksum, unpack, with_checksum};
+use crate::process::{ClientCodec, ClientReply, Output, Refusal, Session};
 
 /// The kit's client codec. A replica decodes requests with [`request`] and answers with [`reply`].
 #[derive(Clone, Copy, Debug)]
-pub struct Plain {
+pub struct PlainCodec {
     /// Whether clients open a session before their first operation.
     pub sessions: bool,
     /// Returns whether the engine supports an operation.
@@ -20,9 +20,9 @@ pub struct Plain {
 /// A decoded client request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Request {
-    /// Opens a session. Reply with [`Answer::Registered`] and this nonce.
+    /// Opens a session. Reply with [`ClientReply::Registered`] and this nonce.
     Open(u64),
-    /// Invokes an operation. Reply with [`Answer::Done`] or [`Answer::Refused`].
+    /// Invokes an operation. Reply with [`ClientReply::Done`] or [`ClientReply::TallyError`].
     ///
     /// The fields are:
     /// 1. The session. Without sessions it is 0, and the [`Client`] identifies the sender.
@@ -32,7 +32,7 @@ pub enum Request {
     Call(Session, u64, u64, Call),
 }
 
-impl Plain {
+impl PlainCodec {
     /// Supports all operations, without sessions. Clients are identified by their number.
     pub const WITHOUT_SESSIONS: Self = Self {
         sessions: false,
@@ -45,7 +45,7 @@ impl Plain {
     };
 }
 
-impl Dialect for Plain {
+impl ClientCodec for PlainCodec {
     fn register(&self, nonce: u64) -> Option<Bytes> {
         self.sessions.then(|| frame(&[OPEN, nonce], &[]))
     }
@@ -60,20 +60,20 @@ impl Dialect for Plain {
         frame(&[CALL, session.0, sequence, answered_below], &[&command])
     }
 
-    fn reply(&self, bytes: &[u8]) -> Option<Answer> {
+    fn reply(&self, bytes: &[u8]) -> Option<ClientReply> {
         let Packed {
             words: [kind, session, sequence],
             texts: [text],
             ..
-        } = unpack(unsealed(bytes)?)?;
+        } = unpack(strip_checksum(bytes)?)?;
         let session = Session(session);
-        let refused = |refusal| Answer::Refused {
+        let refused = |refusal| ClientReply::Refused {
             session,
             sequence,
             refusal,
         };
         Some(match kind {
-            OPEN => Answer::Registered {
+            OPEN => ClientReply::Registered {
                 nonce: sequence,
                 session,
             },
@@ -83,7 +83,7 @@ impl Dialect for Plain {
                     texts: [result],
                     ..
                 } = unpack(text)?;
-                Answer::Done {
+                ClientReply::Done {
                     session,
                     sequence,
                     place: (placed == 1)
@@ -95,7 +95,7 @@ impl Dialect for Plain {
             }
             RETRY => refused(Refusal::Retry(text.first().copied().map(Node))),
             NEVER => refused(Refusal::Never),
-            GONE => refused(Refusal::SessionGone),
+            SESSION_GONE => refused(Refusal::SessionGone),
             _ => return None,
         })
     }
@@ -114,10 +114,10 @@ const CALL: u64 = 2;
 const DONE: u64 = 3;
 const RETRY: u64 = 4;
 const NEVER: u64 = 5;
-const GONE: u64 = 6;
+const SESSION_GONE: u64 = 6;
 
 // Tags of results.
-const DID: u64 = 0;
+const RESULT_DONE: u64 = 0;
 const VALUE: u64 = 1;
 const ABSENT: u64 = 2;
 const MISMATCH: u64 = 3;
@@ -129,7 +129,7 @@ const CAS_ABSENT: u64 = 5;
 /// Decodes a client request, or returns `None` if the bytes are corrupt.
 #[must_use]
 pub fn request(bytes: &[u8]) -> Option<Request> {
-    let bytes = unsealed(bytes)?;
+    let bytes = strip_checksum(bytes)?;
     let Packed { words, rest, .. } = unpack::<2, 0>(bytes)?;
     match words {
         [OPEN, nonce] => Some(Request::Open(nonce)),
@@ -153,15 +153,15 @@ pub fn request(bytes: &[u8]) -> Option<Request> {
 
 /// Returns the output that sends `answer` to a client.
 #[must_use]
-pub fn reply(to: Client, answer: &Answer) -> Output {
-    let bytes = bytes(answer);
+pub fn reply(to: Client, answer: &ClientReply) -> Output {
+    let bytes = encode_reply(answer);
     Output::Reply { to, bytes }
 }
 
-fn bytes(answer: &Answer) -> Bytes {
+fn encode_reply(answer: &ClientReply) -> Bytes {
     match answer {
-        Answer::Registered { nonce, session } => frame(&[OPEN, session.0, *nonce], &[b""]),
-        Answer::Done {
+        ClientReply::Registered { nonce, session } => frame(&[OPEN, session.0, *nonce], &[b""]),
+        ClientReply::Done {
             session,
             sequence,
             place,
@@ -174,7 +174,7 @@ fn bytes(answer: &Answer) -> Bytes {
             pack(&[placed, slot, u64::from(index)], &[&bytes], &mut text);
             frame(&[DONE, session.0, *sequence], &[&text])
         }
-        Answer::Refused {
+        ClientReply::Refused {
             session,
             sequence,
             refusal,
@@ -187,7 +187,7 @@ fn bytes(answer: &Answer) -> Bytes {
                 }
                 Refusal::Retry(None) => (RETRY, b""),
                 Refusal::Never => (NEVER, b""),
-                Refusal::SessionGone => (GONE, b""),
+                Refusal::SessionGone => (SESSION_GONE, b""),
             };
             frame(&[kind, session.0, *sequence], &[text])
         }
@@ -241,7 +241,7 @@ pub fn read_call(bytes: &[u8]) -> Option<Call> {
 /// Appends an encoded result to `into`.
 pub fn write_return(result: &Return, into: &mut Vec<u8>) {
     let (kind, text): (u64, &[u8]) = match result {
-        Return::Done => (DID, b""),
+        Return::Done => (RESULT_DONE, b""),
         Return::Value(Some(value)) => (VALUE, value),
         Return::Value(None) => (ABSENT, b""),
         Return::Mismatch(Some(value)) => (MISMATCH, value),
@@ -259,7 +259,7 @@ pub fn read_return(bytes: &[u8]) -> Option<Return> {
         ..
     } = unpack(bytes)?;
     Some(match kind {
-        DID => Return::Done,
+        RESULT_DONE => Return::Done,
         VALUE => Return::Value(Some(text.into())),
         ABSENT => Return::Value(None),
         MISMATCH => Return::Mismatch(Some(text.into())),
@@ -271,7 +271,7 @@ pub fn read_return(bytes: &[u8]) -> Option<Return> {
 fn frame(words: &[u64], texts: &[&[u8]]) -> Bytes {
     let mut bytes = Vec::new();
     pack(words, texts, &mut bytes);
-    sealed(bytes).into()
+    with_checksum(bytes).into()
 }
 
 #[cfg(test)]
@@ -279,7 +279,7 @@ mod tests {
     use super::*;
     use synod_linearizability::history::operation::Text;
 
-    const DIALECT: Plain = Plain::WITH_SESSIONS;
+    const DIALECT: PlainCodec = PlainCodec::WITH_SESSIONS;
 
     #[test]
     fn requests_round_trip() {
@@ -320,7 +320,7 @@ mod tests {
             Return::Mismatch(None),
             Return::Mismatch(value),
         ];
-        let done = |(number, result)| Answer::Done {
+        let done = |(number, result)| ClientReply::Done {
             session: Session(3),
             sequence: number as u64,
             place: (number > 1).then_some((number as u64, u16::MAX)),
@@ -332,19 +332,19 @@ mod tests {
             Refusal::Never,
             Refusal::SessionGone,
         ];
-        let refused = |refusal| Answer::Refused {
+        let refused = |refusal| ClientReply::Refused {
             session: Session(3),
             sequence: 4,
             refusal,
         };
-        let opened = Answer::Registered {
+        let opened = ClientReply::Registered {
             nonce: 9,
             session: Session(3),
         };
         let all = results.into_iter().enumerate().map(done);
         let all = all.chain(refusals.map(refused)).chain([opened]);
         for answer in all {
-            assert_eq!(DIALECT.reply(&bytes(&answer)), Some(answer));
+            assert_eq!(DIALECT.reply(&encode_reply(&answer)), Some(answer));
         }
     }
 }

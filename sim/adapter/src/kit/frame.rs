@@ -1,9 +1,12 @@
 //! A minimal binary encoding, for engines that have no codec of their own.
 //!
 //! A frame is a sequence of little-endian `u64` words, then byte strings that each have a `u32`
-//! length prefix. [`sealed`] appends a checksum.
+//! length prefix. [`with_checksum`] appends a checksum.
 
 use xxhash_rust::xxh3::xxh3_64;
+
+#[doc(hidden)]
+pub use crate::released::subject::kit::frame::{sealed, unsealed};
 
 /// The result of [`unpack`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -53,18 +56,18 @@ pub fn unpack<const WORDS: usize, const TEXTS: usize>(
 }
 
 /// The size of the checksum in bytes.
-pub(super) const SEAL_BYTES: usize = 8;
+pub(super) const CHECKSUM_BYTES: usize = 8;
 
 /// Returns `bytes` followed by their XXH3 checksum.
 #[must_use]
-pub fn sealed(mut bytes: Vec<u8>) -> Vec<u8> {
+pub fn with_checksum(mut bytes: Vec<u8>) -> Vec<u8> {
     bytes.extend_from_slice(&xxh3_64(&bytes).to_le_bytes());
     bytes
 }
 
-/// Verifies and strips the checksum that [`sealed`] appended. Returns `None` on a mismatch.
+/// Verifies and strips the checksum that [`with_checksum`] appended. Returns `None` on a mismatch.
 #[must_use]
-pub fn unsealed(bytes: &[u8]) -> Option<&[u8]> {
+pub fn strip_checksum(bytes: &[u8]) -> Option<&[u8]> {
     let (bytes, checksum) = bytes.split_last_chunk()?;
     (xxh3_64(bytes) == u64::from_le_bytes(*checksum)).then_some(bytes)
 }
@@ -90,13 +93,13 @@ mod tests {
 
     #[test]
     fn the_checksum_detects_bit_flips_and_truncation() {
-        let bytes = sealed(b"something".to_vec());
-        assert_eq!(unsealed(&bytes), Some(&b"something"[..]));
+        let bytes = with_checksum(b"something".to_vec());
+        assert_eq!(strip_checksum(&bytes), Some(&b"something"[..]));
         for at in 0..bytes.len() {
             let mut flipped = bytes.clone();
             flipped[at] ^= 1;
             assert_eq!(
-                (unsealed(&flipped), unsealed(&bytes[..at])),
+                (strip_checksum(&flipped), strip_checksum(&bytes[..at])),
                 (None, None),
                 "{at}"
             );

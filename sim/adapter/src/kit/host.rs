@@ -9,14 +9,14 @@ use crate::fact::{Fact, value_hash};
 use crate::ids::{Client, Node};
 use crate::kit::bugs::APPLIES_TWICE;
 use crate::kit::dialect::reply;
-use crate::kit::frame::{Packed, SEAL_BYTES, pack, sealed, unpack};
-use crate::kit::machine::{Came, Machine, Proposal};
-use crate::process::{Answer, Card, Output, Session};
+use crate::kit::frame::{CHECKSUM_BYTES, Packed, pack, unpack, with_checksum};
+use crate::kit::machine::{ApplyResult, Proposal, ReplicatedState};
+use crate::process::{BugInfo, ClientReply, Output, Session};
 
 /// Metadata of a message, for the event log, targeted faults and leader detection. The receiving
 /// engine does not see it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Label {
+pub struct MessageLabel {
     /// The kind of message, from [`ReplicatedLog::KINDS`](crate::ReplicatedLog::KINDS).
     pub kind: &'static str,
     /// The message's ballot or term as (round, leader or candidate).
@@ -28,7 +28,7 @@ pub struct Label {
 
 /// Whether a message or reply must wait for the disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Leaves {
+pub enum SendPolicy {
     /// Send at the end of this step. Use this if the content depends on no unsynced state.
     ///
     /// On ordered links, a message still queues behind earlier messages to the same peer that wait
@@ -40,37 +40,37 @@ pub enum Leaves {
 
 /// The result of an executed command. Pass it to [`Host::answer`] to reply to the client.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Outcome {
+pub struct CommandOutcome {
     proposal: u64,
     client: Client,
-    answer: Answer,
+    answer: ClientReply,
 }
 
 /// The engine's handle to the network, the state machine and the clients.
 #[derive(Clone, Debug, Default)]
 pub struct Host {
     pub(super) kinds: &'static [&'static str],
-    pub(super) machine: Machine,
+    pub(super) machine: ReplicatedState,
     /// The index of the next entry to apply.
     pub(super) applied: u64,
     /// The highest commit index reported so far.
     pub(super) decided: u64,
     /// The client and sequence number of each pending local proposal, by proposal number.
-    pub(super) asked: BTreeMap<u64, (Client, u64)>,
+    pub(super) pending_proposals: BTreeMap<u64, (Client, u64)>,
     /// The log index of each request that this process executed, by client and sequence number.
-    pub(super) done: BTreeMap<(Client, u64), u64>,
-    pub(super) reads: BTreeMap<u64, Read>,
+    pub(super) executed_at: BTreeMap<(Client, u64), u64>,
+    pub(super) reads: BTreeMap<u64, PendingRead>,
     pub(super) last_read: u64,
     pub(super) clock: u64,
     /// The outputs to emit at the end of this step.
-    pub(super) now: Vec<Output>,
+    pub(super) ready: Vec<Output>,
     /// The outputs that wait for the next write to the disk.
-    pub(super) waiting: Vec<Output>,
+    pub(super) awaiting_next_write: Vec<Output>,
     /// The outputs that wait for the write in progress.
-    pub(super) covered: Vec<Output>,
+    pub(super) awaiting_current_write: Vec<Output>,
     /// Whether the run observes instrumentation events.
-    pub(super) is_watched: bool,
-    pub(super) facts: Telling,
+    pub(super) emits_facts: bool,
+    pub(super) facts: FactQueues,
     /// Whether the links deliver messages in order.
     pub(super) in_order: bool,
     /// The name of the injected bug. `triggered` counts how often it changed the behaviour.
@@ -81,23 +81,23 @@ pub struct Host {
 /// Instrumentation events, which are held back until the engine's earlier changes are durable.
 /// Before that, an entry that the engine has applied may not be committed.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Telling {
+pub(super) struct FactQueues {
     /// The events that wait for the next write to the disk.
-    waiting: Vec<Fact>,
+    awaiting_next_write: Vec<Fact>,
     /// The events that wait for the write in progress.
-    covered: Vec<Fact>,
+    awaiting_current_write: Vec<Fact>,
     /// The events that the simulator may collect.
-    pub(super) told: Vec<Fact>,
+    pub(super) ready: Vec<Fact>,
 }
 
 /// A client read that has not been answered yet.
 #[derive(Clone, Debug)]
-pub(super) struct Read {
+pub(super) struct PendingRead {
     pub(super) client: Client,
     pub(super) sequence: u64,
     pub(super) key: Text,
     /// The read index and the send policy of the reply, once the engine has confirmed the read.
-    pub(super) below: Option<(u64, Leaves)>,
+    pub(super) read_index: Option<(u64, SendPolicy)>,
 }
 
 impl Host {
@@ -111,15 +111,18 @@ impl Host {
     ///
     /// # Panics
     /// Panics if `label.kind` is not in [`ReplicatedLog::KINDS`](crate::ReplicatedLog::KINDS).
-    pub fn send(&mut self, to: Node, label: Label, bytes: &[u8], policy: Leaves) {
-        let bytes = sealed(labelled(self.kinds, label, bytes)).into();
+    pub fn send(&mut self, to: Node, label: MessageLabel, bytes: &[u8], policy: SendPolicy) {
+        let bytes = with_checksum(encode_labelled(self.kinds, label, bytes)).into();
         let message = Output::Send { to, bytes };
-        let must_keep_order = self.in_order && policy == Leaves::AtOnce;
+        let must_keep_order = self.in_order && policy == SendPolicy::AtOnce;
         let same_peer =
             |other: &Output| matches!(other, Output::Send { to: peer, .. } if *peer == to);
-        let held = [&mut self.waiting, &mut self.covered]
-            .into_iter()
-            .find(|queue| must_keep_order && queue.iter().any(same_peer));
+        let held = [
+            &mut self.awaiting_next_write,
+            &mut self.awaiting_current_write,
+        ]
+        .into_iter()
+        .find(|queue| must_keep_order && queue.iter().any(same_peer));
         match held {
             Some(queue) => queue.push(message),
             None => self.push(message, policy),
@@ -127,50 +130,55 @@ impl Host {
     }
 
     /// Attaches the waiting outputs and events to the write that has just started.
-    pub(super) fn cover(&mut self) {
-        self.covered.append(&mut self.waiting);
-        self.facts.covered.append(&mut self.facts.waiting);
+    pub(super) fn on_write_started(&mut self) {
+        self.awaiting_current_write
+            .append(&mut self.awaiting_next_write);
+        self.facts
+            .awaiting_current_write
+            .append(&mut self.facts.awaiting_next_write);
     }
 
     /// Releases the outputs and events that waited for the write that has just become durable.
-    pub(super) fn release(&mut self) {
-        self.now.append(&mut self.covered);
-        self.facts.told.append(&mut self.facts.covered);
+    pub(super) fn on_write_durable(&mut self) {
+        self.ready.append(&mut self.awaiting_current_write);
+        self.facts
+            .ready
+            .append(&mut self.facts.awaiting_current_write);
     }
 
-    fn push(&mut self, output: Output, policy: Leaves) {
+    fn push(&mut self, output: Output, policy: SendPolicy) {
         match policy {
-            Leaves::AtOnce => self.now.push(output),
-            Leaves::WhenStored => self.waiting.push(output),
+            SendPolicy::AtOnce => self.ready.push(output),
+            SendPolicy::WhenStored => self.awaiting_next_write.push(output),
         }
     }
 
     /// Returns whether this bug is injected in this run.
     #[must_use]
-    pub fn is_planted(&self, bug: &Card) -> bool {
+    pub fn is_injected(&self, bug: &BugInfo) -> bool {
         self.bug.as_deref() == Some(bug.name)
     }
 
     /// Returns whether this bug is injected, and if so counts it as triggered. Call this at the
     /// point where the bug changes the behaviour.
-    pub fn plants(&mut self, bug: &Card) -> bool {
-        let is_injected = self.is_planted(bug);
+    pub fn trigger_bug(&mut self, bug: &BugInfo) -> bool {
+        let is_injected = self.is_injected(bug);
         self.triggered += u64::from(is_injected);
         is_injected
     }
 
     /// Adds a line to the run's event log.
     pub fn note(&mut self, text: String) {
-        self.now.push(Output::Note(text));
+        self.ready.push(Output::Note(text));
     }
 
     /// Reports that all entries below this index are committed.
     ///
     /// This is optional. An engine that calls it must follow the rules of [`Fact::Decided`].
     pub fn decided(&mut self, below: u64) {
-        if self.is_watched && below > self.decided {
+        if self.emits_facts && below > self.decided {
             self.decided = below;
-            self.facts.waiting.push(Fact::Decided { below });
+            self.facts.awaiting_next_write.push(Fact::Decided { below });
         }
     }
 
@@ -180,9 +188,9 @@ impl Host {
     /// Call this for every entry, in order. An entry that is not a client command, such as a no-op,
     /// only advances the index. All replicas must pass the same bytes for an index, because the
     /// `agreement` check compares them.
-    pub fn apply(&mut self, entry: &[u8], policy: Leaves) {
+    pub fn apply(&mut self, entry: &[u8], policy: SendPolicy) {
         if let Some(outcome) = self.execute(entry)
-            && self.asked.remove(&outcome.proposal).is_some()
+            && self.pending_proposals.remove(&outcome.proposal).is_some()
         {
             self.answer(&outcome, policy);
         }
@@ -192,40 +200,40 @@ impl Host {
     ///
     /// Use this with [`Host::answer`] if the engine itself routes results to the proposer. Returns
     /// `None` if the entry is not a client command, or its client needs no reply.
-    pub fn execute(&mut self, entry: &[u8]) -> Option<Outcome> {
+    pub fn execute(&mut self, entry: &[u8]) -> Option<CommandOutcome> {
         let slot = self.applied;
         self.applied += 1;
         let outcome = self.execute_at(slot, entry);
-        if self.is_watched {
+        if self.emits_facts {
             let (value, state) = (value_hash(entry), self.machine.digest());
             self.facts
-                .waiting
+                .awaiting_next_write
                 .push(Fact::Applied { slot, value, state });
         }
         outcome
     }
 
-    fn execute_at(&mut self, index: u64, entry: &[u8]) -> Option<Outcome> {
+    fn execute_at(&mut self, index: u64, entry: &[u8]) -> Option<CommandOutcome> {
         let proposal = Proposal::read(entry)?;
         let request = (proposal.client, proposal.sequence);
-        let skip_dedup = self.is_planted(&APPLIES_TWICE);
+        let skip_dedup = self.is_injected(&APPLIES_TWICE);
         let applied = self.machine.apply(&proposal, skip_dedup);
-        self.triggered += u64::from(skip_dedup && matches!(applied, Came::Again(_)));
+        self.triggered += u64::from(skip_dedup && matches!(applied, ApplyResult::Again(_)));
         let result = match applied {
-            Came::Done(result) | Came::Again(result) => {
-                self.done.insert(request, index);
+            ApplyResult::Done(result) | ApplyResult::Again(result) => {
+                self.executed_at.insert(request, index);
                 result
             }
-            Came::Before(result) => result,
-            Came::Past => return None,
+            ApplyResult::Before(result) => result,
+            ApplyResult::Past => return None,
         };
-        let answer = Answer::Done {
+        let answer = ClientReply::Done {
             session: Session(0),
             sequence: proposal.sequence,
-            place: self.done.get(&request).map(|index| (*index, 0)),
+            place: self.executed_at.get(&request).map(|index| (*index, 0)),
             result,
         };
-        Some(Outcome {
+        Some(CommandOutcome {
             proposal: proposal.number,
             client: proposal.client,
             answer,
@@ -233,7 +241,7 @@ impl Host {
     }
 
     /// Sends a result of [`Host::execute`] to its client.
-    pub fn answer(&mut self, outcome: &Outcome, policy: Leaves) {
+    pub fn answer(&mut self, outcome: &CommandOutcome, policy: SendPolicy) {
         self.push(reply(outcome.client, &outcome.answer), policy);
     }
 
@@ -245,17 +253,19 @@ impl Host {
 
     /// Returns the state machine, which reflects all entries below [`Host::applied`].
     #[must_use]
-    pub const fn machine(&self) -> &Machine {
+    pub const fn machine(&self) -> &ReplicatedState {
         &self.machine
     }
 
     /// Replaces the state machine with a snapshot of all entries below `applied`. The engine must
     /// not use this to move the applied index backwards.
-    pub fn restore(&mut self, applied: u64, machine: Machine) {
+    pub fn restore(&mut self, applied: u64, machine: ReplicatedState) {
         (self.applied, self.machine) = (applied, machine);
-        if self.is_watched {
+        if self.emits_facts {
             let (below, state) = (applied, self.machine.digest());
-            self.facts.waiting.push(Fact::Installed { below, state });
+            self.facts
+                .awaiting_next_write
+                .push(Fact::Installed { below, state });
         }
     }
 
@@ -263,24 +273,24 @@ impl Host {
     /// answers it once all entries below the read index `below` are applied.
     ///
     /// The reply reveals applied state, so pass the same `policy` as to [`Host::apply`].
-    pub fn may_read(&mut self, read: u64, below: u64, policy: Leaves) {
+    pub fn confirm_read(&mut self, read: u64, below: u64, policy: SendPolicy) {
         if let Some(read) = self.reads.get_mut(&read) {
-            read.below = Some((below, policy));
+            read.read_index = Some((below, policy));
         }
     }
 
     /// Answers the confirmed reads whose read index has been applied.
-    pub(super) fn read(&mut self) {
+    pub(super) fn answer_reads(&mut self) {
         if self.reads.is_empty() {
             return;
         }
         let applied = self.applied;
         let mut reads = std::mem::take(&mut self.reads);
         reads.retain(|_, read| {
-            let Some((_, policy)) = read.below.filter(|(below, _)| *below <= applied) else {
+            let Some((_, policy)) = read.read_index.filter(|(below, _)| *below <= applied) else {
                 return true;
             };
-            let answer = Answer::Done {
+            let answer = ClientReply::Done {
                 session: Session(0),
                 sequence: read.sequence,
                 place: applied.checked_sub(1).map(|last| (last, u16::MAX)),
@@ -294,24 +304,24 @@ impl Host {
 }
 
 /// A decoded label: the index of the kind, and the ballot as (round, node).
-type Head = (usize, Option<(u64, u8)>);
+type DecodedLabel = (usize, Option<(u64, u8)>);
 
 /// Returns the message with its encoded label in front.
-fn labelled(kinds: &[&str], label: Label, bytes: &[u8]) -> Vec<u8> {
+fn encode_labelled(kinds: &[&str], label: MessageLabel, bytes: &[u8]) -> Vec<u8> {
     let kind = kinds.iter().position(|kind| *kind == label.kind);
     let kind = kind.expect("the label's kind is listed in `ReplicatedLog::KINDS`");
     let (round, node) = label
         .ballot
         .map_or((0, 0), |(round, node)| (round, u64::from(node.0) + 1));
     let head = [kind as u64, round, node];
-    let mut labelled = Vec::with_capacity(size_of_val(&head) + bytes.len() + SEAL_BYTES);
+    let mut labelled = Vec::with_capacity(size_of_val(&head) + bytes.len() + CHECKSUM_BYTES);
     pack(&head, &[], &mut labelled);
     labelled.extend_from_slice(bytes);
     labelled
 }
 
 /// Splits a message into its label and its payload.
-pub(super) fn label_of(bytes: &[u8]) -> Option<(Head, &[u8])> {
+pub(super) fn decode_label(bytes: &[u8]) -> Option<(DecodedLabel, &[u8])> {
     let Packed {
         words: [kind, round, node],
         rest,
@@ -333,9 +343,9 @@ mod tests {
     fn a_label_round_trips() {
         for (ballot, read) in [(None, None), (Some((7, Node(0))), Some((7, 0)))] {
             let kind = "prepare";
-            let bytes = labelled(&["accept", kind], Label { kind, ballot }, b"rest");
-            assert_eq!(label_of(&bytes), Some(((1, read), &b"rest"[..])));
-            assert_eq!(label_of(&bytes[..20]), None);
+            let bytes = encode_labelled(&["accept", kind], MessageLabel { kind, ballot }, b"rest");
+            assert_eq!(decode_label(&bytes), Some(((1, read), &b"rest"[..])));
+            assert_eq!(decode_label(&bytes[..20]), None);
         }
     }
 
@@ -353,14 +363,19 @@ mod tests {
             };
             let send = |host: &mut Host, to, policy| {
                 let (kind, ballot) = (kinds[0], None);
-                host.send(Node(to), Label { kind, ballot }, b"", policy);
-                [&host.now, &host.covered, &host.waiting].map(Vec::len)
+                host.send(Node(to), MessageLabel { kind, ballot }, b"", policy);
+                [
+                    &host.ready,
+                    &host.awaiting_current_write,
+                    &host.awaiting_next_write,
+                ]
+                .map(Vec::len)
             };
-            let first = send(&mut host, 1, Leaves::WhenStored);
-            let to_another = send(&mut host, 2, Leaves::AtOnce);
-            let second = send(&mut host, 1, Leaves::AtOnce);
-            host.covered = std::mem::take(&mut host.waiting);
-            let third = send(&mut host, 1, Leaves::AtOnce);
+            let first = send(&mut host, 1, SendPolicy::WhenStored);
+            let to_another = send(&mut host, 2, SendPolicy::AtOnce);
+            let second = send(&mut host, 1, SendPolicy::AtOnce);
+            host.awaiting_current_write = std::mem::take(&mut host.awaiting_next_write);
+            let third = send(&mut host, 1, SendPolicy::AtOnce);
             assert_eq!([first, to_another, second, third], expected);
         }
     }
@@ -379,10 +394,10 @@ mod tests {
             proposal.bytes()
         };
         let mut host = Host::default();
-        host.asked.insert(1, (Client(0), 0));
-        host.apply(&command(2), Leaves::AtOnce);
-        assert_eq!(host.now, []);
-        host.apply(&command(1), Leaves::AtOnce);
-        assert_eq!(host.now.len(), 1);
+        host.pending_proposals.insert(1, (Client(0), 0));
+        host.apply(&command(2), SendPolicy::AtOnce);
+        assert_eq!(host.ready, []);
+        host.apply(&command(1), SendPolicy::AtOnce);
+        assert_eq!(host.ready.len(), 1);
     }
 }

@@ -7,12 +7,12 @@ use crate::process::Setup;
 ///
 /// A spacing other than 1 exposes engine code that confuses an id with an index.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Ids {
+pub struct IdMapping {
     /// The spacing, which is also the first id. At least 1.
     pub apart: u64,
 }
 
-impl Ids {
+impl IdMapping {
     /// Returns the id of a replica.
     #[must_use]
     pub fn of(self, node: Node) -> u64 {
@@ -24,7 +24,7 @@ impl Ids {
         (0..setup.replicas).map(move |node| self.of(Node(node)))
     }
 
-    /// Returns the replica with this id, or `None` if [`Ids::of`] never returns the id. The replica
+    /// Returns the replica with this id, or `None` if [`IdMapping::of`] never returns the id. The replica
     /// is not checked against the cluster size.
     #[must_use]
     pub fn node(self, id: u64) -> Option<Node> {
@@ -39,7 +39,7 @@ mod tests {
 
     #[test]
     fn ids_round_trip_and_other_numbers_map_to_no_replica() {
-        let ids = Ids { apart: 3 };
+        let ids = IdMapping { apart: 3 };
         for node in [Node(0), Node(1), Node(255)] {
             assert_eq!(ids.node(ids.of(node)), Some(node));
         }

@@ -10,13 +10,13 @@ use crate::process::Output;
 ///
 /// A message that is queued after an fsync is therefore sent only once that fsync has succeeded.
 #[derive(Clone, Debug, Default)]
-pub struct InOrder {
+pub struct OrderedOutputs {
     queue: VecDeque<Output>,
-    operations: u64,
+    last_op_id: u64,
     busy: bool,
 }
 
-impl InOrder {
+impl OrderedOutputs {
     /// Queues an output.
     pub fn push(&mut self, output: Output) {
         self.queue.push_back(output);
@@ -24,8 +24,8 @@ impl InOrder {
 
     /// Queues a disk operation and assigns its id.
     pub fn disk(&mut self, what: DiskOp) {
-        self.operations += 1;
-        let op = OpId(self.operations);
+        self.last_op_id += 1;
+        let op = OpId(self.last_op_id);
         self.push(Output::Disk { op, what });
     }
 
@@ -34,7 +34,7 @@ impl InOrder {
     /// On an error, it replaces all queued outputs with a halt, after which the simulator restarts
     /// the process. Retrying is unsafe: after a failed fsync, the next may succeed although the
     /// data never reached the disk (PostgreSQL's "fsyncgate", 2018).
-    pub fn ended(&mut self, result: Result<DiskOk, DiskError>) -> Option<DiskOk> {
+    pub fn on_disk(&mut self, result: Result<DiskOk, DiskError>) -> Option<DiskOk> {
         self.busy = false;
         match result {
             Ok(result) => Some(result),
@@ -76,7 +76,7 @@ mod tests {
     #[test]
     fn outputs_wait_for_an_earlier_fsync_and_are_dropped_if_it_fails() {
         let sync = || DiskOp::Sync(FileName::new("data").expect("the name is valid"));
-        let (mut order, mut out) = (InOrder::default(), Vec::new());
+        let (mut order, mut out) = (OrderedOutputs::default(), Vec::new());
         order.push(Output::Ready);
         order.disk(sync());
         order.push(Output::Ready);
@@ -84,10 +84,10 @@ mod tests {
         order.push(Output::Ready);
         order.pump(&mut out);
         assert_eq!((out.len(), order.waiting()), (2, 3));
-        assert_eq!(order.ended(Ok(DiskOk::Done)), Some(DiskOk::Done));
+        assert_eq!(order.on_disk(Ok(DiskOk::Done)), Some(DiskOk::Done));
         order.pump(&mut out);
         assert_eq!((out.len(), order.waiting()), (4, 1));
-        assert_eq!(order.ended(Err(DiskError::Io)), None);
+        assert_eq!(order.on_disk(Err(DiskError::Io)), None);
         order.pump(&mut out);
         assert!(matches!(out[4..], [Output::Halt { .. }]), "{out:?}");
     }

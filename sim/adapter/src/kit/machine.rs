@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use synod_linearizability::history::operation::{Call, Return, Text};
 
 use crate::ids::Client;
-use crate::kit::answered::{Answered, Before};
+use crate::kit::answered::{DedupStatus, ReplyCache};
 use crate::kit::dialect::{read_call, write_call};
 use crate::kit::frame::{Packed, pack, unpack};
 use crate::kit::key_value::KeyValue;
@@ -34,15 +34,15 @@ pub struct Proposal {
 ///
 /// It keeps the id of every applied proposal, which is affordable because runs are short.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Machine {
+pub struct ReplicatedState {
     store: KeyValue,
-    answered: Answered,
-    seen: BTreeSet<u64>,
+    reply_cache: ReplyCache,
+    applied_proposals: BTreeSet<u64>,
 }
 
 /// The result of applying a proposal.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Came {
+pub enum ApplyResult {
     /// The request was executed for the first time.
     Done(Return),
     /// The request was executed again, because of a duplicate log entry or an injected bug.
@@ -83,31 +83,31 @@ impl Proposal {
     }
 }
 
-impl Machine {
+impl ReplicatedState {
     /// Applies a proposal. `skip_dedup` injects the `applies-twice` bug: a request is executed even
     /// if an earlier proposal has executed it.
-    pub fn apply(&mut self, proposal: &Proposal, skip_dedup: bool) -> Came {
+    pub fn apply(&mut self, proposal: &Proposal, skip_dedup: bool) -> ApplyResult {
         let Proposal {
             sequence, client, ..
         } = *proposal;
         let client = u64::from(client.0);
         let status = self
-            .answered
-            .before(client, sequence, proposal.answered_below);
-        let is_new = status == Before::New;
-        if self.seen.insert(proposal.number) && !skip_dedup {
+            .reply_cache
+            .lookup(client, sequence, proposal.answered_below);
+        let is_new = status == DedupStatus::New;
+        if self.applied_proposals.insert(proposal.number) && !skip_dedup {
             match status {
-                Before::Past => return Came::Past,
-                Before::Done(result) => return Came::Before(result),
-                Before::New => {}
+                DedupStatus::Past => return ApplyResult::Past,
+                DedupStatus::Done(result) => return ApplyResult::Before(result),
+                DedupStatus::New => {}
             }
         }
         let result = self.store.apply(&proposal.call);
-        self.answered.done(client, sequence, result.clone());
+        self.reply_cache.record(client, sequence, result.clone());
         if is_new {
-            Came::Done(result)
+            ApplyResult::Done(result)
         } else {
-            Came::Again(result)
+            ApplyResult::Again(result)
         }
     }
 
@@ -128,25 +128,25 @@ impl Machine {
     pub fn bytes(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
         self.store.write(&mut bytes);
-        self.answered.write(&mut bytes);
-        let seen: Vec<u64> = self.seen.iter().copied().collect();
+        self.reply_cache.write(&mut bytes);
+        let seen: Vec<u64> = self.applied_proposals.iter().copied().collect();
         pack(&seen, &[], &mut bytes);
         bytes
     }
 
-    /// Decodes the output of [`Machine::bytes`], or returns `None` if the input is malformed.
+    /// Decodes the output of [`ReplicatedState::bytes`], or returns `None` if the input is malformed.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<Self> {
         let (store, rest) = KeyValue::read(bytes)?;
-        let (answered, rest) = Answered::read(rest)?;
+        let (answered, rest) = ReplyCache::read(rest)?;
         let (seen, []) = rest.as_chunks() else {
             return None;
         };
         let seen = seen.iter().map(|seen| u64::from_le_bytes(*seen)).collect();
         Some(Self {
             store,
-            answered,
-            seen,
+            reply_cache: answered,
+            applied_proposals: seen,
         })
     }
 }

@@ -64,7 +64,7 @@ impl<E> MemoryLog<E> {
             (first..=end).contains(&from),
             "writing entries at index {from} would leave a gap: the log holds {first}..{end}"
         );
-        self.entries.truncate(place(from - first));
+        self.entries.truncate(to_offset(from - first));
         self.entries.extend(entries);
         self.dirty_from = self.dirty_from.min(from);
         self.dirty = true;
@@ -73,7 +73,7 @@ impl<E> MemoryLog<E> {
     /// Compacts the log so that it starts at `index`. An index beyond the end leaves it empty.
     pub fn drop_below(&mut self, index: u64) {
         if index > self.first {
-            let dropped = place(index - self.first).min(self.entries.len());
+            let dropped = to_offset(index - self.first).min(self.entries.len());
             self.entries.drain(..dropped);
             (self.first, self.dirty) = (index, true);
         }
@@ -92,13 +92,13 @@ impl<E> MemoryLog<E> {
     }
 
     /// Marks the log as changed. Call this when the metadata for [`take`](Self::take) changes.
-    pub const fn touch(&mut self) {
+    pub const fn mark_dirty(&mut self) {
         self.dirty = true;
     }
 
     /// Returns whether anything has changed since the last [`take`](Self::take).
     #[must_use]
-    pub const fn is_new(&self) -> bool {
+    pub const fn is_dirty(&self) -> bool {
         self.dirty
     }
 
@@ -121,7 +121,7 @@ impl<E> MemoryLog<E> {
         } else {
             self.dirty_from.max(self.first)
         };
-        let entries = &self.entries[place(from - self.first)..];
+        let entries = &self.entries[to_offset(from - self.first)..];
         let has_snapshot = std::mem::take(&mut self.snapshot_dirty) || whole;
         let snapshot = if has_snapshot {
             &self.snapshot[..]
@@ -178,7 +178,7 @@ impl<E> MemoryLog<E> {
 }
 
 /// Converts a distance between log indexes to a vector offset.
-fn place(index: u64) -> usize {
+fn to_offset(index: u64) -> usize {
     usize::try_from(index).expect("the offset fits in a usize")
 }
 
@@ -235,7 +235,7 @@ mod tests {
                     Step::Take(whole) => {
                         let metadata = [value];
                         let Some(bytes) = log.take(whole, || metadata.to_vec(), |entry| vec![*entry]) else {
-                            prop_assert!(!log.is_new());
+                            prop_assert!(!log.is_dirty());
                             continue;
                         };
                         if whole {
@@ -247,7 +247,7 @@ mod tests {
                         prop_assert_eq!(read.get(read.first(), read.end()), log.get(log.first(), log.end()));
                         prop_assert_eq!(read.snapshot(), log.snapshot());
                         prop_assert_eq!(&last[..], &metadata[..]);
-                        prop_assert!(!read.is_new());
+                        prop_assert!(!read.is_dirty());
                     }
                 }
             }

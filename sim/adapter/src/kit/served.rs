@@ -9,62 +9,64 @@ use crate::contract::{Clocks, Links};
 use crate::ids::Node;
 use crate::kit::bugs::BUGS;
 use crate::kit::cell;
-use crate::kit::dialect::Plain;
-use crate::kit::frame::unsealed;
-use crate::kit::host::label_of;
-use crate::kit::service::{ReplicatedLog, Service};
+use crate::kit::dialect::PlainCodec;
+use crate::kit::frame::strip_checksum;
+use crate::kit::host::decode_label;
+use crate::kit::service::{LogReplica, ReplicatedLog};
 use crate::kit::voters;
-use crate::process::{Card, Claim, Description, Dialect, Facts, Process, Reader, Setup, Subject};
-use crate::settings::OwnSetting;
+use crate::process::{
+    BugInfo, Claim, ClientCodec, FactLevel, MessageInfo, Process, Reader, Setup, Subject,
+};
+use crate::settings::SubjectOption;
 
-/// The [`Subject`] whose replicas are [`Service`]s around the engine `L`.
+/// The [`Subject`] whose replicas are [`LogReplica`]s around the engine `L`.
 ///
 /// An adapter's `main` is one line: `synod_sim::main!(&Served::<MyLog>::SUBJECT)`.
-pub struct Served<L>(PhantomData<fn() -> L>);
+pub struct LogSubject<L>(PhantomData<fn() -> L>);
 
-impl<L> Served<L> {
+impl<L> LogSubject<L> {
     /// The value to pass to `synod_sim::main!` or `synod_sim::test!`.
     pub const SUBJECT: Self = Self(PhantomData);
 }
 
-impl<L: ReplicatedLog> Served<L> {
+impl<L: ReplicatedLog> LogSubject<L> {
     /// Returns the message's ballot if it is the sender's own. `is_prepare` selects either
     /// `prepare` messages or all other kinds.
-    fn own(from: Node, bytes: &[u8], is_prepare: bool) -> Option<(u64, u8)> {
-        let ((kind, ballot), _) = label_of(bytes)?;
+    fn own_ballot(from: Node, bytes: &[u8], is_prepare: bool) -> Option<(u64, u8)> {
+        let ((kind, ballot), _) = decode_label(bytes)?;
         ballot.filter(|(_, node)| {
             *node == from.0 && (L::KINDS.get(kind) == Some(&"prepare")) == is_prepare
         })
     }
 }
 
-impl<L: ReplicatedLog> Subject for Served<L> {
+impl<L: ReplicatedLog> Subject for LogSubject<L> {
     fn name(&self) -> &'static str {
         L::NAME
     }
 
     fn format(&self, setup: &Setup, _: Node) -> Vec<(FileName, Vec<u8>)> {
-        vec![Service::<L>::format(setup)]
+        vec![LogReplica::<L>::format(setup)]
     }
 
     fn files(&self) -> &'static [&'static str] {
-        &cell::FILES
+        &cell::FILE_PREFIXES
     }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         L::make(setup, node)
     }
 
-    fn bugs(&self) -> Vec<Card> {
+    fn bugs(&self) -> Vec<BugInfo> {
         [&BUGS, L::BUGS].concat()
     }
 
-    fn settings(&self) -> &'static [OwnSetting] {
+    fn settings(&self) -> &'static [SubjectOption] {
         L::SETTINGS
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
-        &Plain::WITHOUT_SESSIONS
+    fn dialect(&self) -> &'static dyn ClientCodec {
+        &PlainCodec::WITHOUT_SESSIONS
     }
 
     fn links(&self) -> Links {
@@ -80,7 +82,7 @@ impl<L: ReplicatedLog> Subject for Served<L> {
     }
 
     fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {
-        if voters::change(setup) {
+        if voters::is_enabled(setup) {
             return vec![(0..setup.replicas).map(Node).collect()];
         }
         L::quorums(setup)
@@ -102,8 +104,8 @@ impl<L: ReplicatedLog> Subject for Served<L> {
         L::CAMPAIGNS_WHEN_ASKED
     }
 
-    fn tells_facts(&self) -> Facts {
-        Facts::Applied
+    fn tells_facts(&self) -> FactLevel {
+        FactLevel::Applied
     }
 
     fn reads_wall_clock(&self) -> bool {
@@ -115,18 +117,18 @@ impl<L: ReplicatedLog> Subject for Served<L> {
     }
 
     fn leads(&self, from: Node, bytes: &[u8]) -> Option<(u64, u8)> {
-        Self::own(from, bytes, false)
+        Self::own_ballot(from, bytes, false)
     }
 
     fn campaigns(&self, from: Node, bytes: &[u8]) -> Option<(u64, u8)> {
-        Self::own(from, bytes, true)
+        Self::own_ballot(from, bytes, true)
     }
 }
 
-impl<L: ReplicatedLog> Reader for Served<L> {
-    fn describe(&self, bytes: &[u8]) -> Option<Description> {
-        let ((kind, ballot), _) = label_of(unsealed(bytes)?)?;
-        Some(Description {
+impl<L: ReplicatedLog> Reader for LogSubject<L> {
+    fn describe(&self, bytes: &[u8]) -> Option<MessageInfo> {
+        let ((kind, ballot), _) = decode_label(strip_checksum(bytes)?)?;
+        Some(MessageInfo {
             kind: L::KINDS.get(kind)?,
             ballot,
             slot: None,
@@ -139,7 +141,7 @@ impl<L: ReplicatedLog> Reader for Served<L> {
     }
 
     fn kind(&self, bytes: &[u8]) -> Option<usize> {
-        let ((kind, _), _) = label_of(bytes)?;
+        let ((kind, _), _) = decode_label(bytes)?;
         (kind < L::KINDS.len()).then_some(kind)
     }
 }

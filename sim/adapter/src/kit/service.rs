@@ -1,9 +1,9 @@
 //! Builds a replicated key-value store around an engine that only orders commands, as most
 //! consensus crates do.
 //!
-//! The adapter implements [`ReplicatedLog`]. [`Service`] handles client requests, retries, reads
+//! The adapter implements [`ReplicatedLog`]. [`LogReplica`] handles client requests, retries, reads
 //! and the disk, and holds outputs back until they are safe to send.
-//! [`Served`](crate::kit::served::Served) is the resulting [`Subject`](crate::Subject).
+//! [`LogSubject`](crate::kit::served::LogSubject) is the resulting [`Subject`](crate::Subject).
 
 use std::ops::RangeInclusive;
 
@@ -16,23 +16,23 @@ use crate::fact::Fact;
 use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
 use crate::kit::bugs::{MESSAGES_BEFORE_SYNC, READS_ASK_NOBODY};
-use crate::kit::cell::{Cell, Told};
+use crate::kit::cell::{BlobEvent, DurableBlob};
 use crate::kit::dialect::{Request, reply, request};
-use crate::kit::frame::unsealed;
-use crate::kit::host::{Host, Leaves, Read, label_of};
+use crate::kit::frame::strip_checksum;
+use crate::kit::host::{Host, PendingRead, SendPolicy, decode_label};
 use crate::kit::machine::Proposal;
 use crate::kit::voters;
-use crate::process::{Answer, Card, Input, Now, Output, Process, Refusal, Setup};
-use crate::settings::OwnSetting;
+use crate::process::{BugInfo, ClientReply, Input, Now, Output, Process, Refusal, Setup};
+use crate::settings::SubjectOption;
 
-/// A consensus engine that orders opaque commands. A [`Service`] drives one instance per boot.
+/// A consensus engine that orders opaque commands. A [`LogReplica`] drives one instance per boot.
 ///
-/// The service calls [`start`](Self::start) once it has read the disk. When the replica is ready,
+/// The service calls [`boot_info`](Self::boot_info) once it has read the disk. When the replica is ready,
 /// each step has three parts:
 ///
 /// 1. The service passes the input to the engine: [`tick`](Self::tick),
 ///    [`on_message`](Self::on_message), [`propose`](Self::propose) or another `on_` method.
-/// 2. It calls [`settle`](Self::settle), where the engine sends messages and applies entries.
+/// 2. It calls [`finish_step`](Self::finish_step), where the engine sends messages and applies entries.
 /// 3. If no write is in progress, it calls [`store`](Self::store) and writes the result. A later
 ///    step calls [`on_stored`](Self::on_stored) when the write is durable.
 ///
@@ -41,7 +41,7 @@ pub trait ReplicatedLog: Sized + 'static {
     /// The engine's name for `--subject`.
     const NAME: &'static str;
 
-    /// The names of the engine's kinds of message, for [`Label`](crate::Label).
+    /// The names of the engine's kinds of message, for [`MessageLabel`](crate::MessageLabel).
     ///
     /// The built-in scenarios target the following names, so use them where the meaning matches:
     /// `accept`, `accepted`, `prepare`, `promise`, `canvass` (pre-vote), `heartbeat`,
@@ -61,10 +61,10 @@ pub trait ReplicatedLog: Sized + 'static {
     const REPLICAS: RangeInclusive<u8> = 1..=REPLICAS_MAX;
 
     /// The engine-specific options.
-    const SETTINGS: &'static [OwnSetting] = &[];
+    const SETTINGS: &'static [SubjectOption] = &[];
 
     /// The engine's injectable bugs, in addition to the kit's [`BUGS`](crate::kit::bugs::BUGS).
-    const BUGS: &'static [Card] = &[];
+    const BUGS: &'static [BugInfo] = &[];
 
     /// Whether the engine implements [`on_campaign`](Self::on_campaign).
     const CAMPAIGNS_WHEN_ASKED: bool = false;
@@ -89,7 +89,7 @@ pub trait ReplicatedLog: Sized + 'static {
     /// Creates the process for one boot. Override this only if an option selects a different engine
     /// type.
     fn make(setup: &Setup, node: Node) -> Box<dyn Process> {
-        Box::new(Service::<Self>::new(setup, node))
+        Box::new(LogReplica::<Self>::new(setup, node))
     }
 
     /// The number of ticks per heartbeat interval. Finer ticks make it less likely that two
@@ -106,7 +106,7 @@ pub trait ReplicatedLog: Sized + 'static {
     /// `stored` is the last complete state, from [`format`](Self::format) or
     /// [`store`](Self::store), followed by all increments since. The applied index of `host` starts
     /// at 0, so the engine must restore its snapshot and apply its committed entries again.
-    fn start(start: &Start, stored: &[u8], host: &mut Host) -> Self;
+    fn start(start: &BootInfo, stored: &[u8], host: &mut Host) -> Self;
 
     /// Advances the engine's timers by one tick. Replicas tick with different phases.
     fn tick(&mut self, _: &mut Host) {}
@@ -128,7 +128,7 @@ pub trait ReplicatedLog: Sized + 'static {
     fn on_campaign(&mut self, _: &mut Host) {}
 
     /// Called when an operator asks for these replicas to be the voters and for the rest to be
-    /// learners. The engine may ignore a request that it cannot serve now. See [`voters`].
+    /// learners. The engine may ignore a request that it cannot serve now. See [`requested_voters`].
     fn on_voters(&mut self, _voters: &[Node]) {}
 
     /// Proposes a client command. Pass it to [`Host::apply`] unchanged once it is committed.
@@ -139,7 +139,7 @@ pub trait ReplicatedLog: Sized + 'static {
 
     /// Starts a linearizable read that bypasses the log, such as Raft's ReadIndex.
     ///
-    /// The engine completes it by calling [`Host::may_read`] with the same id, which is unique
+    /// The engine completes it by calling [`Host::confirm_read`] with the same id, which is unique
     /// across boots and replicas. If this returns `None`, the service proposes the read as a
     /// command.
     ///
@@ -171,7 +171,7 @@ pub trait ReplicatedLog: Sized + 'static {
 
 /// The parameters of one boot, for [`ReplicatedLog::start`].
 #[derive(Clone, Debug)]
-pub struct Start {
+pub struct BootInfo {
     /// The cluster configuration and the engine settings.
     pub setup: Setup,
     /// The replica that is booting.
@@ -186,17 +186,17 @@ pub struct Start {
     pub timeouts: (u64, u64),
 }
 
-impl Start {
+impl BootInfo {
     /// Returns a random election timeout in ticks. Within one boot, it depends only on `number`,
     /// so pass a value that differs between elections, such as the term.
     #[must_use]
     pub fn timeout(&self, number: u64) -> u64 {
         let (shortest, end) = self.timeouts;
-        shortest + self.dice(number) % (end - shortest)
+        shortest + self.random(number) % (end - shortest)
     }
 
     /// Hashes the entropy with `number`. Two replicas that tie once are unlikely to tie again.
-    fn dice(&self, number: u64) -> u64 {
+    fn random(&self, number: u64) -> u64 {
         let mut drawn = [0; 40];
         drawn[..32].copy_from_slice(&self.entropy);
         drawn[32..].copy_from_slice(&number.to_le_bytes());
@@ -204,9 +204,9 @@ impl Start {
     }
 
     /// Returns the voters that the operator requests at the tick at time `now`, if any.
-    fn voters(&self, now: u64) -> Option<Vec<Node>> {
-        let random = voters::change(&self.setup).then(|| self.dice(now))?;
-        voters::asked(random, self.timeouts.1, self.setup.replicas)
+    fn requested_voters(&self, now: u64) -> Option<Vec<Node>> {
+        let random = voters::is_enabled(&self.setup).then(|| self.random(now))?;
+        voters::requested_voters(random, self.timeouts.1, self.setup.replicas)
     }
 }
 
@@ -214,9 +214,9 @@ impl Start {
 const READS_MAX: usize = 256;
 
 /// A replica that combines a [`ReplicatedLog`] with a state machine, client handling and storage.
-pub struct Service<L> {
-    start: Start,
-    cell: Cell,
+pub struct LogReplica<L> {
+    boot_info: BootInfo,
+    blob: DurableBlob,
     /// The engine, or `None` until the disk has been read.
     log: Option<L>,
     is_ready: bool,
@@ -229,11 +229,11 @@ pub struct Service<L> {
     host: Host,
 }
 
-impl<L: ReplicatedLog> Service<L> {
+impl<L: ReplicatedLog> LogReplica<L> {
     /// Returns the initial file of a replica's disk.
     #[must_use]
     pub fn format(setup: &Setup) -> (FileName, Vec<u8>) {
-        Cell::format(&L::format(setup))
+        DurableBlob::format(&L::format(setup))
     }
 
     /// Creates a replica that has not booted yet.
@@ -243,14 +243,14 @@ impl<L: ReplicatedLog> Service<L> {
         let (shortest, longest) = setup.knobs.election_timeout;
         let shortest = (shortest.0 / tick).max(1);
         Self {
-            start: Start {
+            boot_info: BootInfo {
                 setup: setup.clone(),
                 node,
                 boot: 0,
                 entropy: [0; 32],
                 timeouts: (shortest, (longest.0 / tick).max(shortest) + 1),
             },
-            cell: Cell::default(),
+            blob: DurableBlob::default(),
             log: None,
             is_ready: false,
             tick,
@@ -259,7 +259,7 @@ impl<L: ReplicatedLog> Service<L> {
             host: Host {
                 kinds: L::KINDS,
                 bug: setup.bug.clone(),
-                is_watched: setup.probe.tells_facts(),
+                emits_facts: setup.probe.emits_facts(),
                 in_order: L::LINKS != Links::Datagrams,
                 ..Host::default()
             },
@@ -267,20 +267,20 @@ impl<L: ReplicatedLog> Service<L> {
     }
 
     fn on_boot(&mut self, entropy: [u8; 32]) {
-        self.start.entropy = entropy;
+        self.boot_info.entropy = entropy;
         let [a, b, c, d, e, f, ..] = entropy;
-        self.last_proposal = u64::from_le_bytes([self.start.node.0, a, b, c, d, e, f, 0]);
+        self.last_proposal = u64::from_le_bytes([self.boot_info.node.0, a, b, c, d, e, f, 0]);
         self.host.last_read = self.last_proposal;
-        self.cell.boot();
+        self.blob.boot();
     }
 
     /// Starts the engine from the recovered bytes, and schedules the first tick at a random phase.
-    fn begin(&mut self, now: u64, stored: &[u8]) {
-        let [.., a, b] = self.start.entropy;
+    fn start_engine(&mut self, now: u64, stored: &[u8]) {
+        let [.., a, b] = self.boot_info.entropy;
         let phase = u64::from(u16::from_le_bytes([a, b]));
         self.next_tick = now + ((self.tick * phase) >> 16) + 1;
-        self.start.boot = self.cell.boot_number();
-        self.log = Some(L::start(&self.start, stored, &mut self.host));
+        self.boot_info.boot = self.blob.boot_number();
+        self.log = Some(L::start(&self.boot_info, stored, &mut self.host));
     }
 
     fn on_tick(&mut self, now: u64) {
@@ -289,7 +289,7 @@ impl<L: ReplicatedLog> Service<L> {
             .as_mut()
             .expect("a ready replica has started its engine");
         log.tick(&mut self.host);
-        if let Some(voters) = self.start.voters(now) {
+        if let Some(voters) = self.boot_info.requested_voters(now) {
             log.on_voters(&voters);
         }
         self.next_tick = now + self.tick;
@@ -300,13 +300,13 @@ impl<L: ReplicatedLog> Service<L> {
         let Some(Request::Call(session, sequence, answered_below, call)) = request(bytes) else {
             return;
         };
-        if let Err(refusal) = self.ask(client, sequence, answered_below, call) {
-            let answer = Answer::refused(session, sequence, refusal);
-            self.host.now.push(reply(client, &answer));
+        if let Err(refusal) = self.submit(client, sequence, answered_below, call) {
+            let answer = ClientReply::refused(session, sequence, refusal);
+            self.host.ready.push(reply(client, &answer));
         }
     }
 
-    fn ask(
+    fn submit(
         &mut self,
         client: Client,
         sequence: u64,
@@ -319,16 +319,16 @@ impl<L: ReplicatedLog> Service<L> {
         if call.action == Action::Get {
             host.last_read += 1 << 8;
             let number = host.last_read;
-            let read = Read {
+            let read = PendingRead {
                 client,
                 sequence,
                 key: call.key.clone(),
-                below: None,
+                read_index: None,
             };
             // Register the read first, because `on_read` may confirm it at once.
             host.reads.insert(number, read);
-            let accepted = if host.plants(&READS_ASK_NOBODY) {
-                host.may_read(number, 0, Leaves::AtOnce);
+            let accepted = if host.trigger_bug(&READS_ASK_NOBODY) {
+                host.confirm_read(number, 0, SendPolicy::AtOnce);
                 Some(Ok(()))
             } else {
                 log.on_read(number, host)
@@ -352,43 +352,45 @@ impl<L: ReplicatedLog> Service<L> {
         };
         log.propose(proposal.bytes())?;
         // Forget the proposals whose client has got its reply from another replica.
-        host.asked
+        host.pending_proposals
             .retain(|_, (owner, pending)| *owner != client || *pending >= answered_below);
-        host.asked.insert(self.last_proposal, (client, sequence));
+        host.pending_proposals
+            .insert(self.last_proposal, (client, sequence));
         Ok(())
     }
 
     /// Ends a step: collects the engine's outputs, starts a write if needed, and emits the outputs
     /// that need not wait for the disk.
-    fn settle(&mut self, out: &mut Vec<Output>) {
+    fn finish_step(&mut self, out: &mut Vec<Output>) {
         let host = &mut self.host;
         if let Some(log) = self.log.as_mut().filter(|_| self.is_ready) {
             log.settle(host);
-            host.read();
-            if self.cell.is_idle() {
-                let whole = self.cell.is_long();
+            host.answer_reads();
+            if self.blob.is_idle() {
+                let whole = self.blob.needs_rewrite();
                 match log.store(whole) {
-                    Some(bytes) if whole => self.cell.save(&bytes),
-                    Some(bytes) => self.cell.add(&bytes),
+                    Some(bytes) if whole => self.blob.save(&bytes),
+                    Some(bytes) => self.blob.append(&bytes),
                     None => {}
                 }
-                host.cover();
+                host.on_write_started();
             }
             // If the disk is still idle, nothing has changed and no output has to wait.
-            if self.cell.is_idle() {
-                host.release();
-            } else if host.is_planted(&MESSAGES_BEFORE_SYNC) {
-                host.covered.append(&mut host.waiting);
-                host.triggered += u64::from(!host.covered.is_empty());
-                host.now.append(&mut host.covered);
+            if self.blob.is_idle() {
+                host.on_write_durable();
+            } else if host.is_injected(&MESSAGES_BEFORE_SYNC) {
+                host.awaiting_current_write
+                    .append(&mut host.awaiting_next_write);
+                host.triggered += u64::from(!host.awaiting_current_write.is_empty());
+                host.ready.append(&mut host.awaiting_current_write);
             }
         }
-        out.append(&mut host.now);
-        self.cell.pump(out);
+        out.append(&mut host.ready);
+        self.blob.pump(out);
     }
 }
 
-impl<L: ReplicatedLog> Process for Service<L> {
+impl<L: ReplicatedLog> Process for LogReplica<L> {
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         self.host.clock = now.mono;
         while L::CLOCKS.drift.is_some() && self.is_ready && now.mono >= self.next_tick {
@@ -397,23 +399,23 @@ impl<L: ReplicatedLog> Process for Service<L> {
         match (input, self.log.as_mut().filter(|_| self.is_ready)) {
             (Input::Boot { entropy }, _) => self.on_boot(entropy),
             (Input::Request { from, bytes }, _) => self.on_request(from, bytes),
-            (Input::Disk { result, .. }, log) => match self.cell.on_disk(result) {
-                Told::Nothing => {}
-                Told::Read(bytes) => self.begin(now.mono, &bytes),
-                Told::Saved => {
+            (Input::Disk { result, .. }, log) => match self.blob.on_disk(result) {
+                BlobEvent::Nothing => {}
+                BlobEvent::Read(bytes) => self.start_engine(now.mono, &bytes),
+                BlobEvent::Saved => {
                     if let Some(log) = log {
                         log.on_stored();
-                        self.host.release();
+                        self.host.on_write_durable();
                     } else {
                         self.is_ready = true;
                         out.push(Output::Ready);
                     }
                 }
-                Told::Halt(halt) => out.push(halt),
+                BlobEvent::Halt(halt) => out.push(halt),
             },
             (Input::Message { from, bytes }, Some(log)) => {
                 // Drop corrupt messages.
-                if let Some((_, bytes)) = unsealed(bytes).and_then(label_of) {
+                if let Some((_, bytes)) = strip_checksum(bytes).and_then(decode_label) {
                     log.on_message(from, bytes);
                 }
             }
@@ -423,7 +425,7 @@ impl<L: ReplicatedLog> Process for Service<L> {
             (Input::Deadline, Some(_)) if now.mono >= self.next_tick => self.on_tick(now.mono),
             _ => {}
         }
-        self.settle(out);
+        self.finish_step(out);
     }
 
     fn deadline(&self) -> Option<u64> {
@@ -436,8 +438,8 @@ impl<L: ReplicatedLog> Process for Service<L> {
             None => None,
         };
         Some(Box::new(Self {
-            start: self.start.clone(),
-            cell: self.cell.clone(),
+            boot_info: self.boot_info.clone(),
+            blob: self.blob.clone(),
             log,
             host: self.host.clone(),
             ..*self
@@ -445,7 +447,7 @@ impl<L: ReplicatedLog> Process for Service<L> {
     }
 
     fn facts(&mut self, into: &mut Vec<Fact>) {
-        into.append(&mut self.host.facts.told);
+        into.append(&mut self.host.facts.ready);
     }
 
     fn bug(&self) -> (u64, u64) {
@@ -456,9 +458,9 @@ impl<L: ReplicatedLog> Process for Service<L> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kit::dialect::Plain;
-    use crate::kit::host::Leaves;
-    use crate::process::{Dialect, Session};
+    use crate::kit::dialect::PlainCodec;
+    use crate::kit::host::SendPolicy;
+    use crate::process::{ClientCodec, Session};
     use synod_linearizability::history::operation::Return;
     use synod_port::files::{DiskOk, OpId};
 
@@ -478,7 +480,7 @@ mod tests {
             wall: None,
         };
 
-        fn start(_: &Start, _: &[u8], _: &mut Host) -> Self {
+        fn start(_: &BootInfo, _: &[u8], _: &mut Host) -> Self {
             Self::default()
         }
 
@@ -506,7 +508,7 @@ mod tests {
         fn settle(&mut self, host: &mut Host) {
             for command in self.decided.drain(..) {
                 host.decided(host.applied() + 1);
-                host.apply(&command, Leaves::WhenStored);
+                host.apply(&command, SendPolicy::WhenStored);
             }
         }
 
@@ -527,17 +529,22 @@ mod tests {
             let setup = Setup {
                 cluster: 1,
                 replicas: 1,
-                knobs: crate::settings::Knobs::default(),
+                knobs: crate::settings::EngineSettings::default(),
                 bug: bug.map(str::to_owned),
                 probe: crate::process::ProbeLevel::Full,
             };
-            let mut world = Self(Box::new(Service::<Alone>::new(&setup, Node(0))), Vec::new());
+            let mut world = Self(
+                Box::new(LogReplica::<Alone>::new(&setup, Node(0))),
+                Vec::new(),
+            );
             assert_eq!(world.step(Input::Boot { entropy: [7; 32] }), []);
             assert_eq!(
-                world.disk(Ok(DiskOk::Names(vec![Service::<Alone>::format(&setup).0]))),
+                world.disk(Ok(DiskOk::Names(vec![
+                    LogReplica::<Alone>::format(&setup).0
+                ]))),
                 []
             );
-            let file = Service::<Alone>::format(&setup).1;
+            let file = LogReplica::<Alone>::format(&setup).1;
             assert_eq!(world.disk(Ok(DiskOk::Data(file.into()))), []);
             assert_eq!(world.until_stored(), [Output::Ready]);
             world
@@ -570,9 +577,9 @@ mod tests {
             out
         }
 
-        fn ask(&mut self, sequence: u64, action: Action) -> Vec<Answer> {
+        fn ask(&mut self, sequence: u64, action: Action) -> Vec<ClientReply> {
             let key = b"k"[..].into();
-            let dialect = Plain::WITHOUT_SESSIONS;
+            let dialect = PlainCodec::WITHOUT_SESSIONS;
             let bytes = dialect.request(Session(0), sequence, 0, &Call { key, action });
             let from = Client(3);
             answers(self.step(Input::Request {
@@ -582,16 +589,16 @@ mod tests {
         }
     }
 
-    fn answers(out: Vec<Output>) -> Vec<Answer> {
+    fn answers(out: Vec<Output>) -> Vec<ClientReply> {
         let answer = |output| match output {
-            Output::Reply { bytes, .. } => Plain::WITHOUT_SESSIONS.reply(&bytes),
+            Output::Reply { bytes, .. } => PlainCodec::WITHOUT_SESSIONS.reply(&bytes),
             _ => None,
         };
         out.into_iter().filter_map(answer).collect()
     }
 
-    fn done(sequence: u64, slot: u64) -> Answer {
-        Answer::Done {
+    fn done(sequence: u64, slot: u64) -> ClientReply {
+        ClientReply::Done {
             session: Session(0),
             sequence,
             place: Some((slot, 0)),
@@ -624,7 +631,7 @@ mod tests {
             );
             let read = answers(world.until_stored());
             let [
-                Answer::Done {
+                ClientReply::Done {
                     result: Return::Value(Some(value)),
                     ..
                 },
@@ -664,7 +671,7 @@ mod tests {
     #[test]
     fn with_bounded_drift_a_pause_loses_no_tick() {
         let mut world = World::new(None);
-        let mono = 10 * crate::settings::Knobs::default().heartbeat.0;
+        let mono = 10 * crate::settings::EngineSettings::default().heartbeat.0;
         let mut out = Vec::new();
         world
             .0

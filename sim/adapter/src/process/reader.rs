@@ -2,11 +2,11 @@
 
 use synod_port::files::FileName;
 
-use crate::process::MISUSE;
+use crate::process::MISUSE_PREFIX;
 
 /// A decoded summary of a message between replicas.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Description {
+pub struct MessageInfo {
     /// The kind of message, such as `accept`.
     pub kind: &'static str,
     /// The sender's ballot as (round, node), if the message has one.
@@ -51,12 +51,12 @@ pub struct Promise {
     pub next: Option<u64>,
     /// The accepted values, in slot order. Leaving out a covered slot states that the sender never
     /// accepted a value there.
-    pub reports: Vec<Report>,
+    pub reports: Vec<PromiseEntry>,
 }
 
 /// The entry of a promise for one slot.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Report {
+pub struct PromiseEntry {
     /// The slot.
     pub slot: u64,
     /// The highest ballot at which the sender accepted a value, as (round, node). Ignored if
@@ -70,7 +70,7 @@ pub struct Report {
 
 /// The log position that a reply to a client acknowledges.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Acknowledged {
+pub enum Acknowledgement {
     /// A session was opened.
     Registered {
         /// The slot of the command that opened the session.
@@ -112,7 +112,7 @@ pub trait Reader: Sync {
     ///
     /// Called to render traces, to match `[[override]]` entries, and for every message by the
     /// default [`Subject::leads`](crate::Subject::leads).
-    fn describe(&self, _bytes: &[u8]) -> Option<Description> {
+    fn describe(&self, _bytes: &[u8]) -> Option<MessageInfo> {
         None
     }
 
@@ -147,7 +147,7 @@ pub trait Reader: Sync {
         let kinds = self.kinds().len();
         assert!(
             kind < kinds,
-            "{MISUSE}`Reader::kind` returned index {kind}, but there are only {kinds} message kinds"
+            "{MISUSE_PREFIX}`Reader::kind` returned index {kind}, but there are only {kinds} message kinds"
         );
         Some(kind)
     }
@@ -171,14 +171,14 @@ pub trait Reader: Sync {
     /// refusal, or if the reader does not decode replies.
     ///
     /// Called for every reply that is sent, so it must be cheap.
-    fn acknowledged(&self, _bytes: &[u8]) -> Option<Acknowledged> {
+    fn acknowledged(&self, _bytes: &[u8]) -> Option<Acknowledgement> {
         None
     }
 
     /// Returns a new decoder for one replica's disk, or `None` if the reader does not decode files.
     ///
     /// Called for each replica at the start of a run.
-    fn media(&self) -> Option<Box<dyn MediaReader>> {
+    fn media(&self) -> Option<Box<dyn StorageReader>> {
         None
     }
 }
@@ -187,19 +187,19 @@ pub trait Reader: Sync {
 ///
 /// The simulator calls it whenever sectors or file names become durable. The reader appends each
 /// newly durable promise, accept, learned value or snapshot to `found`.
-pub trait MediaReader {
+pub trait StorageReader {
     /// Called when sectors of a file become durable: through an fsync, even a failed one, or by
     /// surviving a power loss unsynced.
     ///
     /// `sectors` holds the index and content of each 512-byte sector, in ascending order. `file` is
     /// the file's current name, which may not be durable yet.
-    fn synced(&mut self, file: FileName, sectors: &[(u32, &[u8])], found: &mut Vec<Durable>);
+    fn synced(&mut self, file: FileName, sectors: &[(u32, &[u8])], found: &mut Vec<DurableRecord>);
 
     /// Called with the complete list of durable file names after a successful directory fsync, an
     /// fsync on a journaled disk, or a power loss.
     ///
     /// Until the first call, a reader should treat every name as durable.
-    fn named(&mut self, _names: &[FileName], _found: &mut Vec<Durable>) {}
+    fn named(&mut self, _names: &[FileName], _found: &mut Vec<DurableRecord>) {}
 
     /// Called when a process boots on this disk. A file without a durable name may be gone by now,
     /// and a file that is later created under that name is a different file.
@@ -211,10 +211,10 @@ pub trait MediaReader {
     fn power_lost(&mut self) {}
 
     /// Returns an independent copy. Called when the run is forked.
-    fn fork(&self) -> Box<dyn MediaReader>;
+    fn fork(&self) -> Box<dyn StorageReader>;
 }
 
-impl Clone for Box<dyn MediaReader> {
+impl Clone for Box<dyn StorageReader> {
     fn clone(&self) -> Self {
         self.fork()
     }
@@ -222,7 +222,7 @@ impl Clone for Box<dyn MediaReader> {
 
 /// A piece of protocol state that has become durable on a replica's disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Durable {
+pub enum DurableRecord {
     /// A promise of at least this ballot is durable, in every copy that the engine requires.
     Promise((u64, u8)),
     /// An accepted value (phase 2b).

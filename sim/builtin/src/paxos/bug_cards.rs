@@ -1,14 +1,14 @@
 //! Describes the engine's injectable bugs to the simulator.
 
-use synod_adapter::process::Card;
+use synod_adapter::process::BugInfo;
 use synod_engine::bugs::Bug;
 
 /// Returns the descriptions of all bugs, ordered by component.
 #[must_use]
-pub fn all() -> Vec<Card> {
+pub fn all() -> Vec<BugInfo> {
     let describe = |bug: &Bug| {
-        let card = bug.card();
-        Card {
+        let card = bug.description();
+        BugInfo {
             name: card.name,
             component: card.component,
             class: card.class,

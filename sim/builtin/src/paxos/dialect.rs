@@ -6,35 +6,35 @@
 //! number.
 
 use synod_adapter::ids::Node;
-use synod_adapter::process::{Answer, CLUSTER, Dialect, Refusal, Session};
+use synod_adapter::process::{CLUSTER_ID, ClientCodec, ClientReply, Refusal, Session};
 use synod_engine::codec::request::{decode_reply, decode_request, encode_request};
 use synod_engine::ids::{ClusterId, Sequence, SessionId};
-use synod_engine::key_value::{Operation, Returned};
+use synod_engine::key_value::{Operation, OperationResult};
 use synod_engine::message::{Outcome, Request, RequestId};
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 use synod_port::files::Bytes;
 
 /// The bit that marks the nonce of a read. The other bits hold the session, followed by
 /// `SEQUENCE_BITS` bits of sequence number.
-const READ: u64 = 1 << 63;
+const READ_FLAG: u64 = 1 << 63;
 const SEQUENCE_BITS: u32 = 20;
 
 /// A get goes through the log if its sequence number is a multiple of this.
 const LOGGED_READ_EVERY: u64 = 4;
 
 /// The initial buffer capacity in bytes, which is enough for most requests.
-const FRAME: usize = 256;
+const FRAME_CAPACITY: usize = 256;
 
 /// Encodes requests and decodes replies in the engine's client protocol.
-pub struct KeyValueDialect;
+pub struct KeyValueCodec;
 
-impl Dialect for KeyValueDialect {
+impl ClientCodec for KeyValueCodec {
     fn register(&self, nonce: u64) -> Option<Bytes> {
         Some(encode_request(
-            &mut Vec::with_capacity(FRAME),
-            ClusterId(CLUSTER),
+            &mut Vec::with_capacity(FRAME_CAPACITY),
+            ClusterId(CLUSTER_ID),
             &Request::Register {
-                nonce: nonce & !READ,
+                nonce: nonce & !READ_FLAG,
             },
         ))
     }
@@ -47,7 +47,7 @@ impl Dialect for KeyValueDialect {
             matches!(call.action, Action::Get) && !sequence.is_multiple_of(LOGGED_READ_EVERY);
         let request = if confirmed {
             Request::Read {
-                nonce: READ | session.0 << SEQUENCE_BITS | sequence,
+                nonce: READ_FLAG | session.0 << SEQUENCE_BITS | sequence,
                 operation,
             }
         } else {
@@ -63,21 +63,25 @@ impl Dialect for KeyValueDialect {
                 operation,
             }
         };
-        encode_request(&mut Vec::with_capacity(FRAME), ClusterId(CLUSTER), &request)
+        encode_request(
+            &mut Vec::with_capacity(FRAME_CAPACITY),
+            ClusterId(CLUSTER_ID),
+            &request,
+        )
     }
 
-    fn reply(&self, bytes: &[u8]) -> Option<Answer> {
+    fn reply(&self, bytes: &[u8]) -> Option<ClientReply> {
         let (_, reply) = decode_reply(bytes).ok()?;
         let (session, sequence) = match reply.to {
-            RequestId::Nonce(nonce) => read(nonce).unwrap_or((Session(0), nonce)),
+            RequestId::Nonce(nonce) => decode_read_nonce(nonce).unwrap_or((Session(0), nonce)),
             RequestId::Numbered(session, sequence) => (Session(session.0), sequence.0),
         };
         Some(match reply.outcome {
-            Outcome::Registered(opened) => Answer::Registered {
+            Outcome::Registered(opened) => ClientReply::Registered {
                 nonce: sequence,
                 session: Session(opened.0),
             },
-            Outcome::Done { place, result } => Answer::Done {
+            Outcome::Done { place, result } => ClientReply::Done {
                 session,
                 sequence,
                 place: Some((place.slot.0, place.index)),
@@ -85,29 +89,29 @@ impl Dialect for KeyValueDialect {
             },
             Outcome::Read { below, result } => {
                 let place = below.0.checked_sub(1).map(|slot| (slot, u16::MAX));
-                Answer::Done {
+                ClientReply::Done {
                     session,
                     sequence,
                     place,
                     result: decode(&result)?,
                 }
             }
-            Outcome::NotLeader { hint } => Answer::Refused {
+            Outcome::NotLeader { hint } => ClientReply::Refused {
                 session,
                 sequence,
                 refusal: Refusal::Retry(hint.map(|node| Node(node.0))),
             },
-            Outcome::Busy => Answer::Refused {
+            Outcome::Busy => ClientReply::Refused {
                 session,
                 sequence,
                 refusal: Refusal::Retry(None),
             },
-            Outcome::TooLarge => Answer::Refused {
+            Outcome::TooLarge => ClientReply::Refused {
                 session,
                 sequence,
                 refusal: Refusal::Never,
             },
-            Outcome::SessionGone => Answer::Refused {
+            Outcome::SessionGone => ClientReply::Refused {
                 session,
                 sequence,
                 refusal: Refusal::SessionGone,
@@ -121,15 +125,15 @@ impl Dialect for KeyValueDialect {
             Request::Apply {
                 session, sequence, ..
             } => Some((Session(session.0), sequence.0)),
-            Request::Read { nonce, .. } => read(nonce),
+            Request::Read { nonce, .. } => decode_read_nonce(nonce),
         }
     }
 }
 
 /// Decodes the session and sequence number from a read's nonce. Returns `None` for other nonces.
-fn read(nonce: u64) -> Option<(Session, u64)> {
-    (nonce & READ != 0).then_some((
-        Session((nonce & !READ) >> SEQUENCE_BITS),
+fn decode_read_nonce(nonce: u64) -> Option<(Session, u64)> {
+    (nonce & READ_FLAG != 0).then_some((
+        Session((nonce & !READ_FLAG) >> SEQUENCE_BITS),
         nonce & ((1 << SEQUENCE_BITS) - 1),
     ))
 }
@@ -150,10 +154,10 @@ fn encode(call: &Call) -> Operation<'_> {
 }
 
 fn decode(result: &[u8]) -> Option<Return> {
-    Some(match Returned::decode(result)? {
-        Returned::Done => Return::Done,
-        Returned::Value(value) => Return::Value(value.map(Text::from)),
-        Returned::Mismatch(value) => Return::Mismatch(value.map(Text::from)),
-        Returned::Malformed => return None,
+    Some(match OperationResult::decode(result)? {
+        OperationResult::Done => Return::Done,
+        OperationResult::Value(value) => Return::Value(value.map(Text::from)),
+        OperationResult::Mismatch(value) => Return::Mismatch(value.map(Text::from)),
+        OperationResult::Malformed => return None,
     })
 }

@@ -9,7 +9,8 @@ pub mod reader;
 use synod_adapter::fact::{Fact, value_hash};
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::process::{
-    Card, Dialect, Facts, Input, Now, Output, ProbeLevel, Process, Reader, Setup, Subject,
+    BugInfo, ClientCodec, FactLevel, Input, Now, Output, ProbeLevel, Process, Reader, Setup,
+    Subject,
 };
 use synod_engine::bugs::Bug;
 use synod_engine::config::Config;
@@ -47,8 +48,8 @@ impl Subject for Synod {
         let bug = setup.bug.as_deref().and_then(Bug::named);
         // Each probe type instantiates the engine again, so only two types are used.
         match (setup.probe, bug) {
-            (ProbeLevel::Nothing, _) | (ProbeLevel::BugsOnly, None) => host(config, ()),
-            (level, bug) => host(config, SimProbe::new(level, bug)),
+            (ProbeLevel::Nothing, _) | (ProbeLevel::BugsOnly, None) => new_process(config, ()),
+            (level, bug) => new_process(config, SimProbe::new(level, bug)),
         }
     }
 
@@ -56,12 +57,12 @@ impl Subject for Synod {
         true
     }
 
-    fn bugs(&self) -> Vec<Card> {
+    fn bugs(&self) -> Vec<BugInfo> {
         bug_cards::all()
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
-        &dialect::KeyValueDialect
+    fn dialect(&self) -> &'static dyn ClientCodec {
+        &dialect::KeyValueCodec
     }
 
     /// Recovery tries a failing read 12 times before it gives up.
@@ -69,8 +70,8 @@ impl Subject for Synod {
         11
     }
 
-    fn tells_facts(&self) -> Facts {
-        Facts::All
+    fn tells_facts(&self) -> FactLevel {
+        FactLevel::All
     }
 
     fn catches_up_from_peers(&self) -> bool {
@@ -135,13 +136,13 @@ fn config(setup: &Setup, node: Node) -> Config {
 }
 
 /// An engine probe from which the simulator can collect instrumentation events.
-trait Watch: Probe + Clone + 'static {
+trait FactSource: Probe + Clone + 'static {
     fn facts(&mut self, _: &mut Vec<Fact>) {}
 }
 
-impl Watch for () {}
+impl FactSource for () {}
 
-impl Watch for SimProbe {
+impl FactSource for SimProbe {
     fn facts(&mut self, into: &mut Vec<Fact>) {
         // Most steps produce no events.
         if !self.facts.is_empty() {
@@ -152,20 +153,20 @@ impl Watch for SimProbe {
 
 /// An engine node as a simulated process.
 #[derive(Clone)]
-struct Host<P: Watch> {
+struct EngineProcess<P: FactSource> {
     node: EngineNode<KeyValue, P>,
     /// The client of each connection number. Numbering restarts at every boot.
     connections: Vec<Client>,
 }
 
-fn host<P: Watch>(config: Config, probe: P) -> Box<dyn Process> {
-    Box::new(Host {
+fn new_process<P: FactSource>(config: Config, probe: P) -> Box<dyn Process> {
+    Box::new(EngineProcess {
         node: EngineNode::new(config, KeyValue::default(), probe),
         connections: Vec::new(),
     })
 }
 
-impl<P: Watch> Host<P> {
+impl<P: FactSource> EngineProcess<P> {
     fn connection(&mut self, client: Client) -> ClientAddr {
         let known = self.connections.iter().position(|known| *known == client);
         let number = known.unwrap_or_else(|| {
@@ -176,7 +177,7 @@ impl<P: Watch> Host<P> {
     }
 }
 
-impl<P: Watch> Process for Host<P> {
+impl<P: FactSource> Process for EngineProcess<P> {
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         let now = EngineNow {
             mono: Mono(now.mono),
@@ -200,7 +201,8 @@ impl<P: Watch> Process for Host<P> {
             _ => return,
         };
         let connections = &self.connections;
-        self.node.step(now, input, &mut Port { out, connections });
+        self.node
+            .step(now, input, &mut OutputSink { out, connections });
     }
 
     fn deadline(&self) -> Option<u64> {
@@ -230,12 +232,12 @@ impl<P: Watch> Process for Host<P> {
 }
 
 /// Converts the engine's outputs to the simulator's.
-struct Port<'a> {
+struct OutputSink<'a> {
     out: &'a mut Vec<Output>,
     connections: &'a [Client],
 }
 
-impl io::Sink for Port<'_> {
+impl io::Sink for OutputSink<'_> {
     #[inline]
     fn push(&mut self, output: io::Output) {
         match output {
@@ -250,13 +252,13 @@ impl io::Sink for Port<'_> {
             }
             io::Output::Disk { op, what } => self.out.push(Output::Disk { op, what }),
             io::Output::Ready => self.out.push(Output::Ready),
-            io::Output::Halt(halt) => self.out.push(halted(halt)),
+            io::Output::Halt(halt) => self.out.push(halt_output(halt)),
         }
     }
 }
 
 #[cold]
-fn halted(halt: io::Halt) -> Output {
+fn halt_output(halt: io::Halt) -> Output {
     let damaged = matches!(
         halt,
         io::Halt::PromiseLost | io::Halt::LogDamaged { .. } | io::Halt::SnapshotLost
@@ -265,7 +267,7 @@ fn halted(halt: io::Halt) -> Output {
     Output::Halt { reason, damaged }
 }
 
-const fn pair(ballot: Ballot) -> (u64, u8) {
+const fn ballot_pair(ballot: Ballot) -> (u64, u8) {
     (ballot.round, ballot.node.0)
 }
 
@@ -276,23 +278,23 @@ fn from_engine_fact(fact: EngineFact) -> Fact {
             chosen_below,
             torn,
         } => Fact::Recovered {
-            promised: pair(promised),
+            promised: ballot_pair(promised),
             chosen_below: chosen_below.0,
             torn,
         },
-        EngineFact::Promised(ballot) => Fact::Promised(pair(ballot)),
+        EngineFact::Promised(ballot) => Fact::Promised(ballot_pair(ballot)),
         EngineFact::Voted {
             slot,
             ballot,
             value,
         } => Fact::Voted {
             slot: slot.0,
-            ballot: pair(ballot),
+            ballot: ballot_pair(ballot),
             value: value_hash(&value.0),
         },
-        EngineFact::Campaigned(ballot) => Fact::Campaigned(pair(ballot)),
-        EngineFact::Led(ballot) => Fact::Led(pair(ballot)),
-        EngineFact::SteppedDown(ballot) => Fact::SteppedDown(pair(ballot)),
+        EngineFact::Campaigned(ballot) => Fact::Campaigned(ballot_pair(ballot)),
+        EngineFact::Led(ballot) => Fact::Led(ballot_pair(ballot)),
+        EngineFact::SteppedDown(ballot) => Fact::SteppedDown(ballot_pair(ballot)),
         EngineFact::Chosen { slot, value } => Fact::Chosen {
             slot: slot.0,
             value: value_hash(&value.0),
@@ -311,7 +313,7 @@ fn from_engine_fact(fact: EngineFact) -> Fact {
         EngineFact::FoundDamage(file) => Fact::FoundDamage(file),
         EngineFact::Repairs { is_chosen } => Fact::Repairs { is_chosen },
         EngineFact::Repaired { ballot, below } => Fact::Repaired {
-            ballot: pair(ballot),
+            ballot: ballot_pair(ballot),
             below: below.0,
         },
         EngineFact::Executed {

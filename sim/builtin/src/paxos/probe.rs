@@ -3,13 +3,13 @@
 use synod_adapter::process::ProbeLevel;
 use synod_engine::bugs::Bug;
 use synod_engine::fact::Fact;
-use synod_engine::probe::{BugCount, BugsOnly, Probe};
+use synod_engine::probe::{BugCount, BugInjector, Probe};
 
 /// A probe whose [`ProbeLevel`] is chosen at run time.
 #[derive(Clone)]
 pub(super) struct SimProbe {
     level: ProbeLevel,
-    bugs: BugsOnly,
+    bugs: BugInjector,
     /// The instrumentation events that the simulator has not collected yet.
     pub facts: Vec<Fact>,
 }
@@ -18,7 +18,7 @@ impl SimProbe {
     pub const fn new(level: ProbeLevel, bug: Option<Bug>) -> Self {
         Self {
             level,
-            bugs: BugsOnly::new(bug),
+            bugs: BugInjector::new(bug),
             facts: Vec::new(),
         }
     }
@@ -32,7 +32,7 @@ impl Probe for SimProbe {
 
     #[inline]
     fn fact(&mut self, fact: impl FnOnce() -> Fact) {
-        if self.level.tells_facts() {
+        if self.level.emits_facts() {
             self.facts.push(fact());
         }
     }

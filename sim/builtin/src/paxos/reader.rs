@@ -26,10 +26,10 @@ mod snapshots;
 use crc_fast::crc32_iscsi;
 use synod_adapter::fact::value_hash;
 use synod_adapter::process::{
-    Acknowledged, Claim, Description, MediaReader, Promise, Reader, Report,
+    Acknowledgement, Claim, MessageInfo, Promise, PromiseEntry, Reader, StorageReader,
 };
 
-use crate::paxos::reader::media::Media;
+use crate::paxos::reader::media::SynodStorageReader;
 
 /// The offsets of a frame's fields.
 mod at {
@@ -111,7 +111,7 @@ impl SynodReader {
         if bytes.get(at::KIND) != Some(&tag) {
             return None;
         }
-        ballot(bytes, at::BODY).filter(|ballot| ballot.1 == from)
+        ballot_at(bytes, at::BODY).filter(|ballot| ballot.1 == from)
     }
 }
 
@@ -125,7 +125,7 @@ impl Reader for SynodReader {
         (number < NAMES.len()).then_some(number)
     }
 
-    fn describe(&self, bytes: &[u8]) -> Option<Description> {
+    fn describe(&self, bytes: &[u8]) -> Option<MessageInfo> {
         let (sum, rest) = bytes.split_at_checked(4)?;
         if sum != crc32_iscsi(rest).to_le_bytes()
             || bytes.get(at::VERSION) != Some(&VERSION)
@@ -144,15 +144,15 @@ impl Reader for SynodReader {
         let ballot = if without_ballot.contains(&kind) {
             None
         } else {
-            Some(ballot(bytes, at::BODY)?)
+            Some(ballot_at(bytes, at::BODY)?)
         };
         let slot = match kind {
-            kind::CATCH_UP | kind::CATCH_UP_REPLY => Some(word(bytes, at::BODY)?),
-            kind::PREPARE | kind::PROMISE | kind::ACCEPT => Some(word(bytes, at::BODY + BALLOT)?),
-            kind::ACCEPTED => word(bytes, at::BODY + BALLOT + 4),
+            kind::CATCH_UP | kind::CATCH_UP_REPLY => Some(u64_at(bytes, at::BODY)?),
+            kind::PREPARE | kind::PROMISE | kind::ACCEPT => Some(u64_at(bytes, at::BODY + BALLOT)?),
+            kind::ACCEPTED => u64_at(bytes, at::BODY + BALLOT + 4),
             _ => None,
         };
-        Some(Description {
+        Some(MessageInfo {
             kind: name,
             ballot,
             slot,
@@ -163,13 +163,13 @@ impl Reader for SynodReader {
     fn claim(&self, bytes: &[u8]) -> Claim {
         match bytes.get(at::KIND) {
             Some(&kind::PROMISE) if bytes[at::CLASS] == CLASS_PEER => {
-                promise(bytes).map_or(Claim::Nothing, Claim::Promise)
+                decode_promise(bytes).map_or(Claim::Nothing, Claim::Promise)
             }
             Some(&kind::ACCEPTED) if bytes[at::CLASS] == CLASS_PEER => {
-                votes(bytes).unwrap_or_default()
+                decode_accepted(bytes).unwrap_or_default()
             }
             Some(&kind::ACCEPT) if bytes[at::CLASS] == CLASS_PEER => {
-                proposal(bytes).unwrap_or_default()
+                decode_accept(bytes).unwrap_or_default()
             }
             _ => Claim::Nothing,
         }
@@ -179,57 +179,57 @@ impl Reader for SynodReader {
         bytes.get(at::KIND) == Some(&kind::PROMISE) && bytes[at::CLASS] == CLASS_PEER
     }
 
-    fn acknowledged(&self, bytes: &[u8]) -> Option<Acknowledged> {
+    fn acknowledged(&self, bytes: &[u8]) -> Option<Acknowledgement> {
         const OUTCOME: usize = at::BODY + REQUEST_ID;
         if *bytes.get(at::CLASS)? != CLASS_REPLY {
             return None;
         }
         match *bytes.get(at::KIND)? {
             // A session id is the log position that opened it: `(slot + 1) << 16 | index`.
-            reply::REGISTERED => Some(Acknowledged::Registered {
-                slot: (word(bytes, OUTCOME)? >> 16).checked_sub(1)?,
+            reply::REGISTERED => Some(Acknowledgement::Registered {
+                slot: (u64_at(bytes, OUTCOME)? >> 16).checked_sub(1)?,
             }),
-            reply::DONE => Some(Acknowledged::Done {
-                session: word(bytes, at::BODY + 1)?,
-                sequence: word(bytes, at::BODY + 9)?,
-                slot: word(bytes, OUTCOME)?,
+            reply::DONE => Some(Acknowledgement::Done {
+                session: u64_at(bytes, at::BODY + 1)?,
+                sequence: u64_at(bytes, at::BODY + 9)?,
+                slot: u64_at(bytes, OUTCOME)?,
                 index: u16::from_le_bytes(*bytes.get(OUTCOME + 8..)?.first_chunk()?),
                 result: value_hash(bytes.get(OUTCOME + 14..)?),
             }),
-            reply::READ => Some(Acknowledged::Read {
-                below: word(bytes, OUTCOME)?,
+            reply::READ => Some(Acknowledgement::Read {
+                below: u64_at(bytes, OUTCOME)?,
             }),
             _ => None,
         }
     }
 
-    fn media(&self) -> Option<Box<dyn MediaReader>> {
-        Some(Box::new(Media::default()))
+    fn media(&self) -> Option<Box<dyn StorageReader>> {
+        Some(Box::new(SynodStorageReader::default()))
     }
 }
 
 /// Decodes the body of an `accepted`: ballot, count (u32), slots.
-fn votes(bytes: &[u8]) -> Option<Claim> {
-    let ballot = ballot(bytes, at::BODY)?;
+fn decode_accepted(bytes: &[u8]) -> Option<Claim> {
+    let ballot = ballot_at(bytes, at::BODY)?;
     let slots = bytes.get(at::BODY + BALLOT + 4..)?;
     Some(Claim::Votes(
         ballot,
         slots
             .chunks_exact(8)
-            .filter_map(|slot| word(slot, 0))
+            .filter_map(|slot| u64_at(slot, 0))
             .collect(),
     ))
 }
 
 /// Decodes the body of an `accept`: ballot, slot, first slot not known to be chosen, length (u32),
 /// value.
-fn proposal(bytes: &[u8]) -> Option<Claim> {
+fn decode_accept(bytes: &[u8]) -> Option<Claim> {
     const SLOT: usize = at::BODY + BALLOT;
     const LENGTH: usize = SLOT + 8 + 8;
     let value = bytes.get(LENGTH + 4..)?;
-    (usize::try_from(length(bytes, LENGTH)?) == Ok(value.len())).then_some(Claim::Proposal {
-        ballot: ballot(bytes, at::BODY)?,
-        slot: word(bytes, SLOT)?,
+    (usize::try_from(u32_at(bytes, LENGTH)?) == Ok(value.len())).then_some(Claim::Proposal {
+        ballot: ballot_at(bytes, at::BODY)?,
+        slot: u64_at(bytes, SLOT)?,
         value: value_hash(value),
     })
 }
@@ -238,32 +238,32 @@ fn proposal(bytes: &[u8]) -> Option<Claim> {
 /// slot of that chunk, first slot not known to be chosen, count (u32), entries.
 ///
 /// Each entry has: slot, ballot, whether the value is chosen (u8), length (u32), value.
-fn promise(bytes: &[u8]) -> Option<Promise> {
+fn decode_promise(bytes: &[u8]) -> Option<Promise> {
     const FROM: usize = at::BODY + BALLOT;
     const MORE: usize = FROM + 8;
     const NEXT: usize = MORE + 1;
     const COUNT: usize = NEXT + 8 + 8;
     const REPORT: usize = 8 + BALLOT + 1 + 4;
-    let count = usize::try_from(length(bytes, COUNT)?).ok()?;
+    let count = usize::try_from(u32_at(bytes, COUNT)?).ok()?;
     let mut rest = bytes.get(COUNT + 4..)?;
     let mut reports = Vec::with_capacity(count.min(rest.len() / REPORT));
     for _ in 0..count {
         let (head, tail) = rest.split_at_checked(REPORT)?;
-        let value = usize::try_from(length(head, REPORT - 4)?).ok()?;
+        let value = usize::try_from(u32_at(head, REPORT - 4)?).ok()?;
         let (value, tail) = tail.split_at_checked(value)?;
-        reports.push(Report {
-            slot: word(head, 0)?,
-            ballot: ballot(head, 8)?,
+        reports.push(PromiseEntry {
+            slot: u64_at(head, 0)?,
+            ballot: ballot_at(head, 8)?,
             value: value_hash(value),
             chosen: head[8 + BALLOT] == 1,
         });
         rest = tail;
     }
     Some(Promise {
-        ballot: ballot(bytes, at::BODY)?,
-        from: word(bytes, FROM)?,
+        ballot: ballot_at(bytes, at::BODY)?,
+        from: u64_at(bytes, FROM)?,
         next: if bytes[MORE] == 1 {
-            Some(word(bytes, NEXT)?)
+            Some(u64_at(bytes, NEXT)?)
         } else {
             None
         },
@@ -271,16 +271,16 @@ fn promise(bytes: &[u8]) -> Option<Promise> {
     })
 }
 
-fn length(bytes: &[u8], at: usize) -> Option<u32> {
+fn u32_at(bytes: &[u8], at: usize) -> Option<u32> {
     Some(u32::from_le_bytes(*bytes.get(at..)?.first_chunk()?))
 }
 
-fn word(bytes: &[u8], at: usize) -> Option<u64> {
+fn u64_at(bytes: &[u8], at: usize) -> Option<u64> {
     Some(u64::from_le_bytes(*bytes.get(at..)?.first_chunk()?))
 }
 
-fn ballot(bytes: &[u8], at: usize) -> Option<(u64, u8)> {
-    Some((word(bytes, at)?, *bytes.get(at + 8)?))
+fn ballot_at(bytes: &[u8], at: usize) -> Option<(u64, u8)> {
+    Some((u64_at(bytes, at)?, *bytes.get(at + 8)?))
 }
 
 #[cfg(test)]
@@ -333,13 +333,13 @@ mod tests {
             from: 40,
             next: Some(50),
             reports: vec![
-                Report {
+                PromiseEntry {
                     slot: 41,
                     ballot: (5, 0),
                     value: value_hash(b""),
                     chosen: true,
                 },
-                Report {
+                PromiseEntry {
                     slot: 43,
                     ballot: (5, 2),
                     value: value_hash(b"abc"),
@@ -347,7 +347,7 @@ mod tests {
                 },
             ],
         });
-        let expected = Description {
+        let expected = MessageInfo {
             kind: "promise",
             ballot: Some((6, 1)),
             slot: Some(40),
@@ -432,7 +432,7 @@ mod tests {
         );
         assert_eq!(
             SynodReader.acknowledged(&registered),
-            Some(Acknowledged::Registered { slot: 3 })
+            Some(Acknowledgement::Registered { slot: 3 })
         );
         let done = frame(
             CLASS_REPLY,
@@ -445,7 +445,7 @@ mod tests {
                 b"ok",
             ],
         );
-        let expected = Acknowledged::Done {
+        let expected = Acknowledgement::Done {
             session: 70,
             sequence: 8,
             slot: 12,
@@ -460,7 +460,7 @@ mod tests {
         );
         assert_eq!(
             SynodReader.acknowledged(&read),
-            Some(Acknowledged::Read { below: 9 })
+            Some(Acknowledgement::Read { below: 9 })
         );
         for refusal in 4..=7 {
             assert_eq!(

@@ -6,36 +6,36 @@ use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::chunked::Chunked;
-use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{Finding, Hears, Signal};
+use crate::checkers::chunked::CowVec;
+use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::signal::{Finding, Signal, SignalMask};
 
 /// The first value that was committed in a slot, and the replica that reported it.
 #[derive(Clone, Copy, Default, Debug)]
-struct First {
+struct FirstCommit {
     value: u64,
     by: Option<Node>,
 }
 
 /// Checks that all replicas commit the same value in a slot.
 #[derive(Clone, Debug)]
-pub struct Agreement {
-    slots: Chunked<First>,
+pub struct AgreementChecker {
+    slots: CowVec<FirstCommit>,
     checked: u64,
 }
 
-impl Checker for Agreement {
+impl Checker for AgreementChecker {
     const NAME: &'static str = "agreement";
-    const HEARS: Hears = Hears::CHOSEN.and(Hears::APPLIED);
+    const HEARS: SignalMask = SignalMask::CHOSEN.union(SignalMask::APPLIED);
 
     fn new(_: u8) -> Self {
         Self {
-            slots: Chunked::default(),
+            slots: CowVec::default(),
             checked: 0,
         }
     }
 
-    fn hear(&mut self, _: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
         let Signal::Fact(node, Fact::Chosen { slot, value } | Fact::Applied { slot, value, .. }) =
             *signal
         else {
@@ -48,7 +48,7 @@ impl Checker for Agreement {
         };
         match first.by {
             None => {
-                *first = First {
+                *first = FirstCommit {
                     value: *value,
                     by: Some(node),
                 }
@@ -80,8 +80,8 @@ mod tests {
 
     #[test]
     fn equal_values_pass_and_different_values_fail() {
-        let model = Ghost::new(3, false);
-        let mut agreement = Agreement::new(3);
+        let model = ReferenceModel::new(3, false);
+        let mut agreement = AgreementChecker::new(3);
         let mut feed = |node, fact| agreement.hear(&model, &Signal::Fact(Node(node), &fact));
         feed(0, Fact::Chosen { slot: 3, value: 7 }).unwrap();
         feed(

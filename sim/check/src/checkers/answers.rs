@@ -15,19 +15,19 @@ use synod_linearizability::history::operation::Return;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::chunked::BySession;
-use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{Finding, Hears, Signal};
+use crate::checkers::chunked::SessionTable;
+use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::signal::{Finding, Signal, SignalMask};
 use crate::trace::event::Outcome;
 
 /// A summary of a reply.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
-enum Heard {
+enum ReplySummary {
     /// No reply yet.
     #[default]
     Nothing,
     /// The request definitely did not take effect.
-    Refused,
+    Failed,
     /// The request was a read and returned a value.
     Read,
     /// The request took effect: the hash of its result, and its log position.
@@ -36,26 +36,28 @@ enum Heard {
 
 /// Checks that all replies to one request agree.
 #[derive(Clone, Debug)]
-pub struct Answers {
-    heard: BySession<Heard>,
+pub struct ReplyConsistencyChecker {
+    first_replies: SessionTable<ReplySummary>,
     checked: u64,
 }
 
-impl Checker for Answers {
+impl Checker for ReplyConsistencyChecker {
     const NAME: &'static str = "answers";
-    const HEARS: Hears = Hears::CLIENTS;
+    const HEARS: SignalMask = SignalMask::CLIENTS;
     const CLIENT_VISIBLE: bool = true;
 
     fn new(_: u8) -> Self {
         Self {
-            heard: BySession::default(),
+            first_replies: SessionTable::default(),
             checked: 0,
         }
     }
 
-    fn hear(&mut self, _: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
         match *signal {
-            Signal::Answered(client, request, outcome) => self.answered(client, request, outcome),
+            Signal::Answered(client, request, outcome) => {
+                self.check_reply(client, request, outcome)
+            }
             Signal::SessionGone(client, session) => Err(format!(
                 "{client} was told that its session {session} expired, although the session table \
                  was never full"
@@ -69,12 +71,12 @@ impl Checker for Answers {
     }
 
     fn bytes(&self) -> u64 {
-        self.heard.bytes()
+        self.first_replies.bytes()
     }
 }
 
-impl Answers {
-    fn answered(
+impl ReplyConsistencyChecker {
+    fn check_reply(
         &mut self,
         client: Client,
         (session, sequence): (u64, u64),
@@ -86,25 +88,27 @@ impl Answers {
         } else {
             session
         };
-        let Some(first) = self.heard.entry(owner, sequence) else {
+        let Some(first) = self.first_replies.entry(owner, sequence) else {
             return Ok(());
         };
-        let reply = heard(outcome);
-        if *first == Heard::Nothing {
+        let reply = summarize(outcome);
+        if *first == ReplySummary::Nothing {
             *first = reply;
             return Ok(());
         }
         self.checked += 1;
         let conflict = match (*first, reply) {
             (first, reply) if first == reply => return Ok(()),
-            (Heard::Refused, _) => "first a definite failure, then success".to_owned(),
-            (_, Heard::Refused) => "first success, then a definite failure".to_owned(),
+            (ReplySummary::Failed, _) => "first a definite failure, then success".to_owned(),
+            (_, ReplySummary::Failed) => "first success, then a definite failure".to_owned(),
             _ if session == 0 => return Ok(()),
-            (Heard::Done(one, before), Heard::Done(other, now)) if one == other => format!(
-                "first log position {}, then {}",
-                position_text(before),
-                position_text(now)
-            ),
+            (ReplySummary::Done(one, before), ReplySummary::Done(other, now)) if one == other => {
+                format!(
+                    "first log position {}, then {}",
+                    position_text(before),
+                    position_text(now)
+                )
+            }
             _ => "the results differ".to_owned(),
         };
         Err(format!(
@@ -121,15 +125,15 @@ fn position_text(position: Option<(u64, u16)>) -> String {
     )
 }
 
-fn heard(outcome: &Outcome) -> Heard {
+fn summarize(outcome: &Outcome) -> ReplySummary {
     match outcome {
-        Outcome::Unknown => Heard::Nothing,
-        Outcome::Fail => Heard::Refused,
+        Outcome::Unknown => ReplySummary::Nothing,
+        Outcome::Fail => ReplySummary::Failed,
         Outcome::Ok {
             result: Return::Value(_),
             ..
-        } => Heard::Read,
-        Outcome::Ok { result, place } => Heard::Done(hash(result), *place),
+        } => ReplySummary::Read,
+        Outcome::Ok { result, place } => ReplySummary::Done(hash(result), *place),
     }
 }
 
@@ -168,7 +172,10 @@ mod tests {
 
     /// Returns the finding for two replies to request 2, with replies to other requests in between.
     fn twice(session: u64, first: &Outcome, second: &Outcome) -> Finding {
-        let (model, mut answers) = (Ghost::new(3, false), Answers::new(3));
+        let (model, mut answers) = (
+            ReferenceModel::new(3, false),
+            ReplyConsistencyChecker::new(3),
+        );
         let mut feed = |client, session, sequence, outcome: &Outcome| {
             answers.hear(
                 &model,
@@ -185,7 +192,10 @@ mod tests {
 
     #[test]
     fn unexplained_session_expiry_fails() {
-        let (model, mut answers) = (Ghost::new(3, false), Answers::new(3));
+        let (model, mut answers) = (
+            ReferenceModel::new(3, false),
+            ReplyConsistencyChecker::new(3),
+        );
         let finding = answers.hear(&model, &Signal::SessionGone(Client(1), 65536));
         assert!(finding.is_err_and(|found| found.contains("its session 65536 expired")));
     }

@@ -23,20 +23,20 @@ use crate::trace::event::Outcome;
 
 /// The counters of one tag.
 #[derive(Clone, Copy, Default, Debug)]
-struct Tag {
+struct TagCounts {
     /// The number of appends of this tag that may have taken effect.
     appended: u32,
     /// The number of occurrences in the last value read. Valid only if `reading` equals that of the
     /// key.
     seen: u32,
     /// The parse generation in which `seen` was counted.
-    reading: u64,
+    generation: u64,
 }
 
 /// The state of a key that has seen only appends and reads.
 #[derive(Clone, Default, Debug)]
-struct Key {
-    tags: BTreeMap<Text, Tag>,
+struct KeyState {
+    tags: BTreeMap<Text, TagCounts>,
     /// Tags in the order of their acknowledgement.
     acknowledged: Vec<Text>,
     /// The last value that was read.
@@ -45,12 +45,12 @@ struct Key {
     confirmed: usize,
     /// The parse generation. It increases when a read does not extend `value`, which resets all
     /// counts.
-    reading: u64,
+    generation: u64,
 }
 
 /// A pending operation.
 #[derive(Clone, Debug)]
-enum Open {
+enum PendingOperation {
     Append {
         key: Text,
         tag: Text,
@@ -64,16 +64,16 @@ enum Open {
 
 /// Checks that every append takes effect exactly once.
 #[derive(Clone, Default, Debug)]
-pub struct Appends {
+pub struct AppendChecker {
     /// The state of each key, or `None` if the key is no longer checked.
-    keys: BTreeMap<Text, Option<Rc<Key>>>,
-    open: Vec<(u32, Open)>,
+    keys: BTreeMap<Text, Option<Rc<KeyState>>>,
+    pending: Vec<(u32, PendingOperation)>,
     /// The operations with an unknown outcome, for which a late reply may still arrive.
-    unknown: Vec<(u32, Open)>,
+    unknown: Vec<(u32, PendingOperation)>,
     checked: u64,
 }
 
-impl Appends {
+impl AppendChecker {
     /// Returns the number of reads checked so far.
     #[must_use]
     pub const fn checked(&self) -> u64 {
@@ -90,16 +90,16 @@ impl Appends {
         };
         let key = call.key.clone();
         match &call.action {
-            Action::Get => self.open.push((
+            Action::Get => self.pending.push((
                 process,
-                Open::Get {
+                PendingOperation::Get {
                     key,
                     acknowledged: known.acknowledged.len(),
                 },
             )),
-            Action::Append(tag) if Rc::make_mut(known).append(tag) => self.open.push((
+            Action::Append(tag) if Rc::make_mut(known).append(tag) => self.pending.push((
                 process,
-                Open::Append {
+                PendingOperation::Append {
                     key,
                     tag: tag.clone(),
                 },
@@ -115,39 +115,39 @@ impl Appends {
     /// # Errors
     /// Returns the violation message if the value has an unknown, duplicate or missing tag.
     pub fn returned(&mut self, process: u32, outcome: &Outcome) -> Finding {
-        let Some(at) = self.open.iter().position(|(open, _)| *open == process) else {
+        let Some(at) = self.pending.iter().position(|(open, _)| *open == process) else {
             return Ok(());
         };
-        let open = self.open.swap_remove(at).1;
+        let open = self.pending.swap_remove(at).1;
         if *outcome == Outcome::Unknown {
             self.unknown.push((process, open));
             return Ok(());
         }
-        self.ended(open, outcome)
+        self.complete(open, outcome)
     }
 
     /// Like [`returned`](Self::returned), for a late reply to an operation with an unknown outcome.
     ///
     /// # Errors
     /// Returns the violation message if the value has an unknown, duplicate or missing tag.
-    pub fn learned(&mut self, process: u32, outcome: &Outcome) -> Finding {
+    pub fn returned_late(&mut self, process: u32, outcome: &Outcome) -> Finding {
         match self.unknown.iter().position(|(known, _)| *known == process) {
             Some(at) => {
                 let open = self.unknown.swap_remove(at).1;
-                self.ended(open, outcome)
+                self.complete(open, outcome)
             }
             None => Ok(()),
         }
     }
 
-    fn ended(&mut self, open: Open, outcome: &Outcome) -> Finding {
+    fn complete(&mut self, open: PendingOperation, outcome: &Outcome) -> Finding {
         match (open, outcome) {
-            (Open::Append { key, tag }, Outcome::Ok { .. }) => {
+            (PendingOperation::Append { key, tag }, Outcome::Ok { .. }) => {
                 if let Some(Some(known)) = self.keys.get_mut(&key) {
                     Rc::make_mut(known).acknowledged.push(tag);
                 }
             }
-            (Open::Append { key, tag }, Outcome::Fail) => {
+            (PendingOperation::Append { key, tag }, Outcome::Fail) => {
                 if let Some(Some(known)) = self.keys.get_mut(&key)
                     && let Some(tag) = Rc::make_mut(known).tags.get_mut(&tag)
                 {
@@ -155,7 +155,7 @@ impl Appends {
                 }
             }
             (
-                Open::Get { key, acknowledged },
+                PendingOperation::Get { key, acknowledged },
                 Outcome::Ok {
                     result: Return::Value(value),
                     ..
@@ -176,7 +176,7 @@ impl Appends {
     }
 }
 
-impl Key {
+impl KeyState {
     /// Counts an append. Returns `false` if values can no longer be split into tags unambiguously.
     fn append(&mut self, tag: &Text) -> bool {
         if let Some(known) = self.tags.get_mut(tag) {
@@ -201,9 +201,9 @@ impl Key {
         }
         self.tags.insert(
             tag.clone(),
-            Tag {
+            TagCounts {
                 appended: 1,
-                ..Tag::default()
+                ..TagCounts::default()
             },
         );
         true
@@ -215,7 +215,7 @@ impl Key {
         let mut rest = match value.strip_prefix(&*self.value) {
             Some(rest) => rest,
             None => {
-                (self.reading, self.confirmed) = (self.reading + 1, 0);
+                (self.generation, self.confirmed) = (self.generation + 1, 0);
                 value
             }
         };
@@ -231,12 +231,12 @@ impl Key {
                 return Err("returned bytes that no client appended".to_owned());
             };
             rest = after;
-            tag.seen = if tag.reading == self.reading {
+            tag.seen = if tag.generation == self.generation {
                 tag.seen + 1
             } else {
                 1
             };
-            tag.reading = self.reading;
+            tag.generation = self.generation;
             if tag.seen > tag.appended {
                 let text = String::from_utf8_lossy(text);
                 return Err(format!(
@@ -253,7 +253,7 @@ impl Key {
             if !self
                 .tags
                 .get(text)
-                .is_some_and(|tag| tag.reading == self.reading && tag.seen > 0)
+                .is_some_and(|tag| tag.generation == self.generation && tag.seen > 0)
             {
                 return Err(format!(
                     "did not return \"{}\", although that append was acknowledged before the read \
@@ -275,7 +275,7 @@ mod tests {
         text.as_bytes().into()
     }
 
-    fn call(appends: &mut Appends, process: u32, action: Action) {
+    fn call(appends: &mut AppendChecker, process: u32, action: Action) {
         appends.invoked(
             process,
             &Call {
@@ -285,7 +285,7 @@ mod tests {
         );
     }
 
-    fn ok(appends: &mut Appends, process: u32, result: Return) -> Finding {
+    fn ok(appends: &mut AppendChecker, process: u32, result: Return) -> Finding {
         appends.returned(
             process,
             &Outcome::Ok {
@@ -295,12 +295,12 @@ mod tests {
         )
     }
 
-    fn append(appends: &mut Appends, tag: &str) {
+    fn append(appends: &mut AppendChecker, tag: &str) {
         call(appends, 1, Action::Append(text(tag)));
         ok(appends, 1, Return::Done).unwrap();
     }
 
-    fn get(appends: &mut Appends, value: &str) -> Finding {
+    fn get(appends: &mut AppendChecker, value: &str) -> Finding {
         call(appends, 2, Action::Get);
         let value = if value.is_empty() {
             None
@@ -312,7 +312,7 @@ mod tests {
 
     #[test]
     fn duplicate_or_unknown_tag_fails() {
-        let mut appends = Appends::default();
+        let mut appends = AppendChecker::default();
         get(&mut appends, "").unwrap();
         append(&mut appends, "a1;");
         get(&mut appends, "a1;").unwrap();
@@ -333,7 +333,7 @@ mod tests {
 
     #[test]
     fn an_acknowledged_tag_is_never_missing_from_a_later_read() {
-        let mut appends = Appends::default();
+        let mut appends = AppendChecker::default();
         append(&mut appends, "a1;");
         call(&mut appends, 3, Action::Get);
         append(&mut appends, "b1;");
@@ -350,7 +350,7 @@ mod tests {
 
     #[test]
     fn unknown_append_may_be_read_but_failed_append_must_not() {
-        let mut appends = Appends::default();
+        let mut appends = AppendChecker::default();
         call(&mut appends, 1, Action::Append(text("a;")));
         appends.returned(1, &Outcome::Unknown).unwrap();
         get(&mut appends, "").unwrap();
@@ -366,25 +366,25 @@ mod tests {
             result,
             place: None,
         };
-        let mut appends = Appends::default();
+        let mut appends = AppendChecker::default();
         call(&mut appends, 1, Action::Append(text("a;")));
         appends.returned(1, &Outcome::Unknown).unwrap();
         call(&mut appends, 3, Action::Get);
         appends.returned(3, &Outcome::Unknown).unwrap();
         get(&mut appends, "").unwrap();
-        appends.learned(1, &done(Return::Done)).unwrap();
+        appends.returned_late(1, &done(Return::Done)).unwrap();
         get(&mut appends.clone(), "").unwrap_err();
         get(&mut appends.clone(), "a;").unwrap();
         let read = |value: &str| done(Return::Value(Some(text(value))));
-        appends.clone().learned(3, &read("a;")).unwrap();
-        appends.clone().learned(3, &read("")).unwrap();
-        appends.clone().learned(3, &read("b;")).unwrap_err();
-        appends.learned(1, &done(Return::Done)).unwrap();
+        appends.clone().returned_late(3, &read("a;")).unwrap();
+        appends.clone().returned_late(3, &read("")).unwrap();
+        appends.clone().returned_late(3, &read("b;")).unwrap_err();
+        appends.returned_late(1, &done(Return::Done)).unwrap();
     }
 
     #[test]
     fn tag_appended_twice_may_be_read_twice() {
-        let mut appends = Appends::default();
+        let mut appends = AppendChecker::default();
         append(&mut appends, "a;");
         append(&mut appends, "a;");
         get(&mut appends, "a;a;").unwrap();
@@ -403,7 +403,7 @@ mod tests {
             Action::Append(text("a")),
             Action::Append(text("")),
         ] {
-            let mut appends = Appends::default();
+            let mut appends = AppendChecker::default();
             append(&mut appends, "a;");
             call(&mut appends, 3, spoil);
             ok(&mut appends, 3, Return::Done).unwrap();

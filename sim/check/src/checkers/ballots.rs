@@ -9,46 +9,51 @@
 //! **Exceptions:** A restart may forget a promise that was only in memory.
 
 use synod_adapter::fact::Fact;
-use synod_adapter::process::Durable;
+use synod_adapter::process::DurableRecord;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{BallotWord, Finding, Hears, Signal, of_node};
+use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask, replica_entry};
 
 /// The latest ballots of one replica.
 #[derive(Clone, Copy, Default, Debug)]
-struct Seen {
+struct ReplicaBallots {
     /// The in-memory promise in the current boot, according to instrumentation events.
-    memory: BallotWord,
+    memory: PackedBallot,
     /// The last promise that became durable.
-    durable: BallotWord,
+    durable: PackedBallot,
     /// The last ballot at which the replica led, in any boot.
-    led: BallotWord,
+    led: PackedBallot,
 }
 
 /// Checks that promises and leader ballots never go backwards.
 #[derive(Clone, Debug)]
-pub struct Ballots {
-    nodes: Vec<Seen>,
+pub struct BallotChecker {
+    nodes: Vec<ReplicaBallots>,
     checked: u64,
 }
 
-impl Checker for Ballots {
+impl Checker for BallotChecker {
     const NAME: &'static str = "ballots";
-    const HEARS: Hears = Hears::BOOTS.and(Hears::BALLOTS).and(Hears::MEDIA);
+    const HEARS: SignalMask = SignalMask::BOOTS
+        .union(SignalMask::BALLOTS)
+        .union(SignalMask::MEDIA);
 
     fn new(replicas: u8) -> Self {
         Self {
-            nodes: vec![Seen::default(); usize::from(replicas)],
+            nodes: vec![ReplicaBallots::default(); usize::from(replicas)],
             checked: 0,
         }
     }
 
-    fn hear(&mut self, _: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
         match *signal {
-            Signal::Boot(node) => of_node(&mut self.nodes, node)?.memory = BallotWord::NONE,
-            Signal::Durable(node, Durable::Promise(ballot)) => {
-                let (seen, ballot) = (of_node(&mut self.nodes, node)?, BallotWord::of(*ballot));
+            Signal::Boot(node) => replica_entry(&mut self.nodes, node)?.memory = PackedBallot::NONE,
+            Signal::Durable(node, DurableRecord::Promise(ballot)) => {
+                let (seen, ballot) = (
+                    replica_entry(&mut self.nodes, node)?,
+                    PackedBallot::of(*ballot),
+                );
                 self.checked += 1;
                 let before = std::mem::replace(&mut seen.durable, ballot);
                 if ballot < before {
@@ -59,7 +64,10 @@ impl Checker for Ballots {
                 }
             }
             Signal::Fact(node, Fact::Recovered { promised, .. }) => {
-                let (seen, promised) = (of_node(&mut self.nodes, node)?, BallotWord::of(*promised));
+                let (seen, promised) = (
+                    replica_entry(&mut self.nodes, node)?,
+                    PackedBallot::of(*promised),
+                );
                 self.checked += 1;
                 seen.memory = promised;
                 if promised < seen.durable {
@@ -78,7 +86,10 @@ impl Checker for Ballots {
                 }
             }
             Signal::Fact(node, Fact::Promised(ballot)) => {
-                let (seen, ballot) = (of_node(&mut self.nodes, node)?, BallotWord::of(*ballot));
+                let (seen, ballot) = (
+                    replica_entry(&mut self.nodes, node)?,
+                    PackedBallot::of(*ballot),
+                );
                 self.checked += 1;
                 let before = std::mem::replace(&mut seen.memory, ballot);
                 if ballot < before {
@@ -88,7 +99,10 @@ impl Checker for Ballots {
                 }
             }
             Signal::Fact(node, Fact::Led(ballot)) => {
-                let (seen, ballot) = (of_node(&mut self.nodes, node)?, BallotWord::of(*ballot));
+                let (seen, ballot) = (
+                    replica_entry(&mut self.nodes, node)?,
+                    PackedBallot::of(*ballot),
+                );
                 self.checked += 1;
                 if ballot.owner() != node {
                     return Err(format!(
@@ -119,7 +133,7 @@ mod tests {
     use synod_adapter::ids::Node;
 
     fn after(signals: &[Signal<'_>]) -> Finding {
-        let (model, mut ballots) = (Ghost::new(3, true), Ballots::new(3));
+        let (model, mut ballots) = (ReferenceModel::new(3, true), BallotChecker::new(3));
         let (last, first) = signals.split_last().unwrap();
         for signal in first {
             ballots.hear(&model, signal).unwrap();
@@ -156,7 +170,10 @@ mod tests {
 
     #[test]
     fn a_durable_promise_is_never_forgotten() {
-        let [high, low] = [Durable::Promise((5, 1)), Durable::Promise((4, 1))];
+        let [high, low] = [
+            DurableRecord::Promise((5, 1)),
+            DurableRecord::Promise((4, 1)),
+        ];
         after(&[
             Signal::Durable(R1, &low),
             Signal::Durable(R1, &high),

@@ -9,42 +9,42 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::Claim;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{BallotWord, Finding, Hears, Signal};
+use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask};
 
 /// Checks that promises and accepts are durable before a message announces them.
 #[derive(Clone, Debug)]
-pub struct BeforeDurable {
+pub struct SendAfterSyncChecker {
     checked: u64,
 }
 
-impl Checker for BeforeDurable {
+impl Checker for SendAfterSyncChecker {
     const NAME: &'static str = "before-durable";
-    const HEARS: Hears = Hears::CLAIMS;
+    const HEARS: SignalMask = SignalMask::CLAIMS;
     const ASKS_GHOST: bool = true;
 
     fn new(_: u8) -> Self {
         Self { checked: 0 }
     }
 
-    fn hear(&mut self, model: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding {
         let Signal::Claim(node, claim) = *signal else {
             return Ok(());
         };
         match claim {
             Claim::Nothing | Claim::Proposal { .. } => Ok(()),
-            Claim::Promise(promise) => self.promised(
+            Claim::Promise(promise) => self.check_promise_is_durable(
                 model,
                 node,
                 "sent a promise",
-                BallotWord::of(promise.ballot),
+                PackedBallot::of(promise.ballot),
             ),
             Claim::Votes(ballot, slots) => {
-                let ballot = BallotWord::of(*ballot);
-                self.promised(model, node, "acknowledged an accept", ballot)?;
+                let ballot = PackedBallot::of(*ballot);
+                self.check_promise_is_durable(model, node, "acknowledged an accept", ballot)?;
                 match slots
                     .iter()
-                    .find(|slot| !model.tallies().voted(node, **slot, ballot))
+                    .find(|slot| !model.tallies().has_accepted(node, **slot, ballot))
                 {
                     Some(slot) => Err(format!(
                         "{node} acknowledged its accept for slot {slot} at ballot {ballot} before \
@@ -61,10 +61,16 @@ impl Checker for BeforeDurable {
     }
 }
 
-impl BeforeDurable {
+impl SendAfterSyncChecker {
     /// Checks that `node` has durably promised at least `ballot`. `action` names the sent message
     /// in a violation message.
-    fn promised(&mut self, model: &Ghost, node: Node, action: &str, ballot: BallotWord) -> Finding {
+    fn check_promise_is_durable(
+        &mut self,
+        model: &ReferenceModel,
+        node: Node,
+        action: &str,
+        ballot: PackedBallot,
+    ) -> Finding {
         self.checked += 1;
         let durable = model.promised(node);
         if durable < ballot {
@@ -80,12 +86,13 @@ impl BeforeDurable {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_adapter::process::{Durable, Promise};
+    use synod_adapter::process::{DurableRecord, Promise};
 
     #[test]
     fn promise_and_accept_must_be_durable_before_they_are_sent() {
-        let (mut model, mut checker) = (Ghost::new(3, true), BeforeDurable::new(3));
-        let mut claim = |model: &Ghost, claim| checker.hear(model, &Signal::Claim(Node(0), &claim));
+        let (mut model, mut checker) = (ReferenceModel::new(3, true), SendAfterSyncChecker::new(3));
+        let mut claim =
+            |model: &ReferenceModel, claim| checker.hear(model, &Signal::Claim(Node(0), &claim));
         let promise = Claim::Promise(Promise {
             ballot: (2, 0),
             ..Promise::default()
@@ -94,9 +101,9 @@ mod tests {
         claim(&model, Claim::Nothing).unwrap();
         claim(&model, promise.clone()).unwrap_err();
         model
-            .hear(&Signal::Durable(
+            .step(&Signal::Durable(
                 Node(0),
-                &Durable::Vote {
+                &DurableRecord::Vote {
                     slot: 0,
                     ballot: (2, 0),
                     value: 7,
@@ -109,7 +116,7 @@ mod tests {
              0.r1"
         );
         model
-            .hear(&Signal::Durable(Node(0), &Durable::Promise((2, 0))))
+            .step(&Signal::Durable(Node(0), &DurableRecord::Promise((2, 0))))
             .unwrap();
         claim(&model, promise).unwrap();
         claim(&model, votes(&[0])).unwrap();
@@ -118,9 +125,9 @@ mod tests {
             "r1 acknowledged its accept for slot 1 at ballot 2.r1 before that accept was durable"
         );
         model
-            .hear(&Signal::Durable(
+            .step(&Signal::Durable(
                 Node(0),
-                &Durable::Vote {
+                &DurableRecord::Vote {
                     slot: 1,
                     ballot: (1, 0),
                     value: 7,

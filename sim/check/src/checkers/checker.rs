@@ -6,8 +6,8 @@
 
 use synod_adapter::ids::Node;
 
-use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{Finding, Hears, Signal};
+use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::signal::{Finding, Signal, SignalMask};
 
 /// Checks one property of a run, one [`Signal`] at a time.
 pub trait Checker: Clone {
@@ -15,7 +15,7 @@ pub trait Checker: Clone {
     const NAME: &'static str;
 
     /// The kinds of signals that [`hear`](Self::hear) is called with.
-    const HEARS: Hears;
+    const HEARS: SignalMask;
 
     /// Whether the checker queries the reference model. If so, the suite keeps the model up to date
     /// even when the `ghost` check is disabled.
@@ -23,14 +23,14 @@ pub trait Checker: Clone {
 
     /// The system under test must provide at least one of these kinds of signals, or the checker
     /// has nothing to check.
-    const NEEDS: Hears = if Self::ASKS_GHOST {
-        Hears::MEDIA
+    const NEEDS: SignalMask = if Self::ASKS_GHOST {
+        SignalMask::MEDIA
     } else {
-        Self::HEARS.within(Hears::SHOWN)
+        Self::HEARS.intersection(SignalMask::SHOWN)
     };
 
     /// Whether the checker is useful as a black-box check. In that mode it receives only
-    /// [`Hears::CLIENTS`] signals.
+    /// [`SignalMask::CLIENTS`] signals.
     const CLIENT_VISIBLE: bool = false;
 
     /// Creates the checker for a cluster of `replicas` replicas.
@@ -40,14 +40,14 @@ pub trait Checker: Clone {
     ///
     /// # Errors
     /// Returns the violation message.
-    fn hear(&mut self, model: &Ghost, signal: &Signal<'_>) -> Finding;
+    fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding;
 
     /// Checks the state at the end of the run. `ready_core` lists the replicas that were healed,
     /// are ready, and had time to catch up.
     ///
     /// # Errors
     /// Returns the violation message.
-    fn close(&mut self, _model: &Ghost, _ready_core: &[Node]) -> Finding {
+    fn close(&mut self, _model: &ReferenceModel, _ready_core: &[Node]) -> Finding {
         Ok(())
     }
 

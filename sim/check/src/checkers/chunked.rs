@@ -1,40 +1,40 @@
 //! Copy-on-write tables for checker state, which make forking a run cheap.
 //!
 //! Entries are stored in chunks behind `Rc`, and a chunk is copied on its first write after a fork.
-//! Indices come from the system under test and may be arbitrary, so a write at or beyond [`BOUND`]
+//! Indices come from the system under test and may be arbitrary, so a write at or beyond [`INDEX_BOUND`]
 //! is refused.
 
 use std::rc::Rc;
 
 /// The number of entries in a chunk.
-const CHUNK: usize = 64;
+const CHUNK_LEN: usize = 64;
 
 /// The exclusive upper bound on indices.
-pub const BOUND: u64 = 1 << 26;
+pub const INDEX_BOUND: u64 = 1 << 26;
 
 /// A copy-on-write vector. An entry that was never written reads as absent or as the default value.
 #[derive(Clone, Debug)]
-pub struct Chunked<T> {
-    chunks: Vec<Option<Rc<[T; CHUNK]>>>,
+pub struct CowVec<T> {
+    chunks: Vec<Option<Rc<[T; CHUNK_LEN]>>>,
     /// The number of leading chunks that were dropped.
-    forgotten: usize,
+    dropped_chunks: usize,
 }
 
-impl<T> Default for Chunked<T> {
+impl<T> Default for CowVec<T> {
     fn default() -> Self {
         Self {
             chunks: Vec::new(),
-            forgotten: 0,
+            dropped_chunks: 0,
         }
     }
 }
 
 fn split(index: u64) -> (usize, usize) {
-    let index = usize::try_from(index.min(BOUND)).unwrap_or(usize::MAX);
-    (index / CHUNK, index % CHUNK)
+    let index = usize::try_from(index.min(INDEX_BOUND)).unwrap_or(usize::MAX);
+    (index / CHUNK_LEN, index % CHUNK_LEN)
 }
 
-impl<T: Clone + Default> Chunked<T> {
+impl<T: Clone + Default> CowVec<T> {
     /// Returns the entry at `index`, or `None` if its chunk was never written or was dropped.
     #[must_use]
     pub fn get(&self, index: u64) -> Option<&T> {
@@ -42,9 +42,9 @@ impl<T: Clone + Default> Chunked<T> {
         Some(&self.chunks.get(chunk)?.as_ref()?[place])
     }
 
-    /// Returns the entry at `index` for writing, or `None` at or beyond [`BOUND`].
+    /// Returns the entry at `index` for writing, or `None` at or beyond [`INDEX_BOUND`].
     pub fn entry(&mut self, index: u64) -> Option<&mut T> {
-        if index >= BOUND {
+        if index >= INDEX_BOUND {
             return None;
         }
         let (chunk, place) = split(index);
@@ -62,38 +62,43 @@ impl<T: Clone + Default> Chunked<T> {
         let chunks = self.chunks.iter().enumerate();
         chunks
             .take(last.saturating_add(1))
-            .skip(first.max(self.forgotten))
+            .skip(first.max(self.dropped_chunks))
             .filter_map(|(at, chunk)| Some((at, chunk.as_ref()?)))
-            .flat_map(|(at, chunk)| ((at * CHUNK) as u64..).zip(chunk.iter()))
+            .flat_map(|(at, chunk)| ((at * CHUNK_LEN) as u64..).zip(chunk.iter()))
             .filter(move |(index, _)| (from..end).contains(index))
     }
 
     /// Drops all chunks that lie wholly below `index`. Their entries then read as absent.
-    pub fn forget_below(&mut self, index: u64) {
+    pub fn drop_below(&mut self, index: u64) {
         let end = split(index).0.min(self.chunks.len());
-        for chunk in self.chunks.iter_mut().take(end).skip(self.forgotten) {
+        for chunk in self.chunks.iter_mut().take(end).skip(self.dropped_chunks) {
             *chunk = None;
         }
-        self.forgotten = self.forgotten.max(end);
+        self.dropped_chunks = self.dropped_chunks.max(end);
     }
 
     /// Returns the heap usage in bytes, including chunks that are shared with copies.
     #[must_use]
     pub fn bytes(&self) -> u64 {
-        let held = self.chunks.iter().skip(self.forgotten).flatten().count();
-        (held * CHUNK * size_of::<T>() + self.chunks.len() * size_of::<usize>()) as u64
+        let held = self
+            .chunks
+            .iter()
+            .skip(self.dropped_chunks)
+            .flatten()
+            .count();
+        (held * CHUNK_LEN * size_of::<T>() + self.chunks.len() * size_of::<usize>()) as u64
     }
 }
 
 /// A copy-on-write table keyed by session and sequence number. A sorted vector suffices, because
 /// sessions are few and mostly appear in ascending order.
 #[derive(Clone, Debug)]
-pub struct BySession<T> {
+pub struct SessionTable<T> {
     /// Sorted by session.
-    sessions: Vec<(u64, Chunked<T>)>,
+    sessions: Vec<(u64, CowVec<T>)>,
 }
 
-impl<T> Default for BySession<T> {
+impl<T> Default for SessionTable<T> {
     fn default() -> Self {
         Self {
             sessions: Vec::new(),
@@ -101,8 +106,8 @@ impl<T> Default for BySession<T> {
     }
 }
 
-impl<T: Clone + Default> BySession<T> {
-    /// Returns the entry for writing, or `None` if `sequence` is at or beyond [`BOUND`].
+impl<T: Clone + Default> SessionTable<T> {
+    /// Returns the entry for writing, or `None` if `sequence` is at or beyond [`INDEX_BOUND`].
     pub fn entry(&mut self, session: u64, sequence: u64) -> Option<&mut T> {
         let at = match self
             .sessions
@@ -110,7 +115,7 @@ impl<T: Clone + Default> BySession<T> {
         {
             Ok(at) => at,
             Err(at) => {
-                self.sessions.insert(at, (session, Chunked::default()));
+                self.sessions.insert(at, (session, CowVec::default()));
                 at
             }
         };
@@ -122,7 +127,7 @@ impl<T: Clone + Default> BySession<T> {
     pub fn bytes(&self) -> u64 {
         self.sessions
             .iter()
-            .map(|(_, log)| log.bytes() + size_of::<(u64, Chunked<T>)>() as u64)
+            .map(|(_, log)| log.bytes() + size_of::<(u64, CowVec<T>)>() as u64)
             .sum()
     }
 }
@@ -133,7 +138,7 @@ mod tests {
 
     #[test]
     fn writing_to_a_copy_leaves_the_original_unchanged() {
-        let mut log = Chunked::<u64>::default();
+        let mut log = CowVec::<u64>::default();
         *log.entry(5).unwrap() = 1;
         let mut copy = log.clone();
         *copy.entry(5).unwrap() = 2;
@@ -147,26 +152,26 @@ mod tests {
 
     #[test]
     fn dropped_entries_are_absent_and_huge_indices_are_refused() {
-        let mut log = Chunked::<u64>::default();
+        let mut log = CowVec::<u64>::default();
         for index in 0..200 {
             *log.entry(index).unwrap() = index;
         }
-        log.forget_below(130);
+        log.drop_below(130);
         assert_eq!(
             (log.get(127), log.get(128), log.get(199)),
             (None, Some(&128), Some(&199))
         );
-        assert!(log.entry(BOUND).is_none() && log.entry(u64::MAX).is_none());
+        assert!(log.entry(INDEX_BOUND).is_none() && log.entry(u64::MAX).is_none());
         assert!(log.get(u64::MAX).is_none());
     }
 
     #[test]
     fn range_skips_missing_chunks() {
-        let mut log = Chunked::<u64>::default();
+        let mut log = CowVec::<u64>::default();
         for index in [3, 63, 64, 500] {
             *log.entry(index).unwrap() = index;
         }
-        let written = |log: &Chunked<u64>, from, end| {
+        let written = |log: &CowVec<u64>, from, end| {
             log.range(from, end)
                 .filter(|(index, entry)| *index == **entry && *index > 0)
                 .map(|(index, _)| index)
@@ -175,15 +180,15 @@ mod tests {
         assert_eq!(written(&log, 0, u64::MAX), [3, 63, 64, 500]);
         assert_eq!(written(&log, 63, 500), [63, 64]);
         assert!(written(&log, 64, 64).is_empty());
-        assert_eq!(log.range(0, u64::MAX).count(), 3 * CHUNK);
-        log.forget_below(64);
+        assert_eq!(log.range(0, u64::MAX).count(), 3 * CHUNK_LEN);
+        log.drop_below(64);
         assert_eq!(written(&log, 0, u64::MAX), [64, 500]);
         assert_eq!(log.range(u64::MAX, u64::MAX).count(), 0);
     }
 
     #[test]
     fn sessions_have_separate_entries() {
-        let mut log = BySession::<u64>::default();
+        let mut log = SessionTable::<u64>::default();
         *log.entry(9, 0).unwrap() = 1;
         *log.entry(3, 0).unwrap() = 2;
         assert_eq!(

@@ -10,12 +10,12 @@ use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{Finding, Hears, Signal, of_node};
+use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::signal::{Finding, Signal, SignalMask, replica_entry};
 
 /// The applied prefix of a replica in its current boot.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
-struct Reached {
+struct AppliedPrefix {
     /// The first slot that is not applied.
     below: u64,
     /// The state digest, or 0 if none was computed.
@@ -24,33 +24,33 @@ struct Reached {
 
 /// Checks that the healed replicas end in the same state.
 #[derive(Clone, Debug)]
-pub struct Convergence {
-    nodes: Vec<Reached>,
+pub struct ConvergenceChecker {
+    nodes: Vec<AppliedPrefix>,
     checked: u64,
 }
 
-impl Checker for Convergence {
+impl Checker for ConvergenceChecker {
     const NAME: &'static str = "convergence";
-    const HEARS: Hears = Hears::BOOTS.and(Hears::APPLIED);
+    const HEARS: SignalMask = SignalMask::BOOTS.union(SignalMask::APPLIED);
 
     fn new(replicas: u8) -> Self {
         Self {
-            nodes: vec![Reached::default(); usize::from(replicas)],
+            nodes: vec![AppliedPrefix::default(); usize::from(replicas)],
             checked: 0,
         }
     }
 
-    fn hear(&mut self, _: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
         match *signal {
-            Signal::Boot(node) => *of_node(&mut self.nodes, node)? = Reached::default(),
+            Signal::Boot(node) => *replica_entry(&mut self.nodes, node)? = AppliedPrefix::default(),
             Signal::Fact(node, Fact::Installed { below, state }) => {
-                *of_node(&mut self.nodes, node)? = Reached {
+                *replica_entry(&mut self.nodes, node)? = AppliedPrefix {
                     below: *below,
                     state: *state,
                 };
             }
             Signal::Fact(node, Fact::Applied { slot, state, .. }) => {
-                *of_node(&mut self.nodes, node)? = Reached {
+                *replica_entry(&mut self.nodes, node)? = AppliedPrefix {
                     below: slot.saturating_add(1),
                     state: *state,
                 };
@@ -60,17 +60,17 @@ impl Checker for Convergence {
         Ok(())
     }
 
-    fn close(&mut self, _: &Ghost, ready_core: &[Node]) -> Finding {
+    fn close(&mut self, _: &ReferenceModel, ready_core: &[Node]) -> Finding {
         if self
             .nodes
             .iter()
-            .all(|reached| *reached == Reached::default())
+            .all(|reached| *reached == AppliedPrefix::default())
         {
             return Ok(());
         }
         let mut first = None;
         for node in ready_core {
-            let here = *of_node(&mut self.nodes, *node)?;
+            let here = *replica_entry(&mut self.nodes, *node)?;
             let Some((other, there)) = first else {
                 first = Some((*node, here));
                 continue;
@@ -103,7 +103,7 @@ mod tests {
     use super::*;
 
     fn end(applied: &[(u8, u64, u64)], core: &[u8]) -> (Finding, u64) {
-        let (model, mut convergence) = (Ghost::new(3, false), Convergence::new(3));
+        let (model, mut convergence) = (ReferenceModel::new(3, false), ConvergenceChecker::new(3));
         for &(node, slot, state) in applied {
             convergence
                 .hear(
@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn restart_resets_the_applied_prefix() {
-        let (model, mut convergence) = (Ghost::new(2, false), Convergence::new(2));
+        let (model, mut convergence) = (ReferenceModel::new(2, false), ConvergenceChecker::new(2));
         for node in [Node(0), Node(1)] {
             convergence
                 .hear(

@@ -6,38 +6,40 @@
 //!
 //! **Needs:** a disk reader and a message reader.
 
-use synod_adapter::process::Acknowledged;
+use synod_adapter::process::Acknowledgement;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{Finding, Hears, Signal};
+use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::signal::{Finding, Signal, SignalMask};
 
 /// Checks that a reply depends only on slots that a majority has on disk.
 #[derive(Clone, Debug)]
-pub struct Durability {
+pub struct DurabilityChecker {
     checked: u64,
 }
 
-impl Checker for Durability {
+impl Checker for DurabilityChecker {
     const NAME: &'static str = "durability";
-    const HEARS: Hears = Hears::REPLIES;
+    const HEARS: SignalMask = SignalMask::REPLIES;
     const ASKS_GHOST: bool = true;
 
     fn new(_: u8) -> Self {
         Self { checked: 0 }
     }
 
-    fn hear(&mut self, model: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding {
         let Signal::Acknowledged(node, acknowledged) = *signal else {
             return Ok(());
         };
-        if !model.reads_media() {
+        if !model.reads_disks() {
             return Ok(());
         }
         let (request, below) = match *acknowledged {
-            Acknowledged::Registered { slot } => ("a session registration", slot.saturating_add(1)),
-            Acknowledged::Done { slot, .. } => ("an operation", slot.saturating_add(1)),
-            Acknowledged::Read { below } => ("a read", below),
+            Acknowledgement::Registered { slot } => {
+                ("a session registration", slot.saturating_add(1))
+            }
+            Acknowledgement::Done { slot, .. } => ("an operation", slot.saturating_add(1)),
+            Acknowledgement::Read { below } => ("a read", below),
         };
         self.checked += 1;
         if below <= model.chosen_below() {
@@ -59,14 +61,15 @@ impl Checker for Durability {
 mod tests {
     use super::*;
     use synod_adapter::ids::Node;
-    use synod_adapter::process::Durable;
+    use synod_adapter::process::DurableRecord;
 
     #[test]
     fn reply_needs_its_log_prefix_on_a_majority_of_disks() {
-        let (mut model, mut durability) = (Ghost::new(3, true), Durability::new(3));
-        let mut feed =
-            |model: &Ghost, reply| durability.hear(model, &Signal::Acknowledged(Node(0), &reply));
-        let done = |slot| Acknowledged::Done {
+        let (mut model, mut durability) = (ReferenceModel::new(3, true), DurabilityChecker::new(3));
+        let mut feed = |model: &ReferenceModel, reply| {
+            durability.hear(model, &Signal::Acknowledged(Node(0), &reply))
+        };
+        let done = |slot| Acknowledgement::Done {
             session: 1,
             sequence: 0,
             slot,
@@ -75,9 +78,9 @@ mod tests {
         };
         for (node, slot) in [(0, 0), (1, 0), (0, 2), (1, 2)] {
             model
-                .hear(&Signal::Durable(
+                .step(&Signal::Durable(
                     Node(node),
-                    &Durable::Vote {
+                    &DurableRecord::Vote {
                         slot,
                         ballot: (1, 0),
                         value: 7,
@@ -86,19 +89,19 @@ mod tests {
                 .unwrap();
         }
         feed(&model, done(0)).unwrap();
-        feed(&model, Acknowledged::Read { below: 0 }).unwrap();
-        feed(&model, Acknowledged::Read { below: 1 }).unwrap();
-        feed(&model, Acknowledged::Registered { slot: 0 }).unwrap();
+        feed(&model, Acknowledgement::Read { below: 0 }).unwrap();
+        feed(&model, Acknowledgement::Read { below: 1 }).unwrap();
+        feed(&model, Acknowledgement::Registered { slot: 0 }).unwrap();
         assert_eq!(
             feed(&model, done(2)).unwrap_err(),
             "r1 replied to an operation at slot 2 before a quorum had slot 1 on disk"
         );
-        feed(&model, Acknowledged::Read { below: 2 }).unwrap_err();
-        feed(&model, Acknowledged::Registered { slot: 1 }).unwrap_err();
+        feed(&model, Acknowledgement::Read { below: 2 }).unwrap_err();
+        feed(&model, Acknowledgement::Registered { slot: 1 }).unwrap_err();
         model
-            .hear(&Signal::Durable(
+            .step(&Signal::Durable(
                 Node(2),
-                &Durable::Vote {
+                &DurableRecord::Vote {
                     slot: 1,
                     ballot: (1, 0),
                     value: 7,

@@ -8,33 +8,33 @@
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
-use synod_adapter::process::Acknowledged;
+use synod_adapter::process::Acknowledgement;
 
-use crate::checkers::appends::Appends;
+use crate::checkers::appends::AppendChecker;
 use crate::checkers::checker::Checker;
-use crate::checkers::chunked::BySession;
-use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{Finding, Hears, Signal};
+use crate::checkers::chunked::SessionTable;
+use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::signal::{Finding, Signal, SignalMask};
 
 /// The first log position that was reported for a request, and the source of that report.
 #[derive(Clone, Copy, Default, Debug)]
-struct Place {
+struct FirstPosition {
     /// The slot + 1, or 0 if no position was reported.
-    next: u64,
+    slot_plus_one: u64,
     index: u16,
     node: Node,
-    did: Did,
+    source: PositionSource,
 }
 
 /// The way in which a replica reported a request's log position.
 #[derive(Clone, Copy, Default, Debug)]
-enum Did {
+enum PositionSource {
     #[default]
     Execute,
     Acknowledge,
 }
 
-impl Did {
+impl PositionSource {
     const fn past_tense(self) -> &'static str {
         match self {
             Self::Execute => "executed",
@@ -45,26 +45,28 @@ impl Did {
 
 /// Checks that a request takes effect at only one log position.
 #[derive(Clone, Debug)]
-pub struct ExactlyOnce {
-    places: BySession<Place>,
-    appends: Appends,
+pub struct ExactlyOnceChecker {
+    positions: SessionTable<FirstPosition>,
+    appends: AppendChecker,
     checked: u64,
 }
 
-impl Checker for ExactlyOnce {
+impl Checker for ExactlyOnceChecker {
     const NAME: &'static str = "exactly-once";
-    const HEARS: Hears = Hears::EXECUTED.and(Hears::REPLIES).and(Hears::CLIENTS);
+    const HEARS: SignalMask = SignalMask::EXECUTED
+        .union(SignalMask::REPLIES)
+        .union(SignalMask::CLIENTS);
     const CLIENT_VISIBLE: bool = true;
 
     fn new(_: u8) -> Self {
         Self {
-            places: BySession::default(),
-            appends: Appends::default(),
+            positions: SessionTable::default(),
+            appends: AppendChecker::default(),
             checked: 0,
         }
     }
 
-    fn hear(&mut self, _: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
         match *signal {
             Signal::Fact(
                 node,
@@ -74,19 +76,24 @@ impl Checker for ExactlyOnce {
                     session,
                     sequence,
                 },
-            ) => self.placed(node, Did::Execute, (*session, *sequence), (*slot, *index)),
+            ) => self.check_position(
+                node,
+                PositionSource::Execute,
+                (*session, *sequence),
+                (*slot, *index),
+            ),
             Signal::Acknowledged(
                 node,
-                Acknowledged::Done {
+                Acknowledgement::Done {
                     session,
                     sequence,
                     slot,
                     index,
                     ..
                 },
-            ) => self.placed(
+            ) => self.check_position(
                 node,
-                Did::Acknowledge,
+                PositionSource::Acknowledge,
                 (*session, *sequence),
                 (*slot, *index),
             ),
@@ -95,7 +102,7 @@ impl Checker for ExactlyOnce {
                 Ok(())
             }
             Signal::Returned(process, outcome) => self.appends.returned(process, outcome),
-            Signal::Learned(process, outcome) => self.appends.learned(process, outcome),
+            Signal::Learned(process, outcome) => self.appends.returned_late(process, outcome),
             _ => Ok(()),
         }
     }
@@ -105,45 +112,45 @@ impl Checker for ExactlyOnce {
     }
 
     fn bytes(&self) -> u64 {
-        self.places.bytes()
+        self.positions.bytes()
     }
 }
 
-impl ExactlyOnce {
-    fn placed(
+impl ExactlyOnceChecker {
+    fn check_position(
         &mut self,
         node: Node,
-        did: Did,
+        did: PositionSource,
         (session, sequence): (u64, u64),
         (slot, index): (u64, u16),
     ) -> Finding {
-        let here = Place {
-            next: slot.saturating_add(1),
+        let here = FirstPosition {
+            slot_plus_one: slot.saturating_add(1),
             index,
             node,
-            did,
+            source: did,
         };
         let verb = did.past_tense();
-        let Some(place) = self.places.entry(session, sequence) else {
+        let Some(place) = self.positions.entry(session, sequence) else {
             return Err(format!(
                 "{node} {verb} request {sequence} of session {session}, which is beyond any \
                  request number that a run can reach"
             ));
         };
-        if place.next == 0 {
+        if place.slot_plus_one == 0 {
             *place = here;
             return Ok(());
         }
         self.checked += 1;
-        if (place.next, place.index) == (here.next, here.index) {
+        if (place.slot_plus_one, place.index) == (here.slot_plus_one, here.index) {
             return Ok(());
         }
-        let first = place.did.past_tense();
+        let first = place.source.past_tense();
         Err(format!(
             "{node} {verb} request {sequence} of session {session} at log position {slot}.{index}, \
              but {} had already {first} it at position {}.{}",
             place.node,
-            place.next - 1,
+            place.slot_plus_one - 1,
             place.index
         ))
     }
@@ -164,7 +171,7 @@ mod tests {
 
     #[test]
     fn request_has_one_log_position_on_all_replicas() {
-        let (model, mut once) = (Ghost::new(3, false), ExactlyOnce::new(3));
+        let (model, mut once) = (ReferenceModel::new(3, false), ExactlyOnceChecker::new(3));
         let mut feed = |node, fact| once.hear(&model, &Signal::Fact(Node(node), &fact));
         feed(0, executed(4, 1, 0)).unwrap();
         feed(0, executed(4, 2, 1)).unwrap();
@@ -180,8 +187,8 @@ mod tests {
 
     #[test]
     fn reply_must_name_the_position_of_the_execution() {
-        let (model, mut once) = (Ghost::new(3, false), ExactlyOnce::new(3));
-        let done = |slot| Acknowledged::Done {
+        let (model, mut once) = (ReferenceModel::new(3, false), ExactlyOnceChecker::new(3));
+        let done = |slot| Acknowledgement::Done {
             session: 9,
             sequence: 0,
             slot,
@@ -196,7 +203,7 @@ mod tests {
             .unwrap_err();
         assert_eq!(once.checked(), 2);
         // A reply that precedes every execution event also fixes the position.
-        let mut once = ExactlyOnce::new(3);
+        let mut once = ExactlyOnceChecker::new(3);
         once.hear(&model, &Signal::Acknowledged(Node(1), &done(4)))
             .unwrap();
         let error = once.hear(&model, &Signal::Fact(Node(0), &executed(6, 0, 0)));

@@ -23,18 +23,18 @@
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
-use synod_adapter::process::{Claim, Durable};
+use synod_adapter::process::{Claim, DurableRecord};
 
-use crate::checkers::chunked::Chunked;
-use crate::checkers::grants::Grants;
-use crate::checkers::signal::{BallotWord, Finding, Hears, Signal, of_node};
-use crate::checkers::tallies::{Refused, Tallies, Tally};
+use crate::checkers::chunked::CowVec;
+use crate::checkers::grants::SentPromises;
+use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask, replica_entry};
+use crate::checkers::tallies::{Tallies, Tally, TallyError};
 
 /// The chosen value of a slot.
 #[derive(Clone, Copy, Default, Debug)]
 struct Chosen {
     /// The lowest ballot at which a majority accepted the value, or `NONE` if no value is chosen.
-    ballot: BallotWord,
+    ballot: PackedBallot,
     value: u64,
 }
 
@@ -42,58 +42,58 @@ struct Chosen {
 #[derive(Clone, Copy, Default, Debug)]
 struct Acceptor {
     /// The highest durable promise.
-    promised: BallotWord,
+    promised: PackedBallot,
     /// The highest ballot of a durable accept.
-    voted: BallotWord,
+    accepted: PackedBallot,
     /// The in-memory promise in the current boot, according to instrumentation events.
-    memory: BallotWord,
+    promised_in_memory: PackedBallot,
     /// The lowest ballot that a newly durable accept may have: the durable promise at the end of
     /// this boot's recovery. `None` during recovery.
-    floor: Option<BallotWord>,
+    floor: Option<PackedBallot>,
     /// The first `floor` since power-on. It bounds every accept that is still in the page cache,
     /// and becomes the `floor` at a power loss.
-    first_floor: Option<BallotWord>,
+    first_floor: Option<PackedBallot>,
     /// The accepts that the replica may have lost in its last completed repair.
-    repaired: Option<Repaired>,
+    lost_accepts: Option<LostAccepts>,
     /// Set while the replica has reported a corrupt log but not yet the end of the repair.
-    repairs: Option<Said>,
+    open_repair: Option<RepairStart>,
     /// Whether the replica reported, at the start of the repair, that all lost accepts were in
     /// chosen slots.
-    told: bool,
+    lost_only_chosen: bool,
     /// The end (exclusive) of a snapshot that became durable during the unfinished repair.
     repair_snapshot: Option<u64>,
 }
 
 /// Whether a repair began in the current boot or in an earlier one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Said {
-    Now,
-    Before,
+enum RepairStart {
+    CurrentBoot,
+    EarlierBoot,
 }
 
 /// The accepts that a repaired replica may have lost: those below `ballot` in slots from `from` on.
 #[derive(Clone, Copy, Debug)]
-struct Repaired {
-    ballot: BallotWord,
+struct LostAccepts {
+    ballot: PackedBallot,
     from: u64,
     /// Whether the repair may instead have kept all of these accepts. They then still count towards
     /// a quorum.
-    perhaps: bool,
+    is_uncertain: bool,
 }
 
 /// The Multi-Paxos reference model.
 #[derive(Clone, Debug)]
-pub struct Ghost {
+pub struct ReferenceModel {
     acceptors: Vec<Acceptor>,
-    chosen: Chunked<Chosen>,
+    chosen: CowVec<Chosen>,
     tallies: Tallies,
-    grants: Grants,
+    grants: SentPromises,
     /// The first slot that is not known to be chosen.
     chosen_below: u64,
     /// The ballots at which a replica became leader, sorted.
-    led: Vec<BallotWord>,
+    leader_ballots: Vec<PackedBallot>,
     /// Whether there is a disk reader. Without one, no value is ever known to be chosen.
-    media: bool,
+    has_disk_reader: bool,
     /// Whether the latest durable accept was already on that replica's disk.
     is_rewritten: bool,
     checked: u64,
@@ -103,28 +103,28 @@ pub struct Ghost {
 pub const NAME: &str = "ghost";
 
 /// The kinds of signals that the reference model subscribes to.
-pub const HEARS: Hears = Hears::BOOTS
-    .and(Hears::MEDIA)
-    .and(Hears::CLAIMS)
-    .and(Hears::HEARD)
-    .and(Hears::BALLOTS)
-    .and(Hears::VOTED)
-    .and(Hears::CHOSEN)
-    .and(Hears::APPLIED);
+pub const SUBSCRIPTIONS: SignalMask = SignalMask::BOOTS
+    .union(SignalMask::MEDIA)
+    .union(SignalMask::CLAIMS)
+    .union(SignalMask::HEARD)
+    .union(SignalMask::BALLOTS)
+    .union(SignalMask::VOTED)
+    .union(SignalMask::CHOSEN)
+    .union(SignalMask::APPLIED);
 
-impl Ghost {
+impl ReferenceModel {
     /// Creates the model of a cluster of `replicas` replicas. `media` is whether a disk reader will
     /// report durable accepts and promises.
     #[must_use]
     pub fn new(replicas: u8, media: bool) -> Self {
         Self {
             acceptors: vec![Acceptor::default(); usize::from(replicas)],
-            chosen: Chunked::default(),
+            chosen: CowVec::default(),
             tallies: Tallies::default(),
-            grants: Grants::new(replicas),
+            grants: SentPromises::new(replicas),
             chosen_below: 0,
-            led: Vec::new(),
-            media,
+            leader_ballots: Vec::new(),
+            has_disk_reader: media,
             is_rewritten: false,
             checked: 0,
         }
@@ -132,8 +132,8 @@ impl Ghost {
 
     /// Returns whether there is a disk reader, so that the model knows which values are chosen.
     #[must_use]
-    pub const fn reads_media(&self) -> bool {
-        self.media
+    pub const fn reads_disks(&self) -> bool {
+        self.has_disk_reader
     }
 
     /// Returns the hash of the value that is chosen in `slot`.
@@ -141,7 +141,7 @@ impl Ghost {
     pub fn chosen(&self, slot: u64) -> Option<u64> {
         self.chosen
             .get(slot)
-            .filter(|chosen| chosen.ballot > BallotWord::NONE)
+            .filter(|chosen| chosen.ballot > PackedBallot::NONE)
             .map(|chosen| chosen.value)
     }
 
@@ -153,10 +153,10 @@ impl Ghost {
 
     /// Returns the highest durable promise of `node`.
     #[must_use]
-    pub fn promised(&self, node: Node) -> BallotWord {
+    pub fn promised(&self, node: Node) -> PackedBallot {
         self.acceptors
             .get(usize::from(node.0))
-            .map_or(BallotWord::NONE, |acceptor| acceptor.promised)
+            .map_or(PackedBallot::NONE, |acceptor| acceptor.promised)
     }
 
     /// Returns whether the latest durable accept was a rewrite of one already on that replica's
@@ -174,7 +174,7 @@ impl Ghost {
 
     /// Returns the promises that were sent.
     #[must_use]
-    pub const fn grants(&self) -> &Grants {
+    pub const fn sent_promises(&self) -> &SentPromises {
         &self.grants
     }
 
@@ -190,27 +190,27 @@ impl Ghost {
         self.chosen.bytes()
             + self.tallies.bytes()
             + self.grants.bytes()
-            + (self.led.len() * size_of::<BallotWord>()) as u64
+            + (self.leader_ballots.len() * size_of::<PackedBallot>()) as u64
     }
 
     /// Applies a signal to the model.
     ///
     /// # Errors
     /// Returns the violation message if the signal is not a legal step of Multi-Paxos.
-    pub fn hear(&mut self, signal: &Signal<'_>) -> Finding {
+    pub fn step(&mut self, signal: &Signal<'_>) -> Finding {
         match *signal {
             Signal::Boot(node) => {
-                let acceptor = of_node(&mut self.acceptors, node)?;
-                (acceptor.memory, acceptor.floor) = (BallotWord::NONE, None);
-                acceptor.repairs = acceptor.repairs.map(|_| Said::Before);
+                let acceptor = replica_entry(&mut self.acceptors, node)?;
+                (acceptor.promised_in_memory, acceptor.floor) = (PackedBallot::NONE, None);
+                acceptor.open_repair = acceptor.open_repair.map(|_| RepairStart::EarlierBoot);
                 self.grants.booted(node);
                 Ok(())
             }
             Signal::Ready(node) => {
-                let acceptor = of_node(&mut self.acceptors, node)?;
+                let acceptor = replica_entry(&mut self.acceptors, node)?;
                 acceptor.floor = Some(acceptor.promised);
                 acceptor.first_floor = acceptor.first_floor.or(acceptor.floor);
-                if acceptor.repairs == Some(Said::Before) {
+                if acceptor.open_repair == Some(RepairStart::EarlierBoot) {
                     self.close_earlier_repair(node)
                 } else {
                     Ok(())
@@ -218,36 +218,36 @@ impl Ghost {
             }
             Signal::PowerLost(node) => {
                 // A surviving unsynced record may stem from any boot since power-on.
-                let acceptor = of_node(&mut self.acceptors, node)?;
+                let acceptor = replica_entry(&mut self.acceptors, node)?;
                 acceptor.floor = acceptor.first_floor.take();
                 Ok(())
             }
-            Signal::Durable(node, Durable::Promise(ballot)) => {
-                let acceptor = of_node(&mut self.acceptors, node)?;
-                acceptor.promised = acceptor.promised.max(BallotWord::of(*ballot));
+            Signal::Durable(node, DurableRecord::Promise(ballot)) => {
+                let acceptor = replica_entry(&mut self.acceptors, node)?;
+                acceptor.promised = acceptor.promised.max(PackedBallot::of(*ballot));
                 Ok(())
             }
-            Signal::Durable(node, Durable::Snapshot { below }) => {
-                let acceptor = of_node(&mut self.acceptors, node)?;
-                if acceptor.repairs.is_some() {
+            Signal::Durable(node, DurableRecord::Snapshot { below }) => {
+                let acceptor = replica_entry(&mut self.acceptors, node)?;
+                if acceptor.open_repair.is_some() {
                     acceptor.repair_snapshot = Some(*below);
                 }
                 Ok(())
             }
             Signal::Durable(
                 node,
-                Durable::Vote {
+                DurableRecord::Vote {
                     slot,
                     ballot,
                     value,
                 },
-            ) => self.vote(node, *slot, BallotWord::of(*ballot), *value),
+            ) => self.on_durable_accept(node, *slot, PackedBallot::of(*ballot), *value),
             Signal::Claim(node, Claim::Promise(promise)) => {
                 self.grants.sent(node, promise);
                 Ok(())
             }
             Signal::Heard(node, from, promise) => {
-                self.grants.heard(node, from, promise);
+                self.grants.received(node, from, promise);
                 Ok(())
             }
             Signal::Claim(
@@ -258,20 +258,26 @@ impl Ghost {
                     value,
                 },
             ) => self
-                .propose(node, "proposed", *slot, BallotWord::of(*ballot), *value)
+                .propose(node, "proposed", *slot, PackedBallot::of(*ballot), *value)
                 .map(|_| ()),
-            Signal::Fact(node, fact) => self.fact(node, fact),
+            Signal::Fact(node, fact) => self.on_fact(node, fact),
             _ => Ok(()),
         }
     }
 
     /// Records an accept that became durable.
-    fn vote(&mut self, node: Node, slot: u64, ballot: BallotWord, value: u64) -> Finding {
-        let acceptor = of_node(&mut self.acceptors, node)?;
-        acceptor.voted = acceptor.voted.max(ballot);
+    fn on_durable_accept(
+        &mut self,
+        node: Node,
+        slot: u64,
+        ballot: PackedBallot,
+        value: u64,
+    ) -> Finding {
+        let acceptor = replica_entry(&mut self.acceptors, node)?;
+        acceptor.accepted = acceptor.accepted.max(ballot);
         // A repair rewrites the intact part of the log, including old accepts that were not yet
         // durable.
-        let floor = acceptor.floor.filter(|_| acceptor.repairs.is_none());
+        let floor = acceptor.floor.filter(|_| acceptor.open_repair.is_none());
         let quorum = self.acceptors.len() as u32 / 2 + 1;
         let tally = self.propose(node, "accepted", slot, ballot, value)?;
         let bit = 1 << node.0;
@@ -282,7 +288,7 @@ impl Ghost {
             return Ok(());
         }
         if voters.count_ones() >= quorum {
-            self.rests_on_nothing_lost(slot, ballot, voters, quorum)?;
+            self.check_quorum_without_lost_accepts(slot, ballot, voters, quorum)?;
             self.choose(slot, ballot, value)?;
         }
         match floor {
@@ -296,17 +302,17 @@ impl Ghost {
 
     /// Checks that `voters` is still a quorum without the replicas that may have lost this accept
     /// in a repair.
-    fn rests_on_nothing_lost(
+    fn check_quorum_without_lost_accepts(
         &self,
         slot: u64,
-        ballot: BallotWord,
+        ballot: PackedBallot,
         voters: u64,
         quorum: u32,
     ) -> Finding {
         let nodes = (0..).map(Node).take(self.acceptors.len());
         let has_lost = |node: &Node| {
-            let lost = self.lost(*node, slot, ballot);
-            voters >> node.0 & 1 == 1 && lost.is_some_and(|lost| !lost.perhaps)
+            let lost = self.lost_accepts(*node, slot, ballot);
+            voters >> node.0 & 1 == 1 && lost.is_some_and(|lost| !lost.is_uncertain)
         };
         let lost: Vec<Node> = nodes.filter(has_lost).collect();
         match lost.first() {
@@ -325,36 +331,36 @@ impl Ghost {
         node: Node,
         verb: &str,
         slot: u64,
-        ballot: BallotWord,
+        ballot: PackedBallot,
         value: u64,
     ) -> Result<&mut Tally, String> {
         self.checked += 1;
-        self.goes_with_what_is_chosen(node, verb, slot, ballot, value)?;
+        self.check_against_chosen(node, verb, slot, ballot, value)?;
         self.tallies
             .entry(slot, ballot, value)
             .map_err(|refused| match refused {
-                Refused::OutOfReach => {
+                TallyError::OutOfReach => {
                     format!(
                         "{node} {verb} a value for slot {slot}, which is beyond any slot that a \
                          run can reach"
                     )
                 }
-                Refused::AnotherValue => second_value(node, verb, slot, ballot),
+                TallyError::AnotherValue => second_value_message(node, verb, slot, ballot),
             })
     }
 
     /// Checks that a ballot above the one at which the slot was chosen carries the chosen value.
-    fn goes_with_what_is_chosen(
+    fn check_against_chosen(
         &self,
         node: Node,
         verb: &str,
         slot: u64,
-        ballot: BallotWord,
+        ballot: PackedBallot,
         value: u64,
     ) -> Finding {
         match self.chosen.get(slot) {
             Some(chosen)
-                if chosen.ballot > BallotWord::NONE
+                if chosen.ballot > PackedBallot::NONE
                     && ballot > chosen.ballot
                     && value != chosen.value =>
             {
@@ -369,11 +375,11 @@ impl Ghost {
     }
 
     /// Records that a majority has durably accepted `value` at `ballot`.
-    fn choose(&mut self, slot: u64, ballot: BallotWord, value: u64) -> Finding {
+    fn choose(&mut self, slot: u64, ballot: PackedBallot, value: u64) -> Finding {
         let Some(chosen) = self.chosen.entry(slot) else {
             return Ok(());
         };
-        let first = chosen.ballot == BallotWord::NONE;
+        let first = chosen.ballot == PackedBallot::NONE;
         if !first && chosen.value != value {
             return Err(format!(
                 "two different values were chosen for slot {slot}, at ballot {} and at ballot \
@@ -404,36 +410,40 @@ impl Ghost {
     }
 
     /// Checks an instrumentation event.
-    fn fact(&mut self, node: Node, fact: &Fact) -> Finding {
+    fn on_fact(&mut self, node: Node, fact: &Fact) -> Finding {
         match *fact {
             Fact::Recovered {
                 promised,
                 chosen_below,
                 ..
-            } => self.recovered(node, BallotWord::of(promised), chosen_below),
+            } => self.on_recovered(node, PackedBallot::of(promised), chosen_below),
             Fact::Promised(ballot) => {
-                let acceptor = of_node(&mut self.acceptors, node)?;
-                acceptor.memory = acceptor.memory.max(BallotWord::of(ballot));
+                let acceptor = replica_entry(&mut self.acceptors, node)?;
+                acceptor.promised_in_memory =
+                    acceptor.promised_in_memory.max(PackedBallot::of(ballot));
                 Ok(())
             }
             Fact::Voted {
                 slot,
                 ballot,
                 value,
-            } => self.cast(node, slot, BallotWord::of(ballot), value),
-            Fact::Led(ballot) => self.lead(node, BallotWord::of(ballot)),
-            Fact::Chosen { slot, value } => self.learned(node, slot, value, "committed"),
-            Fact::Applied { slot, value, .. } => self.learned(node, slot, value, "applied"),
+            } => self.on_memory_accept(node, slot, PackedBallot::of(ballot), value),
+            Fact::Led(ballot) => self.on_elected(node, PackedBallot::of(ballot)),
+            Fact::Chosen { slot, value } => self.check_is_chosen(node, slot, value, "committed"),
+            Fact::Applied { slot, value, .. } => self.check_is_chosen(node, slot, value, "applied"),
             Fact::Repairs { is_chosen } => {
-                let finding = match of_node(&mut self.acceptors, node)?.repairs {
-                    Some(Said::Before) => self.close_earlier_repair(node),
-                    Some(Said::Now) | None => Ok(()),
+                let finding = match replica_entry(&mut self.acceptors, node)?.open_repair {
+                    Some(RepairStart::EarlierBoot) => self.close_earlier_repair(node),
+                    Some(RepairStart::CurrentBoot) | None => Ok(()),
                 };
-                let acceptor = of_node(&mut self.acceptors, node)?;
-                (acceptor.repairs, acceptor.told) = (Some(Said::Now), is_chosen);
+                let acceptor = replica_entry(&mut self.acceptors, node)?;
+                (acceptor.open_repair, acceptor.lost_only_chosen) =
+                    (Some(RepairStart::CurrentBoot), is_chosen);
                 finding
             }
-            Fact::Repaired { ballot, below } => self.repaired(node, BallotWord::of(ballot), below),
+            Fact::Repaired { ballot, below } => {
+                self.on_repaired(node, PackedBallot::of(ballot), below)
+            }
             Fact::Campaigned(_)
             | Fact::SteppedDown(_)
             | Fact::FellBack
@@ -445,18 +455,18 @@ impl Ghost {
         }
     }
 
-    fn recovered(&mut self, node: Node, promised: BallotWord, chosen_below: u64) -> Finding {
-        let acceptor = of_node(&mut self.acceptors, node)?;
-        acceptor.memory = promised;
-        if !self.media {
+    fn on_recovered(&mut self, node: Node, promised: PackedBallot, chosen_below: u64) -> Finding {
+        let acceptor = replica_entry(&mut self.acceptors, node)?;
+        acceptor.promised_in_memory = promised;
+        if !self.has_disk_reader {
             return Ok(());
         }
         self.checked += 1;
-        if promised < acceptor.voted {
+        if promised < acceptor.accepted {
             return Err(format!(
                 "{node} restarted with a promise of ballot {promised}, although it had accepted a \
                  value at the higher ballot {}",
-                acceptor.voted
+                acceptor.accepted
             ));
         }
         if chosen_below > self.chosen_below {
@@ -475,23 +485,27 @@ impl Ghost {
     /// first leader with a higher ballot bounds them. If the log showed that they were all in
     /// chosen slots, the repair may not have needed that leader.
     fn close_earlier_repair(&mut self, node: Node) -> Finding {
-        let acceptor = of_node(&mut self.acceptors, node)?;
-        acceptor.repairs = None;
+        let acceptor = replica_entry(&mut self.acceptors, node)?;
+        acceptor.open_repair = None;
         let Some(from) = acceptor.repair_snapshot.take() else {
             return Ok(());
         };
         let promised = acceptor.promised;
-        let above = self.led.iter().copied().find(|ballot| *ballot > promised);
-        if acceptor.told {
-            let perhaps = above.map(|ballot| Repaired {
+        let above = self
+            .leader_ballots
+            .iter()
+            .copied()
+            .find(|ballot| *ballot > promised);
+        if acceptor.lost_only_chosen {
+            let perhaps = above.map(|ballot| LostAccepts {
                 ballot,
                 from,
-                perhaps: true,
+                is_uncertain: true,
             });
-            acceptor.repaired = perhaps.or(acceptor.repaired);
+            acceptor.lost_accepts = perhaps.or(acceptor.lost_accepts);
             return Ok(());
         }
-        above.map_or(Ok(()), |ballot| self.repaired(node, ballot, from))
+        above.map_or(Ok(()), |ballot| self.on_repaired(node, ballot, from))
     }
 
     /// Checks the end of a repair, after which the replica counts towards quorums again. No chosen
@@ -500,12 +514,12 @@ impl Ghost {
     /// `ballot` is that of the leader which the repair relied on, and the replica has recovered all
     /// slots below `below`. A `ballot` of `NONE` means that the log itself showed the lost accepts
     /// to be in those slots. The slots must then be chosen, and no missing accept is excused.
-    fn repaired(&mut self, node: Node, ballot: BallotWord, below: u64) -> Finding {
+    fn on_repaired(&mut self, node: Node, ballot: PackedBallot, below: u64) -> Finding {
         self.checked += 1;
         let chosen_below = self.chosen_below;
-        let acceptor = of_node(&mut self.acceptors, node)?;
-        (acceptor.repairs, acceptor.repair_snapshot) = (None, None);
-        if ballot == BallotWord::NONE {
+        let acceptor = replica_entry(&mut self.acceptors, node)?;
+        (acceptor.open_repair, acceptor.repair_snapshot) = (None, None);
+        if ballot == PackedBallot::NONE {
             return if below > chosen_below {
                 Err(format!(
                     "{node} repaired its corrupt log and marked slot {chosen_below} as committed, \
@@ -515,10 +529,10 @@ impl Ghost {
                 Ok(())
             };
         }
-        acceptor.repaired = Some(Repaired {
+        acceptor.lost_accepts = Some(LostAccepts {
             ballot,
             from: below,
-            perhaps: false,
+            is_uncertain: false,
         });
         if acceptor.promised >= ballot {
             return Err(format!(
@@ -528,7 +542,7 @@ impl Ghost {
             ));
         }
         let is_chosen_earlier = |(_, chosen): &(u64, &Chosen)| {
-            chosen.ballot > BallotWord::NONE && chosen.ballot < ballot
+            chosen.ballot > PackedBallot::NONE && chosen.ballot < ballot
         };
         match self.chosen.range(below, u64::MAX).find(is_chosen_earlier) {
             Some((slot, chosen)) => Err(format!(
@@ -544,55 +558,61 @@ impl Ghost {
     /// Returns whether a completed repair excuses `node` for losing its accept for `slot` at
     /// `ballot`.
     #[must_use]
-    pub fn may_have_lost(&self, node: Node, slot: u64, ballot: BallotWord) -> bool {
-        self.lost(node, slot, ballot).is_some()
+    pub fn may_have_lost(&self, node: Node, slot: u64, ballot: PackedBallot) -> bool {
+        self.lost_accepts(node, slot, ballot).is_some()
     }
 
-    fn lost(&self, node: Node, slot: u64, ballot: BallotWord) -> Option<Repaired> {
+    fn lost_accepts(&self, node: Node, slot: u64, ballot: PackedBallot) -> Option<LostAccepts> {
         let acceptor = self.acceptors.get(usize::from(node.0))?;
-        let covers = |lost: &Repaired| ballot < lost.ballot && slot >= lost.from;
-        acceptor.repaired.filter(covers)
+        let covers = |lost: &LostAccepts| ballot < lost.ballot && slot >= lost.from;
+        acceptor.lost_accepts.filter(covers)
     }
 
     /// Checks an accept that a replica reported making in memory.
-    fn cast(&mut self, node: Node, slot: u64, ballot: BallotWord, value: u64) -> Finding {
-        let acceptor = of_node(&mut self.acceptors, node)?;
-        let memory = acceptor.memory;
-        acceptor.memory = memory.max(ballot);
+    fn on_memory_accept(
+        &mut self,
+        node: Node,
+        slot: u64,
+        ballot: PackedBallot,
+        value: u64,
+    ) -> Finding {
+        let acceptor = replica_entry(&mut self.acceptors, node)?;
+        let memory = acceptor.promised_in_memory;
+        acceptor.promised_in_memory = memory.max(ballot);
         if ballot < memory {
             return Err(format!(
                 "{node} accepted slot {slot} at ballot {ballot}, although it had promised the \
                  higher ballot {memory}"
             ));
         }
-        if self.led.binary_search(&ballot).is_err() {
+        if self.leader_ballots.binary_search(&ballot).is_err() {
             return Err(format!(
                 "{node} accepted slot {slot} at ballot {ballot}, but no replica had become leader \
                  at that ballot"
             ));
         }
         self.checked += 1;
-        self.goes_with_what_is_chosen(node, "accepted", slot, ballot, value)?;
+        self.check_against_chosen(node, "accepted", slot, ballot, value)?;
         match self.tallies.proposed(slot, ballot) {
             Some(proposed) if proposed != value => {
-                Err(second_value(node, "accepted", slot, ballot))
+                Err(second_value_message(node, "accepted", slot, ballot))
             }
             _ => Ok(()),
         }
     }
 
     /// Checks a replica's report that it completed phase 1 at `ballot`.
-    fn lead(&mut self, node: Node, ballot: BallotWord) -> Finding {
+    fn on_elected(&mut self, node: Node, ballot: PackedBallot) -> Finding {
         self.checked += 1;
-        if let Err(at) = self.led.binary_search(&ballot) {
-            self.led.insert(at, ballot);
+        if let Err(at) = self.leader_ballots.binary_search(&ballot) {
+            self.leader_ballots.insert(at, ballot);
         }
         let promised = self
             .acceptors
             .iter()
             .filter(|acceptor| acceptor.promised >= ballot)
             .count();
-        if self.media && promised <= self.acceptors.len() / 2 {
+        if self.has_disk_reader && promised <= self.acceptors.len() / 2 {
             return Err(format!(
                 "{node} became leader at ballot {ballot} without a quorum: only {promised} of {} \
                  replicas had a durable promise of that ballot or higher",
@@ -603,8 +623,8 @@ impl Ghost {
     }
 
     /// Checks that a value which a replica committed or applied is the chosen one.
-    fn learned(&mut self, node: Node, slot: u64, value: u64, verb: &str) -> Finding {
-        if !self.media {
+    fn check_is_chosen(&mut self, node: Node, slot: u64, value: u64, verb: &str) -> Finding {
+        if !self.has_disk_reader {
             return Ok(());
         }
         self.checked += 1;
@@ -620,7 +640,7 @@ impl Ghost {
     }
 }
 
-fn second_value(node: Node, verb: &str, slot: u64, ballot: BallotWord) -> String {
+fn second_value_message(node: Node, verb: &str, slot: u64, ballot: PackedBallot) -> String {
     format!(
         "{node} {verb} a value for slot {slot} at ballot {ballot}, but a different value had been \
          proposed at the same ballot"

@@ -10,13 +10,13 @@
 use std::rc::Rc;
 
 use synod_adapter::ids::Node;
-use synod_adapter::process::{Promise, Report};
+use synod_adapter::process::{Promise, PromiseEntry};
 
-use crate::checkers::signal::BallotWord;
+use crate::checkers::signal::PackedBallot;
 
 /// One chunk of a promise that was sent.
 #[derive(Clone, Debug)]
-pub struct Page {
+pub struct PromiseChunk {
     /// The replica that sent the promise.
     pub by: Node,
     /// Whether the candidate has received the chunk in its current boot.
@@ -24,7 +24,7 @@ pub struct Page {
     promise: Rc<Promise>,
 }
 
-impl Page {
+impl PromiseChunk {
     /// Returns whether `slot` is in the chunk's range. A slot in the range without a report means
     /// that the sender has no accept there.
     #[must_use]
@@ -34,7 +34,7 @@ impl Page {
 
     /// Returns the chunk's report for `slot`.
     #[must_use]
-    pub fn report(&self, slot: u64) -> Option<&Report> {
+    pub fn report(&self, slot: u64) -> Option<&PromiseEntry> {
         let reports = &self.promise.reports;
         let at = reports.binary_search_by_key(&slot, |report| report.slot);
         at.ok().map(|at| &reports[at])
@@ -44,17 +44,17 @@ impl Page {
 /// The promises that were sent for one candidate's highest ballot.
 #[derive(Clone, Default, Debug)]
 struct Campaign {
-    ballot: BallotWord,
-    pages: Vec<Page>,
+    ballot: PackedBallot,
+    chunks: Vec<PromiseChunk>,
 }
 
 /// The promises that were sent, indexed by candidate.
 #[derive(Clone, Debug)]
-pub struct Grants {
+pub struct SentPromises {
     campaigns: Vec<Campaign>,
 }
 
-impl Grants {
+impl SentPromises {
     /// Creates an empty record for a cluster of `replicas` replicas.
     #[must_use]
     pub fn new(replicas: u8) -> Self {
@@ -65,17 +65,17 @@ impl Grants {
 
     /// Records that replica `by` sent a chunk of a promise.
     pub fn sent(&mut self, by: Node, promise: &Promise) {
-        let ballot = BallotWord::of(promise.ballot);
+        let ballot = PackedBallot::of(promise.ballot);
         let Some(campaign) = self.campaigns.get_mut(usize::from(ballot.owner().0)) else {
             return;
         };
         if campaign.ballot < ballot {
             campaign.ballot = ballot;
-            campaign.pages.clear();
+            campaign.chunks.clear();
         }
-        let same = |page: &Page| page.by == by && *page.promise == *promise;
-        if campaign.ballot == ballot && !campaign.pages.iter().any(same) {
-            campaign.pages.push(Page {
+        let same = |page: &PromiseChunk| page.by == by && *page.promise == *promise;
+        if campaign.ballot == ballot && !campaign.chunks.iter().any(same) {
+            campaign.chunks.push(PromiseChunk {
                 by,
                 heard: false,
                 promise: Rc::new(promise.clone()),
@@ -85,12 +85,12 @@ impl Grants {
 
     /// Records that `candidate` received a chunk from replica `by`. A chunk that was corrupted in
     /// transit matches no sent chunk and is ignored.
-    pub fn heard(&mut self, candidate: Node, by: Node, promise: &Promise) {
-        let ballot = BallotWord::of(promise.ballot);
+    pub fn received(&mut self, candidate: Node, by: Node, promise: &Promise) {
+        let ballot = PackedBallot::of(promise.ballot);
         if let Some(campaign) = self.campaigns.get_mut(usize::from(candidate.0))
             && campaign.ballot == ballot
         {
-            for page in &mut campaign.pages {
+            for page in &mut campaign.chunks {
                 page.heard |= page.by == by && *page.promise == *promise;
             }
         }
@@ -99,7 +99,7 @@ impl Grants {
     /// Marks all chunks for `candidate` as not received, because it has restarted.
     pub fn booted(&mut self, candidate: Node) {
         if let Some(campaign) = self.campaigns.get_mut(usize::from(candidate.0)) {
-            for page in &mut campaign.pages {
+            for page in &mut campaign.chunks {
                 page.heard = false;
             }
         }
@@ -108,30 +108,34 @@ impl Grants {
     /// Returns the chunks that were sent for `ballot`. The result is empty once its candidate has
     /// been promised a higher ballot.
     #[must_use]
-    pub fn of(&self, ballot: BallotWord) -> &[Page] {
+    pub fn of(&self, ballot: PackedBallot) -> &[PromiseChunk] {
         match self.campaigns.get(usize::from(ballot.owner().0)) {
-            Some(campaign) if campaign.ballot == ballot => &campaign.pages,
+            Some(campaign) if campaign.ballot == ballot => &campaign.chunks,
             _ => &[],
         }
     }
 
     /// Returns the chunks that replica `by` sent for ballots above `ballot`, each with its ballot.
-    pub fn above(&self, ballot: BallotWord, by: Node) -> impl Iterator<Item = (BallotWord, &Page)> {
+    pub fn above(
+        &self,
+        ballot: PackedBallot,
+        by: Node,
+    ) -> impl Iterator<Item = (PackedBallot, &PromiseChunk)> {
         self.campaigns
             .iter()
             .filter(move |campaign| campaign.ballot > ballot)
-            .flat_map(|campaign| campaign.pages.iter().map(|page| (campaign.ballot, page)))
+            .flat_map(|campaign| campaign.chunks.iter().map(|page| (campaign.ballot, page)))
             .filter(move |(_, page)| page.by == by)
     }
 
     /// Returns the approximate heap usage in bytes.
     #[must_use]
     pub fn bytes(&self) -> u64 {
-        let pages = self.campaigns.iter().flat_map(|campaign| &campaign.pages);
+        let pages = self.campaigns.iter().flat_map(|campaign| &campaign.chunks);
         pages
             .map(|page| {
-                let reports = page.promise.reports.len() * size_of::<Report>();
-                (size_of::<Page>() + size_of::<Promise>() + reports) as u64
+                let reports = page.promise.reports.len() * size_of::<PromiseEntry>();
+                (size_of::<PromiseChunk>() + size_of::<Promise>() + reports) as u64
             })
             .sum()
     }
@@ -142,7 +146,7 @@ mod tests {
     use super::*;
 
     fn promise(ballot: (u64, u8), from: u64, next: Option<u64>, slots: &[u64]) -> Promise {
-        let report = |slot: &u64| Report {
+        let report = |slot: &u64| PromiseEntry {
             slot: *slot,
             ballot: (1, 0),
             value: 7,
@@ -158,9 +162,9 @@ mod tests {
 
     #[test]
     fn chunk_covers_only_its_slot_range() {
-        let mut grants = Grants::new(3);
+        let mut grants = SentPromises::new(3);
         grants.sent(Node(1), &promise((2, 0), 4, Some(9), &[5, 7]));
-        let [page] = grants.of(BallotWord::of((2, 0))) else {
+        let [page] = grants.of(PackedBallot::of((2, 0))) else {
             panic!("expected exactly one chunk")
         };
         assert_eq!(
@@ -172,24 +176,24 @@ mod tests {
             [true, false, true]
         );
         grants.sent(Node(1), &promise((2, 0), 9, None, &[]));
-        assert!(grants.of(BallotWord::of((2, 0)))[1].covers(u64::MAX));
+        assert!(grants.of(PackedBallot::of((2, 0)))[1].covers(u64::MAX));
     }
 
     #[test]
     fn intact_chunk_counts_as_received_until_the_candidate_restarts() {
-        let (mut grants, page) = (Grants::new(3), promise((2, 0), 4, None, &[5]));
+        let (mut grants, page) = (SentPromises::new(3), promise((2, 0), 4, None, &[5]));
         for node in 1..3 {
             grants.sent(Node(node), &page);
         }
-        let heard = |grants: &Grants| {
-            let pages = grants.of(BallotWord::of((2, 0))).iter();
+        let heard = |grants: &SentPromises| {
+            let pages = grants.of(PackedBallot::of((2, 0))).iter();
             pages.map(|page| page.heard).collect::<Vec<_>>()
         };
-        grants.heard(Node(1), Node(2), &page);
-        grants.heard(Node(0), Node(2), &promise((2, 0), 4, None, &[]));
-        grants.heard(Node(0), Node(2), &promise((1, 0), 4, None, &[5]));
+        grants.received(Node(1), Node(2), &page);
+        grants.received(Node(0), Node(2), &promise((2, 0), 4, None, &[]));
+        grants.received(Node(0), Node(2), &promise((1, 0), 4, None, &[5]));
         assert_eq!(heard(&grants), [false, false]);
-        grants.heard(Node(0), Node(2), &page);
+        grants.received(Node(0), Node(2), &page);
         assert_eq!(heard(&grants), [false, true]);
         grants.sent(Node(2), &page);
         grants.booted(Node(2));
@@ -200,8 +204,8 @@ mod tests {
 
     #[test]
     fn duplicates_are_stored_once_and_a_higher_ballot_replaces_them() {
-        let mut grants = Grants::new(3);
-        let (low, high) = (BallotWord::of((2, 0)), BallotWord::of((3, 0)));
+        let mut grants = SentPromises::new(3);
+        let (low, high) = (PackedBallot::of((2, 0)), PackedBallot::of((3, 0)));
         for node in [1, 1, 2] {
             grants.sent(Node(node), &promise((2, 0), 4, None, &[5]));
         }
@@ -216,12 +220,12 @@ mod tests {
         grants.sent(Node(2), &promise((2, 0), 4, None, &[]));
         assert_eq!((grants.of(low).len(), grants.of(high).len()), (0, 1));
         grants.sent(Node(1), &promise((2, 2), 4, None, &[]));
-        let above = |ballot| grants.above(BallotWord::of(ballot), Node(1)).count();
+        let above = |ballot| grants.above(PackedBallot::of(ballot), Node(1)).count();
         assert_eq!([(2, 1), (2, 2), (3, 0)].map(above), [2, 1, 0]);
-        assert_eq!(grants.above(BallotWord::NONE, Node(2)).count(), 0);
-        grants.heard(Node(7), Node(1), &promise((9, 7), 4, None, &[]));
+        assert_eq!(grants.above(PackedBallot::NONE, Node(2)).count(), 0);
+        grants.received(Node(7), Node(1), &promise((9, 7), 4, None, &[]));
         grants.sent(Node(1), &promise((9, 7), 4, None, &[]));
-        assert!(grants.of(BallotWord::of((9, 7))).is_empty());
+        assert!(grants.of(PackedBallot::of((9, 7))).is_empty());
         assert!(grants.bytes() > 0);
     }
 }

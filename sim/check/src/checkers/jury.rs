@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// The checks that the run loop performs itself, outside the checker suite. The run loop also
 /// decides `progress`, which is listed with the suite because it has a checker that counts
 /// operations.
-pub const OF_THE_RUN: [&str; 8] = [
+pub const RUN_LEVEL_CHECKS: [&str; 8] = [
     CLOSING_AUDIT,
     CONTRACT,
     EXPECTATION,
@@ -43,12 +43,12 @@ pub const UNEXPLAINED_HALT: &str = "unexplained-halt";
 /// The set of enabled checks. The default enables all checks.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Jury {
+pub struct CheckFilter {
     /// The enabled names, sorted. Empty means all checks.
     only: Vec<String>,
 }
 
-impl Jury {
+impl CheckFilter {
     /// Enables only the checks in `names`, or all checks if `names` is empty.
     #[must_use]
     pub fn only(names: impl IntoIterator<Item = impl Into<String>>) -> Self {
@@ -60,7 +60,7 @@ impl Jury {
 
     /// Enables no check.
     #[must_use]
-    pub fn nobody() -> Self {
+    pub fn none() -> Self {
         // No check has this name.
         Self::only([""])
     }
@@ -68,10 +68,10 @@ impl Jury {
     /// Returns this filter with `excluded` disabled. `all` lists the names of all existing checks.
     #[must_use]
     pub fn without<'c>(&self, excluded: &[&str], all: impl Iterator<Item = &'c str>) -> Self {
-        let left = all.filter(|check| self.has(check) && !excluded.contains(check));
+        let left = all.filter(|check| self.is_enabled(check) && !excluded.contains(check));
         let left: Vec<&str> = left.collect();
         if left.is_empty() {
-            Self::nobody()
+            Self::none()
         } else {
             Self::only(left)
         }
@@ -79,13 +79,13 @@ impl Jury {
 
     /// Returns whether the filter is unrestricted.
     #[must_use]
-    pub const fn is_everybody(&self) -> bool {
+    pub const fn is_unrestricted(&self) -> bool {
         self.only.is_empty()
     }
 
     /// Returns whether the check called `name` is enabled.
     #[must_use]
-    pub fn has(&self, name: &str) -> bool {
+    pub fn is_enabled(&self, name: &str) -> bool {
         self.only.is_empty() || self.only.iter().any(|enabled| enabled == name)
     }
 
@@ -104,7 +104,7 @@ impl Jury {
 
     /// Returns the selected names, sorted. Empty means all checks.
     #[must_use]
-    pub fn named(&self) -> &[String] {
+    pub fn selected(&self) -> &[String] {
         &self.only
     }
 }
@@ -116,12 +116,18 @@ mod tests {
     #[test]
     fn empty_filter_enables_all_checks() {
         let (all, two) = (
-            Jury::default(),
-            Jury::only(["prefix", "contract", "prefix"]),
+            CheckFilter::default(),
+            CheckFilter::only(["prefix", "contract", "prefix"]),
         );
-        assert!(all.is_everybody() && all.has("agreement"));
-        assert!(two.has("prefix") && two.has("contract") && !two.has("agreement"));
-        assert_eq!(two.named(), ["contract", "prefix"]);
-        assert!(!OF_THE_RUN.iter().any(|check| Jury::nobody().has(check)));
+        assert!(all.is_unrestricted() && all.is_enabled("agreement"));
+        assert!(
+            two.is_enabled("prefix") && two.is_enabled("contract") && !two.is_enabled("agreement")
+        );
+        assert_eq!(two.selected(), ["contract", "prefix"]);
+        assert!(
+            !RUN_LEVEL_CHECKS
+                .iter()
+                .any(|check| CheckFilter::none().is_enabled(check))
+        );
     }
 }

@@ -16,95 +16,95 @@ use synod_adapter::fact::value_hash;
 use synod_linearizability::history::operation::{Action, Return};
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{Finding, Hears, READ, Signal, operation_at};
+use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::signal::{Finding, READ_INDEX, Signal, SignalMask, operation_at};
 use crate::trace::event::Outcome;
 
 /// A log position: a slot and an index in its batch.
-type Place = (u64, u16);
+type LogPosition = (u64, u16);
 
 /// Checks that the order of the log agrees with real time.
 #[derive(Clone, Debug)]
-pub struct LogOrder {
+pub struct LogOrderChecker {
     /// The highest position that a client has received.
-    highest: Option<Place>,
+    highest: Option<LogPosition>,
     /// For each process, the value of `highest` when its pending operation was invoked.
-    open: BTreeMap<u32, Place>,
+    pending: BTreeMap<u32, LogPosition>,
     /// For each process with a pending put, the hash of the value.
     puts: BTreeMap<u32, u64>,
     /// The writes and reads of each value, by hash.
-    shown: BTreeMap<u64, Shown>,
+    value_uses: BTreeMap<u64, ValueUses>,
     /// The last byte of every appended tag. Appends may have produced a value that ends in one of
     /// these.
-    endings: BTreeSet<Option<u8>>,
+    append_last_bytes: BTreeSet<Option<u8>>,
     checked: u64,
 }
 
 /// The writes and reads of one value.
 #[derive(Clone, Copy, Debug, Default)]
-struct Shown {
+struct ValueUses {
     /// The number of invoked writes of the value. Only scripts write a value more than once.
     writes: u32,
     /// The last byte of the value.
-    ending: Option<u8>,
+    last_byte: Option<u8>,
     /// The position of the first acknowledged put.
-    put: Option<Place>,
+    put: Option<LogPosition>,
     /// The lowest position of a reply that returned the value.
-    read: Option<Place>,
+    read: Option<LogPosition>,
 }
 
-impl Checker for LogOrder {
+impl Checker for LogOrderChecker {
     const NAME: &'static str = "log-order";
-    const HEARS: Hears = Hears::CLIENTS;
+    const HEARS: SignalMask = SignalMask::CLIENTS;
     const CLIENT_VISIBLE: bool = true;
 
     fn new(_: u8) -> Self {
         Self {
             highest: None,
-            open: BTreeMap::new(),
+            pending: BTreeMap::new(),
             puts: BTreeMap::new(),
-            shown: BTreeMap::new(),
-            endings: BTreeSet::new(),
+            value_uses: BTreeMap::new(),
+            append_last_bytes: BTreeSet::new(),
             checked: 0,
         }
     }
 
-    fn hear(&mut self, _: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
         match *signal {
             Signal::Invoked(process, call) => {
                 if let Action::Put(value) | Action::Cas { new: value, .. } = &call.action {
                     let (ending, value) = (value.last().copied(), value_hash(value));
-                    let shown = self.shown.entry(value).or_default();
-                    (shown.writes, shown.ending) = (shown.writes + 1, ending);
+                    let shown = self.value_uses.entry(value).or_default();
+                    (shown.writes, shown.last_byte) = (shown.writes + 1, ending);
                     if let Action::Put(_) = call.action {
                         self.puts.insert(process, value);
                     }
                 }
                 if let Action::Append(tail) = &call.action {
-                    self.endings.insert(tail.last().copied());
+                    self.append_last_bytes.insert(tail.last().copied());
                 }
                 if let Some(highest) = self.highest {
-                    self.open.insert(process, highest);
+                    self.pending.insert(process, highest);
                 }
                 Ok(())
             }
             Signal::Returned(process, Outcome::Ok { place, result })
             | Signal::Learned(process, Outcome::Ok { place, result }) => {
-                let before = self.open.remove(&process);
+                let before = self.pending.remove(&process);
                 let put = self.puts.remove(&process);
                 let Some(here) = *place else { return Ok(()) };
-                self.acknowledged(before, here)?;
+                self.check_real_time_order(before, here)?;
                 match (put, result) {
-                    (Some(put), _) => self.shows(put, Some(here), None),
+                    (Some(put), _) => self.check_value_use(put, Some(here), None),
                     (None, Return::Value(Some(value)) | Return::Mismatch(Some(value))) => {
-                        self.shows(value_hash(value), None, Some(here))
+                        self.check_value_use(value_hash(value), None, Some(here))
                     }
                     _ => Ok(()),
                 }
             }
             Signal::Returned(process, Outcome::Fail) => {
                 self.puts.remove(&process);
-                self.open.remove(&process);
+                self.pending.remove(&process);
                 Ok(())
             }
             _ => Ok(()),
@@ -116,17 +116,22 @@ impl Checker for LogOrder {
     }
 }
 
-impl LogOrder {
+impl LogOrderChecker {
     /// Records a put or a read of the value with hash `value`, and checks that no read precedes the
     /// put.
-    fn shows(&mut self, value: u64, put: Option<Place>, read: Option<Place>) -> Finding {
-        let shown = self.shown.entry(value).or_default();
+    fn check_value_use(
+        &mut self,
+        value: u64,
+        put: Option<LogPosition>,
+        read: Option<LogPosition>,
+    ) -> Finding {
+        let shown = self.value_uses.entry(value).or_default();
         shown.put = shown.put.or(put);
         shown.read = match (shown.read, read) {
             (Some(one), Some(other)) => Some(one.min(other)),
             (one, other) => one.or(other),
         };
-        let is_unique = || shown.writes == 1 && !self.endings.contains(&shown.ending);
+        let is_unique = || shown.writes == 1 && !self.append_last_bytes.contains(&shown.last_byte);
         match (shown.put, shown.read) {
             (Some(put), Some(read)) if put > read && is_unique() => Err(format!(
                 "{} returned a value that was written only later in the log, by {}",
@@ -139,14 +144,14 @@ impl LogOrder {
 
     /// Checks that an operation at position `here` follows `before`, the highest position that was
     /// acknowledged when the operation was invoked.
-    fn acknowledged(&mut self, before: Option<Place>, here: Place) -> Finding {
+    fn check_real_time_order(&mut self, before: Option<LogPosition>, here: LogPosition) -> Finding {
         self.highest = self.highest.max(Some(here));
         let Some(before) = before else { return Ok(()) };
         self.checked += 1;
         let (slot, index) = here;
-        if here > before || (here == before && index == READ) {
+        if here > before || (here == before && index == READ_INDEX) {
             Ok(())
-        } else if index == READ {
+        } else if index == READ_INDEX {
             Err(format!(
                 "stale read: a read saw the log only up to slot {slot}, although it was invoked \
                  after {} had completed",
@@ -173,15 +178,15 @@ mod tests {
     #[derive(Clone, Copy)]
     enum Step {
         Begins(u32),
-        Ends(u32, Place),
+        Ends(u32, LogPosition),
         GivenUp(u32),
-        Late(u32, Place),
+        Late(u32, LogPosition),
     }
     use Step::{Begins, Ends, GivenUp, Late};
 
     /// Returns the finding of the last step, and the number of comparisons.
     fn after(steps: &[Step]) -> (Finding, u64) {
-        let (model, mut order) = (Ghost::new(3, false), LogOrder::new(3));
+        let (model, mut order) = (ReferenceModel::new(3, false), LogOrderChecker::new(3));
         let call = Call {
             key: Arc::from(*b"k"),
             action: Action::Get,
@@ -209,9 +214,19 @@ mod tests {
     fn log_order_that_matches_real_time_passes() {
         let steps = [Begins(1), Ends(1, (4, 1)), Begins(2), Ends(2, (4, 2))];
         assert_eq!(after(&steps), (Ok(()), 1));
-        let steps = [Begins(1), Ends(1, (4, 1)), Begins(2), Ends(2, (4, READ))];
+        let steps = [
+            Begins(1),
+            Ends(1, (4, 1)),
+            Begins(2),
+            Ends(2, (4, READ_INDEX)),
+        ];
         assert_eq!(after(&steps), (Ok(()), 1));
-        let read = [Begins(1), Ends(1, (4, READ)), Begins(2), Ends(2, (4, READ))];
+        let read = [
+            Begins(1),
+            Ends(1, (4, READ_INDEX)),
+            Begins(2),
+            Ends(2, (4, READ_INDEX)),
+        ];
         assert_eq!(after(&read), (Ok(()), 1));
     }
 
@@ -230,12 +245,22 @@ mod tests {
              was invoked after an operation at log position 4.1 had completed"
         );
         assert_eq!(
-            error(&[Begins(1), Ends(1, (4, READ)), Begins(2), Ends(2, (4, 1))]),
+            error(&[
+                Begins(1),
+                Ends(1, (4, READ_INDEX)),
+                Begins(2),
+                Ends(2, (4, 1))
+            ]),
             "real-time order violated: an operation took effect at log position 4.1, although it \
              was invoked after a read of the log up to slot 4 had completed"
         );
         assert_eq!(
-            error(&[Begins(1), Ends(1, (4, 1)), Begins(2), Ends(2, (3, READ))]),
+            error(&[
+                Begins(1),
+                Ends(1, (4, 1)),
+                Begins(2),
+                Ends(2, (3, READ_INDEX))
+            ]),
             "stale read: a read saw the log only up to slot 3, although it was invoked after an \
              operation at log position 4.1 had completed"
         );
@@ -243,14 +268,14 @@ mod tests {
 
     #[test]
     fn reply_must_not_return_a_value_from_a_later_position() {
-        let model = Ghost::new(3, false);
+        let model = ReferenceModel::new(3, false);
         let value: Text = Arc::from(*b"p1.1");
         let call = |action| Call {
             key: Arc::from(*b"k"),
             action,
         };
-        let after = |read: Place, put_first: bool, tail: &[u8]| {
-            let mut order = LogOrder::new(3);
+        let after = |read: LogPosition, put_first: bool, tail: &[u8]| {
+            let mut order = LogOrderChecker::new(3);
             let mut hear = |signal: Signal<'_>| order.hear(&model, &signal);
             hear(Signal::Invoked(3, &call(Action::Append(tail.into())))).unwrap();
             hear(Signal::Invoked(1, &call(Action::Put(value.clone())))).unwrap();
@@ -269,11 +294,12 @@ mod tests {
             hear(other)
         };
         for put_first in [true, false] {
-            after((4, READ), put_first, b"p3.1;").unwrap();
+            after((4, READ_INDEX), put_first, b"p3.1;").unwrap();
             after((4, 2), put_first, b"p3.1;").unwrap();
-            after((3, READ), put_first, b"p1.1").expect("the append may have produced the value");
+            after((3, READ_INDEX), put_first, b"p1.1")
+                .expect("the append may have produced the value");
             assert_eq!(
-                after((3, READ), put_first, b"p3.1;").unwrap_err(),
+                after((3, READ_INDEX), put_first, b"p3.1;").unwrap_err(),
                 "a read of the log up to slot 3 returned a value that was written only later in \
                  the log, by an operation at log position 4.1"
             );

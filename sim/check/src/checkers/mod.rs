@@ -11,7 +11,7 @@
 //! | disk reader | the adapter's `Reader::media`, which decodes the sectors that became durable |
 //!
 //! A checker whose input is missing compares nothing, and
-//! [`Suite::unjudged`](suite::Suite::unjudged) lists it. A *black-box* checker needs only client
+//! [`Suite::unsupported_checks`](suite::Suite::unsupported_checks) lists it. A *black-box* checker needs only client
 //! operations.
 //!
 //! An *accept* is Paxos phase 2b, which some identifiers call a vote. A *log position* is a slot

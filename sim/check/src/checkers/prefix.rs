@@ -12,14 +12,14 @@ use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::chunked::Chunked;
-use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{Finding, Hears, Signal, of_node};
-use crate::trace::shown::Shown;
+use crate::checkers::chunked::CowVec;
+use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::signal::{Finding, Signal, SignalMask, replica_entry};
+use crate::trace::shown::Pretty;
 
 /// The progress of one replica in its current boot.
 #[derive(Clone, Copy, Default, Debug)]
-struct Applier {
+struct ApplyProgress {
     /// The next slot to apply, or `None` before the first applied slot or snapshot.
     next: Option<u64>,
     /// The end (exclusive) of the committed prefix that recovery found.
@@ -31,52 +31,54 @@ struct Applier {
 
 /// The first state digest that was reported after a slot, and the replica that reported it.
 #[derive(Clone, Copy, Default, Debug)]
-struct State {
+struct FirstState {
     digest: u64,
     by: Option<Node>,
 }
 
 /// Checks that replicas apply the log in order and reach equal states.
 #[derive(Clone, Debug)]
-pub struct Prefix {
-    nodes: Vec<Applier>,
-    states: Chunked<State>,
+pub struct PrefixChecker {
+    nodes: Vec<ApplyProgress>,
+    states: CowVec<FirstState>,
     checked: u64,
 }
 
-impl Checker for Prefix {
+impl Checker for PrefixChecker {
     const NAME: &'static str = "prefix";
-    const HEARS: Hears = Hears::BOOTS.and(Hears::BALLOTS).and(Hears::APPLIED);
+    const HEARS: SignalMask = SignalMask::BOOTS
+        .union(SignalMask::BALLOTS)
+        .union(SignalMask::APPLIED);
 
     fn new(replicas: u8) -> Self {
         Self {
-            nodes: vec![Applier::default(); usize::from(replicas)],
-            states: Chunked::default(),
+            nodes: vec![ApplyProgress::default(); usize::from(replicas)],
+            states: CowVec::default(),
             checked: 0,
         }
     }
 
-    fn hear(&mut self, _: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
         match *signal {
             Signal::Boot(node) => {
-                let applier = of_node(&mut self.nodes, node)?;
-                *applier = Applier {
+                let applier = replica_entry(&mut self.nodes, node)?;
+                *applier = ApplyProgress {
                     decided: applier.decided.and(Some(0)),
-                    ..Applier::default()
+                    ..ApplyProgress::default()
                 };
             }
             Signal::Fact(node, Fact::Recovered { chosen_below, .. }) => {
-                of_node(&mut self.nodes, node)?.recovered = *chosen_below
+                replica_entry(&mut self.nodes, node)?.recovered = *chosen_below
             }
             Signal::Fact(node, Fact::Decided { below }) => {
-                let applier = of_node(&mut self.nodes, node)?;
+                let applier = replica_entry(&mut self.nodes, node)?;
                 applier.decided = applier.decided.max(Some(*below));
             }
             Signal::Fact(node, Fact::Applied { slot, state, .. }) => {
-                return self.applied(node, *slot, *state);
+                return self.check_applied(node, *slot, *state);
             }
             Signal::Fact(node, Fact::Installed { below, state }) => {
-                let applier = of_node(&mut self.nodes, node)?;
+                let applier = replica_entry(&mut self.nodes, node)?;
                 if let Some(next) = applier.next.filter(|next| next > below) {
                     return Err(format!(
                         "{node} rolled its state back: it installed a snapshot that ends before \
@@ -86,7 +88,7 @@ impl Checker for Prefix {
                 }
                 applier.next = Some(*below);
                 if let Some(last) = below.checked_sub(1) {
-                    return self.reached(node, last, *state);
+                    return self.check_state(node, last, *state);
                 }
             }
             _ => {}
@@ -103,9 +105,9 @@ impl Checker for Prefix {
     }
 }
 
-impl Prefix {
-    fn applied(&mut self, node: Node, slot: u64, digest: u64) -> Finding {
-        let applier = of_node(&mut self.nodes, node)?;
+impl PrefixChecker {
+    fn check_applied(&mut self, node: Node, slot: u64, digest: u64) -> Finding {
+        let applier = replica_entry(&mut self.nodes, node)?;
         self.checked += 1;
         if let Some(below) = applier.decided.filter(|below| *below <= slot) {
             return Err(format!(
@@ -128,11 +130,11 @@ impl Prefix {
             }
             _ => applier.next = Some(slot.saturating_add(1)),
         }
-        self.reached(node, slot, digest)
+        self.check_state(node, slot, digest)
     }
 
     /// Checks the state of `node` after `slot` against the first state reported for that slot.
-    fn reached(&mut self, node: Node, slot: u64, digest: u64) -> Finding {
+    fn check_state(&mut self, node: Node, slot: u64, digest: u64) -> Finding {
         if digest == 0 {
             return Ok(());
         }
@@ -143,7 +145,7 @@ impl Prefix {
         };
         match state.by {
             None => {
-                *state = State {
+                *state = FirstState {
                     digest,
                     by: Some(node),
                 }
@@ -152,8 +154,8 @@ impl Prefix {
                 return Err(format!(
                     "the state machines diverged: after slot {slot}, {node} has state digest {} \
                      but {by} had {}",
-                    Shown(digest),
-                    Shown(state.digest)
+                    Pretty(digest),
+                    Pretty(state.digest)
                 ));
             }
             Some(_) => {}
@@ -167,7 +169,7 @@ mod tests {
     use super::*;
 
     fn run(steps: &[(u8, Option<(u64, u64)>)]) -> Finding {
-        let (model, mut prefix) = (Ghost::new(3, false), Prefix::new(3));
+        let (model, mut prefix) = (ReferenceModel::new(3, false), PrefixChecker::new(3));
         for (node, step) in steps {
             match *step {
                 None => prefix.hear(&model, &Signal::Boot(Node(*node)))?,
@@ -208,7 +210,7 @@ mod tests {
 
     #[test]
     fn boot_may_start_at_the_end_of_the_recovered_prefix() {
-        let (model, mut prefix) = (Ghost::new(3, false), Prefix::new(3));
+        let (model, mut prefix) = (ReferenceModel::new(3, false), PrefixChecker::new(3));
         let recovered = Fact::Recovered {
             promised: (0, 0),
             chosen_below: 4,
@@ -248,7 +250,7 @@ mod tests {
 
     #[test]
     fn applying_beyond_the_commit_index_fails() {
-        let (model, mut prefix) = (Ghost::new(3, false), Prefix::new(3));
+        let (model, mut prefix) = (ReferenceModel::new(3, false), PrefixChecker::new(3));
         let mut feed = |node, fact| prefix.hear(&model, &Signal::Fact(Node(node), &fact));
         let (value, state) = (1, 1);
         let applied = |slot| Fact::Applied { slot, value, state };

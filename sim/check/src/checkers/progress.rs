@@ -6,26 +6,26 @@
 //! **Needs:** nothing (black-box).
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{Finding, Hears, Signal};
+use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::signal::{Finding, Signal, SignalMask};
 use crate::trace::event::Outcome;
 
 /// Counts successful operations for the `progress` check.
 #[derive(Clone, Debug)]
-pub struct Progress {
+pub struct ProgressChecker {
     checked: u64,
 }
 
-impl Checker for Progress {
+impl Checker for ProgressChecker {
     const NAME: &'static str = "progress";
-    const HEARS: Hears = Hears::CLIENTS;
+    const HEARS: SignalMask = SignalMask::CLIENTS;
     const CLIENT_VISIBLE: bool = true;
 
     fn new(_: u8) -> Self {
         Self { checked: 0 }
     }
 
-    fn hear(&mut self, _: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
         if let Signal::Returned(_, Outcome::Ok { .. }) = signal {
             self.checked += 1;
         }

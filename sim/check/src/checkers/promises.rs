@@ -18,31 +18,33 @@
 //! - An accept that is already on disk may be written again, as after a failed fsync or during
 //!   compaction.
 //! - A replica that repaired a corrupt log may omit the accepts that it lost, if no chosen value
-//!   depends on them ([`Ghost::may_have_lost`]). Such an accept may still be in the page cache and
+//!   depends on them ([`ReferenceModel::may_have_lost`]). Such an accept may still be in the page cache and
 //!   become durable at a power loss.
 //! - A promise need not report accepts at or above its own ballot.
 //! - A candidate's promise to itself is never sent. The `proposals` check covers its consequences.
 
 use synod_adapter::ids::Node;
-use synod_adapter::process::{Claim, Durable, Promise, Report};
+use synod_adapter::process::{Claim, DurableRecord, Promise, PromiseEntry};
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{BallotWord, Finding, Hears, Signal, of_node};
+use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask, replica_entry};
 
 /// Checks that promises are truthful and are kept.
 #[derive(Clone, Debug)]
-pub struct Promises {
+pub struct PromiseChecker {
     /// For each replica, the highest ballot of the accepts that became durable in its current boot.
     /// `None` from a power loss or boot until recovery ends, when unsynced accepts may become
     /// durable in any order.
-    highest: Vec<Option<BallotWord>>,
+    highest: Vec<Option<PackedBallot>>,
     checked: u64,
 }
 
-impl Checker for Promises {
+impl Checker for PromiseChecker {
     const NAME: &'static str = "promises";
-    const HEARS: Hears = Hears::BOOTS.and(Hears::CLAIMS).and(Hears::MEDIA);
+    const HEARS: SignalMask = SignalMask::BOOTS
+        .union(SignalMask::CLAIMS)
+        .union(SignalMask::MEDIA);
     const ASKS_GHOST: bool = true;
 
     fn new(replicas: u8) -> Self {
@@ -52,35 +54,35 @@ impl Checker for Promises {
         }
     }
 
-    fn hear(&mut self, model: &Ghost, signal: &Signal<'_>) -> Finding {
-        if !model.reads_media() {
+    fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+        if !model.reads_disks() {
             return Ok(());
         }
         match *signal {
             Signal::Boot(node) | Signal::PowerLost(node) => {
-                *of_node(&mut self.highest, node)? = None;
+                *replica_entry(&mut self.highest, node)? = None;
                 Ok(())
             }
             Signal::Ready(node) => {
-                *of_node(&mut self.highest, node)? = Some(BallotWord::NONE);
+                *replica_entry(&mut self.highest, node)? = Some(PackedBallot::NONE);
                 Ok(())
             }
             Signal::Claim(node, Claim::Promise(promise)) => {
                 self.checked += 1;
-                is_possible(model, node, promise)?;
-                is_complete(model, node, promise)
+                check_reports_are_possible(model, node, promise)?;
+                check_reports_are_complete(model, node, promise)
             }
             Signal::Durable(
                 node,
-                Durable::Vote {
+                DurableRecord::Vote {
                     slot,
                     ballot,
                     value,
                 },
             ) => {
-                let ballot = BallotWord::of(*ballot);
-                self.rises(model, node, *slot, ballot)?;
-                self.is_kept(model, node, *slot, ballot, *value)
+                let ballot = PackedBallot::of(*ballot);
+                self.check_ballots_never_decrease(model, node, *slot, ballot)?;
+                self.check_accept_was_reported(model, node, *slot, ballot, *value)
             }
             _ => Ok(()),
         }
@@ -92,11 +94,11 @@ impl Checker for Promises {
 }
 
 /// Checks that every report in a promise matches a value that was proposed or chosen.
-fn is_possible(model: &Ghost, node: Node, promise: &Promise) -> Finding {
-    let promised = BallotWord::of(promise.ballot);
+fn check_reports_are_possible(model: &ReferenceModel, node: Node, promise: &Promise) -> Finding {
+    let promised = PackedBallot::of(promise.ballot);
     for report in &promise.reports {
-        let Report { slot, value, .. } = *report;
-        let ballot = BallotWord::of(report.ballot);
+        let PromiseEntry { slot, value, .. } = *report;
+        let ballot = PackedBallot::of(report.ballot);
         if report.chosen {
             if model.chosen(slot) != Some(value) {
                 return Err(format!(
@@ -120,11 +122,11 @@ fn is_possible(model: &Ghost, node: Node, promise: &Promise) -> Finding {
 }
 
 /// Checks that a promise reports the sender's highest durable accept in every slot that it covers.
-fn is_complete(model: &Ghost, node: Node, promise: &Promise) -> Finding {
-    let promised = BallotWord::of(promise.ballot);
+fn check_reports_are_complete(model: &ReferenceModel, node: Node, promise: &Promise) -> Finding {
+    let promised = PackedBallot::of(promise.ballot);
     let slots = (promise.from, promise.next.unwrap_or(u64::MAX));
     let mut reports = promise.reports.iter().peekable();
-    for (slot, vote) in model.tallies().votes_below(node, slots, promised) {
+    for (slot, vote) in model.tallies().accepts_below(node, slots, promised) {
         while reports.next_if(|report| report.slot < slot).is_some() {}
         match reports.peek().filter(|report| report.slot == slot) {
             None if model.may_have_lost(node, slot, vote.ballot) => {}
@@ -135,11 +137,11 @@ fn is_complete(model: &Ghost, node: Node, promise: &Promise) -> Finding {
                     vote.ballot
                 ));
             }
-            Some(report) if !tells_of(report, vote.ballot) => {
+            Some(report) if !accounts_for(report, vote.ballot) => {
                 return Err(format!(
                     "{node} sent a promise for ballot {promised} that reports an accept for slot \
                      {slot} at ballot {}, but its disk holds one at the higher ballot {}",
-                    BallotWord::of(report.ballot),
+                    PackedBallot::of(report.ballot),
                     vote.ballot
                 ));
             }
@@ -150,15 +152,21 @@ fn is_complete(model: &Ghost, node: Node, promise: &Promise) -> Finding {
 }
 
 /// Returns whether `report` accounts for an accept at `ballot`: it is chosen, or at least as high.
-fn tells_of(report: &Report, ballot: BallotWord) -> bool {
-    report.chosen || BallotWord::of(report.ballot) >= ballot
+fn accounts_for(report: &PromiseEntry, ballot: PackedBallot) -> bool {
+    report.chosen || PackedBallot::of(report.ballot) >= ballot
 }
 
-impl Promises {
+impl PromiseChecker {
     /// Checks that a newly durable accept is not below an earlier one of the same boot, unless it
     /// is a rewrite.
-    fn rises(&mut self, model: &Ghost, node: Node, slot: u64, ballot: BallotWord) -> Finding {
-        let Some(highest) = of_node(&mut self.highest, node)? else {
+    fn check_ballots_never_decrease(
+        &mut self,
+        model: &ReferenceModel,
+        node: Node,
+        slot: u64,
+        ballot: PackedBallot,
+    ) -> Finding {
+        let Some(highest) = replica_entry(&mut self.highest, node)? else {
             return Ok(());
         };
         self.checked += 1;
@@ -174,28 +182,28 @@ impl Promises {
 
     /// Checks that every higher promise that `node` sent for `slot` reported this newly durable
     /// accept.
-    fn is_kept(
+    fn check_accept_was_reported(
         &mut self,
-        model: &Ghost,
+        model: &ReferenceModel,
         node: Node,
         slot: u64,
-        ballot: BallotWord,
+        ballot: PackedBallot,
         value: u64,
     ) -> Finding {
-        let is_down = of_node(&mut self.highest, node)?.is_none();
+        let is_down = replica_entry(&mut self.highest, node)?.is_none();
         if is_down && model.may_have_lost(node, slot, ballot) {
             return Ok(());
         }
-        for (promised, page) in model.grants().above(ballot, node) {
+        for (promised, page) in model.sent_promises().above(ballot, node) {
             if !page.covers(slot) {
                 continue;
             }
             self.checked += 1;
             let report = page.report(slot);
-            let same = |report: &Report| {
-                report.chosen || BallotWord::of(report.ballot) > ballot || report.value == value
+            let same = |report: &PromiseEntry| {
+                report.chosen || PackedBallot::of(report.ballot) > ballot || report.value == value
             };
-            if !report.is_some_and(|report| tells_of(report, ballot) && same(report)) {
+            if !report.is_some_and(|report| accounts_for(report, ballot) && same(report)) {
                 return Err(format!(
                     "{node} stored an accept for slot {slot} at ballot {ballot} after sending a \
                      promise for the higher ballot {promised} that did not report it"
@@ -213,13 +221,13 @@ mod tests {
     const R1: Node = Node(0);
 
     /// The reference model and the checker under test.
-    struct Fixture(Ghost, Promises);
+    struct Fixture(ReferenceModel, PromiseChecker);
 
     impl Fixture {
         /// r1 has durably accepted value 7 in slot 4 at 1.r1 and 2.r2, and value 9 in slot 6 at
         /// 1.r1. Value 8 was proposed in slot 5 at 1.r1, and is chosen in slot 2.
         fn new() -> Self {
-            let mut fixture = Self(Ghost::new(3, true), Promises::new(3));
+            let mut fixture = Self(ReferenceModel::new(3, true), PromiseChecker::new(3));
             for (node, slot, ballot, value) in [
                 (0, 4, (1, 0), 7),
                 (0, 4, (2, 1), 7),
@@ -234,12 +242,12 @@ mod tests {
         }
 
         fn hear(&mut self, signal: &Signal<'_>) -> Finding {
-            self.0.hear(signal).unwrap();
+            self.0.step(signal).unwrap();
             self.1.hear(&self.0, signal)
         }
 
         fn vote(&mut self, node: u8, slot: u64, ballot: (u64, u8), value: u64) -> Finding {
-            let vote = Durable::Vote {
+            let vote = DurableRecord::Vote {
                 slot,
                 ballot,
                 value,
@@ -249,7 +257,7 @@ mod tests {
 
         /// r1 sends a promise of 3.r3 that covers the slots from 4, or from its first report if
         /// lower.
-        fn promise(&mut self, next: Option<u64>, reports: &[Report]) -> Finding {
+        fn promise(&mut self, next: Option<u64>, reports: &[PromiseEntry]) -> Finding {
             let promise = Promise {
                 ballot: (3, 2),
                 from: reports.first().map_or(4, |report| report.slot.min(4)),
@@ -260,8 +268,8 @@ mod tests {
         }
     }
 
-    fn report(slot: u64, ballot: (u64, u8), value: u64) -> Report {
-        Report {
+    fn report(slot: u64, ballot: (u64, u8), value: u64) -> PromiseEntry {
+        PromiseEntry {
             slot,
             ballot,
             value,
@@ -269,8 +277,8 @@ mod tests {
         }
     }
 
-    fn chosen(slot: u64, value: u64) -> Report {
-        Report {
+    fn chosen(slot: u64, value: u64) -> PromiseEntry {
+        PromiseEntry {
             chosen: true,
             ..report(slot, (0, 0), value)
         }
@@ -294,7 +302,7 @@ mod tests {
     #[test]
     fn omitted_or_lowered_accept_fails() {
         let (four, six) = (report(4, (2, 1), 7), report(6, (1, 0), 9));
-        let error = |reports: &[Report]| Fixture::new().promise(None, reports).unwrap_err();
+        let error = |reports: &[PromiseEntry]| Fixture::new().promise(None, reports).unwrap_err();
         assert_eq!(
             error(&[four]),
             "r1 sent a promise for ballot 3.r3 that omits the accept on its disk for slot 6 at \
@@ -311,7 +319,7 @@ mod tests {
     #[test]
     fn impossible_report_fails() {
         let six = report(6, (1, 0), 9);
-        let error = |first: Report| Fixture::new().promise(None, &[first, six]).unwrap_err();
+        let error = |first: PromiseEntry| Fixture::new().promise(None, &[first, six]).unwrap_err();
         assert_eq!(
             error(report(4, (3, 2), 7)),
             "r1 sent a promise for ballot 3.r3 that reports an accept for slot 4 at ballot 3.r3 \

@@ -11,27 +11,27 @@
 //! **Needs:** a disk reader and a message reader.
 //!
 //! **Exceptions:** The chosen value is always safe, however the leader learned it. A leader is not
-//! bound by an accept that it lost in a completed repair ([`Ghost::may_have_lost`]).
+//! bound by an accept that it lost in a completed repair ([`ReferenceModel::may_have_lost`]).
 
 use smallvec::SmallVec;
 use synod_adapter::ids::Node;
-use synod_adapter::process::{Claim, Report};
+use synod_adapter::process::{Claim, PromiseEntry};
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{BallotWord, Finding, Hears, Signal};
+use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask};
 
 /// The precedence of a report in phase 1. A chosen value outranks every accept, and accepts rank by
 /// ballot. The default stands for no accept and ranks lowest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 struct Rank {
     chosen: bool,
-    ballot: BallotWord,
+    ballot: PackedBallot,
 }
 
 /// One replica's phase 1 report for a slot.
 #[derive(Clone, Copy, Debug)]
-struct Told {
+struct SlotReport {
     node: Node,
     rank: Rank,
     value: u64,
@@ -39,17 +39,17 @@ struct Told {
 
 /// Checks that every proposed value is safe.
 #[derive(Clone, Debug)]
-pub struct Proposals {
+pub struct ProposalChecker {
     replicas: u8,
     /// The last proposal. A leader sends it to each peer in turn, and only the first copy is
     /// checked.
-    last: Option<(Node, BallotWord, u64, u64)>,
+    last: Option<(Node, PackedBallot, u64, u64)>,
     checked: u64,
 }
 
-impl Checker for Proposals {
+impl Checker for ProposalChecker {
     const NAME: &'static str = "proposals";
-    const HEARS: Hears = Hears::CLAIMS;
+    const HEARS: SignalMask = SignalMask::CLAIMS;
     const ASKS_GHOST: bool = true;
 
     fn new(replicas: u8) -> Self {
@@ -60,7 +60,7 @@ impl Checker for Proposals {
         }
     }
 
-    fn hear(&mut self, model: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding {
         let Signal::Claim(
             node,
             Claim::Proposal {
@@ -72,9 +72,9 @@ impl Checker for Proposals {
         else {
             return Ok(());
         };
-        let ballot = BallotWord::of(*ballot);
+        let ballot = PackedBallot::of(*ballot);
         if self.last.replace((node, ballot, *slot, *value)) == Some((node, ballot, *slot, *value))
-            || !model.reads_media()
+            || !model.reads_disks()
         {
             return Ok(());
         }
@@ -88,7 +88,7 @@ impl Checker for Proposals {
         if model.chosen(*slot) == Some(*value) {
             return Ok(());
         }
-        self.judge(model, node, ballot, *slot, *value)
+        self.check_value_is_safe(model, node, ballot, *slot, *value)
     }
 
     fn checked(&self) -> u64 {
@@ -96,16 +96,16 @@ impl Checker for Proposals {
     }
 }
 
-impl Proposals {
-    fn judge(
+impl ProposalChecker {
+    fn check_value_is_safe(
         &self,
-        model: &Ghost,
+        model: &ReferenceModel,
         leader: Node,
-        ballot: BallotWord,
+        ballot: PackedBallot,
         slot: u64,
         value: u64,
     ) -> Finding {
-        let reports = told(model, leader, ballot, slot);
+        let reports = reports_for_slot(model, leader, ballot, slot);
         let quorum = usize::from(self.replicas) / 2 + 1;
         // Whether a majority reported nothing above `rank`.
         let is_majority = |rank: Rank| {
@@ -115,7 +115,8 @@ impl Proposals {
             }
             nodes.count_ones() as usize >= quorum
         };
-        let allows_value = |report: &&Told| report.rank == Rank::default() || report.value == value;
+        let allows_value =
+            |report: &&SlotReport| report.rank == Rank::default() || report.value == value;
         if reports
             .iter()
             .filter(allows_value)
@@ -125,7 +126,7 @@ impl Proposals {
         }
         let all = Rank {
             chosen: true,
-            ballot: BallotWord::MAX,
+            ballot: PackedBallot::MAX,
         };
         if is_majority(all) {
             Err(format!(
@@ -143,32 +144,40 @@ impl Proposals {
 
 /// Returns the reports for `slot` that `leader` received for `ballot`, plus every report that its
 /// promise to itself may have contained.
-fn told(model: &Ghost, leader: Node, ballot: BallotWord, slot: u64) -> SmallVec<[Told; 8]> {
-    let nothing = |node| Told {
+fn reports_for_slot(
+    model: &ReferenceModel,
+    leader: Node,
+    ballot: PackedBallot,
+    slot: u64,
+) -> SmallVec<[SlotReport; 8]> {
+    let nothing = |node| SlotReport {
         node,
         rank: Rank::default(),
         value: 0,
     };
     let mut reports = SmallVec::new();
-    for page in model.grants().of(ballot) {
+    for page in model.sent_promises().of(ballot) {
         if page.heard && page.by != leader && page.covers(slot) {
-            reports.push(page.report(slot).map_or(nothing(page.by), |report| Told {
-                node: page.by,
-                rank: rank(report),
-                value: report.value,
-            }));
+            reports.push(
+                page.report(slot)
+                    .map_or(nothing(page.by), |report| SlotReport {
+                        node: page.by,
+                        rank: rank(report),
+                        value: report.value,
+                    }),
+            );
         }
     }
     if model.promised(leader) >= ballot {
-        let least = model.tallies().vote_below(leader, slot, ballot);
+        let least = model.tallies().accept_below(leader, slot, ballot);
         let least = least.filter(|vote| !model.may_have_lost(leader, slot, vote.ballot));
-        let least = least.map_or(BallotWord::NONE, |vote| vote.ballot);
-        if least == BallotWord::NONE {
+        let least = least.map_or(PackedBallot::NONE, |vote| vote.ballot);
+        if least == PackedBallot::NONE {
             reports.push(nothing(leader));
         }
         let tallies = model.tallies().of(slot).iter();
         let maybe_accepted = tallies.filter(|tally| (least..ballot).contains(&tally.ballot));
-        reports.extend(maybe_accepted.map(|tally| Told {
+        reports.extend(maybe_accepted.map(|tally| SlotReport {
             node: leader,
             rank: Rank {
                 chosen: false,
@@ -180,13 +189,13 @@ fn told(model: &Ghost, leader: Node, ballot: BallotWord, slot: u64) -> SmallVec<
     reports
 }
 
-fn rank(report: &Report) -> Rank {
+fn rank(report: &PromiseEntry) -> Rank {
     Rank {
         chosen: report.chosen,
         ballot: if report.chosen {
-            BallotWord::NONE
+            PackedBallot::NONE
         } else {
-            BallotWord::of(report.ballot)
+            PackedBallot::of(report.ballot)
         },
     }
 }
@@ -195,36 +204,36 @@ fn rank(report: &Report) -> Rank {
 mod tests {
     use super::*;
     use synod_adapter::fact::Fact;
-    use synod_adapter::process::{Durable, Promise};
+    use synod_adapter::process::{DurableRecord, Promise};
 
     const BALLOT: (u64, u8) = (3, 0);
 
     /// The reference model and the checker under test.
     #[derive(Clone)]
-    struct Fixture(Ghost, Proposals);
+    struct Fixture(ReferenceModel, ProposalChecker);
 
     impl Fixture {
         /// Five replicas, of which r1 has durably promised its own ballot 3.r1.
         fn new() -> Self {
-            let mut fixture = Self(Ghost::new(5, true), Proposals::new(5));
-            fixture.feed(&Signal::Durable(Node(0), &Durable::Promise(BALLOT)));
+            let mut fixture = Self(ReferenceModel::new(5, true), ProposalChecker::new(5));
+            fixture.feed(&Signal::Durable(Node(0), &DurableRecord::Promise(BALLOT)));
             fixture
         }
 
         fn feed(&mut self, signal: &Signal<'_>) {
-            self.0.hear(signal).unwrap();
+            self.0.step(signal).unwrap();
             self.1.hear(&self.0, signal).unwrap();
         }
 
         /// `node` sends a promise of 3.r1 that covers the slots from 4, and r1 receives it.
-        fn promise(&mut self, node: u8, next: Option<u64>, reports: &[Report]) {
+        fn promise(&mut self, node: u8, next: Option<u64>, reports: &[PromiseEntry]) {
             let promise = page(next, reports);
             self.feed(&Signal::Claim(Node(node), &Claim::Promise(promise.clone())));
             self.feed(&Signal::Heard(Node(0), Node(node), &promise));
         }
 
         fn vote(&mut self, node: u8, slot: u64, ballot: (u64, u8), value: u64) {
-            let vote = Durable::Vote {
+            let vote = DurableRecord::Vote {
                 slot,
                 ballot,
                 value,
@@ -244,7 +253,7 @@ mod tests {
         }
     }
 
-    fn page(next: Option<u64>, reports: &[Report]) -> Promise {
+    fn page(next: Option<u64>, reports: &[PromiseEntry]) -> Promise {
         Promise {
             ballot: BALLOT,
             from: 4,
@@ -253,8 +262,8 @@ mod tests {
         }
     }
 
-    fn report(slot: u64, ballot: (u64, u8), value: u64) -> Report {
-        Report {
+    fn report(slot: u64, ballot: (u64, u8), value: u64) -> PromiseEntry {
+        PromiseEntry {
             slot,
             ballot,
             value,
@@ -349,7 +358,7 @@ mod tests {
 
     #[test]
     fn repaired_leader_is_not_bound_by_lost_accepts() {
-        let mut fixture = Fixture(Ghost::new(5, true), Proposals::new(5));
+        let mut fixture = Fixture(ReferenceModel::new(5, true), ProposalChecker::new(5));
         for slot in 4..6 {
             fixture.vote(0, slot, (1, 1), 7);
         }
@@ -358,7 +367,7 @@ mod tests {
             below: 5,
         };
         fixture.feed(&Signal::Fact(Node(0), &repaired));
-        fixture.feed(&Signal::Durable(Node(0), &Durable::Promise(BALLOT)));
+        fixture.feed(&Signal::Durable(Node(0), &DurableRecord::Promise(BALLOT)));
         fixture.promise(1, None, &[]);
         fixture.promise(2, None, &[]);
         // The two promises are a majority only together with the leader's own report.
@@ -371,7 +380,7 @@ mod tests {
     fn chosen_value_is_safe_and_outranks_all_accepts() {
         let mut fixture = Fixture::new();
         fixture.promise(1, None, &[report(5, (2, 1), 7)]);
-        let chosen = Report {
+        let chosen = PromiseEntry {
             chosen: true,
             ..report(5, (0, 0), 8)
         };

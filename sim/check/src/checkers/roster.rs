@@ -17,12 +17,12 @@ pub struct Violation {
 
 /// Attaches the name of a check to its finding.
 #[inline]
-pub(crate) fn named(check: &'static str, finding: Finding) -> Result<(), Violation> {
+pub(crate) fn to_violation(check: &'static str, finding: Finding) -> Result<(), Violation> {
     finding.map_err(|message| Violation { check, message })
 }
 
 /// The reference model's bit in a set of checks. The checkers' bits follow in list order.
-pub(crate) const GHOST: u32 = 1;
+pub(crate) const MODEL_BIT: u32 = 1;
 
 macro_rules! checkers {
     ($($field:ident: $checker:ty,)+) => {
@@ -37,8 +37,8 @@ macro_rules! checkers {
 
             /// The inputs of which each check needs at least one. The reference model needs a disk
             /// reader, because instrumentation events alone never prove that a value is chosen.
-            const NEEDS: &'static [(&'static str, Hears)] =
-                &[(ghost::NAME, Hears::MEDIA), $((<$checker>::NAME, <$checker>::NEEDS),)+];
+            const NEEDS: &'static [(&'static str, SignalMask)] =
+                &[(ghost::NAME, SignalMask::MEDIA), $((<$checker>::NAME, <$checker>::NEEDS),)+];
 
             fn new(replicas: u8) -> Self {
                 Self { $($field: <$checker>::new(replicas),)+ }
@@ -57,7 +57,7 @@ macro_rules! checkers {
 
             /// Returns the set of black-box checkers.
             fn client_visible() -> u32 {
-                let mut bit = GHOST;
+                let mut bit = MODEL_BIT;
                 let mut bits = 0;
                 $(
                     bit <<= 1;
@@ -68,13 +68,13 @@ macro_rules! checkers {
 
             /// Returns the kinds of signals that the checks in `listening` subscribe to, and
             /// whether any of those checks uses the reference model.
-            fn needs(listening: u32) -> (Hears, bool) {
-                let mut bit = GHOST;
-                let mut needs = (Hears::default(), listening & GHOST != 0);
+            fn needs(listening: u32) -> (SignalMask, bool) {
+                let mut bit = MODEL_BIT;
+                let mut needs = (SignalMask::default(), listening & MODEL_BIT != 0);
                 $(
                     bit <<= 1;
                     if listening & bit != 0 {
-                        needs = (needs.0.and(<$checker>::HEARS), needs.1 || <$checker>::ASKS_GHOST);
+                        needs = (needs.0.union(<$checker>::HEARS), needs.1 || <$checker>::ASKS_GHOST);
                     }
                 )+
                 needs
@@ -86,14 +86,14 @@ macro_rules! checkers {
             fn hear(
                 &mut self,
                 (listening, enabled): (u32, u32),
-                kind: Hears,
-                model: &Ghost,
+                kind: SignalMask,
+                model: &ReferenceModel,
                 signal: &Signal<'_>,
             ) -> Result<(), Violation> {
-                let mut bit = GHOST;
+                let mut bit = MODEL_BIT;
                 $(
                     bit <<= 1;
-                    if <$checker>::HEARS.any(kind)
+                    if <$checker>::HEARS.intersects(kind)
                         && listening & bit != 0
                         && let Err(message) = self.$field.hear(model, signal)
                         && enabled & bit != 0
@@ -107,14 +107,14 @@ macro_rules! checkers {
             fn close(
                 &mut self,
                 enabled: u32,
-                model: &Ghost,
+                model: &ReferenceModel,
                 ready_core: &[Node],
             ) -> Result<(), Violation> {
-                let mut bit = GHOST;
+                let mut bit = MODEL_BIT;
                 $(
                     bit <<= 1;
                     if enabled & bit != 0 {
-                        named(<$checker>::NAME, self.$field.close(model, ready_core))?;
+                        to_violation(<$checker>::NAME, self.$field.close(model, ready_core))?;
                     }
                 )+
                 Ok(())

@@ -12,19 +12,21 @@
 use std::collections::BTreeMap;
 
 use synod_adapter::fact::Fact;
-use synod_adapter::process::Acknowledged;
+use synod_adapter::process::Acknowledgement;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::chunked::BySession;
-use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{Finding, Hears, READ, Signal, of_node, operation_at};
+use crate::checkers::chunked::SessionTable;
+use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::signal::{
+    Finding, READ_INDEX, Signal, SignalMask, operation_at, replica_entry,
+};
 use crate::trace::event::Outcome;
 
 /// Checks that results are stable and that execution follows log order and program order.
 #[derive(Clone, Debug)]
-pub struct SessionOrder {
+pub struct SessionOrderChecker {
     /// The hash of each request's result, or 0 before its first reply.
-    results: BySession<u64>,
+    results: SessionTable<u64>,
     /// The last log position that each replica executed in its current boot.
     executed: Vec<Option<(u64, u16)>>,
     /// The log position of each process's last operation.
@@ -32,28 +34,28 @@ pub struct SessionOrder {
     checked: u64,
 }
 
-impl Checker for SessionOrder {
+impl Checker for SessionOrderChecker {
     const NAME: &'static str = "session-order";
-    const HEARS: Hears = Hears::BOOTS
-        .and(Hears::EXECUTED)
-        .and(Hears::REPLIES)
-        .and(Hears::CLIENTS);
+    const HEARS: SignalMask = SignalMask::BOOTS
+        .union(SignalMask::EXECUTED)
+        .union(SignalMask::REPLIES)
+        .union(SignalMask::CLIENTS);
 
     fn new(replicas: u8) -> Self {
         Self {
-            results: BySession::default(),
+            results: SessionTable::default(),
             executed: vec![None; usize::from(replicas)],
             processes: BTreeMap::new(),
             checked: 0,
         }
     }
 
-    fn hear(&mut self, _: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
         match *signal {
-            Signal::Boot(node) => *of_node(&mut self.executed, node)? = None,
+            Signal::Boot(node) => *replica_entry(&mut self.executed, node)? = None,
             Signal::Fact(node, Fact::Executed { slot, index, .. }) => {
                 let here = (*slot, *index);
-                let before = of_node(&mut self.executed, node)?.replace(here);
+                let before = replica_entry(&mut self.executed, node)?.replace(here);
                 self.checked += 1;
                 if let Some(before) = before.filter(|before| *before >= here) {
                     return Err(format!(
@@ -65,7 +67,7 @@ impl Checker for SessionOrder {
             }
             Signal::Acknowledged(
                 node,
-                Acknowledged::Done {
+                Acknowledgement::Done {
                     session,
                     sequence,
                     result,
@@ -97,7 +99,7 @@ impl Checker for SessionOrder {
                 let before = self.processes.insert(process, *here);
                 if let Some(before) = before {
                     self.checked += 1;
-                    if before > *here || (before == *here && here.1 != READ) {
+                    if before > *here || (before == *here && here.1 != READ_INDEX) {
                         return Err(format!(
                             "program order violated: process {process} completed {} and then {}, \
                              which is not later in the log",
@@ -131,7 +133,7 @@ mod tests {
     use synod_linearizability::history::operation::Return;
 
     fn after(signals: &[Signal<'_>]) -> Finding {
-        let (model, mut order) = (Ghost::new(3, false), SessionOrder::new(3));
+        let (model, mut order) = (ReferenceModel::new(3, false), SessionOrderChecker::new(3));
         let (last, first) = signals.split_last().unwrap();
         for signal in first {
             order.hear(&model, signal).unwrap();
@@ -141,8 +143,8 @@ mod tests {
         finding
     }
 
-    fn done(sequence: u64, result: u64) -> Acknowledged {
-        Acknowledged::Done {
+    fn done(sequence: u64, result: u64) -> Acknowledgement {
+        Acknowledgement::Done {
             session: 1,
             sequence,
             slot: 0,
@@ -189,7 +191,7 @@ mod tests {
             result: Return::Done,
             place: Some((slot, index)),
         };
-        let [early, read, late] = [ok(3, 1), ok(3, READ), ok(4, 0)];
+        let [early, read, late] = [ok(3, 1), ok(3, READ_INDEX), ok(4, 0)];
         after(&[
             Signal::Returned(7, &early),
             Signal::Returned(7, &read),

@@ -2,7 +2,7 @@
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::{Client, Node};
-use synod_adapter::process::{Acknowledged, Claim, Durable, Facts, Promise, Subject};
+use synod_adapter::process::{Acknowledgement, Claim, DurableRecord, FactLevel, Promise, Subject};
 use synod_linearizability::history::operation::Call;
 
 use crate::trace::event::Outcome;
@@ -23,18 +23,18 @@ pub enum Signal<'a> {
     /// A replica finished recovery.
     Ready(Node),
     /// A replica lost power, whether or not its process was running. Unsynced records that survive
-    /// follow as [`Durable`](Self::Durable) signals, in any order.
+    /// follow as [`DurableRecord`](Self::DurableRecord) signals, in any order.
     PowerLost(Node),
     /// A replica reported an instrumentation event.
     Fact(Node, &'a Fact),
     /// A record became durable on a replica's disk.
-    Durable(Node, &'a Durable),
+    Durable(Node, &'a DurableRecord),
     /// A replica sent a peer a promise, a proposal, or an acknowledgement of accepts.
     Claim(Node, &'a Claim),
     /// The first replica received a chunk of a promise from the second. It may be corrupted.
     Heard(Node, Node, &'a Promise),
     /// A replica sent a client a successful reply.
-    Acknowledged(Node, &'a Acknowledged),
+    Acknowledged(Node, &'a Acknowledgement),
     /// A client process invoked an operation.
     Invoked(u32, &'a Call),
     /// A client process completed its operation, possibly with an unknown outcome.
@@ -54,20 +54,20 @@ pub enum Signal<'a> {
 
 /// A set of kinds of [`Signal`]s, as a bit mask.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Hears(u16);
+pub struct SignalMask(u16);
 
-impl Hears {
+impl SignalMask {
     /// `Boot`, `Ready` and `PowerLost`.
     pub const BOOTS: Self = Self(1);
-    /// `Durable`.
+    /// `DurableRecord`.
     pub const MEDIA: Self = Self(2);
     /// `Claim`.
     pub const CLAIMS: Self = Self(4);
-    /// `Heard`.
+    /// `ReplySummary`.
     pub const HEARD: Self = Self(2048);
-    /// `Acknowledged`.
+    /// `Acknowledgement`.
     pub const REPLIES: Self = Self(8);
-    /// `Invoked`, `Returned`, `Answered`, `SessionGone` and `Learned`.
+    /// `Invoked`, `OperationResult`, `ReplyCache`, `SessionGone` and `Learned`.
     pub const CLIENTS: Self = Self(16);
     /// Instrumentation events about recovery, repair, promises and leadership.
     pub const BALLOTS: Self = Self(32);
@@ -90,21 +90,21 @@ impl Hears {
 
     /// All instrumentation events.
     const FACTS: Self = Self::BALLOTS
-        .and(Self::VOTED)
-        .and(Self::CHOSEN)
-        .and(Self::APPLIED)
-        .and(Self::EXECUTED);
+        .union(Self::VOTED)
+        .union(Self::CHOSEN)
+        .union(Self::APPLIED)
+        .union(Self::EXECUTED);
 
     /// The kinds that show the behaviour of the system under test. The simulator causes the others.
     pub const SHOWN: Self = Self(Self::ALL.0 & !(Self::BOOTS.0 | Self::LULLS.0));
 
     /// Returns the kinds that are available for `subject`.
     #[must_use]
-    pub fn of(subject: &dyn Subject) -> Self {
+    pub fn available_for(subject: &dyn Subject) -> Self {
         let facts = match subject.tells_facts() {
-            Facts::Nothing => Self::default(),
-            Facts::Applied => Self::APPLIED,
-            Facts::All => Self::FACTS,
+            FactLevel::Nothing => Self::default(),
+            FactLevel::Applied => Self::APPLIED,
+            FactLevel::All => Self::FACTS,
         };
         let available = if subject.shows_media() {
             Self::ALL
@@ -120,11 +120,11 @@ impl Hears {
     /// instrumentation events.
     #[must_use]
     pub const fn missing_in(self, available: Self) -> Option<&'static str> {
-        if self.any(available) {
+        if self.intersects(available) {
             None
-        } else if !self.any(Self::FACTS) {
+        } else if !self.intersects(Self::FACTS) {
             Some("media")
-        } else if available.any(Self::FACTS) {
+        } else if available.intersects(Self::FACTS) {
             Some("facts of ballots")
         } else {
             Some("facts")
@@ -133,20 +133,20 @@ impl Hears {
 
     /// Returns the union of the two sets.
     #[must_use]
-    pub const fn and(self, other: Self) -> Self {
+    pub const fn union(self, other: Self) -> Self {
         Self(self.0 | other.0)
     }
 
     /// Returns the intersection of the two sets.
     #[must_use]
-    pub const fn within(self, other: Self) -> Self {
+    pub const fn intersection(self, other: Self) -> Self {
         Self(self.0 & other.0)
     }
 
     /// Returns whether the two sets intersect.
     #[inline]
     #[must_use]
-    pub const fn any(self, other: Self) -> bool {
+    pub const fn intersects(self, other: Self) -> bool {
         self.0 & other.0 != 0
     }
 }
@@ -155,9 +155,9 @@ impl Signal<'_> {
     /// Returns the kind of this signal.
     #[inline]
     #[must_use]
-    pub const fn kind(&self) -> Hears {
+    pub const fn kind(&self) -> SignalMask {
         match self {
-            Self::Boot(_) | Self::Ready(_) | Self::PowerLost(_) => Hears::BOOTS,
+            Self::Boot(_) | Self::Ready(_) | Self::PowerLost(_) => SignalMask::BOOTS,
             Self::Fact(_, fact) => match fact {
                 Fact::Recovered { .. }
                 | Fact::Promised(_)
@@ -168,24 +168,24 @@ impl Signal<'_> {
                 | Fact::Resumed
                 | Fact::FoundDamage(_)
                 | Fact::Repairs { .. }
-                | Fact::Repaired { .. } => Hears::BALLOTS,
-                Fact::Voted { .. } => Hears::VOTED,
-                Fact::Chosen { .. } => Hears::CHOSEN,
+                | Fact::Repaired { .. } => SignalMask::BALLOTS,
+                Fact::Voted { .. } => SignalMask::VOTED,
+                Fact::Chosen { .. } => SignalMask::CHOSEN,
                 Fact::Decided { .. } | Fact::Applied { .. } | Fact::Installed { .. } => {
-                    Hears::APPLIED
+                    SignalMask::APPLIED
                 }
-                Fact::Executed { .. } => Hears::EXECUTED,
+                Fact::Executed { .. } => SignalMask::EXECUTED,
             },
-            Self::Durable(..) => Hears::MEDIA,
-            Self::Claim(..) => Hears::CLAIMS,
-            Self::Heard(..) => Hears::HEARD,
-            Self::Acknowledged(..) => Hears::REPLIES,
+            Self::Durable(..) => SignalMask::MEDIA,
+            Self::Claim(..) => SignalMask::CLAIMS,
+            Self::Heard(..) => SignalMask::HEARD,
+            Self::Acknowledged(..) => SignalMask::REPLIES,
             Self::Invoked(..)
             | Self::Returned(..)
             | Self::Answered(..)
             | Self::SessionGone(..)
-            | Self::Learned(..) => Hears::CLIENTS,
-            Self::Lull => Hears::LULLS,
+            | Self::Learned(..) => SignalMask::CLIENTS,
+            Self::Lull => SignalMask::LULLS,
         }
     }
 }
@@ -193,9 +193,9 @@ impl Signal<'_> {
 /// A ballot packed into a `u64` that orders like the ballot: the round in the upper 56 bits and the
 /// replica in the lower 8.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub struct BallotWord(u64);
+pub struct PackedBallot(u64);
 
-impl BallotWord {
+impl PackedBallot {
     /// No ballot. Lower than every ballot that a leader can use.
     pub const NONE: Self = Self(0);
 
@@ -219,7 +219,7 @@ impl BallotWord {
     }
 }
 
-impl std::fmt::Display for BallotWord {
+impl std::fmt::Display for PackedBallot {
     /// Writes `round.replica`, such as `7.r2`.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{}.r{}", self.0 >> 8, (self.0 & 0xff) + 1)
@@ -227,7 +227,7 @@ impl std::fmt::Display for BallotWord {
 }
 
 /// Returns the entry of `node` in a per-replica table, or a violation if there is no such replica.
-pub(crate) fn of_node<T>(nodes: &mut [T], node: Node) -> Result<&mut T, String> {
+pub(crate) fn replica_entry<T>(nodes: &mut [T], node: Node) -> Result<&mut T, String> {
     nodes.get_mut(usize::from(node.0)).ok_or_else(|| {
         format!("a checker received an event for {node}, which is outside the cluster")
     })
@@ -235,11 +235,11 @@ pub(crate) fn of_node<T>(nodes: &mut [T], node: Node) -> Result<&mut T, String> 
 
 /// The index in a read's log position, whose slot is the last one that the read saw.
 /// Several reads may share a position.
-pub(crate) const READ: u16 = u16::MAX;
+pub(crate) const READ_INDEX: u16 = u16::MAX;
 
 /// Describes the operation at a log position, for a violation message.
 pub(crate) fn operation_at((slot, index): (u64, u16)) -> String {
-    if index == READ {
+    if index == READ_INDEX {
         format!("a read of the log up to slot {slot}")
     } else {
         format!("an operation at log position {slot}.{index}")

@@ -13,47 +13,47 @@
 use synod_adapter::fact::Fact;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{BallotWord, Finding, Hears, Signal};
+use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask};
 
 /// The number of consecutive periods with a rising ballot at which the check fails.
-const UNREST: u32 = 5;
+const RISING_PERIODS_LIMIT: u32 = 5;
 
 /// Checks that elections stop once the faults are healed.
 #[derive(Clone, Debug)]
-pub struct Stability {
+pub struct StabilityChecker {
     /// The highest ballot at which any replica has campaigned.
-    highest: BallotWord,
+    highest: PackedBallot,
     /// The value of `highest` at the start of the current period, or `None` before the first
     /// period.
-    at_lull: Option<BallotWord>,
+    at_period_start: Option<PackedBallot>,
     /// The value of `highest` at the start of the current streak of periods with a rising ballot.
-    rising_from: BallotWord,
+    rising_from: PackedBallot,
     /// The length of that streak.
-    restless: u32,
+    rising_periods: u32,
     checked: u64,
 }
 
-impl Checker for Stability {
+impl Checker for StabilityChecker {
     const NAME: &'static str = "stability";
-    const HEARS: Hears = Hears::BALLOTS.and(Hears::LULLS);
+    const HEARS: SignalMask = SignalMask::BALLOTS.union(SignalMask::LULLS);
 
     fn new(_: u8) -> Self {
         Self {
-            highest: BallotWord::NONE,
-            at_lull: None,
-            rising_from: BallotWord::NONE,
-            restless: 0,
+            highest: PackedBallot::NONE,
+            at_period_start: None,
+            rising_from: PackedBallot::NONE,
+            rising_periods: 0,
             checked: 0,
         }
     }
 
-    fn hear(&mut self, _: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
         match *signal {
             Signal::Fact(_, Fact::Campaigned(ballot)) => {
-                self.highest = self.highest.max(BallotWord::of(*ballot))
+                self.highest = self.highest.max(PackedBallot::of(*ballot))
             }
-            Signal::Lull => return self.on_lull(),
+            Signal::Lull => return self.start_period(),
             _ => {}
         }
         Ok(())
@@ -64,28 +64,28 @@ impl Checker for Stability {
     }
 }
 
-impl Stability {
+impl StabilityChecker {
     /// Ends the current observation period, if any, and starts the next.
-    fn on_lull(&mut self) -> Finding {
-        let Some(before) = self.at_lull.replace(self.highest) else {
+    fn start_period(&mut self) -> Finding {
+        let Some(before) = self.at_period_start.replace(self.highest) else {
             return Ok(());
         };
         self.checked += 1;
         if self.highest == before {
-            self.restless = 0;
+            self.rising_periods = 0;
             return Ok(());
         }
-        if self.restless == 0 {
+        if self.rising_periods == 0 {
             self.rising_from = before;
         }
-        self.restless += 1;
-        if self.restless < UNREST {
+        self.rising_periods += 1;
+        if self.rising_periods < RISING_PERIODS_LIMIT {
             return Ok(());
         }
         let (from, to) = (self.rising_from, self.highest);
         Err(format!(
             "elections did not stop after the faults were healed: the highest ballot rose in \
-             {UNREST} consecutive observation periods, from {from} to {to}"
+             {RISING_PERIODS_LIMIT} consecutive observation periods, from {from} to {to}"
         ))
     }
 }
@@ -97,9 +97,9 @@ mod tests {
 
     /// Returns the finding of a run in which r1 campaigns `campaigns[i]` times in period `i`.
     fn after(campaigns: &[u64]) -> Finding {
-        let (model, mut stability) = (Ghost::new(3, false), Stability::new(3));
+        let (model, mut stability) = (ReferenceModel::new(3, false), StabilityChecker::new(3));
         let mut round = 0;
-        let mut campaign = |stability: &mut Stability, times: u64| {
+        let mut campaign = |stability: &mut StabilityChecker, times: u64| {
             for _ in 0..times {
                 round += 1;
                 stability

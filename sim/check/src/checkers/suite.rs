@@ -7,27 +7,27 @@
 use std::ops::ControlFlow;
 
 use synod_adapter::ids::{Endpoint, Node};
-use synod_adapter::process::{Claim, Durable, MediaReader, Reader, Subject};
+use synod_adapter::process::{Claim, DurableRecord, Reader, StorageReader, Subject};
 
-use crate::checkers::agreement::Agreement;
-use crate::checkers::answers::Answers;
-use crate::checkers::ballots::Ballots;
-use crate::checkers::before_durable::BeforeDurable;
+use crate::checkers::agreement::AgreementChecker;
+use crate::checkers::answers::ReplyConsistencyChecker;
+use crate::checkers::ballots::BallotChecker;
+use crate::checkers::before_durable::SendAfterSyncChecker;
 use crate::checkers::checker::Checker;
-use crate::checkers::convergence::Convergence;
-use crate::checkers::durability::Durability;
-use crate::checkers::exactly_once::ExactlyOnce;
-use crate::checkers::ghost::{self, Ghost};
-use crate::checkers::jury::{FENCING_AUDIT, Jury, LAST_QUORUM_AUDIT};
-use crate::checkers::log_order::LogOrder;
-use crate::checkers::prefix::Prefix;
-use crate::checkers::progress::Progress;
-use crate::checkers::promises::Promises;
-use crate::checkers::proposals::Proposals;
-use crate::checkers::roster::{GHOST, Violation, checkers, named};
-use crate::checkers::session_order::SessionOrder;
-use crate::checkers::signal::{Hears, Signal};
-use crate::checkers::stability::Stability;
+use crate::checkers::convergence::ConvergenceChecker;
+use crate::checkers::durability::DurabilityChecker;
+use crate::checkers::exactly_once::ExactlyOnceChecker;
+use crate::checkers::ghost::{self, ReferenceModel};
+use crate::checkers::jury::{CheckFilter, FENCING_AUDIT, LAST_QUORUM_AUDIT};
+use crate::checkers::log_order::LogOrderChecker;
+use crate::checkers::prefix::PrefixChecker;
+use crate::checkers::progress::ProgressChecker;
+use crate::checkers::promises::PromiseChecker;
+use crate::checkers::proposals::ProposalChecker;
+use crate::checkers::roster::{MODEL_BIT, Violation, checkers, to_violation};
+use crate::checkers::session_order::SessionOrderChecker;
+use crate::checkers::signal::{Signal, SignalMask};
+use crate::checkers::stability::StabilityChecker;
 use crate::trace::event::{Event, Stamp};
 use crate::trace::observer::Observer;
 
@@ -51,24 +51,24 @@ pub struct SuiteConfig {
     /// Whether to run all checks or only the black-box checks.
     pub checks: Checks,
     /// The checks within that scope that are enabled.
-    pub jury: Jury,
+    pub jury: CheckFilter,
 }
 
 checkers! {
-    agreement: Agreement,
-    answers: Answers,
-    ballots: Ballots,
-    before_durable: BeforeDurable,
-    convergence: Convergence,
-    durability: Durability,
-    exactly_once: ExactlyOnce,
-    log_order: LogOrder,
-    prefix: Prefix,
-    progress: Progress,
-    promises: Promises,
-    proposals: Proposals,
-    session_order: SessionOrder,
-    stability: Stability,
+    agreement: AgreementChecker,
+    answers: ReplyConsistencyChecker,
+    ballots: BallotChecker,
+    before_durable: SendAfterSyncChecker,
+    convergence: ConvergenceChecker,
+    durability: DurabilityChecker,
+    exactly_once: ExactlyOnceChecker,
+    log_order: LogOrderChecker,
+    prefix: PrefixChecker,
+    progress: ProgressChecker,
+    promises: PromiseChecker,
+    proposals: ProposalChecker,
+    session_order: SessionOrderChecker,
+    stability: StabilityChecker,
 }
 
 /// The reference model and all checkers of a run.
@@ -76,20 +76,20 @@ checkers! {
 pub struct Suite {
     replicas: u8,
     reader: Option<&'static dyn Reader>,
-    media: Vec<Box<dyn MediaReader>>,
-    ghost: Ghost,
+    disk_readers: Vec<Box<dyn StorageReader>>,
+    model: ReferenceModel,
     checkers: Checkers,
     /// The enabled checks, which may report a violation: one bit per entry of [`Self::NAMES`].
-    judging: u32,
+    enabled: u32,
     /// The checkers that receive signals, as bits: the enabled ones, plus the black-box checkers if
     /// an audit needs their state.
-    hearing: u32,
+    listening: u32,
     /// The kinds of signals that are available and that some checker needs.
-    told: Hears,
+    subscribed: SignalMask,
     /// Whether the reference model receives signals.
-    haunted: bool,
+    uses_model: bool,
     /// A reusable buffer for the records that a disk reader decodes.
-    found: Vec<Durable>,
+    record_buffer: Vec<DurableRecord>,
     violation: Option<Violation>,
 }
 
@@ -98,8 +98,10 @@ impl Suite {
     pub const NAMES: &'static [&'static str] = Checkers::NAMES;
 
     /// Returns the checks that cannot run on `subject`, each with the name of the missing input.
-    pub fn unjudged(subject: &dyn Subject) -> impl Iterator<Item = (&'static str, &'static str)> {
-        let available = Hears::of(subject);
+    pub fn unsupported_checks(
+        subject: &dyn Subject,
+    ) -> impl Iterator<Item = (&'static str, &'static str)> {
+        let available = SignalMask::available_for(subject);
         let needs = Checkers::NEEDS.iter();
         needs.filter_map(move |(name, needs)| Some((*name, needs.missing_in(available)?)))
     }
@@ -114,59 +116,59 @@ impl Suite {
             jury: filter,
         } = config;
         let (all, in_scope) = match checks {
-            Checks::All => ((1 << Self::NAMES.len()) - 1, Hears::ALL),
-            Checks::Client => (Checkers::client_visible(), Hears::CLIENTS),
+            Checks::All => ((1 << Self::NAMES.len()) - 1, SignalMask::ALL),
+            Checks::Client => (Checkers::client_visible(), SignalMask::CLIENTS),
         };
         let selected = Self::NAMES
             .iter()
             .enumerate()
-            .filter(|(_, name)| filter.has(name))
+            .filter(|(_, name)| filter.is_enabled(name))
             .map(|(at, _)| 1 << at);
         let judging = all & selected.fold(0, std::ops::BitOr::bitor);
         let hearing = judging
-            | if filter.has(LAST_QUORUM_AUDIT) || filter.has(FENCING_AUDIT) {
+            | if filter.is_enabled(LAST_QUORUM_AUDIT) || filter.is_enabled(FENCING_AUDIT) {
                 Checkers::client_visible()
             } else {
                 0
             };
         let (needs, uses_model) = Checkers::needs(hearing);
         let model_needs = if uses_model {
-            ghost::HEARS
+            ghost::SUBSCRIPTIONS
         } else {
-            Hears::default()
+            SignalMask::default()
         };
         // Messages are checked against disk contents, so they are of no use without a disk reader.
         let available = if reader.is_some_and(|reader| reader.media().is_some()) {
             in_scope
         } else {
-            in_scope.within(Hears::WITHOUT_MEDIA)
+            in_scope.intersection(SignalMask::WITHOUT_MEDIA)
         };
-        let subscribed = needs.and(model_needs).within(available);
+        let subscribed = needs.union(model_needs).intersection(available);
         let media = match reader {
-            Some(reader) if subscribed.any(Hears::MEDIA) => {
+            Some(reader) if subscribed.intersects(SignalMask::MEDIA) => {
                 (0..replicas).filter_map(|_| reader.media()).collect()
             }
             _ => Vec::new(),
         };
-        let model = Ghost::new(replicas, !media.is_empty());
+        let model = ReferenceModel::new(replicas, !media.is_empty());
         Self {
             replicas,
             reader,
-            media,
-            ghost: model,
+            disk_readers: media,
+            model: model,
             checkers: Checkers::new(replicas),
-            judging,
-            hearing,
-            told: subscribed,
-            haunted: uses_model,
-            found: Vec::new(),
+            enabled: judging,
+            listening: hearing,
+            subscribed: subscribed,
+            uses_model: uses_model,
+            record_buffer: Vec::new(),
             violation: None,
         }
     }
 
     /// Returns whether `name` is one of the suite's black-box checks.
     #[must_use]
-    pub fn sees_as_clients(name: &str) -> bool {
+    pub fn is_black_box(name: &str) -> bool {
         Self::NAMES
             .iter()
             .position(|known| *known == name)
@@ -185,7 +187,7 @@ impl Suite {
         if self.violation.is_none() {
             self.violation = self
                 .checkers
-                .close(self.judging, &self.ghost, ready_core)
+                .close(self.enabled, &self.model, ready_core)
                 .err();
         }
     }
@@ -197,37 +199,37 @@ impl Suite {
         Self {
             replicas: self.replicas,
             reader: None,
-            media: Vec::new(),
-            ghost: Ghost::new(self.replicas, false),
+            disk_readers: Vec::new(),
+            model: ReferenceModel::new(self.replicas, false),
             checkers: self.checkers.black_box_copy(self.replicas),
-            judging: self.hearing & Checkers::client_visible(),
-            hearing: self.hearing & Checkers::client_visible(),
-            told: self.told.within(Hears::CLIENTS),
-            haunted: false,
-            found: Vec::new(),
+            enabled: self.listening & Checkers::client_visible(),
+            listening: self.listening & Checkers::client_visible(),
+            subscribed: self.subscribed.intersection(SignalMask::CLIENTS),
+            uses_model: false,
+            record_buffer: Vec::new(),
             violation: self.violation.clone(),
         }
     }
 
     /// Enables the black-box checkers that have been receiving signals while disabled.
-    pub fn judge_clients(&mut self) {
-        self.judging |= self.hearing & Checkers::client_visible();
+    pub fn enable_black_box_checks(&mut self) {
+        self.enabled |= self.listening & Checkers::client_visible();
     }
 
     /// Returns whether the check called `name` is enabled.
     #[must_use]
-    pub fn judges(&self, name: &str) -> bool {
+    pub fn is_enabled(&self, name: &str) -> bool {
         Self::NAMES
             .iter()
             .position(|known| *known == name)
-            .is_some_and(|at| self.judging >> at & 1 == 1)
+            .is_some_and(|at| self.enabled >> at & 1 == 1)
     }
 
     /// Returns the number of comparisons that each enabled check has made.
     pub fn counts(&self) -> impl Iterator<Item = (&'static str, u64)> + use<> {
-        let judging = self.judging;
+        let judging = self.enabled;
         let all =
-            std::iter::once((ghost::NAME, self.ghost.checked())).chain(self.checkers.counts());
+            std::iter::once((ghost::NAME, self.model.checked())).chain(self.checkers.counts());
         all.enumerate()
             .filter(move |(at, _)| judging >> at & 1 == 1)
             .map(|(_, count)| count)
@@ -236,12 +238,12 @@ impl Suite {
     /// Returns the suite's approximate memory usage in bytes.
     #[must_use]
     pub fn accounted_bytes(&self) -> u64 {
-        self.checkers.bytes() + self.ghost.bytes()
+        self.checkers.bytes() + self.model.bytes()
     }
 
     /// Checks a signal, and records the violation if there is one.
-    fn tell(&mut self, signal: &Signal<'_>) -> ControlFlow<()> {
-        match self.judge(signal) {
+    fn dispatch(&mut self, signal: &Signal<'_>) -> ControlFlow<()> {
+        match self.check_signal(signal) {
             Ok(()) => ControlFlow::Continue(()),
             Err(violation) => {
                 self.violation = Some(violation);
@@ -251,34 +253,34 @@ impl Suite {
     }
 
     #[inline]
-    fn judge(&mut self, signal: &Signal<'_>) -> Result<(), Violation> {
+    fn check_signal(&mut self, signal: &Signal<'_>) -> Result<(), Violation> {
         let kind = signal.kind();
-        if self.haunted && ghost::HEARS.any(kind) {
-            let finding = self.ghost.hear(signal);
-            if self.judging & GHOST != 0 {
-                named(ghost::NAME, finding)?;
+        if self.uses_model && ghost::SUBSCRIPTIONS.intersects(kind) {
+            let finding = self.model.step(signal);
+            if self.enabled & MODEL_BIT != 0 {
+                to_violation(ghost::NAME, finding)?;
             }
         }
         self.checkers
-            .hear((self.hearing, self.judging), kind, &self.ghost, signal)
+            .hear((self.listening, self.enabled), kind, &self.model, signal)
     }
 
     /// Calls `decode` on the disk reader of `node`, and checks each durable record that it finds.
-    fn read(
+    fn read_disk(
         &mut self,
         node: Node,
-        decode: impl FnOnce(&mut dyn MediaReader, &mut Vec<Durable>),
+        decode: impl FnOnce(&mut dyn StorageReader, &mut Vec<DurableRecord>),
     ) -> ControlFlow<()> {
-        let Some(media) = self.media.get_mut(usize::from(node.0)) else {
+        let Some(media) = self.disk_readers.get_mut(usize::from(node.0)) else {
             return ControlFlow::Continue(());
         };
-        let mut found = std::mem::take(&mut self.found);
+        let mut found = std::mem::take(&mut self.record_buffer);
         decode(&mut **media, &mut found);
         let flow = found
             .iter()
-            .try_for_each(|durable| self.tell(&Signal::Durable(node, durable)));
+            .try_for_each(|durable| self.dispatch(&Signal::Durable(node, durable)));
         found.clear();
-        self.found = found;
+        self.record_buffer = found;
         flow
     }
 
@@ -286,16 +288,18 @@ impl Suite {
     /// and successful replies to clients produce a signal.
     fn sent(&mut self, node: Node, to: Endpoint, bytes: &[u8]) -> ControlFlow<()> {
         match (to, self.reader) {
-            (Endpoint::Node(_), Some(reader)) if self.told.any(Hears::CLAIMS) => {
+            (Endpoint::Node(_), Some(reader)) if self.subscribed.intersects(SignalMask::CLAIMS) => {
                 match reader.claim(bytes) {
                     Claim::Nothing => ControlFlow::Continue(()),
-                    claim => self.tell(&Signal::Claim(node, &claim)),
+                    claim => self.dispatch(&Signal::Claim(node, &claim)),
                 }
             }
-            (Endpoint::Client(_), Some(reader)) if self.told.any(Hears::REPLIES) => {
+            (Endpoint::Client(_), Some(reader))
+                if self.subscribed.intersects(SignalMask::REPLIES) =>
+            {
                 match reader.acknowledged(bytes) {
                     None => ControlFlow::Continue(()),
-                    Some(acknowledged) => self.tell(&Signal::Acknowledged(node, &acknowledged)),
+                    Some(acknowledged) => self.dispatch(&Signal::Acknowledged(node, &acknowledged)),
                 }
             }
             _ => ControlFlow::Continue(()),
@@ -306,11 +310,11 @@ impl Suite {
     #[inline]
     fn delivered(&mut self, node: Node, from: Node, bytes: &[u8]) -> ControlFlow<()> {
         if let Some(reader) = self.reader
-            && self.told.any(Hears::HEARD)
+            && self.subscribed.intersects(SignalMask::HEARD)
             && reader.is_promise(bytes)
             && let Claim::Promise(promise) = reader.claim(bytes)
         {
-            return self.tell(&Signal::Heard(node, from, &promise));
+            return self.dispatch(&Signal::Heard(node, from, &promise));
         }
         ControlFlow::Continue(())
     }
@@ -337,19 +341,19 @@ impl Observer for Suite {
                 node,
                 file,
                 sectors,
-            } => return self.read(node, |media, found| media.synced(file, sectors, found)),
+            } => return self.read_disk(node, |media, found| media.synced(file, sectors, found)),
             Event::NamesSynced { node, names } => {
-                return self.read(node, |media, found| media.named(names, found));
+                return self.read_disk(node, |media, found| media.named(names, found));
             }
             Event::Boot { node, .. } => {
-                if let Some(media) = self.media.get_mut(usize::from(node.0)) {
+                if let Some(media) = self.disk_readers.get_mut(usize::from(node.0)) {
                     media.booted();
                 }
                 Signal::Boot(node)
             }
             Event::Ready(node) => Signal::Ready(node),
             Event::PowerLost(node) => {
-                if let Some(media) = self.media.get_mut(usize::from(node.0)) {
+                if let Some(media) = self.disk_readers.get_mut(usize::from(node.0)) {
                     media.power_lost();
                 }
                 Signal::PowerLost(node)
@@ -385,8 +389,8 @@ impl Observer for Suite {
             | Event::Reread { .. }
             | Event::Effect { .. } => return ControlFlow::Continue(()),
         };
-        if self.told.any(signal.kind()) {
-            self.tell(&signal)
+        if self.subscribed.intersects(signal.kind()) {
+            self.dispatch(&signal)
         } else {
             ControlFlow::Continue(())
         }

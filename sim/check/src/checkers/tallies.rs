@@ -7,14 +7,14 @@
 use smallvec::SmallVec;
 use synod_adapter::ids::Node;
 
-use crate::checkers::chunked::Chunked;
-use crate::checkers::signal::BallotWord;
+use crate::checkers::chunked::CowVec;
+use crate::checkers::signal::PackedBallot;
 
 /// The value proposed for a slot at one ballot, and the replicas that durably accepted it.
 #[derive(Clone, Copy, Debug)]
 pub struct Tally {
     /// The ballot of the proposal.
-    pub ballot: BallotWord,
+    pub ballot: PackedBallot,
     /// The hash of the proposed value.
     pub value: u64,
     /// The replicas with a durable accept, one bit each.
@@ -24,15 +24,15 @@ pub struct Tally {
 impl Tally {
     /// Returns whether `node` has durably accepted this proposal.
     #[must_use]
-    pub const fn has_vote_of(&self, node: Node) -> bool {
+    pub const fn is_accepted_by(&self, node: Node) -> bool {
         self.voters >> node.0 & 1 == 1
     }
 }
 
 /// The reason why a proposal cannot be recorded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Refused {
-    /// The slot is at or beyond [`BOUND`](crate::checkers::chunked::BOUND).
+pub enum TallyError {
+    /// The slot is at or beyond [`INDEX_BOUND`](crate::checkers::chunked::INDEX_BOUND).
     OutOfReach,
     /// Another value was proposed in the slot at the same ballot.
     AnotherValue,
@@ -41,7 +41,7 @@ pub enum Refused {
 /// The tallies of all slots.
 #[derive(Clone, Default, Debug)]
 pub struct Tallies {
-    slots: Chunked<SmallVec<[Tally; 2]>>,
+    slots: CowVec<SmallVec<[Tally; 2]>>,
 }
 
 impl Tallies {
@@ -53,14 +53,14 @@ impl Tallies {
 
     /// Returns whether `node` has a durable accept for `slot` at exactly `ballot`.
     #[must_use]
-    pub fn voted(&self, node: Node, slot: u64, ballot: BallotWord) -> bool {
-        let has = |tally: &Tally| tally.ballot == ballot && tally.has_vote_of(node);
+    pub fn has_accepted(&self, node: Node, slot: u64, ballot: PackedBallot) -> bool {
+        let has = |tally: &Tally| tally.ballot == ballot && tally.is_accepted_by(node);
         self.of(slot).iter().any(has)
     }
 
     /// Returns the hash of the value that was proposed for `slot` at `ballot`.
     #[must_use]
-    pub fn proposed(&self, slot: u64, ballot: BallotWord) -> Option<u64> {
+    pub fn proposed(&self, slot: u64, ballot: PackedBallot) -> Option<u64> {
         let mut tallies = self.of(slot).iter();
         tallies
             .find(|tally| tally.ballot == ballot)
@@ -69,16 +69,16 @@ impl Tallies {
 
     /// Returns the highest durable accept of `node` for `slot` below `ballot`.
     #[must_use]
-    pub fn vote_below(&self, node: Node, slot: u64, ballot: BallotWord) -> Option<&Tally> {
+    pub fn accept_below(&self, node: Node, slot: u64, ballot: PackedBallot) -> Option<&Tally> {
         highest_below(self.of(slot), node, ballot)
     }
 
-    /// Like [`vote_below`](Self::vote_below), for each slot in `from..end` that has such an accept.
-    pub fn votes_below(
+    /// Like [`accept_below`](Self::accept_below), for each slot in `from..end` that has such an accept.
+    pub fn accepts_below(
         &self,
         node: Node,
         (from, end): (u64, u64),
-        ballot: BallotWord,
+        ballot: PackedBallot,
     ) -> impl Iterator<Item = (u64, &Tally)> {
         self.slots
             .range(from, end)
@@ -92,10 +92,10 @@ impl Tallies {
     pub fn entry(
         &mut self,
         slot: u64,
-        ballot: BallotWord,
+        ballot: PackedBallot,
         value: u64,
-    ) -> Result<&mut Tally, Refused> {
-        let tallies = self.slots.entry(slot).ok_or(Refused::OutOfReach)?;
+    ) -> Result<&mut Tally, TallyError> {
+        let tallies = self.slots.entry(slot).ok_or(TallyError::OutOfReach)?;
         let at = match tallies.iter().position(|tally| tally.ballot == ballot) {
             Some(at) => at,
             None => {
@@ -111,7 +111,7 @@ impl Tallies {
         if tally.value == value {
             Ok(tally)
         } else {
-            Err(Refused::AnotherValue)
+            Err(TallyError::AnotherValue)
         }
     }
 
@@ -122,10 +122,10 @@ impl Tallies {
     }
 }
 
-fn highest_below(tallies: &[Tally], node: Node, ballot: BallotWord) -> Option<&Tally> {
+fn highest_below(tallies: &[Tally], node: Node, ballot: PackedBallot) -> Option<&Tally> {
     tallies
         .iter()
-        .filter(|tally| tally.ballot < ballot && tally.has_vote_of(node))
+        .filter(|tally| tally.ballot < ballot && tally.is_accepted_by(node))
         .max_by_key(|tally| tally.ballot)
 }
 
@@ -133,8 +133,8 @@ fn highest_below(tallies: &[Tally], node: Node, ballot: BallotWord) -> Option<&T
 mod tests {
     use super::*;
 
-    const LOW: BallotWord = BallotWord::of((1, 0));
-    const HIGH: BallotWord = BallotWord::of((2, 1));
+    const LOW: PackedBallot = PackedBallot::of((1, 0));
+    const HIGH: PackedBallot = PackedBallot::of((2, 1));
 
     #[test]
     fn finds_the_highest_accept_below_a_ballot() {
@@ -144,10 +144,10 @@ mod tests {
         }
         let below = |node, slot, ballot| {
             tallies
-                .vote_below(Node(node), slot, ballot)
+                .accept_below(Node(node), slot, ballot)
                 .map(|tally| tally.ballot)
         };
-        let top = BallotWord::of((9, 0));
+        let top = PackedBallot::of((9, 0));
         assert_eq!(
             [0, 1, 2].map(|node| below(node, 3, top)),
             [Some(LOW), Some(HIGH), None]
@@ -155,7 +155,7 @@ mod tests {
         assert_eq!((below(1, 3, HIGH), below(1, 3, LOW)), (Some(LOW), None));
         let slots = |node, from, end| {
             tallies
-                .votes_below(Node(node), (from, end), top)
+                .accepts_below(Node(node), (from, end), top)
                 .map(|(slot, _)| slot)
                 .collect::<Vec<_>>()
         };
@@ -171,14 +171,17 @@ mod tests {
     fn a_ballot_has_one_value() {
         let mut tallies = Tallies::default();
         tallies.entry(3, LOW, 7).unwrap().voters = 1;
-        assert_eq!(tallies.entry(3, LOW, 8).unwrap_err(), Refused::AnotherValue);
+        assert_eq!(
+            tallies.entry(3, LOW, 8).unwrap_err(),
+            TallyError::AnotherValue
+        );
         tallies.entry(3, HIGH, 8).unwrap();
         assert_eq!(
             tallies.entry(1 << 60, LOW, 7).unwrap_err(),
-            Refused::OutOfReach
+            TallyError::OutOfReach
         );
-        assert!(tallies.voted(Node(0), 3, LOW));
-        assert!(!tallies.voted(Node(1), 3, LOW));
-        assert!(!tallies.voted(Node(0), 3, HIGH));
+        assert!(tallies.has_accepted(Node(0), 3, LOW));
+        assert!(!tallies.has_accepted(Node(1), 3, LOW));
+        assert!(!tallies.has_accepted(Node(0), 3, HIGH));
     }
 }

@@ -5,26 +5,26 @@
 
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::{Client, Node};
-use synod_adapter::process::{Acknowledged, Claim, Durable, Promise, Report};
+use synod_adapter::process::{Acknowledgement, Claim, DurableRecord, Promise, PromiseEntry};
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 use synod_reports::fingerprint::fingerprint;
 
-use super::agreement::Agreement;
-use super::answers::Answers;
-use super::ballots::Ballots;
-use super::before_durable::BeforeDurable;
+use super::agreement::AgreementChecker;
+use super::answers::ReplyConsistencyChecker;
+use super::ballots::BallotChecker;
+use super::before_durable::SendAfterSyncChecker;
 use super::checker::Checker;
-use super::convergence::Convergence;
-use super::durability::Durability;
-use super::exactly_once::ExactlyOnce;
-use super::ghost::Ghost;
-use super::log_order::LogOrder;
-use super::prefix::Prefix;
-use super::promises::Promises;
-use super::proposals::Proposals;
-use super::session_order::SessionOrder;
+use super::convergence::ConvergenceChecker;
+use super::durability::DurabilityChecker;
+use super::exactly_once::ExactlyOnceChecker;
+use super::ghost::ReferenceModel;
+use super::log_order::LogOrderChecker;
+use super::prefix::PrefixChecker;
+use super::promises::PromiseChecker;
+use super::proposals::ProposalChecker;
+use super::session_order::SessionOrderChecker;
 use super::signal::Signal;
-use super::stability::Stability;
+use super::stability::StabilityChecker;
 use crate::trace::event::Outcome;
 
 type Step = Signal<'static>;
@@ -52,10 +52,10 @@ fn assert_same_fingerprint(message: &str, released: &str) {
 /// Asserts that checker `C` finds a violation in `steps` that has the fingerprint of `released`.
 #[track_caller]
 fn check<C: Checker>(steps: &[Step], released: &str) {
-    let (mut model, mut checker) = (Ghost::new(3, true), C::new(3));
+    let (mut model, mut checker) = (ReferenceModel::new(3, true), C::new(3));
     let finding = steps.iter().try_for_each(|step| {
         // The reference model may reject the step too; only the checker is under test.
-        let _ = model.hear(step);
+        let _ = model.step(step);
         checker.hear(&model, step)
     });
     let finding = finding.and_then(|()| checker.close(&model, &[R1, R2]));
@@ -65,8 +65,8 @@ fn check<C: Checker>(steps: &[Step], released: &str) {
 /// Like [`check`], for the reference model.
 #[track_caller]
 fn check_model(steps: &[Step], released: &str) {
-    let mut model = Ghost::new(3, true);
-    let finding = steps.iter().try_for_each(|step| model.hear(step));
+    let mut model = ReferenceModel::new(3, true);
+    let finding = steps.iter().try_for_each(|step| model.step(step));
     assert_same_fingerprint(&finding.expect_err(released), released);
 }
 
@@ -120,11 +120,11 @@ fn repaired(ballot: BallotPair, below: u64) -> Step {
 }
 
 fn stored_promise(node: Node, ballot: BallotPair) -> Step {
-    Signal::Durable(node, leak(Durable::Promise(ballot)))
+    Signal::Durable(node, leak(DurableRecord::Promise(ballot)))
 }
 
 fn stored_accept(node: Node, slot: u64, ballot: BallotPair, value: u64) -> Step {
-    let accept = Durable::Vote {
+    let accept = DurableRecord::Vote {
         slot,
         ballot,
         value,
@@ -143,7 +143,7 @@ fn proposal(node: Node, slot: u64, ballot: BallotPair, value: u64) -> Step {
 
 /// A promise of [`TOP`] that reports slot 0 at a ballot, and as chosen or not.
 fn promise(report: Option<(BallotPair, bool)>) -> Promise {
-    let report = report.map(|(ballot, chosen)| Report {
+    let report = report.map(|(ballot, chosen)| PromiseEntry {
         slot: 0,
         ballot,
         value: 7,
@@ -162,7 +162,7 @@ fn sent_promise(report: Option<(BallotPair, bool)>) -> Step {
 }
 
 fn reply(slot: u64, sequence: u64, result: u64) -> Step {
-    let done = Acknowledged::Done {
+    let done = Acknowledgement::Done {
         session: 9,
         sequence,
         slot,
@@ -196,11 +196,11 @@ fn read(process: u32, value: &str, place: (u64, u16)) -> Step {
 
 #[test]
 fn agreement_keeps_its_fingerprints() {
-    check::<Agreement>(
+    check::<AgreementChecker>(
         &[committed(R1, HUGE, 7)],
         "r1 knows a value of slot 9, which nobody can have reached",
     );
-    check::<Agreement>(
+    check::<AgreementChecker>(
         &[committed(R1, 4, 7), committed(R2, 4, 8)],
         "r2 has another value in slot 4 than r1",
     );
@@ -208,7 +208,7 @@ fn agreement_keeps_its_fingerprints() {
 
 #[test]
 fn answers_keeps_its_fingerprints() {
-    check::<Answers>(
+    check::<ReplyConsistencyChecker>(
         &[Signal::SessionGone(Client(0), 9)],
         "session 9 of c1 is said to be gone, and fewer were opened than are kept",
     );
@@ -228,7 +228,7 @@ fn answers_keeps_its_fingerprints() {
             "answered with another result",
         ),
     ] {
-        check::<Answers>(
+        check::<ReplyConsistencyChecker>(
             &[first, second].map(|outcome| Signal::Answered(Client(0), (9, 2), outcome)),
             &format!("request 2 of session 9 of c1 is {released}"),
         );
@@ -238,37 +238,37 @@ fn answers_keeps_its_fingerprints() {
 #[test]
 fn ballots_keeps_its_fingerprints() {
     let led = |ballot| fact(R1, Fact::Led(ballot));
-    check::<Ballots>(
+    check::<BallotChecker>(
         &[stored_promise(R1, HIGH), stored_promise(R1, LOW)],
         "r1 replaces its durable promise 2.r2 by 1.r1",
     );
-    check::<Ballots>(
+    check::<BallotChecker>(
         &[stored_promise(R1, HIGH), recovered(LOW, 0)],
         "r1 comes back with the promise 1.r1, and 2.r2 is durable",
     );
-    check::<Ballots>(
+    check::<BallotChecker>(
         &[led((2, 0)), recovered(LOW, 0)],
         "r1 comes back with the promise 1.r1, and has led 2.r1",
     );
-    check::<Ballots>(
+    check::<BallotChecker>(
         &[HIGH, LOW].map(|ballot| fact(R1, Fact::Promised(ballot))),
         "r1 lowers its promise from 2.r2 to 1.r1",
     );
-    check::<Ballots>(&[led(HIGH)], "r1 leads 2.r2, which is not its own");
-    check::<Ballots>(&[led(LOW), led(LOW)], "r1 leads 1.r1 after 1.r1");
-    check::<Ballots>(&[Signal::Boot(Node(8))], "r9 is not one of the cluster");
+    check::<BallotChecker>(&[led(HIGH)], "r1 leads 2.r2, which is not its own");
+    check::<BallotChecker>(&[led(LOW), led(LOW)], "r1 leads 1.r1 after 1.r1");
+    check::<BallotChecker>(&[Signal::Boot(Node(8))], "r9 is not one of the cluster");
 }
 
 #[test]
 fn before_durable_keeps_its_fingerprints() {
     let sent_accept = Signal::Claim(R1, leak(Claim::Votes(TOP, vec![0])));
     for step in [sent_promise(None), sent_accept] {
-        check::<BeforeDurable>(
+        check::<SendAfterSyncChecker>(
             &[step],
             "r1 speaks for ballot 3.r3 with the durable promise 0.r1",
         );
     }
-    check::<BeforeDurable>(
+    check::<SendAfterSyncChecker>(
         &[stored_promise(R1, TOP), sent_accept],
         "r1 says that it voted in slot 0 at 3.r3 before that vote is durable",
     );
@@ -276,11 +276,11 @@ fn before_durable_keeps_its_fingerprints() {
 
 #[test]
 fn convergence_keeps_its_fingerprints() {
-    check::<Convergence>(
+    check::<ConvergenceChecker>(
         &[applied(R1, 7, 1), applied(R2, 3, 1)],
         "r2 has applied the slots below 4 at the end, and r1 those below 8",
     );
-    check::<Convergence>(
+    check::<ConvergenceChecker>(
         &[applied(R1, 7, 1), applied(R2, 7, 2)],
         "r2 and r1 have applied the same slots and differ in their state at the end",
     );
@@ -290,11 +290,11 @@ fn convergence_keeps_its_fingerprints() {
 fn durability_keeps_its_fingerprints() {
     let sent = |reply| Signal::Acknowledged(R1, leak(reply));
     for (step, request) in [
-        (sent(Acknowledged::Registered { slot: 2 }), "a session"),
+        (sent(Acknowledgement::Registered { slot: 2 }), "a session"),
         (reply(2, 0, 0), "an operation"),
-        (sent(Acknowledged::Read { below: 3 }), "a read"),
+        (sent(Acknowledgement::Read { below: 3 }), "a read"),
     ] {
-        check::<Durability>(
+        check::<DurabilityChecker>(
             &[step],
             &format!("r1 acknowledges {request} of slot 2, and slot 0 is not durably chosen"),
         );
@@ -307,7 +307,7 @@ fn exactly_once_keeps_its_fingerprints() {
         (executed(7, HUGE), "executes"),
         (reply(7, HUGE, 0), "acknowledges"),
     ] {
-        check::<ExactlyOnce>(
+        check::<ExactlyOnceChecker>(
             &[step],
             &format!("r1 {verb} request 1 of session 9, which nobody can have made"),
         );
@@ -320,7 +320,7 @@ fn exactly_once_keeps_its_fingerprints() {
             (executed(7, 0), "executes"),
             (reply(7, 0, 0), "acknowledges"),
         ] {
-            check::<ExactlyOnce>(
+            check::<ExactlyOnceChecker>(
                 &[first, second],
                 &format!("r1 {verb} request 0 of session 9 at place 7.0, and r1 {past} it at 4.0"),
             );
@@ -340,7 +340,7 @@ fn exactly_once_keeps_its_fingerprints() {
             invoked(2, Action::Get),
             read(2, value, (0, READ)),
         ];
-        check::<ExactlyOnce>(&steps, &format!("a read of key my key shows {released}"));
+        check::<ExactlyOnceChecker>(&steps, &format!("a read of key my key shows {released}"));
     }
 }
 
@@ -350,13 +350,13 @@ fn log_order_keeps_its_fingerprints() {
     for (later, later_name) in [((4, 1), "4.1"), ((4, READ), "a read of slot 4")] {
         let start = [invoked(1, Action::Get), done(1, later)];
         let then = |place| [start, [invoked(2, Action::Get), done(2, place)]].concat();
-        check::<LogOrder>(
+        check::<LogOrderChecker>(
             &then((3, READ)),
             &format!(
                 "a read saw the log up to slot 3, and began after {later_name} was acknowledged"
             ),
         );
-        check::<LogOrder>(
+        check::<LogOrderChecker>(
             &then((3, 0)),
             &format!(
                 "an operation took effect at 3.0, and began after {later_name} was acknowledged"
@@ -369,7 +369,7 @@ fn log_order_keeps_its_fingerprints() {
                 done(1, later),
                 read(2, "v", place),
             ];
-            check::<LogOrder>(
+            check::<LogOrderChecker>(
                 &steps,
                 &format!("an answer names {name}, and shows what was put at {later_name}"),
             );
@@ -380,27 +380,27 @@ fn log_order_keeps_its_fingerprints() {
 #[test]
 fn prefix_keeps_its_fingerprints() {
     let installed = |below| fact(R1, Fact::Installed { below, state: 1 });
-    check::<Prefix>(
+    check::<PrefixChecker>(
         &[installed(5), installed(3)],
         "r1 goes back to a snapshot of slot 3",
     );
-    check::<Prefix>(
+    check::<PrefixChecker>(
         &[fact(R1, Fact::Decided { below: 0 }), applied(R1, 0, 1)],
         "r1 applies slot 0, and knows only those below 0 to be decided",
     );
-    check::<Prefix>(
+    check::<PrefixChecker>(
         &[applied(R1, 0, 1), applied(R1, 2, 1)],
         "r1 applies slot 2 where slot 1 is next",
     );
-    check::<Prefix>(
+    check::<PrefixChecker>(
         &[applied(R1, 2, 1)],
         "r1 begins to apply at slot 2, having recovered 0",
     );
-    check::<Prefix>(
+    check::<PrefixChecker>(
         &[installed(HUGE)],
         "r1 applies slot 9, which nobody can have reached",
     );
-    check::<Prefix>(
+    check::<PrefixChecker>(
         &[applied(R1, 0, 1), applied(R2, 0, 0xabcd_efab << 32)],
         "r2 has another state after slot 0 than r1",
     );
@@ -425,16 +425,16 @@ fn promises_keeps_its_fingerprints() {
             "reports a vote in slot 0 at 1.r1, and has voted at 2.r2",
         ),
     ] {
-        check::<Promises>(
+        check::<PromiseChecker>(
             &[stored[0], stored[1], sent_promise(report)],
             &format!("r1 promises 3.r3 and {released}"),
         );
     }
-    check::<Promises>(
+    check::<PromiseChecker>(
         &[Signal::Ready(R1), stored[1], stored[0]],
         "r1 votes in slot 0 at 1.r1, after it voted at 2.r2",
     );
-    check::<Promises>(
+    check::<PromiseChecker>(
         &[sent_promise(None), stored[0]],
         "r1 has a vote in slot 0 at 1.r1, of which its promise of 3.r3 says nothing",
     );
@@ -442,16 +442,16 @@ fn promises_keeps_its_fingerprints() {
 
 #[test]
 fn proposals_keeps_its_fingerprints() {
-    check::<Proposals>(
+    check::<ProposalChecker>(
         &[proposal(R1, 0, TOP, 8)],
         "r1 proposes in slot 0 at 3.r3, which is not its own",
     );
-    check::<Proposals>(
+    check::<ProposalChecker>(
         &[proposal(R3, 0, TOP, 8)],
         "r3 proposes in slot 0 at 3.r3, and no majority has promised that and told it of the slot",
     );
     let report = Some((LOW, false));
-    check::<Proposals>(
+    check::<ProposalChecker>(
         &[
             stored_promise(R3, TOP),
             sent_promise(report),
@@ -464,16 +464,16 @@ fn proposals_keeps_its_fingerprints() {
 
 #[test]
 fn session_order_keeps_its_fingerprints() {
-    check::<SessionOrder>(
+    check::<SessionOrderChecker>(
         &[executed(4, 0), executed(3, 1)],
         "r1 executes place 3.0 after 4.0",
     );
-    check::<SessionOrder>(
+    check::<SessionOrderChecker>(
         &[reply(4, 0, 5), reply(4, 0, 6)],
         "r1 gives request 0 of session 9 another result than was given before",
     );
     for (first, second) in [(0, 0), (0, READ), (READ, 0), (READ, READ)] {
-        check::<SessionOrder>(
+        check::<SessionOrderChecker>(
             &[done(1, (4, first)), done(1, (3, second))],
             &format!(
                 "a client's operation took effect at 3.{second}, after its earlier one at 4.{first}"
@@ -485,7 +485,7 @@ fn session_order_keeps_its_fingerprints() {
 #[test]
 fn stability_keeps_its_fingerprint() {
     let period = |round| [fact(R1, Fact::Campaigned((round, 0))), Signal::Lull];
-    check::<Stability>(
+    check::<StabilityChecker>(
         &(1..=6).flat_map(period).collect::<Vec<_>>(),
         "ballots rose in each of 5 lulls, from 1.r1 to 6.r1, long after the core was healed",
     );

@@ -13,7 +13,7 @@ pub const NOTE: &str = "note";
 
 /// The filter tags of one event log line.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct About {
+pub struct LineTags {
     /// The names of the replicas and clients involved. A message has its sender, then its receiver.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<String>,
@@ -35,7 +35,7 @@ pub struct About {
     pub kind: Option<String>,
 }
 
-impl About {
+impl LineTags {
     /// Returns the tags of `event`. `key_of` maps a process to the key of its latest operation.
     pub fn of(
         event: &Event<'_>,
@@ -106,7 +106,7 @@ impl About {
                 outcome,
             } => Self {
                 key: key_of(*process).as_ref().map(text),
-                slots: place_of(outcome),
+                slots: slots_of(outcome),
                 ..named(client)
             },
             Event::Reread {
@@ -116,13 +116,13 @@ impl About {
                 ..
             } => Self {
                 key: Some(text(&call.key)),
-                slots: place_of(outcome),
+                slots: slots_of(outcome),
                 ..named(client)
             },
             Event::Answered {
                 client, outcome, ..
             } => Self {
-                slots: place_of(outcome),
+                slots: slots_of(outcome),
                 ..named(client)
             },
             Event::SessionGone { client, .. } => named(client),
@@ -231,7 +231,7 @@ const fn ballot_of(fact: &Fact) -> Option<BallotPair> {
     }
 }
 
-fn place_of(outcome: &Outcome) -> Option<(u64, u64)> {
+fn slots_of(outcome: &Outcome) -> Option<(u64, u64)> {
     match outcome {
         Outcome::Ok { place, .. } => place.map(|(slot, _)| (slot, slot)),
         Outcome::Fail | Outcome::Unknown => None,

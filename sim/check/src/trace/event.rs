@@ -19,7 +19,7 @@ pub struct Stamp {
 
 /// A reply that a replica has sent but that its client has not yet received.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Sent {
+pub struct InFlightReply {
     /// The moment at which in-flight replies were collected, which is not before this one was sent.
     pub stamp: Stamp,
     /// The process whose operation the reply completes.
@@ -30,7 +30,7 @@ pub struct Sent {
     pub outcome: Outcome,
 }
 
-impl Sent {
+impl InFlightReply {
     /// Returns the event that the reply's arrival would cause.
     #[must_use]
     pub const fn as_event(&self) -> Event<'_> {
@@ -214,7 +214,7 @@ pub enum Event<'a> {
     /// A fault affected a message.
     Befell {
         /// The effect on the message.
-        fate: Fate,
+        fate: MessageFate,
         /// The cause, as named in the fault counters.
         why: &'static str,
         /// The sender.
@@ -246,7 +246,7 @@ pub enum Event<'a> {
 
 /// The effect of a fault on a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Fate {
+pub enum MessageFate {
     /// The message, or this copy of it, is dropped.
     Lost,
     /// The message is held back until a fault ends.

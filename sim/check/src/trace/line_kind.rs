@@ -2,11 +2,11 @@
 //!
 //! [`Line`] and its tags are a released format and cannot gain fields. This module derives a
 //! [`LineKind`] from the tags, and decodes from the text only the details that the tags lack. It is
-//! the one place that may depend on the wording of [`Teller`](crate::trace::tale::Teller).
+//! the one place that may depend on the wording of [`EventLogRecorder`](crate::trace::tale::EventLogRecorder).
 
 use crate::trace::about::NOTE;
-use crate::trace::event::Fate;
-use crate::trace::shown::Shown;
+use crate::trace::event::MessageFate;
+use crate::trace::shown::Pretty;
 use crate::trace::tale::Line;
 
 /// The type of event that a [`Line`] describes.
@@ -35,7 +35,7 @@ pub enum LineKind<'a> {
     /// A fault affected a message.
     MessageFault {
         /// The effect on the message.
-        fate: Fate,
+        fate: MessageFate,
         /// The cause, as named in the fault counters.
         cause: &'a str,
         /// The first word of the message's description: its type, or a client's operation. `None`
@@ -60,14 +60,14 @@ pub enum LineKind<'a> {
     Other,
 }
 
-const FATES: [Fate; 7] = [
-    Fate::Lost,
-    Fate::Waits,
-    Fate::Late,
-    Fate::Again,
-    Fate::Damaged,
-    Fate::Overtaken,
-    Fate::Told,
+const FATES: [MessageFate; 7] = [
+    MessageFate::Lost,
+    MessageFate::Waits,
+    MessageFate::Late,
+    MessageFate::Again,
+    MessageFate::Damaged,
+    MessageFate::Overtaken,
+    MessageFate::Told,
 ];
 
 impl Line {
@@ -119,7 +119,7 @@ impl Line {
     fn message_fault<'a>(&'a self, cause: &'a str) -> Option<LineKind<'a>> {
         let (_route, rest) = self.text.split_once(": ")?;
         let rest = rest.strip_suffix(cause)?.strip_suffix(": ")?;
-        let has_fate = |fate: &Fate| rest.ends_with(&format!(" {}", Shown(*fate)));
+        let has_fate = |fate: &MessageFate| rest.ends_with(&format!(" {}", Pretty(*fate)));
         let fate = FATES.into_iter().find(has_fate)?;
         // An undecodable message is described as `N bytes`.
         let first_word = rest.split([' ', '(']).next();
@@ -143,7 +143,7 @@ mod tests {
     use super::*;
     use crate::trace::event::{Event, Outcome, Stamp};
     use crate::trace::observer::Observer;
-    use crate::trace::tale::Teller;
+    use crate::trace::tale::EventLogRecorder;
 
     const CLIENT: Client = Client(0);
     const NODE: Node = Node(0);
@@ -157,7 +157,7 @@ mod tests {
 
     /// Returns the line of `event` in a log in which process 7 has invoked [`put`].
     fn line_of(event: &Event<'_>) -> Line {
-        let mut log = Teller::new(Some(&Synod));
+        let mut log = EventLogRecorder::new(Some(&Synod));
         let _ = log.on(Stamp::default(), &invoked(&put()));
         let _ = log.on(Stamp::default(), event);
         log.into_lines().0.pop().expect("every event has a line")

@@ -21,21 +21,21 @@ thread_local! {
 }
 
 /// Turns capture on or off for this thread, and discards any captured lines.
-pub fn keep(enabled: bool) {
+pub fn set_capture(enabled: bool) {
     LINES.set(enabled.then(Vec::new));
 }
 
 /// Removes and returns the lines captured on this thread.
 #[inline]
 #[must_use]
-pub fn take() -> Vec<String> {
+pub fn take_captured() -> Vec<String> {
     LINES.with_borrow_mut(|lines| lines.as_mut().map(std::mem::take).unwrap_or_default())
 }
 
 /// The `tracing` layer that captures an engine's output.
-pub struct Logged;
+pub struct LogCapture;
 
-impl Logged {
+impl LogCapture {
     /// Returns whether to capture an event: its level is `info` or more severe, and it does not
     /// come from the harness.
     #[must_use]
@@ -44,11 +44,11 @@ impl Logged {
     }
 }
 
-impl<S: Subscriber> Layer<S> for Logged {
+impl<S: Subscriber> Layer<S> for LogCapture {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         LINES.with_borrow_mut(|lines| {
             if let Some(lines) = lines {
-                let mut text = Text::default();
+                let mut text = LineVisitor::default();
                 event.record(&mut text);
                 lines.push(format!("{}{}", text.message, text.fields));
             }
@@ -57,12 +57,12 @@ impl<S: Subscriber> Layer<S> for Logged {
 }
 
 #[derive(Default)]
-struct Text {
+struct LineVisitor {
     message: String,
     fields: String,
 }
 
-impl Visit for Text {
+impl Visit for LineVisitor {
     fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
         // Writing to a string does not fail.
         let _ = match field.name() {
@@ -83,8 +83,8 @@ mod tests {
 
     #[test]
     fn engine_output_is_captured_only_while_enabled() {
-        let subscriber =
-            tracing_subscriber::registry().with(Logged.with_filter(filter_fn(Logged::wants)));
+        let subscriber = tracing_subscriber::registry()
+            .with(LogCapture.with_filter(filter_fn(LogCapture::wants)));
         tracing::subscriber::with_default(subscriber, || {
             let log = || {
                 tracing::info!(target: "engine", term = 3, "{} leads", "r1");
@@ -93,14 +93,14 @@ mod tests {
                 tracing::warn!(target: LOG_TARGET, "a harness diagnostic");
             };
             log();
-            assert_eq!(take(), Vec::<String>::new());
-            keep(true);
+            assert_eq!(take_captured(), Vec::<String>::new());
+            set_capture(true);
             log();
-            assert_eq!(take(), ["r1 leads term=3", "bridged"]);
-            assert_eq!(take(), Vec::<String>::new());
-            keep(false);
+            assert_eq!(take_captured(), ["r1 leads term=3", "bridged"]);
+            assert_eq!(take_captured(), Vec::<String>::new());
+            set_capture(false);
             log();
-            assert_eq!(take(), Vec::<String>::new());
+            assert_eq!(take_captured(), Vec::<String>::new());
         });
     }
 }

@@ -2,9 +2,9 @@
 //!
 //! | observer | output |
 //! |---|---|
-//! | [`Teller`](tale::Teller) | the human-readable event log |
-//! | [`Recorder`](recorder::Recorder) | the client history, as JSON lines |
-//! | [`Spacetime`](spacetime::Spacetime) | the data for the HTML report's diagram |
+//! | [`EventLogRecorder`](tale::EventLogRecorder) | the human-readable event log |
+//! | [`HistoryRecorder`](recorder::HistoryRecorder) | the client history, as JSON lines |
+//! | [`SpacetimeRecorder`](spacetime::SpacetimeRecorder) | the data for the HTML report's diagram |
 
 pub mod about;
 pub mod event;

@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use synod_adapter::fact::{Fact, value_hash};
 use synod_adapter::ids::{Client, Endpoint, Node};
-use synod_adapter::process::{Answer, Claim, Description, Facts, Refusal, Session, Subject};
+use synod_adapter::process::{
+    Claim, ClientReply, FactLevel, MessageInfo, Refusal, Session, Subject,
+};
 use synod_linearizability::history::operation::{Action, Call, FILLER, Return, Text};
 
 use crate::trace::event::{Event, Outcome};
-use crate::trace::shown::{Shown, unnamed_value};
+use crate::trace::shown::{Pretty, unnamed_value};
 
 /// The number of bytes after which a key or value is truncated.
 const SHOWN_MAX: usize = 24;
@@ -21,11 +23,11 @@ type Request = (Result<u64, Client>, u64);
 
 /// An index of the operations in requests and log values, built from a run's events.
 #[derive(Clone)]
-pub struct Names {
+pub struct OperationNames {
     subject: Option<&'static dyn Subject>,
     /// Whether the system under test reports executed requests, without which values cannot be
     /// named.
-    hears_all: bool,
+    reports_executions: bool,
     /// The client and the formatted operation of each request.
     operations: BTreeMap<Request, (Client, String)>,
     /// The operations that each replica has executed since it last applied a slot.
@@ -34,13 +36,14 @@ pub struct Names {
     values: BTreeMap<u64, String>,
 }
 
-impl Names {
+impl OperationNames {
     /// Creates an empty index. Without a `subject`, messages are described only by their length.
     #[must_use]
     pub fn new(subject: Option<&'static dyn Subject>) -> Self {
         Self {
             subject,
-            hears_all: subject.is_none_or(|subject| subject.tells_facts() == Facts::All),
+            reports_executions: subject
+                .is_none_or(|subject| subject.tells_facts() == FactLevel::All),
             operations: BTreeMap::new(),
             executed: BTreeMap::new(),
             values: BTreeMap::from([(value_hash(b""), "no-op".to_owned())]),
@@ -56,23 +59,24 @@ impl Names {
                 call,
                 ..
             } => {
-                let operation = (*client, asked(call));
-                self.operations.insert(key(*client, *request), operation);
+                let operation = (*client, describe_call(call));
+                self.operations
+                    .insert(request_key(*client, *request), operation);
             }
             Event::Fact { node, fact } => match fact {
                 Fact::Executed {
                     session, sequence, ..
                 } => {
-                    let name = self.whose(*session, *sequence);
+                    let name = self.client_request(*session, *sequence);
                     self.executed.entry(*node).or_default().push(name);
                 }
-                Fact::Applied { value, .. } if self.hears_all => {
+                Fact::Applied { value, .. } if self.reports_executions => {
                     // A slot that only opens sessions or repeats requests executes nothing.
                     let executed = self.executed.remove(node);
                     self.values.entry(*value).or_insert_with(|| {
                         executed.map_or_else(
-                            || format!("no new operation (hash {})", Shown(*value)),
-                            |executed| listed(&executed, " and "),
+                            || format!("no new operation (hash {})", Pretty(*value)),
+                            |executed| join_truncated(&executed, " and "),
                         )
                     });
                 }
@@ -94,16 +98,19 @@ impl Names {
     /// Describes the operation in a client's request, such as `put(k1, v)`.
     #[must_use]
     pub fn request(&self, client: Client, request: (u64, u64)) -> String {
-        let known = self.operations.get(&key(client, request));
-        known.map_or_else(|| numbered(request), |(_, operation)| operation.clone())
+        let known = self.operations.get(&request_key(client, request));
+        known.map_or_else(
+            || describe_by_number(request),
+            |(_, operation)| operation.clone(),
+        )
     }
 
     /// Describes the operation in a session's request with its client, such as `c1's put(k1, v)`.
     #[must_use]
-    pub fn whose(&self, session: u64, sequence: u64) -> String {
+    pub fn client_request(&self, session: u64, sequence: u64) -> String {
         match self.operations.get(&(Ok(session), sequence)) {
             Some((client, operation)) => format!("{client}'s {operation}"),
-            None => numbered((session, sequence)),
+            None => describe_by_number((session, sequence)),
         }
     }
 
@@ -116,17 +123,17 @@ impl Names {
                 Some(self.request(client, (session, sequence)))
             }
             (_, Endpoint::Client(client)) => {
-                Some(self.answer(client, &subject.dialect().reply(bytes)?))
+                Some(self.describe_reply(client, &subject.dialect().reply(bytes)?))
             }
-            _ => Some(described(&subject.reader()?.describe(bytes)?)),
+            _ => Some(describe_message(&subject.reader()?.describe(bytes)?)),
         });
         decoded.unwrap_or_else(|| format!("{} bytes", bytes.len()))
     }
 
-    fn answer(&self, client: Client, answer: &Answer) -> String {
+    fn describe_reply(&self, client: Client, answer: &ClientReply) -> String {
         match answer {
-            Answer::Registered { session, .. } => format!("session {} is open", session.0),
-            Answer::Done {
+            ClientReply::Registered { session, .. } => format!("session {} is open", session.0),
+            ClientReply::Done {
                 session,
                 sequence,
                 result,
@@ -134,9 +141,9 @@ impl Names {
             } => format!(
                 "{} returns {}",
                 self.request(client, (session.0, *sequence)),
-                returned(result)
+                describe_result(result)
             ),
-            Answer::Refused {
+            ClientReply::Refused {
                 session,
                 sequence,
                 refusal,
@@ -147,7 +154,10 @@ impl Names {
                     Refusal::Never => "permanent failure".to_owned(),
                     Refusal::SessionGone => "session expired".to_owned(),
                 };
-                match self.operations.get(&key(client, (session.0, *sequence))) {
+                match self
+                    .operations
+                    .get(&request_key(client, (session.0, *sequence)))
+                {
                     Some((_, operation)) => format!("{operation} is rejected ({reason})"),
                     None => format!("request is rejected ({reason})"),
                 }
@@ -156,11 +166,11 @@ impl Names {
     }
 }
 
-fn numbered((session, sequence): (u64, u64)) -> String {
+fn describe_by_number((session, sequence): (u64, u64)) -> String {
     format!("request {sequence} of session {session}")
 }
 
-fn key(client: Client, (session, sequence): (u64, u64)) -> Request {
+fn request_key(client: Client, (session, sequence): (u64, u64)) -> Request {
     let owner = if session == 0 {
         Err(client)
     } else {
@@ -170,10 +180,10 @@ fn key(client: Client, (session, sequence): (u64, u64)) -> Request {
 }
 
 /// Formats a message between replicas as `kind(details)`.
-fn described(message: &Description) -> String {
+fn describe_message(message: &MessageInfo) -> String {
     let ballot = message
         .ballot
-        .map(|ballot| format!("ballot {}", Shown(ballot)));
+        .map(|ballot| format!("ballot {}", Pretty(ballot)));
     let body = match (&message.claim, message.slot) {
         (Claim::Votes(_, slots), _) => Some(format!("slots {slots:?}")),
         (Claim::Promise(promise), slot) => {
@@ -183,12 +193,12 @@ fn described(message: &Description) -> String {
                 if report.chosen {
                     format!("slot {slot} chosen")
                 } else {
-                    format!("slot {slot} accepted at {}", Shown(report.ballot))
+                    format!("slot {slot} accepted at {}", Pretty(report.ballot))
                 }
             });
             let reports = match &reports.collect::<Vec<_>>()[..] {
                 [] => "no accepts".to_owned(),
-                reports => listed(reports, ", "),
+                reports => join_truncated(reports, ", "),
             };
             Some(format!("from slot {from}, reporting {reports}"))
         }
@@ -204,7 +214,7 @@ fn described(message: &Description) -> String {
     format!("{}({})", message.kind, details.join(", "))
 }
 
-fn listed(all: &[String], separator: &str) -> String {
+fn join_truncated(all: &[String], separator: &str) -> String {
     let shown = all[..all.len().min(LISTED_MAX)].join(separator);
     match all.len().saturating_sub(LISTED_MAX) {
         0 => shown,
@@ -212,7 +222,7 @@ fn listed(all: &[String], separator: &str) -> String {
     }
 }
 
-fn lossy(bytes: &Text) -> String {
+fn display_bytes(bytes: &Text) -> String {
     if bytes.len() <= SHOWN_MAX {
         return String::from_utf8_lossy(bytes).into_owned();
     }
@@ -223,16 +233,18 @@ fn lossy(bytes: &Text) -> String {
 }
 
 /// Formats an operation as a call, such as `put(k1, v)`.
-pub(super) fn asked(call: &Call) -> String {
-    let key = lossy(&call.key);
+pub(super) fn describe_call(call: &Call) -> String {
+    let key = display_bytes(&call.key);
     match &call.action {
         Action::Get => format!("get({key})"),
-        Action::Put(new) => format!("put({key}, {})", lossy(new)),
-        Action::Append(tag) => format!("append({key}, {})", lossy(tag)),
+        Action::Put(new) => format!("put({key}, {})", display_bytes(new)),
+        Action::Append(tag) => format!("append({key}, {})", display_bytes(tag)),
         Action::Cas { expected, new } => format!(
             "cas({key}, {}, {})",
-            expected.as_ref().map_or_else(|| "absent".to_owned(), lossy),
-            lossy(new)
+            expected
+                .as_ref()
+                .map_or_else(|| "absent".to_owned(), display_bytes),
+            display_bytes(new)
         ),
         Action::Delete => format!("delete({key})"),
     }
@@ -241,14 +253,18 @@ pub(super) fn asked(call: &Call) -> String {
 /// Describes the outcome of an already formatted `operation`.
 pub(super) fn completion(operation: &str, outcome: &Outcome) -> String {
     match outcome {
-        Outcome::Ok { result, .. } => format!("{operation} returns {}", returned(result)),
+        Outcome::Ok { result, .. } => format!("{operation} returns {}", describe_result(result)),
         Outcome::Fail => format!("{operation} fails without effect"),
         Outcome::Unknown => "timed out, outcome unknown".to_owned(),
     }
 }
 
-fn returned(result: &Return) -> String {
-    let value = |value: &Option<Text>| value.as_ref().map_or_else(|| "absent".to_owned(), lossy);
+fn describe_result(result: &Return) -> String {
+    let value = |value: &Option<Text>| {
+        value
+            .as_ref()
+            .map_or_else(|| "absent".to_owned(), display_bytes)
+    };
     match result {
         Return::Done => "ok".to_owned(),
         Return::Value(found) => value(found),
@@ -263,7 +279,7 @@ mod tests {
 
     #[test]
     fn requests_and_values_are_named_by_their_operations() {
-        let mut names = Names::new(Some(&Synod));
+        let mut names = OperationNames::new(Some(&Synod));
         let call = Call {
             key: b"k1"[..].into(),
             action: Action::Put(b"p0.1"[..].into()),
@@ -301,7 +317,7 @@ mod tests {
             names.on(&Event::Fact { node, fact });
         }
         assert_eq!(names.value(11), Some("c2's put(k1, p0.1)"));
-        let empty = format!("no new operation (hash {})", Shown(12_u64));
+        let empty = format!("no new operation (hash {})", Pretty(12_u64));
         assert_eq!(names.value(12), Some(empty.as_str()));
     }
 }

@@ -6,33 +6,33 @@ use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::Node;
 
 use crate::trace::event::Event;
-use crate::trace::shown::Shown;
+use crate::trace::shown::Pretty;
 
 /// The role of a replica that is not a follower.
 #[derive(Clone, Copy, Debug)]
 enum Role {
-    Campaigns,
-    Leads,
+    Candidate,
+    Leader,
 }
 
 /// The state of one replica in its current boot.
 #[derive(Clone, Default, Debug)]
-struct Portrait {
-    life: Option<&'static str>,
+struct ReplicaSummary {
+    status: Option<&'static str>,
     boot: u64,
     role: Option<(Role, BallotPair)>,
     /// Whether the role was inferred from messages, which do not show when a role ends.
     is_inferred: bool,
     promised: Option<BallotPair>,
     /// The highest accepted slot, with its highest ballot.
-    voted: Option<(u64, BallotPair)>,
+    accepted: Option<(u64, BallotPair)>,
     /// The highest committed slot.
-    chosen: Option<u64>,
+    committed: Option<u64>,
     applied: Option<u64>,
 }
 
 /// The labels of the fields of a replica's state. The last three are the highest such slots.
-pub const ASPECTS: [&str; 7] = [
+pub const STATE_FIELDS: [&str; 7] = [
     "status",
     "boot",
     "role",
@@ -44,9 +44,9 @@ pub const ASPECTS: [&str; 7] = [
 
 /// The state summaries of all replicas.
 #[derive(Clone, Default, Debug)]
-pub struct Portraits(Vec<Portrait>);
+pub struct ReplicaSummaries(Vec<ReplicaSummary>);
 
-impl Portraits {
+impl ReplicaSummaries {
     /// Applies an event, and returns the replica whose state it may have changed.
     pub fn on(&mut self, event: &Event<'_>) -> Option<Node> {
         let (node, status) = match event {
@@ -56,54 +56,54 @@ impl Portraits {
             Event::Halted { node, .. } => (node, "halted"),
             Event::Paused(node) => (node, "paused"),
             Event::Fact { node, fact } => {
-                self.of(*node).says(fact);
+                self.entry(*node).on_fact(fact);
                 return Some(*node);
             }
             _ => return None,
         };
-        let portrait = self.of(*node);
+        let portrait = self.entry(*node);
         if let Event::Boot { boot, .. } = event {
-            *portrait = Portrait {
+            *portrait = ReplicaSummary {
                 boot: *boot,
-                ..Portrait::default()
+                ..ReplicaSummary::default()
             };
         }
-        portrait.life = Some(status);
+        portrait.status = Some(status);
         Some(*node)
     }
 
-    fn of(&mut self, node: Node) -> &mut Portrait {
+    fn entry(&mut self, node: Node) -> &mut ReplicaSummary {
         let at = usize::from(node.0);
         if self.0.len() <= at {
-            self.0.resize_with(at + 1, Portrait::default);
+            self.0.resize_with(at + 1, ReplicaSummary::default);
         }
         &mut self.0[at]
     }
 
-    /// Returns the state of `node` in the order of [`ASPECTS`]. An unknown field is empty.
+    /// Returns the state of `node` in the order of [`STATE_FIELDS`]. An unknown field is empty.
     #[must_use]
-    pub fn aspects(&self, node: Node) -> [String; 7] {
+    pub fn fields(&self, node: Node) -> [String; 7] {
         let replica = self.0.get(usize::from(node.0)).cloned();
         let replica = replica.unwrap_or_default();
         let slot = |slot: Option<u64>| slot.map_or_else(String::new, |slot| slot.to_string());
-        let promised = replica.promised.map(|ballot| Shown(ballot).to_string());
+        let promised = replica.promised.map(|ballot| Pretty(ballot).to_string());
         let accepted = replica
-            .voted
-            .map(|(slot, ballot)| format!("slot {slot} at ballot {}", Shown(ballot)));
+            .accepted
+            .map(|(slot, ballot)| format!("slot {slot} at ballot {}", Pretty(ballot)));
         [
-            replica.life.unwrap_or("down").to_owned(),
+            replica.status.unwrap_or("down").to_owned(),
             replica.boot.to_string(),
             replica.role().unwrap_or_else(|| "follower".to_owned()),
             promised.unwrap_or_default(),
             accepted.unwrap_or_default(),
-            slot(replica.chosen),
+            slot(replica.committed),
             slot(replica.applied),
         ]
     }
 
     /// Marks all roles as inferred from messages. Such a role may have ended unnoticed, so it is
     /// shown as "last seen as".
-    pub fn were_inferred(&mut self) {
+    pub fn mark_roles_inferred(&mut self) {
         for portrait in &mut self.0 {
             portrait.is_inferred = true;
         }
@@ -120,19 +120,19 @@ impl Portraits {
     }
 }
 
-impl Portrait {
+impl ReplicaSummary {
     fn role(&self) -> Option<String> {
         let (role, ballot) = self.role?;
         let role = match (role, self.is_inferred) {
-            (Role::Campaigns, false) => "candidate",
-            (Role::Campaigns, true) => "last seen as candidate",
-            (Role::Leads, false) => "leader",
-            (Role::Leads, true) => "last seen as leader",
+            (Role::Candidate, false) => "candidate",
+            (Role::Candidate, true) => "last seen as candidate",
+            (Role::Leader, false) => "leader",
+            (Role::Leader, true) => "last seen as leader",
         };
-        Some(format!("{role} at ballot {}", Shown(ballot)))
+        Some(format!("{role} at ballot {}", Pretty(ballot)))
     }
 
-    fn says(&mut self, fact: &Fact) {
+    fn on_fact(&mut self, fact: &Fact) {
         match *fact {
             Fact::Recovered {
                 promised,
@@ -140,27 +140,27 @@ impl Portrait {
                 ..
             } => {
                 self.promised = Some(promised);
-                self.chosen = chosen_below.checked_sub(1);
+                self.committed = chosen_below.checked_sub(1);
             }
             Fact::Promised(ballot) => {
                 self.promised = Some(ballot);
                 // A candidate that promises a higher ballot has abandoned its own campaign.
-                if matches!(self.role, Some((Role::Campaigns, own)) if own < ballot) {
+                if matches!(self.role, Some((Role::Candidate, own)) if own < ballot) {
                     self.role = None;
                 }
             }
             Fact::Voted { slot, ballot, .. } => {
-                self.voted = self.voted.max(Some((slot, ballot)));
+                self.accepted = self.accepted.max(Some((slot, ballot)));
             }
-            Fact::Campaigned(ballot) => self.role = Some((Role::Campaigns, ballot)),
-            Fact::Led(ballot) => self.role = Some((Role::Leads, ballot)),
+            Fact::Campaigned(ballot) => self.role = Some((Role::Candidate, ballot)),
+            Fact::Led(ballot) => self.role = Some((Role::Leader, ballot)),
             Fact::SteppedDown(_) => self.role = None,
-            Fact::Chosen { slot, .. } => self.chosen = self.chosen.max(Some(slot)),
-            Fact::Decided { below } => self.chosen = self.chosen.max(below.checked_sub(1)),
+            Fact::Chosen { slot, .. } => self.committed = self.committed.max(Some(slot)),
+            Fact::Decided { below } => self.committed = self.committed.max(below.checked_sub(1)),
             Fact::Applied { slot, .. } => self.applied = self.applied.max(Some(slot)),
             Fact::Installed { below, .. } => {
                 self.applied = self.applied.max(below.checked_sub(1));
-                self.chosen = self.chosen.max(self.applied);
+                self.committed = self.committed.max(self.applied);
             }
             Fact::FellBack
             | Fact::Resumed
@@ -172,19 +172,23 @@ impl Portrait {
     }
 }
 
-impl Display for Portrait {
+impl Display for ReplicaSummary {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{}, boot {}", self.life.unwrap_or("down"), self.boot)?;
+        write!(f, "{}, boot {}", self.status.unwrap_or("down"), self.boot)?;
         if let Some(role) = self.role() {
             write!(f, ", {role}")?;
         }
         if let Some(promised) = self.promised {
-            write!(f, ", promised {}", Shown(promised))?;
+            write!(f, ", promised {}", Pretty(promised))?;
         }
-        if let Some((slot, ballot)) = self.voted {
-            write!(f, ", last accepted slot {slot} at ballot {}", Shown(ballot))?;
+        if let Some((slot, ballot)) = self.accepted {
+            write!(
+                f,
+                ", last accepted slot {slot} at ballot {}",
+                Pretty(ballot)
+            )?;
         }
-        if let Some(slot) = self.chosen {
+        if let Some(slot) = self.committed {
             write!(f, ", last committed slot {slot}")?;
         }
         if let Some(slot) = self.applied {
@@ -200,7 +204,7 @@ mod tests {
 
     #[test]
     fn summary_shows_the_current_state() {
-        let mut portraits = Portraits::default();
+        let mut portraits = ReplicaSummaries::default();
         let node = Node(1);
         let voted = |slot| Fact::Voted {
             slot,
@@ -231,12 +235,12 @@ mod tests {
             "",
             "",
         ];
-        assert_eq!(portraits.aspects(node), aspects);
+        assert_eq!(portraits.fields(node), aspects);
         let (campaigned, promised) = (Fact::Campaigned((3, 1)), Fact::Promised((3, 2)));
         for fact in [&campaigned, &promised] {
             portraits.on(&Event::Fact { node, fact });
         }
-        assert_eq!(portraits.aspects(node)[2], "follower");
+        assert_eq!(portraits.fields(node)[2], "follower");
         portraits.on(&Event::Fact { node, fact: &led });
         portraits.on(&Event::Killed(node));
         assert!(portraits.lines()[1].starts_with("r2 down, boot 1, leader"));

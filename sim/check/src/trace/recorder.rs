@@ -16,16 +16,16 @@ use crate::trace::observer::Observer;
 
 /// An observer that records the client history.
 #[derive(Clone, Debug, Default)]
-pub struct Recorder {
+pub struct HistoryRecorder {
     history: String,
-    open: Vec<(u32, Arc<Call>)>,
+    pending: Vec<(u32, Arc<Call>)>,
     reread: Vec<Reread>,
 }
 
 /// An [`Event::Reread`]: its process, call, invocation time, outcome and completion time.
 type Reread = (u32, Call, Stamp, Outcome, Stamp);
 
-impl Recorder {
+impl HistoryRecorder {
     /// Returns the history as JSON lines.
     #[must_use]
     pub fn into_history(mut self) -> String {
@@ -92,12 +92,12 @@ fn text(bytes: &Text) -> Value {
     json!(String::from_utf8_lossy(bytes))
 }
 
-impl Observer for Recorder {
+impl Observer for HistoryRecorder {
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
         match event {
             Event::Invoked { process, call, .. } => {
                 self.line(stamp, *process, "invoke", call, None, None);
-                self.open.push((*process, Arc::new((*call).clone())));
+                self.pending.push((*process, Arc::new((*call).clone())));
             }
             Event::Returned {
                 process, outcome, ..
@@ -105,8 +105,8 @@ impl Observer for Recorder {
             | Event::Learned {
                 process, outcome, ..
             } if **outcome != Outcome::Unknown => {
-                if let Some(at) = self.open.iter().position(|(open, _)| open == process) {
-                    let (_, call) = self.open.swap_remove(at);
+                if let Some(at) = self.pending.iter().position(|(open, _)| open == process) {
+                    let (_, call) = self.pending.swap_remove(at);
                     self.end(stamp, *process, &call, outcome);
                 }
             }

@@ -4,47 +4,47 @@ use std::fmt::{self, Formatter};
 
 use synod_adapter::fact::{BallotPair, Fact};
 
-use crate::trace::event::Fate;
+use crate::trace::event::MessageFate;
 
 /// Wraps a value to display it as in the event log.
 ///
-/// A ballot is `round.replica`, and a hash is its upper 32 bits in hexadecimal. A [`Fate`] or a
+/// A ballot is `round.replica`, and a hash is its upper 32 bits in hexadecimal. A [`MessageFate`] or a
 /// [`Fact`] is the predicate of a sentence about a message or a replica.
-pub struct Shown<T>(pub T);
+pub struct Pretty<T>(pub T);
 
 /// Formats a log value by its hash. At the end of a run, the event log replaces this text with the
 /// value's operations if they are known.
 pub(super) fn unnamed_value(hash: u64) -> String {
-    format!("value {}", Shown(hash))
+    format!("value {}", Pretty(hash))
 }
 
-impl fmt::Display for Shown<BallotPair> {
+impl fmt::Display for Pretty<BallotPair> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}", self.0.0, synod_adapter::ids::Node(self.0.1))
     }
 }
 
-impl fmt::Display for Shown<u64> {
+impl fmt::Display for Pretty<u64> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         write!(f, "{:08x}", self.0 >> 32)
     }
 }
 
-impl fmt::Display for Shown<Fate> {
+impl fmt::Display for Pretty<MessageFate> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         f.write_str(match self.0 {
-            Fate::Lost => "is lost",
-            Fate::Waits => "is held back",
-            Fate::Late => "is delayed",
-            Fate::Again => "is duplicated",
-            Fate::Damaged => "is corrupted",
-            Fate::Overtaken => "is reordered",
-            Fate::Told => "is overridden",
+            MessageFate::Lost => "is lost",
+            MessageFate::Waits => "is held back",
+            MessageFate::Late => "is delayed",
+            MessageFate::Again => "is duplicated",
+            MessageFate::Damaged => "is corrupted",
+            MessageFate::Overtaken => "is reordered",
+            MessageFate::Told => "is overridden",
         })
     }
 }
 
-impl fmt::Display for Shown<&Fact> {
+impl fmt::Display for Pretty<&Fact> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match *self.0 {
             Fact::Recovered {
@@ -61,10 +61,10 @@ impl fmt::Display for Shown<&Fact> {
                     f,
                     "recovers with a promise of ballot {} and the slots below {chosen_below} \
                      committed{tail}",
-                    Shown(promised)
+                    Pretty(promised)
                 )
             }
-            Fact::Promised(ballot) => write!(f, "promises ballot {}", Shown(ballot)),
+            Fact::Promised(ballot) => write!(f, "promises ballot {}", Pretty(ballot)),
             Fact::Voted {
                 slot,
                 ballot,
@@ -72,12 +72,12 @@ impl fmt::Display for Shown<&Fact> {
             } => write!(
                 f,
                 "accepts slot {slot} at ballot {}: {}",
-                Shown(ballot),
+                Pretty(ballot),
                 unnamed_value(value)
             ),
-            Fact::Campaigned(ballot) => write!(f, "campaigns at ballot {}", Shown(ballot)),
-            Fact::Led(ballot) => write!(f, "becomes leader at ballot {}", Shown(ballot)),
-            Fact::SteppedDown(ballot) => write!(f, "steps down from ballot {}", Shown(ballot)),
+            Fact::Campaigned(ballot) => write!(f, "campaigns at ballot {}", Pretty(ballot)),
+            Fact::Led(ballot) => write!(f, "becomes leader at ballot {}", Pretty(ballot)),
+            Fact::SteppedDown(ballot) => write!(f, "steps down from ballot {}", Pretty(ballot)),
             Fact::Chosen { slot, value } => {
                 write!(f, "commits slot {slot}: {}", unnamed_value(value))
             }
@@ -86,12 +86,12 @@ impl fmt::Display for Shown<&Fact> {
                 f,
                 "applies slot {slot}: {}, state digest {}",
                 unnamed_value(value),
-                Shown(state)
+                Pretty(state)
             ),
             Fact::Installed { below, state } => write!(
                 f,
                 "installs a snapshot of the slots below {below}, state digest {}",
-                Shown(state)
+                Pretty(state)
             ),
             Fact::FellBack => write!(
                 f,
@@ -120,7 +120,7 @@ impl fmt::Display for Shown<&Fact> {
                 f,
                 "finishes its log repair: the leader of ballot {} found no accepts from slot \
                  {below} on",
-                Shown(ballot)
+                Pretty(ballot)
             ),
             Fact::Executed {
                 slot,

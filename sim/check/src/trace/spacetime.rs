@@ -15,18 +15,18 @@ use synod_adapter::ids::{Client, Endpoint, Node};
 use synod_adapter::process::{Claim, Subject};
 use synod_port::files::DiskError;
 
-use crate::trace::event::{Event, Fate, Stamp};
+use crate::trace::event::{Event, MessageFate, Stamp};
 use crate::trace::observer::Observer;
-use crate::trace::portrait::Portraits;
+use crate::trace::portrait::ReplicaSummaries;
 
 /// The number of rows in a full chunk.
-const SEALED: usize = 4_096;
+const CHUNK_ROWS: usize = 4_096;
 /// The maximum number of full chunks that are kept.
-const PARTS_MAX: usize = 1_000;
+const CHUNKS_MAX: usize = 1_000;
 
 /// The content of a [`Row`].
 #[derive(Clone, Debug)]
-pub enum What {
+pub enum RowKind {
     /// A message was sent. The row's event number identifies the message.
     Sent {
         /// The sender.
@@ -95,33 +95,33 @@ pub struct Row {
     /// The time and number of the event.
     pub stamp: Stamp,
     /// The content of the event.
-    pub what: What,
+    pub what: RowKind,
 }
 
 /// An observer that records the rows of a space-time diagram.
 #[derive(Clone)]
-pub struct Spacetime {
+pub struct SpacetimeRecorder {
     subject: &'static dyn Subject,
     replicas: u8,
-    parts: VecDeque<Arc<Vec<Row>>>,
+    chunks: VecDeque<Arc<Vec<Row>>>,
     newest: Vec<Row>,
     /// The discarded rows that begin or end a span.
     lasting: Vec<Row>,
     forgotten: u64,
     forgotten_calls: u32,
     /// The replica states after the last discarded row.
-    portraits: Portraits,
+    summaries: ReplicaSummaries,
     /// The send that the next delivery belongs to.
     arriving: Option<u64>,
     /// The sends of the messages that were in flight when the run ended.
     in_flight: BTreeSet<u64>,
     /// The last ballot at which each replica's messages showed it as leader (`true`) or as
     /// candidate.
-    seen: BTreeMap<(Node, bool), BallotPair>,
+    inferred_ballots: BTreeMap<(Node, bool), BallotPair>,
     last: Stamp,
 }
 
-impl fmt::Debug for Spacetime {
+impl fmt::Debug for SpacetimeRecorder {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         f.debug_struct("Spacetime")
             .field("rows", &self.rows().count())
@@ -129,22 +129,22 @@ impl fmt::Debug for Spacetime {
     }
 }
 
-impl Spacetime {
+impl SpacetimeRecorder {
     /// Creates a recorder for a run with `replicas` replicas.
     #[must_use]
     pub fn new(subject: &'static dyn Subject, replicas: u8) -> Self {
         Self {
             subject,
             replicas,
-            parts: VecDeque::new(),
+            chunks: VecDeque::new(),
             newest: Vec::new(),
             lasting: Vec::new(),
             forgotten: 0,
             forgotten_calls: 0,
-            portraits: Portraits::default(),
+            summaries: ReplicaSummaries::default(),
             arriving: None,
             in_flight: BTreeSet::new(),
-            seen: BTreeMap::new(),
+            inferred_ballots: BTreeMap::new(),
             last: Stamp::default(),
         }
     }
@@ -157,32 +157,32 @@ impl Spacetime {
 
     /// Iterates in order over the rows that were not discarded.
     pub fn rows(&self) -> impl Iterator<Item = &Row> + Clone {
-        let parts = self.parts.iter().flat_map(|part| part.iter());
+        let parts = self.chunks.iter().flat_map(|part| part.iter());
         parts.chain(&self.newest)
     }
 
     /// Returns the rows from the discarded part of the run that begin or end a span.
     #[must_use]
-    pub fn lasting(&self) -> &[Row] {
+    pub fn span_rows(&self) -> &[Row] {
         &self.lasting
     }
 
-    /// Returns the number of discarded rows that the report would have drawn ([`What::is_shown`]).
+    /// Returns the number of discarded rows that the report would have drawn ([`RowKind::is_shown`]).
     #[must_use]
-    pub const fn forgotten(&self) -> u64 {
+    pub const fn discarded(&self) -> u64 {
         self.forgotten
     }
 
     /// Returns the number of discarded invocations.
     #[must_use]
-    pub const fn forgotten_calls(&self) -> u32 {
+    pub const fn discarded_calls(&self) -> u32 {
         self.forgotten_calls
     }
 
     /// Returns the replica states before the first of [`Self::rows`].
     #[must_use]
-    pub const fn before(&self) -> &Portraits {
-        &self.portraits
+    pub const fn initial_states(&self) -> &ReplicaSummaries {
+        &self.summaries
     }
 
     /// Returns the stamp of the run's last event.
@@ -201,24 +201,24 @@ impl Spacetime {
         &self.in_flight
     }
 
-    fn keep(&mut self, stamp: Stamp, what: What) {
+    fn push(&mut self, stamp: Stamp, what: RowKind) {
         self.newest.push(Row { stamp, what });
-        if self.newest.len() < SEALED {
+        if self.newest.len() < CHUNK_ROWS {
             return;
         }
-        self.parts
+        self.chunks
             .push_back(Arc::new(std::mem::take(&mut self.newest)));
-        if self.parts.len() > PARTS_MAX
-            && let Some(part) = self.parts.pop_front()
+        if self.chunks.len() > CHUNKS_MAX
+            && let Some(part) = self.chunks.pop_front()
         {
             let shown = part.iter().filter(|row| row.what.is_shown());
             self.forgotten += shown.count() as u64;
             for row in part.iter() {
                 if let Some(event) = row.what.as_event() {
-                    self.portraits.on(&event);
+                    self.summaries.on(&event);
                 }
-                self.forgotten_calls += u32::from(matches!(row.what, What::Invoked(..)));
-                if row.what.lasts() {
+                self.forgotten_calls += u32::from(matches!(row.what, RowKind::Invoked(..)));
+                if row.what.bounds_span() {
                     self.lasting.push(row.clone());
                 }
             }
@@ -246,39 +246,39 @@ impl Spacetime {
             _ => message.slot.map(|slot| (slot, slot)),
         });
         let ballot = described.and_then(|message| message.ballot);
-        self.see(stamp, from, to, bytes);
-        let what = What::Sent {
+        self.infer_role(stamp, from, to, bytes);
+        let what = RowKind::Sent {
             from,
             to,
             kind,
             slots,
             ballot,
         };
-        self.keep(stamp, what);
+        self.push(stamp, what);
     }
 
     /// Infers leaders and candidates from a message, because instrumentation may be disabled.
-    fn see(&mut self, stamp: Stamp, from: Endpoint, to: Endpoint, bytes: &[u8]) {
+    fn infer_role(&mut self, stamp: Stamp, from: Endpoint, to: Endpoint, bytes: &[u8]) {
         let (Endpoint::Node(node), Endpoint::Node(_)) = (from, to) else {
             return;
         };
         if let Some(ballot) = self.subject.leads(node, bytes)
-            && self.seen.insert((node, true), ballot) != Some(ballot)
+            && self.inferred_ballots.insert((node, true), ballot) != Some(ballot)
         {
-            self.keep(stamp, What::Leads(node, ballot));
+            self.push(stamp, RowKind::Leads(node, ballot));
         }
         if let Some(ballot) = self.subject.campaigns(node, bytes)
-            && self.seen.insert((node, false), ballot) != Some(ballot)
+            && self.inferred_ballots.insert((node, false), ballot) != Some(ballot)
         {
-            self.keep(stamp, What::Campaigns(node, ballot));
+            self.push(stamp, RowKind::Campaigns(node, ballot));
         }
     }
 }
 
-impl What {
+impl RowKind {
     /// Returns whether the row begins or ends a span, such as a downtime, a leadership or a fault.
     #[must_use]
-    pub const fn lasts(&self) -> bool {
+    pub const fn bounds_span(&self) -> bool {
         matches!(
             self,
             Self::Boot(..)
@@ -334,7 +334,7 @@ impl What {
     }
 }
 
-impl Observer for Spacetime {
+impl Observer for SpacetimeRecorder {
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
         self.last = stamp;
         let what = match event {
@@ -342,51 +342,51 @@ impl Observer for Spacetime {
                 self.sent(stamp, *from, *to, bytes);
                 return ControlFlow::Continue(());
             }
-            Event::Delivered { from, to, .. } => What::Delivered {
+            Event::Delivered { from, to, .. } => RowKind::Delivered {
                 from: *from,
                 to: *to,
                 sent: self.arriving.take(),
             },
             Event::Boot { node, boot } => {
-                self.seen.retain(|(seen, _), _| seen != node);
-                What::Boot(*node, *boot)
+                self.inferred_ballots.retain(|(seen, _), _| seen != node);
+                RowKind::Boot(*node, *boot)
             }
-            Event::Ready(node) => What::Ready(*node),
-            Event::Killed(node) => What::Killed(*node),
-            Event::PowerLost(node) => What::PowerLost(*node),
-            Event::Halted { node, reason, .. } => What::Halted(*node, Arc::from(*reason)),
-            Event::Noted { node, text } => What::Noted(*node, Arc::from(*text)),
-            Event::Paused(node) => What::Paused(*node),
-            Event::Resumed(node) => What::Resumed(*node),
-            Event::DiskFailed { node, what, error } => What::DiskFailed(*node, what, *error),
-            Event::Fact { node, fact } => What::Fact(*node, (*fact).clone()),
+            Event::Ready(node) => RowKind::Ready(*node),
+            Event::Killed(node) => RowKind::Killed(*node),
+            Event::PowerLost(node) => RowKind::PowerLost(*node),
+            Event::Halted { node, reason, .. } => RowKind::Halted(*node, Arc::from(*reason)),
+            Event::Noted { node, text } => RowKind::Noted(*node, Arc::from(*text)),
+            Event::Paused(node) => RowKind::Paused(*node),
+            Event::Resumed(node) => RowKind::Resumed(*node),
+            Event::DiskFailed { node, what, error } => RowKind::DiskFailed(*node, what, *error),
+            Event::Fact { node, fact } => RowKind::Fact(*node, (*fact).clone()),
             Event::Invoked {
                 process, client, ..
-            } => What::Invoked(*process, *client),
+            } => RowKind::Invoked(*process, *client),
             Event::Returned { process, .. } | Event::Learned { process, .. } => {
-                What::Returned(*process)
+                RowKind::Returned(*process)
             }
             Event::Reread {
                 process,
                 client,
                 since,
                 ..
-            } => What::Reread(*process, *client, *since),
+            } => RowKind::Reread(*process, *client, *since),
             Event::Fault {
                 kind: "begins",
                 detail,
-            } => What::FaultBegins(Arc::from(detail.to_string())),
+            } => RowKind::FaultBegins(Arc::from(detail.to_string())),
             Event::Fault {
                 kind: "ends",
                 detail,
-            } => What::FaultEnds(Arc::from(detail.to_string())),
+            } => RowKind::FaultEnds(Arc::from(detail.to_string())),
             Event::Fault {
                 kind: "happens",
                 detail,
-            } => What::FaultHappens(Arc::from(detail.to_string())),
+            } => RowKind::FaultHappens(Arc::from(detail.to_string())),
             Event::Fault { .. } => return ControlFlow::Continue(()),
             Event::Effect { node, kind, harm } => {
-                What::Effect(kind, *node, harm.map(|harm| Arc::from(harm.to_string())))
+                RowKind::Effect(kind, *node, harm.map(|harm| Arc::from(harm.to_string())))
             }
             Event::Session { node, begins, .. } => {
                 let label = if *begins {
@@ -394,11 +394,11 @@ impl Observer for Spacetime {
                 } else {
                     "link session closed"
                 };
-                What::Effect(label, *node, None)
+                RowKind::Effect(label, *node, None)
             }
             // A corrupted message still arrives, so its arrow alone would not show the fault.
             Event::Befell {
-                fate: Fate::Damaged,
+                fate: MessageFate::Damaged,
                 from,
                 to,
                 ..
@@ -407,7 +407,7 @@ impl Observer for Spacetime {
                     return ControlFlow::Continue(());
                 };
                 let text = format!("the message from {from} to {to} arrives corrupted");
-                What::Effect("corruption", *node, Some(Arc::from(text)))
+                RowKind::Effect("corruption", *node, Some(Arc::from(text)))
             }
             // Losses, delays and duplicates show in the message's arrows.
             Event::Befell { .. }
@@ -418,7 +418,7 @@ impl Observer for Spacetime {
             | Event::SessionGone { .. }
             | Event::Lull => return ControlFlow::Continue(()),
         };
-        self.keep(stamp, what);
+        self.push(stamp, what);
         ControlFlow::Continue(())
     }
 
@@ -433,8 +433,8 @@ mod tests {
     use synod_adapter::time::Instant;
     use synod_builtin::paxos::Synod;
 
-    fn record(events: &[(u64, Event<'_>)]) -> Spacetime {
-        let mut seen = Spacetime::new(&Synod, 3);
+    fn record(events: &[(u64, Event<'_>)]) -> SpacetimeRecorder {
+        let mut seen = SpacetimeRecorder::new(&Synod, 3);
         for (number, event) in events {
             let stamp = Stamp {
                 time: Instant(*number),
@@ -453,20 +453,20 @@ mod tests {
             (0, Event::Boot { node, boot: 1 }),
             (1, Event::Fact { node, fact: &fact }),
         ];
-        let rows = (SEALED * (PARTS_MAX + 1)) as u64;
+        let rows = (CHUNK_ROWS * (CHUNKS_MAX + 1)) as u64;
         events.extend((2..rows).map(|number| (number, Event::Ready(Node(1)))));
         let seen = record(&events);
-        assert_eq!(seen.forgotten(), SEALED as u64);
-        assert_eq!(seen.rows().count(), SEALED * PARTS_MAX);
+        assert_eq!(seen.discarded(), CHUNK_ROWS as u64);
+        assert_eq!(seen.rows().count(), CHUNK_ROWS * CHUNKS_MAX);
         assert!(matches!(
-            seen.lasting(),
+            seen.span_rows(),
             [Row {
-                what: What::Boot(..),
+                what: RowKind::Boot(..),
                 ..
             }]
         ));
         assert_eq!(
-            seen.before().lines()[0],
+            seen.initial_states().lines()[0],
             "r1 recovering, boot 1, promised 7.r2"
         );
     }

@@ -10,22 +10,22 @@ use std::ops::ControlFlow;
 use serde::{Deserialize, Serialize};
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::{Endpoint, Node};
-use synod_adapter::process::{Facts, Reader, Subject};
+use synod_adapter::process::{FactLevel, Reader, Subject};
 use synod_adapter::time::Instant;
 use synod_linearizability::history::operation::Call;
 use synod_port::files::DiskError;
 
-use crate::trace::about::{About, NOTE};
+use crate::trace::about::{LineTags, NOTE};
 use crate::trace::event::{Event, Outcome, Stamp};
-use crate::trace::names::{Names, asked, completion};
+use crate::trace::names::{OperationNames, completion, describe_call};
 use crate::trace::observer::Observer;
-use crate::trace::portrait::Portraits;
-use crate::trace::shown::{Shown, unnamed_value};
+use crate::trace::portrait::ReplicaSummaries;
+use crate::trace::shown::{Pretty, unnamed_value};
 
 /// The verbosity level from which a line is shown.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Depth {
+pub enum LogDepth {
     /// Actions of replicas and clients, and faults (`-v`).
     Story,
     /// Also every message and every write that becomes durable (`-vv`).
@@ -37,26 +37,26 @@ pub enum Depth {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Line {
     /// The verbosity level from which the line is shown.
-    pub depth: Depth,
+    pub depth: LogDepth,
     /// The virtual time of the event.
     pub time: Instant,
     /// The event's number, which the client history uses as its `time`.
     pub number: u64,
     /// The tags for filtering.
-    pub about: About,
+    pub about: LineTags,
     /// The new state of the replica, if the event changed it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub state: Option<State>,
+    pub state: Option<ReplicaState>,
     /// The description of the event.
     pub text: String,
 }
 
 /// The displayed state of one replica.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct State {
+pub struct ReplicaState {
     /// The replica's name, such as `r1`.
     pub node: String,
-    /// The values, in the order of [`ASPECTS`](crate::trace::portrait::ASPECTS).
+    /// The values, in the order of [`STATE_FIELDS`](crate::trace::portrait::STATE_FIELDS).
     pub aspects: [String; 7],
 }
 
@@ -77,7 +77,7 @@ impl fmt::Display for Line {
 
 /// Formats the lines up to verbosity `depth`, one per line of text.
 #[must_use]
-pub fn text_of(lines: &[Line], depth: Depth) -> String {
+pub fn text_of(lines: &[Line], depth: LogDepth) -> String {
     lines
         .iter()
         .filter(|line| line.depth <= depth)
@@ -87,45 +87,45 @@ pub fn text_of(lines: &[Line], depth: Depth) -> String {
 
 /// An observer that builds the event log.
 #[derive(Clone)]
-pub struct Teller {
+pub struct EventLogRecorder {
     reader: Option<&'static dyn Reader>,
-    names: Names,
+    names: OperationNames,
     lines: Vec<Line>,
     /// The (line index, value hash) pairs to replace with the value's operations at the end of the
     /// run.
     hashes: Vec<(usize, u64)>,
     /// The tags of the current event.
-    about: About,
+    about: LineTags,
     /// The latest operation of each process.
     calls: BTreeMap<u32, Call>,
-    portraits: Portraits,
+    summaries: ReplicaSummaries,
     /// The last logged state of each replica.
-    seen: BTreeMap<Node, [String; 7]>,
+    logged_states: BTreeMap<Node, [String; 7]>,
     /// The state change caused by the current event.
-    state: Option<State>,
+    state: Option<ReplicaState>,
     /// The system under test, if it does not report campaigns and leadership. Both are then
     /// inferred from its messages.
-    mute: Option<&'static dyn Subject>,
+    uninstrumented: Option<&'static dyn Subject>,
     /// For each replica, the last ballots at which its messages showed it as candidate and as
     /// leader.
     roles: BTreeMap<Node, [Option<BallotPair>; 2]>,
 }
 
-impl Teller {
+impl EventLogRecorder {
     /// Creates an empty event log. Without a `subject`, messages are shown only by their length.
     #[must_use]
     pub fn new(subject: Option<&'static dyn Subject>) -> Self {
         Self {
             reader: subject.and_then(|subject| subject.reader()),
-            names: Names::new(subject),
+            names: OperationNames::new(subject),
             lines: Vec::new(),
             hashes: Vec::new(),
-            about: About::default(),
+            about: LineTags::default(),
             calls: BTreeMap::new(),
-            portraits: Portraits::default(),
-            seen: BTreeMap::new(),
+            summaries: ReplicaSummaries::default(),
+            logged_states: BTreeMap::new(),
             state: None,
-            mute: subject.filter(|subject| subject.tells_facts() != Facts::All),
+            uninstrumented: subject.filter(|subject| subject.tells_facts() != FactLevel::All),
             roles: BTreeMap::new(),
         }
     }
@@ -139,13 +139,13 @@ impl Teller {
                 *text = text.replacen(&unnamed_value(value), name, 1);
             }
         }
-        if self.mute.is_some() {
-            self.portraits.were_inferred();
+        if self.uninstrumented.is_some() {
+            self.summaries.mark_roles_inferred();
         }
-        (self.lines, self.portraits.lines())
+        (self.lines, self.summaries.lines())
     }
 
-    fn tell(&mut self, depth: Depth, stamp: Stamp, text: fmt::Arguments<'_>) {
+    fn push_line(&mut self, depth: LogDepth, stamp: Stamp, text: fmt::Arguments<'_>) {
         if let Some(value) = self.about.value {
             self.hashes.push((self.lines.len(), value));
         }
@@ -160,8 +160,8 @@ impl Teller {
     }
 
     /// Logs a campaign or a new leadership when a message from `node` first reveals it.
-    fn infer(&mut self, stamp: Stamp, node: Node, bytes: &[u8]) {
-        let Some(subject) = self.mute else {
+    fn infer_role(&mut self, stamp: Stamp, node: Node, bytes: &[u8]) {
+        let Some(subject) = self.uninstrumented else {
             return;
         };
         let ballots = [subject.campaigns(node, bytes), subject.leads(node, bytes)];
@@ -177,22 +177,22 @@ impl Teller {
 
     /// Describes the outcome of the latest operation of `process`.
     fn outcome_text(&self, process: u32, outcome: &Outcome) -> String {
-        let operation = self.calls.get(&process).map(asked);
+        let operation = self.calls.get(&process).map(describe_call);
         completion(operation.as_deref().unwrap_or("its operation"), outcome)
     }
 
     /// Returns the state of `node` if it differs from the last logged state.
-    fn changed(&mut self, node: Node) -> Option<State> {
-        let aspects = self.portraits.aspects(node);
-        let before = self.seen.insert(node, aspects.clone());
-        (before.as_ref() != Some(&aspects)).then(|| State {
+    fn changed(&mut self, node: Node) -> Option<ReplicaState> {
+        let aspects = self.summaries.fields(node);
+        let before = self.logged_states.insert(node, aspects.clone());
+        (before.as_ref() != Some(&aspects)).then(|| ReplicaState {
             node: node.to_string(),
             aspects,
         })
     }
 }
 
-impl fmt::Debug for Teller {
+impl fmt::Debug for EventLogRecorder {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         f.debug_struct("Teller")
             .field("lines", &self.lines.len())
@@ -200,16 +200,16 @@ impl fmt::Debug for Teller {
     }
 }
 
-impl Observer for Teller {
+impl Observer for EventLogRecorder {
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
-        use Depth::{Story, Wire};
+        use LogDepth::{Story, Wire};
         if let Event::Sent {
             from: Endpoint::Node(node),
             to: Endpoint::Node(_),
             bytes,
         } = event
         {
-            self.infer(stamp, *node, bytes);
+            self.infer_role(stamp, *node, bytes);
         }
         if let Event::Boot { node, .. } = event {
             self.roles.remove(node);
@@ -218,26 +218,30 @@ impl Observer for Teller {
             self.calls.insert(*process, (*call).clone());
         }
         self.names.on(event);
-        self.about = About::of(event, self.reader, |process| {
+        self.about = LineTags::of(event, self.reader, |process| {
             self.calls.get(&process).map(|call| call.key.clone())
         });
-        self.state = self.portraits.on(event).and_then(|node| self.changed(node));
+        self.state = self.summaries.on(event).and_then(|node| self.changed(node));
         match event {
-            Event::Boot { node, boot: 1 } => self.tell(Story, stamp, format_args!("{node} starts")),
-            Event::Boot { node, boot } => {
-                self.tell(Story, stamp, format_args!("{node} restarts (boot {boot})"))
+            Event::Boot { node, boot: 1 } => {
+                self.push_line(Story, stamp, format_args!("{node} starts"))
             }
-            Event::Ready(node) => self.tell(Story, stamp, format_args!("{node} is ready")),
-            Event::Killed(node) => self.tell(Story, stamp, format_args!("{node} is killed")),
-            Event::PowerLost(node) => self.tell(Story, stamp, format_args!("{node} loses power")),
+            Event::Boot { node, boot } => {
+                self.push_line(Story, stamp, format_args!("{node} restarts (boot {boot})"))
+            }
+            Event::Ready(node) => self.push_line(Story, stamp, format_args!("{node} is ready")),
+            Event::Killed(node) => self.push_line(Story, stamp, format_args!("{node} is killed")),
+            Event::PowerLost(node) => {
+                self.push_line(Story, stamp, format_args!("{node} loses power"))
+            }
             Event::Halted { node, reason, .. } => {
-                self.tell(Story, stamp, format_args!("{node} halts: {reason}"))
+                self.push_line(Story, stamp, format_args!("{node} halts: {reason}"))
             }
             Event::Noted { node, text } => {
-                self.tell(Story, stamp, format_args!("{node} logs: {text}"));
+                self.push_line(Story, stamp, format_args!("{node} logs: {text}"));
             }
-            Event::Paused(node) => self.tell(Story, stamp, format_args!("{node} is paused")),
-            Event::Resumed(node) => self.tell(Story, stamp, format_args!("{node} is resumed")),
+            Event::Paused(node) => self.push_line(Story, stamp, format_args!("{node} is paused")),
+            Event::Resumed(node) => self.push_line(Story, stamp, format_args!("{node} is resumed")),
             Event::Session {
                 node,
                 peer,
@@ -245,7 +249,7 @@ impl Observer for Teller {
                 begins,
             } => {
                 let change = if *begins { "established" } else { "closed" };
-                self.tell(
+                self.push_line(
                     Story,
                     stamp,
                     format_args!("{node}: link session {session} with {peer} is {change}"),
@@ -258,18 +262,18 @@ impl Observer for Teller {
                     DiskError::NotFound => "no such file",
                     DiskError::Exists => "the file exists",
                 };
-                self.tell(
+                self.push_line(
                     Story,
                     stamp,
                     format_args!("disk error at {node}: {what} fails: {error}"),
                 );
             }
-            Event::Contacts(contacts) => self.tell(
+            Event::Contacts(contacts) => self.push_line(
                 Wire,
                 stamp,
                 format_args!("reachable peers per replica: {contacts:?}"),
             ),
-            Event::Lull => self.tell(
+            Event::Lull => self.push_line(
                 Story,
                 stamp,
                 format_args!("an observation period for leader stability begins"),
@@ -281,15 +285,15 @@ impl Observer for Teller {
                     "never came" => "was never triggered",
                     stage => stage,
                 };
-                self.tell(Story, stamp, format_args!("{detail} {stage}"));
+                self.push_line(Story, stamp, format_args!("{detail} {stage}"));
             }
             Event::Effect {
                 node,
                 kind,
                 harm: Some(harm),
-            } => self.tell(Story, stamp, format_args!("{kind} at {node}: {harm}")),
+            } => self.push_line(Story, stamp, format_args!("{kind} at {node}: {harm}")),
             Event::Effect { node, kind, .. } => {
-                self.tell(Wire, stamp, format_args!("{kind} at {node}"))
+                self.push_line(Wire, stamp, format_args!("{kind} at {node}"))
             }
             Event::Fact {
                 node,
@@ -301,8 +305,8 @@ impl Observer for Teller {
                         sequence,
                     },
             } => {
-                let request = self.names.whose(*session, *sequence);
-                self.tell(
+                let request = self.names.client_request(*session, *sequence);
+                self.push_line(
                     Story,
                     stamp,
                     format_args!("{node} executes {request} at log position {slot}.{index}"),
@@ -315,17 +319,20 @@ impl Observer for Teller {
                 {
                     self.hashes.push((self.lines.len(), *value));
                 }
-                self.tell(Story, stamp, format_args!("{node} {}", Shown(*fact)));
+                self.push_line(Story, stamp, format_args!("{node} {}", Pretty(*fact)));
             }
             Event::Invoked {
                 process,
                 call,
                 client,
                 ..
-            } => self.tell(
+            } => self.push_line(
                 Story,
                 stamp,
-                format_args!("{client} invokes {} as process {process}", asked(call)),
+                format_args!(
+                    "{client} invokes {} as process {process}",
+                    describe_call(call)
+                ),
             ),
             Event::Returned {
                 process,
@@ -333,7 +340,7 @@ impl Observer for Teller {
                 client,
             } => {
                 let outcome = self.outcome_text(*process, outcome);
-                self.tell(
+                self.push_line(
                     Story,
                     stamp,
                     format_args!("{client} (process {process}): {outcome}"),
@@ -345,7 +352,7 @@ impl Observer for Teller {
                 client,
             } => {
                 let outcome = self.outcome_text(*process, outcome);
-                self.tell(
+                self.push_line(
                     Story,
                     stamp,
                     format_args!("{client} (process {process}): late reply, {outcome}"),
@@ -357,13 +364,13 @@ impl Observer for Teller {
                 since,
                 outcome,
                 process,
-            } => self.tell(
+            } => self.push_line(
                 Story,
                 stamp,
                 format_args!(
                     "{client} (process {process}): second reply to the read at #{}, {}",
                     since.number,
-                    completion(&asked(call), outcome)
+                    completion(&describe_call(call), outcome)
                 ),
             ),
             Event::Answered {
@@ -373,7 +380,7 @@ impl Observer for Teller {
                 outcome,
             } => {
                 let request = self.names.request(*client, (*session, *sequence));
-                self.tell(
+                self.push_line(
                     Wire,
                     stamp,
                     format_args!(
@@ -382,18 +389,18 @@ impl Observer for Teller {
                     ),
                 );
             }
-            Event::SessionGone { client, session } => self.tell(
+            Event::SessionGone { client, session } => self.push_line(
                 Story,
                 stamp,
                 format_args!("{client} is told unexpectedly that its session {session} expired"),
             ),
             Event::Sent { from, to, bytes } => {
                 let message = self.names.message(*from, *to, bytes);
-                self.tell(Wire, stamp, format_args!("{from} sends to {to}: {message}"));
+                self.push_line(Wire, stamp, format_args!("{from} sends to {to}: {message}"));
             }
             Event::Delivered { from, to, bytes } => {
                 let message = self.names.message(*from, *to, bytes);
-                self.tell(
+                self.push_line(
                     Wire,
                     stamp,
                     format_args!("{to} receives from {from}: {message}"),
@@ -407,8 +414,8 @@ impl Observer for Teller {
                 bytes,
             } => {
                 let message = self.names.message(*from, *to, bytes);
-                let fate = Shown(*fate);
-                self.tell(
+                let fate = Pretty(*fate);
+                self.push_line(
                     Wire,
                     stamp,
                     format_args!("{from} to {to}: {message} {fate}: {why}"),
@@ -421,7 +428,7 @@ impl Observer for Teller {
             } => {
                 let count = sectors.len();
                 let unit = if count == 1 { "sector" } else { "sectors" };
-                self.tell(
+                self.push_line(
                     Wire,
                     stamp,
                     format_args!("{node} persists {count} {unit} of {file}"),
@@ -430,7 +437,7 @@ impl Observer for Teller {
             Event::NamesSynced { node, names } => {
                 let names: Vec<String> = names.iter().map(ToString::to_string).collect();
                 let names = names.join(" ");
-                self.tell(
+                self.push_line(
                     Wire,
                     stamp,
                     format_args!("{node} persists its directory: {names}"),
@@ -450,7 +457,7 @@ mod tests {
 
     #[test]
     fn messages_need_a_higher_verbosity_than_instrumentation_events() {
-        let mut teller = Teller::new(None);
+        let mut teller = EventLogRecorder::new(None);
         let stamp = Stamp {
             time: Instant(1_500_000),
             number: 7,
@@ -474,7 +481,7 @@ mod tests {
         ] {
             assert_eq!(teller.on(stamp, &event), ControlFlow::Continue(()));
         }
-        let actual: Vec<(Depth, String)> = teller
+        let actual: Vec<(LogDepth, String)> = teller
             .into_lines()
             .0
             .into_iter()
@@ -482,17 +489,17 @@ mod tests {
             .collect();
         let lines = [
             (
-                Depth::Story,
+                LogDepth::Story,
                 "0.001500 #7 r2 accepts slot 3 at ballot 2.r1: value abcdef01",
             ),
-            (Depth::Wire, "0.001500 #7 r1 sends to c2: 3 bytes"),
+            (LogDepth::Wire, "0.001500 #7 r1 sends to c2: 3 bytes"),
         ];
         assert_eq!(actual, lines.map(|(depth, text)| (depth, text.to_owned())));
     }
 
     #[test]
     fn leadership_is_inferred_from_messages_without_instrumentation() {
-        let mut teller = Teller::new(Some(&PrimaryCopy));
+        let mut teller = EventLogRecorder::new(Some(&PrimaryCopy));
         let heartbeat = [&b"H"[..], &3_u64.to_le_bytes()].concat();
         let [from, to] = [1, 0].map(|node| Endpoint::Node(Node(node)));
         for number in 7..9 {
@@ -504,7 +511,7 @@ mod tests {
             let _ = teller.on(stamp, &Event::Sent { from, to, bytes });
         }
         let (lines, replicas) = teller.into_lines();
-        let leads = lines.iter().filter(|line| line.depth == Depth::Story);
+        let leads = lines.iter().filter(|line| line.depth == LogDepth::Story);
         let leads: Vec<String> = leads.map(ToString::to_string).collect();
         assert_eq!(leads, ["0.000000 #7 r2 becomes leader at ballot 3.r2"]);
         assert!(

@@ -1,7 +1,7 @@
 //! The test oracle for an audit's forks. It checks a fork's final read of every key against the
 //! client history before the fork.
 //!
-//! All forks of one audit share an [`Aftermath`], which caches results per key. The verdicts do not
+//! All forks of one audit share an [`FinalReadChecker`], which caches results per key. The verdicts do not
 //! depend on the order in which the forks are checked.
 
 use std::cell::RefCell;
@@ -9,27 +9,27 @@ use std::ops::ControlFlow;
 use std::rc::Rc;
 
 use synod_adapter::ids::Node;
-use synod_linearizability::checker::aftermath::Aftermath;
-use synod_linearizability::checker::chain::Answer;
+use synod_linearizability::checker::aftermath::FinalReadChecker;
+use synod_linearizability::checker::chain::PartitionVerdict;
 use synod_linearizability::checker::contradiction::Contradiction;
 use synod_linearizability::history::operation::{Action, Return, Text};
-use synod_linearizability::history::recorded::Place;
+use synod_linearizability::history::recorded::LogPosition;
 
 use crate::checkers::roster::Violation;
 use crate::checkers::suite::Suite;
-use crate::trace::event::{Event, Outcome, Sent, Stamp};
+use crate::trace::event::{Event, InFlightReply, Outcome, Stamp};
 use crate::trace::observer::Observer;
-use crate::verdict::histories::{BUDGET, broken, given_up};
-use crate::verdict::{Closing, Judge};
+use crate::verdict::histories::{BUDGET, budget_exceeded, not_linearizable};
+use crate::verdict::{FinalCheck, TestOracle};
 
 /// Checks one fork of an audit. Clone it for each further fork.
 #[derive(Clone)]
 pub struct Auditor {
     suite: Suite,
     /// The history before the fork.
-    before: Rc<RefCell<Aftermath>>,
+    before: Rc<RefCell<FinalReadChecker>>,
     /// The process and key of each pending read.
-    open: Vec<(u32, Text)>,
+    pending: Vec<(u32, Text)>,
     reads: Vec<Read>,
 }
 
@@ -38,26 +38,26 @@ pub struct Auditor {
 struct Read {
     key: Text,
     result: Return,
-    place: Option<Place>,
+    place: Option<LogPosition>,
 }
 
 impl Auditor {
-    pub(super) fn new(suite: Suite, before: Aftermath) -> Self {
+    pub(super) fn new(suite: Suite, before: FinalReadChecker) -> Self {
         Self {
             suite,
             before: Rc::new(RefCell::new(before)),
-            open: Vec::new(),
+            pending: Vec::new(),
             reads: Vec::new(),
         }
     }
 
     fn returned(&mut self, process: u32, outcome: &Outcome) {
         let at = self
-            .open
+            .pending
             .iter()
             .position(|(open, _)| *open == process)
             .expect("a completed operation was invoked");
-        let (_, key) = self.open.swap_remove(at);
+        let (_, key) = self.pending.swap_remove(at);
         let Outcome::Ok { result, place } = outcome else {
             return;
         };
@@ -68,26 +68,26 @@ impl Auditor {
         self.reads.push(Read {
             key,
             result: result.clone(),
-            place: place.map(|(slot, index)| Place::new(slot, index)),
+            place: place.map(|(slot, index)| LogPosition::new(slot, index)),
         });
     }
 
-    fn judge_reads(&self) -> Closing {
-        let mut closing = Closing::Passed;
+    fn check_reads(&self) -> FinalCheck {
+        let mut closing = FinalCheck::Passed;
         for Read { key, result, place } in &self.reads {
             let Return::Value(value) = result else {
-                return broken(key, Some("a read received the reply of a write"));
+                return not_linearizable(key, Some("a read received the reply of a write"));
             };
             match self
                 .before
                 .borrow_mut()
-                .judge(key, value.as_ref(), *place, BUDGET)
+                .check_read(key, value.as_ref(), *place, BUDGET)
             {
-                Answer::Linearizable => {}
-                Answer::NotLinearizable(found) => {
-                    return broken(key, found.as_ref().map(Contradiction::nature));
+                PartitionVerdict::Linearizable => {}
+                PartitionVerdict::NotLinearizable(found) => {
+                    return not_linearizable(key, found.as_ref().map(Contradiction::description));
                 }
-                Answer::Unknown(reason) => closing = given_up(key, reason),
+                PartitionVerdict::Unknown(reason) => closing = budget_exceeded(key, reason),
             }
         }
         closing
@@ -99,7 +99,7 @@ impl Observer for Auditor {
         match event {
             Event::Invoked { process, call, .. } => {
                 assert!(call.action == Action::Get, "an audit invokes only reads");
-                self.open.push((*process, call.key.clone()));
+                self.pending.push((*process, call.key.clone()));
             }
             Event::Returned {
                 process, outcome, ..
@@ -110,22 +110,22 @@ impl Observer for Auditor {
     }
 }
 
-impl Judge for Auditor {
+impl TestOracle for Auditor {
     type Auditor = Self;
 
     fn violation(&self) -> Option<Violation> {
         self.suite.violation().cloned()
     }
 
-    fn auditor(&self, _: &[Sent]) -> Self {
+    fn auditor(&self, _: &[InFlightReply]) -> Self {
         self.clone()
     }
 
-    fn close(&mut self, ready_core: &[Node]) -> Closing {
+    fn close(&mut self, ready_core: &[Node]) -> FinalCheck {
         self.suite.close(ready_core);
         match self.suite.violation() {
-            Some(violation) => Closing::Failed(violation.clone()),
-            None => self.judge_reads(),
+            Some(violation) => FinalCheck::Failed(violation.clone()),
+            None => self.check_reads(),
         }
     }
 }
@@ -133,9 +133,9 @@ impl Judge for Auditor {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checkers::jury::Jury;
+    use crate::checkers::jury::CheckFilter;
     use crate::checkers::suite::{Checks, SuiteConfig};
-    use synod_linearizability::checker::online::Online;
+    use synod_linearizability::checker::online::OnlineChecker;
 
     #[test]
     fn write_reply_does_not_pass_as_a_read_of_an_absent_key() {
@@ -144,10 +144,10 @@ mod tests {
                 replicas: 3,
                 reader: None,
                 checks: Checks::All,
-                jury: Jury::default(),
+                jury: CheckFilter::default(),
             });
-            let mut auditor = Auditor::new(suite, Aftermath::of(&Online::new()));
-            auditor.open.push((1, Text::from(&b"k"[..])));
+            let mut auditor = Auditor::new(suite, FinalReadChecker::new(&OnlineChecker::new()));
+            auditor.pending.push((1, Text::from(&b"k"[..])));
             auditor.returned(
                 1,
                 &Outcome::Ok {
@@ -155,7 +155,7 @@ mod tests {
                     place: None,
                 },
             );
-            auditor.judge_reads() == Closing::Passed
+            auditor.check_reads() == FinalCheck::Passed
         };
         let answers = [Return::Value(None), Return::Done, Return::Mismatch(None)];
         assert_eq!(answers.map(passes), [true, false, false]);

@@ -7,38 +7,38 @@ use std::ops::ControlFlow;
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::Reader;
-use synod_linearizability::checker::aftermath::Aftermath;
+use synod_linearizability::checker::aftermath::FinalReadChecker;
 use synod_linearizability::checker::check::{Report, Verdict};
-use synod_linearizability::checker::online::Online;
-use synod_linearizability::history::recorded::Place;
+use synod_linearizability::checker::online::OnlineChecker;
+use synod_linearizability::history::recorded::LogPosition;
 
-use crate::checkers::jury::Jury;
+use crate::checkers::jury::CheckFilter;
 use crate::checkers::roster::Violation;
 use crate::checkers::suite::{Checks, Suite, SuiteConfig};
-use crate::trace::event::{Event, Outcome, Sent, Stamp};
+use crate::trace::event::{Event, InFlightReply, Outcome, Stamp};
 use crate::trace::observer::Observer;
 use crate::verdict::auditor::Auditor;
-use crate::verdict::deliveries::Counter;
-use crate::verdict::histories::{BUDGET, LINEARIZABILITY, broken, given_up};
-use crate::verdict::standings::Standings;
-use crate::verdict::states::States;
-use crate::verdict::{Closing, Judge, Phase, Reached};
+use crate::verdict::deliveries::DeliveryCounter;
+use crate::verdict::histories::{BUDGET, LINEARIZABILITY, budget_exceeded, not_linearizable};
+use crate::verdict::standings::AbstractClusterState;
+use crate::verdict::states::VisitedStates;
+use crate::verdict::{FinalCheck, Phase, RunCoverage, TestOracle};
 
 /// Runs all enabled checkers and the linearizability check on a run, and measures its coverage.
 #[derive(Clone)]
-pub struct Court {
+pub struct RunChecker {
     suite: Suite,
-    history: Online,
+    history: OnlineChecker,
     /// Whether the linearizability check is enabled.
-    judges_histories: bool,
+    checks_linearizability: bool,
     /// The number of operations that the linearizability check covered.
-    judged: u64,
-    standings: Standings,
-    deliveries: Counter,
-    states: States,
+    checked_operations: u64,
+    cluster_state: AbstractClusterState,
+    deliveries: DeliveryCounter,
+    states: VisitedStates,
 }
 
-impl Court {
+impl RunChecker {
     /// Returns the names of the suite's checks, followed by `linearizability`.
     pub fn names() -> impl Iterator<Item = &'static str> {
         Suite::NAMES.iter().copied().chain([LINEARIZABILITY])
@@ -50,9 +50,9 @@ impl Court {
         replicas: u8,
         reader: Option<&'static dyn Reader>,
         checks: Checks,
-        filter: Jury,
+        filter: CheckFilter,
     ) -> Self {
-        let judges_histories = filter.has(LINEARIZABILITY);
+        let judges_histories = filter.is_enabled(LINEARIZABILITY);
         Self {
             suite: Suite::new(SuiteConfig {
                 replicas,
@@ -60,20 +60,20 @@ impl Court {
                 checks,
                 jury: filter,
             }),
-            history: Online::new(),
-            judges_histories,
-            judged: 0,
-            standings: Standings::new(replicas),
-            deliveries: Counter::new(reader),
-            states: States::default(),
+            history: OnlineChecker::new(),
+            checks_linearizability: judges_histories,
+            checked_operations: 0,
+            cluster_state: AbstractClusterState::new(replicas),
+            deliveries: DeliveryCounter::new(reader),
+            states: VisitedStates::default(),
         }
     }
 
-    fn judge_history(&mut self) -> Closing {
-        if !self.judges_histories {
-            return Closing::Passed;
+    fn check_history(&mut self) -> FinalCheck {
+        if !self.checks_linearizability {
+            return FinalCheck::Passed;
         }
-        self.judged = self.history.operations() as u64;
+        self.checked_operations = self.history.operations() as u64;
         let Report {
             verdict, nature, ..
         } = self.history.verdict(BUDGET);
@@ -82,21 +82,21 @@ impl Court {
             history.values.bytes(history.keys[key as usize]).to_vec()
         };
         match verdict {
-            Verdict::Linearizable => Closing::Passed,
-            Verdict::NotLinearizable { key: number } => broken(&key(number), nature),
+            Verdict::Linearizable => FinalCheck::Passed,
+            Verdict::NotLinearizable { key: number } => not_linearizable(&key(number), nature),
             Verdict::Unknown {
                 key: number,
                 reason,
-            } => given_up(&key(number), reason),
+            } => budget_exceeded(&key(number), reason),
         }
     }
 }
 
-fn returned(history: &mut Online, stamp: Stamp, process: u32, outcome: &Outcome) {
+fn record_completion(history: &mut OnlineChecker, stamp: Stamp, process: u32, outcome: &Outcome) {
     let process = u64::from(process);
     match outcome {
         Outcome::Ok { result, place } => {
-            let place = place.map(|(slot, index)| Place::new(slot, index));
+            let place = place.map(|(slot, index)| LogPosition::new(slot, index));
             history.ok(process, result.clone(), place, stamp.number);
         }
         Outcome::Fail => history.fail(process, stamp.number),
@@ -104,7 +104,7 @@ fn returned(history: &mut Online, stamp: Stamp, process: u32, outcome: &Outcome)
     }
 }
 
-impl Observer for Court {
+impl Observer for RunChecker {
     #[inline]
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
         match event {
@@ -113,13 +113,13 @@ impl Observer for Court {
             }
             Event::Returned {
                 process, outcome, ..
-            } => returned(&mut self.history, stamp, *process, outcome),
+            } => record_completion(&mut self.history, stamp, *process, outcome),
             Event::Learned {
                 process,
                 outcome: Outcome::Ok { result, place },
                 ..
             } => {
-                let place = place.map(|(slot, index)| Place::new(slot, index));
+                let place = place.map(|(slot, index)| LogPosition::new(slot, index));
                 self.history
                     .late(u64::from(*process), result.clone(), place, stamp.number);
             }
@@ -131,52 +131,52 @@ impl Observer for Court {
                 ..
             } => {
                 self.history.invoke(u64::from(*process), call, since.number);
-                returned(&mut self.history, stamp, *process, outcome);
+                record_completion(&mut self.history, stamp, *process, outcome);
             }
             _ => {}
         }
-        self.deliveries.on(event, &self.standings);
-        if self.standings.on(event) {
-            self.states.see(&self.standings);
+        self.deliveries.on(event, &self.cluster_state);
+        if self.cluster_state.on(event) {
+            self.states.record(&self.cluster_state);
         }
         self.suite.on(stamp, event)
     }
 }
 
-impl Judge for Court {
+impl TestOracle for RunChecker {
     type Auditor = Auditor;
 
     fn violation(&self) -> Option<Violation> {
         self.suite.violation().cloned()
     }
 
-    fn auditor(&self, sent: &[Sent]) -> Auditor {
+    fn auditor(&self, sent: &[InFlightReply]) -> Auditor {
         let (mut suite, mut history) = (self.suite.auditor(), self.history.clone());
         for sent in sent {
-            returned(&mut history, sent.stamp, sent.process, &sent.outcome);
+            record_completion(&mut history, sent.stamp, sent.process, &sent.outcome);
             // The suite keeps any violation, and the auditor reports it later.
             let _ = suite.on(sent.stamp, &sent.as_event());
         }
-        Auditor::new(suite, Aftermath::of(&history))
+        Auditor::new(suite, FinalReadChecker::new(&history))
     }
 
     fn judge_clients(&mut self) {
-        self.suite.judge_clients();
-        self.judges_histories = true;
+        self.suite.enable_black_box_checks();
+        self.checks_linearizability = true;
     }
 
-    fn close(&mut self, ready_core: &[Node]) -> Closing {
+    fn close(&mut self, ready_core: &[Node]) -> FinalCheck {
         self.suite.close(ready_core);
         match self.suite.violation() {
-            Some(violation) => Closing::Failed(violation.clone()),
-            None => self.judge_history(),
+            Some(violation) => FinalCheck::Failed(violation.clone()),
+            None => self.check_history(),
         }
     }
 
     fn checked(&self) -> Vec<(&'static str, u64)> {
         let history = self
-            .judges_histories
-            .then_some((LINEARIZABILITY, self.judged));
+            .checks_linearizability
+            .then_some((LINEARIZABILITY, self.checked_operations));
         self.suite.counts().chain(history).collect()
     }
 
@@ -184,11 +184,11 @@ impl Judge for Court {
         self.deliveries.enter(phase);
     }
 
-    fn reached(&self) -> Reached {
-        if !self.standings.told {
-            return Reached::default();
+    fn reached(&self) -> RunCoverage {
+        if !self.cluster_state.knows_roles {
+            return RunCoverage::default();
         }
-        Reached {
+        RunCoverage {
             deliveries: self.deliveries.by_kind(),
             cells: self.deliveries.cells(),
             states: self.states.hashes().to_vec(),

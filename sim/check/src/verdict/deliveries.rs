@@ -9,18 +9,18 @@ use synod_reports::record::{Cells, Deliveries};
 
 use crate::trace::event::Event;
 use crate::verdict::Phase;
-use crate::verdict::standings::Standings;
+use crate::verdict::standings::AbstractClusterState;
 
 /// Counts deliveries by phase, message type and the receiver's role.
 #[derive(Clone)]
-pub(super) struct Counter {
+pub(super) struct DeliveryCounter {
     reader: Option<&'static dyn Reader>,
     phase: Phase,
     /// The counts, indexed by phase and then by message type.
     counts: [Vec<Deliveries>; Phase::ALL.len()],
 }
 
-impl Counter {
+impl DeliveryCounter {
     pub fn new(reader: Option<&'static dyn Reader>) -> Self {
         let kinds = reader.map_or(0, |reader| reader.kinds().len());
         Self {
@@ -36,7 +36,7 @@ impl Counter {
     }
 
     #[inline]
-    pub fn on(&mut self, event: &Event<'_>, standings: &Standings) {
+    pub fn on(&mut self, event: &Event<'_>, standings: &AbstractClusterState) {
         if let Event::Delivered {
             from: Endpoint::Node(_),
             to: Endpoint::Node(to),
@@ -46,7 +46,7 @@ impl Counter {
         {
             *standings
                 .role(*to)
-                .of(&mut self.counts[self.phase as usize][kind]) += 1;
+                .counter_in(&mut self.counts[self.phase as usize][kind]) += 1;
         }
     }
 
@@ -97,8 +97,14 @@ mod tests {
 
     #[test]
     fn each_kind_is_counted_by_the_role_of_its_receiver() {
-        let (mut counter, mut standings) = (Counter::new(Synod.reader()), Standings::new(3));
-        let delivered = |counter: &mut Counter, standings: &Standings, kind: u8, times: u64| {
+        let (mut counter, mut standings) = (
+            DeliveryCounter::new(Synod.reader()),
+            AbstractClusterState::new(3),
+        );
+        let delivered = |counter: &mut DeliveryCounter,
+                         standings: &AbstractClusterState,
+                         kind: u8,
+                         times: u64| {
             let mut bytes = [0; 24];
             bytes[23] = kind;
             for _ in 0..times {

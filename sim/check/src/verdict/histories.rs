@@ -3,7 +3,7 @@
 use synod_linearizability::checker::budget::{Budget, Exhausted};
 
 use crate::checkers::roster::Violation;
-use crate::verdict::Closing;
+use crate::verdict::FinalCheck;
 
 /// The name under which linearizability is reported.
 pub const LINEARIZABILITY: &str = "linearizability";
@@ -15,26 +15,26 @@ pub(super) const BUDGET: Budget = Budget {
 };
 
 /// Returns the failure for a key that is not linearizable. `nature` names the anomaly, if known.
-pub(super) fn broken(key: &[u8], nature: Option<&str>) -> Closing {
+pub(super) fn not_linearizable(key: &[u8], nature: Option<&str>) -> FinalCheck {
     let key = String::from_utf8_lossy(key);
     let mut message = format!("the history of key {key} is not linearizable");
     if let Some(nature) = nature {
         message += &format!(": {nature}");
     }
-    Closing::Failed(Violation {
+    FinalCheck::Failed(Violation {
         check: LINEARIZABILITY,
         message,
     })
 }
 
 /// Returns the result for a key whose search exceeded the budget.
-pub(super) fn given_up(key: &[u8], reason: Exhausted) -> Closing {
+pub(super) fn budget_exceeded(key: &[u8], reason: Exhausted) -> FinalCheck {
     let message = format!(
         "the linearizability search for key {} gave up: {reason}; to shorten it, return a log \
          position (`place`) in replies, or use fewer clients or more keys",
         String::from_utf8_lossy(key)
     );
-    Closing::Unknown {
+    FinalCheck::Unknown {
         check: LINEARIZABILITY,
         message,
     }
@@ -49,17 +49,17 @@ mod tests {
     fn messages_keep_their_released_fingerprints() {
         for (result, released) in [
             (
-                broken(b"my key", None),
+                not_linearizable(b"my key", None),
                 "no order of the operations on key my key explains what its clients saw",
             ),
             (
-                given_up(b"k1", Exhausted::Steps),
+                budget_exceeded(b"k1", Exhausted::Steps),
                 "the search for an order on key k1 gave up: it took more steps than its budget \
                  allows; answers with a `place`, fewer clients or more keys make it short",
             ),
         ] {
-            let (Closing::Failed(Violation { check, message })
-            | Closing::Unknown { check, message }) = result
+            let (FinalCheck::Failed(Violation { check, message })
+            | FinalCheck::Unknown { check, message }) = result
             else {
                 panic!("expected a message like: {released}");
             };

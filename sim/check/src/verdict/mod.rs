@@ -11,14 +11,14 @@ pub mod undecided;
 use std::collections::BTreeMap;
 
 use synod_adapter::ids::Node;
-use synod_adapter::process::MISUSE;
+use synod_adapter::process::MISUSE_PREFIX;
 use synod_reports::record::{Cells, Deliveries, Verdict};
 
 use crate::checkers::roster::Violation;
-use crate::panics::Caught;
-use crate::trace::event::Sent;
+use crate::panics::CaughtPanic;
+use crate::trace::event::InFlightReply;
 use crate::trace::observer::Observer;
-use crate::verdict::undecided::Undecided;
+use crate::verdict::undecided::InconclusiveReason;
 
 /// The check name for a run that exceeded its memory limit.
 pub const OUT_OF_MEMORY: &str = "out-of-memory";
@@ -45,7 +45,7 @@ pub const DETERMINISM: &str = "determinism";
 /// The reason why a run did not pass.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Failure {
-    /// The class of the failure: `Safety`, `Liveness`, `Expectation`, `Panic`, `Lost`, `Excused` or
+    /// The class of the failure: `Safety`, `Liveness`, `Expectation`, `Panic`, `RepairState`, `Excused` or
     /// `Inconclusive`.
     pub class: Verdict,
     /// The check's name.
@@ -67,7 +67,7 @@ impl Failure {
 
     /// Creates the result of an inconclusive run.
     #[must_use]
-    pub fn undecided(reason: Undecided, message: impl Into<String>) -> Self {
+    pub fn undecided(reason: InconclusiveReason, message: impl Into<String>) -> Self {
         Self::new(Verdict::Inconclusive, reason.name(), message)
     }
 
@@ -77,8 +77,8 @@ impl Failure {
     /// interface (`port: `) is a panic under the check [`PORT`], and any other panic falls under
     /// [`PANIC`].
     #[must_use]
-    pub fn of_panic(panic: &Caught) -> Self {
-        if let Some(misuse) = panic.message.strip_prefix(MISUSE) {
+    pub fn of_panic(panic: &CaughtPanic) -> Self {
+        if let Some(misuse) = panic.message.strip_prefix(MISUSE_PREFIX) {
             return Self::new(Verdict::Panic, PORT, misuse);
         }
         let (class, check) = if panic.message.starts_with("contract ") {
@@ -127,7 +127,7 @@ impl Phase {
 /// It is empty if the system under test does not report replica roles. The message counts also need
 /// a reader that lists its message types.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Reached {
+pub struct RunCoverage {
     /// The number of deliveries of each message type, by the receiver's role.
     pub deliveries: BTreeMap<String, Deliveries>,
     /// The roles that received each message type, by phase.
@@ -136,7 +136,7 @@ pub struct Reached {
     pub states: Vec<u32>,
 }
 
-impl Reached {
+impl RunCoverage {
     /// Merges the cells and states of a branch of this run. The branch's delivery counts include
     /// those of the shared prefix, so they are ignored.
     pub fn add_branch(&mut self, branch: Self) {
@@ -144,7 +144,7 @@ impl Reached {
             let cells = self.cells.entry(phase).or_default();
             for (kind, roles) in kinds {
                 let known = cells.entry(kind).or_default();
-                *known = Deliveries::of_initials(&format!("{known}{roles}")).initials();
+                *known = Deliveries::from_initials(&format!("{known}{roles}")).initials();
             }
         }
         for state in branch.states {
@@ -156,24 +156,24 @@ impl Reached {
 }
 
 /// A test oracle: an observer that decides whether a run passes.
-pub trait Judge: Observer {
+pub trait TestOracle: Observer {
     /// The oracle for an audit fork. It uses the client history so far and no internal state of the
     /// system under test.
-    type Auditor: Judge;
+    type Auditor: TestOracle;
 
     /// Returns the first violation. The run calls this after an observer has returned `Break`.
     fn violation(&self) -> Option<Violation>;
 
     /// Returns the oracle for a fork in which the replies in `sent` have arrived. All other pending
     /// operations have an unknown outcome.
-    fn auditor(&self, sent: &[Sent]) -> Self::Auditor;
+    fn auditor(&self, sent: &[InFlightReply]) -> Self::Auditor;
 
     /// Enables the black-box checks from now on, regardless of the check filter. Called on a fork.
     fn judge_clients(&mut self) {}
 
     /// Runs the end-of-run checks, after every operation has ended. `ready_core` lists the replicas
     /// that were healed, are ready, and had time to catch up.
-    fn close(&mut self, ready_core: &[Node]) -> Closing;
+    fn close(&mut self, ready_core: &[Node]) -> FinalCheck;
 
     /// Returns the number of comparisons that each enabled check has made.
     fn checked(&self) -> Vec<(&'static str, u64)> {
@@ -184,8 +184,8 @@ pub trait Judge: Observer {
     fn enter(&mut self, _: Phase) {}
 
     /// Returns the coverage so far.
-    fn reached(&self) -> Reached {
-        Reached::default()
+    fn reached(&self) -> RunCoverage {
+        RunCoverage::default()
     }
 
     /// Returns the approximate memory usage in bytes, for the run's memory limit.
@@ -196,7 +196,7 @@ pub trait Judge: Observer {
 
 /// The result of the end-of-run checks.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Closing {
+pub enum FinalCheck {
     /// All checks passed.
     Passed,
     /// A check found a violation.
@@ -211,29 +211,29 @@ pub enum Closing {
 }
 
 /// Passes every run.
-impl Judge for () {
+impl TestOracle for () {
     type Auditor = ();
 
     fn violation(&self) -> Option<Violation> {
         None
     }
 
-    fn auditor(&self, _: &[Sent]) -> Self::Auditor {}
+    fn auditor(&self, _: &[InFlightReply]) -> Self::Auditor {}
 
-    fn close(&mut self, _: &[Node]) -> Closing {
-        Closing::Passed
+    fn close(&mut self, _: &[Node]) -> FinalCheck {
+        FinalCheck::Passed
     }
 }
 
 /// Runs both oracles. A failure outranks an unknown result, and the first oracle wins a tie.
-impl<One: Judge, Two: Judge> Judge for (One, Two) {
+impl<One: TestOracle, Two: TestOracle> TestOracle for (One, Two) {
     type Auditor = (One::Auditor, Two::Auditor);
 
     fn violation(&self) -> Option<Violation> {
         self.0.violation().or_else(|| self.1.violation())
     }
 
-    fn auditor(&self, sent: &[Sent]) -> Self::Auditor {
+    fn auditor(&self, sent: &[InFlightReply]) -> Self::Auditor {
         (self.0.auditor(sent), self.1.auditor(sent))
     }
 
@@ -249,15 +249,14 @@ impl<One: Judge, Two: Judge> Judge for (One, Two) {
     }
 
     /// Returns the first oracle's coverage only.
-    fn reached(&self) -> Reached {
+    fn reached(&self) -> RunCoverage {
         self.0.reached()
     }
 
-    fn close(&mut self, ready_core: &[Node]) -> Closing {
+    fn close(&mut self, ready_core: &[Node]) -> FinalCheck {
         match (self.0.close(ready_core), self.1.close(ready_core)) {
-            (Closing::Passed, other) | (Closing::Unknown { .. }, other @ Closing::Failed(_)) => {
-                other
-            }
+            (FinalCheck::Passed, other)
+            | (FinalCheck::Unknown { .. }, other @ FinalCheck::Failed(_)) => other,
             (one, _) => one,
         }
     }
@@ -270,7 +269,7 @@ mod tests {
     #[test]
     fn panics_are_classified_by_their_prefix() {
         let of = |message: &str, place: Option<&str>| {
-            Failure::of_panic(&Caught {
+            Failure::of_panic(&CaughtPanic {
                 message: message.to_owned(),
                 place: place.map(str::to_owned),
             })
@@ -292,7 +291,7 @@ mod tests {
     #[test]
     fn failure_outranks_unknown_and_passed() {
         #[derive(Clone)]
-        struct FixedResult(Closing);
+        struct FixedResult(FinalCheck);
         impl Observer for FixedResult {
             fn on(
                 &mut self,
@@ -302,31 +301,34 @@ mod tests {
                 std::ops::ControlFlow::Continue(())
             }
         }
-        impl Judge for FixedResult {
+        impl TestOracle for FixedResult {
             type Auditor = ();
             fn violation(&self) -> Option<Violation> {
                 None
             }
-            fn auditor(&self, _: &[Sent]) {}
-            fn close(&mut self, _: &[Node]) -> Closing {
+            fn auditor(&self, _: &[InFlightReply]) {}
+            fn close(&mut self, _: &[Node]) -> FinalCheck {
                 self.0.clone()
             }
         }
-        let failed = Closing::Failed(Violation {
+        let failed = FinalCheck::Failed(Violation {
             check: "c",
             message: String::new(),
         });
-        let unknown = Closing::Unknown {
+        let unknown = FinalCheck::Unknown {
             check: "u",
             message: String::new(),
         };
-        let both = |one: &Closing, two: &Closing| {
+        let both = |one: &FinalCheck, two: &FinalCheck| {
             (FixedResult(one.clone()), FixedResult(two.clone())).close(&[])
         };
         assert_eq!(both(&unknown, &failed), failed);
         assert_eq!(both(&failed, &unknown), failed);
-        assert_eq!(both(&Closing::Passed, &unknown), unknown);
-        assert_eq!(both(&unknown, &Closing::Passed), unknown);
-        assert_eq!(both(&Closing::Passed, &Closing::Passed), Closing::Passed);
+        assert_eq!(both(&FinalCheck::Passed, &unknown), unknown);
+        assert_eq!(both(&unknown, &FinalCheck::Passed), unknown);
+        assert_eq!(
+            both(&FinalCheck::Passed, &FinalCheck::Passed),
+            FinalCheck::Passed
+        );
     }
 }

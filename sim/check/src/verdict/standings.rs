@@ -10,7 +10,7 @@ use synod_reports::record::Deliveries;
 use crate::trace::event::Event;
 
 /// The distances in slots behind the highest applied slot at which lag levels 1 and 2 begin.
-const LAGS: [u64; 2] = [8, 64];
+const LAG_THRESHOLDS: [u64; 2] = [8, 64];
 
 /// A replica's role, according to its instrumentation events.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -23,7 +23,7 @@ pub(super) enum Role {
 
 impl Role {
     /// Returns this role's counter in `counts`.
-    pub const fn of(self, counts: &mut Deliveries) -> &mut u64 {
+    pub const fn counter_in(self, counts: &mut Deliveries) -> &mut u64 {
         match self {
             Self::Follower => &mut counts.follower,
             Self::Candidate => &mut counts.candidate,
@@ -34,62 +34,62 @@ impl Role {
 
 /// The status of a replica's process.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
-enum Life {
+enum Status {
     #[default]
     Down,
-    Recovers,
-    TakesPart,
+    Recovering,
+    Ready,
     Paused,
     Halted,
 }
 
 /// The peers that a replica can reach in both directions.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
-enum Contact {
+enum Connectivity {
     #[default]
-    Everybody,
-    Some,
-    Nobody,
+    All,
+    Partial,
+    Isolated,
 }
 
 #[derive(Clone, Default)]
-struct Standing {
-    life: Life,
+struct AbstractReplicaState {
+    status: Status,
     /// The status to restore when a pause ends.
-    before: Life,
+    status_before_pause: Status,
     role: Role,
     ballot: BallotPair,
     /// The number of slots that the replica reports as applied.
     applied: u64,
-    /// The lag level: how many of the thresholds in [`LAGS`] the replica has reached.
+    /// The lag level: how many of the thresholds in [`LAG_THRESHOLDS`] the replica has reached.
     lag: u8,
-    contact: Contact,
+    connectivity: Connectivity,
 }
 
 /// The abstract states of all replicas.
 #[derive(Clone)]
-pub(super) struct Standings {
-    each: Vec<Standing>,
+pub(super) struct AbstractClusterState {
+    replicas: Vec<AbstractReplicaState>,
     /// The highest number of slots that any replica has applied so far.
-    top: u64,
+    max_applied: u64,
     /// Whether a replica has reported more than commits, applied slots and snapshots. Without such
     /// events, roles are unknown.
-    pub told: bool,
+    pub knows_roles: bool,
 }
 
-impl Standings {
+impl AbstractClusterState {
     /// Creates the state of `replicas` replicas that have not started.
     pub fn new(replicas: u8) -> Self {
         Self {
-            each: vec![Standing::default(); usize::from(replicas)],
-            top: 0,
-            told: false,
+            replicas: vec![AbstractReplicaState::default(); usize::from(replicas)],
+            max_applied: 0,
+            knows_roles: false,
         }
     }
 
     /// Returns the role of `node`.
     pub fn role(&self, node: Node) -> Role {
-        self.each[usize::from(node.0)].role
+        self.replicas[usize::from(node.0)].role
     }
 
     /// Applies an event, and returns whether the abstract state may have changed.
@@ -97,39 +97,39 @@ impl Standings {
     pub fn on(&mut self, event: &Event<'_>) -> bool {
         match event {
             Event::Fact { node, fact } => {
-                self.told |= !matches!(
+                self.knows_roles |= !matches!(
                     fact,
                     Fact::Decided { .. } | Fact::Applied { .. } | Fact::Installed { .. }
                 );
-                self.says(*node, fact)
+                self.on_fact(*node, fact)
             }
             Event::Delivered { .. } | Event::Sent { .. } => false,
             Event::Boot { node, .. } => {
-                let standing = self.of(*node);
+                let standing = self.entry(*node);
                 (standing.role, standing.applied) = (Role::Follower, 0);
-                self.lives(*node, Life::Recovers);
-                self.weigh_lags();
+                self.set_status(*node, Status::Recovering);
+                self.update_lags();
                 true
             }
-            Event::Ready(node) => self.lives(*node, Life::TakesPart),
-            Event::Killed(node) | Event::PowerLost(node) => self.lives(*node, Life::Down),
-            Event::Halted { node, .. } => self.lives(*node, Life::Halted),
+            Event::Ready(node) => self.set_status(*node, Status::Ready),
+            Event::Killed(node) | Event::PowerLost(node) => self.set_status(*node, Status::Down),
+            Event::Halted { node, .. } => self.set_status(*node, Status::Halted),
             Event::Paused(node) => {
-                let standing = self.of(*node);
-                standing.before = standing.life;
-                self.lives(*node, Life::Paused)
+                let standing = self.entry(*node);
+                standing.status_before_pause = standing.status;
+                self.set_status(*node, Status::Paused)
             }
             Event::Resumed(node) => {
-                let before = self.of(*node).before;
-                self.lives(*node, before)
+                let before = self.entry(*node).status_before_pause;
+                self.set_status(*node, before)
             }
             Event::Contacts(contacts) => {
-                let others = self.each.len() - 1;
-                for (standing, contacts) in self.each.iter_mut().zip(*contacts) {
-                    standing.contact = match usize::from(*contacts) {
-                        all if all == others => Contact::Everybody,
-                        0 => Contact::Nobody,
-                        _ => Contact::Some,
+                let others = self.replicas.len() - 1;
+                for (standing, contacts) in self.replicas.iter_mut().zip(*contacts) {
+                    standing.connectivity = match usize::from(*contacts) {
+                        all if all == others => Connectivity::All,
+                        0 => Connectivity::Isolated,
+                        _ => Connectivity::Partial,
                     };
                 }
                 true
@@ -138,17 +138,17 @@ impl Standings {
         }
     }
 
-    fn of(&mut self, node: Node) -> &mut Standing {
-        &mut self.each[usize::from(node.0)]
+    fn entry(&mut self, node: Node) -> &mut AbstractReplicaState {
+        &mut self.replicas[usize::from(node.0)]
     }
 
-    fn lives(&mut self, node: Node, life: Life) -> bool {
-        self.of(node).life = life;
+    fn set_status(&mut self, node: Node, life: Status) -> bool {
+        self.entry(node).status = life;
         true
     }
 
-    fn says(&mut self, node: Node, fact: &Fact) -> bool {
-        let standing = self.of(node);
+    fn on_fact(&mut self, node: Node, fact: &Fact) -> bool {
+        let standing = self.entry(node);
         match fact {
             Fact::Recovered {
                 promised,
@@ -156,7 +156,7 @@ impl Standings {
                 ..
             } => {
                 (standing.ballot, standing.applied) = (*promised, *chosen_below);
-                self.weigh_lags();
+                self.update_lags();
             }
             Fact::Promised(ballot) => {
                 standing.ballot = *ballot;
@@ -169,11 +169,11 @@ impl Standings {
             Fact::SteppedDown(_) => standing.role = Role::Follower,
             Fact::Applied { slot, .. } => {
                 standing.applied = standing.applied.max(slot + 1);
-                return self.weigh_lags();
+                return self.update_lags();
             }
             Fact::Installed { below, .. } => {
                 standing.applied = standing.applied.max(*below);
-                return self.weigh_lags();
+                return self.update_lags();
             }
             Fact::Voted { .. }
             | Fact::Chosen { .. }
@@ -189,29 +189,29 @@ impl Standings {
     }
 
     /// Recomputes all lag levels, and returns whether any changed.
-    fn weigh_lags(&mut self) -> bool {
-        let applied = self.each.iter().map(|standing| standing.applied);
-        self.top = self.top.max(applied.max().unwrap_or(0));
+    fn update_lags(&mut self) -> bool {
+        let applied = self.replicas.iter().map(|standing| standing.applied);
+        self.max_applied = self.max_applied.max(applied.max().unwrap_or(0));
         let mut changed = false;
-        for standing in &mut self.each {
-            let behind = self.top - standing.applied;
-            let lag = u8::from(behind >= LAGS[0]) + u8::from(behind >= LAGS[1]);
+        for standing in &mut self.replicas {
+            let behind = self.max_applied - standing.applied;
+            let lag = u8::from(behind >= LAG_THRESHOLDS[0]) + u8::from(behind >= LAG_THRESHOLDS[1]);
             changed |= std::mem::replace(&mut standing.lag, lag) != lag;
         }
         changed
     }
 
     /// Encodes each replica's abstract state in 16 bits that do not include the replica's identity.
-    pub fn words(&self) -> impl Iterator<Item = u16> + '_ {
-        self.each.iter().map(|standing| {
-            let lower = |other: &&Standing| other.ballot < standing.ballot;
-            let rank = self.each.iter().filter(lower).count();
+    pub fn encoded(&self) -> impl Iterator<Item = u16> + '_ {
+        self.replicas.iter().map(|standing| {
+            let lower = |other: &&AbstractReplicaState| other.ballot < standing.ballot;
+            let rank = self.replicas.iter().filter(lower).count();
             let rank = u16::try_from(rank).expect("at most 9 replicas");
             rank << 9
-                | (standing.contact as u16) << 7
+                | (standing.connectivity as u16) << 7
                 | u16::from(standing.lag) << 5
                 | (standing.role as u16) << 3
-                | standing.life as u16
+                | standing.status as u16
         })
     }
 }

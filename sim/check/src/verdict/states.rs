@@ -6,23 +6,23 @@
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::standings::Standings;
+use super::standings::AbstractClusterState;
 
 /// The maximum number of distinct states per run. Later ones are ignored.
 const STATES_MAX: usize = 256;
 
 /// The 32-bit hashes of the visited states, in order of first visit.
 #[derive(Clone, Default)]
-pub(super) struct States(Vec<u32>);
+pub(super) struct VisitedStates(Vec<u32>);
 
-impl States {
+impl VisitedStates {
     /// Records the current cluster state.
-    pub fn see(&mut self, standings: &Standings) {
+    pub fn record(&mut self, standings: &AbstractClusterState) {
         if self.0.len() == STATES_MAX {
             return;
         }
         let (mut words, mut count) = ([0; 9], 0);
-        for (place, word) in words.iter_mut().zip(standings.words()) {
+        for (place, word) in words.iter_mut().zip(standings.encoded()) {
             *place = word;
             count += 1;
         }
@@ -52,11 +52,11 @@ mod tests {
     use synod_adapter::ids::Node;
 
     /// Returns the states that three replicas visit during `events`.
-    fn after(events: &[Event<'_>]) -> States {
-        let (mut standings, mut states) = (Standings::new(3), States::default());
+    fn after(events: &[Event<'_>]) -> VisitedStates {
+        let (mut standings, mut states) = (AbstractClusterState::new(3), VisitedStates::default());
         for event in events {
             if standings.on(event) {
-                states.see(&standings);
+                states.record(&standings);
             }
         }
         states
@@ -143,8 +143,8 @@ mod tests {
 
     #[test]
     fn number_of_states_is_bounded() {
-        let mut states = States((0..256).collect());
-        states.see(&Standings::new(3));
+        let mut states = VisitedStates((0..256).collect());
+        states.record(&AbstractClusterState::new(3));
         assert_eq!(states.hashes().len(), 256);
     }
 }

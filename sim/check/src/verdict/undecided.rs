@@ -2,7 +2,7 @@
 
 /// The reason why a run neither passed nor failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Undecided {
+pub enum InconclusiveReason {
     /// The run reached its event limit.
     Events,
     /// An observer ended the run without reporting a violation.
@@ -15,7 +15,7 @@ pub enum Undecided {
     Unmatched,
 }
 
-impl Undecided {
+impl InconclusiveReason {
     /// All reasons.
     pub const ALL: [Self; 5] = [
         Self::Events,

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synod_adapter::fact::BallotPair;
 use synod_adapter::time::Span;
-use synod_check::trace::event::Fate;
+use synod_check::trace::event::MessageFate;
 use synod_check::trace::line_kind::LineKind;
 use synod_check::trace::tale::Line;
 
@@ -122,7 +122,7 @@ fn slot_messages(log: &[Line], slot: u64, replica: &str) -> Vec<usize> {
         }
         match line.kind() {
             LineKind::MessageFault { fate, .. } => {
-                line.is_loss() || fate == Fate::Again && line.involves(replica)
+                line.is_loss() || fate == MessageFate::Again && line.involves(replica)
             }
             _ => line.actor() == Some(replica),
         }
@@ -175,7 +175,7 @@ fn corruptions(log: &[Line], selected: &BTreeSet<usize>) -> Vec<usize> {
         });
         let is_corruption = |position: &usize| {
             let kind = log[*position].kind();
-            matches!(kind, LineKind::MessageFault { fate, .. } if fate == Fate::Damaged)
+            matches!(kind, LineKind::MessageFault { fate, .. } if fate == MessageFate::Damaged)
         };
         let corruption = on_link().find(is_corruption)?;
         let delay = log[corruption].time - log[send].time;

@@ -2,10 +2,10 @@
 
 use synod_check::trace::line_kind::LineKind;
 use synod_check::verdict::histories::LINEARIZABILITY;
-use synod_linearizability::checker::answer::text::said;
-use synod_linearizability::history::recorded::Recorded;
-use synod_sweep::job::Report;
-use synod_sweep::page::run::{read_back, why};
+use synod_linearizability::checker::answer::text::summary;
+use synod_linearizability::history::recorded::RecordedOperation;
+use synod_sweep::job::JobReport;
+use synod_sweep::page::run::{find_counterexample, parse_history};
 
 /// The operation that cannot be linearized.
 pub(super) struct Counterexample {
@@ -17,15 +17,15 @@ pub(super) struct Counterexample {
 
 impl Counterexample {
     /// Returns the counterexample if the run, or an audit of it, violated linearizability.
-    pub(super) fn find(report: &Report, message: &str) -> Option<Self> {
+    pub(super) fn find(report: &JobReport, message: &str) -> Option<Self> {
         let is_direct = report.line.record.check.as_deref() == Some(LINEARIZABILITY);
         if !is_direct && !message.contains(&format!("({LINEARIZABILITY})")) {
             return None;
         }
-        let history = read_back(report.history.as_ref()?)?;
-        let explanation = why(message, &history)?;
+        let history = parse_history(report.history.as_ref()?)?;
+        let explanation = find_counterexample(message, &history)?;
         // Two events can share a number where a run forks, so the process must match too.
-        let position_of = |operation: &Recorded, event: u64| {
+        let position_of = |operation: &RecordedOperation, event: u64| {
             let name = history.processes.get(operation.process as usize)?;
             report.tale.iter().position(|line| {
                 line.number == event
@@ -36,7 +36,7 @@ impl Counterexample {
                     )
             })
         };
-        let client_of = |operation: &Recorded| {
+        let client_of = |operation: &RecordedOperation| {
             let invocation = position_of(operation, operation.call);
             let client = invocation.and_then(|position| report.tale[position].about.nodes.first());
             client.cloned().unwrap_or_default()
@@ -44,7 +44,7 @@ impl Counterexample {
         let operation = &history.operations[explanation.operation as usize];
         Some(Self {
             position: position_of(operation, operation.ret)?,
-            description: said(&history, &explanation, client_of),
+            description: summary(&history, &explanation, client_of),
         })
     }
 }

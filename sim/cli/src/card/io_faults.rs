@@ -163,7 +163,7 @@ fn route_and_kind(line: &Line) -> String {
 
 #[cfg(test)]
 mod tests {
-    use crate::card::card;
+    use crate::card::failure_summary_of;
     use crate::card::tests::{first_failure, rows_of};
 
     /// Returns the summary of a script whose last step fails, seconds after `steps`.
@@ -175,7 +175,7 @@ mod tests {
              [[step]];at = '8s';expect = {{ halted = 'r1', within = '100ms' }}"
         );
         std::fs::write(&file, text.replace(';', "\n")).expect("the folder is writable");
-        card(&first_failure(&file.to_string_lossy(), None), "synod")
+        failure_summary_of(&first_failure(&file.to_string_lossy(), None), "synod")
     }
 
     #[test]
@@ -222,7 +222,8 @@ mod tests {
     #[test]
     fn the_failed_sync_behind_an_injected_bug_is_shown() {
         for bug in ["fsync-retry-trusted", "fsync-error-ignored"] {
-            let summary = card(&first_failure("storage/failed-sync", Some(bug)), "synod");
+            let summary =
+                failure_summary_of(&first_failure("storage/failed-sync", Some(bug)), "synod");
             let errors = rows_of(&summary, "Disk errors in the whole run");
             assert!(
                 errors.iter().any(|row| row.contains(": sync fails")),

@@ -3,9 +3,9 @@
 //! They use the tags and [`Line::kind`] where those suffice. The few that decode the text are
 //! tested against the logs of real runs.
 
-use synod_check::trace::event::Fate;
+use synod_check::trace::event::MessageFate;
 use synod_check::trace::line_kind::LineKind;
-use synod_check::trace::tale::{Depth, Line};
+use synod_check::trace::tale::{Line, LogDepth};
 use synod_core::world::tally::Effect;
 
 /// The `--kind` values of the steps by which a replica rebuilds its state.
@@ -145,7 +145,7 @@ impl LineExt for Line {
         matches!(
             self.kind(),
             LineKind::MessageFault {
-                fate: Fate::Lost | Fate::Damaged,
+                fate: MessageFate::Lost | MessageFate::Damaged,
                 ..
             }
         )
@@ -153,7 +153,7 @@ impl LineExt for Line {
 
     fn is_data_loss(&self) -> bool {
         let kind = self.about.kind.as_deref();
-        self.depth == Depth::Story && kind.is_some_and(|kind| Effect::named(kind).is_some())
+        self.depth == LogDepth::Story && kind.is_some_and(|kind| Effect::named(kind).is_some())
     }
 
     fn new_status(&self) -> Option<&str> {

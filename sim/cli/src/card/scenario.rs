@@ -1,7 +1,7 @@
 //! Finds and formats the `title` and `why` of a failed run's scenario.
 
 use synod_core::glossary::names;
-use synod_scenario::library::{Library, cell_of, resolve};
+use synod_scenario::library::{Library, resolve, split_cell};
 use synod_scenario::model::Scenario;
 
 /// The width of the text beside a label, in characters.
@@ -14,7 +14,7 @@ const TEXT_WIDTH: usize = 88;
 pub(crate) fn scenario_of(target: &str, name: &str) -> Option<Scenario> {
     let mut selected = resolve(target, &[], &names()).ok()?.into_iter();
     let scenario = selected.find(|scenario| {
-        scenario.repro.is_some() || cell_of(&scenario.name).0 == cell_of(name).0
+        scenario.repro.is_some() || split_cell(&scenario.name).0 == split_cell(name).0
     })?;
     if scenario.repro.is_some() {
         return in_library(name).or(Some(scenario));

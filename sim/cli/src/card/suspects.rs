@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use synod_adapter::fact::BallotPair;
 use synod_check::trace::line_kind::LineKind;
-use synod_check::trace::shown::Shown;
+use synod_check::trace::shown::Pretty;
 use synod_check::trace::tale::Line;
 
 use super::lines::{LineExt, is_replica};
 use super::operation::Operation;
-use crate::narrow::Narrow;
+use crate::narrow::EventFilter;
 
 /// The maximum number of slots that are followed through the event log.
 const SLOTS_MAX: usize = 2;
@@ -79,12 +79,12 @@ impl Mentions {
     }
 
     /// Returns the filter for the first slot, or else the key, or else the first replica.
-    pub(super) fn filter(&self) -> Narrow {
+    pub(super) fn filter(&self) -> EventFilter {
         match (self.slots.first(), &self.key, self.replicas.first()) {
-            (Some(slot), ..) => Narrow::to_slot(*slot),
-            (_, Some(key), _) => Narrow::to_key(key),
-            (.., Some(replica)) => Narrow::to_node(replica),
-            _ => Narrow::default(),
+            (Some(slot), ..) => EventFilter::for_slot(*slot),
+            (_, Some(key), _) => EventFilter::for_key(key),
+            (.., Some(replica)) => EventFilter::for_node(replica),
+            _ => EventFilter::default(),
         }
     }
 }
@@ -234,12 +234,12 @@ impl Suspects {
     }
 
     /// Returns the filter that shows the most about the failure.
-    pub(super) fn filter(&self) -> Narrow {
+    pub(super) fn filter(&self) -> EventFilter {
         match (&self.mentions.key, self.slot(), &self.replica) {
-            (Some(key), ..) => Narrow::to_key(key),
-            (_, Some(slot), _) => Narrow::to_slot(slot),
-            (.., Some(replica)) => Narrow::to_node(replica),
-            _ => Narrow::default(),
+            (Some(key), ..) => EventFilter::for_key(key),
+            (_, Some(slot), _) => EventFilter::for_slot(slot),
+            (.., Some(replica)) => EventFilter::for_node(replica),
+            _ => EventFilter::default(),
         }
     }
 
@@ -249,7 +249,7 @@ impl Suspects {
         let names: Vec<String> = (self.replica.iter().cloned())
             .chain(self.mentions.key.iter().map(|key| format!("key {key}")))
             .chain(self.slots.iter().map(|slot| format!("slot {slot}")))
-            .chain(ballots.map(|ballot| format!("ballot {}", Shown(*ballot))))
+            .chain(ballots.map(|ballot| format!("ballot {}", Pretty(*ballot))))
             .collect();
         if names.is_empty() {
             return String::new();

@@ -1,17 +1,17 @@
 //! Tests that the failure summaries of real runs contain the events that explain them.
 
 use synod_adapter::time::Instant;
-use synod_check::trace::about::About;
-use synod_check::trace::tale::Depth;
+use synod_check::trace::about::LineTags;
+use synod_check::trace::tale::LogDepth;
 use synod_reports::line::ResultLine;
 use synod_sweep::job::execute;
-use synod_sweep::settings::{Item, Keep, Settings, Target};
+use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 use synod_sweep::shelf;
 
 use super::*;
 
 /// Returns the first failing run of a scenario among 40 seeds, with its event log.
-pub(super) fn first_failure(scenario: &str, bug: Option<&str>) -> Report {
+pub(super) fn first_failure(scenario: &str, bug: Option<&str>) -> JobReport {
     let settings = Settings {
         scenarios: vec![scenario.to_owned()],
         bug: bug.map(str::to_owned),
@@ -20,16 +20,16 @@ pub(super) fn first_failure(scenario: &str, bug: Option<&str>) -> Report {
     let selection = shelf::select(&settings).expect("the scenario loads");
     let mut source = shelf::open(&settings).expect("the scenario loads");
     let mut run = |seed, keep| {
-        let item = Item {
+        let item = Job {
             number: 0,
             target: Target::Scenario(selection.names[0].clone(), seed),
             keep,
         };
         execute(source.as_mut(), &settings, &item, &mut |_| ()).expect("the seed has a plan")
     };
-    let seed = (0..40).find(|seed| run(*seed, Keep::Line).line.record.verdict.is_failure());
+    let seed = (0..40).find(|seed| run(*seed, Artifacts::Line).line.record.verdict.is_failure());
     let seed = seed.unwrap_or_else(|| panic!("{scenario} does not fail with {bug:?}"));
-    run(seed, Keep::Story)
+    run(seed, Artifacts::Story)
 }
 
 /// Returns the rows of the section whose heading starts with `heading`.
@@ -41,7 +41,7 @@ pub(super) fn rows_of<'a>(summary: &'a str, heading: &str) -> Vec<&'a str> {
 /// Asserts that the summary of `bug` is short and lists events that contain `expected`, in order.
 #[track_caller]
 fn assert_explains(scenario: &str, bug: &str, expected: &[&str]) -> String {
-    let summary = card(&first_failure(scenario, Some(bug)), "synod replay x");
+    let summary = failure_summary_of(&first_failure(scenario, Some(bug)), "synod replay x");
     let events = rows_of(&summary, "Events that led to the failure");
     let mut remaining = events.iter();
     for part in expected {
@@ -132,7 +132,7 @@ fn sections_are_in_reading_order() {
     let report = first_failure("safety/small-pages", Some("accept-below-promise"));
     let scenario = scenario_of("safety/small-pages", "safety/small-pages");
     let title = scenario.expect("the scenario is in the library").title;
-    let summary = card(&report, "synod replay x");
+    let summary = failure_summary_of(&report, "synod replay x");
     let parts = [
         "  at       event #",
         &format!("  scenario {}", title.split(' ').next().unwrap_or_default()),
@@ -148,19 +148,22 @@ fn sections_are_in_reading_order() {
 #[test]
 fn report_without_an_event_log_has_no_summary() {
     let record = RunRecord::blank("a/b", 1, Verdict::Safety);
-    assert_eq!(card(&Report::new(0, ResultLine::new(record)), "x"), "");
+    assert_eq!(
+        failure_summary_of(&JobReport::new(0, ResultLine::new(record)), "x"),
+        ""
+    );
 }
 
 /// Builds an event log from (nodes, kind, text), with event numbers from 1.
 fn log_of(events: &[(&[&str], Option<&str>, &str)]) -> Vec<Line> {
     let line = |(number, (nodes, kind, text)): (u64, &(&[&str], Option<&str>, &str))| Line {
-        depth: Depth::Story,
+        depth: LogDepth::Story,
         time: Instant(number * 1_000_000),
         number,
-        about: About {
+        about: LineTags {
             nodes: nodes.iter().map(|node| (*node).to_owned()).collect(),
             kind: kind.map(str::to_owned),
-            ..About::default()
+            ..LineTags::default()
         },
         state: None,
         text: (*text).to_owned(),
@@ -202,13 +205,13 @@ fn linearizability_violation_ends_at_the_operation_that_shows_it() {
     let mut record = RunRecord::blank("a/b", 1, Verdict::Safety);
     record.check = Some("linearizability".to_owned());
     record.message = Some("the history of key k is not linearizable".to_owned());
-    let report = Report {
+    let report = JobReport {
         tale,
         history: Some(history.collect()),
         replicas: vec!["r1 paused".to_owned()],
-        ..Report::new(0, ResultLine::new(record))
+        ..JobReport::new(0, ResultLine::new(record))
     };
-    let summary = card(&report, "synod replay x.toml");
+    let summary = failure_summary_of(&report, "synod replay x.toml");
     for part in [
         "event #6, 0.006000 s: c3 saw p0.1, after p1.2 was acknowledged at #4\n",
         "get(k) returns p0.1\n\nReplicas at the end of the run:\n",
@@ -267,6 +270,6 @@ fn focus_prefers_a_slot_to_a_key_to_a_replica() {
         ("the replay of the slot was read", ""),
         ("", ""),
     ] {
-        assert_eq!(focus(message).options(), options, "{message}");
+        assert_eq!(filter_for_message(message).options(), options, "{message}");
     }
 }

@@ -4,8 +4,8 @@
 //! has every result.
 
 use synod_reports::table::{count, grouped};
-use synod_sweep::explain::bake_in::{FUTURES, Moment, leaps};
-use synod_sweep::explain::causes::{Cause, Share};
+use synod_sweep::explain::bake_in::{RERUNS, RerunCheckpoint, jumps};
+use synod_sweep::explain::causes::{EntryEffect, RerunCounts};
 use synod_sweep::explain::provenance;
 
 use super::{Explanation, JUMPS_MAX, events_between, is_audit_failure};
@@ -26,7 +26,7 @@ pub(super) fn render(explanation: &Explanation) -> String {
         record.check.as_deref().unwrap_or_default(),
         message.replace('\n', "\n  "),
     );
-    let source = format!("The likely source is {}", blame.who.words());
+    let source = format!("The likely source is {}", blame.who.description());
     out.push_str(&section(&source, &blame.why));
     out.push_str(&section(
         "Faults and steps that the failure needs",
@@ -57,7 +57,7 @@ pub(super) fn render(explanation: &Explanation) -> String {
 }
 
 /// Lists each entry whose removal changes the outcome, and counts the others.
-fn needed_entries(causes: &[Cause], baseline: Option<Share>) -> Vec<String> {
+fn needed_entries(causes: &[EntryEffect], baseline: Option<RerunCounts>) -> Vec<String> {
     if causes.is_empty() {
         return vec!["none: the plan has no faults or steps".to_owned()];
     }
@@ -66,7 +66,7 @@ fn needed_entries(causes: &[Cause], baseline: Option<Share>) -> Vec<String> {
     let (mut rows, mut unneeded, mut untested) = (Vec::new(), 0, 0);
     for cause in causes {
         let effect = match (cause.fails_without, &cause.fails_instead, cause.futures) {
-            (Some(false), _, Some(Share { failed, futures })) if are_rates_meaningful => {
+            (Some(false), _, Some(RerunCounts { failed, futures })) if are_rates_meaningful => {
                 format!("without it, the run passes, and {failed} of {futures} re-runs fail")
             }
             (Some(false), ..) => "without it, the run passes".to_owned(),
@@ -104,7 +104,7 @@ fn needed_entries(causes: &[Cause], baseline: Option<Share>) -> Vec<String> {
 /// Gives the failure rate of the plan under new random decisions, and the events at which it jumps.
 fn chance(explanation: &Explanation) -> Vec<String> {
     let mut rows = Vec::new();
-    if let Some(Share { failed, futures }) = explanation.baseline {
+    if let Some(RerunCounts { failed, futures }) = explanation.baseline {
         let caveat = if is_audit_failure(&explanation.record) {
             " (each re-run audits different moments)"
         } else {
@@ -114,12 +114,12 @@ fn chance(explanation: &Explanation) -> Vec<String> {
             "{failed} of {futures} re-runs of the plan with new random decisions fail{caveat}"
         ));
     }
-    let jumps = leaps(&explanation.checkpoints, JUMPS_MAX);
+    let jumps = jumps(&explanation.checkpoints, JUMPS_MAX);
     if jumps.is_empty() {
         return rows;
     }
     rows.push(format!(
-        "failure rate of {FUTURES} re-runs from each checkpoint:"
+        "failure rate of {RERUNS} re-runs from each checkpoint:"
     ));
     rows.extend(chart(explanation));
     for (before, after) in jumps {
@@ -143,7 +143,7 @@ fn chart(
         checkpoints, log, ..
     }: &Explanation,
 ) -> Vec<String> {
-    let bar = |checkpoint: &Moment| {
+    let bar = |checkpoint: &RerunCheckpoint| {
         let line = log.iter().find(|line| line.number >= checkpoint.number);
         let time = line.map_or_else(String::new, |line| format!("{} s", line.time));
         let width = checkpoint.failed * BAR_WIDTH / checkpoint.futures.max(1);
@@ -160,7 +160,7 @@ fn chart(
 /// Shows where the closest passing run diverges, if an experiment found something decisive.
 /// Otherwise that run passed by luck, and the point of divergence is arbitrary.
 fn closest_passing_run(explanation: &Explanation) -> String {
-    let has_jump = !leaps(&explanation.checkpoints, 1).is_empty();
+    let has_jump = !jumps(&explanation.checkpoints, 1).is_empty();
     let has_needed_entry = (explanation.causes.iter()).any(|c| c.fails_without == Some(false));
     let divergence = explanation.divergence.as_ref();
     let Some(divergence) = divergence.filter(|_| has_jump || has_needed_entry) else {
@@ -180,8 +180,8 @@ mod tests {
 
     use super::*;
 
-    fn cause(what: &str, fails_without: Option<bool>) -> Cause {
-        Cause {
+    fn cause(what: &str, fails_without: Option<bool>) -> EntryEffect {
+        EntryEffect {
             what: what.to_owned(),
             fails_without,
             fails_instead: None,

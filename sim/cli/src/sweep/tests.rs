@@ -3,8 +3,8 @@
 use std::fs::File;
 
 use clap::Parser as _;
-use synod_sweep::folder::{PAGE, SHRUNK};
-use synod_sweep::settings::Judges;
+use synod_sweep::folder::{HTML_REPORT_FILE, SHRUNK_FILE};
+use synod_sweep::settings::CheckScope;
 
 use super::*;
 use crate::{Cli, Command};
@@ -194,15 +194,19 @@ fn sweep_shrinks_failures_unless_disabled() {
     let shrunk = || {
         let failures =
             std::fs::read_dir(Path::new(&out).join("failures")).expect("the sweep has a failure");
-        let mut failures =
-            failures.map(|folder| folder.expect("the file is readable").path().join(SHRUNK));
+        let mut failures = failures.map(|folder| {
+            folder
+                .expect("the file is readable")
+                .path()
+                .join(SHRUNK_FILE)
+        });
         failures.next().expect("the sweep has a failure")
     };
     assert_eq!(status(&[&sweep[..], &["--shrink", "0"]].concat()), 1);
     assert!(!shrunk().exists(), "--shrink 0 disables shrinking");
     assert_eq!(status(&[&sweep[..], &["--shrink", "2"]].concat()), 1);
-    let page =
-        std::fs::read_to_string(shrunk().with_file_name(PAGE)).expect("the HTML report exists");
+    let page = std::fs::read_to_string(shrunk().with_file_name(HTML_REPORT_FILE))
+        .expect("the HTML report exists");
     assert!(page.contains("synod replay repro.toml  # in the folder of this page"));
     let file = shrunk().display().to_string();
     let lines = std::fs::read_to_string(&file).expect("the file exists");
@@ -243,6 +247,6 @@ fn sweep_and_replay_accept_checks_client() {
             Command::Replay(arguments) => arguments.run.settings(Vec::new()),
             other => panic!("{other:?}"),
         };
-        assert_eq!(run.judges, Some(Judges::Client));
+        assert_eq!(run.judges, Some(CheckScope::Client));
     }
 }

@@ -16,9 +16,9 @@
 use std::collections::BTreeMap;
 
 use synod_adapter::time::Span;
-use synod_check::panics::caught;
-use synod_check::verdict::court::Court;
-use synod_check::verdict::{Judge, Reached};
+use synod_check::panics::catch_panic;
+use synod_check::verdict::court::RunChecker;
+use synod_check::verdict::{RunCoverage, TestOracle};
 use synod_reports::record::Verdict;
 use synod_scenario::choices::Branch;
 use synod_scenario::plan::Plan;
@@ -27,28 +27,28 @@ use super::course::{Phase, Run};
 use crate::world::tally::Milestone;
 
 /// The event budget of all branches together, as a multiple of the trunk's events.
-const BUDGET: u64 = 7;
+const EVENT_BUDGET_FACTOR: u64 = 7;
 /// The maximum number of checkpoints kept at a time.
-const MARKS: usize = 24;
+const MAX_CHECKPOINTS: usize = 24;
 /// A checkpoint is dropped after this many consecutive branches without a new feature.
-const BARREN: u32 = 2;
+const MAX_FRUITLESS_BRANCHES: u32 = 2;
 /// The number of events between two samples of the features, and so between two checkpoints.
-const EVERY: u64 = 16;
+const SAMPLE_INTERVAL: u64 = 16;
 
 /// A copy of a run from which branches start.
-struct Mark {
-    run: Run<Court>,
+struct Checkpoint {
+    run: Run<RunChecker>,
     /// The features first seen at this checkpoint.
     features: Vec<u64>,
     /// The number of branches started from this checkpoint.
     branches: u64,
     /// The number of most recent branches in a row that showed no new feature.
-    barren: u32,
+    fruitless_branches: u32,
 }
 
-impl Mark {
+impl Checkpoint {
     /// Returns a reseeded copy of the run, or `None` if the engine cannot be copied.
-    fn branch(&mut self) -> Option<Run<Court>> {
+    fn branch(&mut self) -> Option<Run<RunChecker>> {
         self.branches += 1;
         let mut run = self.run.fork()?;
         run.branch(self.branches);
@@ -56,14 +56,14 @@ impl Mark {
     }
 }
 
-struct Search {
+struct BranchSearch {
     /// The latency above which a message counts as late.
-    usual: Span,
+    late_threshold: Span,
     /// The number of samples that showed each feature.
     seen: BTreeMap<u64, u64>,
     /// The milestones that the scenario requires and no branch has reached.
     goals: Vec<Milestone>,
-    marks: Vec<Mark>,
+    checkpoints: Vec<Checkpoint>,
     /// The number of events that branches may still use.
     budget: u64,
     /// A reusable buffer for one sample of features.
@@ -72,31 +72,31 @@ struct Search {
 
 /// The result of a search.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Searched {
+pub(super) struct SearchResult {
     /// A digest of the trunk and all branches.
     pub digest: u64,
     /// The path to the first failing branch, or else to the first inconclusive branch.
     pub failed: Option<Vec<Branch>>,
     /// The combined coverage of the trunk and all branches.
-    pub reached: Reached,
+    pub coverage: RunCoverage,
 }
 
 /// Runs `trunk` to its end and, if it passes, searches its branches.
-pub(super) fn search(trunk: &mut Run<Court>) -> Searched {
-    let mut search = Search::new(&trunk.plan);
-    trunk.world.heeds_votes();
-    search.go(trunk);
-    search.budget = trunk.events() * BUDGET;
-    let mut searched = Searched {
+pub(super) fn search(trunk: &mut Run<RunChecker>) -> SearchResult {
+    let mut search = BranchSearch::new(&trunk.plan);
+    trunk.world.track_accepts();
+    search.explore(trunk);
+    search.budget = trunk.events() * EVENT_BUDGET_FACTOR;
+    let mut searched = SearchResult {
         digest: trunk.digest(),
         failed: None,
-        reached: trunk.world.observer().0.reached(),
+        coverage: trunk.world.observer().0.reached(),
     };
     while trunk.failure.is_none()
-        && let Some(mut mark) = search.take()
+        && let Some(mut mark) = search.take_rarest()
         && let Some(mut run) = mark.branch()
     {
-        let found = search.go(&mut run);
+        let found = search.explore(&mut run);
         let class = run.failure.as_ref().map(|failure| failure.class);
         if class.is_some_and(Verdict::is_failure) {
             searched.failed = Some(run.plan.branches.clone());
@@ -108,75 +108,79 @@ pub(super) fn search(trunk: &mut Run<Court>) -> Searched {
         let digests = [searched.digest, run.digest()].map(u64::to_le_bytes);
         searched.digest = xxhash_rust::xxh3::xxh3_64(digests.as_flattened());
         let reached = run.world.observer().0.reached();
-        searched.reached.add_branch(reached);
-        mark.barren = if found { 0 } else { mark.barren + 1 };
-        if mark.barren < BARREN {
-            search.keep(mark);
+        searched.coverage.add_branch(reached);
+        mark.fruitless_branches = if found {
+            0
+        } else {
+            mark.fruitless_branches + 1
+        };
+        if mark.fruitless_branches < MAX_FRUITLESS_BRANCHES {
+            search.add_checkpoint(mark);
         }
     }
     searched
 }
 
-impl Search {
+impl BranchSearch {
     fn new(plan: &Plan) -> Self {
         let required = plan.checks.milestones.iter();
         let required = required.filter_map(|name| Milestone::named(name));
         Self {
-            usual: Span(8 * plan.network.latency.mean().0),
+            late_threshold: Span(8 * plan.network.latency.mean().0),
             seen: BTreeMap::new(),
             // The search must not depend on the instrumentation level.
             goals: required.filter(|goal| !goal.is_seen_in_facts()).collect(),
-            marks: Vec::new(),
+            checkpoints: Vec::new(),
             budget: u64::MAX,
             features: Vec::new(),
         }
     }
 
     /// Removes and returns the checkpoint with the lowest rank, unless the budget is used up.
-    fn take(&mut self) -> Option<Mark> {
-        let marks = self.marks.iter().enumerate();
+    fn take_rarest(&mut self) -> Option<Checkpoint> {
+        let marks = self.checkpoints.iter().enumerate();
         let (rarest, _) = marks.min_by_key(|(_, mark)| self.rank(mark))?;
-        (self.budget > 0).then(|| self.marks.remove(rarest))
+        (self.budget > 0).then(|| self.checkpoints.remove(rarest))
     }
 
     /// Returns the count of the checkpoint's rarest feature, times one plus its number of branches.
-    fn rank(&self, mark: &Mark) -> u64 {
+    fn rank(&self, mark: &Checkpoint) -> u64 {
         let rarest = mark.features.iter().map(|feature| self.seen[feature]);
         rarest.min().unwrap_or(u64::MAX / 64) * (1 + mark.branches)
     }
 
     /// Runs to the end, keeping checkpoints during the fault phase. Returns whether any feature
     /// was new.
-    fn go(&mut self, run: &mut Run<Court>) -> bool {
+    fn explore(&mut self, run: &mut Run<RunChecker>) -> bool {
         let mut found = false;
         let first = run.world.events();
-        let mut next_sample = first + EVERY;
-        let ended = caught(|| {
+        let mut next_sample = first + SAMPLE_INTERVAL;
+        let ended = catch_panic(|| {
             while run.phase == Phase::Chaos && run.failure.is_none() {
                 if let Err(failure) = run.step() {
-                    run.failure = Some(run.weighed(failure));
+                    run.failure = Some(run.most_severe_failure(failure));
                     break;
                 }
                 if run.world.events() >= next_sample {
-                    found |= self.look(run);
-                    next_sample = run.world.events() + EVERY;
+                    found |= self.sample_features(run);
+                    next_sample = run.world.events() + SAMPLE_INTERVAL;
                 }
             }
             if run.failure.is_none() {
-                run.whole();
+                run.run_to_completion();
             }
         });
         if let Err(panic) = ended {
-            run.panicked(&panic);
+            run.record_panic(&panic);
         }
         self.budget = self.budget.saturating_sub(run.events() - first);
         found
     }
 
     /// Counts the current features. If any is new, keeps a checkpoint and returns true.
-    fn look(&mut self, run: &Run<Court>) -> bool {
+    fn sample_features(&mut self, run: &Run<RunChecker>) -> bool {
         let mut features = std::mem::take(&mut self.features);
-        run.world.features(self.usual, &mut features);
+        run.world.features(self.late_threshold, &mut features);
         let mut new = Vec::new();
         for feature in &features {
             let seen = self.seen.entry(*feature).or_default();
@@ -197,24 +201,24 @@ impl Search {
         });
         let found = !new.is_empty();
         if found && let Some(copy) = run.fork() {
-            self.keep(Mark {
+            self.add_checkpoint(Checkpoint {
                 run: copy,
                 features: new,
                 branches: 0,
-                barren: 0,
+                fruitless_branches: 0,
             });
         }
         found
     }
 
     /// Adds a checkpoint. At capacity, evicts the checkpoint with the highest rank.
-    fn keep(&mut self, mark: Mark) {
-        self.marks.push(mark);
-        if self.marks.len() > MARKS {
-            let worst = self.marks.iter().enumerate();
+    fn add_checkpoint(&mut self, mark: Checkpoint) {
+        self.checkpoints.push(mark);
+        if self.checkpoints.len() > MAX_CHECKPOINTS {
+            let worst = self.checkpoints.iter().enumerate();
             let worst = worst.max_by_key(|(at, mark)| (self.rank(mark), usize::MAX - at));
             let (worst, _) = worst.expect("a checkpoint was just added");
-            self.marks.remove(worst);
+            self.checkpoints.remove(worst);
         }
     }
 }
@@ -225,7 +229,7 @@ mod tests {
     use crate::run::{Checks, RunSpec, run};
     use crate::world::testing;
     use synod_builtin::paxos::Synod;
-    use synod_check::checkers::jury::Jury;
+    use synod_check::checkers::jury::CheckFilter;
     use synod_scenario::choices::Strategy;
 
     fn spec(seed: u64, strategy: Strategy, bug: Option<&str>) -> RunSpec {
@@ -306,61 +310,67 @@ mod tests {
     fn required_milestone_creates_one_checkpoint() {
         let mut spec = spec(1, Strategy::Branching, None);
         spec.plan.checks.milestones = ["elected", "torn-tail-cut"].map(str::to_owned).into();
-        let checker = Court::new(3, None, Checks::All, Jury::default());
-        let mut run = Run::begin(&spec, &Synod, checker);
-        run.world.heeds_votes();
-        let mut search = Search::new(&spec.plan);
+        let checker = RunChecker::new(3, None, Checks::All, CheckFilter::default());
+        let mut run = Run::start(&spec, &Synod, checker);
+        run.world.track_accepts();
+        let mut search = BranchSearch::new(&spec.plan);
         assert_eq!(
             search.goals,
             [Milestone::Elected],
             "`torn-tail-cut` depends on instrumentation"
         );
-        assert!(search.look(&run) && !search.look(&run));
+        assert!(search.sample_features(&run) && !search.sample_features(&run));
         while run.world.milestones(Milestone::Elected) == 0 {
             run.step().expect("the run passes");
         }
         // Consume the ordinary features, so that only the milestone is new.
         let goals = std::mem::take(&mut search.goals);
-        search.look(&run);
-        assert!(!search.look(&run));
+        search.sample_features(&run);
+        assert!(!search.sample_features(&run));
         search.goals = goals;
-        assert!(search.look(&run) && !search.look(&run));
-        let mark = search.take().expect("the milestone left a checkpoint");
+        assert!(search.sample_features(&run) && !search.sample_features(&run));
+        let mark = search
+            .take_rarest()
+            .expect("the milestone left a checkpoint");
         assert_eq!(mark.features, [Milestone::Elected as u64]);
     }
 
     #[test]
     fn rarest_checkpoint_is_taken_first_and_most_common_is_evicted() {
         let spec = spec(1, Strategy::Branching, None);
-        let checker = || Court::new(3, None, Checks::All, Jury::default());
-        let mark = |feature: u64, branches| Mark {
-            run: Run::begin(&spec, &Synod, checker()),
+        let checker = || RunChecker::new(3, None, Checks::All, CheckFilter::default());
+        let mark = |feature: u64, branches| Checkpoint {
+            run: Run::start(&spec, &Synod, checker()),
             features: vec![feature, 9],
             branches,
-            barren: 0,
+            fruitless_branches: 0,
         };
-        let mut search = Search::new(&spec.plan);
+        let mut search = BranchSearch::new(&spec.plan);
         search.seen = (0..=9)
             .map(|feature| (feature, 10 * (feature + 1)))
             .collect();
         for (feature, branches) in [(3, 0), (1, 0), (0, 4), (2, 0)] {
-            search.keep(mark(feature, branches));
+            search.add_checkpoint(mark(feature, branches));
         }
-        let order = std::iter::from_fn(|| search.take()).map(|mark| mark.features[0]);
+        let order = std::iter::from_fn(|| search.take_rarest()).map(|mark| mark.features[0]);
         assert_eq!(
             order.collect::<Vec<_>>(),
             [1, 2, 3, 0],
             "the four earlier branches from feature 0 put it last"
         );
-        for feature in [5; MARKS].into_iter().chain([8, 4]) {
-            search.keep(mark(feature, 0));
+        for feature in [5; MAX_CHECKPOINTS].into_iter().chain([8, 4]) {
+            search.add_checkpoint(mark(feature, 0));
         }
-        let kept: Vec<u64> = search.marks.iter().map(|mark| mark.features[0]).collect();
+        let kept: Vec<u64> = search
+            .checkpoints
+            .iter()
+            .map(|mark| mark.features[0])
+            .collect();
         assert!(
-            kept.len() == MARKS && !kept.contains(&8) && kept.contains(&4),
+            kept.len() == MAX_CHECKPOINTS && !kept.contains(&8) && kept.contains(&4),
             "{kept:?}"
         );
         search.budget = 0;
-        assert!(search.take().is_none());
+        assert!(search.take_rarest().is_none());
     }
 }

@@ -4,47 +4,47 @@ use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
 use synod_check::checkers::jury::LAST_QUORUM_AUDIT;
 use synod_check::checkers::roster::Violation;
-use synod_check::panics::caught;
+use synod_check::panics::catch_panic;
 use synod_check::trace::observer::Observer;
-use synod_check::verdict::undecided::Undecided;
-use synod_check::verdict::{Closing, Failure, Judge};
+use synod_check::verdict::undecided::InconclusiveReason;
+use synod_check::verdict::{Failure, FinalCheck, TestOracle};
 use synod_reports::fingerprint::with_note;
 use synod_reports::record::Verdict;
 
-use super::course::{Run, Step, last_word};
-use crate::world::audit::{Answered, listed, nobody_but};
-use crate::world::ledger::Owed;
+use super::course::{Run, StepResult, check_fork};
+use crate::world::audit::{QuorumReadResult, describe_survivors, format_nodes};
+use crate::world::ledger::RequiredAvailability;
 use crate::world::world::World;
 
 /// The time that an audited quorum has to answer, in maximum election timeouts.
-const ELECTIONS: u64 = 20;
+const AUDIT_TIMEOUT_ELECTIONS: u64 = 20;
 
-impl<J: Judge> Run<J> {
+impl<J: TestOracle> Run<J> {
     /// Advances the fault phase, which ends once the script is done and the heal time has come.
-    pub(super) fn chaos(&mut self) -> Step {
+    pub(super) fn advance_fault_phase(&mut self) -> StepResult {
         let heal_at = self.plan.heal.at;
         let end = self.plan.end.time.max(heal_at);
         let script_is_done = self.world.script_is_done();
         if script_is_done && self.world.now() >= heal_at {
-            if self.audits == 0 && self.world.acknowledged() > 0 {
+            if self.quorum_audits == 0 && self.world.acknowledged() > 0 {
                 self.last_quorum_audit()?;
             }
             self.heal();
             return Ok(());
         }
         match self.world.next_at() {
-            Some(at) if at <= heal_at || (at <= end && !script_is_done) => self.event()?,
+            Some(at) if at <= heal_at || (at <= end && !script_is_done) => self.handle_event()?,
             _ if script_is_done => self.world.run_until(heal_at),
             _ => {
                 let limit = Span(end.0);
                 let message = format!("the script did not finish within the time limit of {limit}");
-                return Err(Failure::undecided(Undecided::Time, message));
+                return Err(Failure::undecided(InconclusiveReason::Time, message));
             }
         }
         if self.world.take_audit() {
             self.last_quorum_audit()?;
         }
-        match self.world.take_pledge() {
+        match self.world.take_fencing_sample() {
             Some(pledge) => self.fencing_audit(&pledge),
             None => Ok(()),
         }
@@ -52,24 +52,24 @@ impl<J: Judge> Run<J> {
 
     /// Checks that after a power loss on all replicas, each minimal quorum on its own serves all
     /// acknowledged writes. A quorum with detectable corruption may refuse to answer.
-    pub(super) fn last_quorum_audit(&mut self) -> Step {
-        if !self.jury.has(LAST_QUORUM_AUDIT) {
+    pub(super) fn last_quorum_audit(&mut self) -> StepResult {
+        if !self.check_filter.is_enabled(LAST_QUORUM_AUDIT) {
             return Ok(());
         }
-        self.world.settle_ledger();
+        self.world.refresh_injected_faults();
         let (_, election) = self.plan.cluster.knobs.election_timeout;
-        let elections = ELECTIONS.saturating_mul(self.patience);
+        let elections = AUDIT_TIMEOUT_ELECTIONS.saturating_mul(self.timeout_multiplier);
         let within = Span(election.0.saturating_mul(elections));
         let all: Vec<Node> = (0..self.plan.cluster.replicas).map(Node).collect();
         let auditor = self.world.observer().0.auditor(&self.world.sent());
-        let mut recovered = self.world.without_power(&all, auditor);
+        let mut recovered = self.world.fork_with_outage(&all, auditor);
         let description = "all replicas lost power";
-        self.in_fork(&mut recovered, (0, 0), description, World::come_back)
-            .inspect_err(|_| self.tell_of_quorum(&all, within))?;
+        self.in_fork(&mut recovered, (0, 0), description, World::run_recoveries)
+            .inspect_err(|_| self.record_quorum_audit(&all, within))?;
         // Continue after a stalled quorum, so that a stall cannot hide another quorum's lost write.
         let mut failed = None;
         for quorum in self.world.quorums() {
-            match self.audit_alone(&quorum, &recovered, within) {
+            match self.audit_quorum(&quorum, &recovered, within) {
                 Ok(()) => {}
                 Err(failure) if failure.class == Verdict::Safety => {
                     failed = Some((quorum, failure));
@@ -82,68 +82,68 @@ impl<J: Judge> Run<J> {
             return Ok(());
         };
         if failure.class != Verdict::Inconclusive {
-            self.tell_of_quorum(&quorum, within);
+            self.record_quorum_audit(&quorum, within);
         }
         Err(failure)
     }
 
     /// Removes all replicas except `quorum` from a copy of `recovered`, and reads every key. If
     /// the engine cannot be copied, boots the quorum from its disks again instead.
-    fn audit_alone(
+    fn audit_quorum(
         &mut self,
         quorum: &[Node],
         recovered: &World<J::Auditor>,
         within: Span,
-    ) -> Step {
-        let owed = self.world.owed(quorum);
-        if owed == Owed::Nothing {
+    ) -> StepResult {
+        let owed = self.world.required_availability(quorum);
+        if owed == RequiredAvailability::Nothing {
             return Ok(());
         }
-        self.audits += 1;
-        let copy = recovered.left_alone(quorum);
+        self.quorum_audits += 1;
+        let copy = recovered.quorum_fork(quorum);
         let is_up = copy.is_some();
         let before = if is_up { recovered.bug() } else { (0, 0) };
         let mut fork = copy.unwrap_or_else(|| {
             let auditor = self.world.observer().0.auditor(&self.world.sent());
-            self.world.without_power(quorum, auditor)
+            self.world.fork_with_outage(quorum, auditor)
         });
-        let answered = self.in_fork(&mut fork, before, &nobody_but(quorum), |fork| {
+        let answered = self.in_fork(&mut fork, before, &describe_survivors(quorum), |fork| {
             if !is_up {
-                fork.come_back();
+                fork.run_recoveries();
             }
-            let answered = fork.read_everything(within);
+            let answered = fork.read_all_keys(within);
             fork.close_clients();
             answered
         });
-        let members = listed(quorum);
+        let members = format_nodes(quorum);
         let failure = |class, message| Failure::new(class, LAST_QUORUM_AUDIT, message);
-        match last_word(fork.observer_mut(), &answered) {
-            Closing::Passed => {}
-            Closing::Failed(Violation { check, message }) => {
+        match check_fork(fork.observer_mut(), &answered) {
+            FinalCheck::Passed => {}
+            FinalCheck::Failed(Violation { check, message }) => {
                 let message = format!(
                     "after a power loss on all replicas, the quorum {members} on its own returned \
                      a wrong result ({check}): {message}"
                 );
                 return Err(failure(Verdict::Safety, message));
             }
-            Closing::Unknown { check, message } => {
+            FinalCheck::Unknown { check, message } => {
                 let message = format!(
                     "the results of the quorum {members} after a power loss could not be verified \
                      ({check}): {message}"
                 );
-                self.doubt
+                self.inconclusive_audit
                     .get_or_insert(failure(Verdict::Inconclusive, message));
             }
         }
         match (answered?, owed) {
-            (Answered::OutOfEvents, _) => {
+            (QuorumReadResult::OutOfEvents, _) => {
                 let message = format!(
                     "the audit of the quorum {members} used up the run's event budget before it \
                      had read every key"
                 );
                 Err(failure(Verdict::Inconclusive, message))
             }
-            (Answered::TooFew(symptoms), Owed::Answers) => {
+            (QuorumReadResult::TooFew(symptoms), RequiredAvailability::Answers) => {
                 let symptoms = if symptoms.is_empty() {
                     "all its replicas are up and report that they are ready".to_owned()
                 } else {
@@ -164,7 +164,7 @@ impl<J: Judge> Run<J> {
 
     /// Appends the failed audit of `quorum` to the recorded artifacts, if there are any. Audits run
     /// without recorders, so this repeats the audit.
-    fn tell_of_quorum(&mut self, quorum: &[Node], within: Span) {
+    fn record_quorum_audit(&mut self, quorum: &[Node], within: Span) {
         let Some(mut recorders) = self.world.observer().1.clone() else {
             return;
         };
@@ -180,19 +180,19 @@ impl<J: Judge> Run<J> {
                 Some(recorders.clone()),
             )
         };
-        let mut fork = self.world.without_power(&all, observers());
+        let mut fork = self.world.fork_with_outage(&all, observers());
         // If the audit panicked, it panics again here, and the event log ends at that point.
-        let _ = caught(|| {
-            fork.come_back();
-            if let Some(copy) = fork.left_alone(quorum) {
+        let _ = catch_panic(|| {
+            fork.run_recoveries();
+            if let Some(copy) = fork.quorum_fork(quorum) {
                 fork = copy;
             } else {
-                fork = self.world.without_power(quorum, observers());
-                fork.come_back();
+                fork = self.world.fork_with_outage(quorum, observers());
+                fork.run_recoveries();
             }
-            fork.read_everything(within);
+            fork.read_all_keys(within);
         });
         self.world.observer_mut().1 = fork.observer_mut().1.take();
-        fork.forget_the_torn();
+        fork.drop_poisoned_processes();
     }
 }

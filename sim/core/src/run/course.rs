@@ -7,24 +7,24 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use synod_adapter::contract::{majorities, short_of};
+use synod_adapter::contract::{majorities, missing_for_quorum};
 use synod_adapter::ids::Node;
 use synod_adapter::time::Instant;
 use synod_check::checkers::checker::Checker;
-use synod_check::checkers::jury::{Jury, UNEXPLAINED_HALT};
-use synod_check::checkers::progress::Progress;
-use synod_check::panics::{Caught, caught};
+use synod_check::checkers::jury::{CheckFilter, UNEXPLAINED_HALT};
+use synod_check::checkers::progress::ProgressChecker;
+use synod_check::panics::{CaughtPanic, catch_panic};
 use synod_check::trace::observer::Observer;
-use synod_check::trace::recorder::Recorder;
-use synod_check::trace::spacetime::Spacetime;
-use synod_check::trace::tale::Teller;
-use synod_check::verdict::undecided::Undecided;
-use synod_check::verdict::{Closing, Failure, Judge, OUT_OF_MEMORY};
+use synod_check::trace::recorder::HistoryRecorder;
+use synod_check::trace::spacetime::SpacetimeRecorder;
+use synod_check::trace::tale::EventLogRecorder;
+use synod_check::verdict::undecided::InconclusiveReason;
+use synod_check::verdict::{Failure, FinalCheck, OUT_OF_MEMORY, TestOracle};
 use synod_reports::fingerprint::with_note;
-use synod_reports::record::{Operations, Service, Verdict};
+use synod_reports::record::{Operations, ServiceMetrics, Verdict};
 use synod_scenario::choices::Branch;
-use synod_scenario::choices::strike::{Blow, Strike};
-use synod_scenario::fault::DamageBudget;
+use synod_scenario::choices::strike::{CrashKind, CrashPoint};
+use synod_scenario::fault::FaultBudget;
 use synod_scenario::plan::{Plan, length};
 
 use crate::world::world::{UnexplainedHalt, World};
@@ -35,15 +35,15 @@ use crate::world::world::{UnexplainedHalt, World};
 /// runs have a higher limit. Observers are not counted, so the verdict does not depend on them.
 pub const ACCOUNTED_BYTES_MAX: u64 = 256 << 20;
 /// The number of events between two checks of the memory limit.
-const WEIGH_EVERY: u64 = 1024;
+const MEMORY_CHECK_INTERVAL: u64 = 1024;
 
 /// The number of events at one simulated instant that counts as a livelock. A whole run with zero
 /// latencies takes about a twentieth of this.
-const AT_ONE_INSTANT_MAX: u64 = 500_000;
+const MAX_EVENTS_PER_INSTANT: u64 = 500_000;
 
 /// The latencies of the writes after the heal, in microseconds of simulated time.
 #[derive(Clone, Default)]
-pub(super) struct Waits {
+pub(super) struct WriteLatencies {
     /// The latencies in the current round.
     pub round: Vec<u64>,
     /// The latencies in the first round, which starts at the heal.
@@ -58,27 +58,27 @@ pub(super) enum Phase {
     /// The fault phase: the workload, the script and the nemesis are active.
     Chaos,
     /// The core is healed, and each client performs one write per round.
-    Writes(Round),
+    Recovery(WriteRound),
     /// Clients are idle until the given time, so that followers can catch up.
-    Quiet(Instant),
+    Idle(Instant),
     /// A new client reads `asked` keys, and must have all results by `end`.
-    ReadBack { asked: usize, end: Instant },
+    FinalReads { asked: usize, end: Instant },
     /// The digest and counters are fixed. The core must have applied all committed slots by `end`.
     CatchUp { end: Instant },
     /// Waiting for elections to stop. `lulls` idle periods have ended with a new campaign, and the
     /// current period lasts until `until`.
-    Unrest { lulls: u32, until: Instant },
+    AwaitStableLeader { lulls: u32, until: Instant },
     /// The run has ended and the final checks have run.
-    Over,
+    Finished,
 }
 
 /// A round of writes after the heal.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Round {
+pub(super) struct WriteRound {
     /// The index of the round, starting at 0.
     pub number: usize,
     /// The number of writes started in this round.
-    pub asked: usize,
+    pub started: usize,
     pub begin: Instant,
     /// The deadline for all rounds together.
     pub end: Instant,
@@ -86,13 +86,13 @@ pub(super) struct Round {
 
 /// The digest and the counters that the run's record reports.
 #[derive(Clone)]
-pub(super) struct Frozen {
+pub(super) struct StatsSnapshot {
     pub(super) digest: u64,
     pub(super) events: u64,
     pub(super) delivered: u64,
     pub(super) invoked: u64,
     pub(super) operations: BTreeMap<String, Operations>,
-    pub(super) service: Service,
+    pub(super) service: ServiceMetrics,
     pub(super) now: Instant,
     pub(super) faults: BTreeMap<String, u64>,
     pub(super) milestones: BTreeMap<String, u64>,
@@ -101,99 +101,110 @@ pub(super) struct Frozen {
 }
 
 /// A world observed by the checker `J` and, optionally, by recorders.
-pub(super) type Observed<J> = World<(J, Option<Recorders>)>;
+pub(super) type ObservedWorld<J> = World<(J, Option<Recorders>)>;
 
 /// The recorders of the client history, the event log and the HTML report's data.
-pub(super) type Recorders = (Recorder, (Option<Teller>, Option<Spacetime>));
+pub(super) type Recorders = (
+    HistoryRecorder,
+    (Option<EventLogRecorder>, Option<SpacetimeRecorder>),
+);
 
 /// A run in progress.
-pub(super) struct Run<J: Judge> {
+pub(super) struct Run<J: TestOracle> {
     pub(super) plan: Arc<Plan>,
     /// Whether the system under test emits all instrumentation events and can decode its files.
-    pub(super) shows: bool,
-    pub(super) world: Observed<J>,
-    pub(super) jury: Jury,
+    pub(super) exposes_internals: bool,
+    pub(super) world: ObservedWorld<J>,
+    pub(super) check_filter: CheckFilter,
     /// The multiplier of the last-quorum audit's timeout.
-    pub(super) patience: u64,
+    pub(super) timeout_multiplier: u64,
     /// The corruption budget that the scenario declares. `plan.budget` differs when the core was
     /// enlarged, because the core may then include a replica with a corrupt disk.
-    pub(super) budget: DamageBudget,
+    pub(super) corruption_budget: FaultBudget,
     pub(super) phase: Phase,
     /// See [`RunOutcome::steps`](super::RunOutcome::steps).
     pub(super) steps: Vec<(u64, u64)>,
     /// The number of the plan's branches taken so far.
-    pub(super) taken: usize,
+    pub(super) branches_taken: usize,
     /// The number of the plan's crash points injected so far.
-    pub(super) struck: usize,
+    pub(super) crashes_injected: usize,
     /// The number of events in the fault phase.
-    pub(super) healed_after: u64,
+    pub(super) fault_phase_events: u64,
     /// The core replicas that had not halted on corruption when the current round or phase began.
     pub(super) core: Vec<Node>,
     /// The number of events since simulated time last advanced.
-    pub(super) at_once: u64,
+    pub(super) events_at_this_instant: u64,
     /// The number of quorums tested by last-quorum audits.
-    pub(super) audits: u64,
+    pub(super) quorum_audits: u64,
     /// The number of forks made by fencing audits.
-    pub(super) fences: u64,
+    pub(super) fencing_audits: u64,
     /// The number of times that a disk was inspected for leaked files.
-    pub(super) looked: u64,
+    pub(super) leak_inspections: u64,
     /// The number of keys read successfully by the final reads.
-    pub(super) read_back: u64,
+    pub(super) keys_read: u64,
     /// The number of messages delivered in the fault phase.
-    pub(super) in_weather: u64,
-    pub(super) waits: Waits,
+    pub(super) fault_phase_deliveries: u64,
+    pub(super) latencies: WriteLatencies,
     /// The number of campaigns before the current idle period.
     pub(super) campaigns: u64,
     pub(super) failure: Option<Failure>,
     /// The first inconclusive audit. The run continues and may still fail, but cannot pass.
-    pub(super) doubt: Option<Failure>,
-    pub(super) frozen: Option<Frozen>,
+    pub(super) inconclusive_audit: Option<Failure>,
+    pub(super) final_stats: Option<StatsSnapshot>,
     /// Whether a panic destroyed a process's counters of the injected bug.
-    pub(super) uncounted: bool,
+    pub(super) bug_counts_lost: bool,
 }
 
 /// The result of advancing a run. An error ends the run.
-pub(super) type Step = Result<(), Failure>;
+pub(super) type StepResult = Result<(), Failure>;
 
 /// Runs the final checks of a fork that ended with `result`.
 ///
 /// The checks run even after a panic, because a lost write is more severe. They are skipped after
 /// a failed assertion, which is equally severe and happened first.
-pub(super) fn last_word<T>(judge: &mut impl Judge, result: &Result<T, Failure>) -> Closing {
+pub(super) fn check_fork<T>(
+    judge: &mut impl TestOracle,
+    result: &Result<T, Failure>,
+) -> FinalCheck {
     match (result, judge.violation()) {
-        (Err(failure), _) if failure.class == Verdict::Safety => Closing::Passed,
-        (_, Some(violation)) => Closing::Failed(violation),
+        (Err(failure), _) if failure.class == Verdict::Safety => FinalCheck::Passed,
+        (_, Some(violation)) => FinalCheck::Failed(violation),
         (_, None) => judge.close(&[]),
     }
 }
 
-impl<J: Judge> Run<J> {
-    pub(super) fn new(plan: Arc<Plan>, shows: bool, world: Observed<J>, jury: Jury) -> Self {
+impl<J: TestOracle> Run<J> {
+    pub(super) fn new(
+        plan: Arc<Plan>,
+        shows: bool,
+        world: ObservedWorld<J>,
+        jury: CheckFilter,
+    ) -> Self {
         Self {
-            budget: plan.budget,
+            corruption_budget: plan.budget,
             plan,
-            shows,
+            exposes_internals: shows,
             world,
-            jury,
-            patience: 1,
+            check_filter: jury,
+            timeout_multiplier: 1,
             phase: Phase::Chaos,
             steps: Vec::new(),
-            taken: 0,
-            struck: 0,
-            healed_after: 0,
+            branches_taken: 0,
+            crashes_injected: 0,
+            fault_phase_events: 0,
             core: Vec::new(),
-            at_once: 0,
-            audits: 0,
-            fences: 0,
-            looked: 0,
-            read_back: 0,
-            in_weather: 0,
-            waits: Waits::default(),
+            events_at_this_instant: 0,
+            quorum_audits: 0,
+            fencing_audits: 0,
+            leak_inspections: 0,
+            keys_read: 0,
+            fault_phase_deliveries: 0,
+            latencies: WriteLatencies::default(),
             campaigns: 0,
             failure: None,
-            doubt: None,
-            frozen: None,
-            uncounted: false,
+            inconclusive_audit: None,
+            final_stats: None,
+            bug_counts_lost: false,
         }
     }
 
@@ -203,12 +214,12 @@ impl<J: Judge> Run<J> {
             plan: self.plan.clone(),
             world: self.world.fork()?,
             steps: self.steps.clone(),
-            jury: self.jury.clone(),
+            check_filter: self.check_filter.clone(),
             core: self.core.clone(),
-            waits: self.waits.clone(),
+            latencies: self.latencies.clone(),
             failure: self.failure.clone(),
-            doubt: self.doubt.clone(),
-            frozen: self.frozen.clone(),
+            inconclusive_audit: self.inconclusive_audit.clone(),
+            final_stats: self.final_stats.clone(),
             ..*self
         })
     }
@@ -219,102 +230,103 @@ impl<J: Judge> Run<J> {
         let event = self.world.events();
         self.world.branch(salt);
         let plan = Arc::make_mut(&mut self.plan);
-        plan.branches.insert(self.taken, Branch { event, salt });
-        self.taken += 1;
+        plan.branches
+            .insert(self.branches_taken, Branch { event, salt });
+        self.branches_taken += 1;
     }
 
     /// Returns the final digest if it is fixed, and otherwise the current digest.
     pub(super) fn digest(&self) -> u64 {
-        let frozen = self.frozen.as_ref().map(|frozen| frozen.digest);
+        let frozen = self.final_stats.as_ref().map(|frozen| frozen.digest);
         frozen.unwrap_or_else(|| self.world.digest())
     }
 
     /// Returns the number of events, excluding those after the digest was fixed. The number of
     /// those later events depends on instrumentation.
     pub(super) fn events(&self) -> u64 {
-        let frozen = self.frozen.as_ref().map(|frozen| frozen.events);
+        let frozen = self.final_stats.as_ref().map(|frozen| frozen.events);
         frozen.unwrap_or_else(|| self.world.events())
     }
 
     /// Injects `strike`, adds it to the plan for replays, and runs to the end.
-    pub(super) fn goes_on(&mut self, strike: &Strike) {
+    pub(super) fn crash_and_finish(&mut self, strike: &CrashPoint) {
         let plan = Arc::make_mut(&mut self.plan);
-        plan.strikes.insert(self.struck, strike.clone());
-        self.struck += 1;
-        match self.strike(strike) {
-            Ok(()) => self.whole(),
-            Err(failure) => self.failure = Some(self.weighed(failure)),
+        plan.strikes.insert(self.crashes_injected, strike.clone());
+        self.crashes_injected += 1;
+        match self.inject_crash(strike) {
+            Ok(()) => self.run_to_completion(),
+            Err(failure) => self.failure = Some(self.most_severe_failure(failure)),
         }
     }
 
     /// Runs to the end and stores the result in `self.failure`. An inconclusive audit takes
     /// precedence over a pass and over an excused stall.
-    pub(super) fn whole(&mut self) {
+    pub(super) fn run_to_completion(&mut self) {
         let ended = loop {
-            if self.phase == Phase::Over {
-                break self.all_is_matched();
+            if self.phase == Phase::Finished {
+                break self.check_plan_was_followed();
             }
             if let Err(failure) = self.step() {
-                break Err(self.weighed(failure));
+                break Err(self.most_severe_failure(failure));
             }
         };
-        let (failure, inconclusive) = (ended.err(), self.doubt.take());
+        let (failure, inconclusive) = (ended.err(), self.inconclusive_audit.take());
         let fails = |failure: &Failure| failure.class != Verdict::Excused;
         self.failure = failure.clone().filter(fails).or(inconclusive).or(failure);
     }
 
     /// Ends the run after a panic. If the final checks also panic, reports the first panic.
-    pub(super) fn panicked(&mut self, panic: &Caught) {
-        self.uncounted |= self.world.forget_the_torn();
+    pub(super) fn record_panic(&mut self, panic: &CaughtPanic) {
+        self.bug_counts_lost |= self.world.drop_poisoned_processes();
         let failure = Failure::of_panic(panic);
-        let most_severe = caught(|| self.weighed(failure.clone()));
+        let most_severe = catch_panic(|| self.most_severe_failure(failure.clone()));
         self.failure = Some(most_severe.unwrap_or(failure));
     }
 
     /// Checks the history of a run that `failure` ended early, and returns the more severe result.
     ///
     /// Without this, a known stall would hide a lost write in the same run.
-    pub(super) fn weighed(&mut self, mut failure: Failure) -> Failure {
+    pub(super) fn most_severe_failure(&mut self, mut failure: Failure) -> Failure {
         if matches!(failure.class, Verdict::Liveness | Verdict::Expectation) {
             failure.message = with_note(failure.message, self.world.full_disks());
         }
-        if self.phase == Phase::Over || failure.class == Verdict::Safety {
+        if self.phase == Phase::Finished || failure.class == Verdict::Safety {
             return failure;
         }
         match self.world.observer_mut().0.close(&[]) {
-            Closing::Failed(violation) => violation.into(),
-            Closing::Unknown { check, message } if failure.class == Verdict::Excused => {
+            FinalCheck::Failed(violation) => violation.into(),
+            FinalCheck::Unknown { check, message } if failure.class == Verdict::Excused => {
                 Failure::new(Verdict::Inconclusive, check, message)
             }
-            Closing::Passed | Closing::Unknown { .. } => failure,
+            FinalCheck::Passed | FinalCheck::Unknown { .. } => failure,
         }
     }
 
     /// Handles the next event and the audits that it starts, or ends the run.
-    pub(super) fn step(&mut self) -> Step {
+    pub(super) fn step(&mut self) -> StepResult {
         let events = self.world.events();
         if self.world.observer().1.is_some() {
             self.steps.push((events, self.world.number()));
         }
-        while let Some(branch) = self.plan.branches.get(self.taken)
+        while let Some(branch) = self.plan.branches.get(self.branches_taken)
             && branch.event == events
         {
             self.world.branch(branch.salt);
-            self.taken += 1;
+            self.branches_taken += 1;
         }
-        let strike = self.plan.strikes.get(self.struck);
+        let strike = self.plan.strikes.get(self.crashes_injected);
         let strike = strike.filter(|strike| strike.event == events).cloned();
         if let Some(strike) = &strike {
-            self.world.cut_short(strike);
+            self.world.arm_crash_point(strike);
         }
-        while self.world.events() == events && self.phase != Phase::Over {
-            self.turn()?;
+        while self.world.events() == events && self.phase != Phase::Finished {
+            self.advance_phase()?;
         }
         if let Some(strike) = strike
-            && self.world.take_cut()
+            && self.world.disarm_crash_point()
         {
-            self.struck += 1;
-            self.strike(&strike)?;
+            self.crashes_injected += 1;
+            self.inject_crash(&strike)?;
         }
         Ok(())
     }
@@ -323,36 +335,36 @@ impl<J: Judge> Run<J> {
     ///
     /// After a crash, audits that each quorum still holds all acknowledged writes, and that a
     /// promise sent just before the crash still holds.
-    pub(super) fn strike(&mut self, strike: &Strike) -> Step {
-        self.world.blow_falls(strike);
-        self.check()?;
-        if self.world.acknowledged() > 0 && strike.by != Blow::Failure {
+    pub(super) fn inject_crash(&mut self, strike: &CrashPoint) -> StepResult {
+        self.world.inject_crash_point(strike);
+        self.check_for_failure()?;
+        if self.world.acknowledged() > 0 && strike.by != CrashKind::Failure {
             self.last_quorum_audit()?;
         }
-        match self.world.take_last_word() {
+        match self.world.take_last_output() {
             Some(pledge) => self.fencing_audit(&pledge),
             None => Ok(()),
         }
     }
 
     /// Handles at most one event, or moves to the next phase.
-    fn turn(&mut self) -> Step {
+    fn advance_phase(&mut self) -> StepResult {
         match self.phase {
-            Phase::Chaos => self.chaos(),
-            Phase::Writes(round) => self.writes(round),
-            Phase::Quiet(until) => self.quiet(until),
-            Phase::ReadBack { asked, end } => self.reads(asked, end),
-            Phase::CatchUp { end } => self.catch_up(end),
-            Phase::Unrest { lulls, until } => self.unrest(lulls, until),
-            Phase::Over => Ok(()),
+            Phase::Chaos => self.advance_fault_phase(),
+            Phase::Recovery(round) => self.advance_write_round(round),
+            Phase::Idle(until) => self.advance_idle(until),
+            Phase::FinalReads { asked, end } => self.advance_final_reads(asked, end),
+            Phase::CatchUp { end } => self.advance_catch_up(end),
+            Phase::AwaitStableLeader { lulls, until } => self.await_stable_leader(lulls, until),
+            Phase::Finished => Ok(()),
         }
     }
 
     /// Describes the plan's branches, crash points and overrides that the run never reached.
     pub(super) fn unmatched(&self) -> Vec<String> {
-        let left = self.plan.branches[self.taken..].iter();
+        let left = self.plan.branches[self.branches_taken..].iter();
         let branches = left.map(|branch| format!("the branch after event {}", branch.event));
-        let strikes = self.plan.strikes[self.struck..].iter();
+        let strikes = self.plan.strikes[self.crashes_injected..].iter();
         let strikes = strikes.map(|strike| format!("the crash point at {strike}"));
         branches
             .chain(strikes)
@@ -362,7 +374,7 @@ impl<J: Judge> Run<J> {
 
     /// Makes the run inconclusive if it missed a part of its plan, since the run then differs from
     /// the run that the plan describes.
-    fn all_is_matched(&self) -> Step {
+    fn check_plan_was_followed(&self) -> StepResult {
         let unmatched = self.unmatched();
         if unmatched.is_empty() {
             return Ok(());
@@ -371,54 +383,55 @@ impl<J: Judge> Run<J> {
             "the run never reached these parts of its plan: {}",
             unmatched.join("; ")
         );
-        Err(Failure::undecided(Undecided::Unmatched, message))
+        Err(Failure::undecided(InconclusiveReason::Unmatched, message))
     }
 
     /// Handles one event, and enforces the limits on events, memory and stopped time.
-    pub(super) fn event(&mut self) -> Step {
+    pub(super) fn handle_event(&mut self) -> StepResult {
         let budget = self.plan.end.events;
         if self.world.events() >= budget {
             let message = format!(
                 "the run used up its budget of {budget} events; if it is only long, raise \
                  `[end] events`"
             );
-            return Err(Failure::undecided(Undecided::Events, message));
+            return Err(Failure::undecided(InconclusiveReason::Events, message));
         }
         let before = self.world.now();
         self.world.advance();
-        self.time_goes_on(before)?;
-        if self.world.events().is_multiple_of(WEIGH_EVERY) {
-            self.weigh()?;
+        self.check_time_advances(before)?;
+        if self.world.events().is_multiple_of(MEMORY_CHECK_INTERVAL) {
+            self.check_memory()?;
         }
-        self.check()
+        self.check_for_failure()
     }
 
     /// Detects a process that stops simulated time by always setting a deadline that is already
     /// due. Corruption never excuses this. With the progress check disabled, the run is
     /// inconclusive.
-    fn time_goes_on(&mut self, before: Instant) -> Step {
-        self.at_once += 1;
+    fn check_time_advances(&mut self, before: Instant) -> StepResult {
+        self.events_at_this_instant += 1;
         if self.world.now() != before {
-            self.at_once = 0;
+            self.events_at_this_instant = 0;
         }
-        if self.at_once != AT_ONE_INSTANT_MAX {
+        if self.events_at_this_instant != MAX_EVENTS_PER_INSTANT {
             return Ok(());
         }
-        let mut message = format!("simulated time did not advance for {AT_ONE_INSTANT_MAX} events");
-        if let Some(node) = self.world.restless() {
+        let mut message =
+            format!("simulated time did not advance for {MAX_EVENTS_PER_INSTANT} events");
+        if let Some(node) = self.world.first_overdue() {
             let now = self.world.now();
             message += &format!(": {node} keeps setting its deadline to {now} or earlier");
         }
-        Err(if self.jury.has(Progress::NAME) {
-            Failure::new(Verdict::Liveness, Progress::NAME, message)
+        Err(if self.check_filter.is_enabled(ProgressChecker::NAME) {
+            Failure::new(Verdict::Liveness, ProgressChecker::NAME, message)
         } else {
-            Failure::undecided(Undecided::Events, message)
+            Failure::undecided(InconclusiveReason::Events, message)
         })
     }
 
     /// Fails if the world exceeds its memory limit.
-    pub(super) fn weigh(&self) -> Step {
-        let limit = length::memory(ACCOUNTED_BYTES_MAX, length::length(&self.plan.end));
+    pub(super) fn check_memory(&self) -> StepResult {
+        let limit = length::memory_limit(ACCOUNTED_BYTES_MAX, length::length(&self.plan.end));
         if self.world.accounted_bytes() <= limit {
             return Ok(());
         }
@@ -427,15 +440,15 @@ impl<J: Judge> Run<J> {
             limit >> 20,
             self.world.number()
         );
-        if let Some((node, bytes)) = self.world.heaviest() {
+        if let Some((node, bytes)) = self.world.largest_by_memory() {
             message += &format!("; {node} uses the most, {} MiB", bytes >> 20);
         }
         Err(Failure::new(Verdict::Lost, OUT_OF_MEMORY, message))
     }
 
     /// Fails if a replica halted without cause, an expectation failed or a checker stopped the run.
-    pub(super) fn check(&self) -> Step {
-        self.unexplained_halts()?;
+    pub(super) fn check_for_failure(&self) -> StepResult {
+        self.check_halts()?;
         if !self.world.has_ended() {
             return Ok(());
         }
@@ -445,7 +458,7 @@ impl<J: Judge> Run<J> {
         match self.world.observer().0.violation() {
             Some(violation) => Err(violation.into()),
             None => Err(Failure::undecided(
-                Undecided::Observer,
+                InconclusiveReason::Observer,
                 "an observer stopped the run without reporting a violation",
             )),
         }
@@ -453,9 +466,9 @@ impl<J: Judge> Run<J> {
 
     /// Handles the next event if it is due by `end`. Otherwise advances the time to `end` and
     /// returns true.
-    pub(super) fn event_until(&mut self, end: Instant) -> Result<bool, Failure> {
+    pub(super) fn handle_event_until(&mut self, end: Instant) -> Result<bool, Failure> {
         if self.world.next_at().is_some_and(|at| at <= end) {
-            self.event()?;
+            self.handle_event()?;
             return Ok(false);
         }
         self.world.run_until(end);
@@ -472,8 +485,8 @@ impl<J: Judge> Run<J> {
         description: &str,
         act: impl FnOnce(&mut World<A>) -> T,
     ) -> Result<T, Failure> {
-        let result = caught(|| act(fork));
-        self.uncounted |= result.is_err() && fork.forget_the_torn();
+        let result = catch_panic(|| act(fork));
+        self.bug_counts_lost |= result.is_err() && fork.drop_poisoned_processes();
         self.world.count_audit(fork, bug_before);
         result.map_err(|panic| {
             let failure = Failure::of_panic(&panic);
@@ -483,20 +496,25 @@ impl<J: Judge> Run<J> {
     }
 
     /// Returns those of `nodes` that have not halted permanently because of corruption.
-    pub(super) fn trusting(&self, nodes: &[Node]) -> Vec<Node> {
+    pub(super) fn not_halted_on_corruption(&self, nodes: &[Node]) -> Vec<Node> {
         nodes
             .iter()
             .copied()
-            .filter(|node| !self.world.distrustful().any(|halted| halted == *node))
+            .filter(|node| {
+                !self
+                    .world
+                    .halted_on_corruption()
+                    .any(|halted| halted == *node)
+            })
             .collect()
     }
 
     /// Fails if a replica halted or reported corruption, and no injected fault explains it.
-    pub(super) fn unexplained_halts(&self) -> Step {
+    pub(super) fn check_halts(&self) -> StepResult {
         let Some(halt) = self.world.unexplained_halt() else {
             return Ok(());
         };
-        if !self.jury.has(UNEXPLAINED_HALT) {
+        if !self.check_filter.is_enabled(UNEXPLAINED_HALT) {
             return Ok(());
         }
         let UnexplainedHalt { node, reason, .. } = halt;
@@ -510,33 +528,34 @@ impl<J: Judge> Run<J> {
 
     /// Whether a disk was corrupted or lost in a scenario with no corruption budget. The cluster
     /// may then stop answering, but must not answer wrongly.
-    pub(super) fn is_past_budget(&self) -> bool {
-        self.budget == DamageBudget::None && self.world.was_damaged()
+    pub(super) fn is_past_corruption_budget(&self) -> bool {
+        self.corruption_budget == FaultBudget::None && self.world.was_damaged()
     }
 
     /// Whether corruption may explain a slow core: the run is past its budget, or the core was
     /// enlarged and includes a replica whose disk was corrupted or lost.
-    pub(super) fn is_impaired(&self) -> bool {
-        let is_victim = |node: &Node| self.world.has_suffered(*node);
-        self.is_past_budget()
-            || self.plan.budget == DamageBudget::None && self.plan.heal.core.iter().any(is_victim)
+    pub(super) fn is_core_impaired(&self) -> bool {
+        let is_victim = |node: &Node| self.world.had_disk_fault(*node);
+        self.is_past_corruption_budget()
+            || self.plan.budget == FaultBudget::None && self.plan.heal.core.iter().any(is_victim)
     }
 
     /// Reports a missed liveness deadline, with `symptoms` as the message.
     ///
     /// The stall is excused if corruption impairs the core or leaves it without a quorum. The run
     /// continues if `check` is disabled or the run is past its corruption budget.
-    pub(super) fn stall(&self, check: &str, symptoms: &[String]) -> Step {
-        if self.is_past_budget() || !self.jury.has(check) {
+    pub(super) fn report_stall(&self, check: &str, symptoms: &[String]) -> StepResult {
+        if self.is_past_corruption_budget() || !self.check_filter.is_enabled(check) {
             return Ok(());
         }
-        let mut healthy = self.trusting(&self.plan.heal.core);
+        let mut healthy = self.not_halted_on_corruption(&self.plan.heal.core);
         healthy.retain(|node| !self.world.repairs(*node));
         let mut quorums = self.world.quorums();
         if quorums.is_empty() {
             quorums = majorities(self.plan.cluster.replicas);
         }
-        let excused = (self.is_impaired() || !short_of(&quorums, &healthy).is_empty())
+        let excused = (self.is_core_impaired()
+            || !missing_for_quorum(&quorums, &healthy).is_empty())
             && self.world.unexplained_halt().is_none();
         Err(Failure::new(
             if excused {

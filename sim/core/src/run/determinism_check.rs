@@ -23,7 +23,7 @@ pub(super) fn mismatch(
     let mut spec = spec.clone();
     spec.plan.branches.extend_from_slice(&first.branches);
     let probe = rerun_probe(&spec, first.record.verdict);
-    let jury = if probe.tells_facts() {
+    let jury = if probe.emits_facts() {
         spec.jury.clone()
     } else {
         spec.jury.without(&CHECKS_NEEDING_REPAIR_EVENTS, checks())
@@ -52,7 +52,7 @@ pub(super) fn mismatch(
 /// A run that did not pass keeps its level, because an assertion or a white-box check may have
 /// ended it. If assertions were off, they stay off, because a passing run may violate one.
 fn rerun_probe(spec: &RunSpec, verdict: Verdict) -> ProbeLevel {
-    let highest = if spec.jury.has(CONTRACT) && spec.checks == Checks::All {
+    let highest = if spec.jury.is_enabled(CONTRACT) && spec.checks == Checks::All {
         ProbeLevel::Full
     } else {
         ProbeLevel::Facts

@@ -7,65 +7,65 @@ use synod_adapter::time::Span;
 use synod_check::checkers::jury::FENCING_AUDIT;
 use synod_check::checkers::roster::Violation;
 use synod_check::trace::observer::Observer;
-use synod_check::verdict::{Closing, Failure, Judge};
+use synod_check::verdict::{Failure, FinalCheck, TestOracle};
 use synod_reports::record::Verdict;
 
-use super::course::{Run, Step, last_word};
-use crate::world::pledge::{Pledge, Trial};
+use super::course::{Run, StepResult, check_fork};
+use crate::world::pledge::{FencingFault, FencingSample};
 use crate::world::world::World;
 
 /// The timeout of each round of client requests in a fork, in maximum election timeouts.
-const ELECTIONS: u64 = 4;
+const ROUND_TIMEOUT_ELECTIONS: u64 = 4;
 /// A run starts no further fencing audit after this many forks. The limit matters for engines that
 /// use a new ballot for each operation.
 const AUDITS_MAX: u64 = 400;
 
-impl<J: Judge> Run<J> {
+impl<J: TestOracle> Run<J> {
     /// Runs each of the trials of `pledge` in a fork of its own. Only safety is checked: a fork may
     /// stall.
-    pub(super) fn fencing_audit(&mut self, pledge: &Pledge) -> Step {
-        if !self.jury.has(FENCING_AUDIT) || self.fences >= AUDITS_MAX {
+    pub(super) fn fencing_audit(&mut self, pledge: &FencingSample) -> StepResult {
+        if !self.check_filter.is_enabled(FENCING_AUDIT) || self.fencing_audits >= AUDITS_MAX {
             return Ok(());
         }
-        self.world.settle_ledger();
+        self.world.refresh_injected_faults();
         let mut trials = pledge.trials.iter();
-        trials.try_for_each(|trial| self.try_pledge(pledge, *trial))
+        trials.try_for_each(|trial| self.run_fencing_trial(pledge, *trial))
     }
 
-    fn try_pledge(&mut self, pledge: &Pledge, trial: Trial) -> Step {
-        let Some(mut fork) = self.world.for_pledge(pledge, trial) else {
+    fn run_fencing_trial(&mut self, pledge: &FencingSample, trial: FencingFault) -> StepResult {
+        let Some(mut fork) = self.world.fencing_fork(pledge, trial) else {
             return Ok(());
         };
-        self.fences += 1;
+        self.fencing_audits += 1;
         let (_, election) = self.plan.cluster.knobs.election_timeout;
-        let within = Span(election.0.saturating_mul(ELECTIONS));
+        let within = Span(election.0.saturating_mul(ROUND_TIMEOUT_ELECTIONS));
         let before = self.world.bug();
-        let (pledged, fault) = (pledge.words(), trial.words());
-        let description = pledge.story(trial);
+        let (pledged, fault) = (pledge.description(), trial.description());
+        let description = pledge.fork_description(trial);
         let result = self.in_fork(&mut fork, before, &description, |fork| {
-            fork.put_through(pledge, trial);
+            fork.apply_fencing_fault(pledge, trial);
             fork.observer_mut().0.judge_clients();
-            hear_out(fork, pledge, trial, within);
+            complete_trial(fork, pledge, trial, within);
         });
-        let closing = last_word(&mut fork.observer_mut().0, &result);
-        if result.is_err() || matches!(closing, Closing::Failed(_)) {
+        let closing = check_fork(&mut fork.observer_mut().0, &result);
+        if result.is_err() || matches!(closing, FinalCheck::Failed(_)) {
             // Report the fork's event log and history, which contain the failure.
             self.world.observer_mut().1 = fork.observer_mut().1.take();
         }
         match closing {
-            Closing::Passed => result,
-            Closing::Unknown { check, message } => {
+            FinalCheck::Passed => result,
+            FinalCheck::Unknown { check, message } => {
                 let message = format!(
                     "{pledged}, but the audit could not verify that older leaders are fenced \
                      ({check}): {message}"
                 );
-                self.doubt.get_or_insert_with(|| {
+                self.inconclusive_audit.get_or_insert_with(|| {
                     Failure::new(Verdict::Inconclusive, FENCING_AUDIT, message)
                 });
                 result
             }
-            Closing::Failed(Violation { check, message }) => {
-                let message = if fork.let_through() {
+            FinalCheck::Failed(Violation { check, message }) => {
+                let message = if fork.is_fence_broken() {
                     format!(
                         "{pledged}, {fault}, and then wrongly accepted a proposal with a lower \
                          ballot ({check}): {message}"
@@ -81,29 +81,34 @@ impl<J: Judge> Run<J> {
 
 /// Completes a trial: the other replicas commit writes that the candidate does not see, then the
 /// candidate is reconnected and a client reads every key.
-fn hear_out<O: Observer>(fork: &mut World<O>, pledge: &Pledge, trial: Trial, within: Span) {
-    let can_continue = if trial == Trial::Succession {
-        fork.succeed(pledge)
+fn complete_trial<O: Observer>(
+    fork: &mut World<O>,
+    pledge: &FencingSample,
+    trial: FencingFault,
+    within: Span,
+) {
+    let can_continue = if trial == FencingFault::Succession {
+        fork.hand_over_to_candidate(pledge)
     } else {
-        let old_leader_side = fork.beyond_bridge(pledge);
-        let asked = fork.ask_progress(within);
+        let old_leader_side = fork.old_leader_quorum(pledge);
+        let asked = fork.start_progress_writes(within);
         let can_continue = fork.run_until_answered(asked, fork.now() + within);
         if fork.has_ended() {
             return;
         }
-        if trial == Trial::Bridge {
-            fork.leave_alone(&old_leader_side);
+        if trial == FencingFault::Bridge {
+            fork.stop_all_except(&old_leader_side);
         } else {
-            fork.all_but_candidate_restart(pledge, trial);
+            fork.restart_unisolated(pledge, trial);
         }
         can_continue
     };
     if fork.has_ended() {
         return;
     }
-    fork.hear_candidate();
+    fork.connect_candidate();
     if can_continue {
-        let asked = fork.ask_for_every_key(within);
+        let asked = fork.start_final_reads(within);
         fork.run_until_answered(asked, fork.now() + within);
     }
     if !fork.has_ended() {
@@ -118,15 +123,15 @@ mod tests {
     use crate::world::testing;
     use synod_adapter::ids::Node;
     use synod_adapter::process::ProbeLevel;
-    use synod_check::checkers::jury::{Jury, LAST_QUORUM_AUDIT};
+    use synod_check::checkers::jury::{CheckFilter, LAST_QUORUM_AUDIT};
     use synod_check::checkers::suite::Checks;
-    use synod_scenario::fault::{Cut, Fault, Partition, Spots, Who};
-    use synod_scenario::plan::{Distribution, Healing, Plan, Verb, When};
+    use synod_scenario::fault::{Fault, Partition, PartitionShape, ReplicaTarget, SectorSelection};
+    use synod_scenario::plan::{Distribution, HealScope, Plan, Verb, When};
 
     /// Returns a plan that isolates the leader five times.
     fn without_leader(replicas: u8, seed: u64) -> Plan {
         let leader = Partition::Cut {
-            cut: Cut::IsolateLeader,
+            cut: PartitionShape::IsolateLeader,
             order: (0..replicas).map(Node).collect(),
             clients: Vec::new(),
         };
@@ -147,7 +152,7 @@ mod tests {
                 bug: bug.map(str::to_owned),
                 checks: Checks::Client,
                 probe: ProbeLevel::BugsOnly,
-                jury: Jury::only([FENCING_AUDIT]),
+                jury: CheckFilter::only([FENCING_AUDIT]),
                 ..RunSpec::new(plan(seed))
             };
             let record = run(&spec).record;
@@ -180,7 +185,7 @@ mod tests {
             let mut plan = without_leader(3, seed);
             plan.script = vec![synod_scenario::plan::Step {
                 when: When::At(plan.heal.at),
-                verb: Verb::Heal(Healing::All),
+                verb: Verb::Heal(HealScope::All),
                 line: 0,
             }];
             plan
@@ -246,8 +251,8 @@ mod tests {
     #[test]
     fn detects_a_promise_that_is_forgotten_or_stale_after_corruption() {
         let rot = Fault::BitRot {
-            who: Who::All,
-            spots: Spots::anywhere(1).of("no such file"),
+            who: ReplicaTarget::All,
+            spots: SectorSelection::anywhere(1).in_files("no such file"),
         };
         needs(
             rot,
@@ -257,7 +262,7 @@ mod tests {
 
     #[test]
     fn detects_a_promise_lost_with_the_disk() {
-        let no_replica = Who::Nodes(Vec::new());
+        let no_replica = ReplicaTarget::Nodes(Vec::new());
         needs(Fault::DiskLoss(no_replica), &["amnesiac-rejoins-as-voter"]);
     }
 
@@ -286,7 +291,7 @@ mod tests {
                 bug: Some("reply-before-quorum".to_owned()),
                 checks: Checks::Client,
                 probe: ProbeLevel::BugsOnly,
-                jury: Jury::only([LAST_QUORUM_AUDIT]),
+                jury: CheckFilter::only([LAST_QUORUM_AUDIT]),
                 ..RunSpec::new(plan)
             };
             let record = run(&spec).record;

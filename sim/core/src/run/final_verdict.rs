@@ -14,17 +14,17 @@
 //!
 //! No other module changes a verdict after a run has ended.
 
-use synod_check::checkers::jury::{EXPECTATION, Jury};
-use synod_check::panics::caught;
+use synod_check::checkers::jury::{CheckFilter, EXPECTATION};
+use synod_check::panics::catch_panic;
 use synod_check::verdict::{CRASH, DETERMINISM, HANG, HARNESS, OUT_OF_MEMORY, PANIC};
 use synod_reports::fingerprint::split_site;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::tally::EXPECTED_FAILURE;
-use synod_scenario::choices::CERTAIN;
+use synod_scenario::choices::PPM_CERTAIN;
 use synod_scenario::plan::{Plan, Step, Verb};
 
 use super::{Checks, RunOutcome, RunSpec, determinism_check};
-use crate::blame::is_own;
+use crate::blame::is_harness_location;
 
 /// The cause of a failure that does not come from a checker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -164,7 +164,7 @@ pub fn decide(
     execute: &mut dyn FnMut(&RunSpec) -> RunOutcome,
 ) -> FinalOutcome {
     let mut execute = |spec: &RunSpec| {
-        caught(|| execute(spec)).unwrap_or_else(|panic| {
+        catch_panic(|| execute(spec)).unwrap_or_else(|panic| {
             let mut record = RunRecord::blank(&spec.plan.scenario, spec.plan.seed, Verdict::Pass);
             Cause::SubjectPanic.fail(&mut record, panic.to_string());
             RunOutcome::of(record)
@@ -193,14 +193,19 @@ pub fn decide(
 /// Returns `None` if the failure cannot be required: the named check is disabled, or it is
 /// `expectation` and black-box checking skips some of the script's expectations.
 #[must_use]
-pub fn required_failure<'a>(plan: &'a Plan, filter: &Jury, scope: Checks) -> Option<&'a str> {
+pub fn required_failure<'a>(
+    plan: &'a Plan,
+    filter: &CheckFilter,
+    scope: Checks,
+) -> Option<&'a str> {
     let expected = plan.checks.expect_failure.as_deref()?;
     let is_check = super::checks().any(|check| check == expected);
     let is_white_box =
         |step: &Step| matches!(&step.verb, Verb::Expect { what, .. } if !what.is_client_visible());
     let is_partly_checked =
         expected == EXPECTATION && scope == Checks::Client && plan.script.iter().any(is_white_box);
-    (!is_check || super::judges(expected, scope, filter) && !is_partly_checked).then_some(expected)
+    (!is_check || super::is_check_enabled(expected, scope, filter) && !is_partly_checked)
+        .then_some(expected)
 }
 
 /// Attributes a panic to the harness if its location is in one of the harness crates.
@@ -209,7 +214,7 @@ fn attribute_panic(record: &mut RunRecord) {
         .message
         .as_deref()
         .and_then(|text| split_site(text).1);
-    if Cause::of(record) == Some(Cause::SubjectPanic) && location.is_some_and(is_own) {
+    if Cause::of(record) == Some(Cause::SubjectPanic) && location.is_some_and(is_harness_location) {
         record.check = Some(Cause::HarnessPanic.check_name().to_owned());
     }
 }
@@ -217,7 +222,7 @@ fn attribute_panic(record: &mut RunRecord) {
 /// Turns the expected failure into a pass, and its absence into a failure if every run must fail.
 fn apply_expected_failure(
     plan: &Plan,
-    filter: &Jury,
+    filter: &CheckFilter,
     scope: Checks,
     record: &mut RunRecord,
 ) -> ExpectedFailure {
@@ -237,7 +242,7 @@ fn apply_expected_failure(
     }
     let passed =
         record.verdict == Verdict::Pass || Cause::of(record) == Some(Cause::MissingFailure);
-    if passed && plan.checks.at_least_ppm >= CERTAIN {
+    if passed && plan.checks.at_least_ppm >= PPM_CERTAIN {
         let message = format!("the scenario expects `{expected}` to fail, but the run passed");
         Cause::MissingFailure.fail(record, message);
     } else if passed {

@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use synod_adapter::time::{Instant, Span};
 use synod_check::checkers::checker::Checker;
-use synod_check::checkers::jury::{Jury, RECOVERY_TIME};
-use synod_check::checkers::progress::Progress;
-use synod_check::verdict::{self, Failure, Judge};
+use synod_check::checkers::jury::{CheckFilter, RECOVERY_TIME};
+use synod_check::checkers::progress::ProgressChecker;
+use synod_check::verdict::{self, Failure, TestOracle};
 use synod_reports::record::Verdict;
 use synod_scenario::choices::Branch;
 use synod_scenario::plan::Plan;
 
-use super::course::{Phase, Round, Run, Step};
-use super::oracle;
+use super::course::{Phase, Run, StepResult, WriteRound};
+use super::decision_source;
 use crate::world::world::World;
 
 /// The number of consecutive writes that each workload client performs after the heal.
@@ -26,11 +26,11 @@ fn slowest(waits: &[u64]) -> Span {
     Span(waits.iter().max().map_or(0, |wait| wait * 1000))
 }
 
-impl<J: Judge> Run<J> {
+impl<J: TestOracle> Run<J> {
     /// Heals the core and starts the first round of writes.
     pub(super) fn heal(&mut self) {
-        self.in_weather = self.world.delivered();
-        self.healed_after = self.world.events();
+        self.fault_phase_deliveries = self.world.delivered();
+        self.fault_phase_events = self.world.events();
         self.world.observer_mut().0.enter(verdict::Phase::Recovery);
         self.world.heal_core(&self.plan.heal.core);
         let end = self.world.now() + self.plan.heal.progress_within;
@@ -39,12 +39,12 @@ impl<J: Judge> Run<J> {
     }
 
     fn begin_round(&mut self, number: usize, end: Instant) {
-        self.core = self.trusting(&self.plan.heal.core);
-        self.waits.round.clear();
+        self.core = self.not_halted_on_corruption(&self.plan.heal.core);
+        self.latencies.round.clear();
         let begin = self.world.now();
-        self.phase = Phase::Writes(Round {
+        self.phase = Phase::Recovery(WriteRound {
             number,
-            asked: self.world.ask_progress(end - begin),
+            started: self.world.start_progress_writes(end - begin),
             begin,
             end,
         });
@@ -55,22 +55,22 @@ impl<J: Judge> Run<J> {
     ///
     /// If the run continues past the deadline, an unanswered write is recorded with the time until
     /// the deadline, unless the run is past its corruption budget.
-    pub(super) fn writes(&mut self, round: Round) -> Step {
-        let Round {
+    pub(super) fn advance_write_round(&mut self, round: WriteRound) -> StepResult {
+        let WriteRound {
             number,
-            asked,
+            started: asked,
             begin,
             end,
         } = round;
         let (answered, given_up) = self.world.answered();
         let waited = (self.world.now() - begin).0 / 1000;
-        self.waits.round.resize(answered, waited);
-        let in_flight = self.world.under_way();
+        self.latencies.round.resize(answered, waited);
+        let in_flight = self.world.open_requests();
         if answered == asked && in_flight == 0 && self.world.are_ready(&self.core) {
             return self.end_round(round);
         }
         if given_up > 0 && self.world.now() < end {
-            self.world.ask_again(end - self.world.now());
+            self.world.retry_check_requests(end - self.world.now());
             return Ok(());
         }
         if self.world.next_at().is_none_or(|at| at > end) {
@@ -88,39 +88,39 @@ impl<J: Judge> Run<J> {
                     "{in_flight} requests that were in flight at the heal got no reply"
                 ));
             }
-            symptoms.extend(self.world.behind(&self.core));
-            self.stall(Progress::NAME, &symptoms)?;
-            if !self.is_past_budget() {
-                self.waits.round.resize(asked, (end - begin).0 / 1000);
+            symptoms.extend(self.world.describe_lagging(&self.core));
+            self.report_stall(ProgressChecker::NAME, &symptoms)?;
+            if !self.is_past_corruption_budget() {
+                self.latencies.round.resize(asked, (end - begin).0 / 1000);
             }
             return self.end_round(round);
         }
-        self.event()
+        self.handle_event()
     }
 
-    fn end_round(&mut self, round: Round) -> Step {
-        let mut waits = std::mem::take(&mut self.waits.round);
+    fn end_round(&mut self, round: WriteRound) -> StepResult {
+        let mut waits = std::mem::take(&mut self.latencies.round);
         if round.number == 0 {
-            self.waits.first = waits;
-            self.judge_first_answers()?;
+            self.latencies.first = waits;
+            self.check_recovery_time()?;
         } else {
-            self.waits.later.append(&mut waits);
+            self.latencies.later.append(&mut waits);
         }
         if round.number + 1 < ROUNDS {
             self.begin_round(round.number + 1, round.end);
             return Ok(());
         }
-        self.world.lull();
+        self.world.start_stability_period();
         self.campaigns = self.world.campaigns();
         let quiet = self.plan.cluster.knobs.election_timeout.1;
-        self.phase = Phase::Quiet(self.world.now() + Span(2 * quiet.0));
+        self.phase = Phase::Idle(self.world.now() + Span(2 * quiet.0));
         Ok(())
     }
 
     /// Leaves the cluster idle so that followers can catch up, then starts the final reads.
-    pub(super) fn quiet(&mut self, until: Instant) -> Step {
-        if self.event_until(until)? {
-            self.ask_for_every_key();
+    pub(super) fn advance_idle(&mut self, until: Instant) -> StepResult {
+        if self.handle_event_until(until)? {
+            self.start_final_reads();
         }
         Ok(())
     }
@@ -129,15 +129,20 @@ impl<J: Judge> Run<J> {
     ///
     /// One slow recovery may be bad luck, such as a lost message or duelling candidates. The check
     /// therefore fails only if recovery is also slow in every re-run that branches at the heal.
-    fn judge_first_answers(&self) -> Step {
+    fn check_recovery_time(&self) -> StepResult {
         let within = self.plan.heal.first_answer_within;
         let slow = |waits: &[u64]| waits.iter().any(|wait| wait * 1000 > within.0);
-        if !self.jury.has(RECOVERY_TIME) || self.is_impaired() || !slow(&self.waits.first) {
+        if !self.check_filter.is_enabled(RECOVERY_TIME)
+            || self.is_core_impaired()
+            || !slow(&self.latencies.first)
+        {
             return Ok(());
         }
-        let mut longest = vec![slowest(&self.waits.first)];
+        let mut longest = vec![slowest(&self.latencies.first)];
         for salt in 1..=CONFIRMATIONS {
-            let waits = self.branching_at_the_heal(salt).until_first_answers()?;
+            let waits = self
+                .rerun_with_branch_at_heal(salt)
+                .first_write_latencies()?;
             if !slow(&waits) {
                 return Ok(());
             }
@@ -156,8 +161,8 @@ impl<J: Judge> Run<J> {
     }
 
     /// Returns this run at its start, without checks, and with a branch at the heal.
-    fn branching_at_the_heal(&self, salt: u64) -> Run<()> {
-        let event = self.healed_after;
+    fn rerun_with_branch_at_heal(&self, salt: u64) -> Run<()> {
+        let event = self.fault_phase_events;
         let mut plan = Plan::clone(&self.plan);
         plan.branches.retain(|branch| branch.event <= event);
         plan.branches.push(Branch { event, salt });
@@ -166,23 +171,27 @@ impl<J: Judge> Run<J> {
             plan.clone(),
             self.world.subject(),
             self.world.setup().clone(),
-            oracle(&self.plan),
+            decision_source(&self.plan),
             ((), None),
         );
-        if self.world.judges_without_facts() {
-            world.judge_without_facts();
+        if self.world.ignores_instrumentation() {
+            world.ignore_instrumentation();
         }
-        Run::new(plan, false, world, Jury::nobody())
+        Run::new(plan, false, world, CheckFilter::none())
     }
 
     /// Runs until the first round of writes ends, and returns its latencies in microseconds.
-    fn until_first_answers(mut self) -> Result<Vec<u64>, Failure> {
-        let is_before =
-            |phase| matches!(phase, Phase::Chaos | Phase::Writes(Round { number: 0, .. }));
+    fn first_write_latencies(mut self) -> Result<Vec<u64>, Failure> {
+        let is_before = |phase| {
+            matches!(
+                phase,
+                Phase::Chaos | Phase::Recovery(WriteRound { number: 0, .. })
+            )
+        };
         while is_before(self.phase) {
             self.step()?;
         }
-        Ok(self.waits.first)
+        Ok(self.latencies.first)
     }
 }
 

@@ -15,11 +15,11 @@ const SEQUENCE_BITS: u32 = 40;
 const ARITY: usize = 4;
 
 /// The maximum length of the sorted vector.
-const SOON: usize = 128;
+const SORTED_MAX: usize = 128;
 
 /// A priority queue that orders entries by time, and then by insertion order.
 #[derive(Clone, Debug)]
-pub struct Agenda<T> {
+pub struct EventQueue<T> {
     /// The earliest keys, in descending order.
     soon: Vec<u128>,
     /// All other keys. Each is greater than every key in `soon`.
@@ -29,7 +29,7 @@ pub struct Agenda<T> {
     sequence: u64,
 }
 
-impl<T> Default for Agenda<T> {
+impl<T> Default for EventQueue<T> {
     fn default() -> Self {
         Self {
             soon: Vec::new(),
@@ -41,7 +41,7 @@ impl<T> Default for Agenda<T> {
     }
 }
 
-impl<T> Agenda<T> {
+impl<T> EventQueue<T> {
     /// Schedules `entry` for the time `at`.
     ///
     /// # Panics
@@ -69,7 +69,7 @@ impl<T> Agenda<T> {
         }
         let place = self.soon.partition_point(|other| *other > key);
         self.soon.insert(place, key);
-        if self.soon.len() > SOON {
+        if self.soon.len() > SORTED_MAX {
             let last = self.soon.remove(0);
             self.push_heap(last);
         }
@@ -117,7 +117,7 @@ impl<T> Agenda<T> {
 
     /// Moves keys from the heap until the sorted vector is half full, which leaves room for insertions.
     fn refill(&mut self) {
-        while self.soon.len() < SOON / 2
+        while self.soon.len() < SORTED_MAX / 2
             && let Some(key) = self.pop_heap()
         {
             self.soon.push(key);
@@ -145,12 +145,12 @@ impl<T> Agenda<T> {
             return Some(last);
         };
         let key = std::mem::replace(first, last);
-        self.sink();
+        self.sift_down();
         Some(key)
     }
 
     /// Moves the root of the heap down to its place.
-    fn sink(&mut self) {
+    fn sift_down(&mut self) {
         let key = self.heap[0];
         let mut at = 0;
         loop {
@@ -208,7 +208,7 @@ mod tests {
         fn entries_pop_by_time_then_by_insertion_order(
             script in proptest::collection::vec(proptest::option::weighted(0.7, 0u64..20), 0..600),
         ) {
-            let mut queue = Agenda::default();
+            let mut queue = EventQueue::default();
             let mut model: Vec<(u64, usize)> = Vec::new();
             for (number, action) in script.into_iter().enumerate() {
                 if let Some(at) = action {

@@ -12,7 +12,7 @@ use synod_scenario::plan::{Clock, Disk, Distribution, Network, Plan, Workload};
 
 /// The result of reading every key from one quorum.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Answered {
+pub enum QuorumReadResult {
     /// Every key was read.
     All,
     /// Some reads timed out. Holds a description of each replica that is down or behind.
@@ -57,13 +57,13 @@ pub(super) fn plan(plan: &Plan) -> Plan {
 
 /// Returns the names of `nodes`, separated by commas.
 #[must_use]
-pub fn listed(nodes: &[Node]) -> String {
+pub fn format_nodes(nodes: &[Node]) -> String {
     let names: Vec<String> = nodes.iter().map(ToString::to_string).collect();
     names.join(", ")
 }
 
 /// Describes a fork in which only `quorum` is running, for the event log and failure messages.
 #[must_use]
-pub fn nobody_but(quorum: &[Node]) -> String {
-    format!("the only running replicas are {}", listed(quorum))
+pub fn describe_survivors(quorum: &[Node]) -> String {
+    format!("the only running replicas are {}", format_nodes(quorum))
 }

@@ -4,10 +4,10 @@ use synod_adapter::contract::Links;
 use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::{Claim, Reader};
-use synod_scenario::choices::{Choices, FaultAt, Label, Matter, Topic};
+use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 use synod_scenario::plan::Plan;
 
-use super::pledge::{Pledge, Trial, Word};
+use super::pledge::{FencingFault, FencingMessage, FencingSample};
 
 /// Under [`AuditSampling::Random`], one in this many eligible promises is audited.
 const PROMISE_ONE_IN: u64 = 12;
@@ -30,7 +30,7 @@ pub(super) enum AuditSampling {
 /// A promise or an accept that is eligible for the fencing audit.
 #[derive(Clone, Copy)]
 pub(super) struct FencingCandidate {
-    pub kind: Word,
+    pub kind: FencingMessage,
     pub from: Node,
     pub to: Node,
     /// Whether the sender has never promised or accepted a ballot this high. Only tracked under
@@ -54,7 +54,7 @@ pub(super) struct AuditState {
     /// Whether an acknowledgement was picked for the last-quorum audit.
     pub quorum_audit_due: bool,
     /// The message that was picked for the fencing audit.
-    pub fencing_sample: Option<Pledge>,
+    pub fencing_sample: Option<FencingSample>,
     fence: Option<Fence>,
 }
 
@@ -100,31 +100,36 @@ impl AuditState {
     /// Draws the faults with which `candidate` is audited. An empty list means no audit.
     pub fn draw_fencing_faults(
         &self,
-        choices: &mut dyn Choices,
+        choices: &mut dyn DecisionSource,
         plan: &Plan,
         links: Links,
         candidate: FencingCandidate,
-    ) -> Vec<Trial> {
+    ) -> Vec<FencingFault> {
         let (from, to) = (candidate.from.0.into(), candidate.to.0.into());
-        choices.about(Matter::Fault(FaultAt::link(FaultNumber::NONE, from, to)));
-        let label = Label::link(Topic::Fence, from, to);
+        choices.about(DecisionTarget::Fault(FaultSite::link(
+            FaultNumber::NONE,
+            from,
+            to,
+        )));
+        let label = StreamKey::link(Topic::Fence, from, to);
         match self.sampling {
             AuditSampling::Random if choices.draw(label, PROMISE_ONE_IN) != 0 => Vec::new(),
             AuditSampling::Random => {
-                let faults = Trial::within(plan, links);
+                let faults = FencingFault::within(plan, links);
                 vec![faults[choices.pick(label, faults.len())]]
             }
             AuditSampling::Targeted => {
                 let one_in = match candidate.kind {
-                    Word::Promise => TARGETED_PROMISE_ONE_IN,
+                    FencingMessage::Promise => TARGETED_PROMISE_ONE_IN,
                     // This accept is also an implicit promise.
-                    Word::Vote if candidate.raises_ballot => 1,
-                    Word::Vote => TARGETED_ACCEPT_ONE_IN,
+                    FencingMessage::Vote if candidate.raises_ballot => 1,
+                    FencingMessage::Vote => TARGETED_ACCEPT_ONE_IN,
                 };
                 // Few plans allow corruption or disk loss, so apply those to every promise.
-                let is_rare =
-                    |fault: &Trial| candidate.kind == Word::Promise && fault.costs_a_copy();
-                let mut faults = Trial::within(plan, links);
+                let is_rare = |fault: &FencingFault| {
+                    candidate.kind == FencingMessage::Promise && fault.loses_data()
+                };
+                let mut faults = FencingFault::within(plan, links);
                 faults.retain(|fault| is_rare(fault) || choices.draw(label, one_in) == 0);
                 faults
             }

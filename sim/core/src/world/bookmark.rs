@@ -1,27 +1,27 @@
 //! Progress through a scenario's script, and the choice of the expectations that are enforced.
 
 use synod_adapter::ids::Node;
-use synod_adapter::process::{Facts, Subject};
+use synod_adapter::process::{FactLevel, Subject};
 use synod_adapter::time::{Instant, Span};
 use synod_check::checkers::jury::EXPECTATION;
 use synod_check::trace::event::Outcome;
 use synod_check::verdict::Failure;
 use synod_linearizability::history::operation::{Return, Text};
 use synod_reports::record::Verdict;
-use synod_scenario::plan::{Expectation, Expected, Plan, Verb, When};
+use synod_scenario::plan::{Expectation, ExpectedOutcome, Plan, Verb, When};
 
 use super::clients::client::{Finished, Purpose};
 use super::context::Context;
-use super::due::Due;
+use super::due::ScheduledEvent;
 use super::script_messages;
 
 /// The pause between two reads of a key whose value a step expects.
-const READ_AGAIN: Span = Span::from_millis(20);
+const READ_RETRY_INTERVAL: Span = Span::from_millis(20);
 
 /// The expectations of a script that can fail the run. The script waits for any other expectation
 /// just as long, and then continues.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Expecting {
+pub enum ExpectationFilter {
     /// All expectations.
     #[default]
     All,
@@ -31,9 +31,9 @@ pub enum Expecting {
     Nothing,
 }
 
-impl Expecting {
+impl ExpectationFilter {
     /// Returns whether `verb` has an expectation that can fail the run.
-    pub(super) fn judges(self, verb: &Verb) -> bool {
+    pub(super) fn includes(self, verb: &Verb) -> bool {
         match (self, verb) {
             (Self::All, Verb::Expect { .. }) => true,
             (Self::Answers, Verb::Expect { what, .. }) => what.is_client_visible(),
@@ -46,13 +46,13 @@ impl Expecting {
 /// Returns whether `subject` exposes the state that `verb` waits for. True for a step that waits
 /// for no such state.
 #[must_use]
-pub fn is_shown(verb: &Verb, subject: &dyn Subject) -> bool {
+pub fn is_client_visible(verb: &Verb, subject: &dyn Subject) -> bool {
     let Verb::Expect { what, .. } = verb else {
         return true;
     };
     match what {
         Expectation::Leader(_) | Expectation::NoLeader(_) => subject.has_leader(),
-        Expectation::CaughtUp(_) => subject.tells_facts() != Facts::Nothing,
+        Expectation::CaughtUp(_) => subject.tells_facts() != FactLevel::Nothing,
         Expectation::Lag { .. } => subject.shows_media(),
         _ => true,
     }
@@ -60,7 +60,7 @@ pub fn is_shown(verb: &Verb, subject: &dyn Subject) -> bool {
 
 /// The position in the script, and the state of the current step.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Script {
+pub(super) struct ScriptCursor {
     /// The index of the current step.
     pub at: usize,
     pub phase: Phase,
@@ -70,7 +70,7 @@ pub(super) struct Script {
     pub answers: Vec<Finished>,
     /// The number of open requests from `background` steps, which the script did not wait for.
     pub background: usize,
-    pub expecting: Expecting,
+    pub expecting: ExpectationFilter,
     /// The number of started steps with an enforced expectation.
     pub judged: u64,
     /// The failed expectation that ended the run.
@@ -103,7 +103,7 @@ pub(super) struct Running {
     pub chosen: u64,
 }
 
-impl Script {
+impl ScriptCursor {
     /// Returns whether the current step must be re-evaluated after an event.
     #[inline]
     pub const fn is_hot(&self) -> bool {
@@ -139,7 +139,7 @@ impl Script {
         };
         self.phase = Phase::Waiting(start);
         if start > ctx.now {
-            ctx.queue.push(start, Due::Script);
+            ctx.queue.push(start, ScheduledEvent::Script);
         }
     }
 
@@ -191,7 +191,7 @@ impl Script {
         else {
             return Ok(());
         };
-        if self.expecting.judges(verb) && !expect.iter().any(|it| satisfies(outcome, it)) {
+        if self.expecting.includes(verb) && !expect.iter().any(|it| satisfies(outcome, it)) {
             return Err(script_messages::unexpected_outcome(*client, outcome));
         }
         if *background {
@@ -214,19 +214,19 @@ impl Script {
         {
             running.read = Some(value);
         }
-        running.read_at = Some(ctx.now + READ_AGAIN);
-        ctx.schedule_after(READ_AGAIN, Due::Script);
+        running.read_at = Some(ctx.now + READ_RETRY_INTERVAL);
+        ctx.schedule_after(READ_RETRY_INTERVAL, ScheduledEvent::Script);
     }
 }
 
-fn satisfies(outcome: &Outcome, expected: &Expected) -> bool {
+fn satisfies(outcome: &Outcome, expected: &ExpectedOutcome) -> bool {
     match outcome {
         Outcome::Ok { result, .. } => match (expected, result) {
-            (_, Return::Mismatch(_)) => *expected == Expected::Mismatch,
-            (Expected::Value(expected), Return::Value(actual)) => expected == actual,
-            _ => *expected == Expected::Ok,
+            (_, Return::Mismatch(_)) => *expected == ExpectedOutcome::Mismatch,
+            (ExpectedOutcome::Value(expected), Return::Value(actual)) => expected == actual,
+            _ => *expected == ExpectedOutcome::Ok,
         },
-        Outcome::Unknown => *expected == Expected::Timeout,
-        Outcome::Fail => *expected == Expected::Refused,
+        Outcome::Unknown => *expected == ExpectedOutcome::Timeout,
+        Outcome::Fail => *expected == ExpectedOutcome::Refused,
     }
 }

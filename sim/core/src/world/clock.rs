@@ -14,7 +14,7 @@ use synod_scenario::plan;
 const MILLION: u64 = 1_000_000;
 
 /// The largest error of an oscillator's rate, in parts per million.
-const MOST: u32 = 500_000;
+const MAX_DRIFT_PPM: u32 = 500_000;
 
 /// The wall clock's reading at true time 0 with no offset: 2024-01-01T00:00:00Z, in nanoseconds
 /// since the Unix epoch.
@@ -109,7 +109,7 @@ impl Clock {
     }
 
     /// Restarts the clocks from the readings at which they stopped, if they are stopped.
-    pub const fn go_on(&mut self, at: Instant) {
+    pub const fn resume(&mut self, at: Instant) {
         if self.stopped {
             self.anchor = at;
             self.stopped = false;
@@ -118,7 +118,7 @@ impl Clock {
 
     /// Restarts the monotonic clock from 0.
     pub fn boot(&mut self, at: Instant) {
-        self.go_on(at);
+        self.resume(at);
         self.booted = self.ticks(at);
     }
 
@@ -142,7 +142,11 @@ impl Clock {
 
 /// Returns the ticks per million nanoseconds for a rate error of `ppm`, within `bounds`.
 fn rate(ppm: i32, bounds: Clocks) -> u64 {
-    let max = bounds.drift.unwrap_or(MOST).min(MOST).cast_signed();
+    let max = bounds
+        .drift
+        .unwrap_or(MAX_DRIFT_PPM)
+        .min(MAX_DRIFT_PPM)
+        .cast_signed();
     MILLION.saturating_add_signed(i64::from(ppm.clamp(-max, max)))
 }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use synod_adapter::declared::Contract;
+use synod_adapter::declared::FaultModel;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{ProbeLevel, Setup, Subject};
 use synod_adapter::time::Span;
@@ -79,7 +79,7 @@ impl RunConfig {
     pub fn planned_clients(&self) -> u16 {
         let highest_in_step = |verb: &Verb| match verb {
             Verb::Invoke { client, .. } => Some(*client),
-            Verb::Inject { fault, .. } => match fault.itself() {
+            Verb::Inject { fault, .. } => match fault.without_trigger() {
                 Fault::Partition(Partition::Groups(sides)) => {
                     sides.iter().flat_map(|side| &side.clients).copied().max()
                 }
@@ -102,16 +102,16 @@ impl RunConfig {
     }
 
     /// Returns the engine's assumptions that faults respect: none under `beyond_contract`.
-    pub fn respected_assumptions(&self) -> Contract {
+    pub fn respected_assumptions(&self) -> FaultModel {
         if self.plan.network.beyond_contract {
-            Contract::default()
+            FaultModel::default()
         } else {
-            Contract::of(self.subject)
+            FaultModel::of(self.subject)
         }
     }
 
     /// Returns whether faults may violate an assumption that the engine declares.
     pub fn exceeds_fault_model(&self) -> bool {
-        self.plan.network.beyond_contract && Contract::of(self.subject) != Contract::default()
+        self.plan.network.beyond_contract && FaultModel::of(self.subject) != FaultModel::default()
     }
 }

@@ -6,18 +6,18 @@ use std::ops::ControlFlow;
 
 use synod_adapter::ids::{Endpoint, Node};
 use synod_adapter::time::{Instant, Span};
-use synod_check::trace::event::{Event, Fate, Stamp};
+use synod_check::trace::event::{Event, MessageFate, Stamp};
 use synod_check::trace::logged;
 use synod_check::trace::observer::Observer;
-use synod_scenario::choices::{CERTAIN, Choices, Label};
+use synod_scenario::choices::{DecisionSource, PPM_CERTAIN, StreamKey};
 use synod_scenario::plan::{Distribution, Plan};
 
-use super::agenda::Agenda;
-use super::digest::{Digest, Mark};
-use super::due::{Due, Flight, Port};
+use super::agenda::EventQueue;
+use super::digest::{Digest, DigestTag};
+use super::due::{Packet, Port, ScheduledEvent};
 use super::fault_counts::{FaultCounts, Site};
 use super::overrides::Overrides;
-use super::tally::{Effect, Milestone, Tally};
+use super::tally::{Effect, Milestone, RunCounters};
 
 /// [`Observer`] without its `Clone` bound, so that it can be a trait object.
 pub(super) trait DynObserver {
@@ -39,11 +39,11 @@ impl<O: Observer> DynObserver for O {
 pub(super) struct SimContext<O: ?Sized> {
     /// The true simulated time. Replicas see it only through their own clocks.
     pub now: Instant,
-    pub queue: Agenda<Due>,
-    pub choices: Box<dyn Choices>,
+    pub queue: EventQueue<ScheduledEvent>,
+    pub choices: Box<dyn DecisionSource>,
     pub overrides: Overrides,
     pub digest: Digest,
-    pub counters: Tally,
+    pub counters: RunCounters,
     pub fault_counts: FaultCounts,
     /// The number that the next trace event gets.
     pub next_trace_number: u64,
@@ -62,14 +62,14 @@ pub(super) struct SimContext<O: ?Sized> {
 pub(super) type Context<'a> = SimContext<dyn DynObserver + 'a>;
 
 impl SimContext<()> {
-    pub fn new(plan: &Plan, choices: Box<dyn Choices>) -> Self {
+    pub fn new(plan: &Plan, choices: Box<dyn DecisionSource>) -> Self {
         Self {
             now: Instant(0),
-            queue: Agenda::default(),
+            queue: EventQueue::default(),
             choices,
             overrides: Overrides::new(&plan.overrides),
             digest: Digest::default(),
-            counters: Tally::default(),
+            counters: RunCounters::default(),
             fault_counts: FaultCounts::default(),
             next_trace_number: 0,
             stopped_by_observer: false,
@@ -141,7 +141,7 @@ impl Context<'_> {
     /// not depend on recording.
     #[inline]
     pub fn emit_engine_logs(&mut self, node: Node) {
-        for text in logged::take() {
+        for text in logged::take_captured() {
             let event = Event::Noted { node, text: &text };
             let _ = self.observer.observe(self.stamp(), &event);
         }
@@ -157,12 +157,12 @@ impl Context<'_> {
 
     /// Mixes an event into the digest, together with the current time.
     #[inline]
-    pub fn mix_digest(&mut self, tag: Mark, parties: u64, content: u64) {
+    pub fn mix_digest(&mut self, tag: DigestTag, parties: u64, content: u64) {
         self.digest.mix(tag, self.now.0, parties, content);
     }
 
     #[inline]
-    pub fn schedule_after(&mut self, delay: Span, event: Due) {
+    pub fn schedule_after(&mut self, delay: Span, event: ScheduledEvent) {
         self.queue.push(self.now + delay, event);
     }
 
@@ -195,7 +195,7 @@ impl Context<'_> {
 
     /// Counts and traces an effect of a fault on a message.
     #[inline]
-    pub fn count_message_effect(&mut self, fate: Fate, effect: Effect, packet: &Flight) {
+    pub fn count_message_effect(&mut self, fate: MessageFate, effect: Effect, packet: &Packet) {
         self.count(effect, Site::Link(packet.from, packet.to));
         self.emit(&Event::Befell {
             fate,
@@ -219,7 +219,7 @@ impl Context<'_> {
 
     /// Draws a duration from `distribution`. A constant distribution uses no random number.
     #[inline]
-    pub fn draw_span(&mut self, label: Label, distribution: Distribution) -> Span {
+    pub fn draw_span(&mut self, label: StreamKey, distribution: Distribution) -> Span {
         match distribution {
             Distribution::Constant(span) => span,
             Distribution::Uniform(low, high) => {
@@ -234,11 +234,11 @@ impl Context<'_> {
     /// A single draw decides both whether a fault occurs and its details. A probability of 0 draws
     /// nothing.
     #[inline]
-    pub fn draw_fault_bits(&mut self, label: Label, ppm: u32) -> Option<u64> {
+    pub fn draw_fault_bits(&mut self, label: StreamKey, ppm: u32) -> Option<u64> {
         if ppm == 0 {
             return None;
         }
-        let word = self.choices.draw(label, u64::from(CERTAIN) << 32);
+        let word = self.choices.draw(label, u64::from(PPM_CERTAIN) << 32);
         (word >> 32 < u64::from(ppm)).then_some(word & 0xffff_ffff)
     }
 

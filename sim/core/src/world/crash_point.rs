@@ -3,10 +3,10 @@
 use synod_adapter::ids::Node;
 use synod_adapter::process::Output;
 use synod_port::files::OpId;
-use synod_scenario::choices::strike::{Blow, Strike};
+use synod_scenario::choices::strike::{CrashKind, CrashPoint};
 
-use super::pledge::Pledge;
-use super::watch::Watch;
+use super::pledge::FencingSample;
+use super::watch::IoWindowTracker;
 
 /// A crash point that waits for the next step of a replica.
 #[derive(Clone, Copy, Debug)]
@@ -32,23 +32,23 @@ enum Action {
 pub(super) struct CrashPointState {
     armed: Option<ArmedCrashPoint>,
     /// The last output before the crash point, if it is eligible for the fencing audit.
-    pub fencing_sample: Option<Pledge>,
+    pub fencing_sample: Option<FencingSample>,
     /// The I/O windows of the replicas, if they are tracked.
-    pub windows: Option<Box<Watch>>,
+    pub windows: Option<Box<IoWindowTracker>>,
 }
 
 /// Returns the replica that `crash_point` hits. A crash point numbers replicas from 1.
-pub(super) const fn victim(crash_point: &Strike) -> Node {
+pub(super) const fn victim(crash_point: &CrashPoint) -> Node {
     Node(crash_point.replica.saturating_sub(1))
 }
 
 impl CrashPointState {
-    pub fn arm(&mut self, crash_point: &Strike) {
+    pub fn arm(&mut self, crash_point: &CrashPoint) {
         self.armed = Some(ArmedCrashPoint {
             node: victim(crash_point),
             outputs_before: crash_point.after as usize,
             action: match crash_point.by {
-                Blow::Failure => Action::FailDiskOp(None),
+                CrashKind::Failure => Action::FailDiskOp(None),
                 _ => Action::Truncate,
             },
             reached: false,

@@ -8,7 +8,7 @@ use xxhash_rust::xxh3::xxh3_64;
 /// The kind of an event in the digest. The discriminants are hashed, so add variants at the end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
-pub(super) enum Mark {
+pub(super) enum DigestTag {
     Sent = 1,
     Delivered,
     Dropped,
@@ -45,7 +45,7 @@ impl Default for Digest {
 impl Digest {
     /// Mixes in one event. `parties` identifies the replicas, clients or fault involved.
     #[inline]
-    pub fn mix(&mut self, mark: Mark, time: u64, parties: u64, content: u64) {
+    pub fn mix(&mut self, mark: DigestTag, time: u64, parties: u64, content: u64) {
         let left = self.0 ^ time.rotate_left(17) ^ ((mark as u64) << 56) ^ parties;
         let right = 0x9e37_79b9_7f4a_7c15 ^ content;
         self.0 = fold(left ^ 0xa076_1d64_78bd_642f, right).wrapping_add(self.0.rotate_left(29));
@@ -78,21 +78,21 @@ mod tests {
 
     #[test]
     fn digest_depends_on_order_kind_time_parties_and_content() {
-        let of = |events: &[(Mark, u64, u64, u64)]| {
+        let of = |events: &[(DigestTag, u64, u64, u64)]| {
             let mut digest = Digest::default();
             for (mark, time, parties, content) in events {
                 digest.mix(*mark, *time, *parties, *content);
             }
             digest.value()
         };
-        let (one, two) = ((Mark::Sent, 1, 2, 3), (Mark::Delivered, 4, 5, 6));
+        let (one, two) = ((DigestTag::Sent, 1, 2, 3), (DigestTag::Delivered, 4, 5, 6));
         let all = [
             of(&[one, two]),
             of(&[two, one]),
-            of(&[(Mark::Dropped, 1, 2, 3), two]),
-            of(&[(Mark::Sent, 9, 2, 3), two]),
-            of(&[(Mark::Sent, 1, 9, 3), two]),
-            of(&[(Mark::Sent, 1, 2, 9), two]),
+            of(&[(DigestTag::Dropped, 1, 2, 3), two]),
+            of(&[(DigestTag::Sent, 9, 2, 3), two]),
+            of(&[(DigestTag::Sent, 1, 9, 3), two]),
+            of(&[(DigestTag::Sent, 1, 2, 9), two]),
         ];
         for (index, digest) in all.iter().enumerate() {
             assert!(

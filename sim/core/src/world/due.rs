@@ -2,7 +2,7 @@
 
 use synod_adapter::ids::{Client, Endpoint, FaultNumber, Node};
 use synod_port::files::{Bytes, OpId};
-use synod_scenario::choices::overrides::Operation;
+use synod_scenario::choices::overrides::DiskOpKind;
 
 use super::disk::Ticket;
 
@@ -44,7 +44,7 @@ pub(super) enum Cause {
 
 /// A message in flight.
 #[derive(Clone, Debug)]
-pub(super) struct Flight {
+pub(super) struct Packet {
     pub from: Port,
     pub to: Port,
     /// The sender's boot number at the time of sending. 0 for a client.
@@ -65,7 +65,7 @@ pub(super) struct Flight {
     pub bytes: Bytes,
 }
 
-impl Flight {
+impl Packet {
     /// Returns the sender and the receiver, packed into one word for the digest.
     #[inline]
     pub fn digest_parties(&self) -> u64 {
@@ -92,12 +92,12 @@ pub(super) enum OpKind {
 
 impl OpKind {
     /// Returns this kind as overrides name it, or `None` if it cannot be overridden.
-    pub const fn operation(self) -> Option<Operation> {
+    pub const fn operation(self) -> Option<DiskOpKind> {
         match self {
-            Self::Sync => Some(Operation::Sync),
-            Self::SyncNames => Some(Operation::SyncNames),
-            Self::Write => Some(Operation::Write),
-            Self::Read => Some(Operation::Read),
+            Self::Sync => Some(DiskOpKind::Sync),
+            Self::SyncNames => Some(DiskOpKind::SyncNames),
+            Self::Write => Some(DiskOpKind::Write),
+            Self::Read => Some(DiskOpKind::Read),
             Self::Name | Self::List => None,
         }
     }
@@ -145,9 +145,9 @@ pub(super) enum SessionTimer {
 
 /// A scheduled event.
 #[derive(Clone, Debug)]
-pub(super) enum Due {
+pub(super) enum ScheduledEvent {
     /// A message reaches the end of its link.
-    Deliver(Flight),
+    Deliver(Packet),
     /// A disk operation completes.
     Disk(PendingDiskOp),
     /// A write of a killed process reaches the disk.

@@ -9,12 +9,12 @@
 use synod_adapter::ids::Node;
 use synod_adapter::time::Instant;
 
-use crate::world::disk::{Damage, FlawId, Hit};
+use crate::world::disk::{CorruptedSector, CorruptionId, CorruptionKind};
 
 /// The guarantee that a quorum must give when all other replicas are down, from weakest to
 /// strongest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Owed {
+pub enum RequiredAvailability {
     /// No guarantee: a member has corruption that no checksum can detect.
     Nothing,
     /// Safety only: a member has detectable corruption or lost its disk. The quorum may be
@@ -26,9 +26,9 @@ pub enum Owed {
 
 /// One corrupted sector.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Damaged {
+pub struct CorruptSector {
     /// The sector and the kind of corruption.
-    pub hit: Hit,
+    pub hit: CorruptedSector,
     /// The time of the injection.
     pub time: Instant,
     /// Whether the corruption is gone, because the sector was overwritten or its file was durably
@@ -36,26 +36,26 @@ pub struct Damaged {
     pub mended: bool,
 }
 
-impl Damaged {
+impl CorruptSector {
     /// Returns whether the replica may lack synced data because of this sector.
     ///
     /// Detectable corruption (a bad checksum, or a hole before later data) stops counting once it
     /// is gone, because the engine had to notice it before then. A sector that reverted to its old
     /// content looks valid, so even a correct engine may have continued without the lost data.
-    const fn costs_the_copy(&self) -> bool {
+    const fn loses_data(&self) -> bool {
         !self.mended || self.misleads()
     }
 
     /// Returns whether the engine cannot detect this corruption.
     const fn misleads(&self) -> bool {
-        matches!(self.hit.damage, Damage::Outdated)
+        matches!(self.hit.damage, CorruptionKind::Outdated)
     }
 }
 
 /// The disk faults of one replica.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-struct Record {
-    damaged: Vec<Damaged>,
+struct ReplicaFaults {
+    damaged: Vec<CorruptSector>,
     /// The number of I/O errors that were injected in the current boot.
     failures: u32,
     /// The number of those errors that hit reads.
@@ -66,44 +66,44 @@ struct Record {
 
 /// The disk faults that were injected at each replica.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Ledger {
-    nodes: Vec<Record>,
+pub struct InjectedFaultLog {
+    nodes: Vec<ReplicaFaults>,
     /// The number of I/O errors in one boot that the engine must tolerate without halting.
     borne: u32,
 }
 
-impl Record {
+impl ReplicaFaults {
     const fn was_damaged(&self) -> bool {
         self.lost.is_some() || !self.damaged.is_empty()
     }
 }
 
-impl Ledger {
+impl InjectedFaultLog {
     /// Creates an empty record. The engine must tolerate `tolerated_errors` I/O errors in each boot.
     #[must_use]
     pub fn new(replicas: u8, tolerated_errors: u32) -> Self {
         Self {
             borne: tolerated_errors,
-            nodes: vec![Record::default(); usize::from(replicas)],
+            nodes: vec![ReplicaFaults::default(); usize::from(replicas)],
         }
     }
 
     /// Records a boot of `node`. I/O errors of earlier boots excuse nothing in the new boot.
-    pub fn booted(&mut self, node: Node) {
+    pub fn on_boot(&mut self, node: Node) {
         let record = self.record(node);
         (record.failures, record.unread) = (0, 0);
     }
 
     /// Records an injected I/O error. `read` says whether the operation was a read.
-    pub fn failed(&mut self, node: Node, read: bool) {
+    pub fn record_io_error(&mut self, node: Node, read: bool) {
         let record = self.record(node);
         record.failures += 1;
         record.unread += u32::from(read);
     }
 
     /// Records the corruption of a synced sector.
-    pub fn damaged(&mut self, node: Node, hit: Hit, time: Instant) {
-        self.record(node).damaged.push(Damaged {
+    pub fn record_corruption(&mut self, node: Node, hit: CorruptedSector, time: Instant) {
+        self.record(node).damaged.push(CorruptSector {
             hit,
             time,
             mended: false,
@@ -111,14 +111,14 @@ impl Ledger {
     }
 
     /// Records the loss of the whole disk.
-    pub fn lost(&mut self, node: Node, time: Instant) {
+    pub fn record_disk_loss(&mut self, node: Node, time: Instant) {
         self.record(node).lost = Some(time);
     }
 
     /// Marks all corruption of `node` as gone unless it is in `flaws`, the sorted result of
-    /// [`Disk::flaws`](crate::world::disk::Disk::flaws). Only needed if [`Ledger::has_damage`]
+    /// [`Disk::corruptions`](crate::world::disk::Disk::corruptions). Only needed if [`ReferenceModel::has_damage`]
     /// returns true.
-    pub fn reconcile(&mut self, node: Node, flaws: &[FlawId]) {
+    pub fn reconcile(&mut self, node: Node, flaws: &[CorruptionId]) {
         for damaged in &mut self.record(node).damaged {
             damaged.mended = flaws.binary_search(&damaged.hit.flaw).is_err();
         }
@@ -134,18 +134,18 @@ impl Ledger {
     /// Returns whether any disk was ever corrupted or lost.
     #[must_use]
     pub fn was_damaged(&self) -> bool {
-        self.nodes.iter().any(Record::was_damaged)
+        self.nodes.iter().any(ReplicaFaults::was_damaged)
     }
 
     /// Returns whether the disk of `node` was ever corrupted or lost.
     #[must_use]
-    pub fn has_suffered(&self, node: Node) -> bool {
-        self.of(node).is_some_and(Record::was_damaged)
+    pub fn had_disk_fault(&self, node: Node) -> bool {
+        self.of(node).is_some_and(ReplicaFaults::was_damaged)
     }
 
     /// Returns all corruption that was ever injected at `node`, oldest first.
     #[must_use]
-    pub fn damage(&self, node: Node) -> &[Damaged] {
+    pub fn damage(&self, node: Node) -> &[CorruptSector] {
         self.of(node).map_or(&[], |record| &record.damaged)
     }
 
@@ -153,7 +153,7 @@ impl Ledger {
     /// this boot than the engine must tolerate.
     #[must_use]
     pub fn excuses_halt(&self, node: Node) -> bool {
-        let failed = |record: &Record| record.failures > self.borne;
+        let failed = |record: &ReplicaFaults| record.failures > self.borne;
         self.copy_lost(node) || self.of(node).is_some_and(failed)
     }
 
@@ -176,30 +176,34 @@ impl Ledger {
     #[must_use]
     pub fn copy_lost(&self, node: Node) -> bool {
         self.of(node).is_some_and(|record| {
-            record.lost.is_some() || record.damaged.iter().any(Damaged::costs_the_copy)
+            record.lost.is_some() || record.damaged.iter().any(CorruptSector::loses_data)
         })
     }
 
     /// Returns the guarantee that `quorum` must give when all other replicas are down.
     #[must_use]
-    pub fn owed(&self, quorum: &[Node]) -> Owed {
+    pub fn required_availability(&self, quorum: &[Node]) -> RequiredAvailability {
         let guarantee = |node: &Node| {
-            if self.damage(*node).iter().any(Damaged::misleads) {
-                Owed::Nothing
+            if self.damage(*node).iter().any(CorruptSector::misleads) {
+                RequiredAvailability::Nothing
             } else if self.copy_lost(*node) {
-                Owed::Truth
+                RequiredAvailability::Truth
             } else {
-                Owed::Answers
+                RequiredAvailability::Answers
             }
         };
-        quorum.iter().map(guarantee).min().unwrap_or(Owed::Answers)
+        quorum
+            .iter()
+            .map(guarantee)
+            .min()
+            .unwrap_or(RequiredAvailability::Answers)
     }
 
-    fn of(&self, node: Node) -> Option<&Record> {
+    fn of(&self, node: Node) -> Option<&ReplicaFaults> {
         self.nodes.get(usize::from(node.0))
     }
 
-    fn record(&mut self, node: Node) -> &mut Record {
+    fn record(&mut self, node: Node) -> &mut ReplicaFaults {
         &mut self.nodes[usize::from(node.0)]
     }
 }
@@ -213,9 +217,9 @@ mod tests {
     const TWO: Node = Node(1);
     const THREE: Node = Node(2);
 
-    fn hit(flaw: u32, damage: Damage) -> Hit {
-        Hit {
-            flaw: FlawId(flaw),
+    fn hit(flaw: u32, damage: CorruptionKind) -> CorruptedSector {
+        CorruptedSector {
+            flaw: CorruptionId(flaw),
             file: FileName::new("log-00000001").expect("the name is valid"),
             sector: 3,
             damage,
@@ -224,59 +228,81 @@ mod tests {
 
     #[test]
     fn empty_record_excuses_nothing() {
-        let ledger = Ledger::new(3, 0);
+        let ledger = InjectedFaultLog::new(3, 0);
         assert!(!ledger.excuses_halt(ONE) && !ledger.copy_lost(ONE) && !ledger.has_damage(ONE));
-        assert_eq!(ledger.owed(&[ONE, TWO, THREE]), Owed::Answers);
+        assert_eq!(
+            ledger.required_availability(&[ONE, TWO, THREE]),
+            RequiredAvailability::Answers
+        );
     }
 
     #[test]
     fn io_error_excuses_a_halt_in_its_boot_but_is_not_data_loss() {
-        let mut ledger = Ledger::new(3, 0);
-        ledger.failed(TWO, false);
+        let mut ledger = InjectedFaultLog::new(3, 0);
+        ledger.record_io_error(TWO, false);
         assert!(ledger.excuses_halt(TWO) && !ledger.excuses_halt(ONE));
         assert!(!ledger.explains_damage(TWO) && !ledger.reads_kept_failing(TWO));
-        ledger.failed(TWO, true);
+        ledger.record_io_error(TWO, true);
         assert!(ledger.explains_damage(TWO) && ledger.reads_kept_failing(TWO));
-        assert_eq!(ledger.owed(&[ONE, TWO]), Owed::Answers);
-        ledger.booted(TWO);
+        assert_eq!(
+            ledger.required_availability(&[ONE, TWO]),
+            RequiredAvailability::Answers
+        );
+        ledger.on_boot(TWO);
         assert!(!ledger.excuses_halt(TWO));
     }
 
     #[test]
     fn detectable_corruption_counts_as_data_loss_until_it_is_gone() {
-        for damage in [Damage::Bit, Damage::Zeroed, Damage::Unwritten] {
-            let mut ledger = Ledger::new(3, 0);
-            ledger.damaged(ONE, hit(4, damage), Instant(7));
-            ledger.booted(ONE);
+        for damage in [
+            CorruptionKind::Bit,
+            CorruptionKind::Zeroed,
+            CorruptionKind::Unwritten,
+        ] {
+            let mut ledger = InjectedFaultLog::new(3, 0);
+            ledger.record_corruption(ONE, hit(4, damage), Instant(7));
+            ledger.on_boot(ONE);
             assert!(ledger.excuses_halt(ONE) && ledger.copy_lost(ONE) && ledger.has_damage(ONE));
-            assert_eq!(ledger.owed(&[ONE, TWO]), Owed::Truth);
-            assert_eq!(ledger.owed(&[TWO, THREE]), Owed::Answers);
-            ledger.reconcile(ONE, &[FlawId(2), FlawId(4)]);
+            assert_eq!(
+                ledger.required_availability(&[ONE, TWO]),
+                RequiredAvailability::Truth
+            );
+            assert_eq!(
+                ledger.required_availability(&[TWO, THREE]),
+                RequiredAvailability::Answers
+            );
+            ledger.reconcile(ONE, &[CorruptionId(2), CorruptionId(4)]);
             assert!(ledger.copy_lost(ONE));
-            ledger.reconcile(ONE, &[FlawId(2)]);
+            ledger.reconcile(ONE, &[CorruptionId(2)]);
             assert!(!ledger.copy_lost(ONE) && !ledger.excuses_halt(ONE));
-            assert_eq!(ledger.owed(&[ONE, TWO]), Owed::Answers);
+            assert_eq!(
+                ledger.required_availability(&[ONE, TWO]),
+                RequiredAvailability::Answers
+            );
             assert_eq!(ledger.damage(ONE).len(), 1);
         }
     }
 
     #[test]
     fn outdated_sector_counts_as_data_loss_permanently() {
-        let mut ledger = Ledger::new(3, 0);
-        ledger.damaged(THREE, hit(0, Damage::Outdated), Instant(7));
+        let mut ledger = InjectedFaultLog::new(3, 0);
+        ledger.record_corruption(THREE, hit(0, CorruptionKind::Outdated), Instant(7));
         ledger.reconcile(THREE, &[]);
         assert!(ledger.copy_lost(THREE) && !ledger.has_damage(THREE));
-        assert_eq!(ledger.owed(&[THREE, TWO]), Owed::Nothing);
+        assert_eq!(
+            ledger.required_availability(&[THREE, TWO]),
+            RequiredAvailability::Nothing
+        );
     }
 
     #[test]
     fn lost_disk_counts_as_data_loss() {
-        let mut ledger = Ledger::new(3, 0);
-        ledger.lost(TWO, Instant(1));
+        let mut ledger = InjectedFaultLog::new(3, 0);
+        ledger.record_disk_loss(TWO, Instant(1));
         assert!(
             ledger.copy_lost(TWO)
                 && ledger.excuses_halt(TWO)
-                && ledger.owed(&[TWO, ONE]) == Owed::Truth
+                && ledger.required_availability(&[TWO, ONE]) == RequiredAvailability::Truth
         );
     }
 }

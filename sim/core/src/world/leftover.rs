@@ -14,7 +14,7 @@ pub(super) const RETRIED_WITHIN: Span = Span::from_millis(1000);
 
 /// The results of the checks for leaked files.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Leftovers {
+pub struct LeakedFiles {
     /// The number of times that a disk was checked.
     pub looked: u64,
     /// The first leaked file, with its replica.

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use synod_adapter::ids::{Endpoint, Node};
-use synod_adapter::process::Description;
+use synod_adapter::process::MessageInfo;
 use synod_scenario::choices::overrides::{
-    MessageName, Operation, OperationName, Override, Passage, Treatment,
+    DiskOpKind, DiskOpSelector, DiskOverride, MessageOverride, MessageSelector, Override,
 };
 
 /// The overrides of a plan, and their progress.
@@ -17,12 +17,12 @@ pub(super) struct Overrides {
     /// For each override, the number of matching messages or operations so far.
     seen: Vec<u32>,
     /// Present while decisions are recorded.
-    kept: Option<Box<Kept>>,
+    kept: Option<Box<RecordedDecisions>>,
 }
 
 /// The recorded decisions, and the number of occurrences of each name, which gives the next `nth`.
 #[derive(Clone, Default)]
-struct Kept {
+struct RecordedDecisions {
     decisions: Vec<Override>,
     messages: BTreeMap<String, u32>,
     operations: BTreeMap<(Node, &'static str), u32>,
@@ -38,32 +38,32 @@ impl Overrides {
     }
 
     /// Starts to record decisions.
-    pub fn keep(&mut self) {
+    pub fn start_recording(&mut self) {
         self.kept = Some(Box::default());
     }
 
     /// Returns whether decisions are recorded.
     #[inline]
-    pub const fn keeps(&self) -> bool {
+    pub const fn is_recording(&self) -> bool {
         self.kept.is_some()
     }
 
     /// Stops the recording, and returns the recorded decisions.
-    pub fn take_kept(&mut self) -> Vec<Override> {
+    pub fn take_recorded(&mut self) -> Vec<Override> {
         self.kept
             .take()
             .map_or_else(Vec::new, |kept| kept.decisions)
     }
 
     /// Records the decisions about a message, if decisions are recorded.
-    pub fn keep_passage(
+    pub fn record_message(
         &mut self,
         (from, to): (Endpoint, Endpoint),
-        description: Option<&Description>,
-        passage: Passage,
+        description: Option<&MessageInfo>,
+        passage: MessageOverride,
     ) {
         let Some(kept) = &mut self.kept else { return };
-        let name = MessageName {
+        let name = MessageSelector {
             from,
             to,
             kind: description.map(|message| message.kind.to_owned()),
@@ -72,17 +72,17 @@ impl Overrides {
         };
         let nth = kept.messages.entry(format!("{name:?}")).or_default();
         *nth += 1;
-        let name = MessageName { nth: *nth, ..name };
+        let name = MessageSelector { nth: *nth, ..name };
         kept.decisions.push(Override::Message(name, passage));
     }
 
     /// Records the decisions about a disk operation, if decisions are recorded.
     #[inline]
-    pub fn keep_treatment(&mut self, node: Node, operation: Operation, treatment: Treatment) {
+    pub fn record_disk_op(&mut self, node: Node, operation: DiskOpKind, treatment: DiskOverride) {
         let Some(kept) = &mut self.kept else { return };
         let nth = kept.operations.entry((node, operation.name())).or_default();
         *nth += 1;
-        let name = OperationName {
+        let name = DiskOpSelector {
             node,
             operation,
             nth: *nth,
@@ -101,11 +101,11 @@ impl Overrides {
         &mut self,
         from: Endpoint,
         to: Endpoint,
-        describe: impl FnOnce() -> Option<Description>,
-    ) -> Option<Passage> {
+        describe: impl FnOnce() -> Option<MessageInfo>,
+    ) -> Option<MessageOverride> {
         let mut describe = Some(describe);
         let mut described = None;
-        let mut found: Option<Passage> = None;
+        let mut found: Option<MessageOverride> = None;
         for (entry, seen) in self.list.iter().zip(&mut self.seen) {
             let Override::Message(name, passage) = entry else {
                 continue;
@@ -120,23 +120,23 @@ impl Overrides {
             let has_kind = |kind| message.is_some_and(|message| message.kind == kind);
             let has_slot = |slot| message.is_some_and(|message| message.slot == Some(slot));
             let matches = name.kind.as_ref().is_none_or(has_kind) && name.slot.is_none_or(has_slot);
-            if is_the_one(matches, seen, name.nth) {
-                found = Some(found.unwrap_or_default().and(*passage));
+            if is_nth_match(matches, seen, name.nth) {
+                found = Some(found.unwrap_or_default().merge(*passage));
             }
         }
         found
     }
 
     /// Counts a disk operation, and returns the combined overrides that name it.
-    pub fn of_operation(&mut self, node: Node, operation: Operation) -> Option<Treatment> {
-        let mut found: Option<Treatment> = None;
+    pub fn of_operation(&mut self, node: Node, operation: DiskOpKind) -> Option<DiskOverride> {
+        let mut found: Option<DiskOverride> = None;
         for (entry, seen) in self.list.iter().zip(&mut self.seen) {
             let Override::Disk(name, treatment) = entry else {
                 continue;
             };
             let matches = (name.node, name.operation) == (node, operation);
-            if is_the_one(matches, seen, name.nth) {
-                found = Some(found.unwrap_or_default().and(*treatment));
+            if is_nth_match(matches, seen, name.nth) {
+                found = Some(found.unwrap_or_default().merge(*treatment));
             }
         }
         found
@@ -151,7 +151,7 @@ impl Overrides {
 }
 
 /// Counts a match in `seen`, and returns whether it is the `nth`.
-fn is_the_one(matches: bool, seen: &mut u32, nth: u32) -> bool {
+fn is_nth_match(matches: bool, seen: &mut u32, nth: u32) -> bool {
     *seen = seen.saturating_add(matches.into());
     matches && *seen == nth
 }

@@ -4,12 +4,13 @@
 use std::sync::Arc;
 
 use synod_adapter::process::{ProbeLevel, Setup};
-use synod_adapter::settings::Knobs;
+use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::{Instant, Span};
-use synod_scenario::choices::Seeded;
-use synod_scenario::fault::{DamageBudget, Outside};
+use synod_scenario::choices::SeededSource;
+use synod_scenario::fault::{FaultBudget, NonCoreFault};
 use synod_scenario::plan::{
-    Checks, Clock, Cluster, Disk, Distribution, End, Heal, Mix, Network, Plan, Workload,
+    Checks, Clock, Cluster, Disk, Distribution, Heal, Network, OperationMix, Plan, RunLimits,
+    Workload,
 };
 
 use super::world::World;
@@ -17,7 +18,7 @@ use crate::ping::Ping;
 
 /// The result of the benchmark.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Pinged {
+pub struct PingResult {
     /// The number of messages that arrived.
     pub delivered: u64,
     /// The number of events that were handled.
@@ -35,7 +36,7 @@ pub fn plan(seed: u64) -> Plan {
         seed,
         cluster: Cluster {
             replicas: 5,
-            knobs: Knobs::default(),
+            knobs: EngineSettings::default(),
         },
         network: Network {
             latency: Distribution::Exponential {
@@ -68,7 +69,7 @@ pub fn plan(seed: u64) -> Plan {
             sticky: 0,
             keys: 0,
             hot: 0,
-            mix: Mix::default(),
+            mix: OperationMix::default(),
             pipeline: 1,
             think: none,
             open: false,
@@ -80,16 +81,16 @@ pub fn plan(seed: u64) -> Plan {
         },
         script: Vec::new(),
         nemesis: Vec::new(),
-        budget: DamageBudget::Survivable,
+        budget: FaultBudget::Survivable,
         heal: Heal {
             at: Instant(u64::MAX),
             core: Vec::new(),
-            others: Outside::Gone,
+            others: NonCoreFault::Gone,
             progress_within: Span(0),
             first_answer_within: Span(0),
         },
         checks: Checks::default(),
-        end: End {
+        end: RunLimits {
             time: Instant(u64::MAX),
             events: u64::MAX,
         },
@@ -102,7 +103,7 @@ pub fn plan(seed: u64) -> Plan {
 
 /// Runs the benchmark until `messages` messages have arrived.
 #[must_use]
-pub fn ping(seed: u64, messages: u64) -> Pinged {
+pub fn ping(seed: u64, messages: u64) -> PingResult {
     let plan = Arc::new(plan(seed));
     let setup = Setup {
         cluster: 1,
@@ -111,9 +112,9 @@ pub fn ping(seed: u64, messages: u64) -> Pinged {
         bug: None,
         probe: ProbeLevel::Nothing,
     };
-    let mut world = World::new(plan, &Ping, setup, Box::new(Seeded::new(seed)), ());
+    let mut world = World::new(plan, &Ping, setup, Box::new(SeededSource::new(seed)), ());
     while world.delivered() < messages && world.advance() {}
-    Pinged {
+    PingResult {
         delivered: world.delivered(),
         events: world.events(),
         digest: world.digest(),

@@ -1,7 +1,7 @@
 //! The fencing audit: does a promise fence out all older leaders, regardless of later faults?
 //!
-//! The run forks while a sampled promise ([`Pledge`]) is in flight from an acceptor to a candidate.
-//! In the fork, all faults end and one new fault ([`Trial`]) is applied. In most forks:
+//! The run forks while a sampled promise ([`FencingSample`]) is in flight from an acceptor to a candidate.
+//! In the fork, all faults end and one new fault ([`FencingFault`]) is applied. In most forks:
 //!
 //! 1. The candidate's messages are held back while clients write to the other replicas.
 //! 2. Those replicas lose power and restart, so that only their disks know the committed values.
@@ -22,7 +22,7 @@ use synod_scenario::plan::Plan;
 /// The fault with which the fencing audit tests a promise. "The acceptor" is the replica that
 /// sent the promise. Except under `Bridge`, the candidate is also isolated from the old leader.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Trial {
+pub enum FencingFault {
     /// No further fault: the acceptor continues with the other replicas.
     Time,
     /// The acceptor loses power and all unsynced data, and restarts.
@@ -30,7 +30,7 @@ pub enum Trial {
     /// Like `PowerLoss`, and the file that the acceptor synced last is corrupted, as are all copies
     /// of that file.
     Rot,
-    /// Like `Rot`, but the copies stay intact.
+    /// Like `CorruptionRequest`, but the copies stay intact.
     OneRots,
     /// The acceptor restarts with an empty disk.
     DiskLoss,
@@ -45,11 +45,11 @@ pub enum Trial {
     Bridge,
 }
 
-impl Trial {
+impl FencingFault {
     /// Describes the fault as a verb phrase whose subject is the acceptor. Failure messages embed
     /// the phrase, so it must not contain `(` or `:`.
     #[must_use]
-    pub const fn words(self) -> &'static str {
+    pub const fn description(self) -> &'static str {
         match self {
             Self::Time => "continued with the other replicas",
             Self::PowerLoss => "restarted after a power loss",
@@ -63,7 +63,7 @@ impl Trial {
     }
 
     /// Returns whether the acceptor loses synced data.
-    pub(super) const fn costs_a_copy(self) -> bool {
+    pub(super) const fn loses_data(self) -> bool {
         matches!(self, Self::Rot | Self::OneRots | Self::DiskLoss)
     }
 
@@ -98,7 +98,7 @@ impl Trial {
 
 /// The kind of message that fences out older leaders.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Word {
+pub enum FencingMessage {
     /// A promise (phase 1b).
     Promise,
     /// An accept (phase 2b) at a higher ballot than that of an active leader.
@@ -107,40 +107,40 @@ pub enum Word {
 
 /// A promise or an accept that was sampled for the fencing audit.
 #[derive(Clone, Debug)]
-pub struct Pledge {
+pub struct FencingSample {
     /// The kind of the message.
-    pub word: Word,
+    pub word: FencingMessage,
     /// The acceptor that sent the message.
     pub from: Node,
     /// The candidate or leader that the message is for.
     pub to: Node,
     /// The faults to apply, each in a fork of its own.
-    pub trials: Vec<Trial>,
+    pub trials: Vec<FencingFault>,
     /// The message itself.
     pub(super) bytes: Bytes,
 }
 
-impl Pledge {
+impl FencingSample {
     /// Describes the message, as in `r1 promised r2`.
     #[must_use]
-    pub fn words(&self) -> String {
+    pub fn description(&self) -> String {
         let verb = match self.word {
-            Word::Promise => "promised",
-            Word::Vote => "acknowledged an accept to",
+            FencingMessage::Promise => "promised",
+            FencingMessage::Vote => "acknowledged an accept to",
         };
         format!("{} {verb} {}", self.from, self.to)
     }
 
     /// Describes the message and `fault`, for the event log and failure messages.
     #[must_use]
-    pub fn story(&self, fault: Trial) -> String {
-        format!("{} and {}", self.words(), fault.words())
+    pub fn fork_description(&self, fault: FencingFault) -> String {
+        format!("{} and {}", self.description(), fault.description())
     }
 
     /// Returns the replicas that `fault` isolates from the rest of the cluster.
-    pub(super) fn apart(&self, fault: Trial) -> Vec<Node> {
+    pub(super) fn isolated_replicas(&self, fault: FencingFault) -> Vec<Node> {
         match fault {
-            Trial::Twice => vec![self.from, self.to],
+            FencingFault::Twice => vec![self.from, self.to],
             _ => vec![self.to],
         }
     }
@@ -155,7 +155,7 @@ mod tests {
     fn promise_is_duplicated_only_on_datagram_links() {
         let mut plan = testing::plan(5);
         plan.network.duplicate = 1;
-        let twice = |links| Trial::within(&plan, links).contains(&Trial::Twice);
+        let twice = |links| FencingFault::within(&plan, links).contains(&FencingFault::Twice);
         assert_eq!(
             [Links::Datagrams, Links::Fifo, Links::Sessions].map(twice),
             [true, false, false]

@@ -7,11 +7,11 @@ use synod_adapter::ids::{Client, Node};
 use synod_adapter::time::Span;
 use synod_check::trace::event::Outcome;
 use synod_linearizability::history::operation::{Return, Text};
-use synod_scenario::asking::Slots;
-use synod_scenario::fault::Who;
+use synod_scenario::asking::SlotRange;
+use synod_scenario::fault::ReplicaTarget;
 use synod_scenario::plan::Expectation;
 
-use super::audit::listed;
+use super::audit::format_nodes;
 
 /// The state that was found when an expectation failed.
 pub(super) enum Observed<'a> {
@@ -84,21 +84,24 @@ fn describe(expectation: &Expectation) -> String {
         Expectation::Ready(target) => format!("{} to be ready", replicas(target)),
         Expectation::Operations(count) => format!("{count} operations to be answered"),
         Expectation::Lag { node, slots } => {
-            format!("{node} to lack {} chosen slots", Slots::shown(*slots))
+            format!(
+                "{node} to lack {} chosen slots",
+                SlotRange::format_range(*slots)
+            )
         }
     }
 }
 
-fn replicas(target: &Who) -> String {
+fn replicas(target: &ReplicaTarget) -> String {
     let role = match target {
-        Who::Nodes(nodes) => return listed(nodes),
-        Who::All => "all",
-        Who::Leader => "the leader",
-        Who::Others => "the others",
-        Who::Follower => "a follower",
-        Who::Acknowledgers(_) => "the acknowledgers",
-        Who::Laggards(_) => "the laggards",
-        Who::LastHolder => "the last holder",
+        ReplicaTarget::Nodes(nodes) => return format_nodes(nodes),
+        ReplicaTarget::All => "all",
+        ReplicaTarget::Leader => "the leader",
+        ReplicaTarget::Others => "the others",
+        ReplicaTarget::Follower => "a follower",
+        ReplicaTarget::Acknowledgers(_) => "the acknowledgers",
+        ReplicaTarget::Laggards(_) => "the laggards",
+        ReplicaTarget::LastHolder => "the last holder",
     };
     role.to_owned()
 }

@@ -6,8 +6,8 @@ use synod_adapter::time::Instant;
 
 use super::config::RunConfig;
 use super::disk::Disk;
-use super::ledger::Ledger;
-use super::leftover::Leftovers;
+use super::ledger::InjectedFaultLog;
+use super::leftover::LeakedFiles;
 use super::machine::Machine;
 
 /// A halt, or a report of corruption, that no injected fault explains.
@@ -24,26 +24,26 @@ pub struct UnexplainedHalt {
 /// The record of injected disk faults, and the results of the checks that rely on the disks.
 #[derive(Clone)]
 pub(super) struct StorageChecks {
-    pub injected: Ledger,
+    pub injected: InjectedFaultLog,
     /// The first halt that `injected` did not explain at the time.
     pub unexplained_halt: Option<UnexplainedHalt>,
-    pub leaked_files: Leftovers,
+    pub leaked_files: LeakedFiles,
 }
 
 impl StorageChecks {
     pub fn new(config: &RunConfig) -> Self {
         let tolerated_errors = config.subject.disk_failures_borne();
         Self {
-            injected: Ledger::new(config.plan.cluster.replicas, tolerated_errors),
+            injected: InjectedFaultLog::new(config.plan.cluster.replicas, tolerated_errors),
             unexplained_halt: None,
-            leaked_files: Leftovers::default(),
+            leaked_files: LeakedFiles::default(),
         }
     }
 
     /// Updates which of the corruption injected at `node` is still on its disk.
     pub fn refresh(&mut self, node: Node, disk: &Disk) {
         if self.injected.has_damage(node) {
-            self.injected.reconcile(node, &disk.flaws());
+            self.injected.reconcile(node, &disk.corruptions());
         }
     }
 
@@ -89,7 +89,7 @@ impl StorageChecks {
     pub fn check_for_leaked_files(&mut self, node: Node, machine: &Machine, now: Instant) {
         let is_idle = machine.is_serving()
             && !machine.queues()
-            && machine.disk.is_at_rest()
+            && machine.disk.is_idle()
             && !machine.io.failed_recently(now);
         let process = machine.process.as_ref().filter(|_| is_idle);
         let Some(known) = process.and_then(|process| process.known_files()) else {

@@ -1,7 +1,7 @@
 //! The counters of a run: how often each kind of fault took effect, and how often each milestone
 //! was reached. They count actual effects, not planned faults.
 
-use synod_adapter::process::{Facts, Subject};
+use synod_adapter::process::{FactLevel, Subject};
 use synod_reports::record::Costs;
 
 macro_rules! counted {
@@ -179,7 +179,7 @@ impl Milestone {
             Self::LeaderChanged | Self::Elected | Self::TwoLeadersAlive => subject.has_leader(),
             Self::Campaigned => subject.has_leader() && subject.reader().is_some(),
             Self::SessionReopened => subject.dialect().register(0).is_some(),
-            _ => !self.is_seen_in_facts() || subject.tells_facts() == Facts::All,
+            _ => !self.is_seen_in_facts() || subject.tells_facts() == FactLevel::All,
         }
     }
 
@@ -204,18 +204,18 @@ impl Milestone {
 
 /// The counters of one run.
 #[derive(Clone, Debug)]
-pub(super) struct Tally {
+pub(super) struct RunCounters {
     /// The number of scheduled events that were handled.
     pub events: u64,
     /// The number of messages that replicas and clients received.
     pub delivered: u64,
-    /// The messages and fsyncs of replicas. `Service` counts the acknowledged operations.
+    /// The messages and fsyncs of replicas. `LogReplica` counts the acknowledged operations.
     pub costs: Costs,
     pub effects: [u64; Effect::ALL.len()],
     pub milestones: [u64; Milestone::ALL.len()],
 }
 
-impl Default for Tally {
+impl Default for RunCounters {
     fn default() -> Self {
         Self {
             events: 0,
@@ -227,7 +227,7 @@ impl Default for Tally {
     }
 }
 
-impl Tally {
+impl RunCounters {
     pub fn nonzero_effects(&self) -> impl Iterator<Item = (Effect, u64)> {
         let counts = Effect::ALL.iter().copied().zip(self.effects);
         counts.filter(|(_, count)| *count > 0)
@@ -244,16 +244,17 @@ mod tests {
     use super::*;
     use synod_adapter::time::Span;
     use synod_scenario::fault::{
-        Aim, Boundary, Fault, Keep, LinkFault, MessageFault, Partition, Spots, Until, Who,
+        CrashTiming, Fault, LinkFault, MessageFault, MessageFilter, Partition, ReleaseEvent,
+        ReplicaTarget, SectorSelection, UnsyncedSurvival,
     };
-    use synod_scenario::value::Word;
+    use synod_scenario::value::Keyword;
 
     #[test]
     fn hold_back_conditions_are_named_after_milestones() {
-        for (name, until) in Until::WORDS {
+        for (name, until) in ReleaseEvent::WORDS {
             assert_eq!(
                 Milestone::named(name).is_none(),
-                matches!(until, Until::End | Until::Healed),
+                matches!(until, ReleaseEvent::End | ReleaseEvent::Healed),
                 "{name}"
             );
         }
@@ -261,16 +262,16 @@ mod tests {
 
     #[test]
     fn every_fault_kind_has_a_counter() {
-        let who = Who::All;
+        let who = ReplicaTarget::All;
         let link = |fault| Fault::Links {
-            from: Who::All,
-            to: Who::All,
+            from: ReplicaTarget::All,
+            to: ReplicaTarget::All,
             fault,
         };
         let messages = |fault| Fault::Messages {
-            aim: Aim {
-                from: Who::All,
-                to: Who::All,
+            aim: MessageFilter {
+                from: ReplicaTarget::All,
+                to: ReplicaTarget::All,
                 kinds: Vec::new(),
                 nth: None,
             },
@@ -287,15 +288,15 @@ mod tests {
             }),
             messages(MessageFault::Corrupt(1)),
             messages(MessageFault::Delay(Span(1))),
-            messages(MessageFault::HoldBack(Until::End)),
+            messages(MessageFault::HoldBack(ReleaseEvent::End)),
             Fault::Kill {
                 who: who.clone(),
-                boundary: Boundary::Now,
+                boundary: CrashTiming::Now,
             },
             Fault::PowerLoss {
                 who: who.clone(),
-                keep: Keep::Any,
-                boundary: Boundary::Now,
+                keep: UnsyncedSurvival::Any,
+                boundary: CrashTiming::Now,
             },
             Fault::Campaign(who.clone()),
             Fault::Snapshot(who.clone()),
@@ -329,11 +330,11 @@ mod tests {
             Fault::DiskStall(who.clone()),
             Fault::BitRot {
                 who: who.clone(),
-                spots: Spots::anywhere(1),
+                spots: SectorSelection::anywhere(1),
             },
             Fault::SectorError {
                 who: who.clone(),
-                spots: Spots::anywhere(1),
+                spots: SectorSelection::anywhere(1),
             },
             Fault::MisdirectedWrite(who.clone()),
             Fault::DiskLoss(who.clone()),

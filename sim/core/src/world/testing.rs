@@ -5,7 +5,7 @@ use std::sync::Arc;
 use synod_adapter::process::{ProbeLevel, Setup, Subject};
 use synod_builtin::primary_copy::PrimaryCopy;
 use synod_check::trace::observer::Observer;
-use synod_scenario::choices::Seeded;
+use synod_scenario::choices::SeededSource;
 use synod_scenario::plan::Plan;
 pub(crate) use synod_scenario::plan::samples::{cut, plan, storm, with};
 
@@ -38,7 +38,7 @@ pub(super) fn world_of<O: Observer>(
         Arc::new(plan),
         subject,
         setup,
-        Box::new(Seeded::new(seed)),
+        Box::new(SeededSource::new(seed)),
         observer,
     )
 }

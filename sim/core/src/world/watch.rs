@@ -16,14 +16,14 @@ use synod_port::files::{DiskOp, FileName, OpId};
 
 /// A group of files that share their windows.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Class {
+pub enum FileClass {
     /// The directory, which holds the names of all files.
     Directory,
     /// The files whose names are this stem plus a number, such as `log-1` and `log-2` for `log`.
     Files(FileName),
 }
 
-impl Class {
+impl FileClass {
     fn of(name: FileName) -> Self {
         let stem = name
             .as_str()
@@ -33,7 +33,7 @@ impl Class {
     }
 }
 
-impl fmt::Display for Class {
+impl fmt::Display for FileClass {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Directory => f.write_str("directory"),
@@ -44,9 +44,9 @@ impl fmt::Display for Class {
 
 /// A period in the I/O of one class of files.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Window {
+pub struct IoWindow {
     /// The files concerned.
-    pub class: Class,
+    pub class: FileClass,
     /// The operation that opens the window, or `None` for the boot.
     pub from: Option<&'static str>,
     /// For the gap after `from` has completed, the next operation. `None` for the period in which
@@ -54,7 +54,7 @@ pub struct Window {
     pub to: Option<&'static str>,
 }
 
-impl fmt::Display for Window {
+impl fmt::Display for IoWindow {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.class, self.from.unwrap_or("boot"))?;
         match self.to {
@@ -66,7 +66,7 @@ impl fmt::Display for Window {
 
 /// A summary of one output of a step.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Asked {
+pub enum OutputSummary {
     /// A message to a replica, with a hash of its bytes.
     Send(Node, u64),
     /// A reply to a client, with a hash of its bytes.
@@ -81,16 +81,16 @@ pub enum Asked {
 
 /// A summary of one step of a replica.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Stepped {
+pub struct StepSummary {
     /// The replica that took the step.
     pub node: Node,
     /// The outputs of the step, in order.
-    pub asked: Vec<Asked>,
+    pub asked: Vec<OutputSummary>,
 }
 
 /// The latest operation on one class of files of one replica.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct Place {
+struct LatestOperation {
     /// The name of the operation.
     from: Option<&'static str>,
     /// The operation's id, while the operation is in progress.
@@ -99,29 +99,29 @@ struct Place {
 
 /// The tracker of the I/O windows of all replicas.
 #[derive(Clone, Debug, Default)]
-pub struct Watch {
-    places: BTreeMap<(Node, Class), Place>,
+pub struct IoWindowTracker {
+    places: BTreeMap<(Node, FileClass), LatestOperation>,
     /// The number of times that each window has occurred.
-    pub seen: BTreeMap<Window, u64>,
+    pub seen: BTreeMap<IoWindow, u64>,
     /// The windows that have ended since the caller last cleared this list, with their replicas.
-    pub ended: Vec<(Node, Window)>,
+    pub ended: Vec<(Node, IoWindow)>,
     /// The number of submissions and completions of operations that modify a disk.
     pub changes: u64,
     /// The most recent step of any replica.
-    pub stepped: Option<Stepped>,
+    pub stepped: Option<StepSummary>,
 }
 
-impl Watch {
+impl IoWindowTracker {
     pub(super) fn stepped(&mut self, node: Node, outputs: &[Output]) {
         let summarise = |output: &Output| match output {
-            Output::Send { to, bytes } => Asked::Send(*to, value_hash(bytes)),
-            Output::Reply { to, bytes } => Asked::Reply(to.0, value_hash(bytes)),
-            Output::Disk { what, .. } if change(what).is_some() => Asked::Change,
-            Output::Disk { .. } => Asked::Read,
-            Output::Ready | Output::Note(_) | Output::Halt { .. } => Asked::Nothing,
+            Output::Send { to, bytes } => OutputSummary::Send(*to, value_hash(bytes)),
+            Output::Reply { to, bytes } => OutputSummary::Reply(to.0, value_hash(bytes)),
+            Output::Disk { what, .. } if change(what).is_some() => OutputSummary::Change,
+            Output::Disk { .. } => OutputSummary::Read,
+            Output::Ready | Output::Note(_) | Output::Halt { .. } => OutputSummary::Nothing,
         };
         let asked = outputs.iter().map(summarise).collect();
-        self.stepped = Some(Stepped { node, asked });
+        self.stepped = Some(StepSummary { node, asked });
     }
 
     pub(super) fn submitted(&mut self, node: Node, op: OpId, request: &DiskOp) {
@@ -130,17 +130,17 @@ impl Watch {
         };
         self.changes += 1;
         for class in classes.into_iter().flatten() {
-            let next = Place {
+            let next = LatestOperation {
                 from: Some(name),
                 op: Some(op),
             };
-            if let Some(Place {
+            if let Some(LatestOperation {
                 from: from @ Some(_),
                 op: None,
             }) = self.places.insert((node, class), next)
             {
                 let to = Some(name);
-                self.end(node, Window { class, from, to });
+                self.end(node, IoWindow { class, from, to });
             }
         }
     }
@@ -150,7 +150,7 @@ impl Watch {
         for ((owner, class), place) in &mut self.places {
             if *owner == node && place.op == Some(op) {
                 place.op = None;
-                ended.push(Window {
+                ended.push(IoWindow {
                     class: *class,
                     from: place.from,
                     to: None,
@@ -165,19 +165,19 @@ impl Watch {
         self.places.retain(|(owner, _), _| *owner != node);
     }
 
-    fn end(&mut self, node: Node, window: Window) {
+    fn end(&mut self, node: Node, window: IoWindow) {
         *self.seen.entry(window).or_default() += 1;
         self.ended.push((node, window));
     }
 
     /// Returns the windows that `node` is in now. A gap has `"?"` as its `to`, because the next
     /// operation is not yet known.
-    pub fn open(&self, node: Node) -> impl Iterator<Item = Window> {
+    pub fn open(&self, node: Node) -> impl Iterator<Item = IoWindow> {
         let places = self
             .places
             .iter()
             .filter(move |((owner, _), _)| *owner == node);
-        places.map(|((_, class), place)| Window {
+        places.map(|((_, class), place)| IoWindow {
             class: *class,
             from: place.from,
             to: place.op.is_none().then_some("?"),
@@ -186,9 +186,9 @@ impl Watch {
 }
 
 /// Returns the name of `request` and the classes that it modifies, or `None` for a read.
-fn change(request: &DiskOp) -> Option<(&'static str, [Option<Class>; 2])> {
-    let of = |file: &FileName| [Some(Class::of(*file)), None];
-    let named = |file: &FileName| [Some(Class::of(*file)), Some(Class::Directory)];
+fn change(request: &DiskOp) -> Option<(&'static str, [Option<FileClass>; 2])> {
+    let of = |file: &FileName| [Some(FileClass::of(*file)), None];
+    let named = |file: &FileName| [Some(FileClass::of(*file)), Some(FileClass::Directory)];
     Some(match request {
         DiskOp::List | DiskOp::Length(_) | DiskOp::Read { .. } => return None,
         DiskOp::Write { file, .. } => ("write", of(file)),
@@ -197,7 +197,7 @@ fn change(request: &DiskOp) -> Option<(&'static str, [Option<Class>; 2])> {
         DiskOp::Create(file) => ("create", named(file)),
         DiskOp::Rename { to, .. } => ("rename", named(to)),
         DiskOp::Remove(file) => ("remove", named(file)),
-        DiskOp::SyncDir => ("sync", [Some(Class::Directory), None]),
+        DiskOp::SyncDir => ("sync", [Some(FileClass::Directory), None]),
     })
 }
 
@@ -216,7 +216,7 @@ mod tests {
             to: Client(1),
             bytes: bytes.into(),
         };
-        let mut watch = Watch::default();
+        let mut watch = IoWindowTracker::default();
         let outputs = [send(b"a"), send(b"b"), send(b"a"), reply(b"a"), reply(b"b")];
         watch.stepped(Node(0), &outputs);
         let asked = watch.stepped.expect("a step was recorded").asked;

@@ -9,27 +9,27 @@ use std::sync::Arc;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::{Setup, Subject};
 use synod_adapter::time::{Instant, Span};
-use synod_check::trace::event::{Event, Sent};
+use synod_check::trace::event::{Event, InFlightReply};
 use synod_check::trace::observer::Observer;
 use synod_check::verdict::Failure;
-use synod_reports::record::{Operations, Service};
-use synod_scenario::choices::Choices;
-use synod_scenario::choices::loose::Loose;
+use synod_reports::record::{Operations, ServiceMetrics};
+use synod_scenario::choices::DecisionSource;
+use synod_scenario::choices::loose::UnsyncedItem;
 use synod_scenario::choices::overrides::Override;
-use synod_scenario::choices::strike::{Blow, Strike};
+use synod_scenario::choices::strike::{CrashKind, CrashPoint};
 use synod_scenario::plan::Plan;
 
-use super::audit::Answered;
-use super::bookmark::Expecting;
+use super::audit::QuorumReadResult;
+use super::bookmark::ExpectationFilter;
 use super::clients::client::Purpose;
 use super::config::RunConfig;
-use super::ledger::{Ledger, Owed};
-use super::leftover::Leftovers;
-use super::pledge::{Pledge, Trial};
+use super::ledger::{InjectedFaultLog, RequiredAvailability};
+use super::leftover::LeakedFiles;
+use super::pledge::{FencingFault, FencingSample};
 use super::simulation::{DynSimulation, Simulation};
 pub use super::storage_checks::UnexplainedHalt;
 use super::tally::{Effect, Milestone};
-use super::watch::Watch;
+use super::watch::IoWindowTracker;
 
 /// A simulated cluster: replicas with their disks and clocks, clients, the network and the faults.
 ///
@@ -47,7 +47,7 @@ impl<O: Observer> World<O> {
         plan: Arc<Plan>,
         subject: &'static dyn Subject,
         setup: Setup,
-        choices: Box<dyn Choices>,
+        choices: Box<dyn DecisionSource>,
         observer: O,
     ) -> Self {
         let config = RunConfig::new(plan, subject, setup);
@@ -104,7 +104,7 @@ impl<O: Observer> World<O> {
     }
 
     /// Tells the observer that the cluster has been free of faults for a long time.
-    pub fn lull(&mut self) {
+    pub fn start_stability_period(&mut self) {
         self.sim_mut().ctx.emit(&Event::Lull);
     }
 
@@ -112,14 +112,14 @@ impl<O: Observer> World<O> {
     ///
     /// Call this after a step has panicked. The process may be inconsistent, and a second panic
     /// while collecting statistics would hide the first.
-    pub fn forget_the_torn(&mut self) -> bool {
+    pub fn drop_poisoned_processes(&mut self) -> bool {
         self.sim.machines.drop_poisoned_processes()
     }
 
     /// Disables the background network faults, to test that their absence is noticed.
     #[cfg(test)]
-    pub(crate) fn ignore_weather(&mut self) {
-        self.sim.network.calm(0);
+    pub(crate) fn disable_background_faults(&mut self) {
+        self.sim.network.limit_background_faults(0);
     }
 }
 
@@ -150,34 +150,34 @@ impl<O: Observer> World<O> {
 
     /// Returns whether faults may violate the engine's assumptions about links, disks or clocks.
     #[must_use]
-    pub fn goes_beyond_contract(&self) -> bool {
+    pub fn exceeds_fault_model(&self) -> bool {
         self.sim.config.exceeds_fault_model()
     }
 
     /// Keeps instrumentation events from affecting the verdict. The observer still receives them.
-    pub const fn judge_without_facts(&mut self) {
+    pub const fn ignore_instrumentation(&mut self) {
         self.sim.instrumentation.exclude_from_checks();
     }
 
     /// Returns whether the verdict is independent of instrumentation events.
     #[must_use]
-    pub const fn judges_without_facts(&self) -> bool {
+    pub const fn ignores_instrumentation(&self) -> bool {
         !self.sim.instrumentation.is_checked()
     }
 
     /// Sets which expectations of the script can fail the run.
-    pub const fn judge_expectations(&mut self, which: Expecting) {
+    pub const fn select_expectations(&mut self, which: ExpectationFilter) {
         self.sim.script.expecting = which;
     }
 
     /// Starts to record the random decisions about messages and disk operations.
     pub fn keep_decisions(&mut self) {
-        self.sim.ctx.overrides.keep();
+        self.sim.ctx.overrides.start_recording();
     }
 
     /// Stops the recording, and returns overrides that reproduce the recorded decisions.
     pub fn take_decisions(&mut self) -> Vec<Override> {
-        self.sim.ctx.overrides.take_kept()
+        self.sim.ctx.overrides.take_recorded()
     }
 
     /// Describes each override of the plan whose message or disk operation has not occurred.
@@ -221,7 +221,7 @@ impl<O: Observer> World<O> {
 
     /// Returns the number of started script steps whose expectation is enforced.
     #[must_use]
-    pub const fn expectations_judged(&self) -> u64 {
+    pub const fn expectations_checked(&self) -> u64 {
         self.sim.script.judged
     }
 
@@ -315,12 +315,12 @@ impl<O: Observer> World<O> {
 
     /// Returns the replica whose process and disk account for the most memory, and their bytes.
     #[must_use]
-    pub fn heaviest(&self) -> Option<(Node, u64)> {
+    pub fn largest_by_memory(&self) -> Option<(Node, u64)> {
         self.sim.machines.largest_by_memory()
     }
 
     /// Starts to track accepts, so that [`World::features`] reflects which replicas lag.
-    pub fn heeds_votes(&mut self) {
+    pub fn track_accepts(&mut self) {
         self.sim.trackers.enable_accepts(&self.sim.config);
     }
 
@@ -353,20 +353,20 @@ impl<O: Observer> World<O> {
 
     /// Returns the number of open requests of the workload.
     #[must_use]
-    pub fn under_way(&self) -> usize {
+    pub fn open_requests(&self) -> usize {
         self.sim.clients.open_for(Purpose::Workload)
     }
 
     /// Returns the acknowledgements of open requests that replicas have sent and clients have not
     /// received.
     #[must_use]
-    pub fn sent(&self) -> Vec<Sent> {
+    pub fn sent(&self) -> Vec<InFlightReply> {
         self.sim.clients.sent(self.sim().ctx.stamp())
     }
 
     /// Returns the latencies that clients have seen so far, and the costs of serving them.
     #[must_use]
-    pub fn service(&self) -> Service {
+    pub fn service(&self) -> ServiceMetrics {
         let costs = &self.sim.ctx.counters.costs;
         self.sim.clients.service.record(self.now(), costs)
     }
@@ -379,18 +379,18 @@ impl<O: Observer> World<O> {
 
     /// Starts a round of check requests in which each active client writes once. Returns the
     /// number of open writes.
-    pub fn ask_progress(&mut self, timeout: Span) -> usize {
+    pub fn start_progress_writes(&mut self, timeout: Span) -> usize {
         self.sim_mut().start_writes(timeout)
     }
 
     /// Starts a round of check requests in which a client outside the workload reads every key.
     /// Returns the number of keys.
-    pub fn ask_for_every_key(&mut self, timeout: Span) -> usize {
+    pub fn start_final_reads(&mut self, timeout: Span) -> usize {
         self.sim_mut().start_reads(timeout)
     }
 
     /// Repeats the check requests of this round that ended without success, as after a lost session.
-    pub fn ask_again(&mut self, timeout: Span) {
+    pub fn retry_check_requests(&mut self, timeout: Span) {
         self.sim_mut().retry_check_requests(timeout);
     }
 
@@ -425,26 +425,26 @@ impl<O: Observer> World<O> {
     /// Describes each of `nodes` that is not ready or has not applied all committed slots. Slots
     /// are compared only if checks use instrumentation events.
     #[must_use]
-    pub fn behind(&self, nodes: &[Node]) -> Vec<String> {
-        self.behind_of(nodes, self.sim.instrumentation.committed)
+    pub fn describe_lagging(&self, nodes: &[Node]) -> Vec<String> {
+        self.describe_lagging_replica(nodes, self.sim.instrumentation.committed)
     }
 
     /// Describes each of `nodes` that is not ready or has applied fewer than `slots` slots.
     #[must_use]
-    pub fn behind_of(&self, nodes: &[Node], slots: u64) -> Vec<String> {
+    pub fn describe_lagging_replica(&self, nodes: &[Node], slots: u64) -> Vec<String> {
         self.sim().describe_lagging(nodes, slots)
     }
 
-    /// Like [`World::behind`], but ignores the missing slots of a replica that has no link to any
+    /// Like [`World::describe_lagging`], but ignores the missing slots of a replica that has no link to any
     /// replica from which its engine would catch up.
     #[must_use]
-    pub fn owing(&self, nodes: &[Node]) -> Vec<String> {
+    pub fn describe_lagging_after_heal(&self, nodes: &[Node]) -> Vec<String> {
         self.sim().describe_lagging_after_heal(nodes)
     }
 
     /// Returns the first replica whose deadline is now or in the past.
     #[must_use]
-    pub fn restless(&self) -> Option<Node> {
+    pub fn first_overdue(&self) -> Option<Node> {
         self.sim.machines.first_overdue(self.now())
     }
 
@@ -455,7 +455,7 @@ impl<O: Observer> World<O> {
     }
 
     /// Returns the replicas that have halted because they found their disk corrupt.
-    pub fn distrustful(&self) -> impl Iterator<Item = Node> + '_ {
+    pub fn halted_on_corruption(&self) -> impl Iterator<Item = Node> + '_ {
         self.sim.machines.halted_on_corruption()
     }
 
@@ -475,31 +475,31 @@ impl<O: Observer> World<O> {
     }
 
     /// Checks all replicas for leaked files, and returns the results of all checks so far.
-    pub fn leftovers(&mut self) -> Leftovers {
+    pub fn leaked_files(&mut self) -> LeakedFiles {
         self.sim_mut().check_all_for_leaked_files()
     }
 
     /// Returns the record of injected disk faults.
     #[must_use]
-    pub const fn ledger(&self) -> &Ledger {
+    pub const fn injected_faults(&self) -> &InjectedFaultLog {
         &self.sim.storage_checks.injected
     }
 
-    /// Updates [`World::ledger`] with the corruption that has been overwritten or removed since.
-    pub fn settle_ledger(&mut self) {
+    /// Updates [`World::injected_faults`] with the corruption that has been overwritten or removed since.
+    pub fn refresh_injected_faults(&mut self) {
         self.sim_mut().refresh_injected_corruption();
     }
 
     /// Returns whether any disk was ever corrupted or lost.
     #[must_use]
     pub fn was_damaged(&self) -> bool {
-        self.ledger().was_damaged()
+        self.injected_faults().was_damaged()
     }
 
     /// Returns whether the disk of `node` was ever corrupted or lost.
     #[must_use]
-    pub fn has_suffered(&self, node: Node) -> bool {
-        self.ledger().has_suffered(node)
+    pub fn had_disk_fault(&self, node: Node) -> bool {
+        self.injected_faults().had_disk_fault(node)
     }
 }
 
@@ -510,7 +510,7 @@ impl<O: Observer> World<O> {
     /// Black-box checks see an internal error late or never. With this setting, every
     /// acknowledgement that no quorum has on disk is audited, and the fencing audit tests more
     /// promises as well as accepts. An audit's verdict still rests only on responses to clients.
-    pub fn aim_audits(&mut self) {
+    pub fn enable_targeted_audits(&mut self) {
         self.sim_mut().enable_targeted_audits();
     }
 
@@ -527,49 +527,49 @@ impl<O: Observer> World<O> {
 
     /// Returns the guarantee that `quorum` must give on its own, given the injected corruption.
     #[must_use]
-    pub fn owed(&self, quorum: &[Node]) -> Owed {
-        self.ledger().owed(quorum)
+    pub fn required_availability(&self, quorum: &[Node]) -> RequiredAvailability {
+        self.injected_faults().required_availability(quorum)
     }
 
     /// Returns a fork in which all replicas have lost power and all unsynced data, and only `nodes`
     /// are about to boot.
     #[must_use]
-    pub fn without_power<A: Observer>(&self, nodes: &[Node], auditor: A) -> World<A> {
+    pub fn fork_with_outage<A: Observer>(&self, nodes: &[Node], auditor: A) -> World<A> {
         let (fork, losses) = self.sim().fork_with_outage(nodes);
         let mut fork = World::observing(fork, auditor);
         fork.sim_mut().start_after_outage(nodes, &losses);
         fork
     }
 
-    /// Like [`World::without_power`], and also runs the recoveries.
+    /// Like [`World::fork_with_outage`], and also runs the recoveries.
     #[cfg(test)]
     pub fn after_power_loss<A: Observer>(&self, nodes: &[Node], auditor: A) -> World<A> {
-        let mut fork = self.without_power(nodes, auditor);
-        fork.come_back();
+        let mut fork = self.fork_with_outage(nodes, auditor);
+        fork.run_recoveries();
         fork
     }
 
     /// Runs until the restarted replicas are ready, for at most half the minimum election timeout.
     /// No election can start in that time.
-    pub fn come_back(&mut self) {
+    pub fn run_recoveries(&mut self) {
         self.sim_mut().run_recoveries();
     }
 
     /// Returns a fork in which only `quorum` is running, or `None` if processes cannot be copied.
     #[must_use]
-    pub fn left_alone(&self, quorum: &[Node]) -> Option<Self> {
+    pub fn quorum_fork(&self, quorum: &[Node]) -> Option<Self> {
         let mut fork = self.fork()?;
         fork.sim_mut().start_quorum_fork(quorum);
         Some(fork)
     }
 
     /// Permanently stops the replicas outside `quorum`, and drops their messages in flight.
-    pub fn leave_alone(&mut self, quorum: &[Node]) {
+    pub fn stop_all_except(&mut self, quorum: &[Node]) {
         self.sim_mut().stop_all_except(quorum);
     }
 
     /// Has a fresh client read every key, and runs until the reads succeed or `timeout` passes.
-    pub fn read_everything(&mut self, timeout: Span) -> Answered {
+    pub fn read_all_keys(&mut self, timeout: Span) -> QuorumReadResult {
         self.sim_mut().read_all_keys(timeout)
     }
 
@@ -586,7 +586,7 @@ impl<O: Observer> World<O> {
 /// The [fencing audit](super::pledge).
 impl<O: Observer> World<O> {
     /// Returns the message that was picked for the fencing audit since the last call.
-    pub const fn take_pledge(&mut self) -> Option<Pledge> {
+    pub const fn take_fencing_sample(&mut self) -> Option<FencingSample> {
         self.sim.audits.fencing_sample.take()
     }
 
@@ -595,7 +595,7 @@ impl<O: Observer> World<O> {
     /// Returns `None` if processes cannot be copied, if `fault` would leave no majority of intact
     /// disks, or if `fault` leaves a bare quorum and a replica has undetectable corruption.
     #[must_use]
-    pub fn for_pledge(&self, sample: &Pledge, fault: Trial) -> Option<Self> {
+    pub fn fencing_fork(&self, sample: &FencingSample, fault: FencingFault) -> Option<Self> {
         if !self.sim().is_fencing_fault_fair(sample, fault) {
             return None;
         }
@@ -605,7 +605,7 @@ impl<O: Observer> World<O> {
     }
 
     /// Ends the script, the workload and all faults, isolates the candidate, and applies `fault`.
-    pub fn put_through(&mut self, sample: &Pledge, fault: Trial) {
+    pub fn apply_fencing_fault(&mut self, sample: &FencingSample, fault: FencingFault) {
         self.sim_mut().apply_fencing_fault(sample, fault);
     }
 
@@ -614,7 +614,7 @@ impl<O: Observer> World<O> {
     /// They form a quorum. In a cluster of odd size, it shares only the acceptor with the quorum on
     /// the candidate's side.
     #[must_use]
-    pub fn beyond_bridge(&self, sample: &Pledge) -> Vec<Node> {
+    pub fn old_leader_quorum(&self, sample: &FencingSample) -> Vec<Node> {
         self.sim().old_leader_quorum(sample)
     }
 
@@ -623,23 +623,23 @@ impl<O: Observer> World<O> {
     ///
     /// The quorum consists of the candidate, the acceptor, and the running followers that lack the
     /// most committed slots.
-    pub fn succeed(&mut self, sample: &Pledge) -> bool {
+    pub fn hand_over_to_candidate(&mut self, sample: &FencingSample) -> bool {
         self.sim_mut().hand_over_to_candidate(sample)
     }
 
     /// Power-cycles the replicas that `fault` did not isolate, and waits for their recovery.
-    pub fn all_but_candidate_restart(&mut self, sample: &Pledge, fault: Trial) {
+    pub fn restart_unisolated(&mut self, sample: &FencingSample, fault: FencingFault) {
         self.sim_mut().restart_unisolated(sample, fault);
     }
 
     /// Ends the isolation of the candidate.
-    pub fn hear_candidate(&mut self) {
+    pub fn connect_candidate(&mut self) {
         self.sim_mut().end_isolation();
     }
 
     /// Returns whether, in this fork, the acceptor has accepted a value below the sampled ballot.
     #[must_use]
-    pub fn let_through(&self) -> bool {
+    pub fn is_fence_broken(&self) -> bool {
         self.sim.audits.is_fence_broken()
     }
 }
@@ -647,29 +647,29 @@ impl<O: Observer> World<O> {
 /// Crash points.
 impl<O: Observer> World<O> {
     /// Arms `crash_point`, so that the next step of its replica stops at that output boundary. For
-    /// [`Blow::Failure`], the step continues and the disk operation at the boundary fails.
-    pub fn cut_short(&mut self, crash_point: &Strike) {
+    /// [`CrashKind::Failure`], the step continues and the disk operation at the boundary fails.
+    pub fn arm_crash_point(&mut self, crash_point: &CrashPoint) {
         self.sim.crash_points.arm(crash_point);
     }
 
     /// Disarms the crash point. Returns whether a step reached it.
-    pub fn take_cut(&mut self) -> bool {
+    pub fn disarm_crash_point(&mut self) -> bool {
         self.sim.crash_points.disarm()
     }
 
     /// Returns the last output before the crash point, if it is eligible for the fencing audit.
-    pub const fn take_last_word(&mut self) -> Option<Pledge> {
+    pub const fn take_last_output(&mut self) -> Option<FencingSample> {
         self.sim.crash_points.fencing_sample.take()
     }
 
     /// Returns the sectors and names on the disk of `node` that may or may not survive `crash`.
     #[must_use]
-    pub fn open_to(&self, node: Node, crash: Blow) -> Vec<Loose> {
+    pub fn data_at_risk(&self, node: Node, crash: CrashKind) -> Vec<UnsyncedItem> {
         self.sim().data_at_risk(node, crash)
     }
 
     /// Injects the crash. Crashed replicas restart after the minimum election timeout.
-    pub fn blow_falls(&mut self, crash_point: &Strike) {
+    pub fn inject_crash_point(&mut self, crash_point: &CrashPoint) {
         self.sim_mut().inject_crash_point(crash_point);
     }
 
@@ -679,7 +679,7 @@ impl<O: Observer> World<O> {
     }
 
     /// Returns the tracker of I/O windows, if [`World::watch_disks`] was called.
-    pub const fn watch(&mut self) -> Option<&mut Watch> {
+    pub const fn watch(&mut self) -> Option<&mut IoWindowTracker> {
         match &mut self.sim.crash_points.windows {
             Some(windows) => Some(windows),
             None => None,

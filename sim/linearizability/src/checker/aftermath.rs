@@ -7,83 +7,83 @@
 use std::collections::BTreeMap;
 
 use crate::checker::budget::Budget;
-use crate::checker::chain::{Answer, judge};
-use crate::checker::check::ByKey;
-use crate::checker::online::Online;
-use crate::checker::partition::{Partition, Renumber, Timed};
+use crate::checker::chain::{PartitionVerdict, check_partition};
+use crate::checker::check::KeyIndex;
+use crate::checker::online::OnlineChecker;
+use crate::checker::partition::{Partition, TimedOperation, ValueRenumbering};
 use crate::history::operation::Text;
-use crate::history::recorded::{History, Place, What};
-use crate::history::values::{ABSENT, Val};
+use crate::history::recorded::{LogPosition, RecordedHistory, RegisterOperation};
+use crate::history::values::{ABSENT, ValueId};
 
 /// Checks candidate final reads against a finished history.
-pub struct Aftermath {
-    history: History,
-    by_key: ByKey,
+pub struct FinalReadChecker {
+    history: RecordedHistory,
+    by_key: KeyIndex,
     /// A time later than every event in the history.
-    after: u64,
+    read_time: u64,
     /// The cached verdicts, by key and value read.
-    answers: BTreeMap<(Val, Val), Answer>,
-    renumber: Renumber,
+    answers: BTreeMap<(ValueId, ValueId), PartitionVerdict>,
+    renumber: ValueRenumbering,
 }
 
-impl Aftermath {
+impl FinalReadChecker {
     /// Takes a snapshot of `online`. Its pending operations count as indeterminate.
     #[must_use]
-    pub fn of(online: &Online) -> Self {
+    pub fn new(online: &OnlineChecker) -> Self {
         let history = online.history();
-        let by_key = ByKey::new(&history);
+        let by_key = KeyIndex::new(&history);
         Self {
             history,
             by_key,
-            after: online.latest + 1,
+            read_time: online.latest + 1,
             answers: BTreeMap::new(),
-            renumber: Renumber::default(),
+            renumber: ValueRenumbering::default(),
         }
     }
 
     /// Checks the history of `key` followed by a read that returns `value`. `place` is the read's
     /// log position, which speeds up the check and is never trusted.
-    pub fn judge(
+    pub fn check_read(
         &mut self,
         key: &Text,
         value: Option<&Text>,
-        place: Option<Place>,
+        place: Option<LogPosition>,
         budget: Budget,
-    ) -> Answer {
+    ) -> PartitionVerdict {
         let values = &mut self.history.values;
         let name = values.text(key);
         let value = value.map_or(ABSENT, |value| values.text(value));
         if let Some(answer) = self.answers.get(&(name, value)) {
             return answer.clone();
         }
-        let answer = self.judge_anew(name, value, place, budget);
+        let answer = self.check_uncached(name, value, place, budget);
         // Do not cache an unknown verdict: another fork's log position may decide it.
-        if !matches!(answer, Answer::Unknown(_)) {
+        if !matches!(answer, PartitionVerdict::Unknown(_)) {
             self.answers.insert((name, value), answer.clone());
         }
         answer
     }
 
-    fn judge_anew(
+    fn check_uncached(
         &mut self,
-        name: Val,
-        value: Val,
-        place: Option<Place>,
+        name: ValueId,
+        value: ValueId,
+        place: Option<LogPosition>,
         budget: Budget,
-    ) -> Answer {
+    ) -> PartitionVerdict {
         let Self {
             history,
             by_key,
-            after,
+            read_time: after,
             renumber,
             ..
         } = self;
         let number =
             u32::try_from(history.operations.len()).expect("operations have 32-bit numbers");
-        let read = Timed {
+        let read = TimedOperation {
             call: *after,
             ret: *after,
-            what: What::Read(value),
+            what: RegisterOperation::Read(value),
             id: number,
         };
         let key = (0u32..)
@@ -107,7 +107,7 @@ impl Aftermath {
                 history.operations[id as usize].place
             }
         };
-        judge(&partition, Some(&places), budget).answer
+        check_partition(&partition, Some(&places), budget).answer
     }
 }
 
@@ -115,16 +115,16 @@ impl Aftermath {
 mod tests {
     use super::*;
     use crate::checker::check::Verdict;
-    use crate::checker::generate::{Shape, generate};
+    use crate::checker::generate::{HistoryShape, generate};
     use crate::checker::online::tests::replayed;
     use crate::history::operation::{Action, Call, Return};
 
     /// Returns whether the whole history is linearizable with this read appended.
     fn is_linearizable_with_read(
-        online: &Online,
+        online: &OnlineChecker,
         key: &Text,
         value: Option<&Text>,
-        place: Option<Place>,
+        place: Option<LogPosition>,
     ) -> bool {
         let (mut fork, process) = (online.clone(), u64::MAX);
         fork.invoke(
@@ -149,29 +149,28 @@ mod tests {
         let mut answers = [0; 2];
         for seed in 0..12 {
             let unknown = if seed % 2 == 0 { 9 } else { 0 };
-            let history = generate(Shape {
+            let history = generate(HistoryShape {
                 keys: 3,
                 appends: 20,
                 swaps: 10,
                 writes: 40,
                 unknown,
                 seed,
-                ..Shape::new(120, 5)
+                ..HistoryShape::new(120, 5)
             });
-            let online = replayed(&history, Online::new());
-            let mut aftermath = Aftermath::of(&online);
-            let text = |value: Val| Text::from(history.values.bytes(value));
-            let written =
-                history
-                    .operations
-                    .iter()
-                    .rev()
-                    .filter_map(|operation| match operation.what()? {
-                        What::Write(value) | What::Cas { new: value, .. } | What::Read(value) => {
-                            Some((value != ABSENT).then(|| text(value)))
-                        }
-                        _ => None,
-                    });
+            let online = replayed(&history, OnlineChecker::new());
+            let mut aftermath = FinalReadChecker::new(&online);
+            let text = |value: ValueId| Text::from(history.values.bytes(value));
+            let written = history.operations.iter().rev().filter_map(|operation| {
+                match operation.register_operation()? {
+                    RegisterOperation::Write(value)
+                    | RegisterOperation::Cas { new: value, .. }
+                    | RegisterOperation::Read(value) => {
+                        Some((value != ABSENT).then(|| text(value)))
+                    }
+                    _ => None,
+                }
+            });
             let candidates: Vec<Option<Text>> = written
                 .take(12)
                 .chain([None, Some(Text::from(&b"never"[..]))])
@@ -179,13 +178,17 @@ mod tests {
             for key in &history.keys {
                 let key = text(*key);
                 for value in candidates.iter().chain(&candidates) {
-                    for place in [None, Some(Place::after(1 << 20)), Some(Place::new(3, 0))] {
+                    for place in [
+                        None,
+                        Some(LogPosition::after(1 << 20)),
+                        Some(LogPosition::new(3, 0)),
+                    ] {
                         let expected =
                             is_linearizable_with_read(&online, &key, value.as_ref(), place);
                         let answer =
-                            aftermath.judge(&key, value.as_ref(), place, Budget::default());
+                            aftermath.check_read(&key, value.as_ref(), place, Budget::default());
                         assert_eq!(
-                            answer == Answer::Linearizable,
+                            answer == PartitionVerdict::Linearizable,
                             expected,
                             "seed {seed}, {key:?} reads {value:?} at {place:?}: {answer:?}"
                         );
@@ -199,13 +202,15 @@ mod tests {
 
     #[test]
     fn final_read_without_a_log_position_still_uses_the_log_order() {
-        let history = generate(Shape {
+        let history = generate(HistoryShape {
             values: Some(20),
             places: true,
-            ..Shape::new(2000, 40)
+            ..HistoryShape::new(2000, 40)
         });
         let last = history.operations.iter().max_by_key(|one| one.place);
-        let Some(What::Write(value) | What::Read(value)) = last.and_then(|last| last.what()) else {
+        let Some(RegisterOperation::Write(value) | RegisterOperation::Read(value)) =
+            last.and_then(|last| last.register_operation())
+        else {
             panic!("the history has only reads and writes");
         };
         let [key, value] = [history.keys[0], value].map(|it| Text::from(history.values.bytes(it)));
@@ -213,22 +218,22 @@ mod tests {
             steps: 1_000_000,
             ..Budget::default()
         };
-        let mut aftermath = Aftermath::of(&replayed(&history, Online::new()));
-        let answer = aftermath.judge(&key, Some(&value), None, budget);
-        assert_eq!(answer, Answer::Linearizable);
+        let mut aftermath = FinalReadChecker::new(&replayed(&history, OnlineChecker::new()));
+        let answer = aftermath.check_read(&key, Some(&value), None, budget);
+        assert_eq!(answer, PartitionVerdict::Linearizable);
     }
 
     #[test]
     fn untouched_key_must_read_as_absent() {
-        let mut aftermath = Aftermath::of(&Online::new());
+        let mut aftermath = FinalReadChecker::new(&OnlineChecker::new());
         let (key, value) = (Text::from(&b"k"[..]), Text::from(&b"v"[..]));
         assert_eq!(
-            aftermath.judge(&key, None, None, Budget::default()),
-            Answer::Linearizable
+            aftermath.check_read(&key, None, None, Budget::default()),
+            PartitionVerdict::Linearizable
         );
         assert!(matches!(
-            aftermath.judge(&key, Some(&value), None, Budget::default()),
-            Answer::NotLinearizable(_)
+            aftermath.check_read(&key, Some(&value), None, Budget::default()),
+            PartitionVerdict::NotLinearizable(_)
         ));
     }
 }

@@ -3,14 +3,14 @@
 use crate::checker::budget::{Budget, Exhausted};
 use crate::checker::contradiction::Contradiction;
 use crate::checker::machine::Machine;
-use crate::checker::partition::{OPEN, Partition, Places, Step};
-use crate::checker::portfolio::{Part, both};
+use crate::checker::partition::{LogPositions, NO_RETURN, Partition, Step};
+use crate::checker::portfolio::{SearchKind, search_portfolio};
 use crate::checker::register::RegisterMachine;
 use crate::checker::repair::repair;
-use crate::checker::restriction::{certified, refuted};
-use crate::checker::search::Ending;
-use crate::checker::turns::InTurn;
-use crate::checker::witness::{Refuted, log_order, replay};
+use crate::checker::restriction::{confirm_by_search, refute_unique_writes};
+use crate::checker::search::SearchResult;
+use crate::checker::turns::ProgramOrderMachine;
+use crate::checker::witness::{OrderViolation, log_order, replay};
 use crate::checker::zones::{Zones, zones};
 
 /// The algorithm that reached a verdict.
@@ -35,26 +35,26 @@ impl Method {
 
 /// The result of checking one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Judged {
+pub struct PartitionReport {
     /// The verdict.
-    pub answer: Answer,
+    pub answer: PartitionVerdict,
     /// The algorithm that reached the verdict.
     pub method: Method,
     /// Why the log order is not a linearization, if operations without a log position cannot be the
     /// cause. This is a bug even if the history is linearizable.
-    pub log: Option<Refuted>,
+    pub log: Option<OrderViolation>,
     /// The steps spent on repairing the log order and on searching.
     pub steps: u64,
     /// Whether a search over the values involved confirmed the zone algorithm's contradiction.
     pub certified: bool,
 }
 
-impl Judged {
+impl PartitionReport {
     /// Returns the result for a verdict that one of the searches reached.
-    pub(crate) fn by_search(answer: Answer, part: Part, steps: u64) -> Self {
+    pub(crate) fn by_search(answer: PartitionVerdict, part: SearchKind, steps: u64) -> Self {
         let method = match part {
-            Part::Breadth => Method::Search,
-            Part::Depth => Method::Depth,
+            SearchKind::Breadth => Method::Search,
+            SearchKind::Depth => Method::Depth,
         };
         Self {
             answer,
@@ -68,7 +68,7 @@ impl Judged {
 
 /// The verdict on one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Answer {
+pub enum PartitionVerdict {
     /// The partition is linearizable.
     Linearizable,
     /// The partition is not linearizable. Holds the conflicting operations, if they are known.
@@ -78,11 +78,16 @@ pub enum Answer {
 }
 
 /// Checks a register: tries the log order if `places` gives one, then zones, then the searches.
-pub fn judge(partition: &Partition<'_>, places: Option<Places<'_>>, budget: Budget) -> Judged {
-    let (witnessed, spent) = places.map_or((Err(None), 0), |it| by_the_log(partition, it, budget));
+pub fn check_partition(
+    partition: &Partition<'_>,
+    places: Option<LogPositions<'_>>,
+    budget: Budget,
+) -> PartitionReport {
+    let (witnessed, spent) =
+        places.map_or((Err(None), 0), |it| check_log_order(partition, it, budget));
     let Err(log) = witnessed else {
-        return Judged {
-            answer: Answer::Linearizable,
+        return PartitionReport {
+            answer: PartitionVerdict::Linearizable,
             method: Method::Witness,
             log: None,
             steps: spent,
@@ -93,8 +98,8 @@ pub fn judge(partition: &Partition<'_>, places: Option<Places<'_>>, budget: Budg
         steps: budget.steps.saturating_sub(spent),
         ..budget
     };
-    let judged = without_the_log(partition, left);
-    Judged {
+    let judged = check_without_log(partition, left);
+    PartitionReport {
         log,
         steps: spent + judged.steps,
         ..judged
@@ -103,18 +108,18 @@ pub fn judge(partition: &Partition<'_>, places: Option<Places<'_>>, budget: Budg
 
 /// Returns `Ok` if the log order, repaired if necessary, is a linearization. The error holds the
 /// reason if the log order is certainly wrong. Also returns the steps spent on repair.
-fn by_the_log(
+fn check_log_order(
     partition: &Partition<'_>,
-    places: Places<'_>,
+    places: LogPositions<'_>,
     budget: Budget,
-) -> (Result<(), Option<Refuted>>, u64) {
+) -> (Result<(), Option<OrderViolation>>, u64) {
     let steps = &partition.steps;
     let order = log_order(steps, places);
-    if order.is_empty() && steps.iter().any(|step| step.ret != OPEN) {
+    if order.is_empty() && steps.iter().any(|step| step.ret != NO_RETURN) {
         return (Err(None), 0);
     }
     // A machine is cheap to build but large, so each stage builds its own.
-    let mut machine = InTurn::new(RegisterMachine::new(partition), partition);
+    let mut machine = ProgramOrderMachine::new(RegisterMachine::new(partition), partition);
     // An operation without a log position may explain a reply, even in ways that `repair` does not
     // try. A read can do so only through a program-order constraint.
     let may_explain = |step: &Step, reply: u32| {
@@ -123,8 +128,9 @@ fn by_the_log(
             && !(step.only_reads() && partition.turns.is_empty())
     };
     match replay(&mut machine, steps, &order) {
-        Err(Refuted::Missing { .. }) => {}
-        Err(Refuted::Reply { operation }) if steps.iter().any(|it| may_explain(it, operation)) => {}
+        Err(OrderViolation::Missing { .. }) => {}
+        Err(OrderViolation::Reply { operation })
+            if steps.iter().any(|it| may_explain(it, operation)) => {}
         certain => return (certain.map_err(Some), 0),
     }
     let (repaired, spent) = repair(&mut machine, steps, &order, budget);
@@ -132,9 +138,9 @@ fn by_the_log(
     (is_witness.then_some(()).ok_or(None), spent)
 }
 
-fn without_the_log(partition: &Partition<'_>, budget: Budget) -> Judged {
+fn check_without_log(partition: &Partition<'_>, budget: Budget) -> PartitionReport {
     let by_zones = zones(partition);
-    let mut machine = InTurn::new(RegisterMachine::new(partition), partition);
+    let mut machine = ProgramOrderMachine::new(RegisterMachine::new(partition), partition);
     match by_zones {
         Zones::Order(order) => {
             let replayed = replay(&mut machine, &partition.steps, &order);
@@ -143,8 +149,8 @@ fn without_the_log(partition: &Partition<'_>, budget: Budget) -> Judged {
                 "the zone order must be a linearization unless it violates program order"
             );
             if replayed.is_ok() {
-                return Judged {
-                    answer: Answer::Linearizable,
+                return PartitionReport {
+                    answer: PartitionVerdict::Linearizable,
                     method: Method::Zones,
                     log: None,
                     steps: 0,
@@ -153,14 +159,14 @@ fn without_the_log(partition: &Partition<'_>, budget: Budget) -> Judged {
             }
         }
         Zones::Contradiction(contradiction) => {
-            let certified = certified(partition, &contradiction, budget);
+            let certified = confirm_by_search(partition, &contradiction, budget);
             assert_ne!(
                 certified,
                 Some(false),
                 "a search disproved {contradiction:?}"
             );
-            return Judged {
-                answer: Answer::NotLinearizable(Some(contradiction)),
+            return PartitionReport {
+                answer: PartitionVerdict::NotLinearizable(Some(contradiction)),
                 method: Method::Zones,
                 log: None,
                 steps: 0,
@@ -168,15 +174,15 @@ fn without_the_log(partition: &Partition<'_>, budget: Budget) -> Judged {
             };
         }
         Zones::Inapplicable => {
-            if let Some(contradiction) = refuted(partition) {
-                let certified = certified(partition, &contradiction, budget);
+            if let Some(contradiction) = refute_unique_writes(partition) {
+                let certified = confirm_by_search(partition, &contradiction, budget);
                 assert_ne!(
                     certified,
                     Some(false),
                     "a search disproved {contradiction:?}"
                 );
-                return Judged {
-                    answer: Answer::NotLinearizable(Some(contradiction)),
+                return PartitionReport {
+                    answer: PartitionVerdict::NotLinearizable(Some(contradiction)),
                     method: Method::Zones,
                     log: None,
                     steps: 0,
@@ -185,43 +191,43 @@ fn without_the_log(partition: &Partition<'_>, budget: Budget) -> Judged {
             }
         }
     }
-    searched(&mut machine, partition, budget, without_the_log)
+    check_by_search(&mut machine, partition, budget, check_without_log)
 }
 
 /// Decides a partition with both searches. If it has program-order constraints, first calls `judge`
-/// with half the steps on the stricter [`Partition::told_apart`], where an order is found much
+/// with half the steps on the stricter [`Partition::with_strict_program_order`], where an order is found much
 /// faster.
-pub(super) fn searched<K: Machine>(
+pub(super) fn check_by_search<K: Machine>(
     machine: &mut K,
     partition: &Partition<'_>,
     mut budget: Budget,
-    judge: impl FnOnce(&Partition<'_>, Budget) -> Judged,
-) -> Judged {
+    judge: impl FnOnce(&Partition<'_>, Budget) -> PartitionReport,
+) -> PartitionReport {
     let mut spent = 0;
-    if let Some(apart) = partition.told_apart() {
+    if let Some(apart) = partition.with_strict_program_order() {
         let half = Budget {
             steps: budget.steps / 2,
             ..budget
         };
         let judged = judge(&apart, half);
-        if judged.answer == Answer::Linearizable {
+        if judged.answer == PartitionVerdict::Linearizable {
             return judged;
         }
         spent = judged.steps;
         budget.steps = budget.steps.saturating_sub(spent);
     }
-    let found = both(machine, &partition.steps, &partition.events, budget);
+    let found = search_portfolio(machine, &partition.steps, &partition.events, budget);
     let answer = match found.ending {
-        Ending::Linearizable { order } => {
-            if found.part == Part::Depth {
+        SearchResult::Linearizable { order } => {
+            if found.part == SearchKind::Depth {
                 machine.stop_pruning();
                 let replayed = replay(machine, &partition.steps, &order);
                 assert_eq!(replayed, Ok(()), "the search returned an invalid order");
             }
-            Answer::Linearizable
+            PartitionVerdict::Linearizable
         }
-        Ending::Stuck { .. } => Answer::NotLinearizable(None),
-        Ending::Exhausted(reason) => Answer::Unknown(reason),
+        SearchResult::Stuck { .. } => PartitionVerdict::NotLinearizable(None),
+        SearchResult::Exhausted(reason) => PartitionVerdict::Unknown(reason),
     };
-    Judged::by_search(answer, found.part, spent + found.steps)
+    PartitionReport::by_search(answer, found.part, spent + found.steps)
 }

@@ -4,31 +4,31 @@
 //! result.
 
 use crate::checker::partition::Partition;
-use crate::history::table::Table;
-use crate::history::values::{ABSENT, Val};
+use crate::history::table::IndexTable;
+use crate::history::values::{ABSENT, ValueId};
 
 /// The base values and suffixes of a partition, each written by exactly one operation.
-pub struct Chains<'a> {
-    bases: Parts<'a>,
-    tails: Parts<'a>,
+pub struct AppendParser<'a> {
+    bases: FragmentIndex<'a>,
+    suffixes: FragmentIndex<'a>,
     /// Whether the initial value is empty, so that appends alone can produce a value.
     empty_start: bool,
-    initial: Val,
+    initial: ValueId,
     /// For each value, the range of its cached path in `paths`, or `(0, 0)` if it is not parsed
     /// yet.
-    known: Vec<(usize, usize)>,
+    cached_paths: Vec<(usize, usize)>,
     paths: Vec<u32>,
 }
 
 #[derive(Default)]
-struct Parts<'a> {
+struct FragmentIndex<'a> {
     parts: Vec<(&'a [u8], u32)>,
-    table: Table,
+    table: IndexTable,
     /// The distinct lengths of the parts, in ascending order.
     lengths: Vec<usize>,
 }
 
-impl<'a> Parts<'a> {
+impl<'a> FragmentIndex<'a> {
     /// Adds a part. Returns false if it is already present.
     fn add(&mut self, bytes: &'a [u8], version: u32) -> bool {
         if self.find(bytes).is_some() {
@@ -52,14 +52,14 @@ impl<'a> Parts<'a> {
 }
 
 /// Parsing gives up on a value, treating it as ambiguous, after this many dead ends.
-const DEAD_ENDS: usize = 1000;
+const MAX_DEAD_ENDS: usize = 1000;
 
-impl<'a> Chains<'a> {
+impl<'a> AppendParser<'a> {
     /// Creates an index that holds only the initial value.
     pub fn new(partition: &Partition<'a>) -> Self {
         let initial = partition.initial;
         let start = partition.bytes(initial);
-        let mut bases = Parts::default();
+        let mut bases = FragmentIndex::default();
         let empty_start = start.is_empty();
         if !empty_start {
             bases.add(start, 0);
@@ -67,46 +67,46 @@ impl<'a> Chains<'a> {
         let known = vec![(0, 0); partition.vals.len()];
         Self {
             bases,
-            tails: Parts::default(),
+            suffixes: FragmentIndex::default(),
             empty_start,
             initial,
-            known,
+            cached_paths: known,
             paths: vec![0],
         }
     }
 
     /// Adds a value that a write or cas stored. Returns `None` if it is empty or a duplicate.
-    pub fn add_base(&mut self, bytes: &'a [u8], version: u32, value: Val) -> Option<()> {
+    pub fn add_base(&mut self, bytes: &'a [u8], version: u32, value: ValueId) -> Option<()> {
         (value != ABSENT && !bytes.is_empty() && self.bases.add(bytes, version)).then_some(())
     }
 
     /// Adds an appended suffix. Returns `None` if it is empty or a duplicate.
-    pub fn add_tail(&mut self, bytes: &'a [u8], version: u32) -> Option<()> {
-        (!bytes.is_empty() && self.tails.add(bytes, version)).then_some(())
+    pub fn add_suffix(&mut self, bytes: &'a [u8], version: u32) -> Option<()> {
+        (!bytes.is_empty() && self.suffixes.add(bytes, version)).then_some(())
     }
 
     /// Returns the versions that led to `value`, ending with its own. The path is empty if the
     /// value cannot be produced, or only by repeating an append. Returns `None` if the split is
     /// ambiguous.
-    pub fn parse(&mut self, partition: &Partition<'a>, value: Val) -> Option<&[u32]> {
+    pub fn parse(&mut self, partition: &Partition<'a>, value: ValueId) -> Option<&[u32]> {
         let at = value.0 as usize;
-        if self.known[at] == (0, 0) {
+        if self.cached_paths[at] == (0, 0) {
             let start = self.paths.len();
             if value == self.initial {
                 self.paths.push(0);
                 // An empty initial value cannot be produced again, but any other initial value can.
-                if !self.empty_start && self.readings(partition.bytes(value), start)? {
+                if !self.empty_start && self.find_splits(partition.bytes(value), start)? {
                     return None;
                 }
             } else if value != ABSENT
                 && !(self.initial == ABSENT && partition.bytes(value).is_empty())
             {
-                self.readings(partition.bytes(value), start)?;
+                self.find_splits(partition.bytes(value), start)?;
                 self.drop_repeated(start);
             }
-            self.known[at] = (start, self.paths.len());
+            self.cached_paths[at] = (start, self.paths.len());
         }
-        let (start, end) = self.known[at];
+        let (start, end) = self.cached_paths[at];
         Some(&self.paths[start..end])
     }
 
@@ -122,7 +122,7 @@ impl<'a> Chains<'a> {
     /// Appends the unique split of `bytes` to `paths`, if there is one, and returns `Some(false)`.
     /// Returns `None` if the split is ambiguous. For the initial value, whose trivial path is
     /// already at `start`, returns whether another split exists.
-    fn readings(&mut self, bytes: &[u8], start: usize) -> Option<bool> {
+    fn find_splits(&mut self, bytes: &[u8], start: usize) -> Option<bool> {
         let own = self.paths.len() > start;
         let mut found = 0;
         // A stack of untried branches: (bytes consumed, path length, next version).
@@ -158,23 +158,23 @@ impl<'a> Chains<'a> {
                 continue;
             }
             steps += 1;
-            if steps > bytes.len() + DEAD_ENDS {
+            if steps > bytes.len() + MAX_DEAD_ENDS {
                 return None;
             }
             let before = open.len();
             for &length in self
-                .tails
+                .suffixes
                 .lengths
                 .iter()
                 .take_while(|length| at + **length <= bytes.len())
             {
-                if let Some(version) = self.tails.find(&bytes[at..at + length]) {
+                if let Some(version) = self.suffixes.find(&bytes[at..at + length]) {
                     open.push((at + length, depth + 1, version));
                 }
             }
             if open.len() == before {
                 dead.push(at);
-                if dead.len() > DEAD_ENDS {
+                if dead.len() > MAX_DEAD_ENDS {
                     return None;
                 }
             }

@@ -1,13 +1,13 @@
 //! Checks a history of registers key by key, smallest key first, and stops at the first violation.
 
 use crate::checker::budget::{Budget, Exhausted};
-use crate::checker::chain::{Answer, Judged, Method, judge};
+use crate::checker::chain::{Method, PartitionReport, PartitionVerdict, check_partition};
 use crate::checker::contradiction::Contradiction;
-use crate::checker::partition::{Partition, Renumber, Timed};
+use crate::checker::partition::{Partition, TimedOperation, ValueRenumbering};
 use crate::checker::sort::sort_by_packed_key;
-use crate::checker::turns::turns;
-use crate::checker::witness::Refuted;
-use crate::history::recorded::{History, NEVER, Outcome};
+use crate::checker::turns::program_order_constraints;
+use crate::checker::witness::OrderViolation;
+use crate::history::recorded::{NEVER, Outcome, RecordedHistory};
 
 /// The verdict on a recorded history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,17 +37,17 @@ pub struct Report {
     pub methods: [usize; 5],
     /// The first key whose log order violates real-time order or contradicts a reply. The history
     /// may still be linearizable.
-    pub log: Option<LogBroken>,
+    pub log: Option<LogOrderViolation>,
     /// Whether an independent search over the values involved confirmed a violation that the zone
     /// algorithm found.
     pub certified: bool,
-    /// The kind of violation, if it is known. See [`Contradiction::nature`].
+    /// The kind of violation, if it is known. See [`Contradiction::description`].
     pub nature: Option<&'static str>,
 }
 
 impl Report {
     /// Returns the report of a check that examined only `key` and found a violation.
-    pub(super) fn refuted(key: u32, method: Method) -> Self {
+    pub(super) fn violation(key: u32, method: Method) -> Self {
         let mut report = Self {
             verdict: Verdict::NotLinearizable { key },
             ..Self::empty()
@@ -70,28 +70,28 @@ impl Report {
 
 /// A key whose log order is not a linearization.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct LogBroken {
+pub struct LogOrderViolation {
     /// An index into [`History::keys`].
     pub key: u32,
     /// The reason. Its operations are indices into [`History::operations`].
-    pub refuted: Refuted,
+    pub refuted: OrderViolation,
 }
 
 /// The step budget of each key in the first round. Each further round multiplies it by 8.
-const FIRST_SLICE: u64 = 4_000_000;
+const FIRST_ROUND_STEPS: u64 = 4_000_000;
 
 /// An index of a history's operations by key.
-pub struct ByKey {
+pub struct KeyIndex {
     /// Operation indices, grouped by key.
     operations: Vec<u32>,
     /// The end of each key's range in `operations`.
     ends: Vec<usize>,
 }
 
-impl ByKey {
+impl KeyIndex {
     /// Groups the operations of a history.
     #[must_use]
-    pub fn new(history: &History) -> Self {
+    pub fn new(history: &RecordedHistory) -> Self {
         let keys = history.operations.iter().map(|operation| operation.key);
         Self::grouped(keys, history.keys.len())
     }
@@ -122,7 +122,7 @@ impl ByKey {
 
     /// Returns the indices of the operations on `key`.
     #[must_use]
-    pub fn of(&self, key: u32) -> &[u32] {
+    pub fn operations_of(&self, key: u32) -> &[u32] {
         let key = key as usize;
         let start = if key == 0 { 0 } else { self.ends[key - 1] };
         &self.operations[start..self.ends[key]]
@@ -131,9 +131,9 @@ impl ByKey {
     /// Returns the partition of the operations on `key`.
     pub fn partition<'h>(
         &self,
-        history: &'h History,
+        history: &'h RecordedHistory,
         key: u32,
-        renumber: &mut Renumber,
+        renumber: &mut ValueRenumbering,
     ) -> Partition<'h> {
         let line = Partition::new(
             self.timed(history, key),
@@ -142,21 +142,25 @@ impl ByKey {
             renumber,
         );
         Partition {
-            turns: turns(history, &line.steps),
+            turns: program_order_constraints(history, &line.steps),
             ..line
         }
     }
 
     /// Returns the operations on `key` that observe or change the register.
-    pub fn timed(&self, history: &History, key: u32) -> impl Iterator<Item = Timed> + Clone {
-        self.of(key).iter().filter_map(|number| {
+    pub fn timed(
+        &self,
+        history: &RecordedHistory,
+        key: u32,
+    ) -> impl Iterator<Item = TimedOperation> + Clone {
+        self.operations_of(key).iter().filter_map(|number| {
             let operation = &history.operations[*number as usize];
             let ret = if operation.outcome == Outcome::Unknown {
                 NEVER
             } else {
                 operation.ret
             };
-            operation.what().map(|what| Timed {
+            operation.register_operation().map(|what| TimedOperation {
                 call: operation.call,
                 ret,
                 what,
@@ -169,17 +173,17 @@ impl ByKey {
 /// Checks a history of registers. All keys share the budget: each gets a small slice first, and the
 /// undecided keys are retried with larger slices.
 #[must_use]
-pub fn check(history: &History, budget: Budget) -> Report {
-    let by_key = ByKey::new(history);
+pub fn check(history: &RecordedHistory, budget: Budget) -> Report {
+    let by_key = KeyIndex::new(history);
     let placed = history
         .operations
         .iter()
         .any(|operation| operation.place.is_some());
     let place = |number: u32| history.operations[number as usize].place;
-    let mut renumber = Renumber::default();
-    over_keys(&by_key, budget, &mut |key, given| {
+    let mut renumber = ValueRenumbering::default();
+    check_keys_in_rounds(&by_key, budget, &mut |key, given| {
         let partition = by_key.partition(history, key, &mut renumber);
-        let mut judged = judge(&partition, placed.then_some(&place), given);
+        let mut judged = check_partition(&partition, placed.then_some(&place), given);
         judged.log = judged
             .log
             .map(|refuted| refuted.map(|at| partition.steps[at as usize].id));
@@ -188,15 +192,17 @@ pub fn check(history: &History, budget: Budget) -> Report {
 }
 
 /// Calls `judge` on the keys in rounds under one budget, starting with the fewest operations.
-pub(crate) fn over_keys(
-    by_key: &ByKey,
+pub(crate) fn check_keys_in_rounds(
+    by_key: &KeyIndex,
     budget: Budget,
-    judge: &mut dyn FnMut(u32, Budget) -> Judged,
+    judge: &mut dyn FnMut(u32, Budget) -> PartitionReport,
 ) -> Report {
     let mut keys: Vec<u32> = (0..by_key.len()).collect();
-    sort_by_packed_key(&mut keys, |key| (by_key.of(*key).len() as u64, 0));
+    sort_by_packed_key(&mut keys, |key| {
+        (by_key.operations_of(*key).len() as u64, 0)
+    });
     let mut report = Report::empty();
-    let (mut left, mut slice) = (budget.steps, FIRST_SLICE);
+    let (mut left, mut slice) = (budget.steps, FIRST_ROUND_STEPS);
     while !keys.is_empty() {
         if keys.len() == 1 {
             slice = left;
@@ -211,22 +217,27 @@ pub(crate) fn over_keys(
             let whole = given.steps == left;
             left = left.saturating_sub(judged.steps);
             if let Some(refuted) = judged.log {
-                report.log.get_or_insert(LogBroken { key, refuted });
+                report.log.get_or_insert(LogOrderViolation { key, refuted });
             }
-            if judged.steps > 0 && judged.answer == Answer::Unknown(Exhausted::Steps) && !whole {
+            if judged.steps > 0
+                && judged.answer == PartitionVerdict::Unknown(Exhausted::Steps)
+                && !whole
+            {
                 undecided.push(key);
                 continue;
             }
             report.methods[judged.method as usize] += 1;
             match judged.answer {
-                Answer::Linearizable => {}
-                Answer::NotLinearizable(contradiction) => {
+                PartitionVerdict::Linearizable => {}
+                PartitionVerdict::NotLinearizable(contradiction) => {
                     report.verdict = Verdict::NotLinearizable { key };
                     report.certified = judged.certified;
-                    report.nature = contradiction.as_ref().map(Contradiction::nature);
+                    report.nature = contradiction.as_ref().map(Contradiction::description);
                     return report;
                 }
-                Answer::Unknown(reason) => report.verdict = Verdict::Unknown { key, reason },
+                PartitionVerdict::Unknown(reason) => {
+                    report.verdict = Verdict::Unknown { key, reason }
+                }
             }
         }
         keys = undecided;

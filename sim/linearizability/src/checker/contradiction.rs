@@ -3,7 +3,7 @@
 //! They are found for registers with unique writes, and for any model in which an operation
 //! observed a value that was never written.
 
-use crate::history::values::Val;
+use crate::history::values::ValueId;
 
 /// A set of operations whose results cannot all be correct.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,9 +27,9 @@ pub enum Contradiction {
         /// The operation.
         operation: u32,
         /// The register's key, or [`ABSENT`](crate::history::values::ABSENT) for a set or queue.
-        place: Val,
+        place: ValueId,
         /// The value. Like `place`, it is an id in the history's values.
-        value: Val,
+        value: ValueId,
     },
     /// Two updates were both applied directly to the same version of the value.
     Forked {
@@ -93,7 +93,7 @@ impl Contradiction {
     /// Returns a description of the kind of anomaly. It names no values, so it can be part of a
     /// failure's fingerprint.
     #[must_use]
-    pub const fn nature(&self) -> &'static str {
+    pub const fn description(&self) -> &'static str {
         match self {
             Self::Unwritten { .. } | Self::Unmade { .. } => {
                 "an operation observed a value that was never written, or a duplicated write"

@@ -4,11 +4,11 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
-use crate::checker::machine::{Machine, Numbered};
-use crate::checker::partition::{OPEN, Partition, Step};
-use crate::history::recorded::{Asked, History, Outcome, Recorded};
-use crate::history::spec::{Effect, Spec};
-use crate::history::values::{ABSENT, Val};
+use crate::checker::machine::{Interner, Machine};
+use crate::checker::partition::{NO_RETURN, Partition, Step};
+use crate::history::recorded::{Invocation, Outcome, RecordedHistory, RecordedOperation};
+use crate::history::spec::{Effect, SequentialSpec};
+use crate::history::values::{ABSENT, ValueId};
 
 /// An operation on a counter, with its result.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -26,7 +26,7 @@ pub struct Counter {
 
 impl Counter {
     /// The counter of `history`.
-    pub fn of(history: &History) -> Self {
+    pub fn of(history: &RecordedHistory) -> Self {
         Self {
             initial: integer(history, history.initial).unwrap_or(0),
         }
@@ -34,13 +34,19 @@ impl Counter {
 
     /// Converts a recorded operation. Returns `None` if it neither observes nor changes the
     /// counter. A read of nil observes the initial value.
-    pub fn operation(&self, history: &History, operation: &Recorded) -> Option<CounterOperation> {
+    pub fn operation(
+        &self,
+        history: &RecordedHistory,
+        operation: &RecordedOperation,
+    ) -> Option<CounterOperation> {
         Some(match (operation.asked, operation.outcome) {
-            (Asked::Add(amount), Outcome::Ok(_) | Outcome::Unknown) => {
+            (Invocation::Add(amount), Outcome::Ok(_) | Outcome::Unknown) => {
                 CounterOperation::Add(integer(history, amount)?)
             }
-            (Asked::Read, Outcome::Ok(ABSENT)) => CounterOperation::Read(self.initial),
-            (Asked::Read, Outcome::Ok(value)) => CounterOperation::Read(integer(history, value)?),
+            (Invocation::Read, Outcome::Ok(ABSENT)) => CounterOperation::Read(self.initial),
+            (Invocation::Read, Outcome::Ok(value)) => {
+                CounterOperation::Read(integer(history, value)?)
+            }
             _ => return None,
         })
     }
@@ -84,12 +90,12 @@ impl Counter {
     }
 }
 
-fn integer(history: &History, value: Val) -> Option<i128> {
+fn integer(history: &RecordedHistory, value: ValueId) -> Option<i128> {
     let text = std::str::from_utf8(history.values.bytes(value)).ok()?;
     text.parse::<i64>().ok().map(i128::from)
 }
 
-impl Spec for Counter {
+impl SequentialSpec for Counter {
     type Operation = CounterOperation;
     type State = i128;
 
@@ -125,7 +131,7 @@ pub struct CounterMachine<'a> {
     prunes: bool,
     /// For each event position, the lowest and the highest value of the pending reads.
     pending_reads: Vec<Option<(i128, i128)>>,
-    states: Numbered<i128>,
+    states: Interner<i128>,
 }
 
 impl<'a> CounterMachine<'a> {
@@ -146,8 +152,8 @@ impl<'a> CounterMachine<'a> {
                 pending.insert((value, event / 2));
             }
         }
-        let mut states = Numbered::default();
-        states.number(counter.initial, |_| 0);
+        let mut states = Interner::default();
+        states.intern(counter.initial, |_| 0);
         let only_grows = !operations
             .iter()
             .any(|operation| matches!(operation, CounterOperation::Add(..0)));
@@ -163,7 +169,7 @@ impl<'a> CounterMachine<'a> {
     }
 
     fn is_unknown(&self, operation: u32) -> bool {
-        self.steps[operation as usize].ret == OPEN
+        self.steps[operation as usize].ret == NO_RETURN
     }
 
     fn approaches_a_read(&self, from: i128, to: i128, now: u32) -> bool {
@@ -190,7 +196,7 @@ impl Machine for CounterMachine<'_> {
         if self.prunes && self.is_unknown(operation) && !self.approaches_a_read(from, to, now) {
             return None;
         }
-        Some(self.states.number(to, |_| 0))
+        Some(self.states.intern(to, |_| 0))
     }
 
     fn effect(&self, operation: u32) -> Effect {

@@ -11,54 +11,56 @@
 use crate::checker::budget::{Budget, Exhausted};
 use crate::checker::machine::{DynMachine, Machine};
 use crate::checker::mask::{Mask, next_common};
-use crate::checker::partition::{OPEN, Step};
-use crate::checker::path::Path;
-use crate::checker::room::{Pile, room};
-use crate::checker::search::{Configuration, Ending, Line, Remember, compared, widest};
-use crate::checker::used::UsedSets;
+use crate::checker::partition::{NO_RETURN, Step};
+use crate::checker::path::OrderTree;
+use crate::checker::room::{ChunkedList, vec_bytes};
+use crate::checker::search::{
+    Configuration, Remember, SearchInput, SearchResult, comparison_steps, max_pending,
+};
+use crate::checker::used::IndeterminateSets;
 use crate::history::spec::Effect;
-use crate::history::table::{Table, mix};
+use crate::history::table::{IndexTable, mix};
 
 /// A configuration that must linearize the operation whose return is at position `place`.
 #[derive(Clone)]
-struct Waiting<M> {
+struct SearchNode<M> {
     configuration: Configuration<M>,
     /// Whether no operation has observed the effect of the latest optional step.
-    fresh: bool,
-    place: u32,
+    unobserved: bool,
+    position: u32,
 }
 
 /// An untried branch of the search.
 #[derive(Clone, Copy)]
-struct Pending {
+struct Branch {
     /// The length of `above` when the branch was created. The branch starts from its last entry.
     depth: usize,
     /// The operation to linearize, or `None` to resume the last configuration in `aside`.
     operation: Option<u32>,
 }
 
-pub(super) struct Depth<'s, M> {
+pub(super) struct DepthFirstSearch<'s, M> {
     steps: &'s [Step],
     events: &'s [u32],
     /// The window index of each completed operation.
-    spots: Vec<u32>,
+    window_indices: Vec<u32>,
     /// The pending operation at each window index, or [`OPEN`] if the index is free.
     window: Vec<u32>,
     /// The position of the first event that `window` does not reflect yet.
-    at: usize,
+    position: usize,
     readers: M,
     total: M,
     blind: M,
     dependent: M,
     /// Groups of interchangeable indeterminate operations, each in call order.
     classes: Vec<Vec<u32>>,
-    used: UsedSets,
-    above: Vec<Waiting<M>>,
-    pending: Vec<Pending>,
-    aside: Vec<Waiting<M>>,
-    seen: Table,
-    seen_list: Pile<Waiting<M>>,
-    path: Path,
+    used: IndeterminateSets,
+    ancestors: Vec<SearchNode<M>>,
+    branches: Vec<Branch>,
+    deferred: Vec<SearchNode<M>>,
+    seen: IndexTable,
+    seen_list: ChunkedList<SearchNode<M>>,
+    path: OrderTree,
     /// The furthest event position that any configuration has reached.
     furthest: u32,
     /// The path node that reached `furthest`, and its order once the search has backtracked from
@@ -68,7 +70,7 @@ pub(super) struct Depth<'s, M> {
     remember: Remember,
     work: u64,
     pub(super) budget: Budget,
-    places: usize,
+    mask_bits: usize,
 }
 
 /// Runs the depth-first search over `events`.
@@ -77,36 +79,36 @@ pub fn depth_first<K: Machine>(
     steps: &[Step],
     events: &[u32],
     budget: Budget,
-) -> Ending {
+) -> SearchResult {
     fn run<K: Machine, M: Mask>(
         machine: &mut K,
-        line: Line<'_>,
+        line: SearchInput<'_>,
         places: usize,
         budget: Budget,
-    ) -> Ending {
-        Depth::<M>::new(machine, line, places, Remember::Order, budget)
+    ) -> SearchResult {
+        DepthFirstSearch::<M>::new(machine, line, places, Remember::Order, budget)
             .advance(machine, u64::MAX)
             .expect("a search ends before 2^64 steps")
     }
-    let line = Line { steps, events };
-    match widest(steps, events) {
+    let line = SearchInput { steps, events };
+    match max_pending(steps, events) {
         0..=64 => run::<K, [u64; 1]>(machine, line, 64, budget),
         65..=256 => run::<_, [u64; 4]>(&mut DynMachine(machine), line, 256, budget),
         places => run::<_, Vec<u64>>(&mut DynMachine(machine), line, places, budget),
     }
 }
 
-impl<'s, M: Mask> Depth<'s, M> {
+impl<'s, M: Mask> DepthFirstSearch<'s, M> {
     /// Creates a search that starts at the first event.
     pub(super) fn new<K: Machine>(
         machine: &mut K,
-        line: Line<'s>,
+        line: SearchInput<'s>,
         places: usize,
         remember: Remember,
         budget: Budget,
     ) -> Self {
         let empty = M::empty(places);
-        let start = Waiting {
+        let start = SearchNode {
             configuration: Configuration {
                 state: machine.initial(),
                 used: 0,
@@ -114,71 +116,75 @@ impl<'s, M: Mask> Depth<'s, M> {
                 undone: empty.clone(),
                 path: 0,
             },
-            fresh: false,
-            place: 0,
+            unobserved: false,
+            position: 0,
         };
-        let (spots, window) = spots(line.steps, line.events);
+        let (spots, window) = assign_window_indices(line.steps, line.events);
         Self {
             steps: line.steps,
             events: line.events,
-            spots,
-            window: vec![OPEN; window],
-            at: 0,
+            window_indices: spots,
+            window: vec![NO_RETURN; window],
+            position: 0,
             readers: empty.clone(),
             total: empty.clone(),
             blind: empty.clone(),
             dependent: empty,
-            classes: classes(machine, line.steps),
-            used: UsedSets::default(),
-            above: Vec::new(),
-            pending: vec![Pending {
+            classes: interchangeable_classes(machine, line.steps),
+            used: IndeterminateSets::default(),
+            ancestors: Vec::new(),
+            branches: vec![Branch {
                 depth: 0,
                 operation: None,
             }],
-            aside: vec![start],
-            seen: Table::default(),
-            seen_list: Pile::default(),
-            path: Path::default(),
+            deferred: vec![start],
+            seen: IndexTable::default(),
+            seen_list: ChunkedList::default(),
+            path: OrderTree::default(),
             furthest: 0,
             longest: (0, None),
             remember,
             work: 0,
             budget,
-            places,
+            mask_bits: places,
         }
     }
 
     /// Runs until the total step count exceeds `until`. Returns `None` if the search has not ended.
-    pub(super) fn advance<K: Machine>(&mut self, machine: &mut K, until: u64) -> Option<Ending> {
-        while let Some(Pending { depth, operation }) = self.pending.pop() {
-            self.above.truncate(depth);
+    pub(super) fn advance<K: Machine>(
+        &mut self,
+        machine: &mut K,
+        until: u64,
+    ) -> Option<SearchResult> {
+        while let Some(Branch { depth, operation }) = self.branches.pop() {
+            self.ancestors.truncate(depth);
             let reached_end = match operation {
                 None => {
                     let node = self
-                        .aside
+                        .deferred
                         .pop()
                         .expect("each deferred branch has a configuration");
-                    self.go_on(machine, node)
+                    self.run_until_blocked(machine, node)
                 }
-                Some(operation) => self.take(machine, operation),
+                Some(operation) => self.try_operation(machine, operation),
             };
             if reached_end {
                 let path = self.path.last();
-                let order = self.path.order(path, self.steps, OPEN, machine);
-                return Some(Ending::Linearizable { order });
+                let order = self.path.order(path, self.steps, NO_RETURN, machine);
+                return Some(SearchResult::Linearizable { order });
             }
             if self.bytes() + machine.bytes() > self.budget.bytes {
-                return Some(Ending::Exhausted(Exhausted::Bytes));
+                return Some(SearchResult::Exhausted(Exhausted::Bytes));
             }
             if self.work > self.budget.steps {
-                return Some(Ending::Exhausted(Exhausted::Steps));
+                return Some(SearchResult::Exhausted(Exhausted::Steps));
             }
             if self.work > until {
                 return None;
             }
         }
-        self.leave(machine, 0);
-        Some(Ending::Stuck {
+        self.backtrack(machine, 0);
+        Some(SearchResult::Stuck {
             operation: self.events[self.furthest as usize] / 2,
             place: self.furthest,
             order: self.longest.1.take().unwrap_or_default(),
@@ -191,31 +197,31 @@ impl<'s, M: Mask> Depth<'s, M> {
     }
 
     /// Frees the memory of the search, which must not be advanced afterwards.
-    pub(super) fn forget_everything(&mut self) {
-        self.above = Vec::new();
-        self.aside = Vec::new();
-        self.pending = Vec::new();
-        self.seen = Table::default();
-        self.seen_list = Pile::default();
-        self.used = UsedSets::default();
-        self.path = Path::default();
+    pub(super) fn free_memory(&mut self) {
+        self.ancestors = Vec::new();
+        self.deferred = Vec::new();
+        self.branches = Vec::new();
+        self.seen = IndexTable::default();
+        self.seen_list = ChunkedList::default();
+        self.used = IndeterminateSets::default();
+        self.path = OrderTree::default();
     }
 
     /// Returns the memory use in bytes, including spare capacity.
     pub(super) fn bytes(&self) -> usize {
-        let held = self.above.len() + self.aside.len() + self.seen_list.len();
-        held * 2 * M::heap(self.places)
-            + room(&self.above)
-            + room(&self.aside)
+        let held = self.ancestors.len() + self.deferred.len() + self.seen_list.len();
+        held * 2 * M::heap(self.mask_bits)
+            + vec_bytes(&self.ancestors)
+            + vec_bytes(&self.deferred)
             + self.seen_list.bytes()
-            + room(&self.pending)
+            + vec_bytes(&self.branches)
             + self.seen.bytes()
             + self.used.bytes()
             + self.path.bytes()
     }
 
     /// Backtracks to the node `path`. Saves the longest order first if its nodes would be removed.
-    fn leave<K: Machine>(&mut self, machine: &K, path: u32) {
+    fn backtrack<K: Machine>(&mut self, machine: &K, path: u32) {
         let (longest, order) = &mut self.longest;
         if self.remember == Remember::Order && order.is_none() && path < *longest {
             *order = Some(
@@ -228,35 +234,39 @@ impl<'s, M: Mask> Depth<'s, M> {
 
     /// Linearizes `operation` in the last configuration of `above`. Returns whether the search
     /// reached the end of the history.
-    fn take<K: Machine>(&mut self, machine: &mut K, operation: u32) -> bool {
-        let current = self.above.last().expect("a branch has a parent").clone();
-        self.leave(machine, current.configuration.path);
-        self.seek(machine, current.place as usize);
-        let last = self.events[current.place as usize] / 2;
-        let window_index = self.spots[last as usize] as usize;
+    fn try_operation<K: Machine>(&mut self, machine: &mut K, operation: u32) -> bool {
+        let current = self
+            .ancestors
+            .last()
+            .expect("a branch has a parent")
+            .clone();
+        self.backtrack(machine, current.configuration.path);
+        self.seek(machine, current.position as usize);
+        let last = self.events[current.position as usize] / 2;
+        let window_index = self.window_indices[last as usize] as usize;
         let Some((mut node, observed)) = self.apply(machine, &current, operation) else {
             return false;
         };
         if operation == last || self.readers.has(window_index) && node.done.has(window_index) {
             node.done.remove(window_index);
             node.undone.remove(window_index);
-            let node = Waiting {
+            let node = SearchNode {
                 configuration: node,
-                fresh: false,
-                place: current.place + 1,
+                unobserved: false,
+                position: current.position + 1,
             };
-            return self.go_on(machine, node);
+            return self.run_until_blocked(machine, node);
         }
         // An operation that is indeterminate or legal in every state is only worth linearizing here
         // if its effect is observed before it is overwritten.
-        let needs_observer = self.steps[operation as usize].ret == OPEN
+        let needs_observer = self.steps[operation as usize].ret == NO_RETURN
             || machine.effect(operation) != Effect::Partial;
-        self.wait(
+        self.push_branches(
             machine,
-            Waiting {
+            SearchNode {
                 configuration: node,
-                fresh: needs_observer && !observed,
-                place: current.place,
+                unobserved: needs_observer && !observed,
+                position: current.position,
             },
         );
         false
@@ -267,23 +277,23 @@ impl<'s, M: Mask> Depth<'s, M> {
     fn apply<K: Machine>(
         &mut self,
         machine: &mut K,
-        current: &Waiting<M>,
+        current: &SearchNode<M>,
         operation: u32,
     ) -> Option<(Configuration<M>, bool)> {
         self.work += 1;
-        let state = machine.step(current.configuration.state, operation, current.place)?;
+        let state = machine.step(current.configuration.state, operation, current.position)?;
         let mut node = current.configuration.clone();
         node.state = state;
-        if self.steps[operation as usize].ret == OPEN {
+        if self.steps[operation as usize].ret == NO_RETURN {
             node.used = self.used.with(node.used, operation);
         } else {
-            let window_index = self.spots[operation as usize] as usize;
+            let window_index = self.window_indices[operation as usize] as usize;
             node.done.add(window_index);
             if !self.readers.has(window_index) {
                 node.undone.remove(window_index);
             }
         }
-        node.path = self.path.push(node.path, operation, current.place);
+        node.path = self.path.push(node.path, operation, current.position);
         if machine.effect(operation) == Effect::Blind {
             let undone = node.undone.clone();
             node.done.add_common(&undone, &self.total);
@@ -294,10 +304,10 @@ impl<'s, M: Mask> Depth<'s, M> {
             from = reader + 1;
             self.work += 1;
             let operation = self.window[reader];
-            if machine.step(state, operation, current.place).is_some() {
+            if machine.step(state, operation, current.position).is_some() {
                 node.done.add(reader);
                 observed = true;
-                node.path = self.path.push(node.path, operation, current.place);
+                node.path = self.path.push(node.path, operation, current.position);
             }
         }
         Some((node, observed))
@@ -305,16 +315,16 @@ impl<'s, M: Mask> Depth<'s, M> {
 
     /// Advances over calls and over the returns of linearized operations. Returns whether the
     /// search reached the end of the history.
-    fn go_on<K: Machine>(&mut self, machine: &mut K, mut node: Waiting<M>) -> bool {
-        self.leave(machine, node.configuration.path);
-        self.seek(machine, node.place as usize);
-        while let Some(event) = self.events.get(self.at) {
+    fn run_until_blocked<K: Machine>(&mut self, machine: &mut K, mut node: SearchNode<M>) -> bool {
+        self.backtrack(machine, node.configuration.path);
+        self.seek(machine, node.position as usize);
+        while let Some(event) = self.events.get(self.position) {
             self.work += 1;
             let operation = event / 2;
-            let known = self.steps[operation as usize].ret != OPEN;
-            let window_index = self.spots[operation as usize] as usize;
+            let known = self.steps[operation as usize].ret != NO_RETURN;
+            let window_index = self.window_indices[operation as usize] as usize;
             if event % 2 == 0 {
-                let now = place(self.at);
+                let now = event_position(self.position);
                 self.forward(machine);
                 let configuration = &mut node.configuration;
                 if known {
@@ -329,17 +339,17 @@ impl<'s, M: Mask> Depth<'s, M> {
                 }
                 continue;
             }
-            node.place = place(self.at);
-            self.forget(machine, &mut node);
+            node.position = event_position(self.position);
+            self.drop_obsolete(machine, &mut node);
             let configuration = &mut node.configuration;
-            configuration.state = machine.settle(configuration.state, node.place);
+            configuration.state = machine.settle(configuration.state, node.position);
             if !configuration.done.has(window_index) {
-                self.wait(machine, node);
+                self.push_branches(machine, node);
                 return false;
             }
             if configuration.undone.has(window_index) && !self.readers.has(window_index) {
                 // The operation may also be treated as not yet linearized.
-                self.aside_until_it_returns(&node);
+                self.defer_unlinearized(&node);
             }
             node.configuration.done.remove(window_index);
             node.configuration.undone.remove(window_index);
@@ -349,24 +359,24 @@ impl<'s, M: Mask> Depth<'s, M> {
     }
 
     /// Defers the alternative in which the returning operation has not been linearized yet.
-    fn aside_until_it_returns(&mut self, node: &Waiting<M>) {
+    fn defer_unlinearized(&mut self, node: &SearchNode<M>) {
         let mut other = node.clone();
-        let operation = self.events[node.place as usize] / 2;
+        let operation = self.events[node.position as usize] / 2;
         other
             .configuration
             .done
-            .remove(self.spots[operation as usize] as usize);
-        self.pending.push(Pending {
-            depth: self.above.len(),
+            .remove(self.window_indices[operation as usize] as usize);
+        self.branches.push(Branch {
+            depth: self.ancestors.len(),
             operation: None,
         });
-        self.aside.push(other);
+        self.deferred.push(other);
     }
 
     /// Removes the indeterminate operations that no longer matter from the configuration's used
     /// set.
-    fn forget<K: Machine>(&mut self, machine: &K, node: &mut Waiting<M>) {
-        let idle = |operation: u32| machine.idle(operation, node.place);
+    fn drop_obsolete<K: Machine>(&mut self, machine: &K, node: &mut SearchNode<M>) {
+        let idle = |operation: u32| machine.idle(operation, node.position);
         let used = self.used.get(node.configuration.used);
         if used.iter().any(|operation| idle(*operation)) {
             let used: Vec<u32> = used.into();
@@ -375,29 +385,29 @@ impl<'s, M: Mask> Depth<'s, M> {
     }
 
     /// Pushes a configuration and a branch for each candidate, unless it was visited before.
-    fn wait<K: Machine>(&mut self, machine: &mut K, node: Waiting<M>) {
-        let now = node.place;
+    fn push_branches<K: Machine>(&mut self, machine: &mut K, node: SearchNode<M>) {
+        let now = node.position;
         if self.furthest < now {
             self.furthest = now;
             self.longest = (node.configuration.path, None);
         }
-        if !self.unseen(&node) {
+        if !self.mark_visited(&node) {
             return;
         }
         let last = self.events[now as usize] / 2;
-        let window_index = self.spots[last as usize] as usize;
+        let window_index = self.window_indices[last as usize] as usize;
         let last_is_blind = self.blind.has(window_index);
         let state = node.configuration.state;
         let mut next: Vec<Candidate> = Vec::new();
         // Each candidate is compared with every pending operation.
-        let cost = 1 + compared(self.window.len());
+        let cost = 1 + comparison_steps(self.window.len());
         for class in 0..self.classes.len() {
             self.work += cost;
-            let Some(operation) = self.unused(machine, &node, class) else {
+            let Some(operation) = self.next_unused(machine, &node, class) else {
                 continue;
             };
             let blind = machine.effect(operation) == Effect::Blind;
-            if blind && node.fresh {
+            if blind && node.unobserved {
                 continue;
             }
             let Some(next_state) = machine.step(state, operation, now) else {
@@ -407,9 +417,13 @@ impl<'s, M: Mask> Depth<'s, M> {
                 continue;
             }
             let enables_last = machine.step(next_state, last, now).is_some();
-            next.push((enables_last, OPEN, operation));
+            next.push((enables_last, NO_RETURN, operation));
         }
-        let blind = if node.fresh { None } else { Some(&self.blind) };
+        let blind = if node.unobserved {
+            None
+        } else {
+            Some(&self.blind)
+        };
         for set in blind.into_iter().chain([&self.dependent]) {
             let mut from = 0;
             while let Some(other) = next_common(&node.configuration.undone, set, from) {
@@ -426,15 +440,15 @@ impl<'s, M: Mask> Depth<'s, M> {
             }
         }
         sort_best_last(&mut next);
-        self.above.push(node);
-        let depth = self.above.len();
-        let fresh = self.above[depth - 1].fresh;
-        self.pending.extend(next.iter().map(|next| Pending {
+        self.ancestors.push(node);
+        let depth = self.ancestors.len();
+        let fresh = self.ancestors[depth - 1].unobserved;
+        self.branches.extend(next.iter().map(|next| Branch {
             depth,
             operation: Some(next.2),
         }));
         if !(fresh && last_is_blind) {
-            self.pending.push(Pending {
+            self.branches.push(Branch {
                 depth,
                 operation: Some(last),
             });
@@ -443,7 +457,12 @@ impl<'s, M: Mask> Depth<'s, M> {
 
     /// Returns the earliest unused indeterminate operation of a class. Returns `None` if it is not
     /// available, or if an interchangeable completed operation must be linearized anyway.
-    fn unused<K: Machine>(&self, machine: &K, node: &Waiting<M>, class: usize) -> Option<u32> {
+    fn next_unused<K: Machine>(
+        &self,
+        machine: &K,
+        node: &SearchNode<M>,
+        class: usize,
+    ) -> Option<u32> {
         let class = &self.classes[class];
         let used = node.configuration.used;
         let first = if used == 0 {
@@ -452,7 +471,9 @@ impl<'s, M: Mask> Depth<'s, M> {
             class.partition_point(|operation| self.used.has(used, *operation))
         };
         let operation = *class.get(first)?;
-        if self.steps[operation as usize].call > node.place || machine.idle(operation, node.place) {
+        if self.steps[operation as usize].call > node.position
+            || machine.idle(operation, node.position)
+        {
             return None;
         }
         for set in [&self.blind, &self.dependent] {
@@ -471,7 +492,7 @@ impl<'s, M: Mask> Depth<'s, M> {
     fn has_earlier_twin<K: Machine>(
         &self,
         machine: &K,
-        node: &Waiting<M>,
+        node: &SearchNode<M>,
         window_index: usize,
     ) -> bool {
         let Configuration { done, undone, .. } = &node.configuration;
@@ -492,16 +513,16 @@ impl<'s, M: Mask> Depth<'s, M> {
         false
     }
 
-    fn unseen(&mut self, node: &Waiting<M>) -> bool {
+    fn mark_visited(&mut self, node: &SearchNode<M>) -> bool {
         let hash = mix(
             node.configuration.hash(),
-            u64::from(node.place) * 2 + u64::from(node.fresh),
+            u64::from(node.position) * 2 + u64::from(node.unobserved),
         );
         let list = &self.seen_list;
         let same = |at: u32| {
             let seen = &list[at as usize];
-            seen.place == node.place
-                && seen.fresh == node.fresh
+            seen.position == node.position
+                && seen.unobserved == node.unobserved
                 && seen.configuration.same(&node.configuration)
         };
         if self.seen.find(hash, same).is_some() {
@@ -516,30 +537,30 @@ impl<'s, M: Mask> Depth<'s, M> {
 
     /// Moves the window to just before the event at position `at`.
     fn seek<K: Machine>(&mut self, machine: &K, at: usize) {
-        while self.at < at {
+        while self.position < at {
             self.forward(machine);
         }
-        while self.at > at {
-            self.at -= 1;
-            self.pass(machine, self.at, false);
+        while self.position > at {
+            self.position -= 1;
+            self.apply_event(machine, self.position, false);
         }
     }
 
     fn forward<K: Machine>(&mut self, machine: &K) {
-        self.pass(machine, self.at, true);
-        self.at += 1;
+        self.apply_event(machine, self.position, true);
+        self.position += 1;
     }
 
     /// Applies the event at position `at` to the window, or undoes it.
-    fn pass<K: Machine>(&mut self, machine: &K, at: usize, forwards: bool) {
+    fn apply_event<K: Machine>(&mut self, machine: &K, at: usize, forwards: bool) {
         let event = self.events[at];
         let operation = event / 2;
-        if self.steps[operation as usize].ret == OPEN {
+        if self.steps[operation as usize].ret == NO_RETURN {
             return;
         }
-        let window_index = self.spots[operation as usize] as usize;
+        let window_index = self.window_indices[operation as usize] as usize;
         if event.is_multiple_of(2) != forwards {
-            self.window[window_index] = OPEN;
+            self.window[window_index] = NO_RETURN;
             for set in [
                 &mut self.readers,
                 &mut self.total,
@@ -573,12 +594,12 @@ fn sort_best_last(candidates: &mut [Candidate]) {
     });
 }
 
-fn place(at: usize) -> u32 {
+fn event_position(at: usize) -> u32 {
     u32::try_from(at).expect("event positions fit in 32 bits")
 }
 
 /// Returns the window index of each completed operation, and the size of the window.
-fn spots(steps: &[Step], events: &[u32]) -> (Vec<u32>, usize) {
+fn assign_window_indices(steps: &[Step], events: &[u32]) -> (Vec<u32>, usize) {
     let mut spots = vec![0; steps.len()];
     let mut free = Vec::new();
     let mut places = 0;
@@ -586,7 +607,7 @@ fn spots(steps: &[Step], events: &[u32]) -> (Vec<u32>, usize) {
         let operation = (event / 2) as usize;
         if event % 2 == 1 {
             free.push(spots[operation]);
-        } else if steps[operation].ret != OPEN {
+        } else if steps[operation].ret != NO_RETURN {
             spots[operation] = free.pop().unwrap_or_else(|| {
                 places += 1;
                 places - 1
@@ -597,10 +618,10 @@ fn spots(steps: &[Step], events: &[u32]) -> (Vec<u32>, usize) {
 }
 
 /// Groups the indeterminate operations that can change the state into interchangeable classes.
-fn classes<K: Machine>(machine: &K, steps: &[Step]) -> Vec<Vec<u32>> {
+fn interchangeable_classes<K: Machine>(machine: &K, steps: &[Step]) -> Vec<Vec<u32>> {
     let mut classes: Vec<Vec<u32>> = Vec::new();
     for (operation, step) in (0u32..).zip(steps) {
-        if step.ret != OPEN
+        if step.ret != NO_RETURN
             || machine.effect(operation) == Effect::Read
             || machine.idle(operation, 0)
         {

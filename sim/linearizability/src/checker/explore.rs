@@ -7,7 +7,7 @@
 use crate::checker::budget::Exhausted;
 use crate::checker::machine::Machine;
 use crate::checker::mask::{Mask, next_common};
-use crate::checker::search::{Configuration, Progress, Search, compared};
+use crate::checker::search::{BreadthFirstSearch, Configuration, Progress, comparison_steps};
 use crate::history::spec::Effect;
 
 /// A pending operation that may be linearized next.
@@ -19,7 +19,7 @@ enum Candidate {
     Unknown,
 }
 
-impl<K: Machine, M: Mask> Search<'_, K, M> {
+impl<K: Machine, M: Mask> BreadthFirstSearch<'_, K, M> {
     /// Expands the configurations on the stack along every order that ends with the operation
     /// `last`.
     pub(super) fn expand(
@@ -47,11 +47,11 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
                 self.next.push(successor);
             }
             if !unobserved {
-                self.try_known(&current, window_index, Kind::Blind);
-                self.try_unknown(&current, window_index, Kind::Blind);
+                self.try_completed(&current, window_index, Kind::Blind);
+                self.try_indeterminate(&current, window_index, Kind::Blind);
             }
-            self.try_known(&current, window_index, Kind::Dependent);
-            self.try_unknown(&current, window_index, Kind::Dependent);
+            self.try_completed(&current, window_index, Kind::Dependent);
+            self.try_indeterminate(&current, window_index, Kind::Dependent);
             if self.bytes() > self.budget.bytes {
                 return Err(Exhausted::Bytes);
             }
@@ -59,7 +59,7 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
         Ok(Progress::Ended)
     }
 
-    fn try_known(&mut self, current: &Configuration<M>, last: usize, kind: Kind) {
+    fn try_completed(&mut self, current: &Configuration<M>, last: usize, kind: Kind) {
         let mut from = 0;
         loop {
             let open = if kind == Kind::Blind {
@@ -77,7 +77,7 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
                 continue;
             }
             let needs_observer = self.total.has(window_index);
-            self.go(
+            self.try_candidate(
                 current,
                 self.window[window_index],
                 Candidate::Known(window_index),
@@ -99,7 +99,7 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
         false
     }
 
-    fn try_unknown(&mut self, current: &Configuration<M>, last: usize, kind: Kind) {
+    fn try_indeterminate(&mut self, current: &Configuration<M>, last: usize, kind: Kind) {
         let count = self.unknown(kind).len();
         for at in 0..count {
             let operation = self.unknown(kind)[at];
@@ -111,11 +111,11 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
             let next_state = self.machine.step(current.state, operation, self.now);
             if next_state.is_none()
                 || kind == Kind::Dependent && next_state == Some(current.state)
-                || self.has_better(current, operation, kind)
+                || self.has_preferred_twin(current, operation, kind)
             {
                 continue;
             }
-            self.go(current, operation, Candidate::Unknown, true, last);
+            self.try_candidate(current, operation, Candidate::Unknown, true, last);
         }
     }
 
@@ -129,12 +129,17 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
 
     /// Returns whether an interchangeable operation should be used instead of this indeterminate
     /// one: either a completed operation, which must be linearized anyway, or an earlier one.
-    fn has_better(&mut self, current: &Configuration<M>, operation: u32, kind: Kind) -> bool {
-        let older = self.older.get(&operation);
+    fn has_preferred_twin(
+        &mut self,
+        current: &Configuration<M>,
+        operation: u32,
+        kind: Kind,
+    ) -> bool {
+        let older = self.previous_twin.get(&operation);
         if older.is_some_and(|older| !self.used.has(current.used, *older)) {
             return true;
         }
-        self.work += compared(self.window.len());
+        self.work += comparison_steps(self.window.len());
         let open = if kind == Kind::Blind {
             &self.blind
         } else {
@@ -152,7 +157,7 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
 
     /// Linearizes a candidate and queues the result if it is new. `needs_observer` means that the
     /// step is useful only if another operation observes its effect.
-    fn go(
+    fn try_candidate(
         &mut self,
         current: &Configuration<M>,
         operation: u32,
@@ -170,7 +175,7 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
             return;
         }
         let unobserved = needs_observer && !observed;
-        if self.unseen(&successor, unobserved) {
+        if self.mark_visited(&successor, unobserved) {
             self.stack.push((successor, unobserved));
         }
     }
@@ -236,11 +241,11 @@ mod tests {
 
     use super::*;
     use crate::checker::budget::Budget;
-    use crate::checker::partition::{Partition, Renumber, Timed};
+    use crate::checker::partition::{Partition, TimedOperation, ValueRenumbering};
     use crate::checker::register::RegisterMachine;
-    use crate::checker::search::{Ending, Line, Remember};
-    use crate::history::recorded::{NEVER, What};
-    use crate::history::values::{ABSENT, Val, Values};
+    use crate::checker::search::{Remember, SearchInput, SearchResult};
+    use crate::history::recorded::{NEVER, RegisterOperation};
+    use crate::history::values::{ABSENT, ValueId, Values};
 
     /// A register that counts how often operations are compared.
     struct Counting<'a> {
@@ -268,35 +273,44 @@ mod tests {
     fn comparisons_with_indeterminate_operations_are_counted() {
         const WRITES: u32 = 300;
         let mut values = Values::default();
-        let vals: Vec<Val> = (0..WRITES)
+        let vals: Vec<ValueId> = (0..WRITES)
             .map(|value| values.text(value.to_string().as_bytes()))
             .collect();
-        let writes = vals.iter().map(|value| (NEVER, What::Write(*value)));
-        let reads = (0..vals.len()).map(|at| (0, What::Read(vals[at * 7 % vals.len()])));
-        let operations = (0u32..)
-            .zip(writes.chain(reads))
-            .map(|(id, (ret, what))| Timed {
-                call: id.into(),
-                ret: ret.max(id.into()),
-                what,
-                id,
-            });
-        let line = Partition::new(operations, ABSENT, &values, &mut Renumber::default());
+        let writes = vals
+            .iter()
+            .map(|value| (NEVER, RegisterOperation::Write(*value)));
+        let reads =
+            (0..vals.len()).map(|at| (0, RegisterOperation::Read(vals[at * 7 % vals.len()])));
+        let operations =
+            (0u32..)
+                .zip(writes.chain(reads))
+                .map(|(id, (ret, what))| TimedOperation {
+                    call: id.into(),
+                    ret: ret.max(id.into()),
+                    what,
+                    id,
+                });
+        let line = Partition::new(
+            operations,
+            ABSENT,
+            &values,
+            &mut ValueRenumbering::default(),
+        );
         let mut machine = Counting {
             register: RegisterMachine::new(&line),
             compared: Cell::default(),
         };
         let Partition { steps, events, .. } = &line;
-        let mut search = Search::<_, [u64; 1]>::new(
+        let mut search = BreadthFirstSearch::<_, [u64; 1]>::new(
             &mut machine,
-            Line { steps, events },
+            SearchInput { steps, events },
             64,
             Remember::Verdict,
             Budget::default(),
         );
         let ending = search.advance(u64::MAX);
         assert!(
-            matches!(ending, Some(Ending::Linearizable { .. })),
+            matches!(ending, Some(SearchResult::Linearizable { .. })),
             "{ending:?}"
         );
         let (work, compared) = (search.work, search.machine.compared.get());

@@ -6,12 +6,14 @@
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
-use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded};
-use crate::history::values::{ABSENT, Form, Val, Values};
+use crate::history::recorded::{
+    Invocation, LogPosition, NEVER, Outcome, RecordedHistory, RecordedOperation,
+};
+use crate::history::values::{ABSENT, ValueId, ValueKind, Values};
 
 /// The parameters of a generated history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Shape {
+pub struct HistoryShape {
     /// The number of operations.
     pub operations: usize,
     /// The number of concurrent clients.
@@ -37,7 +39,7 @@ pub struct Shape {
     pub seed: u64,
 }
 
-impl Shape {
+impl HistoryShape {
     /// Returns a shape with one key, half reads and half writes of unique values.
     #[must_use]
     pub const fn new(operations: usize, clients: u32) -> Self {
@@ -66,22 +68,22 @@ enum Phase {
 }
 
 struct Generator {
-    shape: Shape,
+    shape: HistoryShape,
     rng: ChaCha8Rng,
-    history: History,
+    history: RecordedHistory,
     /// The current value of each key.
-    states: Vec<Val>,
+    states: Vec<ValueId>,
     time: u64,
     slot: u64,
     written: u32,
     /// The indeterminate operations that may still take effect.
-    floating: Vec<usize>,
+    undecided: Vec<usize>,
 }
 
 /// Generates a linearizable history of the given shape.
 #[must_use]
-pub fn generate(shape: Shape) -> History {
-    let mut history = History::default();
+pub fn generate(shape: HistoryShape) -> RecordedHistory {
+    let mut history = RecordedHistory::default();
     history.operations.reserve_exact(shape.operations);
     for key in 0..shape.keys {
         let name = if shape.keys == 1 {
@@ -101,7 +103,7 @@ pub fn generate(shape: Shape) -> History {
         time: 0,
         slot: 0,
         written: 0,
-        floating: Vec::new(),
+        undecided: Vec::new(),
     }
     .run()
 }
@@ -112,7 +114,7 @@ impl Generator {
             .expect("a number below 2^32")
     }
 
-    fn run(mut self) -> History {
+    fn run(mut self) -> RecordedHistory {
         let mut phases = vec![Phase::Idle; self.shape.clients as usize];
         let mut processes: Vec<u32> = (0..self.shape.clients).collect();
         self.history.processes = (0..i64::from(self.shape.clients)).collect();
@@ -137,11 +139,11 @@ impl Generator {
                     if at >= due
                         && matches!(
                             self.history.operations[at].asked,
-                            Asked::Write(_) | Asked::Cas { .. }
+                            Invocation::Write(_) | Invocation::Cas { .. }
                         ) =>
                 {
                     due = due.saturating_add(every);
-                    self.floating.push(at);
+                    self.undecided.push(at);
                     processes[client] = u32::try_from(self.history.processes.len())
                         .expect("processes have 32-bit numbers");
                     self.history.processes.push(i64::from(processes[client]));
@@ -156,8 +158,8 @@ impl Generator {
                     Phase::Idle
                 }
             };
-            if !self.floating.is_empty() && self.below(64) == 0 {
-                self.settle_floating();
+            if !self.undecided.is_empty() && self.below(64) == 0 {
+                self.resolve_undecided();
             }
         }
         self.history.values.seal();
@@ -166,7 +168,7 @@ impl Generator {
 
     fn call(&mut self, process: u32) -> usize {
         let kind = self.below(100);
-        let Shape {
+        let HistoryShape {
             writes,
             swaps,
             appends,
@@ -175,7 +177,7 @@ impl Generator {
         } = self.shape;
         let key = self.below(keys);
         let asked = if kind < writes {
-            Asked::Write(self.value())
+            Invocation::Write(self.value())
         } else if kind < writes + swaps {
             let new = self.value();
             let expected = match self.shape.values {
@@ -185,13 +187,13 @@ impl Generator {
                 }
                 None => self.states[key as usize],
             };
-            Asked::Cas { expected, new }
+            Invocation::Cas { expected, new }
         } else if kind < writes + swaps + appends {
-            Asked::Append(self.value())
+            Invocation::Append(self.value())
         } else {
-            Asked::Read
+            Invocation::Read
         };
-        let unknown = Recorded {
+        let unknown = RecordedOperation {
             call: self.time,
             ret: NEVER,
             place: None,
@@ -205,7 +207,7 @@ impl Generator {
         self.history.operations.len() - 1
     }
 
-    fn value(&mut self) -> Val {
+    fn value(&mut self) -> ValueId {
         let value = match self.shape.values {
             Some(values) => self.below(values),
             None => {
@@ -225,18 +227,20 @@ impl Generator {
         let state = &mut self.states[operation.key as usize];
         let before = *state;
         operation.outcome = match operation.asked {
-            Asked::Cas { expected, .. } if expected != before && self.shape.mute => Outcome::Fail,
-            Asked::Read => Outcome::Ok(before),
-            Asked::Cas { expected, .. } if expected != before => Outcome::Saw(before),
+            Invocation::Cas { expected, .. } if expected != before && self.shape.mute => {
+                Outcome::Fail
+            }
+            Invocation::Read => Outcome::Ok(before),
+            Invocation::Cas { expected, .. } if expected != before => Outcome::Saw(before),
             _ => Outcome::Ok(ABSENT),
         };
         match (operation.asked, operation.outcome) {
-            (Asked::Read, _) | (_, Outcome::Saw(_) | Outcome::Fail) => {
-                operation.place = Some(Place::after(self.slot));
+            (Invocation::Read, _) | (_, Outcome::Saw(_) | Outcome::Fail) => {
+                operation.place = Some(LogPosition::after(self.slot));
             }
-            (Asked::Write(value) | Asked::Cas { new: value, .. }, _) => *state = value,
-            (Asked::Delete, _) => *state = ABSENT,
-            (Asked::Append(tail), _) => {
+            (Invocation::Write(value) | Invocation::Cas { new: value, .. }, _) => *state = value,
+            (Invocation::Delete, _) => *state = ABSENT,
+            (Invocation::Append(tail), _) => {
                 let whole = [
                     self.history.values.bytes(before),
                     self.history.values.bytes(tail),
@@ -248,17 +252,17 @@ impl Generator {
         }
         if operation.place.is_none() {
             self.slot += 1;
-            operation.place = Some(Place::new(self.slot, 0));
+            operation.place = Some(LogPosition::new(self.slot, 0));
         }
         if !self.shape.places {
             operation.place = None;
         }
     }
 
-    fn settle_floating(&mut self) {
-        let range = u32::try_from(self.floating.len()).expect("fewer than 2^32 operations");
+    fn resolve_undecided(&mut self) {
+        let range = u32::try_from(self.undecided.len()).expect("fewer than 2^32 operations");
         let at = self.below(range) as usize;
-        let operation = self.floating.swap_remove(at);
+        let operation = self.undecided.swap_remove(at);
         if self.below(2) == 0 {
             self.take_effect(operation);
             self.history.operations[operation].outcome = Outcome::Unknown;
@@ -266,8 +270,8 @@ impl Generator {
     }
 }
 
-fn number(values: &mut Values, number: u32) -> Val {
-    values.intern(Form::Other, number.to_string().as_bytes())
+fn number(values: &mut Values, number: u32) -> ValueId {
+    values.intern(ValueKind::Other, number.to_string().as_bytes())
 }
 
 #[cfg(test)]
@@ -279,7 +283,7 @@ mod tests {
     #[test]
     fn generated_history_is_linearizable_and_deterministic() {
         for (values, appends, unknown) in [(None, 0, 5), (Some(3), 0, 0), (None, 20, 0)] {
-            let shape = Shape {
+            let shape = HistoryShape {
                 values,
                 appends,
                 unknown,
@@ -287,7 +291,7 @@ mod tests {
                 writes: 30,
                 keys: 2,
                 places: true,
-                ..Shape::new(500, 6)
+                ..HistoryShape::new(500, 6)
             };
             let (history, again) = (generate(shape), generate(shape));
             assert_eq!(history.operations, again.operations);

@@ -1,14 +1,14 @@
 //! The interface between a search and a specification. States and operations are integer ids, so
 //! the searches never see values.
 //!
-//! [`Interned`] implements it for any [`Spec`]. The built-in register has a faster implementation,
+//! [`SpecMachine`] implements it for any [`SequentialSpec`]. The built-in register has a faster implementation,
 //! [`RegisterMachine`](super::register::RegisterMachine), which looks ahead in the history.
 
 use std::hash::{Hash, Hasher};
 
-use crate::checker::room::Pile;
-use crate::history::spec::{Effect, Spec};
-use crate::history::table::{Fixed, Table};
+use crate::checker::room::ChunkedList;
+use crate::history::spec::{Effect, SequentialSpec};
+use crate::history::table::{DeterministicHasher, IndexTable};
 
 /// A sequential specification whose states and operations are integer ids.
 ///
@@ -102,27 +102,27 @@ impl Machine for DynMachine<'_> {
 }
 
 /// An interner that assigns consecutive ids to states in order of first appearance.
-pub struct Numbered<T> {
-    states: Pile<T>,
-    table: Table,
+pub struct Interner<T> {
+    states: ChunkedList<T>,
+    table: IndexTable,
     /// The heap memory that the states own, in bytes.
     heap: usize,
 }
 
-impl<T> Default for Numbered<T> {
+impl<T> Default for Interner<T> {
     fn default() -> Self {
         Self {
-            states: Pile::default(),
-            table: Table::default(),
+            states: ChunkedList::default(),
+            table: IndexTable::default(),
             heap: 0,
         }
     }
 }
 
-impl<T: Eq + Hash> Numbered<T> {
+impl<T: Eq + Hash> Interner<T> {
     /// Returns the id of `state`. If the state is new, `heap` gives the heap bytes that it owns.
-    pub fn number(&mut self, state: T, heap: impl FnOnce(&T) -> usize) -> u32 {
-        let mut hasher = Fixed::default();
+    pub fn intern(&mut self, state: T, heap: impl FnOnce(&T) -> usize) -> u32 {
+        let mut hasher = DeterministicHasher::default();
         state.hash(&mut hasher);
         let hash = hasher.finish();
         if let Some(found) = self
@@ -150,18 +150,18 @@ impl<T: Eq + Hash> Numbered<T> {
     }
 }
 
-/// A [`Machine`] for any [`Spec`], which interns states as the search reaches them.
-pub struct Interned<'a, S: Spec> {
+/// A [`Machine`] for any [`SequentialSpec`], which interns states as the search reaches them.
+pub struct SpecMachine<'a, S: SequentialSpec> {
     spec: &'a S,
     operations: Vec<&'a S::Operation>,
-    states: Numbered<S::State>,
+    states: Interner<S::State>,
 }
 
-impl<'a, S: Spec> Interned<'a, S> {
+impl<'a, S: SequentialSpec> SpecMachine<'a, S> {
     /// Creates a machine whose operation ids are indices into `operations`.
     pub fn new(spec: &'a S, operations: Vec<&'a S::Operation>) -> Self {
-        let mut states = Numbered::default();
-        states.number(spec.initial(), |state| spec.heap(state));
+        let mut states = Interner::default();
+        states.intern(spec.initial(), |state| spec.heap(state));
         Self {
             spec,
             operations,
@@ -170,7 +170,7 @@ impl<'a, S: Spec> Interned<'a, S> {
     }
 }
 
-impl<S: Spec> Machine for Interned<'_, S> {
+impl<S: SequentialSpec> Machine for SpecMachine<'_, S> {
     fn initial(&self) -> u32 {
         0
     }
@@ -183,7 +183,7 @@ impl<S: Spec> Machine for Interned<'_, S> {
         Some(if next == *before {
             state
         } else {
-            self.states.number(next, |state| self.spec.heap(state))
+            self.states.intern(next, |state| self.spec.heap(state))
         })
     }
 

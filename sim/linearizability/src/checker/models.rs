@@ -5,31 +5,35 @@
 //! per group that transactions connect. The check first looks for results that no operation can
 //! have produced. It then decides each part with the model's fast path, or else with both searches.
 
-use crate::checker::answer::{Explanation, Stuck, explain, shortest, stuck};
+use crate::checker::answer::{
+    Explanation, FailurePoint, bisect_shortest_prefix, explain, find_failure_point,
+};
 use crate::checker::budget::Budget;
-use crate::checker::chain::{Answer, Judged, Method, searched};
-use crate::checker::check::{ByKey, Report, Verdict, check, over_keys};
+use crate::checker::chain::{Method, PartitionReport, PartitionVerdict, check_by_search};
+use crate::checker::check::{KeyIndex, Report, Verdict, check, check_keys_in_rounds};
 use crate::checker::contradiction::Contradiction;
 use crate::checker::counter::{Counter, CounterMachine, CounterOperation};
-use crate::checker::machine::{DynMachine, Interned, Machine, Numbered};
-use crate::checker::partition::{Partition, Renumber, Timed};
-use crate::checker::search::{Ending, Remember, search};
-use crate::checker::turns::{InTurn, turns};
-use crate::checker::unmade::{Use, unmade};
+use crate::checker::machine::{DynMachine, Interner, Machine, SpecMachine};
+use crate::checker::partition::{Partition, TimedOperation, ValueRenumbering};
+use crate::checker::search::{Remember, SearchResult, search};
+use crate::checker::turns::{ProgramOrderMachine, program_order_constraints};
+use crate::checker::unmade::{ValueUse, find_garbage_read};
 use crate::checker::{queue_order, set_order};
-use crate::history::data_type::{DataType, Model};
+use crate::history::data_type::{BuiltinModel, DataType};
 use crate::history::multi_register::{Access, MultiRegister, accesses};
 use crate::history::queue::{Queue, QueueOperation};
-use crate::history::recorded::{Asked, History, NEVER, Outcome, Recorded, What};
+use crate::history::recorded::{
+    Invocation, NEVER, Outcome, RecordedHistory, RecordedOperation, RegisterOperation,
+};
 use crate::history::set::{Set, SetOperation};
-use crate::history::spec::{Effect, Spec};
-use crate::history::values::{ABSENT, Val};
+use crate::history::spec::{Effect, SequentialSpec};
+use crate::history::values::{ABSENT, ValueId};
 
 /// Checks a history of a model, and explains why if it is not linearizable.
 #[must_use]
 pub fn check_model(
-    history: &History,
-    model: Model,
+    history: &RecordedHistory,
+    model: BuiltinModel,
     budget: Budget,
 ) -> (Report, Option<Explanation>) {
     check_data_type(history, DataType::of(model), budget)
@@ -38,7 +42,7 @@ pub fn check_model(
 /// Checks a history of any data type, and explains why if it is not linearizable.
 #[must_use]
 pub fn check_data_type(
-    history: &History,
+    history: &RecordedHistory,
     data_type: DataType,
     budget: Budget,
 ) -> (Report, Option<Explanation>) {
@@ -47,7 +51,7 @@ pub fn check_data_type(
 
 /// Checks a history without the cost of an explanation.
 #[cfg(feature = "readers")]
-pub(super) fn verdict(history: &History, data_type: DataType, budget: Budget) -> Verdict {
+pub(super) fn verdict(history: &RecordedHistory, data_type: DataType, budget: Budget) -> Verdict {
     check_in_detail(history, data_type, budget, Detail::Verdict)
         .0
         .verdict
@@ -61,7 +65,7 @@ enum Detail {
 }
 
 fn check_in_detail(
-    history: &History,
+    history: &RecordedHistory,
     data_type: DataType,
     budget: Budget,
     detail: Detail,
@@ -88,18 +92,22 @@ fn check_in_detail(
 }
 
 /// A built-in data type, with the hooks that its checker needs.
-trait Object: Spec + Sized {
-    /// Whether a refutation by [`Object::decide`] also identifies the shortest failing prefix.
+trait BuiltinObject: SequentialSpec + Sized {
+    /// Whether a refutation by [`BuiltinObject::decide`] also identifies the shortest failing prefix.
     const DECIDES_EVERY_PREFIX: bool = true;
 
     /// Converts a recorded operation. Returns `None` if it neither observes nor changes the state.
-    fn observed(&self, history: &History, operation: &Recorded) -> Option<Self::Operation>;
+    fn operation_of(
+        &self,
+        history: &RecordedHistory,
+        operation: &RecordedOperation,
+    ) -> Option<Self::Operation>;
 
     /// Appends to `uses` the values that `operation` produces, observes or consumes.
-    fn uses(&self, operation: &Self::Operation, uses: &mut Vec<Use>);
+    fn uses(&self, operation: &Self::Operation, uses: &mut Vec<ValueUse>);
 
     /// Returns the independent part that each operation belongs to. Parts are numbered densely.
-    fn parts(&self, history: &History) -> Vec<u32> {
+    fn parts(&self, history: &RecordedHistory) -> Vec<u32> {
         history
             .operations
             .iter()
@@ -113,34 +121,38 @@ trait Object: Spec + Sized {
         _line: &'m Partition<'_>,
         operations: &'m [Self::Operation],
     ) -> impl Machine {
-        Interned::new(self, operations.iter().collect())
+        SpecMachine::new(self, operations.iter().collect())
     }
 
     /// Returns whether `part` is linearizable, or `None` if the fast path cannot decide it.
     fn decide(
         &self,
-        history: &History,
+        history: &RecordedHistory,
         part: &Partition<'_>,
         operations: &[&Self::Operation],
     ) -> Option<bool>;
 }
 
-impl Object for Queue {
-    fn observed(&self, _history: &History, operation: &Recorded) -> Option<QueueOperation> {
+impl BuiltinObject for Queue {
+    fn operation_of(
+        &self,
+        _history: &RecordedHistory,
+        operation: &RecordedOperation,
+    ) -> Option<QueueOperation> {
         QueueOperation::of(operation)
     }
 
-    fn uses(&self, operation: &QueueOperation, uses: &mut Vec<Use>) {
+    fn uses(&self, operation: &QueueOperation, uses: &mut Vec<ValueUse>) {
         match *operation {
-            QueueOperation::Enqueue(value) => uses.push(Use::Makes(ABSENT, value)),
-            QueueOperation::Dequeue(value) => uses.push(Use::Takes(ABSENT, value)),
+            QueueOperation::Enqueue(value) => uses.push(ValueUse::Stores(ABSENT, value)),
+            QueueOperation::Dequeue(value) => uses.push(ValueUse::Removes(ABSENT, value)),
             QueueOperation::Empty | QueueOperation::Take => {}
         }
     }
 
     fn decide(
         &self,
-        history: &History,
+        history: &RecordedHistory,
         part: &Partition<'_>,
         operations: &[&QueueOperation],
     ) -> Option<bool> {
@@ -149,14 +161,18 @@ impl Object for Queue {
     }
 }
 
-impl Object for Counter {
+impl BuiltinObject for Counter {
     const DECIDES_EVERY_PREFIX: bool = false;
 
-    fn observed(&self, history: &History, operation: &Recorded) -> Option<CounterOperation> {
+    fn operation_of(
+        &self,
+        history: &RecordedHistory,
+        operation: &RecordedOperation,
+    ) -> Option<CounterOperation> {
         self.operation(history, operation)
     }
 
-    fn uses(&self, _operation: &CounterOperation, _uses: &mut Vec<Use>) {}
+    fn uses(&self, _operation: &CounterOperation, _uses: &mut Vec<ValueUse>) {}
 
     fn machine<'m>(
         &'m self,
@@ -168,7 +184,7 @@ impl Object for Counter {
 
     fn decide(
         &self,
-        _history: &History,
+        _history: &RecordedHistory,
         part: &Partition<'_>,
         operations: &[&CounterOperation],
     ) -> Option<bool> {
@@ -176,48 +192,58 @@ impl Object for Counter {
     }
 }
 
-impl Object for Set {
-    fn observed(&self, history: &History, operation: &Recorded) -> Option<SetOperation> {
+impl BuiltinObject for Set {
+    fn operation_of(
+        &self,
+        history: &RecordedHistory,
+        operation: &RecordedOperation,
+    ) -> Option<SetOperation> {
         SetOperation::of(operation, &history.values)
     }
 
-    fn uses(&self, operation: &SetOperation, uses: &mut Vec<Use>) {
+    fn uses(&self, operation: &SetOperation, uses: &mut Vec<ValueUse>) {
         match operation {
             SetOperation::Read(members) => {
-                uses.extend(members.iter().map(|value| Use::Finds(ABSENT, *value)));
+                uses.extend(
+                    members
+                        .iter()
+                        .map(|value| ValueUse::Observes(ABSENT, *value)),
+                );
             }
             SetOperation::Has(value, true) | SetOperation::Take(value) => {
-                uses.push(Use::Finds(ABSENT, *value));
+                uses.push(ValueUse::Observes(ABSENT, *value));
             }
             SetOperation::Add(value) | SetOperation::Insert(value) => {
-                uses.push(Use::Makes(ABSENT, *value));
+                uses.push(ValueUse::Stores(ABSENT, *value));
             }
             SetOperation::Has(_, false) | SetOperation::Remove(_) => {}
         }
     }
 
-    fn parts(&self, history: &History) -> Vec<u32> {
+    fn parts(&self, history: &RecordedHistory) -> Vec<u32> {
         let mut whole = vec![false; history.keys.len()];
         for operation in &history.operations {
             let has_result = !matches!(operation.outcome, Outcome::Fail | Outcome::Unknown);
-            whole[operation.key as usize] |= operation.asked == Asked::Read && has_result;
+            whole[operation.key as usize] |= operation.asked == Invocation::Read && has_result;
         }
-        let mut numbers = Numbered::default();
-        let part = |operation: &Recorded| {
+        let mut numbers = Interner::default();
+        let part = |operation: &RecordedOperation| {
             let value = match operation.asked {
-                Asked::Add(value) | Asked::Remove(value) | Asked::Contains(value) => value,
+                Invocation::Add(value)
+                | Invocation::Remove(value)
+                | Invocation::Contains(value) => value,
                 _ => ABSENT,
             };
             let is_per_value = !whole[operation.key as usize];
             let value = if is_per_value { value } else { ABSENT };
-            numbers.number((operation.key, value.0 as usize), |_| 0)
+            numbers.intern((operation.key, value.0 as usize), |_| 0)
         };
         history.operations.iter().map(part).collect()
     }
 
     fn decide(
         &self,
-        _history: &History,
+        _history: &RecordedHistory,
         part: &Partition<'_>,
         operations: &[&SetOperation],
     ) -> Option<bool> {
@@ -225,29 +251,33 @@ impl Object for Set {
     }
 }
 
-impl Object for MultiRegister {
-    fn observed(&self, history: &History, operation: &Recorded) -> Option<Vec<Access>> {
+impl BuiltinObject for MultiRegister {
+    fn operation_of(
+        &self,
+        history: &RecordedHistory,
+        operation: &RecordedOperation,
+    ) -> Option<Vec<Access>> {
         accesses(operation, &history.values)
     }
 
-    fn uses(&self, operation: &Vec<Access>, uses: &mut Vec<Use>) {
+    fn uses(&self, operation: &Vec<Access>, uses: &mut Vec<ValueUse>) {
         // The values that this transaction has read or written so far, latest last.
-        let mut known: Vec<(Val, Val)> = Vec::new();
+        let mut known: Vec<(ValueId, ValueId)> = Vec::new();
         for access in operation {
             let key = access.key();
             let own = known.iter().rfind(|(other, _)| *other == key);
             match (*access, own) {
                 (Access::Write(_, value), _) => {
-                    uses.push(Use::Makes(key, value));
+                    uses.push(ValueUse::Stores(key, value));
                     known.push((key, value));
                 }
                 (Access::Read(_, value), Some((_, own))) if *own != value => {
-                    uses.push(Use::Denies(key, value));
+                    uses.push(ValueUse::Contradicts(key, value));
                 }
                 (Access::Read(..), Some(_)) => {}
                 (Access::Read(_, value), None) => {
                     if value != self.initial {
-                        uses.push(Use::Finds(key, value));
+                        uses.push(ValueUse::Observes(key, value));
                     }
                     known.push((key, value));
                 }
@@ -255,7 +285,7 @@ impl Object for MultiRegister {
         }
     }
 
-    fn parts(&self, history: &History) -> Vec<u32> {
+    fn parts(&self, history: &RecordedHistory) -> Vec<u32> {
         // A union-find forest over the registers. Each entry is the register's parent.
         let mut parents: Vec<usize> = (0..history.values.len()).collect();
         let root = |parents: &mut Vec<usize>, mut at: usize| {
@@ -278,16 +308,16 @@ impl Object for MultiRegister {
             }
             firsts.push((operation.key, first));
         }
-        let mut numbers = Numbered::default();
+        let mut numbers = Interner::default();
         firsts
             .into_iter()
-            .map(|(key, first)| numbers.number((key, root(&mut parents, first)), |_| 0))
+            .map(|(key, first)| numbers.intern((key, root(&mut parents, first)), |_| 0))
             .collect()
     }
 
     fn decide(
         &self,
-        _history: &History,
+        _history: &RecordedHistory,
         _part: &Partition<'_>,
         _operations: &[&Vec<Access>],
     ) -> Option<bool> {
@@ -296,19 +326,25 @@ impl Object for MultiRegister {
 }
 
 /// An independent part of a history: its event sequence, and the operation of each step.
-struct Part<'a, S: Spec> {
-    history: &'a History,
-    line: Partition<'a>,
+struct Part<'a, S: SequentialSpec> {
+    history: &'a RecordedHistory,
+    partition: Partition<'a>,
     operations: Vec<S::Operation>,
 }
 
-impl<'a, S: Object> Part<'a, S> {
-    fn new(object: &S, history: &'a History, numbers: &[u32], renumber: &mut Renumber) -> Self {
-        let observed = |number: u32| object.observed(history, &history.operations[number as usize]);
+impl<'a, S: BuiltinObject> Part<'a, S> {
+    fn new(
+        object: &S,
+        history: &'a RecordedHistory,
+        numbers: &[u32],
+        renumber: &mut ValueRenumbering,
+    ) -> Self {
+        let observed =
+            |number: u32| object.operation_of(history, &history.operations[number as usize]);
         // The partition needs only the times, and whether the operation is read-only.
         let timed = numbers.iter().filter_map(|number| {
             let operation = &history.operations[*number as usize];
-            observed(*number).map(|observed| Timed {
+            observed(*number).map(|observed| TimedOperation {
                 call: operation.call,
                 ret: if operation.outcome == Outcome::Unknown {
                     NEVER
@@ -316,20 +352,20 @@ impl<'a, S: Object> Part<'a, S> {
                     operation.ret
                 },
                 what: match object.effect(&observed) {
-                    Effect::Read => What::Read(ABSENT),
-                    _ => What::Write(ABSENT),
+                    Effect::Read => RegisterOperation::Read(ABSENT),
+                    _ => RegisterOperation::Write(ABSENT),
                 },
                 id: *number,
             })
         });
-        let timed: Vec<Timed> = timed.collect();
+        let timed: Vec<TimedOperation> = timed.collect();
         let line = Partition::new(timed.iter().copied(), ABSENT, &history.values, renumber);
         let operations = line
             .steps
             .iter()
             .map(|step| observed(step.id).expect("the partition has only relevant operations"))
             .collect();
-        let mut turns = turns(history, &line.steps);
+        let mut turns = program_order_constraints(history, &line.steps);
         let drained = (0u32..)
             .zip(&line.steps)
             .filter(|(_, step)| history.continues_drain(step.id));
@@ -337,13 +373,13 @@ impl<'a, S: Object> Part<'a, S> {
         let line = Partition { turns, ..line };
         Self {
             history,
-            line,
+            partition: line,
             operations,
         }
     }
 
-    /// Checks the operations on `line`, which is `self.line` or its [`Partition::told_apart`].
-    fn judge(&self, object: &S, line: &Partition<'_>, budget: Budget) -> Judged {
+    /// Checks the operations on `line`, which is `self.line` or its [`Partition::with_strict_program_order`].
+    fn check(&self, object: &S, line: &Partition<'_>, budget: Budget) -> PartitionReport {
         // `decide` respects the order within a drain, but no other program-order constraint.
         let in_drain = |at: &u32| self.history.continues_drain(line.steps[*at as usize].id);
         let decided = object
@@ -354,22 +390,22 @@ impl<'a, S: Object> Part<'a, S> {
             )
             .filter(|linearizable| !linearizable || line.turns.keys().all(in_drain));
         match decided {
-            Some(linearizable) => Judged {
+            Some(linearizable) => PartitionReport {
                 answer: if linearizable {
-                    Answer::Linearizable
+                    PartitionVerdict::Linearizable
                 } else {
-                    Answer::NotLinearizable(None)
+                    PartitionVerdict::NotLinearizable(None)
                 },
                 method: Method::Unique,
                 log: None,
                 steps: 0,
                 certified: false,
             },
-            None => searched(
+            None => check_by_search(
                 &mut DynMachine(&mut self.machine(object, line)),
                 line,
                 budget,
-                |line, budget| self.judge(object, line, budget),
+                |line, budget| self.check(object, line, budget),
             ),
         }
     }
@@ -382,49 +418,51 @@ impl<'a, S: Object> Part<'a, S> {
         found: Option<Contradiction>,
         budget: Budget,
     ) -> Option<Explanation> {
-        let stuck = match (self.by_values(object, budget), found) {
+        let stuck = match (self.failure_point_from_fast_path(object, budget), found) {
             (Some(stuck), _) => stuck,
-            (None, Some(found)) => self.up_to(found.operations()[0], object, budget)?,
-            (None, None) => stuck(
-                &mut DynMachine(&mut self.machine(object, &self.line)),
-                &self.line,
+            (None, Some(found)) => {
+                self.failure_point_up_to(found.operations()[0], object, budget)?
+            }
+            (None, None) => find_failure_point(
+                &mut DynMachine(&mut self.machine(object, &self.partition)),
+                &self.partition,
                 budget,
             )
             .ok()??,
         };
-        Some(stuck.explanation(&self.line, key, found))
+        Some(stuck.explanation(&self.partition, key, found))
     }
 
     /// Locates the violation at the return of operation `id`, which observed a value that was never
     /// written, or earlier if a cheap search finds an earlier one.
-    fn up_to(&self, id: u32, object: &S, budget: Budget) -> Option<Stuck> {
-        let Partition { steps, events, .. } = &self.line;
+    fn failure_point_up_to(&self, id: u32, object: &S, budget: Budget) -> Option<FailurePoint> {
+        let Partition { steps, events, .. } = &self.partition;
         let (operation, step) = (0u32..).zip(steps).find(|(_, step)| step.id == id)?;
         let events = &events[..=step.ret as usize];
-        let cheap = cheap(budget);
+        let cheap = order_budget(budget);
         let found = search(
-            &mut DynMachine(&mut self.machine(object, &self.line)),
+            &mut DynMachine(&mut self.machine(object, &self.partition)),
             steps,
             events,
             Remember::Order,
             cheap,
         );
         Some(match found {
-            Ending::Linearizable { .. } => {
+            SearchResult::Linearizable { .. } => {
                 panic!("the search linearized operation {id}, which observed an unwritten value")
             }
-            Ending::Stuck {
+            SearchResult::Stuck {
                 operation,
                 place,
                 order,
-            } => Stuck {
+            } => FailurePoint {
                 operation,
                 place,
                 order,
                 shortest: true,
                 searched: true,
             },
-            Ending::Exhausted(_) => Stuck {
+            SearchResult::Exhausted(_) => FailurePoint {
                 operation,
                 place: step.ret,
                 order: Vec::new(),
@@ -435,16 +473,16 @@ impl<'a, S: Object> Part<'a, S> {
     }
 
     fn machine<'m>(&'m self, object: &'m S, line: &'m Partition<'_>) -> impl Machine {
-        InTurn::new(object.machine(line, &self.operations), line)
+        ProgramOrderMachine::new(object.machine(line, &self.operations), line)
     }
 
     /// Finds the shortest non-linearizable prefix by bisection with the fast path. The fast path
     /// gives no partial order, so a cheap search supplies that if it can.
-    fn by_values(&self, object: &S, budget: Budget) -> Option<Stuck> {
+    fn failure_point_from_fast_path(&self, object: &S, budget: Budget) -> Option<FailurePoint> {
         let has_order = |events: usize| {
-            let prefix = self.line.prefix(events);
+            let prefix = self.partition.prefix(events);
             // Both lists are in call order.
-            let mut whole = self.line.steps.iter().zip(&self.operations);
+            let mut whole = self.partition.steps.iter().zip(&self.operations);
             let operations: Vec<&S::Operation> = prefix
                 .steps
                 .iter()
@@ -453,33 +491,33 @@ impl<'a, S: Object> Part<'a, S> {
                 .collect();
             object.decide(self.history, &prefix, &operations)
         };
-        let Partition { steps, events, .. } = &self.line;
+        let Partition { steps, events, .. } = &self.partition;
         if has_order(events.len())? {
             return None;
         }
-        let good = shortest(events.len(), |events| has_order(events) == Some(false));
+        let good = bisect_shortest_prefix(events.len(), |events| has_order(events) == Some(false));
         let order = search(
-            &mut DynMachine(&mut self.machine(object, &self.line)),
+            &mut DynMachine(&mut self.machine(object, &self.partition)),
             steps,
             &events[..=good],
             Remember::Order,
-            cheap(budget),
+            order_budget(budget),
         );
         assert!(
-            !matches!(order, Ending::Linearizable { .. }),
+            !matches!(order, SearchResult::Linearizable { .. }),
             "the search linearized the prefix up to event {good}, which the fast path refuted"
         );
         let last = (events[good] / 2, u32::try_from(good).ok()?);
         let ((operation, place), order, searched) = match order {
-            Ending::Stuck { order, .. } if S::DECIDES_EVERY_PREFIX => (last, order, true),
-            Ending::Stuck {
+            SearchResult::Stuck { order, .. } if S::DECIDES_EVERY_PREFIX => (last, order, true),
+            SearchResult::Stuck {
                 operation,
                 place,
                 order,
             } => ((operation, place), order, true),
             _ => (last, Vec::new(), false),
         };
-        Some(Stuck {
+        Some(FailurePoint {
             operation,
             place,
             order,
@@ -492,7 +530,7 @@ impl<'a, S: Object> Part<'a, S> {
 /// The most steps to spend on finding the partial order of an explanation.
 const ORDER_STEPS_MAX: u64 = 1_000_000;
 
-fn cheap(budget: Budget) -> Budget {
+fn order_budget(budget: Budget) -> Budget {
     Budget {
         steps: budget.steps.min(ORDER_STEPS_MAX),
         ..budget
@@ -500,28 +538,35 @@ fn cheap(budget: Budget) -> Budget {
 }
 
 /// Checks a history part by part, and explains the part that is not linearizable.
-fn check_object<S: Object>(
+fn check_object<S: BuiltinObject>(
     object: &S,
-    history: &History,
+    history: &RecordedHistory,
     budget: Budget,
     detail: Detail,
 ) -> (Report, Option<Explanation>) {
     let parts = object.parts(history);
     let count = parts.iter().max().map_or(0, |last| *last as usize + 1);
-    let by_part = ByKey::grouped(parts.iter().copied(), count);
-    let mut renumber = Renumber::default();
-    let mut part = |number: u32| Part::new(object, history, by_part.of(number), &mut renumber);
-    let key = |number: u32| history.operations[by_part.of(number)[0] as usize].key;
-    let found = unmade(history, &|operation, uses| {
-        if let Some(observed) = object.observed(history, operation) {
+    let by_part = KeyIndex::grouped(parts.iter().copied(), count);
+    let mut renumber = ValueRenumbering::default();
+    let mut part = |number: u32| {
+        Part::new(
+            object,
+            history,
+            by_part.operations_of(number),
+            &mut renumber,
+        )
+    };
+    let key = |number: u32| history.operations[by_part.operations_of(number)[0] as usize].key;
+    let found = find_garbage_read(history, &|operation, uses| {
+        if let Some(observed) = object.operation_of(history, operation) {
             object.uses(&observed, uses);
         }
     });
     let mut report = match found {
-        Some(found) => Report::refuted(parts[found.operations()[0] as usize], Method::Unique),
-        None => over_keys(&by_part, budget, &mut |number, given| {
+        Some(found) => Report::violation(parts[found.operations()[0] as usize], Method::Unique),
+        None => check_keys_in_rounds(&by_part, budget, &mut |number, given| {
             let part = part(number);
-            part.judge(object, &part.line, given)
+            part.check(object, &part.partition, given)
         }),
     };
     let mut explanation = None;
@@ -543,11 +588,11 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::checker::tests::small_objects::{Small, small_object};
-    use crate::checker::tests::small_registers::drawn;
+    use crate::checker::tests::small_objects::{SmallObjectHistory, small_object};
+    use crate::checker::tests::small_registers::random_operations;
 
     /// Asserts that brute force agrees with the verdict and with the shortest failing prefix.
-    fn agrees(small: &Small, model: Model) -> Result<Report, TestCaseError> {
+    fn agrees(small: &SmallObjectHistory, model: BuiltinModel) -> Result<Report, TestCaseError> {
         let history = &small.history;
         let all: Vec<usize> = (0..history.operations.len()).collect();
         let required = |at: usize| history.operations[at].ret != NEVER;
@@ -573,29 +618,29 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(3_000))]
 
         #[test]
-        fn queues_of_unique_values_agree_with_brute_force(drawn in drawn(9)) {
-            let report = agrees(&small_object(&drawn, Model::Queue, true), Model::Queue)?;
+        fn queues_of_unique_values_agree_with_brute_force(drawn in random_operations(9)) {
+            let report = agrees(&small_object(&drawn, BuiltinModel::Queue, true), BuiltinModel::Queue)?;
             prop_assert_eq!(report.methods, [0, 0, 0, 0, 1]);
         }
 
         #[test]
-        fn queues_agree_with_brute_force(drawn in drawn(8)) {
-            agrees(&small_object(&drawn, Model::Queue, false), Model::Queue)?;
+        fn queues_agree_with_brute_force(drawn in random_operations(8)) {
+            agrees(&small_object(&drawn, BuiltinModel::Queue, false), BuiltinModel::Queue)?;
         }
 
         #[test]
-        fn sets_of_unique_values_agree_with_brute_force(drawn in drawn(9)) {
-            agrees(&small_object(&drawn, Model::Set, true), Model::Set)?;
+        fn sets_of_unique_values_agree_with_brute_force(drawn in random_operations(9)) {
+            agrees(&small_object(&drawn, BuiltinModel::Set, true), BuiltinModel::Set)?;
         }
 
         #[test]
-        fn sets_agree_with_brute_force(drawn in drawn(8)) {
-            agrees(&small_object(&drawn, Model::Set, false), Model::Set)?;
+        fn sets_agree_with_brute_force(drawn in random_operations(8)) {
+            agrees(&small_object(&drawn, BuiltinModel::Set, false), BuiltinModel::Set)?;
         }
 
         #[test]
-        fn transactions_agree_with_brute_force(drawn in drawn(8)) {
-            agrees(&small_object(&drawn, Model::MultiRegister, false), Model::MultiRegister)?;
+        fn transactions_agree_with_brute_force(drawn in random_operations(8)) {
+            agrees(&small_object(&drawn, BuiltinModel::MultiRegister, false), BuiltinModel::MultiRegister)?;
         }
     }
 }

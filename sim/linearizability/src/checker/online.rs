@@ -9,19 +9,21 @@ use std::rc::Rc;
 use crate::checker::budget::Budget;
 use crate::checker::check::{Report, check};
 use crate::history::operation::{Action, Call, Return, Text};
-use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded};
-use crate::history::values::{ABSENT, Val, Values};
+use crate::history::recorded::{
+    Invocation, LogPosition, NEVER, Outcome, RecordedHistory, RecordedOperation,
+};
+use crate::history::values::{ABSENT, ValueId, Values};
 
 /// The number of finished operations in one copy-on-write chunk.
-const PIECE: usize = 32;
+const CHUNK_LEN: usize = 32;
 
 /// A key-value history under construction. The caller chooses the unit of time.
 #[derive(Clone, Default)]
-pub struct Online {
-    ended: Vec<Rc<Vec<Ended>>>,
-    open: BTreeMap<u64, Open>,
+pub struct OnlineChecker {
+    ended: Vec<Rc<Vec<FinishedOperation>>>,
+    open: BTreeMap<u64, PendingOperation>,
     /// By process, the log position of its indeterminate operation, if that was learned later.
-    learned: BTreeMap<u64, Place>,
+    learned: BTreeMap<u64, LogPosition>,
     /// By process, the reply that arrived after its operation timed out, and the time of arrival.
     late: BTreeMap<u64, (Return, u64)>,
     operations: usize,
@@ -30,19 +32,19 @@ pub struct Online {
 }
 
 #[derive(Clone)]
-struct Open {
+struct PendingOperation {
     call: Call,
     time: u64,
 }
 
 #[derive(Clone)]
-struct Ended {
+struct FinishedOperation {
     process: u64,
     call: Call,
     /// The call time and the return time.
     times: (u64, u64),
     reply: Reply,
-    place: Option<Place>,
+    place: Option<LogPosition>,
 }
 
 #[derive(Clone)]
@@ -52,7 +54,7 @@ enum Reply {
     Unknown,
 }
 
-impl Online {
+impl OnlineChecker {
     /// Creates an empty history.
     #[must_use]
     pub fn new() -> Self {
@@ -65,7 +67,7 @@ impl Online {
         self.latest = self.latest.max(time);
         let before = self.open.insert(
             process,
-            Open {
+            PendingOperation {
                 call: call.clone(),
                 time,
             },
@@ -78,7 +80,7 @@ impl Online {
 
     /// Records the reply to the pending operation of `process`. A compare-and-set that returns a
     /// mismatch had no effect and counts as a read.
-    pub fn ok(&mut self, process: u64, returned: Return, place: Option<Place>, time: u64) {
+    pub fn ok(&mut self, process: u64, returned: Return, place: Option<LogPosition>, time: u64) {
         self.end(process, Reply::Returned(returned), place, time);
     }
 
@@ -94,12 +96,12 @@ impl Online {
 
     /// Records the log position of the indeterminate operation of `process`. The position speeds up
     /// the check and is never trusted.
-    pub fn learned(&mut self, process: u64, place: Place) {
+    pub fn learned(&mut self, process: u64, place: LogPosition) {
         self.learned.insert(process, place);
     }
 
     /// Records a reply to the operation of `process` that was already marked indeterminate.
-    pub fn late(&mut self, process: u64, returned: Return, place: Option<Place>, time: u64) {
+    pub fn late(&mut self, process: u64, returned: Return, place: Option<LogPosition>, time: u64) {
         if let Some(place) = place {
             self.learned(process, place);
         }
@@ -119,15 +121,15 @@ impl Online {
         self.open.get(&process).map(|open| &open.call)
     }
 
-    fn end(&mut self, process: u64, reply: Reply, place: Option<Place>, time: u64) {
-        let Some(Open { call, time: called }) = self.open.remove(&process) else {
+    fn end(&mut self, process: u64, reply: Reply, place: Option<LogPosition>, time: u64) {
+        let Some(PendingOperation { call, time: called }) = self.open.remove(&process) else {
             panic!("process {process} returns without a call")
         };
         debug_assert!(called <= time, "process {process} returns before its call");
         if time != NEVER {
             self.latest = self.latest.max(time);
         }
-        self.keep(Ended {
+        self.push_finished(FinishedOperation {
             process,
             call,
             times: (called, time),
@@ -136,11 +138,11 @@ impl Online {
         });
     }
 
-    fn keep(&mut self, ended: Ended) {
+    fn push_finished(&mut self, ended: FinishedOperation) {
         match self.ended.last_mut() {
-            Some(piece) if piece.len() < PIECE => Rc::make_mut(piece).push(ended),
+            Some(piece) if piece.len() < CHUNK_LEN => Rc::make_mut(piece).push(ended),
             _ => {
-                let mut piece = Vec::with_capacity(PIECE);
+                let mut piece = Vec::with_capacity(CHUNK_LEN);
                 piece.push(ended);
                 self.ended.push(Rc::new(piece));
             }
@@ -149,7 +151,7 @@ impl Online {
 
     /// Returns the history so far, in call order.
     #[must_use]
-    pub fn history(&self) -> History {
+    pub fn history(&self) -> RecordedHistory {
         let mut builder = Builder::default();
         builder.history.operations.reserve(self.operations);
         for ended in self.ended.iter().flat_map(|piece| piece.iter()) {
@@ -195,7 +197,7 @@ impl Online {
 
 #[derive(Default)]
 struct Builder<'o> {
-    history: History,
+    history: RecordedHistory,
     keys: BTreeMap<&'o [u8], u32>,
     processes: BTreeMap<u64, u32>,
 }
@@ -207,9 +209,9 @@ impl<'o> Builder<'o> {
         call: &'o Call,
         times: (u64, u64),
         reply: &Reply,
-        place: Option<Place>,
+        place: Option<LogPosition>,
     ) {
-        let History {
+        let RecordedHistory {
             operations,
             values,
             keys,
@@ -225,21 +227,21 @@ impl<'o> Builder<'o> {
             u32::try_from(processes.len() - 1).expect("processes have 32-bit numbers")
         });
         let asked = match &call.action {
-            Action::Get => Asked::Read,
-            Action::Put(value) => Asked::Write(values.text(value)),
-            Action::Append(value) => Asked::Append(values.text(value)),
-            Action::Cas { expected, new } => Asked::Cas {
+            Action::Get => Invocation::Read,
+            Action::Put(value) => Invocation::Write(values.text(value)),
+            Action::Append(value) => Invocation::Append(values.text(value)),
+            Action::Cas { expected, new } => Invocation::Cas {
                 expected: optional(values, expected.as_ref()),
                 new: values.text(new),
             },
-            Action::Delete => Asked::Delete,
+            Action::Delete => Invocation::Delete,
         };
         let outcome = match reply {
-            Reply::Returned(returned) => answered(asked, returned, values),
+            Reply::Returned(returned) => outcome_of_reply(asked, returned, values),
             Reply::Failed => Outcome::Fail,
             Reply::Unknown => Outcome::Unknown,
         };
-        operations.push(Recorded {
+        operations.push(RecordedOperation {
             call: times.0,
             ret: times.1,
             place,
@@ -255,12 +257,12 @@ impl<'o> Builder<'o> {
 /// Converts a reply to an outcome. Only a read may return a value, and only a cas may return a
 /// mismatch, with a value other than the expected one. Any other reply observes an impossible
 /// value.
-fn answered(asked: Asked, returned: &Return, values: &mut Values) -> Outcome {
+fn outcome_of_reply(asked: Invocation, returned: &Return, values: &mut Values) -> Outcome {
     match (asked, returned) {
-        (Asked::Read, Return::Value(value)) => Outcome::Ok(optional(values, value.as_ref())),
-        (Asked::Read, _) => Outcome::Saw(values.impossible()),
+        (Invocation::Read, Return::Value(value)) => Outcome::Ok(optional(values, value.as_ref())),
+        (Invocation::Read, _) => Outcome::Saw(values.impossible()),
         (_, Return::Done) => Outcome::Ok(ABSENT),
-        (Asked::Cas { expected, .. }, Return::Mismatch(saw))
+        (Invocation::Cas { expected, .. }, Return::Mismatch(saw))
             if optional(values, saw.as_ref()) != expected =>
         {
             Outcome::Saw(optional(values, saw.as_ref()))
@@ -269,7 +271,7 @@ fn answered(asked: Asked, returned: &Return, values: &mut Values) -> Outcome {
     }
 }
 
-fn optional(values: &mut Values, value: Option<&Text>) -> Val {
+fn optional(values: &mut Values, value: Option<&Text>) -> ValueId {
     value.map_or(ABSENT, |value| values.text(value))
 }
 
@@ -279,9 +281,9 @@ pub(super) mod tests {
     use crate::checker::check::Verdict;
 
     /// Feeds the events of a recorded history of strings to `online`, in time order.
-    pub fn replayed(history: &History, mut online: Online) -> Online {
-        let text = |value: Val| Text::from(history.values.bytes(value));
-        let optional = |value: Val| (value != ABSENT).then(|| text(value));
+    pub fn replayed(history: &RecordedHistory, mut online: OnlineChecker) -> OnlineChecker {
+        let text = |value: ValueId| Text::from(history.values.bytes(value));
+        let optional = |value: ValueId| (value != ABSENT).then(|| text(value));
         let mut events: Vec<(u64, bool, usize)> = Vec::new();
         for (at, operation) in history.operations.iter().enumerate() {
             events.push((operation.call, false, at));
@@ -300,14 +302,14 @@ pub(super) mod tests {
             let operation = &history.operations[at];
             let process = at as u64;
             let action = match operation.asked {
-                Asked::Read => Action::Get,
-                Asked::Write(value) => Action::Put(text(value)),
-                Asked::Append(value) => Action::Append(text(value)),
-                Asked::Cas { expected, new } => Action::Cas {
+                Invocation::Read => Action::Get,
+                Invocation::Write(value) => Action::Put(text(value)),
+                Invocation::Append(value) => Action::Append(text(value)),
+                Invocation::Cas { expected, new } => Action::Cas {
                     expected: optional(expected),
                     new: text(new),
                 },
-                Asked::Delete => Action::Delete,
+                Invocation::Delete => Action::Delete,
                 other => unreachable!("{other:?} is not generated"),
             };
             match operation.outcome {
@@ -319,7 +321,7 @@ pub(super) mod tests {
                     },
                     time,
                 ),
-                Outcome::Ok(value) if operation.asked == Asked::Read => online.ok(
+                Outcome::Ok(value) if operation.asked == Invocation::Read => online.ok(
                     process,
                     Return::Value(optional(value)),
                     operation.place,
@@ -352,7 +354,7 @@ pub(super) mod tests {
 
     #[test]
     fn stale_read_is_detected_and_does_not_affect_an_earlier_clone() {
-        let mut online = Online::new();
+        let mut online = OnlineChecker::new();
         online.invoke(1, &call("x", Action::Put(text("1"))), 1);
         online.invoke(2, &call("y", Action::Append(text("a"))), 2);
         online.ok(1, Return::Done, None, 3);
@@ -392,7 +394,7 @@ pub(super) mod tests {
             (Action::Get, saw(&one), false),
             (Action::Get, Return::Done, false),
         ] {
-            let mut online = Online::new();
+            let mut online = OnlineChecker::new();
             online.invoke(1, &call("x", Action::Put(one.clone())), 1);
             online.ok(1, Return::Done, None, 2);
             online.invoke(2, &call("x", action.clone()), 3);
@@ -412,7 +414,7 @@ pub(super) mod tests {
                 "an operation observed a value that was never written, or a duplicated write",
             ),
         ] {
-            let mut online = Online::new();
+            let mut online = OnlineChecker::new();
             online.invoke(1, &call("x", Action::Append(text("a"))), 1);
             online.ok(1, Return::Done, None, 2);
             online.invoke(2, &call("x", Action::Get), 3);
@@ -424,7 +426,7 @@ pub(super) mod tests {
 
     #[test]
     fn late_reply_constrains_the_history() {
-        let mut online = Online::new();
+        let mut online = OnlineChecker::new();
         online.invoke(1, &call("x", Action::Put(text("1"))), 1);
         online.unknown(1);
         online.invoke(2, &call("x", Action::Get), 2);
@@ -447,12 +449,12 @@ pub(super) mod tests {
 
     #[test]
     fn late_log_position_applies_only_to_the_last_operation() {
-        let mut online = Online::new();
+        let mut online = OnlineChecker::new();
         online.invoke(1, &call("x", Action::Delete), 1);
         online.ok(1, Return::Done, None, 2);
         online.invoke(1, &call("x", Action::Delete), 3);
         online.unknown(1);
-        let place = Some(Place::new(7, 0));
+        let place = Some(LogPosition::new(7, 0));
         online.late(1, Return::Done, place, 4);
         let places: Vec<_> = (online.history().operations.iter())
             .map(|one| one.place)
@@ -462,12 +464,17 @@ pub(super) mod tests {
 
     #[test]
     fn learned_log_position_places_an_indeterminate_operation() {
-        let mut online = Online::new();
+        let mut online = OnlineChecker::new();
         online.invoke(1, &call("x", Action::Put(text("1"))), 1);
         online.unknown(1);
         online.invoke(2, &call("x", Action::Get), 2);
-        online.ok(2, Return::Value(Some(text("1"))), Some(Place::after(7)), 3);
-        online.learned(1, Place::new(7, 0));
+        online.ok(
+            2,
+            Return::Value(Some(text("1"))),
+            Some(LogPosition::after(7)),
+            3,
+        );
+        online.learned(1, LogPosition::new(7, 0));
         let report = online.verdict(Budget::default());
         assert_eq!(
             (report.verdict, report.methods[0], report.log),
@@ -477,13 +484,13 @@ pub(super) mod tests {
 
     #[test]
     fn log_order_that_violates_real_time_is_reported_separately() {
-        let mut online = Online::new();
+        let mut online = OnlineChecker::new();
         for (process, value, slot) in [(1, "1", 9), (2, "2", 4)] {
             online.invoke(process, &call("x", Action::Put(text(value))), process * 10);
             online.ok(
                 process,
                 Return::Done,
-                Some(Place::new(slot, 0)),
+                Some(LogPosition::new(slot, 0)),
                 process * 10 + 1,
             );
         }

@@ -3,27 +3,27 @@
 //!
 //! At equal timestamps calls come before returns, so closed intervals overlap and "A precedes B" is
 //! one comparison. The exception is a process that calls at the time of its own previous return;
-//! see [`Turns`]. Operations that neither observe nor change the state are left out.
+//! see [`ProgramOrder`]. Operations that neither observe nor change the state are left out.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
 use crate::checker::sort::sort_by_packed_key;
-use crate::history::recorded::{NEVER, Place, What};
-use crate::history::values::{ABSENT, Val, Values};
+use crate::history::recorded::{LogPosition, NEVER, RegisterOperation};
+use crate::history::values::{ABSENT, ValueId, Values};
 
 /// The return position of an indeterminate operation.
-pub const OPEN: u32 = u32::MAX;
+pub const NO_RETURN: u32 = u32::MAX;
 
 /// An operation of a [`Partition`]. Its values are indices into [`Partition::vals`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Step {
     /// The position of the call event.
     pub call: u32,
-    /// The position of the return event, or [`OPEN`] if the operation is indeterminate.
+    /// The position of the return event, or [`NO_RETURN`] if the operation is indeterminate.
     pub ret: u32,
     /// The observation and effect.
-    pub what: What,
+    pub what: RegisterOperation,
     /// The caller's id for the operation, usually its index in the history.
     pub id: u32,
 }
@@ -32,27 +32,30 @@ impl Step {
     /// Returns whether the operation leaves the state unchanged.
     #[must_use]
     pub const fn only_reads(&self) -> bool {
-        matches!(self.what, What::Read(_) | What::Differs(_))
+        matches!(
+            self.what,
+            RegisterOperation::Read(_) | RegisterOperation::Differs(_)
+        )
     }
 }
 
 /// The input of [`Partition::new`]: an operation with timestamps, whose values are ids in a
 /// [`Values`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Timed {
+pub struct TimedOperation {
     /// The call time.
     pub call: u64,
     /// The return time, or [`NEVER`] if the operation is indeterminate.
     pub ret: u64,
     /// The observation and effect.
-    pub what: What,
+    pub what: RegisterOperation,
     /// The caller's id for the operation, usually its index in the history.
     pub id: u32,
 }
 
 /// Program-order constraints that timestamps do not imply. Maps an operation to the previous
 /// operation of its process, if that one returned at the time of this one's call.
-pub type Turns = BTreeMap<u32, u32>;
+pub type ProgramOrder = BTreeMap<u32, u32>;
 
 /// The operations of one key in the order of their calls.
 #[derive(Clone, Debug)]
@@ -62,26 +65,26 @@ pub struct Partition<'a> {
     /// The events in order. `2 * i` is the call of `steps[i]`, and `2 * i + 1` is its return.
     pub events: Vec<u32>,
     /// Maps each partition-local value id to its id in `values`. Entry 0 is [`ABSENT`].
-    pub vals: Vec<Val>,
+    pub vals: Vec<ValueId>,
     /// The initial value, as a partition-local id.
-    pub initial: Val,
+    pub initial: ValueId,
     /// The values of the whole history.
     pub values: &'a Values,
     /// Whether any operation is an append.
     pub appends: bool,
     /// The program-order constraints between operations that overlap in `events`.
-    pub turns: Turns,
+    pub turns: ProgramOrder,
 }
 
 /// Assigns dense partition-local ids to values. Reuse it across partitions to allocate only once.
 #[derive(Clone, Debug, Default)]
-pub struct Renumber {
+pub struct ValueRenumbering {
     local: Vec<u32>,
-    vals: Vec<Val>,
+    vals: Vec<ValueId>,
 }
 
-impl Renumber {
-    fn local(&mut self, value: Val) -> Val {
+impl ValueRenumbering {
+    fn local(&mut self, value: ValueId) -> ValueId {
         let at = value.0 as usize;
         if value == ABSENT {
             return ABSENT;
@@ -90,16 +93,16 @@ impl Renumber {
             self.local[at] = u32::try_from(self.vals.len()).expect("value ids fit in 32 bits");
             self.vals.push(value);
         }
-        Val(self.local[at])
+        ValueId(self.local[at])
     }
 
-    fn what(&mut self, what: What) -> What {
+    fn what(&mut self, what: RegisterOperation) -> RegisterOperation {
         match what {
-            What::Read(value) => What::Read(self.local(value)),
-            What::Differs(value) => What::Differs(self.local(value)),
-            What::Write(value) => What::Write(self.local(value)),
-            What::Append(value) => What::Append(self.local(value)),
-            What::Cas { expected, new } => What::Cas {
+            RegisterOperation::Read(value) => RegisterOperation::Read(self.local(value)),
+            RegisterOperation::Differs(value) => RegisterOperation::Differs(self.local(value)),
+            RegisterOperation::Write(value) => RegisterOperation::Write(self.local(value)),
+            RegisterOperation::Append(value) => RegisterOperation::Append(self.local(value)),
+            RegisterOperation::Cas { expected, new } => RegisterOperation::Cas {
                 expected: self.local(expected),
                 new: self.local(new),
             },
@@ -111,7 +114,7 @@ impl Renumber {
         self.vals.push(ABSENT);
     }
 
-    fn finish(&mut self) -> Vec<Val> {
+    fn finish(&mut self) -> Vec<ValueId> {
         for value in &self.vals {
             self.local[value.0 as usize] = 0;
         }
@@ -125,10 +128,10 @@ impl<'a> Partition<'a> {
     /// # Panics
     /// Panics if there are 2^31 operations or more.
     pub fn new(
-        operations: impl Iterator<Item = Timed> + Clone,
-        initial: Val,
+        operations: impl Iterator<Item = TimedOperation> + Clone,
+        initial: ValueId,
         values: &'a Values,
-        renumber: &mut Renumber,
+        renumber: &mut ValueRenumbering,
     ) -> Self {
         renumber.start(values.len());
         let initial = renumber.local(initial);
@@ -147,9 +150,9 @@ impl<'a> Partition<'a> {
     }
 
     fn from_unsorted(
-        operations: &mut [Timed],
+        operations: &mut [TimedOperation],
         values: &'a Values,
-        renumber: &mut Renumber,
+        renumber: &mut ValueRenumbering,
     ) -> Self {
         sort_by_packed_key(operations, |operation| (operation.call, 0));
         Self::in_order(operations.iter().copied(), values, renumber)
@@ -158,9 +161,9 @@ impl<'a> Partition<'a> {
     /// Merges the sorted calls with the returns. Only the returns of pending operations are kept in
     /// the heap.
     fn in_order(
-        operations: impl Iterator<Item = Timed> + Clone,
+        operations: impl Iterator<Item = TimedOperation> + Clone,
         values: &'a Values,
-        renumber: &mut Renumber,
+        renumber: &mut ValueRenumbering,
     ) -> Self {
         let (count, returning) = operations.clone().fold((0, 0), |(all, known), operation| {
             (all + 1, known + usize::from(operation.ret != NEVER))
@@ -176,11 +179,11 @@ impl<'a> Partition<'a> {
             initial: ABSENT,
             values,
             appends: false,
-            turns: Turns::new(),
+            turns: ProgramOrder::new(),
         };
         let mut open = BinaryHeap::new();
         for operation in operations {
-            partition.appends |= matches!(operation.what, What::Append(_));
+            partition.appends |= matches!(operation.what, RegisterOperation::Append(_));
             while let Some(&Reverse((ret, at))) = open.peek()
                 && ret < operation.call
             {
@@ -188,11 +191,11 @@ impl<'a> Partition<'a> {
                 partition.end(at);
             }
             let at = u32::try_from(partition.steps.len()).expect("fewer than 2^31 operations");
-            let call = partition.place();
+            let call = partition.next_position();
             partition.events.push(at * 2);
             partition.steps.push(Step {
                 call,
-                ret: OPEN,
+                ret: NO_RETURN,
                 what: renumber.what(operation.what),
                 id: operation.id,
             });
@@ -208,18 +211,18 @@ impl<'a> Partition<'a> {
     }
 
     /// Returns the position of the next event.
-    fn place(&self) -> u32 {
+    fn next_position(&self) -> u32 {
         u32::try_from(self.events.len()).expect("two events for each of fewer than 2^31 operations")
     }
 
     fn end(&mut self, at: u32) {
-        self.steps[at as usize].ret = self.place();
+        self.steps[at as usize].ret = self.next_position();
         self.events.push(at * 2 + 1);
     }
 
     /// Returns the bytes of the value with this partition-local id.
     #[must_use]
-    pub fn bytes(&self, value: Val) -> &'a [u8] {
+    pub fn bytes(&self, value: ValueId) -> &'a [u8] {
         self.values.bytes(self.vals[value.0 as usize])
     }
 
@@ -227,7 +230,7 @@ impl<'a> Partition<'a> {
     /// the earlier operation returns just before the later one is called. Any linearization of the
     /// result also linearizes `self`. Returns `None` if there are no such constraints.
     #[must_use]
-    pub fn told_apart(&self) -> Option<Self> {
+    pub fn with_strict_program_order(&self) -> Option<Self> {
         if self.turns.is_empty() {
             return None;
         }
@@ -235,11 +238,11 @@ impl<'a> Partition<'a> {
             steps: self.steps.clone(),
             events: Vec::with_capacity(self.events.len()),
             vals: self.vals.clone(),
-            turns: Turns::new(),
+            turns: ProgramOrder::new(),
             ..*self
         };
         for step in &mut apart.steps {
-            step.ret = OPEN;
+            step.ret = NO_RETURN;
         }
         for event in &self.events {
             let at = event / 2;
@@ -247,9 +250,9 @@ impl<'a> Partition<'a> {
                 if let Some(before) = self.turns.get(&at) {
                     apart.end(*before);
                 }
-                apart.steps[at as usize].call = apart.place();
+                apart.steps[at as usize].call = apart.next_position();
                 apart.events.push(*event);
-            } else if apart.steps[at as usize].ret == OPEN {
+            } else if apart.steps[at as usize].ret == NO_RETURN {
                 apart.end(at);
             }
         }
@@ -260,13 +263,13 @@ impl<'a> Partition<'a> {
     /// indeterminate, and pending reads are dropped.
     #[must_use]
     pub fn prefix(&self, events: usize) -> Self {
-        let end = u32::try_from(events).unwrap_or(OPEN);
-        let mut kept = vec![OPEN; self.steps.len()];
+        let end = u32::try_from(events).unwrap_or(NO_RETURN);
+        let mut kept = vec![NO_RETURN; self.steps.len()];
         let mut prefix = Self {
             steps: Vec::new(),
             events: Vec::new(),
             vals: self.vals.clone(),
-            turns: Turns::new(),
+            turns: ProgramOrder::new(),
             ..*self
         };
         for event in &self.events[..events.min(self.events.len())] {
@@ -279,7 +282,12 @@ impl<'a> Partition<'a> {
                 continue;
             }
             let step = self.steps[at];
-            if step.ret >= end && matches!(step.what, What::Read(_) | What::Differs(_)) {
+            if step.ret >= end
+                && matches!(
+                    step.what,
+                    RegisterOperation::Read(_) | RegisterOperation::Differs(_)
+                )
+            {
                 continue;
             }
             kept[at] = u32::try_from(prefix.steps.len())
@@ -287,7 +295,7 @@ impl<'a> Partition<'a> {
             prefix.events.push(kept[at] * 2);
             prefix.steps.push(Step {
                 call: place,
-                ret: OPEN,
+                ret: NO_RETURN,
                 ..step
             });
         }
@@ -296,17 +304,17 @@ impl<'a> Partition<'a> {
 }
 
 /// Looks up the log position of an operation by its [`Step::id`].
-pub type Places<'p> = &'p dyn Fn(u32) -> Option<Place>;
+pub type LogPositions<'p> = &'p dyn Fn(u32) -> Option<LogPosition>;
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn timed(call: u64, ret: u64) -> Timed {
-        Timed {
+    fn timed(call: u64, ret: u64) -> TimedOperation {
+        TimedOperation {
             call,
             ret,
-            what: What::Write(ABSENT),
+            what: RegisterOperation::Write(ABSENT),
             id: 0,
         }
     }
@@ -314,12 +322,12 @@ mod tests {
     #[test]
     fn equal_times_overlap() {
         let values = Values::default();
-        let lined = |operations: Vec<Timed>| {
+        let lined = |operations: Vec<TimedOperation>| {
             Partition::new(
                 operations.into_iter(),
                 ABSENT,
                 &values,
-                &mut Renumber::default(),
+                &mut ValueRenumbering::default(),
             )
         };
         let touching = lined(vec![timed(1, 5), timed(5, 9)]);
@@ -328,6 +336,6 @@ mod tests {
         assert!(apart.steps[0].ret < apart.steps[1].call);
         let point = lined(vec![timed(3, 3), timed(3, 3), timed(1, NEVER)]);
         assert_eq!(point.events, [0, 2, 4, 3, 5]);
-        assert_eq!(point.steps[0].ret, OPEN);
+        assert_eq!(point.steps[0].ret, NO_RETURN);
     }
 }

@@ -2,12 +2,12 @@
 
 use crate::checker::machine::Machine;
 use crate::checker::partition::Step;
-use crate::checker::room::room;
+use crate::checker::room::vec_bytes;
 use crate::history::spec::Effect;
 
 /// The tree of partial linearizations that a search has explored. Node 0 is the empty order.
 #[derive(Default)]
-pub struct Path {
+pub struct OrderTree {
     nodes: Vec<Node>,
 }
 
@@ -17,7 +17,7 @@ struct Node {
     at: u32,
 }
 
-impl Path {
+impl OrderTree {
     /// Adds a child of `parent` that linearizes `operation` at event position `at`. Returns its id.
     pub fn push(&mut self, parent: u32, operation: u32, at: u32) -> u32 {
         self.nodes.push(Node {
@@ -40,7 +40,7 @@ impl Path {
 
     /// Returns the memory use in bytes.
     pub fn bytes(&self) -> usize {
-        room(&self.nodes)
+        vec_bytes(&self.nodes)
     }
 
     /// Returns the linearization that ends at node `number`.

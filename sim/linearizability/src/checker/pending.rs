@@ -7,44 +7,44 @@
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
-use crate::checker::generate::{Shape, generate};
-use crate::history::recorded::{Asked, History, NEVER, Outcome, Recorded};
-use crate::history::values::{ABSENT, Form, Val};
+use crate::checker::generate::{HistoryShape, generate};
+use crate::history::recorded::{Invocation, NEVER, Outcome, RecordedHistory, RecordedOperation};
+use crate::history::values::{ABSENT, ValueId, ValueKind};
 
 /// A benchmark history with its expected verdict.
-pub struct Known {
+pub struct BenchmarkHistory {
     /// The name of the benchmark.
     pub name: &'static str,
     /// The history.
-    pub history: History,
+    pub history: RecordedHistory,
     /// Whether the history is linearizable.
     pub linearizable: bool,
 }
 
 /// A register with five values, under equal shares of writes, compare-and-sets and reads.
-const FIVE: Shape = Shape {
+const FIVE_VALUES: HistoryShape = HistoryShape {
     values: Some(5),
     writes: 33,
     swaps: 33,
     mute: true,
-    ..Shape::new(5_000, 5)
+    ..HistoryShape::new(5_000, 5)
 };
 
 /// Twenty keys, with 30% of the operations indeterminate.
-const ORDINARY: Shape = Shape {
+const ORDINARY: HistoryShape = HistoryShape {
     keys: 20,
     unknown: 1_800,
-    ..Shape {
+    ..HistoryShape {
         operations: 6_000,
         clients: 10,
-        ..FIVE
+        ..FIVE_VALUES
     }
 };
 
 /// Returns all benchmark histories.
 #[must_use]
-pub fn all() -> Vec<Known> {
-    let made = |name, shape| Known {
+pub fn all() -> Vec<BenchmarkHistory> {
+    let made = |name, shape| BenchmarkHistory {
         name,
         history: generate(shape),
         linearizable: true,
@@ -52,16 +52,16 @@ pub fn all() -> Vec<Known> {
     let lost = |name, shape| {
         let mut history = generate(shape);
         lose_a_write(&mut history);
-        Known {
+        BenchmarkHistory {
             name,
             history,
             linearizable: false,
         }
     };
-    let unknown = |unknown, seed| Shape {
+    let unknown = |unknown, seed| HistoryShape {
         unknown,
         seed,
-        ..FIVE
+        ..FIVE_VALUES
     };
     vec![
         made("unknown-48", unknown(48, 1)),
@@ -72,50 +72,50 @@ pub fn all() -> Vec<Known> {
         made("ordinary", ORDINARY),
         made(
             "ordinary-again",
-            Shape {
+            HistoryShape {
                 seed: 2,
                 ..ORDINARY
             },
         ),
         lost(
             "ordinary-lost",
-            Shape {
+            HistoryShape {
                 seed: 3,
                 ..ORDINARY
             },
         ),
-        Known {
+        BenchmarkHistory {
             name: "trail-80",
             history: trail(10, 80, 1),
             linearizable: true,
         },
-        Known {
+        BenchmarkHistory {
             name: "trail-80-of-20",
             history: trail(20, 80, 2),
             linearizable: true,
         },
         made(
             "forty-clients",
-            Shape {
+            HistoryShape {
                 clients: 40,
                 seed: 6,
-                ..FIVE
+                ..FIVE_VALUES
             },
         ),
         made(
             "forty-clients-unique",
-            Shape {
+            HistoryShape {
                 swaps: 0,
                 values: None,
-                ..Shape::new(5_000, 40)
+                ..HistoryShape::new(5_000, 40)
             },
         ),
         lost(
             "fifteen-clients-lost",
-            Shape {
+            HistoryShape {
                 clients: 15,
                 seed: 7,
-                ..FIVE
+                ..FIVE_VALUES
             },
         ),
     ]
@@ -123,21 +123,21 @@ pub fn all() -> Vec<Known> {
 
 /// Returns `swaps` concurrent compare-and-sets that form a trail (a walk that repeats no edge)
 /// through the complete graph on `values` values, followed by a read of the trail's end.
-fn trail(values: u32, swaps: u32, seed: u64) -> History {
-    let mut history = History::default();
+fn trail(values: u32, swaps: u32, seed: u64) -> RecordedHistory {
+    let mut history = RecordedHistory::default();
     history.keys.push(ABSENT);
-    let vals: Vec<Val> = (0..values)
+    let vals: Vec<ValueId> = (0..values)
         .map(|value| {
             history
                 .values
-                .intern(Form::Other, value.to_string().as_bytes())
+                .intern(ValueKind::Other, value.to_string().as_bytes())
         })
         .collect();
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let mut edges = Vec::new();
     let mut current = vals[0];
     while edges.len() < swaps as usize {
-        let open: Vec<Val> = vals
+        let open: Vec<ValueId> = vals
             .iter()
             .copied()
             .filter(|next| *next != current && !edges.contains(&(current, *next)))
@@ -149,29 +149,29 @@ fn trail(values: u32, swaps: u32, seed: u64) -> History {
         edges.push((current, next));
         current = next;
     }
-    let mut operations: Vec<(Asked, Outcome)> = edges
+    let mut operations: Vec<(Invocation, Outcome)> = edges
         .iter()
         .map(|(expected, new)| {
             let (expected, new) = (*expected, *new);
-            (Asked::Cas { expected, new }, Outcome::Ok(ABSENT))
+            (Invocation::Cas { expected, new }, Outcome::Ok(ABSENT))
         })
         .collect();
     for at in (1..operations.len()).rev() {
         operations.swap(at, rng.next_u32() as usize % (at + 1));
     }
-    let (start, behind) = (Asked::Write(vals[0]), 3 + u64::from(swaps) * 2);
+    let (start, behind) = (Invocation::Write(vals[0]), 3 + u64::from(swaps) * 2);
     push(&mut history, start, Outcome::Ok(ABSENT), (0, 1));
     for (at, (asked, outcome)) in (2u64..).zip(operations) {
         push(&mut history, asked, outcome, (at, behind - at));
     }
     let end = Outcome::Ok(current);
-    push(&mut history, Asked::Read, end, (behind, behind + 1));
+    push(&mut history, Invocation::Read, end, (behind, behind + 1));
     history.values.seal();
     history
 }
 
 /// Appends two sequential writes of new values, then a stale read of the first.
-fn lose_a_write(history: &mut History) {
+fn lose_a_write(history: &mut RecordedHistory) {
     let mut now = 1 + history
         .operations
         .iter()
@@ -186,9 +186,9 @@ fn lose_a_write(history: &mut History) {
         .unwrap_or(0);
     let [lost, kept] = ["lost", "kept"].map(|name| history.values.text(name.as_bytes()));
     for (asked, outcome) in [
-        (Asked::Write(lost), Outcome::Ok(ABSENT)),
-        (Asked::Write(kept), Outcome::Ok(ABSENT)),
-        (Asked::Read, Outcome::Ok(lost)),
+        (Invocation::Write(lost), Outcome::Ok(ABSENT)),
+        (Invocation::Write(kept), Outcome::Ok(ABSENT)),
+        (Invocation::Read, Outcome::Ok(lost)),
     ] {
         push(history, asked, outcome, (now, now + 1));
         now += 2;
@@ -196,10 +196,10 @@ fn lose_a_write(history: &mut History) {
 }
 
 /// Appends an operation on the first key, by a new process.
-fn push(history: &mut History, asked: Asked, outcome: Outcome, times: (u64, u64)) {
+fn push(history: &mut RecordedHistory, asked: Invocation, outcome: Outcome, times: (u64, u64)) {
     let process = u32::try_from(history.processes.len()).expect("processes have 32-bit numbers");
     history.processes.push(i64::from(process));
-    history.operations.push(Recorded {
+    history.operations.push(RecordedOperation {
         call: times.0,
         ret: times.1,
         place: None,

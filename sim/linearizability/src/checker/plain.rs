@@ -9,20 +9,20 @@ use std::collections::BTreeSet;
 
 use crate::checker::budget::{Budget, Exhausted};
 use crate::checker::machine::Machine;
-use crate::checker::partition::{OPEN, Step};
+use crate::checker::partition::{NO_RETURN, Step};
 
 /// Returns whether `steps`, which must be in call order, are linearizable.
 ///
 /// # Errors
 /// Returns the limit that was exceeded before a verdict.
-pub fn plain<K: Machine>(
+pub fn reference_search<K: Machine>(
     machine: &mut K,
     steps: &[Step],
     budget: Budget,
 ) -> Result<bool, Exhausted> {
     let words = steps.len().div_ceil(64);
     let size = words * 8 + 64;
-    let mut left = steps.iter().filter(|step| step.ret != OPEN).count();
+    let mut left = steps.iter().filter(|step| step.ret != NO_RETURN).count();
     let mut taken = vec![0u64; words];
     let mut seen: BTreeSet<(u32, Box<[u64]>)> = BTreeSet::new();
     // The linearized operations, each with the state before it.
@@ -44,7 +44,7 @@ pub fn plain<K: Machine>(
             low += 1;
         }
         // A candidate must have been called before the earliest return of the remaining operations.
-        let mut by = OPEN;
+        let mut by = NO_RETURN;
         let mut found = None;
         for (at, step) in steps.iter().enumerate().skip(low) {
             if step.call > by {
@@ -72,14 +72,14 @@ pub fn plain<K: Machine>(
         if let Some((at, next)) = found {
             order.push((at, state));
             state = next;
-            left -= usize::from(steps[at].ret != OPEN);
+            left -= usize::from(steps[at].ret != NO_RETURN);
             from = 0;
         } else {
             let Some((at, before)) = order.pop() else {
                 return Ok(false);
             };
             taken[at / 64] &= !(1 << (at % 64));
-            left += usize::from(steps[at].ret != OPEN);
+            left += usize::from(steps[at].ret != NO_RETURN);
             state = before;
             low = low.min(at);
             from = at + 1;

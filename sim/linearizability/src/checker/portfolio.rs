@@ -6,106 +6,125 @@
 //! result is deterministic.
 
 use crate::checker::budget::Budget;
-use crate::checker::depth::Depth;
+use crate::checker::depth::DepthFirstSearch;
 use crate::checker::machine::{DynMachine, Machine};
 use crate::checker::mask::Mask;
 use crate::checker::partition::Step;
-use crate::checker::search::{Ending, Line, Remember, Search, widest};
+use crate::checker::search::{
+    BreadthFirstSearch, Remember, SearchInput, SearchResult, max_pending,
+};
 
 /// The search that produced a result.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Part {
+pub enum SearchKind {
     /// The breadth-first search.
     Breadth,
     /// The depth-first search.
     Depth,
 }
 
-/// The result of [`both`].
+/// The result of [`search_portfolio`].
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Searched {
+pub struct PortfolioResult {
     /// The verdict.
-    pub ending: Ending,
+    pub ending: SearchResult,
     /// The search that reached the verdict.
-    pub part: Part,
+    pub part: SearchKind,
     /// The total steps of both searches.
     pub steps: u64,
 }
 
 /// The breadth-first search runs alone while it averages at most this many steps per event.
-const EASY: u64 = 32;
+const EASY_STEPS_PER_EVENT: u64 = 32;
 
 /// The minimum time slice, in steps.
-const TURN: u64 = 1 << 12;
+const MIN_SLICE_STEPS: u64 = 1 << 12;
 
 /// Runs both searches until one ends. The result has an order only if the depth-first search found
 /// a linearization.
-pub fn both<K: Machine>(
+pub fn search_portfolio<K: Machine>(
     machine: &mut K,
     steps: &[Step],
     events: &[u32],
     budget: Budget,
-) -> Searched {
-    dispatch_on_width(machine, Line { steps, events }, Remember::Verdict, budget)
+) -> PortfolioResult {
+    dispatch_on_width(
+        machine,
+        SearchInput { steps, events },
+        Remember::Verdict,
+        budget,
+    )
 }
 
-/// Like [`both`], but the result always has an order, at the memory cost of [`Remember::Order`].
-pub(crate) fn both_with_order<K: Machine>(
+/// Like [`search_portfolio`], but the result always has an order, at the memory cost of [`Remember::Order`].
+pub(crate) fn search_portfolio_with_order<K: Machine>(
     machine: &mut K,
     steps: &[Step],
     events: &[u32],
     budget: Budget,
-) -> Searched {
-    dispatch_on_width(machine, Line { steps, events }, Remember::Order, budget)
+) -> PortfolioResult {
+    dispatch_on_width(
+        machine,
+        SearchInput { steps, events },
+        Remember::Order,
+        budget,
+    )
 }
 
 fn dispatch_on_width<K: Machine>(
     machine: &mut K,
-    line: Line<'_>,
+    line: SearchInput<'_>,
     remember: Remember,
     budget: Budget,
-) -> Searched {
-    match widest(line.steps, line.events) {
-        0..=64 => turns::<K, [u64; 1]>(machine, line, 64, remember, budget),
-        65..=256 => turns::<_, [u64; 4]>(&mut DynMachine(machine), line, 256, remember, budget),
-        places => turns::<_, Vec<u64>>(&mut DynMachine(machine), line, places, remember, budget),
+) -> PortfolioResult {
+    match max_pending(line.steps, line.events) {
+        0..=64 => interleave::<K, [u64; 1]>(machine, line, 64, remember, budget),
+        65..=256 => {
+            interleave::<_, [u64; 4]>(&mut DynMachine(machine), line, 256, remember, budget)
+        }
+        places => {
+            interleave::<_, Vec<u64>>(&mut DynMachine(machine), line, places, remember, budget)
+        }
     }
 }
 
-fn turns<K: Machine, M: Mask>(
+fn interleave<K: Machine, M: Mask>(
     machine: &mut K,
-    line: Line<'_>,
+    line: SearchInput<'_>,
     places: usize,
     remember: Remember,
     budget: Budget,
-) -> Searched {
-    let mut breadth = Search::<K, M>::new(machine, line, places, remember, budget);
-    let mut depth: Option<Depth<'_, M>> = None;
+) -> PortfolioResult {
+    let mut breadth = BreadthFirstSearch::<K, M>::new(machine, line, places, remember, budget);
+    let mut depth: Option<DepthFirstSearch<'_, M>> = None;
     let mut exhausted = [None; 2];
     loop {
-        let depth_steps = depth.as_ref().map_or(0, Depth::work);
-        let depth_bytes = depth.as_ref().map_or(0, Depth::bytes);
+        let depth_steps = depth.as_ref().map_or(0, DepthFirstSearch::work);
+        let depth_bytes = depth.as_ref().map_or(0, DepthFirstSearch::bytes);
         if exhausted[0].is_none() {
             breadth.budget = Budget {
                 steps: budget.steps.saturating_sub(depth_steps),
                 bytes: budget.bytes.saturating_sub(depth_bytes),
             };
-            let slice = TURN.max(breadth.work / 4);
+            let slice = MIN_SLICE_STEPS.max(breadth.work / 4);
             match breadth.advance(breadth.work + slice) {
-                Some(Ending::Exhausted(reason)) => {
-                    breadth.forget_everything();
+                Some(SearchResult::Exhausted(reason)) => {
+                    breadth.free_memory();
                     exhausted[0] = Some(reason);
                 }
                 Some(ending) => {
-                    return Searched {
+                    return PortfolioResult {
                         ending,
-                        part: Part::Breadth,
+                        part: SearchKind::Breadth,
                         steps: breadth.work + depth_steps,
                     };
                 }
                 None => {}
             }
-            if exhausted[0].is_none() && breadth.work <= EASY * breadth.passed() as u64 + TURN {
+            if exhausted[0].is_none()
+                && breadth.work
+                    <= EASY_STEPS_PER_EVENT * breadth.events_processed() as u64 + MIN_SLICE_STEPS
+            {
                 continue;
             }
         }
@@ -113,8 +132,9 @@ fn turns<K: Machine, M: Mask>(
             // The searches share the machine, so count its memory only once.
             let breadth_bytes = breadth.bytes() - breadth.machine.bytes();
             let left = budget.bytes.saturating_sub(breadth_bytes);
-            let depth = depth
-                .get_or_insert_with(|| Depth::new(breadth.machine, line, places, remember, budget));
+            let depth = depth.get_or_insert_with(|| {
+                DepthFirstSearch::new(breadth.machine, line, places, remember, budget)
+            });
             depth.budget = Budget {
                 steps: budget.steps.saturating_sub(breadth.work),
                 bytes: if exhausted[0].is_none() {
@@ -125,17 +145,17 @@ fn turns<K: Machine, M: Mask>(
             };
             let until = match exhausted[0] {
                 None => breadth.work,
-                Some(_) => depth.work() + TURN.max(depth.work() / 4),
+                Some(_) => depth.work() + MIN_SLICE_STEPS.max(depth.work() / 4),
             };
             match depth.advance(breadth.machine, until) {
-                Some(Ending::Exhausted(reason)) => {
-                    depth.forget_everything();
+                Some(SearchResult::Exhausted(reason)) => {
+                    depth.free_memory();
                     exhausted[1] = Some(reason);
                 }
                 Some(ending) => {
-                    return Searched {
+                    return PortfolioResult {
                         ending,
-                        part: Part::Depth,
+                        part: SearchKind::Depth,
                         steps: breadth.work + depth.work(),
                     };
                 }
@@ -143,10 +163,10 @@ fn turns<K: Machine, M: Mask>(
             }
         }
         if let [Some(reason), Some(_)] = exhausted {
-            return Searched {
-                ending: Ending::Exhausted(reason),
-                part: Part::Breadth,
-                steps: breadth.work + depth.as_ref().map_or(0, Depth::work),
+            return PortfolioResult {
+                ending: SearchResult::Exhausted(reason),
+                part: SearchKind::Breadth,
+                steps: breadth.work + depth.as_ref().map_or(0, DepthFirstSearch::work),
             };
         }
     }

@@ -26,10 +26,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::checker::partition::{OPEN, Step};
+use crate::checker::partition::{NO_RETURN, Step};
 use crate::checker::sort::sort_by_packed_key;
 use crate::history::queue::QueueOperation;
-use crate::history::values::Val;
+use crate::history::values::ValueId;
 
 /// A value in the queue.
 struct Value {
@@ -47,7 +47,7 @@ pub fn decide(
     events: usize,
     continues_drain: impl Fn(u32) -> bool,
 ) -> Option<bool> {
-    let mut values: BTreeMap<Val, Value> = BTreeMap::new();
+    let mut values: BTreeMap<ValueId, Value> = BTreeMap::new();
     let mut takes = Vec::new();
     for (step, operation) in steps.iter().zip(operations) {
         match **operation {
@@ -67,7 +67,7 @@ pub fn decide(
             // `takes` stays sorted, because steps are in call order.
             QueueOperation::Take => takes.push(step.call),
             // In a prefix of a history, a dequeue that has not returned yet is indeterminate.
-            QueueOperation::Dequeue(_) if step.ret == OPEN => takes.push(step.call),
+            QueueOperation::Dequeue(_) if step.ret == NO_RETURN => takes.push(step.call),
             QueueOperation::Dequeue(_) | QueueOperation::Empty => {}
         }
     }
@@ -80,7 +80,7 @@ pub fn decide(
         }
         match operation {
             QueueOperation::Empty => empties.push((step.call.max(drain_call), step.ret)),
-            QueueOperation::Dequeue(value) if step.ret != OPEN => {
+            QueueOperation::Dequeue(value) if step.ret != NO_RETURN => {
                 let Some(value) = values.get_mut(value) else {
                     return Some(false);
                 };
@@ -95,29 +95,29 @@ pub fn decide(
         }
     }
     // The earliest return among the enqueues of the current drain's later values.
-    let mut drain_ret = OPEN;
+    let mut drain_ret = NO_RETURN;
     for (step, operation) in steps.iter().zip(operations).rev() {
         if let QueueOperation::Dequeue(value) = operation
-            && step.ret != OPEN
+            && step.ret != NO_RETURN
             && let Some(value) = values.get_mut(value)
         {
             drain_ret = drain_ret.min(value.enqueue.1);
             value.enqueue.1 = drain_ret;
         }
         if !continues_drain(step.id) {
-            drain_ret = OPEN;
+            drain_ret = NO_RETURN;
         }
     }
     let mut values: Vec<Value> = values
         .into_values()
-        .filter(|value| value.enqueue.1 != OPEN || value.dequeue.is_some())
+        .filter(|value| value.enqueue.1 != NO_RETURN || value.dequeue.is_some())
         .collect();
     sort_by_packed_key(&mut values, |value| (value.enqueue.1.into(), 0));
     let stayed = values.iter_mut().filter(|value| value.dequeue.is_none());
     for (value, call) in stayed.zip(takes) {
-        value.dequeue = Some((call, OPEN));
+        value.dequeue = Some((call, NO_RETURN));
     }
-    Some(!overtakes(&values) && found_empty(&values, &empties, events))
+    Some(!overtakes(&values) && empty_dequeues_are_legal(&values, &empties, events))
 }
 
 /// Returns whether a value is still in the queue after a value that was enqueued later has been
@@ -133,14 +133,14 @@ fn overtakes(values: &[Value]) -> bool {
     let mut until = 0;
     later.iter().any(|value| {
         while let Some(before) = earlier.next_if(|before| before.enqueue.1 < value.enqueue.0) {
-            until = until.max(before.dequeue.map_or(OPEN, |(call, _)| call));
+            until = until.max(before.dequeue.map_or(NO_RETURN, |(call, _)| call));
         }
         value.dequeue.is_some_and(|(_, ret)| ret < until)
     })
 }
 
 /// Returns whether each interval in `empties` spans a moment at which the queue may be empty.
-fn found_empty(values: &[Value], empties: &[(u32, u32)], events: usize) -> bool {
+fn empty_dequeues_are_legal(values: &[Value], empties: &[(u32, u32)], events: usize) -> bool {
     if empties.is_empty() {
         return true;
     }
@@ -148,10 +148,10 @@ fn found_empty(values: &[Value], empties: &[(u32, u32)], events: usize) -> bool 
     let mut change = vec![0i64; events + 1];
     for value in values {
         let from = value.enqueue.1;
-        let until = value.dequeue.map_or(OPEN, |(call, _)| call);
+        let until = value.dequeue.map_or(NO_RETURN, |(call, _)| call);
         if from < until {
             change[from as usize] += 1;
-            if until != OPEN {
+            if until != NO_RETURN {
                 change[until as usize] -= 1;
             }
         }

@@ -8,12 +8,12 @@
 //! state that is a prefix of no such value is dead.
 
 use crate::checker::machine::Machine;
-use crate::checker::partition::{OPEN, Partition, Step};
-use crate::checker::room::room;
-use crate::history::recorded::What;
+use crate::checker::partition::{NO_RETURN, Partition, Step};
+use crate::checker::room::vec_bytes;
+use crate::history::recorded::RegisterOperation;
 use crate::history::spec::Effect;
-use crate::history::table::{Table, mix};
-use crate::history::values::{ABSENT, Val};
+use crate::history::table::{IndexTable, mix};
+use crate::history::values::{ABSENT, ValueId};
 
 /// The state that represents every value that no remaining operation observes.
 const DEAD: u32 = u32::MAX;
@@ -24,10 +24,10 @@ pub struct RegisterMachine<'a> {
     initial: u32,
     /// For each state, the position from which it is dead: one past the last return that observes
     /// the state or, with appends, an extension of it.
-    death: Vec<u32>,
-    /// Whether any operation is a [`What::Differs`].
+    dead_from: Vec<u32>,
+    /// Whether any operation is a [`RowKind::Differs`].
     differs: bool,
-    endings: Option<Endings<'a>>,
+    prefixes: Option<PrefixStates<'a>>,
 }
 
 /// The operations, with every value except an appended suffix expressed as a state id.
@@ -35,11 +35,11 @@ enum Operations<'a> {
     /// Without appends, value ids are state ids.
     Same(&'a [Step]),
     /// With appends, values are translated to the ids of prefix states.
-    Translated(Vec<What>),
+    Translated(Vec<RegisterOperation>),
 }
 
 impl Operations<'_> {
-    fn what(&self, operation: u32) -> What {
+    fn what(&self, operation: u32) -> RegisterOperation {
         match self {
             Self::Same(steps) => steps[operation as usize].what,
             Self::Translated(operations) => operations[operation as usize],
@@ -55,15 +55,15 @@ impl<'a> RegisterMachine<'a> {
         let mut differs = false;
         for step in &partition.steps {
             let value = match step.what {
-                What::Read(value)
-                | What::Cas {
+                RegisterOperation::Read(value)
+                | RegisterOperation::Cas {
                     expected: value, ..
                 } => value,
-                What::Differs(value) => {
+                RegisterOperation::Differs(value) => {
                     differs = true;
                     value
                 }
-                What::Write(_) | What::Append(_) => continue,
+                RegisterOperation::Write(_) | RegisterOperation::Append(_) => continue,
             };
             let until = &mut observed_until[value.0 as usize];
             *until = step.ret.saturating_add(1).max(*until);
@@ -73,33 +73,33 @@ impl<'a> RegisterMachine<'a> {
             return Self {
                 operations,
                 initial: partition.initial.0,
-                death: observed_until,
+                dead_from: observed_until,
                 differs,
-                endings: None,
+                prefixes: None,
             };
         }
-        let mut endings = Endings::new(partition, &observed_until);
+        let mut endings = PrefixStates::new(partition, &observed_until);
         let mut death = vec![
             endings
-                .longest(0, endings.sorted.len())
+                .range_dead_from(0, endings.sorted.len())
                 .max(observed_until[0]),
         ];
-        let mut state = |value: Val| {
-            Val(if value == ABSENT {
+        let mut state = |value: ValueId| {
+            ValueId(if value == ABSENT {
                 0
             } else {
-                endings.whole(partition.bytes(value), &mut death)
+                endings.state_of_value(partition.bytes(value), &mut death)
             })
         };
         let operations = partition
             .steps
             .iter()
             .map(|step| match step.what {
-                What::Read(value) => What::Read(state(value)),
-                What::Differs(value) => What::Differs(state(value)),
-                What::Write(value) => What::Write(state(value)),
-                What::Append(value) => What::Append(value),
-                What::Cas { expected, new } => What::Cas {
+                RegisterOperation::Read(value) => RegisterOperation::Read(state(value)),
+                RegisterOperation::Differs(value) => RegisterOperation::Differs(state(value)),
+                RegisterOperation::Write(value) => RegisterOperation::Write(state(value)),
+                RegisterOperation::Append(value) => RegisterOperation::Append(value),
+                RegisterOperation::Cas { expected, new } => RegisterOperation::Cas {
                     expected: state(expected),
                     new: state(new),
                 },
@@ -109,14 +109,14 @@ impl<'a> RegisterMachine<'a> {
         Self {
             operations: Operations::Translated(operations),
             initial,
-            death,
+            dead_from: death,
             differs,
-            endings: Some(endings),
+            prefixes: Some(endings),
         }
     }
 
-    fn alive(&self, state: u32, now: u32) -> u32 {
-        if state != DEAD && self.death[state as usize] > now {
+    fn live_or_dead(&self, state: u32, now: u32) -> u32 {
+        if state != DEAD && self.dead_from[state as usize] > now {
             state
         } else {
             DEAD
@@ -131,26 +131,30 @@ impl Machine for RegisterMachine<'_> {
 
     fn step(&mut self, state: u32, operation: u32, now: u32) -> Option<u32> {
         match self.operations.what(operation) {
-            What::Read(value) => (value.0 == state).then_some(state),
-            What::Differs(value) => (value.0 != state).then_some(state),
-            What::Write(value) => Some(self.alive(value.0, now)),
-            What::Cas { expected, new } => (expected.0 == state).then(|| self.alive(new.0, now)),
-            What::Append(tail) => {
-                let longer = match &mut self.endings {
-                    Some(endings) if state != DEAD => endings.append(state, tail, &mut self.death),
+            RegisterOperation::Read(value) => (value.0 == state).then_some(state),
+            RegisterOperation::Differs(value) => (value.0 != state).then_some(state),
+            RegisterOperation::Write(value) => Some(self.live_or_dead(value.0, now)),
+            RegisterOperation::Cas { expected, new } => {
+                (expected.0 == state).then(|| self.live_or_dead(new.0, now))
+            }
+            RegisterOperation::Append(tail) => {
+                let longer = match &mut self.prefixes {
+                    Some(endings) if state != DEAD => {
+                        endings.append(state, tail, &mut self.dead_from)
+                    }
                     _ => DEAD,
                 };
-                Some(self.alive(longer, now))
+                Some(self.live_or_dead(longer, now))
             }
         }
     }
 
     fn effect(&self, operation: u32) -> Effect {
         match self.operations.what(operation) {
-            What::Read(_) | What::Differs(_) => Effect::Read,
-            What::Write(_) => Effect::Blind,
-            What::Append(_) => Effect::Total,
-            What::Cas { .. } => Effect::Partial,
+            RegisterOperation::Read(_) | RegisterOperation::Differs(_) => Effect::Read,
+            RegisterOperation::Write(_) => Effect::Blind,
+            RegisterOperation::Append(_) => Effect::Total,
+            RegisterOperation::Cas { .. } => Effect::Partial,
         }
     }
 
@@ -159,17 +163,17 @@ impl Machine for RegisterMachine<'_> {
     }
 
     fn settle(&mut self, state: u32, now: u32) -> u32 {
-        self.alive(state, now)
+        self.live_or_dead(state, now)
     }
 
     fn idle(&self, operation: u32, now: u32) -> bool {
         let written = match self.operations.what(operation) {
-            What::Write(value) | What::Cas { new: value, .. } => value.0,
-            What::Append(_) => return false,
-            What::Read(_) | What::Differs(_) => return true,
+            RegisterOperation::Write(value) | RegisterOperation::Cas { new: value, .. } => value.0,
+            RegisterOperation::Append(_) => return false,
+            RegisterOperation::Read(_) | RegisterOperation::Differs(_) => return true,
         };
         // Writing a dead value can only help a `Differs` operation.
-        !self.differs && self.alive(written, now) == DEAD
+        !self.differs && self.live_or_dead(written, now) == DEAD
     }
 
     fn worst(&self) -> Option<u32> {
@@ -177,35 +181,35 @@ impl Machine for RegisterMachine<'_> {
     }
 
     fn bytes(&self) -> usize {
-        self.endings.as_ref().map_or(0, Endings::bytes)
+        self.prefixes.as_ref().map_or(0, PrefixStates::bytes)
     }
 }
 
 /// The states of a register with appends: prefixes of the observed values.
-struct Endings<'a> {
+struct PrefixStates<'a> {
     /// Every observed value, in lexicographic order.
     sorted: Vec<&'a [u8]>,
     /// A range-maximum segment tree over the position from which each value in `sorted` is dead.
     until: Vec<u32>,
     /// For each state, its length and the range of `sorted` that starts with it. State 0 is the
     /// absent value, which appends treat as empty.
-    rows: Vec<Row>,
-    by_row: Table,
+    rows: Vec<PrefixRange>,
+    by_row: IndexTable,
     /// The bytes of each partition-local value, for looking up appended suffixes.
-    tails: Vec<&'a [u8]>,
+    suffixes: Vec<&'a [u8]>,
     /// Memoised appends, as (state, suffix, resulting state).
-    made: Vec<(u32, u32, u32)>,
-    by_append: Table,
+    append_cache: Vec<(u32, u32, u32)>,
+    by_append: IndexTable,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct Row {
+struct PrefixRange {
     low: usize,
     high: usize,
     len: usize,
 }
 
-impl<'a> Endings<'a> {
+impl<'a> PrefixStates<'a> {
     fn new(partition: &Partition<'a>, observed_until: &[u32]) -> Self {
         let mut order: Vec<usize> = (1..observed_until.len())
             .filter(|at| observed_until[*at] > 0)
@@ -224,7 +228,7 @@ impl<'a> Endings<'a> {
             until[at] = until[at * 2].max(until[at * 2 + 1]);
         }
         let sorted: Vec<&[u8]> = order.iter().map(|at| all[*at]).collect();
-        let absent = Row {
+        let absent = PrefixRange {
             low: 0,
             high: sorted.len(),
             len: 0,
@@ -233,15 +237,15 @@ impl<'a> Endings<'a> {
             sorted,
             until,
             rows: vec![absent],
-            by_row: Table::default(),
-            tails: all,
-            made: Vec::new(),
-            by_append: Table::default(),
+            by_row: IndexTable::default(),
+            suffixes: all,
+            append_cache: Vec::new(),
+            by_append: IndexTable::default(),
         }
     }
 
     /// Returns the position from which all values in `sorted[low..high]` are dead.
-    fn longest(&self, low: usize, high: usize) -> u32 {
+    fn range_dead_from(&self, low: usize, high: usize) -> u32 {
         let size = self.sorted.len();
         let (mut low, mut high, mut longest) = (low + size, high + size, 0);
         while low < high {
@@ -260,12 +264,12 @@ impl<'a> Endings<'a> {
     }
 
     /// Returns the subrange of `row` whose values continue with `bytes`.
-    fn narrow(&self, row: Row, bytes: &[u8]) -> Row {
+    fn narrow(&self, row: PrefixRange, bytes: &[u8]) -> PrefixRange {
         let rest = |value: &&'a [u8]| -> &'a [u8] { &value[row.len..] };
         let range = &self.sorted[row.low..row.high];
         let low = range.partition_point(|value| rest(value) < bytes);
         let count = range[low..].partition_point(|value| rest(value).starts_with(bytes));
-        Row {
+        PrefixRange {
             low: row.low + low,
             high: row.low + low + count,
             len: row.len + bytes.len(),
@@ -274,10 +278,13 @@ impl<'a> Endings<'a> {
 
     /// Returns the memory used by the states, in bytes.
     fn bytes(&self) -> usize {
-        room(&self.rows) + room(&self.made) + self.by_row.bytes() + self.by_append.bytes()
+        vec_bytes(&self.rows)
+            + vec_bytes(&self.append_cache)
+            + self.by_row.bytes()
+            + self.by_append.bytes()
     }
 
-    fn number(&mut self, row: Row, death: &mut Vec<u32>) -> u32 {
+    fn number(&mut self, row: PrefixRange, death: &mut Vec<u32>) -> u32 {
         if row.low == row.high {
             return DEAD;
         }
@@ -288,33 +295,36 @@ impl<'a> Endings<'a> {
         let number = u32::try_from(self.rows.len())
             .expect("the search's budget ends long before 2^32 states");
         self.rows.push(row);
-        death.push(self.longest(row.low, row.high));
+        death.push(self.range_dead_from(row.low, row.high));
         self.by_row.insert(hash, number);
         number
     }
 
-    fn whole(&mut self, bytes: &[u8], death: &mut Vec<u32>) -> u32 {
+    fn state_of_value(&mut self, bytes: &[u8], death: &mut Vec<u32>) -> u32 {
         let row = self.narrow(self.rows[0], bytes);
         self.number(row, death)
     }
 
-    fn append(&mut self, state: u32, tail: Val, death: &mut Vec<u32>) -> u32 {
+    fn append(&mut self, state: u32, tail: ValueId, death: &mut Vec<u32>) -> u32 {
         let hash = mix(u64::from(state), u64::from(tail.0));
         if let Some(found) = self.by_append.find(hash, |at| {
-            self.made[at as usize].0 == state && self.made[at as usize].1 == tail.0
+            self.append_cache[at as usize].0 == state && self.append_cache[at as usize].1 == tail.0
         }) {
-            return self.made[found as usize].2;
+            return self.append_cache[found as usize].2;
         }
-        let row = self.narrow(self.rows[state as usize], self.tails[tail.0 as usize]);
+        let row = self.narrow(self.rows[state as usize], self.suffixes[tail.0 as usize]);
         let longer = self.number(row, death);
         self.by_append.insert(
             hash,
-            u32::try_from(self.made.len())
+            u32::try_from(self.append_cache.len())
                 .expect("the search's budget ends long before 2^32 states"),
         );
-        self.made.push((state, tail.0, longer));
+        self.append_cache.push((state, tail.0, longer));
         longer
     }
 }
 
-const _: () = assert!(DEAD == OPEN, "the searches reserve one sentinel for both");
+const _: () = assert!(
+    DEAD == NO_RETURN,
+    "the searches reserve one sentinel for both"
+);

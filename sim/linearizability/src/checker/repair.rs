@@ -16,15 +16,15 @@ use std::rc::Rc;
 
 use crate::checker::budget::Budget;
 use crate::checker::machine::Machine;
-use crate::checker::partition::{OPEN, Step};
+use crate::checker::partition::{NO_RETURN, Step};
 use crate::history::spec::Effect;
 
 /// The most indeterminate operations to insert at one point. Longer sequences are left to the
 /// search.
-const CHAIN_MAX: usize = 4;
+const MAX_INSERTED_OPERATIONS: usize = 4;
 
 /// The number of comparisons that count as one step.
-const COMPARED: u64 = 16;
+const COMPARISONS_PER_STEP: u64 = 16;
 
 /// A prefix of a candidate order.
 #[derive(Clone, Default)]
@@ -70,7 +70,7 @@ pub fn repair<K: Machine>(
     budget: Budget,
 ) -> (Option<Vec<u32>>, u64) {
     let mut is_placed = vec![false; steps.len()];
-    let mut earliest = vec![OPEN; order.len() + 1];
+    let mut earliest = vec![NO_RETURN; order.len() + 1];
     for (at, &operation) in order.iter().enumerate().rev() {
         is_placed[operation as usize] = true;
         earliest[at] = earliest[at + 1].min(steps[operation as usize].ret);
@@ -78,7 +78,7 @@ pub fn repair<K: Machine>(
     let unplaced = (0u32..).zip(is_placed).filter(|(_, is_placed)| !is_placed);
     let (unknown, known) = unplaced
         .map(|(operation, _)| operation)
-        .partition(|operation| steps[*operation as usize].ret == OPEN);
+        .partition(|operation| steps[*operation as usize].ret == NO_RETURN);
     let empty = Prefix {
         state: machine.initial(),
         unknown: Rc::new(unknown),
@@ -108,7 +108,10 @@ pub fn repair<K: Machine>(
             return (Some(repair.repaired), repair.spent);
         }
         // A legal read can be taken at once, because it rules out no other order.
-        if let Some(&read) = open.iter().find(|open| repair.reads(&prefix, **open)) {
+        if let Some(&read) = open
+            .iter()
+            .find(|open| repair.is_legal_read(&prefix, **open))
+        {
             repair.spent += open.len() as u64;
             branches.push((prefix, Some(read)));
             continue;
@@ -152,7 +155,7 @@ impl<K: Machine> Repair<'_, K> {
     }
 
     /// Returns whether `operation` is read-only and legal after `prefix`.
-    fn reads(&mut self, prefix: &Prefix, operation: u32) -> bool {
+    fn is_legal_read(&mut self, prefix: &Prefix, operation: u32) -> bool {
         self.machine.effect(operation) == Effect::Read
             && (self.machine.step(prefix.state, operation, prefix.now)).is_some()
     }
@@ -164,15 +167,15 @@ impl<K: Machine> Repair<'_, K> {
         self.repaired.truncate(prefix.length);
         if let Some(next) = self.machine.step(prefix.state, operation, prefix.now) {
             prefix.state = next;
-        } else if let Some((chain, next)) = self.explain(prefix, operation) {
+        } else if let Some((chain, next)) = self.find_enabling_sequence(prefix, operation) {
             // Other prefixes may share the list, in which case it is copied.
             let is_copied = Rc::strong_count(&prefix.unknown) > 1;
             self.bytes += usize::from(is_copied) * size_of_val(&prefix.unknown[..]);
-            self.spent += prefix.unknown.len() as u64 / COMPARED;
+            self.spent += prefix.unknown.len() as u64 / COMPARISONS_PER_STEP;
             Rc::make_mut(&mut prefix.unknown).retain(|unknown| !chain.contains(unknown));
             self.repaired.extend(chain);
             prefix.state = next;
-        } else if step.ret != OPEN {
+        } else if step.ret != NO_RETURN {
             return false;
         }
         self.repaired.push(operation);
@@ -186,14 +189,18 @@ impl<K: Machine> Repair<'_, K> {
 
     /// Returns the shortest sequence of indeterminate operations that makes `operation` legal, and
     /// the state after `operation`.
-    fn explain(&mut self, prefix: &Prefix, operation: u32) -> Option<(Vec<u32>, u32)> {
+    fn find_enabling_sequence(
+        &mut self,
+        prefix: &Prefix,
+        operation: u32,
+    ) -> Option<(Vec<u32>, u32)> {
         let is_called = |unknown: &u32| self.steps[*unknown as usize].call < prefix.due;
         let called = &prefix.unknown[..prefix.unknown.partition_point(is_called)];
         let mut reached = BTreeSet::new();
         reached.insert(prefix.state);
         let mut chains = VecDeque::from([(Vec::new(), prefix.state)]);
         while let Some((chain, state)) = chains.pop_front()
-            && chain.len() < CHAIN_MAX
+            && chain.len() < MAX_INSERTED_OPERATIONS
             && self.is_in_budget()
         {
             for unknown in called.iter().filter(|unknown| !chain.contains(*unknown)) {
@@ -217,9 +224,9 @@ impl<K: Machine> Repair<'_, K> {
 mod tests {
     use crate::checker::budget::Budget;
     use crate::checker::check::Verdict;
-    use crate::checker::online::Online;
+    use crate::checker::online::OnlineChecker;
     use crate::history::operation::{Action, Call, Return, Text};
-    use crate::history::recorded::Place;
+    use crate::history::recorded::LogPosition;
 
     fn text(s: &str) -> Text {
         s.as_bytes().into()
@@ -235,7 +242,7 @@ mod tests {
     /// Checks a put of "a", an indeterminate delete, an indeterminate put of "b", a successful cas
     /// that expects `value`, and a read of nil.
     fn seen(value: &str) -> (Verdict, [usize; 5]) {
-        let mut online = Online::new();
+        let mut online = OnlineChecker::new();
         for (process, action) in [
             (1, Action::Put(text("a"))),
             (2, Action::Delete),
@@ -243,7 +250,7 @@ mod tests {
         ] {
             online.invoke(process, &call(action), process);
         }
-        online.ok(1, Return::Done, Some(Place::new(1, 0)), 5);
+        online.ok(1, Return::Done, Some(LogPosition::new(1, 0)), 5);
         online.unknown(2);
         online.unknown(3);
         let expected = Action::Cas {
@@ -251,9 +258,9 @@ mod tests {
             new: text("c"),
         };
         online.invoke(4, &call(expected), 6);
-        online.ok(4, Return::Done, Some(Place::new(7, 0)), 8);
+        online.ok(4, Return::Done, Some(LogPosition::new(7, 0)), 8);
         online.invoke(5, &call(Action::Get), 9);
-        online.ok(5, Return::Value(None), Some(Place::after(7)), 10);
+        online.ok(5, Return::Value(None), Some(LogPosition::after(7)), 10);
         let report = online.verdict(Budget::default());
         (report.verdict, report.methods)
     }
@@ -274,14 +281,14 @@ mod tests {
     #[test]
     fn indeterminate_append_takes_effect_at_most_once() {
         let is_linearizable = |value| {
-            let mut online = Online::new();
+            let mut online = OnlineChecker::new();
             online.invoke(1, &call(Action::Append(text("a"))), 1);
             online.unknown(1);
             online.invoke(2, &call(Action::Get), 2);
             online.ok(
                 2,
                 Return::Value(Some(text(value))),
-                Some(Place::after(7)),
+                Some(LogPosition::after(7)),
                 3,
             );
             online.verdict(Budget::default()).verdict == Verdict::Linearizable
@@ -292,7 +299,7 @@ mod tests {
     #[test]
     fn repair_counts_against_the_budget() {
         // Each read observes the latest unobserved indeterminate write, which repair tries last.
-        let mut online = Online::new();
+        let mut online = OnlineChecker::new();
         let values = (0..200).map(|value: u64| (value, text(&value.to_string())));
         for (process, value) in values.clone() {
             online.invoke(process, &call(Action::Put(value)), 1);
@@ -300,7 +307,7 @@ mod tests {
         }
         for (time, (_, value)) in (1..).zip(values.rev()) {
             online.invoke(200, &call(Action::Get), time * 2);
-            let place = Some(Place::after(time));
+            let place = Some(LogPosition::after(time));
             online.ok(200, Return::Value(Some(value)), place, time * 2 + 1);
         }
         // While this delete is pending, each branch keeps its own list of indeterminate writes.

@@ -3,7 +3,7 @@
 //!
 //! A compare-and-set connects its old and new value, and connected values are kept or dropped
 //! together. Removing the operations on dropped values from a linearization leaves a linearization:
-//! each remaining read keeps its writer, and only reads lie between the two. [`What::Differs`]
+//! each remaining read keeps its writer, and only reads lie between the two. [`RowKind::Differs`]
 //! operations are always dropped. A history with appends cannot be restricted.
 //!
 //! This has two uses: confirming a zone contradiction with an independent search, and applying
@@ -13,12 +13,12 @@ use crate::checker::budget::Budget;
 use crate::checker::contradiction::Contradiction;
 use crate::checker::depth::depth_first;
 use crate::checker::machine::DynMachine;
-use crate::checker::partition::{OPEN, Partition, Step, Turns};
+use crate::checker::partition::{NO_RETURN, Partition, ProgramOrder, Step};
 use crate::checker::register::RegisterMachine;
-use crate::checker::search::Ending;
+use crate::checker::search::SearchResult;
 use crate::checker::zones::{Zones, zones};
-use crate::history::recorded::What;
-use crate::history::values::{ABSENT, Val};
+use crate::history::recorded::RegisterOperation;
+use crate::history::values::{ABSENT, ValueId};
 
 /// A partition that is restricted to some of its values.
 pub struct Restricted<'a> {
@@ -35,12 +35,13 @@ pub fn written_once<'a>(partition: &Partition<'a>) -> Option<Restricted<'a>> {
     if partition.appends {
         return None;
     }
-    let mut together = Together::new(partition);
+    let mut together = ConnectedValues::new(partition);
     let mut once = vec![true; partition.vals.len()];
     let mut made = vec![false; partition.vals.len()];
     made[partition.initial.0 as usize] = true;
     for step in &partition.steps {
-        if let What::Write(value) | What::Cas { new: value, .. } = step.what
+        if let RegisterOperation::Write(value) | RegisterOperation::Cas { new: value, .. } =
+            step.what
             && std::mem::replace(&mut made[value.0 as usize], true)
         {
             once[together.root(value)] = false;
@@ -52,7 +53,7 @@ pub fn written_once<'a>(partition: &Partition<'a>) -> Option<Restricted<'a>> {
 
 /// Returns the contradiction that zones find among the values that are written once, if any.
 #[must_use]
-pub fn refuted(partition: &Partition<'_>) -> Option<Contradiction> {
+pub fn refute_unique_writes(partition: &Partition<'_>) -> Option<Contradiction> {
     let part = written_once(partition)?;
     match zones(&part.partition) {
         Zones::Contradiction(found) => Some(found.map(|at| part.numbers[at as usize])),
@@ -63,7 +64,7 @@ pub fn refuted(partition: &Partition<'_>) -> Option<Contradiction> {
 /// Returns whether a search confirms `contradiction` on the values that it involves. Returns `None`
 /// if the partition cannot be restricted to them or the budget runs out.
 #[must_use]
-pub fn certified(
+pub fn confirm_by_search(
     partition: &Partition<'_>,
     contradiction: &Contradiction,
     budget: Budget,
@@ -71,34 +72,37 @@ pub fn certified(
     if partition.appends || matches!(contradiction, Contradiction::Differs { .. }) {
         return None;
     }
-    let mut together = Together::new(partition);
+    let mut together = ConnectedValues::new(partition);
     let mut kept = vec![false; partition.vals.len()];
     for operation in contradiction.operations() {
-        let (What::Read(value)
-        | What::Differs(value)
-        | What::Write(value)
-        | What::Append(value)
-        | What::Cas { new: value, .. }) = partition.steps[operation as usize].what;
+        let (RegisterOperation::Read(value)
+        | RegisterOperation::Differs(value)
+        | RegisterOperation::Write(value)
+        | RegisterOperation::Append(value)
+        | RegisterOperation::Cas { new: value, .. }) = partition.steps[operation as usize].what;
         kept[together.root(value)] = true;
     }
     let Restricted { partition, .. } = restricted(partition, |value| kept[together.root(value)]);
     let mut machine = RegisterMachine::new(&partition);
     let machine = &mut DynMachine(&mut machine);
     match depth_first(machine, &partition.steps, &partition.events, budget) {
-        Ending::Stuck { .. } => Some(true),
-        Ending::Linearizable { .. } => Some(false),
-        Ending::Exhausted(_) => None,
+        SearchResult::Stuck { .. } => Some(true),
+        SearchResult::Linearizable { .. } => Some(false),
+        SearchResult::Exhausted(_) => None,
     }
 }
 
-fn restricted<'a>(partition: &Partition<'a>, mut kept: impl FnMut(Val) -> bool) -> Restricted<'a> {
+fn restricted<'a>(
+    partition: &Partition<'a>,
+    mut kept: impl FnMut(ValueId) -> bool,
+) -> Restricted<'a> {
     let mut vals = partition.vals.clone();
     let initial = if kept(partition.initial) {
         partition.initial
     } else {
         // Start from a fresh value that differs from every kept value.
         vals.push(ABSENT);
-        Val(u32::try_from(partition.vals.len()).expect("values have 32-bit numbers"))
+        ValueId(u32::try_from(partition.vals.len()).expect("values have 32-bit numbers"))
     };
     let mut part = Partition {
         steps: Vec::new(),
@@ -107,17 +111,17 @@ fn restricted<'a>(partition: &Partition<'a>, mut kept: impl FnMut(Val) -> bool) 
         initial,
         values: partition.values,
         appends: false,
-        turns: Turns::new(),
+        turns: ProgramOrder::new(),
     };
     let mut numbers = Vec::new();
-    let mut number_of = vec![OPEN; partition.steps.len()];
+    let mut number_of = vec![NO_RETURN; partition.steps.len()];
     for event in &partition.events {
         let at = event / 2;
         let place = u32::try_from(part.events.len())
             .expect("a restriction is no longer than its partition");
         let known = &mut number_of[at as usize];
         if event % 2 == 1 {
-            if *known != OPEN {
+            if *known != NO_RETURN {
                 part.steps[*known as usize].ret = place;
                 part.events.push(*known * 2 + 1);
             }
@@ -125,8 +129,10 @@ fn restricted<'a>(partition: &Partition<'a>, mut kept: impl FnMut(Val) -> bool) 
         }
         let step = partition.steps[at as usize];
         let stays = match step.what {
-            What::Read(value) | What::Write(value) | What::Cas { new: value, .. } => kept(value),
-            What::Differs(_) | What::Append(_) => false,
+            RegisterOperation::Read(value)
+            | RegisterOperation::Write(value)
+            | RegisterOperation::Cas { new: value, .. } => kept(value),
+            RegisterOperation::Differs(_) | RegisterOperation::Append(_) => false,
         };
         if stays {
             *known = u32::try_from(numbers.len())
@@ -135,7 +141,7 @@ fn restricted<'a>(partition: &Partition<'a>, mut kept: impl FnMut(Val) -> bool) 
             part.events.push(*known * 2);
             part.steps.push(Step {
                 call: place,
-                ret: OPEN,
+                ret: NO_RETURN,
                 ..step
             });
         }
@@ -147,17 +153,17 @@ fn restricted<'a>(partition: &Partition<'a>, mut kept: impl FnMut(Val) -> bool) 
 }
 
 /// A union-find forest of the values that compare-and-sets connect.
-struct Together {
+struct ConnectedValues {
     parents: Vec<usize>,
 }
 
-impl Together {
+impl ConnectedValues {
     fn new(partition: &Partition<'_>) -> Self {
         let mut together = Self {
             parents: (0..partition.vals.len()).collect(),
         };
         for step in &partition.steps {
-            if let What::Cas { expected, new } = step.what {
+            if let RegisterOperation::Cas { expected, new } = step.what {
                 let (one, other) = (together.root(expected), together.root(new));
                 together.parents[one] = other;
             }
@@ -165,7 +171,7 @@ impl Together {
         together
     }
 
-    fn root(&mut self, value: Val) -> usize {
+    fn root(&mut self, value: ValueId) -> usize {
         let mut at = value.0 as usize;
         while self.parents[at] != at {
             self.parents[at] = self.parents[self.parents[at]];

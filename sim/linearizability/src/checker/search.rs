@@ -24,17 +24,17 @@ use std::collections::BTreeMap;
 use crate::checker::budget::{Budget, Exhausted};
 use crate::checker::machine::{DynMachine, Machine};
 use crate::checker::mask::Mask;
-use crate::checker::partition::{OPEN, Step};
-use crate::checker::path::Path;
-use crate::checker::room::{Pile, room};
+use crate::checker::partition::{NO_RETURN, Step};
+use crate::checker::path::OrderTree;
+use crate::checker::room::{ChunkedList, vec_bytes};
 use crate::checker::sort::sort_by_packed_key;
-use crate::checker::used::UsedSets;
+use crate::checker::used::IndeterminateSets;
 use crate::history::spec::Effect;
-use crate::history::table::{Table, mix};
+use crate::history::table::{IndexTable, mix};
 
 /// The result of a search.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Ending {
+pub enum SearchResult {
     /// The history is linearizable.
     Linearizable {
         /// The linearization, without the indeterminate operations that it does not use. Empty
@@ -78,7 +78,7 @@ pub(super) enum Progress {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Configuration<M> {
     pub(super) state: u32,
-    /// The linearized indeterminate operations, as a set id in [`UsedSets`].
+    /// The linearized indeterminate operations, as a set id in [`IndeterminateSets`].
     pub(super) used: u32,
     pub(super) done: M,
     pub(super) undone: M,
@@ -110,34 +110,43 @@ pub fn search<K: Machine>(
     events: &[u32],
     remember: Remember,
     budget: Budget,
-) -> Ending {
-    let line = Line { steps, events };
-    match widest(steps, events) {
-        0..=64 => Search::<K, [u64; 1]>::new(machine, line, 64, remember, budget).run(),
-        65..=256 => {
-            Search::<_, [u64; 4]>::new(&mut DynMachine(machine), line, 256, remember, budget).run()
-        }
-        places => {
-            Search::<_, Vec<u64>>::new(&mut DynMachine(machine), line, places, remember, budget)
-                .run()
-        }
+) -> SearchResult {
+    let line = SearchInput { steps, events };
+    match max_pending(steps, events) {
+        0..=64 => BreadthFirstSearch::<K, [u64; 1]>::new(machine, line, 64, remember, budget).run(),
+        65..=256 => BreadthFirstSearch::<_, [u64; 4]>::new(
+            &mut DynMachine(machine),
+            line,
+            256,
+            remember,
+            budget,
+        )
+        .run(),
+        places => BreadthFirstSearch::<_, Vec<u64>>::new(
+            &mut DynMachine(machine),
+            line,
+            places,
+            remember,
+            budget,
+        )
+        .run(),
     }
 }
 
 /// The input of a search: the `steps` and `events` of a partition.
 #[derive(Clone, Copy)]
-pub(super) struct Line<'s> {
+pub(super) struct SearchInput<'s> {
     pub(super) steps: &'s [Step],
     pub(super) events: &'s [u32],
 }
 
 /// Returns the maximum number of completed operations that are pending at once.
-pub(super) fn widest(steps: &[Step], events: &[u32]) -> usize {
+pub(super) fn max_pending(steps: &[Step], events: &[u32]) -> usize {
     let (mut open, mut most) = (0usize, 0);
     for event in events {
         if event % 2 == 1 {
             open -= 1;
-        } else if steps[(event / 2) as usize].ret != OPEN {
+        } else if steps[(event / 2) as usize].ret != NO_RETURN {
             open += 1;
             most = most.max(open);
         }
@@ -145,12 +154,12 @@ pub(super) fn widest(steps: &[Step], events: &[u32]) -> usize {
     most
 }
 
-pub(super) struct Search<'s, K, M> {
+pub(super) struct BreadthFirstSearch<'s, K, M> {
     pub(super) machine: &'s mut K,
     pub(super) steps: &'s [Step],
     events: &'s [u32],
     /// The position of the next event.
-    at: usize,
+    position: usize,
     /// While the processing of a return is paused, the index of the next configuration to expand.
     returning: Option<usize>,
     /// The pending operation at each window index, or [`OPEN`] if the index is free.
@@ -167,26 +176,26 @@ pub(super) struct Search<'s, K, M> {
     pub(super) unknown_blind: Vec<u32>,
     pub(super) unknown_dependent: Vec<u32>,
     /// Maps an indeterminate operation to the previous interchangeable one, which is used first.
-    pub(super) older: BTreeMap<u32, u32>,
+    pub(super) previous_twin: BTreeMap<u32, u32>,
     /// The number of indeterminate operations above which `forget` runs.
     unknown_limit: usize,
-    pub(super) used: UsedSets,
+    pub(super) used: IndeterminateSets,
     pub(super) configurations: Vec<Configuration<M>>,
     pub(super) next: Vec<Configuration<M>>,
     pub(super) stack: Vec<(Configuration<M>, bool)>,
-    pub(super) seen: Table,
-    pub(super) seen_list: Pile<(Configuration<M>, bool)>,
-    pub(super) path: Option<Path>,
+    pub(super) seen: IndexTable,
+    pub(super) seen_list: ChunkedList<(Configuration<M>, bool)>,
+    pub(super) path: Option<OrderTree>,
     pub(super) now: u32,
     pub(super) work: u64,
     pub(super) budget: Budget,
-    pub(super) places: usize,
+    pub(super) mask_bits: usize,
 }
 
-impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
+impl<'s, K: Machine, M: Mask> BreadthFirstSearch<'s, K, M> {
     pub(super) fn new(
         machine: &'s mut K,
-        line: Line<'s>,
+        line: SearchInput<'s>,
         places: usize,
         remember: Remember,
         budget: Budget,
@@ -203,7 +212,7 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
             machine,
             steps: line.steps,
             events: line.events,
-            at: 0,
+            position: 0,
             returning: None,
             window: Vec::new(),
             free: Vec::new(),
@@ -214,44 +223,44 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
             twins: Vec::new(),
             unknown_blind: Vec::new(),
             unknown_dependent: Vec::new(),
-            older: BTreeMap::new(),
+            previous_twin: BTreeMap::new(),
             unknown_limit: 64,
-            used: UsedSets::default(),
+            used: IndeterminateSets::default(),
             configurations: vec![start],
             next: Vec::new(),
             stack: Vec::new(),
-            seen: Table::default(),
-            seen_list: Pile::default(),
-            path: (remember == Remember::Order).then(Path::default),
+            seen: IndexTable::default(),
+            seen_list: ChunkedList::default(),
+            path: (remember == Remember::Order).then(OrderTree::default),
             now: 0,
             work: 0,
             budget,
-            places,
+            mask_bits: places,
         }
     }
 
-    fn run(mut self) -> Ending {
+    fn run(mut self) -> SearchResult {
         self.advance(u64::MAX)
             .expect("a search ends before 2^64 steps")
     }
 
     /// Returns the number of events processed.
-    pub(super) fn passed(&self) -> usize {
-        self.at
+    pub(super) fn events_processed(&self) -> usize {
+        self.position
     }
 
     /// Runs until the total step count reaches `until`. Returns `None` if the search has not ended.
-    pub(super) fn advance(&mut self, until: u64) -> Option<Ending> {
+    pub(super) fn advance(&mut self, until: u64) -> Option<SearchResult> {
         if self.bytes() > self.budget.bytes {
-            return Some(Ending::Exhausted(Exhausted::Bytes));
+            return Some(SearchResult::Exhausted(Exhausted::Bytes));
         }
-        while let Some(event) = self.events.get(self.at) {
+        while let Some(event) = self.events.get(self.position) {
             let operation = event / 2;
             if self.returning.is_none() {
-                self.now = u32::try_from(self.at).expect("event positions fit in 32 bits");
+                self.now = u32::try_from(self.position).expect("event positions fit in 32 bits");
                 if event % 2 == 0 {
                     self.on_call(operation);
-                    self.at += 1;
+                    self.position += 1;
                     continue;
                 }
             }
@@ -263,17 +272,17 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
             match self.on_return(operation, window_index, until) {
                 Ok(Progress::Ended) => {}
                 Ok(Progress::Interrupted) => return None,
-                Err(reason) => return Some(Ending::Exhausted(reason)),
+                Err(reason) => return Some(SearchResult::Exhausted(reason)),
             }
             if self.next.is_empty() {
                 self.configurations.extend(
                     self.seen_list
                         .iter()
-                        .take(COMPARED)
+                        .take(MAX_DOMINANCE_COMPARISONS)
                         .map(|(configuration, _)| configuration.clone()),
                 );
-                let order = self.longest(self.now);
-                return Some(Ending::Stuck {
+                let order = self.longest_order(self.now);
+                return Some(SearchResult::Stuck {
                     operation,
                     place: self.now,
                     order,
@@ -281,42 +290,42 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
             }
             std::mem::swap(&mut self.configurations, &mut self.next);
             self.release(window_index);
-            self.at += 1;
+            self.position += 1;
             if self.work >= until {
                 return None;
             }
         }
-        let order = self.longest(OPEN);
-        Some(Ending::Linearizable { order })
+        let order = self.longest_order(NO_RETURN);
+        Some(SearchResult::Linearizable { order })
     }
 
     fn on_call(&mut self, operation: u32) {
         let effect = self.machine.effect(operation);
-        if self.steps[operation as usize].ret == OPEN {
+        if self.steps[operation as usize].ret == NO_RETURN {
             let unknown = match effect {
                 _ if self.machine.idle(operation, self.now) => return,
                 Effect::Read => return,
                 Effect::Blind => &mut self.unknown_blind,
                 Effect::Total | Effect::Partial => &mut self.unknown_dependent,
             };
-            self.work += compared(unknown.len());
+            self.work += comparison_steps(unknown.len());
             let alike = |other: &&u32| self.machine.alike(**other, operation);
             if let Some(older) = unknown.iter().rfind(alike) {
-                self.older.insert(operation, *older);
+                self.previous_twin.insert(operation, *older);
             }
             unknown.push(operation);
             return;
         }
         let window_index = self.free.pop().unwrap_or_else(|| {
-            self.window.push(OPEN);
-            self.twins.push(M::empty(self.places));
+            self.window.push(NO_RETURN);
+            self.twins.push(M::empty(self.mask_bits));
             self.window.len() - 1
         });
         self.window[window_index] = operation;
         if effect == Effect::Read {
             self.readers.add(window_index);
         } else {
-            self.meet_twins(operation, window_index);
+            self.link_twins(operation, window_index);
             if effect == Effect::Blind {
                 self.blind.add(window_index);
             } else {
@@ -343,12 +352,12 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
         }
     }
 
-    fn meet_twins(&mut self, operation: u32, window_index: usize) {
-        self.work += compared(self.window.len());
-        let mut twins = M::empty(self.places);
+    fn link_twins(&mut self, operation: u32, window_index: usize) {
+        self.work += comparison_steps(self.window.len());
+        let mut twins = M::empty(self.mask_bits);
         for other in 0..self.window.len() {
             let open = self.window[other];
-            if open == OPEN || other == window_index || !self.machine.alike(open, operation) {
+            if open == NO_RETURN || other == window_index || !self.machine.alike(open, operation) {
                 continue;
             }
             if self.steps[open as usize].ret < self.steps[operation as usize].ret {
@@ -361,16 +370,16 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
     }
 
     /// Frees the memory of the search, which must not be advanced afterwards.
-    pub(super) fn forget_everything(&mut self) {
+    pub(super) fn free_memory(&mut self) {
         self.configurations = Vec::new();
         self.next = Vec::new();
         self.stack = Vec::new();
-        self.seen = Table::default();
-        self.seen_list = Pile::default();
-        self.used = UsedSets::default();
+        self.seen = IndexTable::default();
+        self.seen_list = ChunkedList::default();
+        self.used = IndeterminateSets::default();
         self.path = None;
         self.twins = Vec::new();
-        self.places = 0;
+        self.mask_bits = 0;
     }
 
     /// Fills `next` with every configuration in which the returning `operation` is linearized.
@@ -406,7 +415,7 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
             }
             if start.undone.has(window_index)
                 && !(reads && start.done.has(window_index))
-                && self.unseen(&start, false)
+                && self.mark_visited(&start, false)
             {
                 self.stack.push((start, false));
             }
@@ -427,21 +436,21 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
     pub(super) fn bytes(&self) -> usize {
         let held =
             self.configurations.len() + self.next.len() + self.stack.len() + self.seen_list.len();
-        held * 2 * M::heap(self.places)
-            + self.places * (size_of::<M>() + M::heap(self.places))
-            + room(&self.configurations)
-            + room(&self.next)
-            + self.next.len() * SORTING
-            + room(&self.stack)
+        held * 2 * M::heap(self.mask_bits)
+            + self.mask_bits * (size_of::<M>() + M::heap(self.mask_bits))
+            + vec_bytes(&self.configurations)
+            + vec_bytes(&self.next)
+            + self.next.len() * SORT_BYTES_PER_CONFIGURATION
+            + vec_bytes(&self.stack)
             + self.seen_list.bytes()
             + self.seen.bytes()
             + self.used.bytes()
-            + self.path.as_ref().map_or(0, Path::bytes)
+            + self.path.as_ref().map_or(0, OrderTree::bytes)
             + self.machine.bytes()
     }
 
     fn release(&mut self, window_index: usize) {
-        self.window[window_index] = OPEN;
+        self.window[window_index] = NO_RETURN;
         self.free.push(window_index);
         for set in [
             &mut self.readers,
@@ -454,19 +463,19 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
         for twins in &mut self.twins {
             twins.remove(window_index);
         }
-        if self.used.crowded()
+        if self.used.needs_collection()
             || self.unknown_blind.len() + self.unknown_dependent.len() > self.unknown_limit
         {
-            self.forget();
+            self.drop_obsolete();
             self.unknown_limit = 64 + 2 * (self.unknown_blind.len() + self.unknown_dependent.len());
         }
     }
 
     /// Drops the indeterminate operations that every configuration has used or that no longer
     /// matter.
-    pub(super) fn forget(&mut self) {
+    pub(super) fn drop_obsolete(&mut self) {
         let (machine, now) = (&*self.machine, self.now);
-        let used_by_all = self.used.common(
+        let used_by_all = self.used.intersection(
             self.configurations
                 .iter()
                 .map(|configuration| configuration.used),
@@ -475,13 +484,13 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
             machine.idle(operation, now) || used_by_all.binary_search(&operation).is_ok()
         };
         let sets = &mut self.used;
-        let mut kept = sets.rebuilt();
+        let mut kept = sets.empty_successor();
         for configuration in &mut self.configurations {
             configuration.used = kept.without(sets.get(configuration.used), is_obsolete);
         }
         *sets = kept;
         let lists = [&mut self.unknown_blind, &mut self.unknown_dependent];
-        remove_obsolete(lists, &mut self.older, &is_obsolete);
+        remove_obsolete(lists, &mut self.previous_twin, &is_obsolete);
     }
 
     /// Drops each configuration whose continuations are all allowed by another configuration.
@@ -514,10 +523,10 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
                 group
             };
             // In a large group, compare only with the least constrained members.
-            for other in self.next[from..kept].iter().take(COMPARED) {
+            for other in self.next[from..kept].iter().take(MAX_DOMINANCE_COMPARISONS) {
                 if other.done.covers(&candidate.done)
                     && other.undone.covers(&candidate.undone)
-                    && used.within(other.used, candidate.used)
+                    && used.is_subset(other.used, candidate.used)
                 {
                     continue 'each;
                 }
@@ -530,7 +539,7 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
 
     /// Returns the longest order that leads to a current configuration. It includes every operation
     /// that returned before position `end`.
-    fn longest(&self, end: u32) -> Vec<u32> {
+    fn longest_order(&self, end: u32) -> Vec<u32> {
         let Some(path) = &self.path else {
             return Vec::new();
         };
@@ -542,7 +551,11 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
     }
 
     /// Marks a configuration as visited for the current return, and returns whether it was new.
-    pub(super) fn unseen(&mut self, configuration: &Configuration<M>, unobserved: bool) -> bool {
+    pub(super) fn mark_visited(
+        &mut self,
+        configuration: &Configuration<M>,
+        unobserved: bool,
+    ) -> bool {
         let hash = mix(configuration.hash(), u64::from(unobserved));
         let list = &self.seen_list;
         if self
@@ -564,7 +577,7 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
     }
 }
 
-/// Removes obsolete indeterminate operations. This is not a method of the generic [`Search`], so that
+/// Removes obsolete indeterminate operations. This is not a method of the generic [`BreadthFirstSearch`], so that
 /// it is compiled only once.
 fn remove_obsolete(
     lists: [&mut Vec<u32>; 2],
@@ -578,34 +591,34 @@ fn remove_obsolete(
 }
 
 /// Returns the cost in steps of comparing one operation with `others` operations.
-pub(super) const fn compared(others: usize) -> u64 {
+pub(super) const fn comparison_steps(others: usize) -> u64 {
     others as u64 / 16
 }
 
 /// The bytes that are charged per configuration for its sort key and index.
-const SORTING: usize = 24;
+const SORT_BYTES_PER_CONFIGURATION: usize = 24;
 
 /// The maximum number of configurations that a new one is compared with for dominance.
-const COMPARED: usize = 128;
+const MAX_DOMINANCE_COMPARISONS: usize = 128;
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checker::partition::{Partition, Renumber, Timed};
+    use crate::checker::partition::{Partition, TimedOperation, ValueRenumbering};
     use crate::checker::register::RegisterMachine;
-    use crate::history::recorded::What;
+    use crate::history::recorded::RegisterOperation;
     use crate::history::values::{ABSENT, Values};
 
     #[test]
     fn wide_window_counts_against_the_memory_budget() {
-        let writes = (0..4_000).map(|id| Timed {
+        let writes = (0..4_000).map(|id| TimedOperation {
             call: 0,
             ret: 1,
-            what: What::Write(ABSENT),
+            what: RegisterOperation::Write(ABSENT),
             id,
         });
         let values = Values::default();
-        let line = Partition::new(writes, ABSENT, &values, &mut Renumber::default());
+        let line = Partition::new(writes, ABSENT, &values, &mut ValueRenumbering::default());
         let ending = |bytes| {
             let budget = Budget {
                 bytes,
@@ -616,7 +629,10 @@ mod tests {
             search(&mut machine, &line.steps, &line.events, remember, budget)
         };
         // The `twins` masks take one bit per pair of operations.
-        assert_eq!(ending(1_900_000), Ending::Exhausted(Exhausted::Bytes));
-        assert!(matches!(ending(3_000_000), Ending::Linearizable { .. }));
+        assert_eq!(ending(1_900_000), SearchResult::Exhausted(Exhausted::Bytes));
+        assert!(matches!(
+            ending(3_000_000),
+            SearchResult::Linearizable { .. }
+        ));
     }
 }

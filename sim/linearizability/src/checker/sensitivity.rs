@@ -4,8 +4,10 @@
 use crate::checker::budget::Budget;
 use crate::checker::check::Verdict;
 use crate::checker::models::verdict;
-use crate::history::input::{Conventions, DataType, FailedCas, LoadedHistory, Nil, Wanted};
-use crate::history::values::{ABSENT, Form, Val};
+use crate::history::input::{
+    ConventionOverrides, Conventions, DataType, FailedCas, LoadedHistory, Nil,
+};
+use crate::history::values::{ABSENT, ValueId, ValueKind};
 
 /// The most steps that one extra check may take: a twentieth of the default budget.
 const RECHECK_MAX_STEPS: u64 = 20_000_000;
@@ -13,7 +15,7 @@ const RECHECK_MAX_STEPS: u64 = 20_000_000;
 /// Returns a warning for each default convention that the verdict `found` depends on.
 pub fn convention_warnings(
     loaded: &mut LoadedHistory,
-    wanted: &Wanted,
+    wanted: &ConventionOverrides,
     found: Verdict,
     budget: Budget,
 ) -> Vec<String> {
@@ -87,8 +89,8 @@ fn passes_from_zero(loaded: &mut LoadedHistory, budget: Budget) -> bool {
         loaded.data_type,
         DataType::Register | DataType::KeyValue | DataType::MultiRegister
     );
-    let mut values = (0..).map(Val).take(history.values.len());
-    let zero = values.find(|value| history.values.get(*value) == Some((Form::Other, b"0")));
+    let mut values = (0..).map(ValueId).take(history.values.len());
+    let zero = values.find(|value| history.values.get(*value) == Some((ValueKind::Other, b"0")));
     let Some(zero) = zero.filter(|_| has_registers && history.initial == ABSENT) else {
         return false;
     };

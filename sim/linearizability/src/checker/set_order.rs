@@ -13,17 +13,17 @@
 
 use std::collections::BTreeMap;
 
-use crate::checker::partition::{OPEN, Step};
+use crate::checker::partition::{NO_RETURN, Step};
 use crate::checker::sort::sort_by_packed_key;
 use crate::history::set::SetOperation;
-use crate::history::values::Val;
+use crate::history::values::ValueId;
 
 /// The adds of a value.
 #[derive(Default)]
 struct Adds<'a> {
     steps: Vec<&'a Step>,
     /// Whether one of the adds reported that the value was absent.
-    first: bool,
+    reported_absent: bool,
     /// The index of the first block of reads that contains the value.
     seen: Option<usize>,
 }
@@ -31,25 +31,28 @@ struct Adds<'a> {
 /// Returns whether the history is linearizable. Returns `None` if it has operations other than adds
 /// and whole-set reads, or repeats an add that reported the value absent.
 pub fn decide(steps: &[Step], operations: &[&SetOperation]) -> Option<bool> {
-    let mut adds: BTreeMap<Val, Adds<'_>> = BTreeMap::new();
-    let mut reads: Vec<(&[Val], &Step)> = Vec::new();
+    let mut adds: BTreeMap<ValueId, Adds<'_>> = BTreeMap::new();
+    let mut reads: Vec<(&[ValueId], &Step)> = Vec::new();
     for (step, operation) in steps.iter().zip(operations) {
         match operation {
             SetOperation::Read(members) => reads.push((members, step)),
             SetOperation::Add(value) | SetOperation::Insert(value) => {
                 let adds = adds.entry(*value).or_default();
                 adds.steps.push(step);
-                adds.first |= matches!(operation, SetOperation::Insert(_));
+                adds.reported_absent |= matches!(operation, SetOperation::Insert(_));
             }
             _ => return None,
         }
     }
-    if adds.values().any(|adds| adds.first && adds.steps.len() > 1) {
+    if adds
+        .values()
+        .any(|adds| adds.reported_absent && adds.steps.len() > 1)
+    {
         return None;
     }
     sort_by_packed_key(&mut reads, |(members, _)| (members.len() as u64, 0));
     let mut blocks: Vec<Vec<&Step>> = Vec::new();
-    let mut before: &[Val] = &[];
+    let mut before: &[ValueId] = &[];
     for (members, step) in reads {
         if blocks.is_empty() || members.len() > before.len() {
             blocks.push(Vec::new());
@@ -79,7 +82,7 @@ pub fn decide(steps: &[Step], operations: &[&SetOperation]) -> Option<bool> {
 }
 
 /// Returns whether the blocks of reads, with the adds between them, respect real-time order.
-fn in_order(blocks: &[Vec<&Step>], adds: &BTreeMap<Val, Adds<'_>>) -> bool {
+fn in_order(blocks: &[Vec<&Step>], adds: &BTreeMap<ValueId, Adds<'_>>) -> bool {
     let mut between: Vec<Vec<&Adds<'_>>> = Vec::new();
     between.resize_with(blocks.len() + 1, Vec::new);
     for adds in adds.values() {
@@ -107,6 +110,6 @@ fn in_order(blocks: &[Vec<&Step>], adds: &BTreeMap<Val, Adds<'_>>) -> bool {
 }
 
 const _: () = assert!(
-    OPEN == u32::MAX,
+    NO_RETURN == u32::MAX,
     "an indeterminate operation must precede no call"
 );

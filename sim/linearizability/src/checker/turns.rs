@@ -11,15 +11,15 @@
 
 use std::collections::BTreeMap;
 
-use crate::checker::machine::{Machine, Numbered};
-use crate::checker::partition::{OPEN, Partition, Step, Turns};
-use crate::history::recorded::History;
+use crate::checker::machine::{Interner, Machine};
+use crate::checker::partition::{NO_RETURN, Partition, ProgramOrder, Step};
+use crate::history::recorded::RecordedHistory;
 use crate::history::spec::Effect;
 
 /// Returns the program-order constraints among `steps`, which are in call order.
 #[must_use]
-pub fn turns(history: &History, steps: &[Step]) -> Turns {
-    let mut turns = Turns::new();
+pub fn program_order_constraints(history: &RecordedHistory, steps: &[Step]) -> ProgramOrder {
+    let mut turns = ProgramOrder::new();
     if !history.touching {
         return turns;
     }
@@ -38,22 +38,22 @@ pub fn turns(history: &History, steps: &[Step]) -> Turns {
 
 /// A [`Machine`] wrapper that rejects an operation until its program-order predecessor is
 /// linearized.
-pub struct InTurn<'a, K> {
+pub struct ProgramOrderMachine<'a, K> {
     machine: K,
     steps: &'a [Step],
-    turns: &'a Turns,
+    turns: &'a ProgramOrder,
     /// For each operation, whether it is the predecessor in some constraint. Empty if there are no
     /// constraints.
     awaited: Vec<bool>,
     /// The states in which a predecessor is linearized but its successor is not: the inner state
     /// and those predecessors, in ascending order. All other states keep the inner machine's id.
-    waiting: Numbered<(u32, Vec<u32>)>,
+    waiting: Interner<(u32, Vec<u32>)>,
 }
 
-/// The id of the first state in `InTurn::waiting`. No inner machine has this many states.
-const FIRST: u32 = 1 << 31;
+/// The id of the first state in `ProgramOrderMachine::waiting`. No inner machine has this many states.
+const FIRST_WAITING_STATE: u32 = 1 << 31;
 
-impl<'a, K: Machine> InTurn<'a, K> {
+impl<'a, K: Machine> ProgramOrderMachine<'a, K> {
     /// Wraps `machine` with the constraints of the partition.
     pub fn new(machine: K, line: &'a Partition<'_>) -> Self {
         let mut awaited = Vec::new();
@@ -66,14 +66,14 @@ impl<'a, K: Machine> InTurn<'a, K> {
             steps: &line.steps,
             turns: &line.turns,
             awaited,
-            waiting: Numbered::default(),
+            waiting: Interner::default(),
         }
     }
 
     /// Splits a state into the inner state and the linearized predecessors.
-    fn parts(&self, state: u32) -> (u32, Vec<u32>) {
-        if (FIRST..OPEN).contains(&state) {
-            self.waiting.get(state - FIRST).clone()
+    fn split_state(&self, state: u32) -> (u32, Vec<u32>) {
+        if (FIRST_WAITING_STATE..NO_RETURN).contains(&state) {
+            self.waiting.get(state - FIRST_WAITING_STATE).clone()
         } else {
             (state, Vec::new())
         }
@@ -84,25 +84,25 @@ impl<'a, K: Machine> InTurn<'a, K> {
             return state;
         }
         let heap = |(_, taken): &(u32, Vec<u32>)| taken.capacity() * size_of::<u32>();
-        FIRST + self.waiting.number((state, taken), heap)
+        FIRST_WAITING_STATE + self.waiting.intern((state, taken), heap)
     }
 
     fn is_awaited(&self, operation: u32) -> bool {
         self.awaited.get(operation as usize) == Some(&true)
     }
 
-    fn takes_turns(&self, operation: u32) -> bool {
+    fn is_constrained(&self, operation: u32) -> bool {
         self.turns.contains_key(&operation) || self.is_awaited(operation)
     }
 }
 
-impl<K: Machine> Machine for InTurn<'_, K> {
+impl<K: Machine> Machine for ProgramOrderMachine<'_, K> {
     fn initial(&self) -> u32 {
         self.machine.initial()
     }
 
     fn step(&mut self, state: u32, operation: u32, now: u32) -> Option<u32> {
-        let (state, mut taken) = self.parts(state);
+        let (state, mut taken) = self.split_state(state);
         if let Some(before) = self.turns.get(&operation)
             && self.steps[*before as usize].ret >= now
         {
@@ -116,7 +116,7 @@ impl<K: Machine> Machine for InTurn<'_, K> {
     }
 
     fn effect(&self, operation: u32) -> Effect {
-        if self.takes_turns(operation) {
+        if self.is_constrained(operation) {
             Effect::Partial
         } else {
             self.machine.effect(operation)
@@ -124,11 +124,11 @@ impl<K: Machine> Machine for InTurn<'_, K> {
     }
 
     fn alike(&self, one: u32, other: u32) -> bool {
-        !self.takes_turns(one) && !self.takes_turns(other) && self.machine.alike(one, other)
+        !self.is_constrained(one) && !self.is_constrained(other) && self.machine.alike(one, other)
     }
 
     fn settle(&mut self, state: u32, now: u32) -> u32 {
-        let (state, mut taken) = self.parts(state);
+        let (state, mut taken) = self.split_state(state);
         taken.retain(|operation| self.steps[*operation as usize].ret >= now);
         let state = self.machine.settle(state, now);
         self.number(state, taken)
@@ -163,15 +163,17 @@ mod tests {
     use crate::checker::check::{Verdict, check};
     use crate::checker::models::check_model;
     use crate::checker::tests::registers::recorded;
-    use crate::checker::tests::small_registers::{Drawn, Shape, drawn, fast_config, small};
-    use crate::history::input::{Format, Model, read};
-    use crate::history::recorded::{NEVER, What};
-    use crate::history::values::{ABSENT, Val};
+    use crate::checker::tests::small_registers::{
+        RandomOperation, Shape, fast_config, random_operations, small_history,
+    };
+    use crate::history::input::{BuiltinModel, Format, read};
+    use crate::history::recorded::{NEVER, RegisterOperation};
+    use crate::history::values::{ABSENT, ValueId};
 
     /// A process, its call and return times, the function, the argument and the result.
     type ProcessOperation<'a> = (u32, [u64; 2], &'a str, &'a str, &'a str);
 
-    fn linearizable(model: Model, all: &[ProcessOperation<'_>]) -> bool {
+    fn linearizable(model: BuiltinModel, all: &[ProcessOperation<'_>]) -> bool {
         let mut lines = String::new();
         for (process, [call, ret], f, asked, answered) in all {
             for (kind, value, time) in [("invoke", asked, call), ("ok", answered, ret)] {
@@ -196,13 +198,13 @@ mod tests {
         let three = (0, [2, 3], "write", "3", "3");
         let reads = |value| {
             let read = (0, [4, 5], "read", "nil", value);
-            linearizable(Model::Register, &[one, two, three, read])
+            linearizable(BuiltinModel::Register, &[one, two, three, read])
         };
         assert_eq!(["1", "2", "3"].map(reads), [false, false, true]);
         let contains = |value| {
             let contains = (0, [2, 3], "contains", "1", value);
             let add = (0, [1, 2], "add", "1", "1");
-            linearizable(Model::Set, &[add, contains])
+            linearizable(BuiltinModel::Set, &[add, contains])
         };
         assert_eq!(["false", "true"].map(contains), [false, true]);
     }
@@ -220,18 +222,18 @@ mod tests {
         // The order of the lines must not matter.
         for all in [[writes, reads], [reads, writes]] {
             let mut all = all.concat();
-            assert!(linearizable(Model::Register, &all));
+            assert!(linearizable(BuiltinModel::Register, &all));
             all.push((0, [6, 6], "read", "nil", "1"));
-            assert!(!linearizable(Model::Register, &all));
+            assert!(!linearizable(BuiltinModel::Register, &all));
         }
     }
 
     /// Assigns the operations to three clients that often call at the time of their last return.
     /// After an indeterminate operation, a client continues as a new process.
-    fn assign_to_three_clients(drawn: &[Drawn]) -> (Vec<Drawn>, Vec<u32>) {
+    fn assign_to_three_clients(drawn: &[RandomOperation]) -> (Vec<RandomOperation>, Vec<u32>) {
         let mut processes = [(0, 0), (0, 1), (0, 2)];
         let mut fresh = 3;
-        let moved = |draw: &Drawn| {
+        let moved = |draw: &RandomOperation| {
             let (free, process) = &mut processes[usize::from(draw.call % 3)];
             let (call, length) = (*free + draw.length % 2, draw.length / 2);
             let owner = *process;
@@ -240,7 +242,7 @@ mod tests {
                 *process = fresh;
                 fresh += 1;
             }
-            let moved = Drawn {
+            let moved = RandomOperation {
                 call,
                 length,
                 ..*draw
@@ -251,7 +253,7 @@ mod tests {
     }
 
     /// Returns whether the operations in `left` are linearizable, by brute force.
-    fn has_order(history: &History, left: &mut Vec<usize>, state: Val) -> bool {
+    fn has_order(history: &RecordedHistory, left: &mut Vec<usize>, state: ValueId) -> bool {
         let at = |number: usize| &history.operations[number];
         if left.iter().all(|number| at(*number).ret == NEVER) {
             return true;
@@ -262,11 +264,11 @@ mod tests {
             let waits = |other: &usize| {
                 at(*other).ret < next.call || *other < number && at(*other).process == next.process
             };
-            let after = match next.what() {
+            let after = match next.register_operation() {
                 _ if left.iter().any(waits) => continue,
-                Some(What::Read(value)) if value == state => state,
-                Some(What::Write(value)) => value,
-                Some(What::Cas { expected, new }) if expected == state => new,
+                Some(RegisterOperation::Read(value)) if value == state => state,
+                Some(RegisterOperation::Write(value)) => value,
+                Some(RegisterOperation::Cas { expected, new }) if expected == state => new,
                 _ => continue,
             };
             left.remove(place);
@@ -286,9 +288,9 @@ mod tests {
             // order.
             let seen = RefCell::new([0; 3]);
             let mut runner = TestRunner::new(fast_config(10_000));
-            let tried = runner.run(&drawn(8), |drawn| {
+            let tried = runner.run(&random_operations(8), |drawn| {
                 let (drawn, processes) = assign_to_three_clients(&drawn);
-                let small = small(&drawn, shape, true);
+                let small = small_history(&drawn, shape, true);
                 let Some(mut history) = recorded(&small.operations, &small.values) else {
                     return Ok(());
                 };

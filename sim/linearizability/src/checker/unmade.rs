@@ -10,26 +10,26 @@ use std::collections::BTreeMap;
 
 use crate::checker::contradiction::Contradiction;
 use crate::checker::sort::sort_by_packed_key;
-use crate::history::recorded::{History, Outcome, Recorded};
-use crate::history::values::Val;
+use crate::history::recorded::{Outcome, RecordedHistory, RecordedOperation};
+use crate::history::values::ValueId;
 
 /// How an operation uses a value (second field) at a location (first field). The location is a
 /// register's key, or `ABSENT` for a set or queue.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Use {
+pub enum ValueUse {
     /// The operation stores the value.
-    Makes(Val, Val),
+    Stores(ValueId, ValueId),
     /// The operation observes the value, which another operation must have stored.
-    Finds(Val, Val),
+    Observes(ValueId, ValueId),
     /// The operation observes the value and removes one copy.
-    Takes(Val, Val),
+    Removes(ValueId, ValueId),
     /// The transaction reads the value, which contradicts its own earlier read or write.
-    Denies(Val, Val),
+    Contradicts(ValueId, ValueId),
 }
 
 /// The producers and consumers of one value at one location.
 #[derive(Default)]
-struct Made {
+struct Producers {
     /// The call times of the operations that store the value, in ascending order.
     calls: Vec<u64>,
     /// The number of copies removed so far.
@@ -39,10 +39,13 @@ struct Made {
 /// Returns the garbage read that returned first, if any. Its operation is an index into the
 /// history.
 ///
-/// `uses` appends the uses of an operation. Of an indeterminate operation, only [`Use::Makes`]
+/// `uses` appends the uses of an operation. Of an indeterminate operation, only [`ValueUse::Makes`]
 /// counts.
-pub fn unmade(history: &History, uses: &dyn Fn(&Recorded, &mut Vec<Use>)) -> Option<Contradiction> {
-    let mut made: BTreeMap<(u32, Val, Val), Made> = BTreeMap::new();
+pub fn find_garbage_read(
+    history: &RecordedHistory,
+    uses: &dyn Fn(&RecordedOperation, &mut Vec<ValueUse>),
+) -> Option<Contradiction> {
+    let mut made: BTreeMap<(u32, ValueId, ValueId), Producers> = BTreeMap::new();
     let mut returned = Vec::new();
     let mut used = Vec::new();
     for (number, operation) in (0u32..).zip(&history.operations) {
@@ -51,11 +54,13 @@ pub fn unmade(history: &History, uses: &dyn Fn(&Recorded, &mut Vec<Use>)) -> Opt
         let mut observes = false;
         for one in &used {
             match *one {
-                Use::Makes(place, value) => {
+                ValueUse::Stores(place, value) => {
                     let made = made.entry((operation.key, place, value)).or_default();
                     made.calls.push(operation.call);
                 }
-                Use::Finds(..) | Use::Takes(..) | Use::Denies(..) => observes = true,
+                ValueUse::Observes(..) | ValueUse::Removes(..) | ValueUse::Contradicts(..) => {
+                    observes = true
+                }
             }
         }
         if observes && operation.outcome != Outcome::Unknown {
@@ -72,32 +77,32 @@ pub fn unmade(history: &History, uses: &dyn Fn(&Recorded, &mut Vec<Use>)) -> Opt
         let operation = &history.operations[number as usize];
         used.clear();
         uses(operation, &mut used);
-        let makes = used.iter().any(|one| matches!(one, Use::Makes(..)));
+        let makes = used.iter().any(|one| matches!(one, ValueUse::Stores(..)));
         for one in &used {
             let (place, value) = match *one {
-                Use::Makes(..) => continue,
-                Use::Finds(place, value) | Use::Takes(place, value) | Use::Denies(place, value) => {
-                    (place, value)
-                }
+                ValueUse::Stores(..) => continue,
+                ValueUse::Observes(place, value)
+                | ValueUse::Removes(place, value)
+                | ValueUse::Contradicts(place, value) => (place, value),
             };
             let enough = made
                 .get_mut(&(operation.key, place, value))
                 .is_some_and(|made| {
                     let needed = match one {
-                        Use::Takes(..) => {
+                        ValueUse::Removes(..) => {
                             made.taken += 1;
                             made.taken
                         }
                         // A transaction's own writes follow this read, so they cannot explain it.
                         _ if makes => {
-                            let own = Use::Makes(place, value);
+                            let own = ValueUse::Stores(place, value);
                             1 + used.iter().filter(|other| **other == own).count()
                         }
                         _ => 1,
                     };
                     made.calls.get(needed - 1).is_some_and(|call| *call <= ret)
                 });
-            if !enough || matches!(one, Use::Denies(..)) {
+            if !enough || matches!(one, ValueUse::Contradicts(..)) {
                 return Some(Contradiction::Unmade {
                     operation: number,
                     place,
@@ -115,7 +120,7 @@ mod tests {
     use crate::checker::budget::Budget;
     use crate::checker::check::Verdict;
     use crate::checker::models::check_model;
-    use crate::history::input::{Format, Model, read};
+    use crate::history::input::{BuiltinModel, Format, read};
 
     /// A budget too small for any search to finish.
     const BUDGET: Budget = Budget {
@@ -125,7 +130,11 @@ mod tests {
 
     /// Runs `others` sequentially while the `pending` operations never return. Returns the text of
     /// the contradiction, which must concern the last operation.
-    fn contradiction_text(model: Model, pending: &[&str], others: &[[&str; 2]]) -> Option<String> {
+    fn contradiction_text(
+        model: BuiltinModel,
+        pending: &[&str],
+        others: &[[&str; 2]],
+    ) -> Option<String> {
         let mut lines = String::new();
         let mut event = |process: usize, kind: &str, fields: &str| {
             lines += &format!("{{:process {process}, :type :{kind}, {fields}}}\n");
@@ -160,7 +169,7 @@ mod tests {
         let pending = many(&enqueues);
         let dequeue = |value| [":f :dequeue, :value nil", value];
         let contradiction_text =
-            |others: &[[&str; 2]]| contradiction_text(Model::Queue, &pending, others);
+            |others: &[[&str; 2]]| contradiction_text(BuiltinModel::Queue, &pending, others);
         let message =
             contradiction_text(&[dequeue(":f :dequeue, :value 9")]).expect("a contradiction");
         assert!(
@@ -186,7 +195,7 @@ mod tests {
             ":f :txn, :value [[:write :y 1] [:write :x 2]]",
         ]);
         let contradiction_text =
-            |call, ret| contradiction_text(Model::MultiRegister, &pending, &[[call, ret]]);
+            |call, ret| contradiction_text(BuiltinModel::MultiRegister, &pending, &[[call, ret]]);
         let read = ":f :txn, :value [[:read :x nil] [:read :y nil]]";
         let message = contradiction_text(read, ":f :txn, :value [[:read :x 1] [:read :y 9]]");
         let message = message.expect("a contradiction");
@@ -223,7 +232,7 @@ mod tests {
             ":f :add, :value 2",
         ]);
         let contradiction_text =
-            |call, ret| contradiction_text(Model::Set, &pending, &[[call, ret]]);
+            |call, ret| contradiction_text(BuiltinModel::Set, &pending, &[[call, ret]]);
         let read = ":f :read, :value nil";
         let message = contradiction_text(read, ":f :read, :value [1 9]").expect("a contradiction");
         assert!(

@@ -1,31 +1,31 @@
 //! Interned sets of indeterminate operations that a configuration has linearized. Most
 //! configurations have the empty set and many share a set, so each set is stored once.
 
-use crate::checker::room::room;
-use crate::history::table::{Table, mix};
+use crate::checker::room::vec_bytes;
+use crate::history::table::{IndexTable, mix};
 
 /// The interned sets of one search. Id 0 is the empty set.
-pub struct UsedSets {
+pub struct IndeterminateSets {
     sets: Vec<Box<[u32]>>,
-    table: Table,
+    table: IndexTable,
     /// The number of sets above which garbage collection is worthwhile.
     limit: usize,
     /// The heap bytes of the sets' members.
     bytes: usize,
 }
 
-impl Default for UsedSets {
+impl Default for IndeterminateSets {
     fn default() -> Self {
         Self {
             sets: vec![Box::from([])],
-            table: Table::default(),
+            table: IndexTable::default(),
             limit: 64,
             bytes: 0,
         }
     }
 }
 
-impl UsedSets {
+impl IndeterminateSets {
     /// Returns the members of a set, in ascending order.
     pub fn get(&self, set: u32) -> &[u32] {
         &self.sets[set as usize]
@@ -77,11 +77,11 @@ impl UsedSets {
 
     /// Returns the total memory use in bytes.
     pub fn bytes(&self) -> usize {
-        self.bytes + room(&self.sets) + self.table.bytes()
+        self.bytes + vec_bytes(&self.sets) + self.table.bytes()
     }
 
     /// Returns whether `inner` is a subset of `outer`.
-    pub fn within(&self, inner: u32, outer: u32) -> bool {
+    pub fn is_subset(&self, inner: u32, outer: u32) -> bool {
         if inner == 0 || inner == outer {
             return true;
         }
@@ -99,12 +99,12 @@ impl UsedSets {
     }
 
     /// Returns whether enough sets have accumulated to collect garbage.
-    pub fn crowded(&self) -> bool {
+    pub fn needs_collection(&self) -> bool {
         self.sets.len() > self.limit
     }
 
     /// Returns the intersection of `sets`.
-    pub fn common(&self, mut sets: impl Iterator<Item = u32>) -> Vec<u32> {
+    pub fn intersection(&self, mut sets: impl Iterator<Item = u32>) -> Vec<u32> {
         let mut common = sets
             .next()
             .map_or_else(Vec::new, |first| self.get(first).to_vec());
@@ -117,7 +117,7 @@ impl UsedSets {
     /// Returns an empty collection into which the caller copies the live sets. Its collection
     /// threshold is the current number of sets, but at most twice the old threshold and at least
     /// 64.
-    pub fn rebuilt(&self) -> Self {
+    pub fn empty_successor(&self) -> Self {
         Self {
             limit: 64.max(self.sets.len().min(self.limit * 2)),
             ..Self::default()
@@ -131,19 +131,19 @@ mod tests {
 
     #[test]
     fn equal_sets_share_an_id() {
-        let mut sets = UsedSets::default();
+        let mut sets = IndeterminateSets::default();
         let (three, five) = (sets.with(0, 3), sets.with(0, 5));
         let both = sets.with(three, 5);
         assert_eq!(both, sets.with(five, 3));
         assert!(
-            sets.within(three, both)
-                && sets.within(0, five)
-                && !sets.within(both, five)
-                && !sets.within(three, five)
+            sets.is_subset(three, both)
+                && sets.is_subset(0, five)
+                && !sets.is_subset(both, five)
+                && !sets.is_subset(three, five)
         );
         assert!(sets.has(both, 3) && !sets.has(five, 3) && !sets.has(0, 3));
-        assert_eq!(sets.common([both, five].into_iter()), [5]);
-        let mut kept = sets.rebuilt();
+        assert_eq!(sets.intersection([both, five].into_iter()), [5]);
+        let mut kept = sets.empty_successor();
         assert_eq!(
             kept.without(sets.get(both), |operation| operation == 5),
             kept.with(0, 3)

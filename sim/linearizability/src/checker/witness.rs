@@ -4,11 +4,11 @@
 //! respect real-time order. A failure refutes only that order, not the history.
 
 use crate::checker::machine::Machine;
-use crate::checker::partition::{OPEN, Places, Step};
+use crate::checker::partition::{LogPositions, NO_RETURN, Step};
 
 /// The reason why an order is not a linearization.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Refuted {
+pub enum OrderViolation {
     /// The order lacks a completed operation.
     Missing {
         /// The operation.
@@ -28,7 +28,7 @@ pub enum Refuted {
     },
 }
 
-impl Refuted {
+impl OrderViolation {
     /// Returns the reason with every operation id mapped through `name`.
     #[must_use]
     pub fn map(self, name: impl Fn(u32) -> u32) -> Self {
@@ -55,8 +55,12 @@ impl Refuted {
 ///
 /// # Panics
 /// Panics if `order` contains an operation twice.
-pub fn replay<K: Machine>(machine: &mut K, steps: &[Step], order: &[u32]) -> Result<(), Refuted> {
-    in_real_time(steps, order)?;
+pub fn replay<K: Machine>(
+    machine: &mut K,
+    steps: &[Step],
+    order: &[u32],
+) -> Result<(), OrderViolation> {
+    check_real_time_order(steps, order)?;
     let (mut state, mut now) = (machine.initial(), 0);
     let mut is_placed = vec![false; steps.len()];
     for &operation in order {
@@ -66,22 +70,24 @@ pub fn replay<K: Machine>(machine: &mut K, steps: &[Step], order: &[u32]) -> Res
         now = now.max(step.call);
         state = machine.settle(state, now);
         // An indeterminate cas that finds another value here has no effect.
-        let unchanged = (step.ret == OPEN).then_some(state);
+        let unchanged = (step.ret == NO_RETURN).then_some(state);
         state = (machine.step(state, operation, now).or(unchanged))
-            .ok_or(Refuted::Reply { operation })?;
+            .ok_or(OrderViolation::Reply { operation })?;
     }
-    let is_missing = |at: &u32| steps[*at as usize].ret != OPEN && !is_placed[*at as usize];
+    let is_missing = |at: &u32| steps[*at as usize].ret != NO_RETURN && !is_placed[*at as usize];
     let missing = (0u32..).take(steps.len()).find(is_missing);
-    missing.map_or(Ok(()), |operation| Err(Refuted::Missing { operation }))
+    missing.map_or(Ok(()), |operation| {
+        Err(OrderViolation::Missing { operation })
+    })
 }
 
 /// Checks that no operation is ordered after one that was called after it returned.
-fn in_real_time(steps: &[Step], order: &[u32]) -> Result<(), Refuted> {
+fn check_real_time_order(steps: &[Step], order: &[u32]) -> Result<(), OrderViolation> {
     let mut latest = (0, 0);
     for &later in order {
         let (step, (call, earlier)) = (&steps[later as usize], latest);
         if step.ret < call {
-            return Err(Refuted::RealTime { earlier, later });
+            return Err(OrderViolation::RealTime { earlier, later });
         }
         latest = latest.max((step.call, later));
     }
@@ -90,7 +96,7 @@ fn in_real_time(steps: &[Step], order: &[u32]) -> Result<(), Refuted> {
 
 /// Returns the operations that have a log position, sorted by it. At equal positions, updates come
 /// before reads, and remaining ties are broken by call order.
-pub fn log_order(steps: &[Step], places: Places<'_>) -> Vec<u32> {
+pub fn log_order(steps: &[Step], places: LogPositions<'_>) -> Vec<u32> {
     let mut placed = Vec::with_capacity(steps.len());
     for (operation, step) in (0u32..).zip(steps) {
         placed.extend(places(step.id).map(|place| (place, step.only_reads(), operation)));
@@ -105,12 +111,12 @@ pub fn log_order(steps: &[Step], places: Places<'_>) -> Vec<u32> {
 
 #[cfg(test)]
 mod tests {
-    use super::Refuted;
+    use super::OrderViolation;
     use crate::checker::budget::Budget;
     use crate::checker::check::{Verdict, check};
-    use crate::checker::generate::{Shape, generate};
-    use crate::history::input::{Format, Model, read};
-    use crate::history::recorded::Asked;
+    use crate::checker::generate::{HistoryShape, generate};
+    use crate::history::input::{BuiltinModel, Format, read};
+    use crate::history::recorded::Invocation;
 
     #[test]
     fn wrong_log_order_is_reported_even_if_a_search_finds_a_linearization() {
@@ -130,7 +136,8 @@ mod tests {
             {"process":0,"type":"ok","f":"write","key":"x","value":"1","time":21,"slot":6}
             {"process":2,"type":"invoke","f":"read","key":"x","value":null,"time":22}
             {"process":2,"type":"ok","f":"read","key":"x","value":"1","time":23,"slot":6}"#;
-        let history = read(lines.as_bytes(), Format::Synod, Model::KeyValue).expect("a history");
+        let history =
+            read(lines.as_bytes(), Format::Synod, BuiltinModel::KeyValue).expect("a history");
         let report = check(&history, Budget::default());
         assert_eq!(report.verdict, Verdict::Linearizable);
         assert_eq!(
@@ -158,7 +165,7 @@ mod tests {
             {"process":0,"type":"info","f":"cas","key":"x","value":["a","b"],"time":2,"slot":1}"#;
         for (before, value) in [(not_right_before_the_read, r#""ab""#), (mismatch, "null")] {
             let lines = format!("{}\n{}", before.trim(), last(value));
-            let history = read(lines.as_bytes(), Format::Synod, Model::KeyValue);
+            let history = read(lines.as_bytes(), Format::Synod, BuiltinModel::KeyValue);
             let report = check(&history.expect("a history"), Budget::default());
             assert_eq!((report.verdict, report.log), (Verdict::Linearizable, None));
         }
@@ -178,7 +185,7 @@ mod tests {
                 {{"process":1,"type":"ok","f":"read","key":"x","value":"b","time":8,"slot":9}}"#,
                 5 - overlap
             );
-            let history = read(lines.as_bytes(), Format::Synod, Model::KeyValue);
+            let history = read(lines.as_bytes(), Format::Synod, BuiltinModel::KeyValue);
             let log = check(&history.expect("a history"), Budget::default()).log;
             log.map(|log| log.refuted)
         };
@@ -191,7 +198,10 @@ mod tests {
         assert!(
             matches!(
                 found,
-                [Some(Refuted::RealTime { .. }), Some(Refuted::Reply { .. })]
+                [
+                    Some(OrderViolation::RealTime { .. }),
+                    Some(OrderViolation::Reply { .. })
+                ]
             ),
             "{found:?}"
         );
@@ -199,13 +209,15 @@ mod tests {
 
     #[test]
     fn log_positions_of_writes_alone_suffice() {
-        let mut history = generate(Shape {
+        let mut history = generate(HistoryShape {
             values: Some(20),
             places: true,
-            ..Shape::new(2000, 80)
+            ..HistoryShape::new(2000, 80)
         });
         for operation in &mut history.operations {
-            operation.place = operation.place.filter(|_| operation.asked != Asked::Read);
+            operation.place = operation
+                .place
+                .filter(|_| operation.asked != Invocation::Read);
         }
         let budget = Budget {
             steps: 1_000_000,
@@ -216,11 +228,11 @@ mod tests {
 
     #[test]
     fn a_few_missing_log_positions_keep_the_check_cheap() {
-        let mut history = generate(Shape {
+        let mut history = generate(HistoryShape {
             values: Some(20),
             swaps: 20,
             places: true,
-            ..Shape::new(2000, 40)
+            ..HistoryShape::new(2000, 40)
         });
         let budget = Budget {
             steps: 1_000_000,

@@ -18,12 +18,12 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use crate::checker::chains::Chains;
+use crate::checker::chains::AppendParser;
 use crate::checker::contradiction::Contradiction;
-use crate::checker::partition::{OPEN, Partition};
+use crate::checker::partition::{NO_RETURN, Partition};
 use crate::checker::sort::sort_by_packed_key;
-use crate::history::recorded::What;
-use crate::history::values::{ABSENT, Val};
+use crate::history::recorded::RegisterOperation;
+use crate::history::values::{ABSENT, ValueId};
 
 /// The result of the zone algorithm.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -43,7 +43,7 @@ pub(super) const NONE: u32 = u32::MAX;
 #[derive(Clone, Copy)]
 pub(super) struct Version {
     /// The operation that wrote the version, or [`NONE`] for the initial value.
-    pub(super) maker: u32,
+    pub(super) writer: u32,
     /// The previous version in the block, or [`NONE`].
     pub(super) parent: u32,
     /// The next version in the block, or [`NONE`].
@@ -68,11 +68,11 @@ struct Builder<'p, 'a> {
     partition: &'p Partition<'a>,
     versions: Vec<Version>,
     /// The version of each value that a write or cas stored, by value id.
-    whole: Vec<u32>,
-    chains: Option<Chains<'a>>,
+    version_of_value: Vec<u32>,
+    chains: Option<AppendParser<'a>>,
     next_reader: Vec<u32>,
     waiting: Vec<u32>,
-    differs: Vec<(u32, Val)>,
+    differs: Vec<(u32, ValueId)>,
 }
 
 /// A block and its zone. `finish` is the earliest return and `start` the latest call, each as
@@ -95,7 +95,7 @@ impl<'p, 'a> Builder<'p, 'a> {
         let steps = &partition.steps;
         let mut whole = vec![NONE; partition.vals.len()];
         let first = Version {
-            maker: NONE,
+            writer: NONE,
             parent: NONE,
             child: NONE,
             effective: true,
@@ -103,11 +103,11 @@ impl<'p, 'a> Builder<'p, 'a> {
         };
         let mut versions = vec![first];
         whole[partition.initial.0 as usize] = 0;
-        let mut chains = partition.appends.then(|| Chains::new(partition));
+        let mut chains = partition.appends.then(|| AppendParser::new(partition));
         for (operation, step) in (0u32..).zip(steps) {
             let number = u32::try_from(versions.len()).ok()?;
             match step.what {
-                What::Write(value) | What::Cas { new: value, .. } => {
+                RegisterOperation::Write(value) | RegisterOperation::Cas { new: value, .. } => {
                     let made = &mut whole[value.0 as usize];
                     if *made != NONE {
                         return None;
@@ -117,12 +117,14 @@ impl<'p, 'a> Builder<'p, 'a> {
                         chains.add_base(partition.bytes(value), number, value)?;
                     }
                 }
-                What::Append(tail) => chains.as_mut()?.add_tail(partition.bytes(tail), number)?,
-                What::Differs(_) if chains.is_some() => return None,
-                What::Read(_) | What::Differs(_) => continue,
+                RegisterOperation::Append(tail) => {
+                    chains.as_mut()?.add_suffix(partition.bytes(tail), number)?
+                }
+                RegisterOperation::Differs(_) if chains.is_some() => return None,
+                RegisterOperation::Read(_) | RegisterOperation::Differs(_) => continue,
             }
             versions.push(Version {
-                maker: operation,
+                writer: operation,
                 effective: false,
                 ..first
             });
@@ -131,7 +133,7 @@ impl<'p, 'a> Builder<'p, 'a> {
         Some(Self {
             partition,
             versions,
-            whole,
+            version_of_value: whole,
             chains,
             next_reader,
             waiting: Vec::new(),
@@ -140,7 +142,7 @@ impl<'p, 'a> Builder<'p, 'a> {
     }
 
     fn decide(mut self) -> Result<Zones, Contradiction> {
-        let Some(()) = self.see_all()? else {
+        let Some(()) = self.link_observations()? else {
             return Ok(Zones::Inapplicable);
         };
         let mut blocks = self.blocks()?;
@@ -153,7 +155,11 @@ impl<'p, 'a> Builder<'p, 'a> {
         for block in &blocks {
             let mut version = block.root;
             while version != NONE {
-                let Version { maker, child, .. } = self.versions[version as usize];
+                let Version {
+                    writer: maker,
+                    child,
+                    ..
+                } = self.versions[version as usize];
                 order.extend((maker != NONE).then_some(maker));
                 order.extend(self.readers(version));
                 if !self.differs.is_empty() {
@@ -170,29 +176,29 @@ impl<'p, 'a> Builder<'p, 'a> {
     }
 
     /// Links every observation to the version that it saw. Returns `None` if that is ambiguous.
-    fn see_all(&mut self) -> Result<Option<()>, Contradiction> {
+    fn link_observations(&mut self) -> Result<Option<()>, Contradiction> {
         // Iterate backwards, so that each version's list of reads ends up in call order.
         for operation in (0..self.partition.steps.len()).rev() {
             let step = self.partition.steps[operation];
             let number = u32::try_from(operation).expect("operations have 32-bit numbers");
             match step.what {
-                What::Read(value) => {
+                RegisterOperation::Read(value) => {
                     let Some(version) = self.find(value, number)? else {
                         return Ok(None);
                     };
                     let version = &mut self.versions[version as usize];
                     self.next_reader[operation] = std::mem::replace(&mut version.readers, number);
                 }
-                What::Differs(value) => self.differs.push((number, value)),
-                What::Write(value) if step.ret != OPEN => {
-                    self.effect(self.whole[value.0 as usize]);
+                RegisterOperation::Differs(value) => self.differs.push((number, value)),
+                RegisterOperation::Write(value) if step.ret != NO_RETURN => {
+                    self.mark_effective(self.version_of_value[value.0 as usize]);
                 }
-                What::Cas { new, .. } if step.ret != OPEN => {
-                    self.effect(self.whole[new.0 as usize]);
+                RegisterOperation::Cas { new, .. } if step.ret != NO_RETURN => {
+                    self.mark_effective(self.version_of_value[new.0 as usize]);
                 }
                 _ => {}
             }
-            if !self.work_off()? {
+            if !self.link_effective_swaps()? {
                 return Ok(None);
             }
         }
@@ -201,15 +207,15 @@ impl<'p, 'a> Builder<'p, 'a> {
 
     /// Returns the version that has `value` and marks it effective. Returns `None` if it is
     /// ambiguous.
-    fn find(&mut self, value: Val, observer: u32) -> Result<Option<u32>, Contradiction> {
+    fn find(&mut self, value: ValueId, observer: u32) -> Result<Option<u32>, Contradiction> {
         let Some(chains) = &mut self.chains else {
-            let version = self.whole[value.0 as usize];
+            let version = self.version_of_value[value.0 as usize];
             if version == NONE {
                 return Err(Contradiction::Unwritten {
                     operation: observer,
                 });
             }
-            self.effect(version);
+            self.mark_effective(version);
             return Ok(Some(version));
         };
         let Some(path) = chains.parse(self.partition, value) else {
@@ -225,12 +231,12 @@ impl<'p, 'a> Builder<'p, 'a> {
             self.link(pair[0], pair[1])?;
         }
         for version in path {
-            self.effect(version);
+            self.mark_effective(version);
         }
         Ok(Some(last))
     }
 
-    fn effect(&mut self, version: u32) {
+    fn mark_effective(&mut self, version: u32) {
         let version_mut = &mut self.versions[version as usize];
         if !version_mut.effective {
             version_mut.effective = true;
@@ -240,10 +246,12 @@ impl<'p, 'a> Builder<'p, 'a> {
 
     /// Links each newly effective cas to the version that it replaced, which is then effective too.
     /// Returns false if that version is ambiguous.
-    fn work_off(&mut self) -> Result<bool, Contradiction> {
+    fn link_effective_swaps(&mut self) -> Result<bool, Contradiction> {
         while let Some(version) = self.waiting.pop() {
-            let maker = self.versions[version as usize].maker;
-            if let What::Cas { expected, .. } = self.partition.steps[maker as usize].what {
+            let maker = self.versions[version as usize].writer;
+            if let RegisterOperation::Cas { expected, .. } =
+                self.partition.steps[maker as usize].what
+            {
                 let Some(parent) = self.find(expected, maker)? else {
                     return Ok(false);
                 };
@@ -254,7 +262,7 @@ impl<'p, 'a> Builder<'p, 'a> {
     }
 
     fn link(&mut self, parent: u32, child: u32) -> Result<(), Contradiction> {
-        let maker = |version: u32| self.versions[version as usize].maker;
+        let maker = |version: u32| self.versions[version as usize].writer;
         let (before, after) = (
             self.versions[child as usize].parent,
             self.versions[parent as usize].child,
@@ -299,8 +307,8 @@ impl<'p, 'a> Builder<'p, 'a> {
         let mut blocks = Vec::new();
         let (mut effective_count, mut visited_count) = (0, 0);
         for (number, version) in (0u32..).zip(&self.versions) {
-            let known =
-                version.maker != NONE && self.partition.steps[version.maker as usize].ret != OPEN;
+            let known = version.writer != NONE
+                && self.partition.steps[version.writer as usize].ret != NO_RETURN;
             // A completed append that was never observed is overwritten or last, so it is its own
             // block.
             let alone = known && !version.effective;
@@ -326,24 +334,24 @@ impl<'p, 'a> Builder<'p, 'a> {
             .iter()
             .zip(reached)
             .find(|(version, reached)| version.effective && !reached && self.is_cas(version))
-            .map_or(0, |(version, _)| version.maker);
+            .map_or(0, |(version, _)| version.writer);
         Err(Contradiction::Unwritten {
             operation: cycle_member,
         })
     }
 
     fn is_cas(&self, version: &Version) -> bool {
-        version.maker != NONE
+        version.writer != NONE
             && matches!(
-                self.partition.steps[version.maker as usize].what,
-                What::Cas { .. }
+                self.partition.steps[version.writer as usize].what,
+                RegisterOperation::Cas { .. }
             )
     }
 
     fn block(&self, root: u32, blocks: &mut Vec<Block>) -> Result<usize, Contradiction> {
         let mut block = Block {
             root,
-            finish: (if root == 0 { 0 } else { OPEN }, NONE),
+            finish: (if root == 0 { 0 } else { NO_RETURN }, NONE),
             start: (0, NONE),
         };
         let (mut version, mut visited_count) = (root, 0);
@@ -351,7 +359,11 @@ impl<'p, 'a> Builder<'p, 'a> {
         let mut before = (0, NONE);
         while version != NONE {
             visited_count += 1;
-            let Version { maker, child, .. } = self.versions[version as usize];
+            let Version {
+                writer: maker,
+                child,
+                ..
+            } = self.versions[version as usize];
             let mut latest = before;
             for (operation, is_maker) in std::iter::once((maker, true))
                 .chain(self.readers(version).map(|reader| (reader, false)))
@@ -381,7 +393,7 @@ impl<'p, 'a> Builder<'p, 'a> {
         Ok(visited_count)
     }
 
-    /// Inserts each [`What::Differs`] operation into `order` at a point where it is legal.
+    /// Inserts each [`RowKind::Differs`] operation into `order` at a point where it is legal.
     fn place_differs(&self, order: &[u32], states: &[u32]) -> Result<Zones, Contradiction> {
         let steps = &self.partition.steps;
         let mut latest_call = Vec::with_capacity(order.len() + 1);
@@ -389,7 +401,7 @@ impl<'p, 'a> Builder<'p, 'a> {
         for (at, operation) in order.iter().enumerate() {
             latest_call.push(latest_call[at].max(steps[*operation as usize].call + 1));
         }
-        let mut earliest_return = vec![OPEN; order.len() + 1];
+        let mut earliest_return = vec![NO_RETURN; order.len() + 1];
         let mut change = vec![order.len() + 1; order.len() + 1];
         for at in (0..order.len()).rev() {
             earliest_return[at] = earliest_return[at + 1].min(steps[order[at] as usize].ret);
@@ -404,7 +416,7 @@ impl<'p, 'a> Builder<'p, 'a> {
         let (mut returning, mut earliest_index) = (BinaryHeap::<Reverse<(u32, usize)>>::new(), 0);
         for &(operation, value) in self.differs.iter().rev() {
             let step = steps[operation as usize];
-            let not = self.whole[value.0 as usize];
+            let not = self.version_of_value[value.0 as usize];
             while let Some(&Reverse((ret, place))) = returning.peek()
                 && ret < step.call
             {
@@ -418,7 +430,7 @@ impl<'p, 'a> Builder<'p, 'a> {
                 at = change[at];
             }
             if at > order.len() || latest_call[at] > step.ret {
-                self.forced(operation, not)?;
+                self.check_mismatch(operation, not)?;
                 return Ok(Zones::Inapplicable);
             }
             inserted.push((at, operation));
@@ -438,9 +450,9 @@ impl<'p, 'a> Builder<'p, 'a> {
 
     /// Returns a contradiction if `version` was current throughout `operation`, which did not find
     /// it.
-    fn forced(&self, operation: u32, version: u32) -> Result<(), Contradiction> {
+    fn check_mismatch(&self, operation: u32, version: u32) -> Result<(), Contradiction> {
         let step = self.partition.steps[operation as usize];
-        let Version { maker, .. } = self.versions[version as usize];
+        let Version { writer: maker, .. } = self.versions[version as usize];
         let of = |operation: u32| self.partition.steps[operation as usize];
         let made = if maker == NONE {
             0

@@ -6,18 +6,20 @@
 use std::collections::BTreeMap;
 
 use crate::checker::budget::Budget;
-use crate::checker::chain::{Answer, Judged};
-use crate::checker::check::{ByKey, Verdict, over_keys};
-use crate::checker::machine::{DynMachine, Interned, Machine};
-use crate::checker::partition::{Partition, Renumber, Step, Timed};
-use crate::checker::portfolio::{Part, Searched, both, both_with_order};
-use crate::checker::search::Ending;
+use crate::checker::chain::{PartitionReport, PartitionVerdict};
+use crate::checker::check::{KeyIndex, Verdict, check_keys_in_rounds};
+use crate::checker::machine::{DynMachine, Machine, SpecMachine};
+use crate::checker::partition::{Partition, Step, TimedOperation, ValueRenumbering};
+use crate::checker::portfolio::{
+    PortfolioResult, SearchKind, search_portfolio, search_portfolio_with_order,
+};
+use crate::checker::search::SearchResult;
 use crate::checker::witness::replay;
 use crate::custom::history::{History, OperationId, Status};
 use crate::custom::model::Model;
 use crate::custom::result::{CheckResult, Counterexample};
-use crate::history::recorded::{NEVER, What};
-use crate::history::spec::{Effect, Spec};
+use crate::history::recorded::{NEVER, RegisterOperation};
+use crate::history::spec::{Effect, SequentialSpec};
 use crate::history::values::{ABSENT, Values};
 
 /// Checks whether `history` is linearizable with respect to `model`, under the default [`Budget`].
@@ -54,10 +56,10 @@ pub fn check_with_budget<M: Model>(
         let next_key = u32::try_from(key_ids.len()).expect("there are fewer keys than operations");
         let key = key_ids.entry(model.partition_key(&operation.input));
         // The searches read only the times and the id, so `what` is a placeholder.
-        let timed = Timed {
+        let timed = TimedOperation {
             call: operation.call_time,
             ret,
-            what: What::Write(ABSENT),
+            what: RegisterOperation::Write(ABSENT),
             id,
         };
         intervals.push((*key.or_insert(next_key), timed));
@@ -67,15 +69,15 @@ pub fn check_with_budget<M: Model>(
     let operations: Vec<_> = operations.map(|op| (&op.input, op.output())).collect();
     let new_machine = |steps: &[Step]| -> Box<dyn Machine + '_> {
         let operations = steps.iter().map(|step| &operations[step.id as usize]);
-        Box::new(Interned::new(&spec, operations.collect()))
+        Box::new(SpecMachine::new(&spec, operations.collect()))
     };
     check_keys(&intervals, key_ids.len(), &new_machine, budget)
 }
 
-/// Presents a [`Model`] as a [`Spec`] whose operations borrow from a history.
+/// Presents a [`Model`] as a [`SequentialSpec`] whose operations borrow from a history.
 struct ModelSpec<'a, M>(&'a M);
 
-impl<'a, M: Model> Spec for ModelSpec<'a, M> {
+impl<'a, M: Model> SequentialSpec for ModelSpec<'a, M> {
     type Operation = (&'a M::Input, Option<&'a M::Output>);
     type State = M::State;
 
@@ -101,18 +103,18 @@ type NewMachine<'f, 'm> = &'f dyn Fn(&[Step]) -> Box<dyn Machine + 'm>;
 
 /// Checks `intervals`, each of which is paired with its key, and merges the orders of the keys.
 fn check_keys(
-    intervals: &[(u32, Timed)],
+    intervals: &[(u32, TimedOperation)],
     key_count: usize,
     new_machine: NewMachine<'_, '_>,
     budget: Budget,
 ) -> CheckResult {
-    let by_key = ByKey::grouped(intervals.iter().map(|(key, _)| *key), key_count);
-    let (values, mut renumber) = (Values::default(), Renumber::default());
+    let by_key = KeyIndex::grouped(intervals.iter().map(|(key, _)| *key), key_count);
+    let (values, mut renumber) = (Values::default(), ValueRenumbering::default());
     // (linearization time, rank, operation). The rank keeps each key's order at equal times.
     let mut points = Vec::with_capacity(intervals.len());
     let mut counterexample = None;
-    let report = over_keys(&by_key, budget, &mut |key, budget| {
-        let mut timed: Vec<Timed> = (by_key.of(key).iter())
+    let report = check_keys_in_rounds(&by_key, budget, &mut |key, budget| {
+        let mut timed: Vec<TimedOperation> = (by_key.operations_of(key).iter())
             .map(|index| intervals[*index as usize].1)
             .collect();
         // In call order, `timed[i]` is step `i` of the partition.
@@ -121,7 +123,7 @@ fn check_keys(
         let id = |step: u32| OperationId(partition.steps[step as usize].id);
         let searched = search_key(&partition, new_machine, budget);
         let answer = match searched.ending {
-            Ending::Linearizable { order } => {
+            SearchResult::Linearizable { order } => {
                 // Linearize each operation at the latest call so far. The order respects real
                 // time, so that instant lies within the operation's interval.
                 let mut time = 0;
@@ -129,9 +131,9 @@ fn check_keys(
                     time = timed[step as usize].call.max(time);
                     points.push((time, points.len(), id(step)));
                 }
-                Answer::Linearizable
+                PartitionVerdict::Linearizable
             }
-            Ending::Stuck {
+            SearchResult::Stuck {
                 operation,
                 place,
                 order,
@@ -143,11 +145,11 @@ fn check_keys(
                     longest_order: order.into_iter().map(id).collect(),
                     pending: pending.map(|step| OperationId(step.id)).collect(),
                 });
-                Answer::NotLinearizable(None)
+                PartitionVerdict::NotLinearizable(None)
             }
-            Ending::Exhausted(limit) => Answer::Unknown(limit),
+            SearchResult::Exhausted(limit) => PartitionVerdict::Unknown(limit),
         };
-        Judged::by_search(answer, searched.part, searched.steps)
+        PartitionReport::by_search(answer, searched.part, searched.steps)
     });
     match report.verdict {
         Verdict::Linearizable => {
@@ -170,25 +172,26 @@ fn search_key(
     partition: &Partition<'_>,
     new_machine: NewMachine<'_, '_>,
     budget: Budget,
-) -> Searched {
+) -> PortfolioResult {
     let Partition { steps, events, .. } = partition;
     let mut machine = new_machine(steps);
-    let mut searched = both(&mut DynMachine(&mut *machine), steps, events, budget);
+    let mut searched = search_portfolio(&mut DynMachine(&mut *machine), steps, events, budget);
     let lacks_order = match searched.ending {
-        Ending::Linearizable { .. } => searched.part == Part::Breadth,
-        Ending::Stuck { .. } => true,
-        Ending::Exhausted(_) => false,
+        SearchResult::Linearizable { .. } => searched.part == SearchKind::Breadth,
+        SearchResult::Stuck { .. } => true,
+        SearchResult::Exhausted(_) => false,
     };
     if lacks_order {
         machine = new_machine(steps);
-        let again = both_with_order(&mut DynMachine(&mut *machine), steps, events, budget);
+        let again =
+            search_portfolio_with_order(&mut DynMachine(&mut *machine), steps, events, budget);
         searched.steps = searched.steps.max(again.steps);
         searched.ending = match (searched.ending, again.ending) {
-            (stuck @ Ending::Stuck { .. }, Ending::Exhausted(_)) => stuck,
+            (stuck @ SearchResult::Stuck { .. }, SearchResult::Exhausted(_)) => stuck,
             (_, ending) => ending,
         };
     }
-    if let Ending::Linearizable { order } = &searched.ending {
+    if let SearchResult::Linearizable { order } = &searched.ending {
         assert_eq!(
             replay(&mut DynMachine(&mut *machine), steps, order),
             Ok(()),

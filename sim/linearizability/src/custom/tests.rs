@@ -2,13 +2,13 @@
 
 use proptest::prelude::*;
 
-use crate::checker::partition::Timed;
+use crate::checker::partition::TimedOperation;
 use crate::checker::tests::small_registers::{
-    Shape, Small, brute_force, drawn, fast_config, small,
+    Shape, SmallHistory, brute_force, fast_config, random_operations, small_history,
 };
 use crate::custom::history::OperationId;
-use crate::history::recorded::{NEVER, What};
-use crate::history::values::{ABSENT, Val};
+use crate::history::recorded::{NEVER, RegisterOperation};
+use crate::history::values::{ABSENT, ValueId};
 use crate::{
     Budget, CheckResult, Effect, Exhausted, History, HistoryError, Model, check, check_with_budget,
 };
@@ -71,17 +71,21 @@ impl Model for Registers {
 }
 
 /// Puts each small history on its own key. Also returns the key and times of each operation.
-fn combine(keys: &[Small]) -> (RegisterHistory, Vec<(usize, Timed)>) {
+fn combine(keys: &[SmallHistory]) -> (RegisterHistory, Vec<(usize, TimedOperation)>) {
     let (mut history, mut all) = (History::new(), Vec::new());
-    for (key, Small { operations, values }) in keys.iter().enumerate() {
-        let value = |id: Val| (id != ABSENT).then(|| values.bytes(id).to_vec());
+    for (key, SmallHistory { operations, values }) in keys.iter().enumerate() {
+        let value = |id: ValueId| (id != ABSENT).then(|| values.bytes(id).to_vec());
         for timed in operations {
             let (request, output) = match timed.what {
-                What::Read(read) => (Request::Read, value(read)),
-                What::Differs(other) => (Request::Differs(value(other)), None),
-                What::Write(new) => (Request::Write(value(new)), None),
-                What::Append(tail) => (Request::Append(values.bytes(tail).to_vec()), None),
-                What::Cas { expected, new } => (Request::Cas(value(expected), value(new)), None),
+                RegisterOperation::Read(read) => (Request::Read, value(read)),
+                RegisterOperation::Differs(other) => (Request::Differs(value(other)), None),
+                RegisterOperation::Write(new) => (Request::Write(value(new)), None),
+                RegisterOperation::Append(tail) => {
+                    (Request::Append(values.bytes(tail).to_vec()), None)
+                }
+                RegisterOperation::Cas { expected, new } => {
+                    (Request::Cas(value(expected), value(new)), None)
+                }
             };
             match timed.ret {
                 NEVER => history.add_indeterminate((key, request), timed.call),
@@ -95,7 +99,7 @@ fn combine(keys: &[Small]) -> (RegisterHistory, Vec<(usize, Timed)>) {
 }
 
 /// Asserts that `order` has no duplicates, respects real time and is legal on both keys.
-fn assert_legal(history: &RegisterHistory, all: &[(usize, Timed)], order: &[OperationId]) {
+fn assert_legal(history: &RegisterHistory, all: &[(usize, TimedOperation)], order: &[OperationId]) {
     let mut states = [None, None];
     for (position, id) in order.iter().enumerate() {
         let (key, timed) = all[id.index()];
@@ -112,23 +116,23 @@ fn assert_legal(history: &RegisterHistory, all: &[(usize, Timed)], order: &[Oper
 /// Returns whether the operations in `ids` are linearizable if only the `returned` ones must take
 /// effect.
 fn prefix_is_linearizable(
-    small: &Small,
-    all: &[(usize, Timed)],
+    small: &SmallHistory,
+    all: &[(usize, TimedOperation)],
     ids: &[usize],
     returned: impl Fn(usize) -> bool,
 ) -> bool {
-    let truncated = |id: &usize| Timed {
+    let truncated = |id: &usize| TimedOperation {
         ret: if returned(*id) { all[*id].1.ret } else { NEVER },
         ..all[*id].1
     };
-    let prefix: Vec<Timed> = ids.iter().map(truncated).collect();
+    let prefix: Vec<TimedOperation> = ids.iter().map(truncated).collect();
     brute_force(&prefix, &mut small.values.clone(), ABSENT, &mut Vec::new())
 }
 
 /// Compares the result on two keys with brute force, and returns whether they are linearizable.
-fn agrees_with_brute_force(keys: &[Small; 2], model: &Registers) -> bool {
+fn agrees_with_brute_force(keys: &[SmallHistory; 2], model: &Registers) -> bool {
     let (history, all) = combine(keys);
-    let expected = keys.iter().all(|Small { operations, values }| {
+    let expected = keys.iter().all(|SmallHistory { operations, values }| {
         brute_force(operations, &mut values.clone(), ABSENT, &mut Vec::new())
     });
     let result = check(model, &history);
@@ -166,8 +170,8 @@ fn agrees_with_brute_force(keys: &[Small; 2], model: &Registers) -> bool {
 fn results_agree_with_brute_force() {
     for shape in [Shape::Register, Shape::Appends, Shape::Unique] {
         let verdicts = std::cell::RefCell::new([0; 2]);
-        proptest!(fast_config(3_000), |(first in drawn(8), second in drawn(5))| {
-            let keys = [small(&first, shape, true), small(&second, shape, true)];
+        proptest!(fast_config(3_000), |(first in random_operations(8), second in random_operations(5))| {
+            let keys = [small_history(&first, shape, true), small_history(&second, shape, true)];
             for gives_guarantees in [false, true] {
                 let verdict = agrees_with_brute_force(&keys, &Registers { gives_guarantees });
                 verdicts.borrow_mut()[usize::from(verdict)] += 1;

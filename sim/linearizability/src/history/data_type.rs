@@ -2,7 +2,7 @@
 
 /// A built-in model. [`DataType`] lists these and the models that were added later.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Model {
+pub enum BuiltinModel {
     /// One register; operations have no key.
     Register,
     /// A register for every key.
@@ -17,7 +17,7 @@ pub enum Model {
     MultiRegister,
 }
 
-impl Model {
+impl BuiltinModel {
     /// Every variant.
     pub const ALL: [Self; 6] = [
         Self::Register,
@@ -41,7 +41,7 @@ impl Model {
     }
 }
 
-/// The data type that a history operates on: any [`Model`], or one that `Model` cannot list because
+/// The data type that a history operates on: any [`BuiltinModel`], or one that `BuiltinModel` cannot list because
 /// it is exhaustive.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -76,14 +76,14 @@ impl DataType {
 
     /// The data type of `model`.
     #[must_use]
-    pub const fn of(model: Model) -> Self {
+    pub const fn of(model: BuiltinModel) -> Self {
         match model {
-            Model::Register => Self::Register,
-            Model::KeyValue => Self::KeyValue,
-            Model::Mutex => Self::Mutex,
-            Model::Set => Self::Set,
-            Model::Queue => Self::Queue,
-            Model::MultiRegister => Self::MultiRegister,
+            BuiltinModel::Register => Self::Register,
+            BuiltinModel::KeyValue => Self::KeyValue,
+            BuiltinModel::Mutex => Self::Mutex,
+            BuiltinModel::Set => Self::Set,
+            BuiltinModel::Queue => Self::Queue,
+            BuiltinModel::MultiRegister => Self::MultiRegister,
         }
     }
 

@@ -4,15 +4,15 @@ use std::io::{self, Write};
 
 use serde_json::Value;
 
-use crate::history::recorded::{Asked, History, Outcome, Recorded};
-use crate::history::values::{ABSENT, Val};
+use crate::history::recorded::{Invocation, Outcome, RecordedHistory, RecordedOperation};
+use crate::history::values::{ABSENT, ValueId};
 
 /// Writes one line per invocation or completion, in time order. Invalid UTF-8 is replaced by
 /// U+FFFD.
 ///
 /// # Errors
 /// Returns any error from `out`.
-pub fn write(history: &History, mut out: impl Write) -> io::Result<()> {
+pub fn write(history: &RecordedHistory, mut out: impl Write) -> io::Result<()> {
     let mut events: Vec<(u64, bool, usize)> = Vec::with_capacity(history.operations.len() * 2);
     for (number, operation) in history.operations.iter().enumerate() {
         events.push((operation.call, false, number));
@@ -43,8 +43,8 @@ pub fn write(history: &History, mut out: impl Write) -> io::Result<()> {
 }
 
 fn line(
-    history: &History,
-    operation: &Recorded,
+    history: &RecordedHistory,
+    operation: &RecordedOperation,
     is_return: bool,
     time: u64,
     out: &mut impl Write,
@@ -70,24 +70,27 @@ fn line(
         value(history, "key", key, out)?;
     }
     match (operation.asked, operation.outcome) {
-        (Asked::Read | Asked::Dequeue, Outcome::Ok(read)) if is_return => {
+        (Invocation::Read | Invocation::Dequeue, Outcome::Ok(read)) if is_return => {
             value(history, "value", read, out)?;
         }
         (
-            Asked::Add(_) | Asked::Remove(_) | Asked::Contains(_) | Asked::Txn(_),
+            Invocation::Add(_)
+            | Invocation::Remove(_)
+            | Invocation::Contains(_)
+            | Invocation::Txn(_),
             Outcome::Ok(answer),
         ) if is_return && answer != ABSENT => value(history, "value", answer, out)?,
         (
-            Asked::Write(new)
-            | Asked::Append(new)
-            | Asked::Enqueue(new)
-            | Asked::Add(new)
-            | Asked::Remove(new)
-            | Asked::Contains(new)
-            | Asked::Txn(new),
+            Invocation::Write(new)
+            | Invocation::Append(new)
+            | Invocation::Enqueue(new)
+            | Invocation::Add(new)
+            | Invocation::Remove(new)
+            | Invocation::Contains(new)
+            | Invocation::Txn(new),
             _,
         ) => value(history, "value", new, out)?,
-        (Asked::Cas { expected, new }, _) => {
+        (Invocation::Cas { expected, new }, _) => {
             write!(
                 out,
                 r#", "value": [{}, {}]"#,
@@ -108,7 +111,7 @@ fn line(
             match place.index() {
                 Some(index) => write!(out, r#", "index": {index}"#)?,
                 // A missing index means "after the whole slot" only for reads.
-                None if operation.asked != Asked::Read => write!(out, r#", "index": 65535"#)?,
+                None if operation.asked != Invocation::Read => write!(out, r#", "index": 65535"#)?,
                 None => {}
             }
         }
@@ -116,7 +119,12 @@ fn line(
     writeln!(out, r#", "time": {time}}}"#)
 }
 
-fn value(history: &History, name: &str, value: Val, out: &mut impl Write) -> io::Result<()> {
+fn value(
+    history: &RecordedHistory,
+    name: &str,
+    value: ValueId,
+    out: &mut impl Write,
+) -> io::Result<()> {
     match history.values.json(value) {
         Value::Null => write!(out, r#", "{name}": null"#),
         json => write!(out, r#", "{name}": {json}"#),
@@ -126,13 +134,13 @@ fn value(history: &History, name: &str, value: Val, out: &mut impl Write) -> io:
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checker::generate::{Shape, generate};
-    use crate::history::input::{Format, Model, read};
+    use crate::checker::generate::{HistoryShape, generate};
+    use crate::history::input::{BuiltinModel, Format, read};
 
     #[test]
     fn written_history_reads_back_unchanged() {
         for (values, appends, unknown) in [(None, 20, 0), (Some(3), 0, 7)] {
-            let history = generate(Shape {
+            let history = generate(HistoryShape {
                 keys: 3,
                 values,
                 appends,
@@ -140,12 +148,12 @@ mod tests {
                 swaps: 20,
                 writes: 30,
                 places: true,
-                ..Shape::new(300, 5)
+                ..HistoryShape::new(300, 5)
             });
             let mut text = Vec::new();
             write(&history, &mut text).expect("writing to a Vec cannot fail");
-            let back = read(&text[..], Format::Auto, Model::KeyValue).expect("a history");
-            let shown = |history: &History| -> Vec<String> {
+            let back = read(&text[..], Format::Auto, BuiltinModel::KeyValue).expect("a history");
+            let shown = |history: &RecordedHistory| -> Vec<String> {
                 let json = crate::checker::answer::json::operation;
                 let mut stripped = history.clone();
                 stripped

@@ -2,23 +2,23 @@
 
 use std::collections::BTreeMap;
 
-use crate::history::recorded::{Asked, Outcome, Recorded};
-use crate::history::spec::{Effect, Spec};
-use crate::history::values::{ABSENT, Val, Values};
+use crate::history::recorded::{Invocation, Outcome, RecordedOperation};
+use crate::history::spec::{Effect, SequentialSpec};
+use crate::history::values::{ABSENT, ValueId, Values};
 
 /// One read or write within a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Access {
     /// A read of a key (first field) that returned a value (second field).
-    Read(Val, Val),
+    Read(ValueId, ValueId),
     /// A write to a key (first field) of a value (second field).
-    Write(Val, Val),
+    Write(ValueId, ValueId),
 }
 
 impl Access {
     /// Returns the key that is accessed.
     #[must_use]
-    pub fn key(self) -> Val {
+    pub fn key(self) -> ValueId {
         match self {
             Self::Read(key, _) | Self::Write(key, _) => key,
         }
@@ -28,13 +28,13 @@ impl Access {
 /// Returns the accesses of a transaction in order, or `None` if the operation neither observes nor
 /// changes any register.
 #[must_use]
-pub fn accesses(operation: &Recorded, values: &Values) -> Option<Vec<Access>> {
+pub fn accesses(operation: &RecordedOperation, values: &Values) -> Option<Vec<Access>> {
     let transaction = match (operation.asked, operation.outcome) {
-        (Asked::Txn(_), Outcome::Ok(answered)) if answered != ABSENT => answered,
-        (Asked::Txn(asked), Outcome::Ok(_) | Outcome::Unknown) => asked,
+        (Invocation::Txn(_), Outcome::Ok(answered)) if answered != ABSENT => answered,
+        (Invocation::Txn(asked), Outcome::Ok(_) | Outcome::Unknown) => asked,
         _ => return None,
     };
-    let access = |part: &Val| match *values.members(*part)? {
+    let access = |part: &ValueId| match *values.members(*part)? {
         [name, key, value] if values.bytes(name) == b"read" => Some(Access::Read(key, value)),
         [_, key, value] => Some(Access::Write(key, value)),
         // A read with an unknown result.
@@ -57,23 +57,23 @@ const NODE: usize = 144;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MultiRegister {
     /// The initial value of every register.
-    pub initial: Val,
+    pub initial: ValueId,
 }
 
-impl Spec for MultiRegister {
+impl SequentialSpec for MultiRegister {
     type Operation = Vec<Access>;
     /// The registers that differ from the initial value, by key.
-    type State = BTreeMap<Val, Val>;
+    type State = BTreeMap<ValueId, ValueId>;
 
-    fn initial(&self) -> BTreeMap<Val, Val> {
+    fn initial(&self) -> BTreeMap<ValueId, ValueId> {
         BTreeMap::new()
     }
 
     fn step(
         &self,
-        state: &BTreeMap<Val, Val>,
+        state: &BTreeMap<ValueId, ValueId>,
         operation: &Vec<Access>,
-    ) -> Option<BTreeMap<Val, Val>> {
+    ) -> Option<BTreeMap<ValueId, ValueId>> {
         let mut after = state.clone();
         for access in operation {
             match *access {
@@ -100,7 +100,7 @@ impl Spec for MultiRegister {
         }
     }
 
-    fn heap(&self, state: &BTreeMap<Val, Val>) -> usize {
+    fn heap(&self, state: &BTreeMap<ValueId, ValueId>) -> usize {
         // A B-tree node holds up to 11 entries, and every node except the root is at least half
         // full.
         state.len().div_ceil(5) * NODE

@@ -1,16 +1,16 @@
 //! The sequential specification of a FIFO queue.
 
-use crate::history::recorded::{Asked, Outcome, Recorded};
-use crate::history::spec::{Effect, Spec};
-use crate::history::values::{ABSENT, Val};
+use crate::history::recorded::{Invocation, Outcome, RecordedOperation};
+use crate::history::spec::{Effect, SequentialSpec};
+use crate::history::values::{ABSENT, ValueId};
 
 /// A queue operation together with its result.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum QueueOperation {
     /// An enqueue of this value.
-    Enqueue(Val),
+    Enqueue(ValueId),
     /// A dequeue that returned this value.
-    Dequeue(Val),
+    Dequeue(ValueId),
     /// A dequeue that found the queue empty.
     Empty,
     /// A dequeue with an unknown result. Removes the first value, if there is one.
@@ -20,12 +20,12 @@ pub enum QueueOperation {
 impl QueueOperation {
     /// Converts a recorded operation. Returns `None` if it neither observes nor changes the queue.
     #[must_use]
-    pub fn of(operation: &Recorded) -> Option<Self> {
+    pub fn of(operation: &RecordedOperation) -> Option<Self> {
         Some(match (operation.asked, operation.outcome) {
-            (Asked::Enqueue(value), Outcome::Ok(_) | Outcome::Unknown) => Self::Enqueue(value),
-            (Asked::Dequeue, Outcome::Ok(ABSENT)) => Self::Empty,
-            (Asked::Dequeue, Outcome::Ok(value)) => Self::Dequeue(value),
-            (Asked::Dequeue, Outcome::Unknown) => Self::Take,
+            (Invocation::Enqueue(value), Outcome::Ok(_) | Outcome::Unknown) => Self::Enqueue(value),
+            (Invocation::Dequeue, Outcome::Ok(ABSENT)) => Self::Empty,
+            (Invocation::Dequeue, Outcome::Ok(value)) => Self::Dequeue(value),
+            (Invocation::Dequeue, Outcome::Unknown) => Self::Take,
             _ => return None,
         })
     }
@@ -35,16 +35,16 @@ impl QueueOperation {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Queue;
 
-impl Spec for Queue {
+impl SequentialSpec for Queue {
     type Operation = QueueOperation;
     /// The queued values, oldest first.
-    type State = Vec<Val>;
+    type State = Vec<ValueId>;
 
-    fn initial(&self) -> Vec<Val> {
+    fn initial(&self) -> Vec<ValueId> {
         Vec::new()
     }
 
-    fn step(&self, state: &Vec<Val>, operation: &QueueOperation) -> Option<Vec<Val>> {
+    fn step(&self, state: &Vec<ValueId>, operation: &QueueOperation) -> Option<Vec<ValueId>> {
         let rest = || state.get(1..).unwrap_or_default().to_vec();
         match *operation {
             QueueOperation::Enqueue(value) => {
@@ -67,7 +67,7 @@ impl Spec for Queue {
         }
     }
 
-    fn heap(&self, state: &Vec<Val>) -> usize {
-        state.capacity() * size_of::<Val>()
+    fn heap(&self, state: &Vec<ValueId>) -> usize {
+        state.capacity() * size_of::<ValueId>()
     }
 }

@@ -1,48 +1,48 @@
 //! A recorded history of a built-in model, stored compactly enough for millions of operations.
 //!
 //! Intervals are closed: an operation that returns at time t overlaps one that is called at t. The
-//! register checkers first reduce each operation and its outcome to a [`What`].
+//! register checkers first reduce each operation and its outcome to a [`RowKind`].
 
 use std::num::NonZeroU64;
 
-use crate::history::values::{ABSENT, Val, Values};
+use crate::history::values::{ABSENT, ValueId, Values};
 
 /// The return time of an operation that never returned.
 pub const NEVER: u64 = u64::MAX;
 
 /// The function and arguments of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Asked {
+pub enum Invocation {
     /// Read the value.
     Read,
     /// Set the value.
-    Write(Val),
+    Write(ValueId),
     /// Append to the value. An absent value counts as empty.
-    Append(Val),
+    Append(ValueId),
     /// Set the value to `new` if it is `expected`.
     Cas {
         /// The required current value.
-        expected: Val,
+        expected: ValueId,
         /// The value to set.
-        new: Val,
+        new: ValueId,
     },
     /// Make the value absent.
     Delete,
     /// Add a value to the back of a queue.
-    Enqueue(Val),
+    Enqueue(ValueId),
     /// Remove and return the value at the front of a queue.
     Dequeue,
     /// Add a value to a set, or an integer to a counter.
-    Add(Val),
+    Add(ValueId),
     /// Remove a value from a set.
-    Remove(Val),
+    Remove(ValueId),
     /// Test whether a set contains a value.
-    Contains(Val),
+    Contains(ValueId),
     /// A list of reads and writes of registers: `["read", key]` and `["write", key, value]`.
-    Txn(Val),
+    Txn(ValueId),
 }
 
-impl Asked {
+impl Invocation {
     /// Returns the function name, as in the `f` field of a history file.
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -67,11 +67,11 @@ impl Asked {
 pub enum Outcome {
     /// The operation took effect and returned this value, or [`ABSENT`] if it returns nothing. A
     /// set read returns a list. A transaction returns itself, with reads as `["read", key, value]`.
-    Ok(Val),
+    Ok(ValueId),
     /// The operation had no effect and reveals nothing about the state.
     Fail,
     /// The operation had no effect and observed this value.
-    Saw(Val),
+    Saw(ValueId),
     /// A compare-and-set failed because the value differed from the expected one.
     Mismatch,
     /// The operation is indeterminate: it may take effect at any time after its call, or never.
@@ -80,10 +80,10 @@ pub enum Outcome {
 
 /// The position of an operation in the replicated log: a slot, and an index in that slot's batch.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Place(NonZeroU64);
+pub struct LogPosition(NonZeroU64);
 
-impl Place {
-    /// The exclusive upper bound on slots. [`Place::new`] clamps larger slots.
+impl LogPosition {
+    /// The exclusive upper bound on slots. [`LogPosition::new`] clamps larger slots.
     pub const SLOT_END: u64 = 1 << 48;
     const AFTER: u64 = 0xffff;
 
@@ -124,80 +124,82 @@ impl Place {
 
 /// The observation and the effect of a register operation at its linearization point.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum What {
+pub enum RegisterOperation {
     /// The register held this value.
-    Read(Val),
+    Read(ValueId),
     /// The register did not hold this value.
-    Differs(Val),
+    Differs(ValueId),
     /// The register was set to this value.
-    Write(Val),
+    Write(ValueId),
     /// This value was appended to the register.
-    Append(Val),
+    Append(ValueId),
     /// The register held `expected` and was set to `new`.
     Cas {
         /// The value before the operation.
-        expected: Val,
+        expected: ValueId,
         /// The value after the operation.
-        new: Val,
+        new: ValueId,
     },
 }
 
 /// One operation of a recorded history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Recorded {
+pub struct RecordedOperation {
     /// The call time.
     pub call: u64,
     /// The return time, or [`NEVER`] if the outcome is unknown.
     pub ret: u64,
     /// The log position, if it is known.
-    pub place: Option<Place>,
+    pub place: Option<LogPosition>,
     /// The function and its arguments.
-    pub asked: Asked,
+    pub asked: Invocation,
     /// The result.
     pub outcome: Outcome,
-    /// The calling process, as an index into [`History::processes`].
+    /// The calling process, as an index into [`RecordedHistory::processes`].
     pub process: u32,
-    /// The key, as an index into [`History::keys`].
+    /// The key, as an index into [`RecordedHistory::keys`].
     pub key: u32,
     /// The line numbers of the call and the return in the input file. Zero means no line.
     pub lines: [u32; 2],
 }
 
-impl Recorded {
+impl RecordedOperation {
     /// Returns the operation's observation of, and effect on, a register. Returns `None` for a
     /// failure that reveals nothing, a read without a result, or an operation of another model.
     #[must_use]
-    pub fn what(&self) -> Option<What> {
+    pub fn register_operation(&self) -> Option<RegisterOperation> {
         let definite = match self.outcome {
             Outcome::Fail => return None,
-            Outcome::Saw(value) => return Some(What::Read(value)),
+            Outcome::Saw(value) => return Some(RegisterOperation::Read(value)),
             Outcome::Mismatch => match self.asked {
-                Asked::Cas { expected, .. } => return Some(What::Differs(expected)),
+                Invocation::Cas { expected, .. } => {
+                    return Some(RegisterOperation::Differs(expected));
+                }
                 _ => return None,
             },
             Outcome::Ok(_) => true,
             Outcome::Unknown => false,
         };
         Some(match (self.asked, self.outcome) {
-            (Asked::Read, Outcome::Ok(value)) => What::Read(value),
-            (Asked::Read, _) => return None,
-            (Asked::Write(value), _) => What::Write(value),
-            (Asked::Delete, _) => What::Write(ABSENT),
-            (Asked::Append(value), _) => What::Append(value),
+            (Invocation::Read, Outcome::Ok(value)) => RegisterOperation::Read(value),
+            (Invocation::Read, _) => return None,
+            (Invocation::Write(value), _) => RegisterOperation::Write(value),
+            (Invocation::Delete, _) => RegisterOperation::Write(ABSENT),
+            (Invocation::Append(value), _) => RegisterOperation::Append(value),
             // A cas with `expected == new` changes nothing. It is a read if it is known to have
             // succeeded, and can be ignored otherwise.
-            (Asked::Cas { expected, new }, _) if expected == new && definite => {
-                What::Read(expected)
+            (Invocation::Cas { expected, new }, _) if expected == new && definite => {
+                RegisterOperation::Read(expected)
             }
-            (Asked::Cas { expected, new }, _) if expected == new => return None,
-            (Asked::Cas { expected, new }, _) => What::Cas { expected, new },
+            (Invocation::Cas { expected, new }, _) if expected == new => return None,
+            (Invocation::Cas { expected, new }, _) => RegisterOperation::Cas { expected, new },
             (
-                Asked::Enqueue(_)
-                | Asked::Dequeue
-                | Asked::Add(_)
-                | Asked::Remove(_)
-                | Asked::Contains(_)
-                | Asked::Txn(_),
+                Invocation::Enqueue(_)
+                | Invocation::Dequeue
+                | Invocation::Add(_)
+                | Invocation::Remove(_)
+                | Invocation::Contains(_)
+                | Invocation::Txn(_),
                 _,
             ) => return None,
         })
@@ -206,23 +208,23 @@ impl Recorded {
 
 /// A recorded history of one of the built-in models.
 #[derive(Clone, Debug, Default)]
-pub struct History {
+pub struct RecordedHistory {
     /// The operations, in the order of their calls in the input.
-    pub operations: Vec<Recorded>,
+    pub operations: Vec<RecordedOperation>,
     /// The interned values and keys that the operations refer to.
     pub values: Values,
     /// The name of each key. A history of a single register has one key, named [`ABSENT`].
-    pub keys: Vec<Val>,
+    pub keys: Vec<ValueId>,
     /// The number by which the input identifies each process.
     pub processes: Vec<i64>,
     /// The initial value of every key.
-    pub initial: Val,
+    pub initial: ValueId,
     /// Whether some process calls an operation at the same timestamp at which its previous one
     /// returned. If so, the checkers enforce program order in addition to real-time order.
     pub touching: bool,
 }
 
-impl History {
+impl RecordedHistory {
     /// The name or number by which the input calls the process with this index.
     #[must_use]
     pub fn process_name(&self, process: u32) -> String {
@@ -244,11 +246,11 @@ impl History {
             return false;
         };
         let (previous, next) = (self.operations[previous], self.operations[index as usize]);
-        matches!((previous.asked, previous.outcome), (Asked::Dequeue, Outcome::Ok(value)) if value != ABSENT)
+        matches!((previous.asked, previous.outcome), (Invocation::Dequeue, Outcome::Ok(value)) if value != ABSENT)
             && matches!(next.outcome, Outcome::Ok(_))
             && next.lines != [0; 2]
             && next
-                == Recorded {
+                == RecordedOperation {
                     outcome: next.outcome,
                     ..previous
                 }
@@ -259,8 +261,8 @@ impl History {
 mod tests {
     use super::*;
 
-    fn outcome(asked: Asked, outcome: Outcome) -> Option<What> {
-        Recorded {
+    fn outcome(asked: Invocation, outcome: Outcome) -> Option<RegisterOperation> {
+        RecordedOperation {
             call: 0,
             ret: 1,
             place: None,
@@ -270,40 +272,52 @@ mod tests {
             key: 0,
             lines: [0; 2],
         }
-        .what()
+        .register_operation()
     }
 
     #[test]
     fn failed_operation_observes_only_the_value_it_reports() {
-        let cas = Asked::Cas {
-            expected: Val(1),
-            new: Val(2),
+        let cas = Invocation::Cas {
+            expected: ValueId(1),
+            new: ValueId(2),
         };
         assert_eq!(outcome(cas, Outcome::Fail), None);
-        assert_eq!(outcome(cas, Outcome::Saw(Val(3))), Some(What::Read(Val(3))));
-        assert_eq!(outcome(cas, Outcome::Mismatch), Some(What::Differs(Val(1))));
-        assert_eq!(outcome(Asked::Write(Val(1)), Outcome::Fail), None);
-        assert_eq!(outcome(Asked::Read, Outcome::Unknown), None);
+        assert_eq!(
+            outcome(cas, Outcome::Saw(ValueId(3))),
+            Some(RegisterOperation::Read(ValueId(3)))
+        );
+        assert_eq!(
+            outcome(cas, Outcome::Mismatch),
+            Some(RegisterOperation::Differs(ValueId(1)))
+        );
+        assert_eq!(outcome(Invocation::Write(ValueId(1)), Outcome::Fail), None);
+        assert_eq!(outcome(Invocation::Read, Outcome::Unknown), None);
     }
 
     #[test]
     fn cas_to_the_same_value_is_a_read() {
-        let cas = Asked::Cas {
-            expected: Val(1),
-            new: Val(1),
+        let cas = Invocation::Cas {
+            expected: ValueId(1),
+            new: ValueId(1),
         };
-        assert_eq!(outcome(cas, Outcome::Ok(ABSENT)), Some(What::Read(Val(1))));
+        assert_eq!(
+            outcome(cas, Outcome::Ok(ABSENT)),
+            Some(RegisterOperation::Read(ValueId(1)))
+        );
         assert_eq!(outcome(cas, Outcome::Unknown), None);
     }
 
     #[test]
     fn log_positions_are_ordered_by_slot_then_index() {
-        assert!(Place::new(1, 3) < Place::after(1) && Place::after(1) < Place::new(2, 0));
+        assert!(
+            LogPosition::new(1, 3) < LogPosition::after(1)
+                && LogPosition::after(1) < LogPosition::new(2, 0)
+        );
         assert_eq!(
             (
-                Place::new(7, 3).slot(),
-                Place::new(7, 3).index(),
-                Place::after(7).index()
+                LogPosition::new(7, 3).slot(),
+                LogPosition::new(7, 3).index(),
+                LogPosition::after(7).index()
             ),
             (7, Some(3), None)
         );

@@ -1,61 +1,61 @@
 //! The sequential specification of a set.
 
-use crate::history::recorded::{Asked, Outcome, Recorded};
-use crate::history::spec::{Effect, Spec};
-use crate::history::values::{ABSENT, Form, Val, Values};
+use crate::history::recorded::{Invocation, Outcome, RecordedOperation};
+use crate::history::spec::{Effect, SequentialSpec};
+use crate::history::values::{ABSENT, ValueId, ValueKind, Values};
 
 /// A set operation together with its result.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum SetOperation {
     /// A read of the whole set that returned these values, in ascending order.
-    Read(Box<[Val]>),
+    Read(Box<[ValueId]>),
     /// An observation of whether the set contains this value.
-    Has(Val, bool),
+    Has(ValueId, bool),
     /// An add that does not report whether the value was present.
-    Add(Val),
+    Add(ValueId),
     /// A remove that does not report whether the value was present.
-    Remove(Val),
+    Remove(ValueId),
     /// An add of a value that was absent.
-    Insert(Val),
+    Insert(ValueId),
     /// A remove of a value that was present.
-    Take(Val),
+    Take(ValueId),
 }
 
 impl SetOperation {
     /// Converts a recorded operation. Returns `None` if it neither observes nor changes the set.
     #[must_use]
-    pub fn of(operation: &Recorded, values: &Values) -> Option<Self> {
+    pub fn of(operation: &RecordedOperation, values: &Values) -> Option<Self> {
         let answer = match operation.outcome {
             Outcome::Ok(value) => match values.get(value) {
-                Some((Form::Other, b"true")) => Some(true),
-                Some((Form::Other, b"false")) => Some(false),
+                Some((ValueKind::Other, b"true")) => Some(true),
+                Some((ValueKind::Other, b"false")) => Some(false),
                 _ => None,
             },
             Outcome::Unknown => None,
             _ => return None,
         };
         Some(match (operation.asked, operation.outcome, answer) {
-            (Asked::Read, Outcome::Ok(ABSENT), _) => Self::Read(Box::default()),
-            (Asked::Read, Outcome::Ok(list), _) => {
+            (Invocation::Read, Outcome::Ok(ABSENT), _) => Self::Read(Box::default()),
+            (Invocation::Read, Outcome::Ok(list), _) => {
                 let mut members = values.members(list)?.to_vec();
                 members.sort_unstable();
                 members.dedup();
                 Self::Read(members.into())
             }
-            (Asked::Contains(value), _, Some(answer)) => Self::Has(value, answer),
-            (Asked::Add(value), _, None) => Self::Add(value),
-            (Asked::Add(value), _, Some(true)) => Self::Insert(value),
-            (Asked::Add(value), _, Some(false)) => Self::Has(value, true),
-            (Asked::Remove(value), _, None) => Self::Remove(value),
-            (Asked::Remove(value), _, Some(true)) => Self::Take(value),
-            (Asked::Remove(value), _, Some(false)) => Self::Has(value, false),
+            (Invocation::Contains(value), _, Some(answer)) => Self::Has(value, answer),
+            (Invocation::Add(value), _, None) => Self::Add(value),
+            (Invocation::Add(value), _, Some(true)) => Self::Insert(value),
+            (Invocation::Add(value), _, Some(false)) => Self::Has(value, true),
+            (Invocation::Remove(value), _, None) => Self::Remove(value),
+            (Invocation::Remove(value), _, Some(true)) => Self::Take(value),
+            (Invocation::Remove(value), _, Some(false)) => Self::Has(value, false),
             _ => return None,
         })
     }
 
     /// Returns the value that the operation concerns, or `None` for a read of the whole set.
     #[must_use]
-    pub fn value(&self) -> Option<Val> {
+    pub fn value(&self) -> Option<ValueId> {
         match *self {
             Self::Read(_) => None,
             Self::Has(value, _)
@@ -71,16 +71,16 @@ impl SetOperation {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Set;
 
-impl Spec for Set {
+impl SequentialSpec for Set {
     type Operation = SetOperation;
     /// The members, in ascending order.
-    type State = Vec<Val>;
+    type State = Vec<ValueId>;
 
-    fn initial(&self) -> Vec<Val> {
+    fn initial(&self) -> Vec<ValueId> {
         Vec::new()
     }
 
-    fn step(&self, state: &Vec<Val>, operation: &SetOperation) -> Option<Vec<Val>> {
+    fn step(&self, state: &Vec<ValueId>, operation: &SetOperation) -> Option<Vec<ValueId>> {
         let Some(value) = operation.value() else {
             return (SetOperation::Read(state.as_slice().into()) == *operation)
                 .then(|| state.clone());
@@ -105,7 +105,7 @@ impl Spec for Set {
         }
     }
 
-    fn heap(&self, state: &Vec<Val>) -> usize {
-        state.capacity() * size_of::<Val>()
+    fn heap(&self, state: &Vec<ValueId>) -> usize {
+        state.capacity() * size_of::<ValueId>()
     }
 }

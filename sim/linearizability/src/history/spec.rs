@@ -1,13 +1,13 @@
 //! Sequential specifications, which define correct behaviour independently of any search.
 //!
-//! A [`Spec`] describes one operation that runs in isolation. To check a data type of your own,
+//! A [`SequentialSpec`] describes one operation that runs in isolation. To check a data type of your own,
 //! implement the simpler [`crate::Model`] instead.
 
 use std::hash::Hash;
 
 /// A guarantee about an operation that lets a search skip equivalent orders.
 ///
-/// [`Effect::Partial`] guarantees nothing and is always safe. A false guarantee can cause a wrong
+/// [`Effect::PartialSnapshot`] guarantees nothing and is always safe. A false guarantee can cause a wrong
 /// verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Effect {
@@ -24,7 +24,7 @@ pub enum Effect {
 }
 
 /// A sequential specification.
-pub trait Spec {
+pub trait SequentialSpec {
     /// An invocation together with its result, if that is known.
     type Operation: PartialEq;
     /// A state of the object.

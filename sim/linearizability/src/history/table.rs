@@ -5,13 +5,13 @@
 
 /// Maps the hash of an entry to its index in the caller's storage.
 #[derive(Clone, Debug, Default)]
-pub struct Table {
+pub struct IndexTable {
     /// The buckets: a 32-bit hash and the index plus one. Zero marks an empty bucket.
-    places: Vec<(u32, u32)>,
+    buckets: Vec<(u32, u32)>,
     len: usize,
 }
 
-impl Table {
+impl IndexTable {
     /// Returns the number of entries.
     #[must_use]
     pub fn len(&self) -> usize {
@@ -22,9 +22,9 @@ impl Table {
     /// the old and new buckets both exist.
     #[must_use]
     pub fn bytes(&self) -> usize {
-        let soon = (self.len + self.len / 16) * 8 >= self.places.len() * 5;
+        let soon = (self.len + self.len / 16) * 8 >= self.buckets.len() * 5;
         let tables = if soon { 3 } else { 1 };
-        tables * self.places.len() * size_of::<(u32, u32)>()
+        tables * self.buckets.len() * size_of::<(u32, u32)>()
     }
 
     /// Returns whether the table has no entries.
@@ -35,24 +35,24 @@ impl Table {
 
     /// Removes all entries. Keeps the allocation unless less than 1/16 of it was in use.
     pub fn clear(&mut self) {
-        if self.places.len() > 64 && self.len < self.places.len() / 16 {
-            self.places = Vec::new();
+        if self.buckets.len() > 64 && self.len < self.buckets.len() / 16 {
+            self.buckets = Vec::new();
         } else {
-            self.places.fill((0, 0));
+            self.buckets.fill((0, 0));
         }
         self.len = 0;
     }
 
     /// Returns the index with this hash for which `same` returns true.
     pub fn find(&self, hash: u64, mut same: impl FnMut(u32) -> bool) -> Option<u32> {
-        if self.places.is_empty() {
+        if self.buckets.is_empty() {
             return None;
         }
-        let mask = self.places.len() - 1;
+        let mask = self.buckets.len() - 1;
         let short = fold(hash);
         let mut at = short as usize & mask;
         loop {
-            let (here, number) = self.places[at];
+            let (here, number) = self.buckets[at];
             if number == 0 {
                 return None;
             }
@@ -65,7 +65,7 @@ impl Table {
 
     /// Inserts an index, which must be absent from the table and below `u32::MAX`.
     pub fn insert(&mut self, hash: u64, number: u32) {
-        if self.len * 8 >= self.places.len() * 5 {
+        if self.len * 8 >= self.buckets.len() * 5 {
             self.grow();
         }
         self.place(fold(hash), number + 1);
@@ -73,17 +73,17 @@ impl Table {
     }
 
     fn place(&mut self, short: u32, stored: u32) {
-        let mask = self.places.len() - 1;
+        let mask = self.buckets.len() - 1;
         let mut at = short as usize & mask;
-        while self.places[at].1 != 0 {
+        while self.buckets[at].1 != 0 {
             at = (at + 1) & mask;
         }
-        self.places[at] = (short, stored);
+        self.buckets[at] = (short, stored);
     }
 
     fn grow(&mut self) {
-        let room = (self.places.len() * 2).max(16);
-        let old = std::mem::replace(&mut self.places, vec![(0, 0); room]);
+        let room = (self.buckets.len() * 2).max(16);
+        let old = std::mem::replace(&mut self.buckets, vec![(0, 0); room]);
         for (short, stored) in old {
             if stored != 0 {
                 self.place(short, stored);
@@ -105,9 +105,9 @@ pub const fn mix(hash: u64, word: u64) -> u64 {
 
 /// A deterministic [`std::hash::Hasher`] for the states of a specification.
 #[derive(Default)]
-pub struct Fixed(u64);
+pub struct DeterministicHasher(u64);
 
-impl std::hash::Hasher for Fixed {
+impl std::hash::Hasher for DeterministicHasher {
     fn finish(&self) -> u64 {
         mix(self.0, 0x5851_f42d_4c95_7f2d)
     }
@@ -131,7 +131,7 @@ mod tests {
 
     #[test]
     fn finds_exactly_the_inserted_indices() {
-        let mut table = Table::default();
+        let mut table = IndexTable::default();
         let hash = |n: u32| mix(0, u64::from(n % 50));
         assert_eq!(table.find(hash(1), |_| true), None);
         for n in 0..1000 {

@@ -5,18 +5,18 @@
 
 use std::collections::BTreeMap;
 
-use crate::history::table::Table;
+use crate::history::table::IndexTable;
 
 /// The id of an interned value. Zero is [`ABSENT`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct Val(pub u32);
+pub struct ValueId(pub u32);
 
 /// The nil value, which a read returns for a key that was never written or was deleted.
-pub const ABSENT: Val = Val(0);
+pub const ABSENT: ValueId = ValueId(0);
 
 /// How the bytes of a value are interpreted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Form {
+pub enum ValueKind {
     /// A string, which supports appends.
     Text,
     /// The canonical text of any other value, which supports only comparison.
@@ -28,10 +28,10 @@ pub enum Form {
 pub struct Values {
     bytes: Vec<u8>,
     ends: Vec<usize>,
-    forms: Vec<Form>,
-    table: Table,
+    forms: Vec<ValueKind>,
+    table: IndexTable,
     /// The members of each list that was created by [`Values::list`].
-    lists: BTreeMap<Val, Box<[Val]>>,
+    lists: BTreeMap<ValueId, Box<[ValueId]>>,
     /// The names of processes, by process index. They are kept here because users can build a
     /// `History` with a struct literal, so it cannot gain a field.
     process_names: BTreeMap<u32, Box<str>>,
@@ -39,31 +39,31 @@ pub struct Values {
 
 impl Values {
     /// Returns the id of a value, interning it if it is new. Supports up to `u32::MAX - 2` values.
-    pub fn intern(&mut self, form: Form, bytes: &[u8]) -> Val {
+    pub fn intern(&mut self, form: ValueKind, bytes: &[u8]) -> ValueId {
         let hash = xxhash_rust::xxh3::xxh3_64(bytes);
         if let Some(found) = self.table.find(hash, |at| self.at(at) == (form, bytes)) {
-            return Val(found + 1);
+            return ValueId(found + 1);
         }
         let number = u32::try_from(self.ends.len()).expect("a history has fewer than 2^32 values");
         self.bytes.extend_from_slice(bytes);
         self.ends.push(self.bytes.len());
         self.forms.push(form);
         self.table.insert(hash, number);
-        Val(number + 1)
+        ValueId(number + 1)
     }
 
     /// Interns a string and returns its id.
-    pub fn text(&mut self, bytes: &[u8]) -> Val {
-        self.intern(Form::Text, bytes)
+    pub fn text(&mut self, bytes: &[u8]) -> ValueId {
+        self.intern(ValueKind::Text, bytes)
     }
 
     /// Returns a sentinel that no client writes, so no state ever holds it. An operation with an
     /// impossible reply is recorded as having observed this value.
-    pub fn impossible(&mut self) -> Val {
-        self.intern(Form::Other, br#"{"impossible":true}"#)
+    pub fn impossible(&mut self) -> ValueId {
+        self.intern(ValueKind::Other, br#"{"impossible":true}"#)
     }
 
-    fn at(&self, at: u32) -> (Form, &[u8]) {
+    fn at(&self, at: u32) -> (ValueKind, &[u8]) {
         let at = at as usize;
         let start = if at == 0 { 0 } else { self.ends[at - 1] };
         (self.forms[at], &self.bytes[start..self.ends[at]])
@@ -71,37 +71,37 @@ impl Values {
 
     /// Returns the form and bytes of a value, or `None` for [`ABSENT`].
     #[must_use]
-    pub fn get(&self, value: Val) -> Option<(Form, &[u8])> {
+    pub fn get(&self, value: ValueId) -> Option<(ValueKind, &[u8])> {
         (value != ABSENT).then(|| self.at(value.0 - 1))
     }
 
     /// Returns the bytes of a value. [`ABSENT`] gives an empty slice.
     #[must_use]
-    pub fn bytes(&self, value: Val) -> &[u8] {
+    pub fn bytes(&self, value: ValueId) -> &[u8] {
         self.get(value).map_or(&[], |(_, bytes)| bytes)
     }
 
     /// Interns a list and keeps its members for [`Values::members`].
-    pub fn list(&mut self, members: &[Val]) -> Val {
+    pub fn list(&mut self, members: &[ValueId]) -> ValueId {
         let mut text = String::from("[");
         for (at, member) in members.iter().enumerate() {
             if at > 0 {
                 text.push(',');
             }
             match self.get(*member) {
-                Some((Form::Other, bytes)) => text.push_str(&String::from_utf8_lossy(bytes)),
+                Some((ValueKind::Other, bytes)) => text.push_str(&String::from_utf8_lossy(bytes)),
                 _ => text.push_str(&self.json(*member).to_string()),
             }
         }
         text.push(']');
-        let list = self.intern(Form::Other, text.as_bytes());
+        let list = self.intern(ValueKind::Other, text.as_bytes());
         self.lists.entry(list).or_insert_with(|| members.into());
         list
     }
 
     /// Returns the members of a list that was created by [`Values::list`].
     #[must_use]
-    pub fn members(&self, list: Val) -> Option<&[Val]> {
+    pub fn members(&self, list: ValueId) -> Option<&[ValueId]> {
         self.lists.get(&list).map(|members| &**members)
     }
 
@@ -130,13 +130,13 @@ impl Values {
 
     /// Returns the value as JSON: `null`, a string, or the parsed canonical text.
     #[must_use]
-    pub fn json(&self, value: Val) -> serde_json::Value {
+    pub fn json(&self, value: ValueId) -> serde_json::Value {
         match self.get(value) {
             None => serde_json::Value::Null,
-            Some((Form::Text, bytes)) => {
+            Some((ValueKind::Text, bytes)) => {
                 serde_json::Value::String(String::from_utf8_lossy(bytes).into_owned())
             }
-            Some((Form::Other, bytes)) => serde_json::from_slice(bytes).unwrap_or_else(|_| {
+            Some((ValueKind::Other, bytes)) => serde_json::from_slice(bytes).unwrap_or_else(|_| {
                 serde_json::Value::String(String::from_utf8_lossy(bytes).into_owned())
             }),
         }
@@ -145,7 +145,7 @@ impl Values {
     /// Frees the lookup table and spare capacity. Do not intern values afterwards: existing values
     /// would get a second id.
     pub fn seal(&mut self) {
-        self.table = Table::default();
+        self.table = IndexTable::default();
         self.bytes.shrink_to_fit();
         self.ends.shrink_to_fit();
         self.forms.shrink_to_fit();
@@ -159,10 +159,10 @@ mod tests {
     #[test]
     fn equal_values_share_an_id() {
         let mut values = Values::default();
-        let seven = values.intern(Form::Other, b"7");
+        let seven = values.intern(ValueKind::Other, b"7");
         let text = values.text(b"7");
         assert_ne!(seven, text);
-        assert_eq!(seven, values.intern(Form::Other, b"7"));
+        assert_eq!(seven, values.intern(ValueKind::Other, b"7"));
         assert_eq!(values.json(seven), 7);
         assert_eq!(values.json(text), "7");
         assert_eq!(values.json(ABSENT), serde_json::Value::Null);
@@ -175,7 +175,7 @@ mod tests {
     #[test]
     fn list_keeps_its_members() {
         let mut values = Values::default();
-        let (seven, text) = (values.intern(Form::Other, b"7"), values.text(b"7"));
+        let (seven, text) = (values.intern(ValueKind::Other, b"7"), values.text(b"7"));
         let inner = values.list(&[seven, ABSENT]);
         let list = values.list(&[text, inner]);
         assert_eq!(values.bytes(list), br#"["7",[7,null]]"#);

@@ -19,16 +19,16 @@ use synod_port::files::FileName;
 /// A piece of unsynced disk state, which may or may not survive a crash.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub struct Loose {
+pub struct UnsyncedItem {
     /// The file's current name, or its last name if it was removed.
     pub file: FileName,
     /// The unsynced part of the file.
-    pub part: Part,
+    pub part: UnsyncedPart,
 }
 
 /// An unsynced part of a file.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Part {
+pub enum UnsyncedPart {
     /// A sector of a completed write.
     Sector(u32),
     /// A sector of a write in flight.
@@ -45,7 +45,7 @@ pub enum Part {
     Remove,
 }
 
-impl Part {
+impl UnsyncedPart {
     /// Returns whether this part survives if `listed` is to survive. An in-flight operation becomes
     /// unsynced state when it completes, so listing the operation covers that state too.
     #[inline]
@@ -70,13 +70,13 @@ impl Part {
     }
 }
 
-impl fmt::Display for Loose {
+impl fmt::Display for UnsyncedItem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}#{}", self.file, self.part)
     }
 }
 
-impl fmt::Display for Part {
+impl fmt::Display for UnsyncedPart {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Sector(sector) => write!(f, "{sector}"),
@@ -90,27 +90,27 @@ impl fmt::Display for Part {
     }
 }
 
-impl From<Loose> for String {
-    fn from(loose: Loose) -> Self {
+impl From<UnsyncedItem> for String {
+    fn from(loose: UnsyncedItem) -> Self {
         loose.to_string()
     }
 }
 
-impl TryFrom<String> for Loose {
+impl TryFrom<String> for UnsyncedItem {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
         let read = || {
             let (file, part) = text.rsplit_once('#')?;
             let part = match part {
-                "length" => Part::Length,
-                "length+" => Part::Resizing,
-                "create" => Part::Create,
-                "rename" => Part::Rename,
-                "remove" => Part::Remove,
+                "length" => UnsyncedPart::Length,
+                "length+" => UnsyncedPart::Resizing,
+                "create" => UnsyncedPart::Create,
+                "rename" => UnsyncedPart::Rename,
+                "remove" => UnsyncedPart::Remove,
                 number => match number.strip_suffix('+') {
-                    Some(landing) => Part::Landing(landing.parse().ok()?),
-                    None => Part::Sector(number.parse().ok()?),
+                    Some(landing) => UnsyncedPart::Landing(landing.parse().ok()?),
+                    None => UnsyncedPart::Sector(number.parse().ok()?),
                 },
             };
             let file = FileName::new(file)?;
@@ -140,11 +140,11 @@ mod tests {
             "a#rename",
             "a#b#remove",
         ] {
-            let loose = Loose::try_from(text.to_owned()).expect(text);
+            let loose = UnsyncedItem::try_from(text.to_owned()).expect(text);
             assert_eq!(loose.to_string(), text);
         }
         for text in ["", "a", "a#", "a#x", "a#-1", "a/b#1", "#1", "a#1++"] {
-            let error = Loose::try_from(text.to_owned()).expect_err(text);
+            let error = UnsyncedItem::try_from(text.to_owned()).expect_err(text);
             assert!(error.contains("FILE#7"), "{error}");
         }
     }

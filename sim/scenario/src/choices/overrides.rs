@@ -13,15 +13,15 @@ use synod_adapter::time::Span;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Override {
     /// Fixes how the network treats a message.
-    Message(MessageName, Passage),
+    Message(MessageSelector, MessageOverride),
     /// Fixes how a disk treats an operation.
-    Disk(OperationName, Treatment),
+    Disk(DiskOpSelector, DiskOverride),
 }
 
 impl Override {
     /// Returns whether both overrides have an identical target description.
     #[must_use]
-    pub fn names_as(&self, other: &Self) -> bool {
+    pub fn has_same_target(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Message(one, _), Self::Message(other, _)) => one == other,
             (Self::Disk(one, _), Self::Disk(other, _)) => one == other,
@@ -32,7 +32,7 @@ impl Override {
 
 /// Selects one message by its endpoints, kind and slot.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct MessageName {
+pub struct MessageSelector {
     /// The sender.
     pub from: Endpoint,
     /// The receiver.
@@ -47,7 +47,7 @@ pub struct MessageName {
 
 /// The fixed outcome of a message. The seed decides the fields that are not set.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Passage {
+pub struct MessageOverride {
     /// Whether the message is exempt from loss, duplication and corruption by background and
     /// targeted faults.
     pub intact: bool,
@@ -61,11 +61,11 @@ pub struct Passage {
     pub damage: Option<u32>,
 }
 
-impl Passage {
+impl MessageOverride {
     /// Merges two overrides. The fields that `other` sets take precedence.
     #[inline]
     #[must_use]
-    pub fn and(self, other: Self) -> Self {
+    pub fn merge(self, other: Self) -> Self {
         Self {
             intact: self.intact || other.intact,
             lost: other.lost.or(self.lost),
@@ -78,7 +78,7 @@ impl Passage {
 
 /// A kind of disk operation that an override can target.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Operation {
+pub enum DiskOpKind {
     /// A read, or a query of a file's length.
     Read,
     /// A write or a truncation.
@@ -91,29 +91,29 @@ pub enum Operation {
 
 /// Selects one disk operation by its replica and kind.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct OperationName {
+pub struct DiskOpSelector {
     /// The replica that submits the operation.
     pub node: Node,
     /// The kind of operation.
-    pub operation: Operation,
+    pub operation: DiskOpKind,
     /// The position among the matching operations in order of submission, from 1.
     pub nth: u32,
 }
 
 /// The fixed outcome of a disk operation. The seed decides the fields that are not set.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Treatment {
+pub struct DiskOverride {
     /// The operation's latency. A stalled disk still delays it further.
     pub takes: Option<Span>,
     /// Whether the operation fails.
     pub fails: Option<bool>,
 }
 
-impl Treatment {
+impl DiskOverride {
     /// Merges two overrides. The fields that `other` sets take precedence.
     #[inline]
     #[must_use]
-    pub fn and(self, other: Self) -> Self {
+    pub fn merge(self, other: Self) -> Self {
         Self {
             takes: other.takes.or(self.takes),
             fails: other.fails.or(self.fails),
@@ -121,7 +121,7 @@ impl Treatment {
     }
 }
 
-impl Operation {
+impl DiskOpKind {
     /// Returns the name used in scenario files.
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -138,7 +138,7 @@ impl fmt::Display for Override {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Message(message, _) => {
-                let MessageName {
+                let MessageSelector {
                     from,
                     to,
                     kind,
@@ -148,7 +148,7 @@ impl fmt::Display for Override {
                 write!(
                     f,
                     "the {} {}",
-                    Nth(*nth),
+                    Ordinal(*nth),
                     kind.as_deref().unwrap_or("message")
                 )?;
                 if let Some(slot) = slot {
@@ -157,21 +157,21 @@ impl fmt::Display for Override {
                 write!(f, " from {from} to {to}")
             }
             Self::Disk(name, _) => {
-                let OperationName {
+                let DiskOpSelector {
                     node,
                     operation,
                     nth,
                 } = name;
-                write!(f, "the {} {} of {node}", Nth(*nth), operation.name())
+                write!(f, "the {} {} of {node}", Ordinal(*nth), operation.name())
             }
         }
     }
 }
 
 /// Displays a number as an ordinal: `1st`, `2nd`, `3rd`, ...
-struct Nth(u32);
+struct Ordinal(u32);
 
-impl fmt::Display for Nth {
+impl fmt::Display for Ordinal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let suffix = match (self.0 % 10, self.0 % 100 / 10) {
             (1, tens) if tens != 1 => "st",
@@ -191,14 +191,14 @@ mod tests {
     #[test]
     fn an_override_displays_its_target_in_words() {
         let message = |kind: Option<&str>, slot, nth| {
-            let name = MessageName {
+            let name = MessageSelector {
                 from: Endpoint::Node(Node(0)),
                 to: Endpoint::Client(Client(1)),
                 kind: kind.map(str::to_owned),
                 slot,
                 nth,
             };
-            Override::Message(name, Passage::default()).to_string()
+            Override::Message(name, MessageOverride::default()).to_string()
         };
         assert_eq!(
             message(Some("accept"), Some(7), 2),
@@ -216,13 +216,13 @@ mod tests {
                 format!("the {shown} message from r1 to c2")
             );
         }
-        let name = OperationName {
+        let name = DiskOpSelector {
             node: Node(2),
-            operation: Operation::SyncNames,
+            operation: DiskOpKind::SyncNames,
             nth: 4,
         };
         assert_eq!(
-            Override::Disk(name, Treatment::default()).to_string(),
+            Override::Disk(name, DiskOverride::default()).to_string(),
             "the 4th sync-names of r3"
         );
     }

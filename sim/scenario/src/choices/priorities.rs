@@ -23,10 +23,10 @@ use std::collections::BTreeMap;
 
 use synod_adapter::time::Span;
 
-use super::{Choices, Label, Seeded, Topic, WHOLE};
+use super::{DecisionSource, EXPONENTIAL_RANGE, SeededSource, StreamKey, Topic};
 
 /// The range of an episode's length, in delay decisions.
-const EPISODE: (u64, u64) = (200, 6_000);
+const EPISODE_DECISIONS: (u64, u64) = (200, 6_000);
 /// The maximum depth of a schedule: the number of ordering constraints that it can force. The
 /// minimum is 2.
 const DEPTH_MAX: u64 = 5;
@@ -34,14 +34,14 @@ const DEPTH_MAX: u64 = 5;
 /// A source of decisions that assigns message, fsync and timer delays by priority. All other
 /// decisions come from the seed.
 #[derive(Clone)]
-pub struct Priorities {
-    seeded: Seeded,
+pub struct PctScheduler {
+    seeded: SeededSource,
     /// The chains that have had a decision in this episode.
-    chains: BTreeMap<Label, Chain>,
+    chains: BTreeMap<StreamKey, Chain>,
     /// The number of decisions left in this episode.
-    left: u64,
+    decisions_left: u64,
     /// The remaining change points, as values of `left` in ascending order. The next one is last.
-    moments: Vec<u64>,
+    change_points: Vec<u64>,
     /// Whether the fault phase is over, so that delays come from the seed.
     calm: bool,
 }
@@ -49,91 +49,102 @@ pub struct Priorities {
 #[derive(Clone, Copy, Debug)]
 struct Chain {
     /// The sort key. A higher key means a longer delay.
-    place: u64,
+    sort_key: u64,
     /// The fraction of the other chains that have a lower key, scaled to `u64::MAX`.
-    late: u64,
+    quantile: u64,
 }
 
 /// Random sort keys are below this value. Chains that a change point demotes get keys from here up.
-const LAST: u64 = 1 << 32;
+const FIRST_DEMOTED_KEY: u64 = 1 << 32;
 
-impl Priorities {
+impl PctScheduler {
     /// Returns the scheduler for this seed.
     #[inline]
     #[must_use]
     pub fn new(seed: u64) -> Self {
-        Self::of(Seeded::new(seed))
+        Self::from_source(SeededSource::new(seed))
     }
 
     #[inline]
-    const fn of(seeded: Seeded) -> Self {
+    const fn from_source(seeded: SeededSource) -> Self {
         Self {
             seeded,
             chains: BTreeMap::new(),
-            left: 0,
-            moments: Vec::new(),
+            decisions_left: 0,
+            change_points: Vec::new(),
             calm: false,
         }
     }
 
     /// Counts one decision, and returns the chain's delay quantile, scaled to `u64::MAX`.
     #[inline]
-    fn lateness(&mut self, label: Label) -> u64 {
-        if self.left == 0 {
-            self.begins();
+    fn delay_quantile(&mut self, label: StreamKey) -> u64 {
+        if self.decisions_left == 0 {
+            self.start_episode();
         }
-        self.left -= 1;
-        if self.moments.last() == Some(&self.left) {
-            self.moments.pop();
-            let last = self.chains.values().map(|chain| chain.place).max();
-            self.places(label, last.map_or(LAST, |last| last.max(LAST) + 1));
+        self.decisions_left -= 1;
+        if self.change_points.last() == Some(&self.decisions_left) {
+            self.change_points.pop();
+            let last = self.chains.values().map(|chain| chain.sort_key).max();
+            self.set_sort_key(
+                label,
+                last.map_or(FIRST_DEMOTED_KEY, |last| last.max(FIRST_DEMOTED_KEY) + 1),
+            );
         } else if !self.chains.contains_key(&label) {
-            let key = self.seeded.draw(Label::of(Topic::Priority, 0), LAST);
-            self.places(label, key);
+            let key = self
+                .seeded
+                .draw(StreamKey::of(Topic::Priority, 0), FIRST_DEMOTED_KEY);
+            self.set_sort_key(label, key);
         }
-        self.chains[&label].late
+        self.chains[&label].quantile
     }
 
     #[inline]
-    fn begins(&mut self) {
-        let label = Label::of(Topic::Priority, 1);
+    fn start_episode(&mut self) {
+        let label = StreamKey::of(Topic::Priority, 1);
         let mut draw = |range| self.seeded.draw(label, range);
-        self.left = EPISODE.0 + draw(EPISODE.1 - EPISODE.0);
+        self.decisions_left = EPISODE_DECISIONS.0 + draw(EPISODE_DECISIONS.1 - EPISODE_DECISIONS.0);
         let change_points = 1 + draw(DEPTH_MAX - 1);
-        self.moments = (0..change_points).map(|_| draw(self.left)).collect();
-        self.moments.sort_unstable();
-        self.moments.dedup();
+        self.change_points = (0..change_points)
+            .map(|_| draw(self.decisions_left))
+            .collect();
+        self.change_points.sort_unstable();
+        self.change_points.dedup();
         self.chains.clear();
     }
 
     /// Sets a chain's sort key, and recomputes the quantiles of all chains.
     #[inline]
-    fn places(&mut self, label: Label, key: u64) {
+    fn set_sort_key(&mut self, label: StreamKey, key: u64) {
         self.chains.insert(
             label,
             Chain {
-                place: key,
-                late: 0,
+                sort_key: key,
+                quantile: 0,
             },
         );
-        let mut order: Vec<u64> = self.chains.values().map(|chain| chain.place).collect();
+        let mut order: Vec<u64> = self.chains.values().map(|chain| chain.sort_key).collect();
         order.sort_unstable();
         let others = (order.len() as u128 - 1).max(1);
         for chain in self.chains.values_mut() {
-            let sooner = order.partition_point(|key| *key < chain.place) as u128;
-            chain.late = u64::try_from(u128::from(u64::MAX) * sooner / others)
+            let sooner = order.partition_point(|key| *key < chain.sort_key) as u128;
+            chain.quantile = u64::try_from(u128::from(u64::MAX) * sooner / others)
                 .expect("the fraction is at most 1");
         }
     }
 }
 
-impl Choices for Priorities {
+impl DecisionSource for PctScheduler {
     #[inline]
-    fn draw(&mut self, label: Label, range: u64) -> u64 {
+    fn draw(&mut self, label: StreamKey, range: u64) -> u64 {
         match label.topic {
             Topic::Latency | Topic::DiskSync if !self.calm => {
-                let late = self.lateness(label);
-                let word = if range == WHOLE { !late } else { late };
+                let late = self.delay_quantile(label);
+                let word = if range == EXPONENTIAL_RANGE {
+                    !late
+                } else {
+                    late
+                };
                 u64::try_from((u128::from(word) * u128::from(range)) >> 64)
                     .expect("the result is below `range`")
             }
@@ -143,7 +154,7 @@ impl Choices for Priorities {
 
     #[inline]
     fn oversleeps(&mut self, node: u16, max: Span) -> Span {
-        if !self.calm && self.lateness(Label::of(Topic::Timer, node)) == u64::MAX {
+        if !self.calm && self.delay_quantile(StreamKey::of(Topic::Timer, node)) == u64::MAX {
             max
         } else {
             Span(0)
@@ -156,15 +167,15 @@ impl Choices for Priorities {
     }
 
     #[inline]
-    fn fork(&self) -> Box<dyn Choices> {
+    fn fork(&self) -> Box<dyn DecisionSource> {
         Box::new(self.clone())
     }
 
     #[inline]
-    fn branch(&self, salt: u64) -> Box<dyn Choices> {
+    fn branch(&self, salt: u64) -> Box<dyn DecisionSource> {
         Box::new(Self {
             calm: self.calm,
-            ..Self::of(self.seeded.salted(salt))
+            ..Self::from_source(self.seeded.salted(salt))
         })
     }
 }
@@ -177,28 +188,28 @@ mod tests {
 
     const LINKS: u16 = 6;
 
-    fn link(at: u16) -> Label {
-        Label::link(Topic::Latency, at, 0)
+    fn link(at: u16) -> StreamKey {
+        StreamKey::link(Topic::Latency, at, 0)
     }
 
     #[test]
     fn a_chain_changes_its_rank_only_at_change_points() {
         for seed in 0..50 {
-            let mut scheduler = Priorities::new(seed);
+            let mut scheduler = PctScheduler::new(seed);
             let mut late = vec![0; usize::from(LINKS)];
             let (mut changes, mut last) = (0, BTreeSet::new());
             // Register every chain before counting change points.
             for at in 0..LINKS {
-                scheduler.lateness(link(at));
+                scheduler.delay_quantile(link(at));
             }
             for decision in 0.. {
-                if scheduler.left == 0 {
+                if scheduler.decisions_left == 0 {
                     break;
                 }
                 let at = decision % LINKS;
-                let before = scheduler.moments.len();
-                late[usize::from(at)] = scheduler.lateness(link(at));
-                if scheduler.moments.len() < before {
+                let before = scheduler.change_points.len();
+                late[usize::from(at)] = scheduler.delay_quantile(link(at));
+                if scheduler.change_points.len() < before {
                     assert_eq!(late[usize::from(at)], u64::MAX, "a demoted chain is last");
                     changes += 1;
                 }
@@ -217,7 +228,7 @@ mod tests {
         let (mean, max) = (Span::from_millis(2), Span::from_millis(400));
         let (mut exponential, mut uniform) = (Vec::new(), Vec::new());
         for seed in 0..20 {
-            let scheduler: &mut dyn Choices = &mut Priorities::new(seed);
+            let scheduler: &mut dyn DecisionSource = &mut PctScheduler::new(seed);
             for at in (0..LINKS).chain(0..LINKS) {
                 exponential.push(scheduler.exponential(link(at), mean, max));
             }
@@ -236,15 +247,15 @@ mod tests {
         let max = Span::from_millis(400);
         let mut late = 0;
         for seed in 0..50 {
-            let mut scheduler = Priorities::new(seed);
+            let mut scheduler = PctScheduler::new(seed);
             for at in 0..LINKS {
-                scheduler.lateness(link(at));
+                scheduler.delay_quantile(link(at));
             }
             scheduler.oversleeps(1, max);
-            let timer = Label::of(Topic::Timer, 1);
-            while scheduler.left > 0 {
+            let timer = StreamKey::of(Topic::Timer, 1);
+            while scheduler.decisions_left > 0 {
                 let overslept = scheduler.oversleeps(1, max);
-                let is_last = scheduler.chains[&timer].late == u64::MAX;
+                let is_last = scheduler.chains[&timer].quantile == u64::MAX;
                 assert_eq!(overslept, if is_last { max } else { Span(0) });
                 late += u64::from(is_last);
             }
@@ -252,19 +263,19 @@ mod tests {
             assert_eq!(scheduler.oversleeps(1, max), Span(0));
         }
         assert!(late > 1000, "{late}");
-        assert_eq!(Seeded::new(1).oversleeps(1, max), Span(0));
+        assert_eq!(SeededSource::new(1).oversleeps(1, max), Span(0));
     }
 
     #[test]
     fn other_decisions_come_from_the_seed() {
-        let (mut one, mut other) = (Priorities::new(7), Seeded::new(7));
+        let (mut one, mut other) = (PctScheduler::new(7), SeededSource::new(7));
         for at in 0..100 {
             one.draw(link(at % LINKS), 1000);
-            let label = Label::of(Topic::Think, at % 3);
+            let label = StreamKey::of(Topic::Think, at % 3);
             assert_eq!(one.draw(label, 1000), other.draw(label, 1000));
         }
         let (mut copy, mut branch) = (one.fork(), one.branch(1));
-        let draws = |scheduler: &mut dyn Choices| {
+        let draws = |scheduler: &mut dyn DecisionSource| {
             let drawn = (0..1000).map(|at| scheduler.draw(link(at % LINKS), u64::MAX));
             drawn.collect::<Vec<_>>()
         };
@@ -273,7 +284,7 @@ mod tests {
         assert_ne!(draws(&mut *branch), original);
         one.calm();
         assert_eq!(draws(&mut *one.branch(1)), draws(&mut *other.branch(1)));
-        let (mut one, mut other) = (Priorities::new(7), Seeded::new(7));
+        let (mut one, mut other) = (PctScheduler::new(7), SeededSource::new(7));
         one.calm();
         assert_eq!(draws(&mut one), draws(&mut other));
     }

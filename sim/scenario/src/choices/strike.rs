@@ -7,12 +7,12 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::choices::loose::Loose;
+use crate::choices::loose::UnsyncedItem;
 
 /// A fault that is injected at an exact point in a step, with its outcome on the disk.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub struct Strike {
+pub struct CrashPoint {
     /// The number of events that are handled before the affected step.
     pub event: u64,
     /// The replica that handles the next event, numbered from 1.
@@ -20,17 +20,17 @@ pub struct Strike {
     /// The number of the step's outputs that are performed before the fault.
     pub after: u32,
     /// The kind of fault.
-    pub by: Blow,
+    pub by: CrashKind,
     /// The replica's unsynced state that survives the crash. For an I/O error, the parts of the
     /// failed operation that take effect.
     #[serde(default)]
-    pub keep: Vec<Loose>,
+    pub keep: Vec<UnsyncedItem>,
 }
 
 /// The kind of fault at a crash point.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Blow {
+pub enum CrashKind {
     /// The replica's process is killed.
     Kill,
     /// The replica loses power.
@@ -43,7 +43,7 @@ pub enum Blow {
     Failure,
 }
 
-impl Blow {
+impl CrashKind {
     /// All kinds, the crashes first.
     pub const ALL: [Self; 5] = [
         Self::Kill,
@@ -66,7 +66,7 @@ impl Blow {
     }
 }
 
-impl fmt::Display for Strike {
+impl fmt::Display for CrashPoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {
             event,

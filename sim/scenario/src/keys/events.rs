@@ -4,9 +4,9 @@ use synod_linearizability::history::operation::Action;
 
 use super::faults::TARGET;
 use super::{COUNT, MS, TIME, TIME_MAX};
-use crate::fault::DamageBudget;
-use crate::verbs::{FAULT_KEYS, HealWhat};
-use crate::vocabulary::{Key, Kind, Table, concat_keys, keys, keywords};
+use crate::fault::FaultBudget;
+use crate::verbs::{FAULT_KEYS, HealScopeForm};
+use crate::vocabulary::{Key, Table, ValueKind, concat_keys, keys, keywords};
 use crate::workload::OPERATIONS_MAX;
 
 /// A `[[step]]` entry.
@@ -33,7 +33,7 @@ const STEP_KEYS: &[Key] = keys! {
     /// steps are removed. At most 30,000 if there is a nemesis.
     ///
     /// Default: the step's position, from 1
-    "number": Kind::Whole, bounded(
+    "number": ValueKind::Whole, bounded(
         1,
         60_000,
         "steps are numbered from 1 up to 60,000, or up to 30,000 if there is a nemesis"
@@ -43,7 +43,7 @@ const STEP_KEYS: &[Key] = keys! {
     /// `hold` but no `line` came from the nemesis and does not wait for other steps.
     ///
     /// Default: the line in this file
-    "line": Kind::Whole, bounded(0, u32::MAX as i128, "a line number is at most 4,294,967,295");
+    "line": ValueKind::Whole, bounded(0, u32::MAX as i128, "a line number is at most 4,294,967,295");
 
     /// Waits for a condition, and fails the run if the condition is not met.
     ///
@@ -54,7 +54,7 @@ const STEP_KEYS: &[Key] = keys! {
     /// [[step]]
     /// expect = { leader = "any", within = "2s" }
     /// ```
-    "expect": Kind::Table(&EXPECT), action(&["assert", "wait-for", "await", "require"]);
+    "expect": ValueKind::Table(&EXPECT), action(&["assert", "wait-for", "await", "require"]);
 
     /// Makes a client invoke one operation, and waits for the outcome.
     ///
@@ -62,7 +62,7 @@ const STEP_KEYS: &[Key] = keys! {
     /// [[step]]
     /// invoke = { client = "c1", op = "put", key = "x", value = "1", expect = "ok" }
     /// ```
-    "invoke": Kind::Table(&INVOKE), action(&["call", "request", "op"]);
+    "invoke": ValueKind::Table(&INVOKE), action(&["call", "request", "op"]);
 
     /// Ends active faults. Unlike `[heal]`, this step does not end the fault phase.
     ///
@@ -78,7 +78,7 @@ const STEP_KEYS: &[Key] = keys! {
     /// after = "1s"
     /// heal = "network"
     /// ```
-    "heal": Kind::Word(keywords!(HealWhat)), action(&["repair", "mend", "reconnect"]);
+    "heal": ValueKind::Word(keywords!(HealScopeForm)), action(&["repair", "mend", "reconnect"]);
 
     /// Starts the selected replicas that are down or have halted.
     ///
@@ -92,7 +92,7 @@ const STEP_KEYS: &[Key] = keys! {
     /// after = "1s"
     /// restart = "r2"
     /// ```
-    "restart": Kind::ReplicasOr(&TARGET), action(&["start", "boot", "reboot"]);
+    "restart": ValueKind::ReplicasOr(&TARGET), action(&["start", "boot", "reboot"]);
 
     /// Resumes the selected replicas that are paused.
     ///
@@ -106,7 +106,7 @@ const STEP_KEYS: &[Key] = keys! {
     /// after = "1s"
     /// resume = "all"
     /// ```
-    "resume": Kind::ReplicasOr(&TARGET), action(&["unpause", "continue", "sigcont"]);
+    "resume": ValueKind::ReplicasOr(&TARGET), action(&["unpause", "continue", "sigcont"]);
 
     /// Waits for the given time.
     ///
@@ -121,24 +121,24 @@ static EXPECT: Table = Table::new(
     "a key of `expect`",
     keys! {
         /// Condition: one of these replicas is the current leader.
-        "leader": Kind::Replicas;
+        "leader": ValueKind::Replicas;
 
         /// Condition: none of these replicas acts as leader.
-        "no-leader": Kind::Replicas;
+        "no-leader": ValueKind::Replicas;
 
         /// Condition: a read of a key returns a given value. The read is repeated until the step
         /// ends.
-        "value": Kind::Table(&VALUE);
+        "value": ValueKind::Table(&VALUE);
 
         /// Condition: all these replicas have applied every slot that was committed when the step
         /// began. It is evaluated once, when `within` expires, and does not support `for`.
-        "caught-up": Kind::Replicas;
+        "caught-up": ValueKind::Replicas;
 
         /// Condition: all these replicas have halted themselves, for example on a disk error.
-        "halted": Kind::Replicas;
+        "halted": ValueKind::Replicas;
 
         /// Condition: all these replicas are running and have finished recovery.
-        "ready": Kind::Replicas;
+        "ready": ValueKind::Replicas;
 
         /// Condition: at least this many client operations have been acknowledged since the start
         /// of the run.
@@ -146,7 +146,7 @@ static EXPECT: Table = Table::new(
             bounded(1, OPERATIONS_MAX as i128, "a step waits for 1 to 10,000,000 operations");
 
         /// Condition: a replica's disk lacks a given number of committed slots.
-        "lag": Kind::Table(&LAG);
+        "lag": ValueKind::Table(&LAG);
 
         /// The time within which the condition must become true.
         ///
@@ -162,12 +162,12 @@ static VALUE: Table = Table::new(
     "a key of `value`",
     keys! {
         /// The key to read.
-        "key": Kind::Text, required();
+        "key": ValueKind::Text, required();
 
         /// The expected value.
         ///
         /// Default: the key must be absent
-        "is": Kind::Text;
+        "is": ValueKind::Text;
     },
 );
 
@@ -175,11 +175,11 @@ static LAG: Table = Table::new(
     "a key of `lag`",
     keys! {
         /// The replica whose disk is inspected.
-        "replica": Kind::Replica, required();
+        "replica": ValueKind::Replica, required();
 
         /// The allowed number of missing slots: `"0..3"` for at most 3, or `"20..all"` for at least
         /// 20.
-        "slots": Kind::Slots, required();
+        "slots": ValueKind::Slots, required();
     },
 );
 
@@ -187,7 +187,7 @@ static INVOKE: Table = Table::new(
     "a key of `invoke`",
     keys! {
         /// The client that invokes the operation. It need not be one of the workload's clients.
-        "client": Kind::Client, required();
+        "client": ValueKind::Client, required();
 
         /// The operation.
         ///
@@ -196,21 +196,21 @@ static INVOKE: Table = Table::new(
         /// - `append`: Appends `value` to the key's value.
         /// - `cas`: Sets the key to `new` if its value is `old`.
         /// - `delete`: Removes the key.
-        "op": Kind::Word(&Action::KINDS), required();
+        "op": ValueKind::Word(&Action::KINDS), required();
 
         /// The key to operate on.
-        "key": Kind::Text, required();
+        "key": ValueKind::Text, required();
 
         /// The value to write. Required for `put` and `append`, and not allowed otherwise.
-        "value": Kind::Text;
+        "value": ValueKind::Text;
 
         /// The value that a `cas` expects to find.
         ///
         /// Default: the key must be absent
-        "old": Kind::Text;
+        "old": ValueKind::Text;
 
         /// The value that a `cas` writes. Required for `cas`, and not allowed otherwise.
-        "new": Kind::Text;
+        "new": ValueKind::Text;
 
         /// The allowed outcomes. Any other outcome fails the run.
         ///
@@ -223,12 +223,12 @@ static INVOKE: Table = Table::new(
         /// - `timeout`: No answer came within `workload.patience`, so the outcome is unknown.
         ///
         /// Default: any outcome
-        "expect": Kind::Endings;
+        "expect": ValueKind::Endings;
 
         /// Whether the script continues without waiting for the outcome. `expect` is still checked.
         ///
         /// Default: `false`
-        "background": Kind::Bool;
+        "background": ValueKind::Bool;
     },
 );
 
@@ -249,13 +249,13 @@ pub static NEMESIS: Table = Table::new(
         ///   `misdirected-write`.
         ///
         /// Default: `"survivable"`
-        "budget": Kind::Words(keywords!(DamageBudget));
+        "budget": ValueKind::Words(keywords!(FaultBudget));
 
         /// The faults that the nemesis draws from.
         ///
         /// Each entry has exactly one fault, written as in a step. Its ranges, picks and random
         /// replicas are drawn again for each injection. Faults may overlap.
-        "fault": Kind::Tables(&NEMESIS_FAULT);
+        "fault": ValueKind::Tables(&NEMESIS_FAULT);
     },
 );
 
@@ -268,7 +268,7 @@ const NEMESIS_FAULT_KEYS: &[Key] = keys! {
     /// The probability of drawing this entry, relative to the other entries. Capped at 1,000,000.
     ///
     /// Default: `1`
-    "weight": Kind::Whole,
+    "weight": ValueKind::Whole,
         bounded(0, u32::MAX as i128, "weights are relative: write 0 to 1,000,000");
 
     /// The duration of the fault, cut short by the heal. When it expires, the fault ends and a

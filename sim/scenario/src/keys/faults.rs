@@ -1,22 +1,24 @@
 //! The keys of each fault's table. `verbs` lists the faults themselves.
 
 use super::{COUNT, RATE, TIME, quantity};
-use crate::fault::{Boundary, Cut, DiskWork, Keep, Moment, Until};
-use crate::names::Naming;
+use crate::fault::{
+    CrashTiming, DiskTriggerOp, PartitionShape, ReleaseEvent, Trigger, UnsyncedSurvival,
+};
+use crate::names::NameCategory;
 use crate::units::{Drift, Offset};
-use crate::vocabulary::{Key, Kind, Table, concat_keys, keys, keywords};
+use crate::vocabulary::{Key, Table, ValueKind, concat_keys, keys, keywords};
 
 /// The names of the partition shapes.
-pub const SHAPES: &[&str] = keywords!(Cut);
+pub const SHAPES: &[&str] = keywords!(PartitionShape);
 
 pub static WHEN: Table = Table::new(
     "a key of `when`",
     keys! {
         /// Fires just before a replica sends a message of one of these kinds to another replica.
-        "sends": Kind::SomeNamed(Naming::Message);
+        "sends": ValueKind::SomeNamed(NameCategory::Message);
 
         /// Fires just before a replica fsyncs a file that has unsynced writes.
-        "between": Kind::Sequence(&["write", "sync"]);
+        "between": ValueKind::Sequence(&["write", "sync"]);
 
         /// Fires just before a replica submits this disk operation.
         ///
@@ -27,19 +29,19 @@ pub static WHEN: Table = Table::new(
         /// - `remove`: Removing a file.
         /// - `truncate`: Changing the length of a file.
         /// - `sync-dir`: Fsyncing the directory. `file` is ignored.
-        "disk": Kind::Words(keywords!(DiskWork));
+        "disk": ValueKind::Words(keywords!(DiskTriggerOp));
 
         /// Restricts `between` or `disk` to files whose name starts with this prefix.
         ///
         /// Default: every file
-        "file": Kind::FilePrefix;
+        "file": ValueKind::FilePrefix;
 
         /// Fires just before a replica sends a particular protocol message.
         ///
         /// - `completes-quorum`: The accept acknowledgement that would complete a quorum for a
         ///   slot.
         /// - `first-ack`: The first successful reply to a client after a change of leader.
-        "moment": Kind::Words(keywords!(Moment));
+        "moment": ValueKind::Words(keywords!(Trigger));
     },
 );
 
@@ -47,7 +49,7 @@ const NETWORK_TRIGGER: &[Key] = keys! {
     /// Delays the start of the fault until any replica fires this trigger.
     ///
     /// Default: the fault starts at once
-    "when": Kind::Table(&WHEN);
+    "when": ValueKind::Table(&WHEN);
 };
 
 pub static PARTITION: Table = Table::new(
@@ -71,38 +73,38 @@ const PARTITION_KEYS: &[Key] = keys! {
     /// - `hub`: Every replica reaches only one hub, which is not the leader. Needs 3 replicas.
     /// - `chain`: Each replica reaches only its neighbours in a line. Needs 3 replicas.
     /// - `constrained`: As `hub`, but the leader reaches no replica at all. Needs 3 replicas.
-    "shape": Kind::Words(SHAPES);
+    "shape": ValueKind::Words(SHAPES);
 
     /// Two or more explicit sides that cannot reach each other, such as
     /// `[["leader", "c1"], ["others", "c2"]]`. A replica or client that is on no side keeps all its
     /// links.
-    "groups": Kind::Groups;
+    "groups": ValueKind::Groups;
 
     /// All replicas, in the order in which they fill the positions of the shape; the first is the
     /// hub or the bridge. Requires a fixed cluster size and a single `shape` other than `halves`
     /// and `isolate-one`.
     ///
     /// Default: a random order
-    "order": Kind::Order;
+    "order": ValueKind::Order;
 
     /// The workload's clients that are on the leader's side of `isolate-leader` and
     /// `leader-in-minority`, or on the smaller side of `halves`. The remaining clients are on the
     /// other side. Write a list of names if `order` is set, and a share otherwise.
     ///
     /// Default: each client picks a side at random; no clients if `order` is set
-    "clients": Kind::Parted;
+    "clients": ValueKind::Parted;
 };
 
 const LINK_ENDS: &[Key] = keys! {
     /// The sending replicas.
     ///
     /// Default: `"all"`
-    "from": Kind::Replicas;
+    "from": ValueKind::Replicas;
 
     /// The receiving replicas.
     ///
     /// Default: `"all"`
-    "to": Kind::Replicas;
+    "to": ValueKind::Replicas;
 };
 
 const EXTRA_DELAY: &[Key] = keys! {
@@ -123,7 +125,7 @@ const MESSAGE_FILTER: &[Key] = concat_keys![
         /// The message kinds to match.
         ///
         /// Default: `"any"`
-        "kind": Kind::SomeNamed(Naming::Message);
+        "kind": ValueKind::SomeNamed(NameCategory::Message);
 
         /// Affects only the nth matching message, counted from 1 since the fault started.
         ///
@@ -179,14 +181,14 @@ pub static HOLD_BACK: Table = Table::new(
             /// - `healed`: A `partition`, `clog` or `slow-link` fault ends.
             ///
             /// Default: `"end"`
-            "until": Kind::Words(keywords!(Until));
+            "until": ValueKind::Words(keywords!(ReleaseEvent));
         }
     ],
 );
 
 const REPLICAS: &[Key] = keys! {
     /// The affected replicas.
-    "replicas": Kind::Replicas, required();
+    "replicas": ValueKind::Replicas, required();
 };
 
 pub static TARGET: Table = Table::new("a key of this action", REPLICAS);
@@ -201,7 +203,7 @@ const CRASH_POINT: &[Key] = keys! {
     ///   number of disk operations.
     ///
     /// Default: `"now"`
-    "boundary": Kind::Words(keywords!(Boundary));
+    "boundary": ValueKind::Words(keywords!(CrashTiming));
 
     /// The number of consecutive recoveries that crash. Requires `boundary = "in-recovery"`.
     ///
@@ -211,7 +213,7 @@ const CRASH_POINT: &[Key] = keys! {
 
     /// Delays the crash of each selected replica until that replica fires this trigger. Cannot be
     /// combined with `boundary`.
-    "when": Kind::Table(&WHEN);
+    "when": ValueKind::Table(&WHEN);
 };
 
 pub static KILL: Table = Table::new("a key of `kill`", concat_keys![REPLICAS, CRASH_POINT]);
@@ -228,7 +230,7 @@ pub static POWER_LOSS: Table = Table::new(
             /// - `everything`: All unsynced data.
             ///
             /// Default: `"any"`
-            "keep": Kind::Words(keywords!(Keep));
+            "keep": ValueKind::Words(keywords!(UnsyncedSurvival));
         },
         CRASH_POINT
     ],
@@ -243,7 +245,7 @@ pub static PAUSE: Table = Table::new(
             /// and leases then last longer by the length of the pause.
             ///
             /// Default: `false`
-            "suspended": Kind::Flag;
+            "suspended": ValueKind::Flag;
         }
     ],
 );
@@ -303,7 +305,7 @@ pub static LATE_WRITES: Table = Table::new(
 const BUDGETED_REPLICAS: &[Key] = keys! {
     /// The affected replicas. Unless `nemesis.budget` is `"none"`, write a count, names, `"any"`,
     /// `"acknowledgers"` or `"laggards"`, and name at most a minority in the whole scenario.
-    "replicas": Kind::Replicas, required();
+    "replicas": ValueKind::Replicas, required();
 };
 
 pub static BUDGETED_TARGET: Table = Table::new("a key of this fault", BUDGETED_REPLICAS);
@@ -322,13 +324,13 @@ pub static SECTORS: Table = Table::new(
             /// Restricts the fault to files whose name starts with this prefix.
             ///
             /// Default: every file
-            "files": Kind::FilePrefix;
+            "files": ValueKind::FilePrefix;
 
             /// Whether to affect only the last written sectors of the last matching file in name
             /// order. In a log these hold the newest records.
             ///
             /// Default: `false`
-            "tail": Kind::Flag;
+            "tail": ValueKind::Flag;
         }
     ],
 );

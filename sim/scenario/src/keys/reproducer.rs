@@ -3,10 +3,10 @@
 use synod_adapter::ids::REPLICAS_MAX;
 
 use super::TIME;
-use crate::choices::overrides::Operation;
-use crate::choices::strike::Blow;
-use crate::names::Naming;
-use crate::vocabulary::{Kind, Table, keys, keywords};
+use crate::choices::overrides::DiskOpKind;
+use crate::choices::strike::CrashKind;
+use crate::names::NameCategory;
+use crate::vocabulary::{Table, ValueKind, keys, keywords};
 
 const U32_MAX: i128 = u32::MAX as i128;
 const U64_MAX: i128 = u64::MAX as i128;
@@ -16,21 +16,21 @@ pub static OVERRIDE: Table = Table::new(
     "a key of `[[override]]`",
     keys! {
         /// Selects the message to override.
-        "message": Kind::Table(&MESSAGE);
+        "message": ValueKind::Table(&MESSAGE);
 
         /// Selects the disk operation to override.
-        "disk": Kind::Table(&DISK_OPERATION);
+        "disk": ValueKind::Table(&DISK_OPERATION);
 
         /// With `message`: exempts the message from loss, duplication and corruption, by both
         /// background faults and message faults.
         ///
         /// Default: `false`
-        "intact": Kind::Bool;
+        "intact": ValueKind::Bool;
 
         /// With `message`: whether the message is lost.
         ///
         /// Default: decided by the seed
-        "lost": Kind::Bool;
+        "lost": ValueKind::Bool;
 
         /// With `message`: the total latency of the message. Partitions and `clog` still apply.
         ///
@@ -46,7 +46,7 @@ pub static OVERRIDE: Table = Table::new(
         /// truncation.
         ///
         /// Default: decided by the seed
-        "damage": Kind::Whole, bounded(0, U32_MAX, "write a number from 0 to 4,294,967,295");
+        "damage": ValueKind::Whole, bounded(0, U32_MAX, "write a number from 0 to 4,294,967,295");
 
         /// With `disk`: the latency of the operation. `disk-stall` still applies.
         ///
@@ -56,7 +56,7 @@ pub static OVERRIDE: Table = Table::new(
         /// With `disk`: whether the operation fails with an I/O error.
         ///
         /// Default: decided by the seed
-        "fails": Kind::Bool;
+        "fails": ValueKind::Bool;
     },
 );
 
@@ -64,25 +64,25 @@ static MESSAGE: Table = Table::new(
     "a key of `message`",
     keys! {
         /// The sender.
-        "from": Kind::Party, required();
+        "from": ValueKind::Party, required();
 
         /// The receiver.
-        "to": Kind::Party, required();
+        "to": ValueKind::Party, required();
 
         /// The message kind to match.
         ///
         /// Default: every kind
-        "kind": Kind::Named(Naming::Message);
+        "kind": ValueKind::Named(NameCategory::Message);
 
         /// Matches only messages whose first slot is this slot.
         ///
         /// Default: every slot
-        "slot": Kind::Whole, bounded(0, U64_MAX, "slots are numbered from 0");
+        "slot": ValueKind::Whole, bounded(0, U64_MAX, "slots are numbered from 0");
 
         /// The position among the matching messages, counted from 1 since the start of the run.
         ///
         /// Default: `1`
-        "nth": Kind::Whole, bounded(1, U32_MAX, NTH_HELP);
+        "nth": ValueKind::Whole, bounded(1, U32_MAX, NTH_HELP);
     },
 );
 
@@ -90,7 +90,7 @@ static DISK_OPERATION: Table = Table::new(
     "a key of `disk`",
     keys! {
         /// The replica that submits the operation. A client name is an error.
-        "replica": Kind::Party, required();
+        "replica": ValueKind::Party, required();
 
         /// The type of the operation.
         ///
@@ -98,12 +98,12 @@ static DISK_OPERATION: Table = Table::new(
         /// - `write`: A write or a truncation.
         /// - `sync`: An fsync of a file.
         /// - `sync-names`: An fsync of the directory.
-        "op": Kind::Word(keywords!(Operation)), required();
+        "op": ValueKind::Word(keywords!(DiskOpKind)), required();
 
         /// The position among the matching operations, counted from 1 since the start of the run.
         ///
         /// Default: `1`
-        "nth": Kind::Whole, bounded(1, U32_MAX, NTH_HELP);
+        "nth": ValueKind::Whole, bounded(1, U32_MAX, NTH_HELP);
     },
 );
 
@@ -113,21 +113,21 @@ pub static REPRO: Table = Table::new(
         /// The name of the scenario that the run was drawn from.
         ///
         /// Default: the name of this file
-        "scenario": Kind::Text;
+        "scenario": ValueKind::Text;
 
         /// The seed of the run.
-        "seed": Kind::Whole, required(), bounded(0, U64_MAX, "a seed is 0 to 2^64 - 1");
+        "seed": ValueKind::Whole, required(), bounded(0, U64_MAX, "a seed is 0 to 2^64 - 1");
 
         /// The system under test that the run used.
-        "subject": Kind::Named(Naming::Subject);
+        "subject": ValueKind::Named(NameCategory::Subject);
 
         /// The bug that was injected with `--bug`.
-        "bug": Kind::Named(Naming::Bug);
+        "bug": ValueKind::Named(NameCategory::Bug);
 
         /// The checks that were enabled with `--only`.
         ///
         /// Default: every check
-        "only": Kind::AllNamed(Naming::Check);
+        "only": ValueKind::AllNamed(NameCategory::Check);
 
         /// The scope of the checks, as set with `--checks`.
         ///
@@ -135,31 +135,31 @@ pub static REPRO: Table = Table::new(
         /// - `client`: Only the black-box checks of the client history.
         ///
         /// Default: `"all"`
-        "checks": Kind::Word(&["all", "client"]);
+        "checks": ValueKind::Word(&["all", "client"]);
 
         /// The check that failed, or another cause of the failure such as `hang`.
-        "check": Kind::Named(Naming::Ending);
+        "check": ValueKind::Named(NameCategory::Ending);
 
         /// The digest of the run's trace, which a replay on the same build compares with its own.
-        "digest": Kind::Digest;
+        "digest": ValueKind::Digest;
 
         /// The hash of the plan that produced `digest`. If the file has been edited, the hash
         /// differs and the digest is not compared.
-        "plan": Kind::Digest;
+        "plan": ValueKind::Digest;
 
         /// The source hash of the build that made the run.
-        "build": Kind::Text;
+        "build": ValueKind::Text;
 
         /// The points at which the run's random decisions are reseeded, sorted by `event`.
         ///
         /// Default: `[]`
-        "branches": Kind::Tables(&BRANCH);
+        "branches": ValueKind::Tables(&BRANCH);
 
         /// The crashes that `synod crash-points` injected, sorted by `event`, with at most one per
         /// event.
         ///
         /// Default: `[]`
-        "strikes": Kind::Tables(&STRIKE);
+        "strikes": ValueKind::Tables(&STRIKE);
     },
 );
 
@@ -167,18 +167,18 @@ static BRANCH: Table = Table::new(
     "a key of an entry of `branches`",
     keys! {
         /// The number of events that are handled before the reseeding.
-        "event": Kind::Whole, required(), bounded(0, U64_MAX, "events are counted from 0");
+        "event": ValueKind::Whole, required(), bounded(0, U64_MAX, "events are counted from 0");
 
         /// An arbitrary number that is mixed into the seed.
-        "salt": Kind::Whole, required(), bounded(0, U64_MAX, "write a number from 0 to 2^64 - 1");
+        "salt": ValueKind::Whole, required(), bounded(0, U64_MAX, "write a number from 0 to 2^64 - 1");
     },
 );
 
-const CRASH_KINDS: [&str; Blow::ALL.len()] = {
-    let mut names = [""; Blow::ALL.len()];
+const CRASH_KINDS: [&str; CrashKind::ALL.len()] = {
+    let mut names = [""; CrashKind::ALL.len()];
     let mut index = 0;
     while index < names.len() {
-        names[index] = Blow::ALL[index].name();
+        names[index] = CrashKind::ALL[index].name();
         index += 1;
     }
     names
@@ -188,14 +188,14 @@ static STRIKE: Table = Table::new(
     "a key of an entry of `strikes`",
     keys! {
         /// The number of events that are handled before the event with the crash.
-        "event": Kind::Whole, required(), bounded(0, U64_MAX, "events are counted from 0");
+        "event": ValueKind::Whole, required(), bounded(0, U64_MAX, "events are counted from 0");
 
         /// The number of the replica that handles the event: 1 for `r1`.
-        "replica": Kind::Whole, required(), bounded(1, REPLICAS_MAX as i128, "write 1 for r1");
+        "replica": ValueKind::Whole, required(), bounded(1, REPLICAS_MAX as i128, "write 1 for r1");
 
         /// The number of the replica's sends and disk operations in that event that happen before
         /// the crash.
-        "after": Kind::Whole, required(), bounded(0, U32_MAX, "write a number of outputs, from 0");
+        "after": ValueKind::Whole, required(), bounded(0, U32_MAX, "write a number of outputs, from 0");
 
         /// The type of the crash.
         ///
@@ -205,7 +205,7 @@ static STRIKE: Table = Table::new(
         /// - `outage-kept-elsewhere`: All replicas lose power, and the other replicas keep all
         ///   unsynced data.
         /// - `failure`: No replica crashes, but the next output, a disk operation, fails.
-        "by": Kind::Word(&CRASH_KINDS), required();
+        "by": ValueKind::Word(&CRASH_KINDS), required();
 
         /// The unsynced parts of the replica's files that survive. `FILE#7` is sector 7 of a
         /// completed write, and `FILE#7+` of a write in flight. `FILE#length` is a new length, and
@@ -213,6 +213,6 @@ static STRIKE: Table = Table::new(
         /// are directory entries.
         ///
         /// Default: `[]`
-        "keep": Kind::Loose;
+        "keep": ValueKind::Loose;
     },
 );

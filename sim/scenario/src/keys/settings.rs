@@ -3,11 +3,11 @@
 use synod_adapter::ids::REPLICAS_MAX;
 
 use super::{COUNT, HOUR, MS, RATE, SECOND, SIZE, TIME, TIME_MAX, quantity};
-use crate::fault::Outside;
-use crate::names::Naming;
+use crate::fault::NonCoreFault;
+use crate::names::NameCategory;
 use crate::select::CLIENTS_MAX;
 use crate::units::{Drift, Offset, Pace};
-use crate::vocabulary::{Kind, Measure, Table, keys, keywords};
+use crate::vocabulary::{Table, UnitInfo, ValueKind, keys, keywords};
 use crate::workload::OPERATIONS_MAX;
 
 const _: () = assert!(REPLICAS_MAX == 9, "the help of `replicas` states the limit");
@@ -117,7 +117,7 @@ pub static NETWORK: Table = Table::new(
         /// The one-way delay of each message. A delay that varies also reorders messages.
         ///
         /// Default: `"1ms"`
-        "latency": Kind::Distribution;
+        "latency": ValueKind::Distribution;
 
         /// The bytes per second that each link carries in each direction, written as a size such as
         /// `"1MiB"`. Messages queue behind each other on a link.
@@ -149,7 +149,7 @@ pub static NETWORK: Table = Table::new(
         /// declares, such as in-order delivery. Failures are then labelled as beyond the contract.
         ///
         /// Default: `false`
-        "beyond-contract": Kind::Bool;
+        "beyond-contract": ValueKind::Bool;
     },
 );
 
@@ -159,12 +159,12 @@ pub static DISK: Table = Table::new(
         /// The latency of a read, a write, or the creation, renaming or removal of a file.
         ///
         /// Default: `"50us"`
-        "access": Kind::Distribution;
+        "access": ValueKind::Distribution;
 
         /// The latency of an fsync.
         ///
         /// Default: `"500us"`
-        "sync": Kind::Distribution;
+        "sync": ValueKind::Distribution;
 
         /// The capacity of each disk. On a full disk, writes that need new space fail.
         ///
@@ -175,7 +175,7 @@ pub static DISK: Table = Table::new(
         /// files are sparse, and space is allocated when it is first written.
         ///
         /// Default: `false`
-        "reserve": Kind::Flag;
+        "reserve": ValueKind::Flag;
 
         /// The size of the unit that a disk writes, rounded up to a power of two. A power loss
         /// during a write may destroy the other data in the same block.
@@ -192,13 +192,13 @@ pub static CLOCK: Table = Table::new(
         /// draws its own value from a range or pick.
         ///
         /// Default: `"0ppm"`
-        "drift": Kind::PerReplica(&Measure::of::<Drift>());
+        "drift": ValueKind::PerReplica(&UnitInfo::of::<Drift>());
 
         /// The offset of a replica's wall clock from true time. Each replica draws its own value
         /// from a range or pick.
         ///
         /// Default: `"0s"`
-        "offset": Kind::PerReplica(&Measure::of::<Offset>());
+        "offset": ValueKind::PerReplica(&UnitInfo::of::<Offset>());
     },
 );
 
@@ -214,7 +214,7 @@ pub static WORKLOAD: Table = Table::new(
         /// names.
         ///
         /// Default: `[]`
-        "idle": Kind::Clients;
+        "idle": ValueKind::Clients;
 
         /// The number of clients, starting from `c1`, that send each request to a fixed replica
         /// first, even if it is not the leader: `c1` to `r1`, `c2` to `r2`, and so on in rotation.
@@ -245,7 +245,7 @@ pub static WORKLOAD: Table = Table::new(
         /// The relative weights of the operation types. At least one must be above 0.
         ///
         /// Default: `{ get = 4, put = 3, append = 2, cas = 1 }`
-        "mix": Kind::Table(&MIX);
+        "mix": ValueKind::Table(&MIX);
 
         /// The number of requests that each client has in flight at once. Ignored in an open loop.
         ///
@@ -256,7 +256,7 @@ pub static WORKLOAD: Table = Table::new(
         /// requests. Cannot be combined with `rate`.
         ///
         /// Default: exponential, so that the operations fill half of the time until the heal
-        "think": Kind::Distribution;
+        "think": ValueKind::Distribution;
 
         /// The total request rate of all clients. Implies `open = true` and cannot be combined with
         /// `think`.
@@ -265,7 +265,7 @@ pub static WORKLOAD: Table = Table::new(
         /// Whether clients start new requests without waiting for replies (an open loop).
         ///
         /// Default: `false`
-        "open": Kind::Flag;
+        "open": ValueKind::Flag;
 
         /// The time after which a client retries an unanswered request. Also applies to `invoke`
         /// steps.
@@ -306,27 +306,27 @@ static MIX: Table = Table::new(
         /// The weight of reads.
         ///
         /// Default: `0`
-        "get": Kind::Whole, bounded(0, 65_535, WEIGHT_HELP);
+        "get": ValueKind::Whole, bounded(0, 65_535, WEIGHT_HELP);
 
         /// The weight of writes.
         ///
         /// Default: `0`
-        "put": Kind::Whole, bounded(0, 65_535, WEIGHT_HELP);
+        "put": ValueKind::Whole, bounded(0, 65_535, WEIGHT_HELP);
 
         /// The weight of appends.
         ///
         /// Default: `0`
-        "append": Kind::Whole, bounded(0, 65_535, WEIGHT_HELP);
+        "append": ValueKind::Whole, bounded(0, 65_535, WEIGHT_HELP);
 
         /// The weight of compare-and-set operations.
         ///
         /// Default: `0`
-        "cas": Kind::Whole, bounded(0, 65_535, WEIGHT_HELP);
+        "cas": ValueKind::Whole, bounded(0, 65_535, WEIGHT_HELP);
 
         /// The weight of deletes.
         ///
         /// Default: `0`
-        "delete": Kind::Whole, bounded(0, 65_535, WEIGHT_HELP);
+        "delete": ValueKind::Whole, bounded(0, 65_535, WEIGHT_HELP);
     },
 );
 
@@ -342,7 +342,7 @@ pub static HEAL: Table = Table::new(
         /// disks are never corrupted or lost.
         ///
         /// Default: `"majority"`
-        "core": Kind::Core;
+        "core": ValueKind::Core;
 
         /// The permanent fault of the replicas outside the core, from the heal on.
         ///
@@ -352,7 +352,7 @@ pub static HEAL: Table = Table::new(
         /// - `chained`: Each replica reaches the clients and only one member of the core.
         ///
         /// Default: `"gone"`
-        "others": Kind::Words(keywords!(Outside));
+        "others": ValueKind::Words(keywords!(NonCoreFault));
 
         /// The liveness deadline. Within this time after the heal, every replica of the core must
         /// be ready and each client must complete five writes in a row.
@@ -375,11 +375,11 @@ pub static CHECKS: Table = Table::new(
         /// A sweep of 200 or more runs of the scenario that misses one exits with status 4.
         ///
         /// Default: `[]`
-        "milestones": Kind::AllNamed(Naming::Milestone);
+        "milestones": ValueKind::AllNamed(NameCategory::Milestone);
 
         /// The check or failure class that the scenario is expected to fail. A run that fails in
         /// this way counts as a pass.
-        "fails": Kind::Named(Naming::Failure);
+        "fails": ValueKind::Named(NameCategory::Failure);
 
         /// The minimum share of a sweep's runs in which the failure named by `fails` must occur.
         /// Requires `fails`.
@@ -401,7 +401,7 @@ pub static END: Table = Table::new(
         /// The limit on simulator events. A run that reaches the limit is inconclusive.
         ///
         /// Default: `5_000_000`
-        "events": Kind::Whole,
+        "events": ValueKind::Whole,
             bounded(1, i64::MAX as i128, "a run has at least one event: write events = 5_000_000");
     },
 );

@@ -6,19 +6,19 @@ use toml::Value;
 use toml::de::DeValue;
 
 use super::{DISTRIBUTION, FILE, STEP};
-use crate::asking::Ending;
+use crate::asking::AllowedOutcome;
 use crate::deserializer::deserialize;
-use crate::fault_form::Share;
+use crate::fault_form::ClientShare;
 use crate::form::FileForm;
 use crate::load::{Loaded, parse_with_warnings};
-use crate::names::Naming;
+use crate::names::NameCategory;
 use crate::plan::draw::draw;
 use crate::plan::{Plan, Verb};
 use crate::problem::{LoadError, Problem, Source};
-use crate::select::{ROLES, ROLES_OF_SIDES};
+use crate::select::{PARTITION_ROLES, ROLES};
 use crate::test_names::names;
 use crate::verbs::FAULT_KEYS;
-use crate::vocabulary::{Key, Kind, Table, keywords};
+use crate::vocabulary::{Key, Table, ValueKind, keywords};
 use crate::{matrix, spelling};
 
 /// The keys that lead from the top level to a table, each with the table that contains it.
@@ -39,7 +39,7 @@ impl KeyPath {
         let innermost = format!("{{ {} }}", entries.join(", "));
         self.0.iter().rfold(innermost, |inner, (table, key)| {
             let value = match key.kind {
-                Kind::Tables(_) => format!("[{inner}]"),
+                ValueKind::Tables(_) => format!("[{inner}]"),
                 _ => inner,
             };
             format!("{{ {} }}", with(table, key.name, &value).join(", "))
@@ -54,7 +54,7 @@ pub fn all_tables() -> Vec<(KeyPath, &'static Table)> {
     while let Some((path, table)) = tables.get(next).cloned() {
         for key in table.keys {
             let nested = match key.kind {
-                Kind::Distribution => Some(&DISTRIBUTION),
+                ValueKind::Distribution => Some(&DISTRIBUTION),
                 kind => kind.table(),
             };
             let path = KeyPath([&path.0[..], &[(table, key)]].concat());
@@ -98,49 +98,53 @@ fn samples(key: &Key) -> Vec<String> {
     let quoted = |words: &[&str]| words.iter().map(|word| format!("{word:?}")).collect();
     let name = |naming| format!("{:?}", names().of(naming, None)[0]);
     let mut samples: Vec<String> = match key.kind {
-        Kind::Text | Kind::FilePrefix => quoted(&["log"]),
-        Kind::Named(naming) => vec![name(naming)],
-        Kind::Subject => vec![name(Naming::Subject)],
-        Kind::AllNamed(naming) => vec![format!("[{}]", name(naming))],
-        Kind::SomeNamed(naming) => vec![name(naming), format!("[{}]", name(naming))],
-        Kind::Digest => quoted(&["0123456789abcdef"]),
-        Kind::Whole => {
+        ValueKind::Text | ValueKind::FilePrefix => quoted(&["log"]),
+        ValueKind::Named(naming) => vec![name(naming)],
+        ValueKind::Subject => vec![name(NameCategory::Subject)],
+        ValueKind::AllNamed(naming) => vec![format!("[{}]", name(naming))],
+        ValueKind::SomeNamed(naming) => vec![name(naming), format!("[{}]", name(naming))],
+        ValueKind::Digest => quoted(&["0123456789abcdef"]),
+        ValueKind::Whole => {
             let bounds = key.bounds.expect("an integer key has bounds");
             vec![bounds.min.to_string(), bounds.max.to_string()]
         }
-        Kind::Bool | Kind::Flag => literal(&["true", "false"]),
-        Kind::Word(words) | Kind::Words(words) | Kind::WordsOr(words, _) => quoted(words),
-        Kind::Sequence(words) => vec![format!("{words:?}")],
-        Kind::Quantity(measure) | Kind::PerReplica(measure) => {
+        ValueKind::Bool | ValueKind::Flag => literal(&["true", "false"]),
+        ValueKind::Word(words) | ValueKind::Words(words) | ValueKind::WordsOr(words, _) => {
+            quoted(words)
+        }
+        ValueKind::Sequence(words) => vec![format!("{words:?}")],
+        ValueKind::Quantity(measure) | ValueKind::PerReplica(measure) => {
             let ends = key.bounds.map_or([1, 2], |bounds| [bounds.min, bounds.max]);
             let [low, high] = ends.map(|end| (measure.show)(end.try_into().unwrap()));
             quoted(&[&low, &format!("{low}..{high}")])
         }
-        Kind::Distribution => literal(&[
+        ValueKind::Distribution => literal(&[
             r#""1ms""#,
             r#"{ pick = ["1ms"] }"#,
             r#"{ shape = "constant", value = "1ms" }"#,
             r#"{ shape = "uniform", min = "1ms", max = "2ms" }"#,
             r#"{ shape = "exponential", mean = "1ms", max = "2ms" }"#,
         ]),
-        Kind::Replicas | Kind::ReplicasOr(_) => {
+        ValueKind::Replicas | ValueKind::ReplicasOr(_) => {
             let others: Vec<String> = literal(&["1", r#""1..all""#, r#"["r1", "r2"]"#]);
             [quoted(ROLES), others].concat()
         }
-        Kind::Replica => quoted(&["r1"]),
-        Kind::Party => quoted(&["r1", "c1"]),
-        Kind::Client => quoted(&["c1"]),
-        Kind::Slots => quoted(&["0..3", "20..all"]),
-        Kind::Order => literal(&[r#"["r2", "r1"]"#]),
-        Kind::Clients => literal(&[r#"["c1"]"#]),
-        Kind::Parted => quoted(keywords!(Share)),
-        Kind::Core => literal(&[r#""majority""#, r#""all""#, "2", r#"["r1"]"#]),
-        Kind::Endings => quoted(keywords!(Ending)),
-        Kind::Groups => vec![format!(r#"[["r1", "c1"], {ROLES_OF_SIDES:?}]"#)],
-        Kind::Loose => literal(&[r#"["log-1#7+"]"#]),
-        Kind::Options | Kind::Matrix | Kind::Table(_) | Kind::Tables(_) => Vec::new(),
+        ValueKind::Replica => quoted(&["r1"]),
+        ValueKind::Party => quoted(&["r1", "c1"]),
+        ValueKind::Client => quoted(&["c1"]),
+        ValueKind::Slots => quoted(&["0..3", "20..all"]),
+        ValueKind::Order => literal(&[r#"["r2", "r1"]"#]),
+        ValueKind::Clients => literal(&[r#"["c1"]"#]),
+        ValueKind::Parted => quoted(keywords!(ClientShare)),
+        ValueKind::Core => literal(&[r#""majority""#, r#""all""#, "2", r#"["r1"]"#]),
+        ValueKind::Endings => quoted(keywords!(AllowedOutcome)),
+        ValueKind::Groups => vec![format!(r#"[["r1", "c1"], {PARTITION_ROLES:?}]"#)],
+        ValueKind::Loose => literal(&[r#"["log-1#7+"]"#]),
+        ValueKind::Options | ValueKind::Matrix | ValueKind::Table(_) | ValueKind::Tables(_) => {
+            Vec::new()
+        }
     };
-    if key.kind.is_picked() {
+    if key.kind.allows_pick() {
         samples.push(format!("{{ pick = [{}] }}", samples[0]));
     }
     samples
@@ -203,7 +207,12 @@ fn serde_structs_and_validation_accept_the_declared_values() {
 #[test]
 fn keys_without_picks_are_not_pickable_in_serde_structs() {
     for (path, table) in independent_tables() {
-        let is_fixed = |key: &&Key| matches!(key.kind, Kind::Bool | Kind::Word(_) | Kind::Whole);
+        let is_fixed = |key: &&Key| {
+            matches!(
+                key.kind,
+                ValueKind::Bool | ValueKind::Word(_) | ValueKind::Whole
+            )
+        };
         for key in table.keys.iter().filter(is_fixed) {
             let pick = format!("{{ pick = [{}] }}", samples(key)[0]);
             let text = path.file(&with(table, key.name, &pick));
@@ -231,8 +240,8 @@ fn descriptions_are_sentences_and_explain_every_keyword() {
                 "{path:?} {name} is required but has a default"
             );
             let words = match key.kind {
-                Kind::Word(words) | Kind::Words(words) => words,
-                Kind::Endings => keywords!(Ending),
+                ValueKind::Word(words) | ValueKind::Words(words) => words,
+                ValueKind::Endings => keywords!(AllowedOutcome),
                 _ => &[],
             };
             let values = description.values.iter();
@@ -292,7 +301,7 @@ fn table_at<'a>(
         return value.as_table_mut();
     };
     let inner = value.get_mut(key.name)?;
-    if matches!(key.kind, Kind::ReplicasOr(_)) && !inner.is_table() {
+    if matches!(key.kind, ValueKind::ReplicasOr(_)) && !inner.is_table() {
         *inner = Value::Table(
             [("replicas".to_owned(), inner.clone())]
                 .into_iter()

@@ -5,12 +5,12 @@ use std::ops::Range;
 use toml::Spanned;
 
 use crate::constants::DEFAULT_REPLICAS;
-use crate::fault::{Boundary, Cut, DiskWork};
-use crate::fault_form::{Parted, PartitionForm, WhenForm};
+use crate::fault::{CrashTiming, DiskTriggerOp, PartitionShape};
+use crate::fault_form::{ClientAssignment, PartitionForm, WhenForm};
 use crate::form::{FileForm, Maybe};
 use crate::model::is_unlimited;
 use crate::problem::{Problem, Source};
-use crate::select::{Member, Select};
+use crate::select::{ReplicaSelection, SideMember};
 use crate::units::{Count, Time, Unit};
 use crate::value::{Choice, Ranged, name};
 use crate::verbs::FaultForm;
@@ -86,14 +86,17 @@ impl FaultLint<'_> {
             );
         }
         let mut selects = Vec::new();
-        fault.each_select(&mut |select| selects.push(select.clone()));
-        if selects.contains(&Select::Minority) && self.smallest_cluster < 3 {
+        fault.for_each_selection(&mut |select| selects.push(select.clone()));
+        if selects.contains(&ReplicaSelection::Minority) && self.smallest_cluster < 3 {
             self.warn(
                 format!("a cluster of {} has no minority", self.smallest_cluster),
                 "write `replicas = 3` or more in [cluster]",
             );
         }
-        if selects.contains(&Select::LastHolder) && fault.damages() && self.has_damage_budget {
+        if selects.contains(&ReplicaSelection::LastHolder)
+            && fault.destroys_data()
+            && self.has_damage_budget
+        {
             self.warn(
                 "the fault budget protects `last-holder`",
                 "the last copy of a committed value is never corrupted within the budget: write \
@@ -162,8 +165,8 @@ impl FaultLint<'_> {
         }
     }
 
-    fn deaths(&mut self, boundary: &Choice<Boundary>, deaths: &Ranged<Count>) {
-        let is_in_recovery = |it: &Boundary| matches!(it, Boundary::InRecovery { .. });
+    fn deaths(&mut self, boundary: &Choice<CrashTiming>, deaths: &Ranged<Count>) {
+        let is_in_recovery = |it: &CrashTiming| matches!(it, CrashTiming::InRecovery { .. });
         if deaths.max() > 1 && !boundary.0.iter().any(is_in_recovery) {
             self.warn(
                 "`deaths` counts crashes during recovery only",
@@ -175,7 +178,8 @@ impl FaultLint<'_> {
     fn trigger(&mut self, when: Option<&WhenForm>) {
         let Some(when) = when else { return };
         let mut operations = when.disk.iter().flat_map(|disk| &disk.0);
-        let names_file = when.between.is_some() || operations.any(|it| *it != DiskWork::SyncDir);
+        let names_file =
+            when.between.is_some() || operations.any(|it| *it != DiskTriggerOp::SyncDir);
         if when.file.is_some() && !names_file {
             self.warn(
                 "`file` is set, but the trigger does not involve a file",
@@ -191,8 +195,11 @@ impl FaultLint<'_> {
             [_] => self.smallest_cluster,
             _ => self.largest_cluster,
         };
-        for cut in cuts.iter().filter(|cut| i64::from(cut.least()) > size) {
-            let (shape, least) = (name(*cut), cut.least());
+        for cut in cuts
+            .iter()
+            .filter(|cut| i64::from(cut.min_replicas()) > size)
+        {
+            let (shape, least) = (name(*cut), cut.min_replicas());
             self.warn_at(
                 self.source.find(self.place.clone(), shape),
                 format!("`{shape}` cuts no link in a cluster of {size}"),
@@ -203,7 +210,9 @@ impl FaultLint<'_> {
             );
         }
         let smallest = self.smallest_cluster;
-        if size > smallest && cuts.iter().map(|cut| i64::from(cut.least())).min() > Some(smallest) {
+        if size > smallest
+            && cuts.iter().map(|cut| i64::from(cut.min_replicas())).min() > Some(smallest)
+        {
             self.warn(
                 format!("no shape fits a cluster of {smallest}"),
                 "add a shape that fits it, or raise `replicas` in [cluster]",
@@ -212,24 +221,24 @@ impl FaultLint<'_> {
     }
 
     fn parted_clients(&mut self, form: &PartitionForm) {
-        let members: Vec<&Member> = form.groups.iter().flatten().flatten().collect();
-        if !members.is_empty() && members.iter().all(|it| matches!(it, Member::Client(_))) {
+        let members: Vec<&SideMember> = form.groups.iter().flatten().flatten().collect();
+        if !members.is_empty() && members.iter().all(|it| matches!(it, SideMember::Client(_))) {
             self.warn(
                 "the partition separates only clients",
                 "clients send nothing to each other: add replicas to a side",
             );
         }
         let Some(clients) = &form.clients else { return };
-        let parts_clients = |cut: &Cut| match clients {
-            Parted::Share(_) => cut.draws_clients(),
-            Parted::Named(_) => cut.parts_clients(),
+        let parts_clients = |cut: &PartitionShape| match clients {
+            ClientAssignment::Share(_) => cut.draws_clients(),
+            ClientAssignment::Named(_) => cut.assigns_clients(),
         };
         if !shapes(form).iter().any(parts_clients) {
             self.warn(
                 "`clients` is ignored by this kind of partition",
                 "use `isolate-leader` or `leader-in-minority`, or name the clients in `groups`",
             );
-        } else if matches!(clients, Parted::Share(_)) && self.fewest_clients == 0 {
+        } else if matches!(clients, ClientAssignment::Share(_)) && self.fewest_clients == 0 {
             self.warn(
                 "`clients` is a share of the workload's clients, but the workload may have none",
                 "add a [workload] with `clients`, or name the clients of the steps in `groups`",
@@ -238,26 +247,28 @@ impl FaultLint<'_> {
     }
 }
 
-fn shapes(form: &PartitionForm) -> &[Cut] {
+fn shapes(form: &PartitionForm) -> &[PartitionShape] {
     form.shape.as_ref().map_or(&[], |shape| &shape.0)
 }
 
 /// Returns the senders and receivers of a link or message fault.
-const fn link_ends(fault: &FaultForm) -> Option<(&Select, &Select)> {
+const fn link_ends(fault: &FaultForm) -> Option<(&ReplicaSelection, &ReplicaSelection)> {
     match fault {
         FaultForm::Clog(form) => Some((&form.from, &form.to)),
         FaultForm::SlowLink(form) => Some((&form.from, &form.to)),
-        _ => match fault.aim() {
+        _ => match fault.message_filter() {
             Some(aim) => Some((aim.from, aim.to)),
             None => None,
         },
     }
 }
 
-fn is_same_replica(from: &Select, to: &Select) -> bool {
+fn is_same_replica(from: &ReplicaSelection, to: &ReplicaSelection) -> bool {
     match (from, to) {
-        (Select::Leader, Select::Leader) => true,
-        (Select::Nodes(from), Select::Nodes(to)) => from.len() == 1 && from == to,
+        (ReplicaSelection::Leader, ReplicaSelection::Leader) => true,
+        (ReplicaSelection::Nodes(from), ReplicaSelection::Nodes(to)) => {
+            from.len() == 1 && from == to
+        }
         _ => false,
     }
 }

@@ -19,7 +19,7 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
         warnings.extend(ignored_hold(step, source));
         if let Some(resume) = step.resume.as_ref().filter(|_| !pauses) {
             warnings.push(Problem::at(
-                source.key_of(resume.span(), "resume"),
+                source.key_span(resume.span(), "resume"),
                 "`resume` is used, but no fault pauses a replica",
                 "no effect",
                 "add a `pause` step before it, or remove it: `restart` starts a stopped replica",
@@ -27,7 +27,7 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
         }
         if let Some(restart) = step.restart.as_ref().filter(|_| !stops) {
             warnings.push(Problem::at(
-                source.key_of(restart.span(), "restart"),
+                source.key_span(restart.span(), "restart"),
                 "`restart` is used, but no fault stops a replica",
                 "no effect",
                 "add a `kill` step before it, or remove it: `resume` ends a pause",
@@ -81,13 +81,13 @@ fn ignored_hold(step: &StepForm, source: &Source) -> Option<Problem> {
             "only a fault has a duration: remove `hold`",
         ),
     };
-    let place = source.key_of(hold.span(), "hold");
+    let place = source.key_span(hold.span(), "hold");
     Some(Problem::at(place, title, "no effect", help))
 }
 
 /// Returns whether the fault can kill a process or make it halt.
 const fn can_stop_a_process(fault: &FaultForm) -> bool {
-    fault.damages()
+    fault.destroys_data()
         || matches!(
             fault,
             FaultForm::Kill(_)

@@ -9,11 +9,11 @@
 
 use synod_adapter::ids::Node;
 
-use crate::fault::DamageBudget;
+use crate::fault::FaultBudget;
 use crate::form::Core;
 use crate::model::Scenario;
-use crate::plan::dice::{Dice, Place};
-use crate::select::Select;
+use crate::plan::dice::{PlanKey, PlanRng};
+use crate::select::ReplicaSelection;
 
 /// The replicas that may lose data, and the replicas that are healed.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -28,10 +28,15 @@ pub struct Budget {
 impl Budget {
     /// Draws the victims and the core.
     ///
-    /// With [`DamageBudget::None`], every replica is a victim. Otherwise the victims are drawn
+    /// With [`FaultBudget::None`], every replica is a victim. Otherwise the victims are drawn
     /// first, from their own stream, and the core is drawn from the other replicas.
     #[must_use]
-    pub fn draw(scenario: &Scenario, replicas: u8, allowed: DamageBudget, dice: &mut Dice) -> Self {
+    pub fn draw(
+        scenario: &Scenario,
+        replicas: u8,
+        allowed: FaultBudget,
+        dice: &mut PlanRng,
+    ) -> Self {
         let nodes: Vec<Node> = (0..replicas).map(Node).collect();
         let (fixed, size) = match scenario.heal.core.as_ref().map(toml::Spanned::get_ref) {
             None | Some(Core::Majority) => (Vec::new(), nodes.len() / 2 + 1),
@@ -39,9 +44,9 @@ impl Budget {
             Some(Core::Count(count)) => (Vec::new(), usize::from(*count)),
             Some(Core::Nodes(names)) => (names.clone(), names.len()),
         };
-        if allowed == DamageBudget::None {
+        if allowed == FaultBudget::None {
             let core = if fixed.is_empty() {
-                dice.at(Place::Core, 0).some(&nodes, size)
+                dice.stream(PlanKey::Core, 0).sample(&nodes, size)
             } else {
                 fixed
             };
@@ -51,7 +56,7 @@ impl Budget {
             };
         }
         let named = named_victims(scenario);
-        let corrupts = scenario.faults().any(|fault| fault.damages());
+        let corrupts = scenario.faults().any(|fault| fault.destroys_data());
         let victim_count = if corrupts {
             nodes
                 .len()
@@ -71,8 +76,8 @@ impl Budget {
             .take(victim_count)
             .collect();
         victims.extend(
-            dice.at(Place::Victims, 0)
-                .some(&others, victim_count - victims.len()),
+            dice.stream(PlanKey::Victims, 0)
+                .sample(&others, victim_count - victims.len()),
         );
         victims.sort_unstable();
         let intact: Vec<Node> = nodes
@@ -81,7 +86,7 @@ impl Budget {
             .filter(|node| !victims.contains(node))
             .collect();
         let core = if fixed.is_empty() {
-            dice.at(Place::Core, 0).some(&intact, size)
+            dice.stream(PlanKey::Core, 0).sample(&intact, size)
         } else {
             fixed
         };
@@ -92,9 +97,9 @@ impl Budget {
 /// Returns the replicas that the scenario's corruption and disk loss faults name explicitly.
 fn named_victims(scenario: &Scenario) -> Vec<Node> {
     let mut named = Vec::new();
-    for fault in scenario.faults().filter(|fault| fault.damages()) {
-        fault.each_select(&mut |select| {
-            if let Select::Nodes(nodes) = select {
+    for fault in scenario.faults().filter(|fault| fault.destroys_data()) {
+        fault.for_each_selection(&mut |select| {
+            if let ReplicaSelection::Nodes(nodes) = select {
                 named.extend(nodes.iter().copied());
             }
         });
@@ -126,8 +131,8 @@ mod tests {
         let budget = Budget::draw(
             &scenario("5", "\"majority\"", "kill = 1"),
             5,
-            DamageBudget::Survivable,
-            &mut Dice::new(1),
+            FaultBudget::Survivable,
+            &mut PlanRng::new(1),
         );
         assert!(budget.victims.is_empty());
         assert_eq!(budget.core.len(), 3);
@@ -136,7 +141,7 @@ mod tests {
     #[test]
     fn without_a_budget_every_replica_is_a_victim() {
         let text = scenario("3", "\"majority\"", "bit-rot = 1");
-        let budget = Budget::draw(&text, 3, DamageBudget::None, &mut Dice::new(1));
+        let budget = Budget::draw(&text, 3, FaultBudget::None, &mut PlanRng::new(1));
         assert_eq!((budget.victims.len(), budget.core.len()), (3, 2));
     }
 
@@ -144,7 +149,12 @@ mod tests {
     fn a_named_victim_is_never_in_the_core() {
         let scenario = scenario("3", "\"majority\"", "bit-rot = \"r2\"");
         for seed in 0..50 {
-            let budget = Budget::draw(&scenario, 3, DamageBudget::Survivable, &mut Dice::new(seed));
+            let budget = Budget::draw(
+                &scenario,
+                3,
+                FaultBudget::Survivable,
+                &mut PlanRng::new(seed),
+            );
             assert_eq!(
                 (budget.victims, budget.core),
                 (vec![Node(1)], vec![Node(0), Node(2)])
@@ -157,8 +167,8 @@ mod tests {
         let budget = Budget::draw(
             &scenario("5", "4", "bit-rot = 1"),
             5,
-            DamageBudget::Survivable,
-            &mut Dice::new(3),
+            FaultBudget::Survivable,
+            &mut PlanRng::new(3),
         );
         assert_eq!((budget.victims.len(), budget.core.len()), (1, 4));
     }
@@ -175,7 +185,7 @@ mod tests {
                 "\"majority\"",
                 &format!("bit-rot = {count}"),
             );
-            let budget = Budget::draw(&scenario, replicas, DamageBudget::Survivable, &mut Dice::new(seed));
+            let budget = Budget::draw(&scenario, replicas, FaultBudget::Survivable, &mut PlanRng::new(seed));
             prop_assert!(budget.victims.len() <= usize::from(replicas - 1) / 2);
             prop_assert!(budget.core.len() > usize::from(replicas) / 2);
             let intact = |node: &Node| !budget.victims.contains(node) && node.0 < replicas;

@@ -8,22 +8,22 @@
 
 use synod_adapter::time::Span;
 
-use crate::choices::{Choices, Label, Seeded, Topic};
+use crate::choices::{DecisionSource, SeededSource, StreamKey, Topic};
 use crate::plan::Distribution;
 use crate::units::Unit;
-use crate::value::{Bounds, Choice, Ranged, Shape};
+use crate::value::{Choice, DistributionForm, Ranged, TimeBounds};
 
 /// Identifies the random stream of a scenario key.
 ///
 /// The numbers determine the plan of every seed, so never change them. Some streams are subdivided
-/// by the `ordinal` of [`Dice::at`].
+/// by the `ordinal` of [`PlanRng::at`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u16)]
 #[expect(
     missing_docs,
     reason = "most variants are named after their scenario key"
 )]
-pub enum Place {
+pub enum PlanKey {
     Replicas = 0,
     ElectionTimeout = 1,
     Heartbeat = 2,
@@ -96,12 +96,12 @@ pub enum Place {
     SwarmKinds = 75,
 }
 
-impl Place {
+impl PlanKey {
     /// Returns whether swarm testing draws this key at an end of its range half of the time.
     ///
     /// This applies to settings of the cluster, network, disks and clients, but not to the amount
     /// of work or the timing of the run.
-    const fn is_of_swarm(self) -> bool {
+    const fn favours_range_ends(self) -> bool {
         let number = self as u16;
         let setting = Self::Heartbeat as u16 <= number && number <= Self::Abandon as u16;
         let amount = matches!(self, Self::Operations | Self::Think | Self::Rate);
@@ -121,64 +121,64 @@ impl Place {
 }
 
 /// The random number generator for one plan.
-pub struct Dice {
-    choices: Seeded,
+pub struct PlanRng {
+    choices: SeededSource,
     swarm: bool,
 }
 
-impl Dice {
+impl PlanRng {
     /// Returns the generator for this seed, with swarm testing off.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self {
-            choices: Seeded::new(seed),
+            choices: SeededSource::new(seed),
             swarm: false,
         }
     }
 
     /// Turns swarm testing on or off.
     #[must_use]
-    pub const fn of_swarm(mut self, swarm: bool) -> Self {
+    pub const fn with_swarm(mut self, swarm: bool) -> Self {
         self.swarm = swarm;
         self
     }
 
     /// Returns whether to omit a part of the scenario: with probability `quarters` / 4 under swarm
     /// testing, and otherwise never.
-    pub fn leaves_out(&mut self, place: Place, ordinal: usize, quarters: i64) -> bool {
-        self.swarm && self.at(place, ordinal).between(0, 3) < quarters
+    pub fn omits(&mut self, place: PlanKey, ordinal: usize, quarters: i64) -> bool {
+        self.swarm && self.stream(place, ordinal).between(0, 3) < quarters
     }
 
     /// Returns whether swarm testing is on.
     #[must_use]
-    pub const fn is_of_swarm(&self) -> bool {
+    pub const fn is_swarm(&self) -> bool {
         self.swarm
     }
 
     /// Returns the stream of a scenario key. `ordinal` distinguishes repeated uses of the key.
-    pub fn at(&mut self, place: Place, ordinal: usize) -> Die<'_> {
-        let label = Label::link(
+    pub fn stream(&mut self, place: PlanKey, ordinal: usize) -> PlanStream<'_> {
+        let label = StreamKey::link(
             Topic::Plan,
             place as u16,
             u16::try_from(ordinal).unwrap_or(u16::MAX),
         );
-        Die {
+        PlanStream {
             choices: &mut self.choices,
             label,
-            ends: self.swarm && place.is_of_swarm(),
+            favours_ends: self.swarm && place.favours_range_ends(),
         }
     }
 }
 
-/// One random stream of a [`Dice`].
-pub struct Die<'a> {
-    choices: &'a mut dyn Choices,
-    label: Label,
+/// One random stream of a [`PlanRng`].
+pub struct PlanStream<'a> {
+    choices: &'a mut dyn DecisionSource,
+    label: StreamKey,
     /// Whether to draw an end of a range half of the time.
-    ends: bool,
+    favours_ends: bool,
 }
 
-impl Die<'_> {
+impl PlanStream<'_> {
     /// Draws an index in `0..length`. `length` must be at least 1.
     pub fn index(&mut self, length: usize) -> usize {
         self.choices.pick(self.label, length)
@@ -194,7 +194,7 @@ impl Die<'_> {
 
     /// Picks an element, or returns `None` if there is none. Consumes no randomness unless there
     /// are at least two.
-    pub fn one<'t, T>(&mut self, options: &'t [T]) -> Option<&'t T> {
+    pub fn pick<'t, T>(&mut self, options: &'t [T]) -> Option<&'t T> {
         match options {
             [] => None,
             [only] => Some(only),
@@ -202,15 +202,15 @@ impl Die<'_> {
         }
     }
 
-    fn one_of(&mut self, options: &[(i64, i64)]) -> (i64, i64) {
-        self.one(options).copied().unwrap_or_default()
+    fn pick_range(&mut self, options: &[(i64, i64)]) -> (i64, i64) {
+        self.pick(options).copied().unwrap_or_default()
     }
 
     /// Draws a value from a range. Quantities with a unit are round numbers, to keep plans
     /// readable.
     pub fn value<U: Unit>(&mut self, ranged: &Ranged<U>) -> i64 {
-        let (low, high) = self.one_of(ranged.options());
-        let grain = if U::BARE { 1 } else { grain(low, high) };
+        let (low, high) = self.pick_range(ranged.options());
+        let grain = if U::BARE { 1 } else { rounding_unit(low, high) };
         self.within(low / grain, high / grain) * grain
     }
 
@@ -218,7 +218,7 @@ impl Die<'_> {
         if low == high {
             return low;
         }
-        match self.ends.then(|| self.index(4)) {
+        match self.favours_ends.then(|| self.index(4)) {
             Some(0) => low,
             Some(1) => high,
             _ => self.between(low, high),
@@ -226,41 +226,43 @@ impl Die<'_> {
     }
 
     /// Draws a value from a range, and clamps a negative value to 0.
-    pub fn natural<U: Unit>(&mut self, ranged: &Ranged<U>) -> u64 {
+    pub fn unsigned<U: Unit>(&mut self, ranged: &Ranged<U>) -> u64 {
         u64::try_from(self.value(ranged)).unwrap_or(0)
     }
 
     /// Draws a duration from a range.
     pub fn span<U: Unit>(&mut self, ranged: &Ranged<U>) -> Span {
-        Span(self.natural(ranged))
+        Span(self.unsigned(ranged))
     }
 
     /// Draws a multiple of `unit` from a range whose ends are such multiples.
     pub fn multiple<U: Unit>(&mut self, ranged: &Ranged<U>, unit: i64) -> i64 {
-        let (low, high) = self.one_of(ranged.options());
+        let (low, high) = self.pick_range(ranged.options());
         self.within(low / unit, high / unit) * unit
     }
 
     /// Picks one of the alternative ranges, and returns its ends.
-    pub fn bounds(&mut self, bounds: &Bounds) -> (Span, Span) {
-        let (low, high) = self.one_of(&bounds.0);
+    pub fn bounds(&mut self, bounds: &TimeBounds) -> (Span, Span) {
+        let (low, high) = self.pick_range(&bounds.0);
         (Span(low.unsigned_abs()), Span(high.unsigned_abs()))
     }
 
     /// Picks one of the alternative values.
-    pub fn word<T: Clone>(&mut self, choice: &Choice<T>) -> T {
+    pub fn choice<T: Clone>(&mut self, choice: &Choice<T>) -> T {
         let word = self
-            .one(&choice.0)
+            .pick(&choice.0)
             .expect("a choice has at least one alternative");
         word.clone()
     }
 
     /// Draws the parameters of a distribution.
-    pub fn distribution(&mut self, shape: &Shape) -> Distribution {
+    pub fn distribution(&mut self, shape: &DistributionForm) -> Distribution {
         match shape {
-            Shape::Constant(value) => Distribution::Constant(self.span(value)),
-            Shape::Uniform(min, max) => Distribution::Uniform(self.span(min), self.span(max)),
-            Shape::Exponential { mean, max } => Distribution::Exponential {
+            DistributionForm::Constant(value) => Distribution::Constant(self.span(value)),
+            DistributionForm::Uniform(min, max) => {
+                Distribution::Uniform(self.span(min), self.span(max))
+            }
+            DistributionForm::Exponential { mean, max } => Distribution::Exponential {
                 mean: self.span(mean),
                 max: self.span(max),
             },
@@ -277,7 +279,7 @@ impl Die<'_> {
     }
 
     /// Picks up to `count` distinct elements, and returns them sorted.
-    pub fn some<T: Clone + Ord>(&mut self, from: &[T], count: usize) -> Vec<T> {
+    pub fn sample<T: Clone + Ord>(&mut self, from: &[T], count: usize) -> Vec<T> {
         let mut left = from.to_vec();
         let mut taken: Vec<T> = (0..count.min(from.len()))
             .map(|_| left.swap_remove(self.index(left.len())))
@@ -289,7 +291,7 @@ impl Die<'_> {
 
 /// Returns the largest power of ten that divides both ends and leaves at least 1,000 steps between
 /// them, or 1 if there is none.
-fn grain(low: i64, high: i64) -> i64 {
+fn rounding_unit(low: i64, high: i64) -> i64 {
     let mut grain: i64 = 1;
     while high.abs_diff(low) / 1_000 >= 10 * grain.unsigned_abs()
         && low % (10 * grain) == 0
@@ -310,24 +312,24 @@ mod tests {
         let (low, high) = (200_000_000, 3_000_000_000);
         assert_eq!(
             (
-                grain(low, high),
-                grain(1, 8),
-                grain(0, 0),
-                grain(-200_000_000, 200_000_000)
+                rounding_unit(low, high),
+                rounding_unit(1, 8),
+                rounding_unit(0, 0),
+                rounding_unit(-200_000_000, 200_000_000)
             ),
             (1_000_000, 1, 1, 100_000)
         );
-        let mut dice = Dice::new(5);
+        let mut dice = PlanRng::new(5);
         for place in 0..1_000 {
             let value = dice
-                .at(Place::NemesisFault, place)
+                .stream(PlanKey::NemesisFault, place)
                 .value(&Ranged::<Time>::between(low, high));
             assert!(
                 (low..=high).contains(&value) && value % 1_000_000 == 0,
                 "{value}"
             );
             let value = dice
-                .at(Place::Offset, place)
+                .stream(PlanKey::Offset, place)
                 .value(&Ranged::<Offset>::between(-7, 7));
             assert!((-7..=7).contains(&value), "{value}");
         }
@@ -335,10 +337,10 @@ mod tests {
 
     #[test]
     fn both_ends_of_a_range_can_be_drawn() {
-        let mut dice = Dice::new(1);
+        let mut dice = PlanRng::new(1);
         let drawn: Vec<i64> = (0..200)
             .map(|place| {
-                dice.at(Place::Keys, place)
+                dice.stream(PlanKey::Keys, place)
                     .value(&Ranged::<Time>::between(1, 4))
             })
             .collect();

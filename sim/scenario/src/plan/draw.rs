@@ -2,28 +2,28 @@
 //! defaults of omitted keys.
 
 use synod_adapter::ids::{FaultNumber, Node};
-use synod_adapter::settings::Knobs;
+use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::{Instant, Span};
 use synod_linearizability::history::operation::Text;
 use toml::Spanned;
 
-use crate::asking::Ending;
+use crate::asking::AllowedOutcome;
 use crate::check::{ELECTION, EVENTS, HEARTBEAT, SEGMENT_UNIT};
-use crate::choices::CERTAIN;
-use crate::fault::Outside;
+use crate::choices::PPM_CERTAIN;
+use crate::fault::NonCoreFault;
 use crate::form::{Maybe, MixForm, WorkloadForm};
 use crate::model::{Condition, Expect, Scenario, Verb as ScenarioVerb, When as ScenarioWhen};
 use crate::plan::budget::Budget;
-use crate::plan::dice::{Dice, Die, Place};
+use crate::plan::dice::{PlanKey, PlanRng, PlanStream};
 use crate::plan::entries::{self, EntryDraw};
 use crate::plan::faults::Targets;
 use crate::plan::{
-    Checks, Clock, Cluster, Disk, Distribution, End, Expectation, Expected, Heal, Healing, Mix,
-    Network, Plan, Step, Timed, Verb, When, Workload, timeline,
+    Checks, Clock, Cluster, Disk, Distribution, Expectation, ExpectedOutcome, Heal, HealScope,
+    Network, OperationMix, Plan, RunLimits, Step, TimedFault, Verb, When, Workload, timeline,
 };
 use crate::units::{Count, Size, Unit};
-use crate::value::{Choice, PerReplica, Ranged, Shape};
-use crate::verbs::HealWhat;
+use crate::value::{Choice, DistributionForm, PerReplica, Ranged};
+use crate::verbs::HealScopeForm;
 
 /// Returns the plan of a scenario for this seed. The result is the same on every machine.
 #[must_use]
@@ -37,10 +37,13 @@ pub fn entry_draws(scenario: &Scenario, seed: u64) -> Vec<EntryDraw> {
 }
 
 fn draw_with_nemesis_entries(scenario: &Scenario, seed: u64) -> (Plan, Vec<(FaultNumber, usize)>) {
-    let dice = &mut Dice::new(seed).of_swarm(scenario.swarm);
-    let replicas = u8::try_from(dice.at(Place::Replicas, 0).natural(&scenario.replicas()))
-        .expect("a checked scenario has at most 9 replicas");
-    let allowed = word(&scenario.budget, Place::Budget, dice);
+    let dice = &mut PlanRng::new(seed).with_swarm(scenario.swarm);
+    let replicas = u8::try_from(
+        dice.stream(PlanKey::Replicas, 0)
+            .unsigned(&scenario.replicas()),
+    )
+    .expect("a checked scenario has at most 9 replicas");
+    let allowed = draw_choice(&scenario.budget, PlanKey::Budget, dice);
     let budget = Budget::draw(scenario, replicas, allowed, dice);
     let nodes: Vec<Node> = (0..replicas).map(Node).collect();
     let (mut heal, end) = phases(scenario, budget.core.clone(), dice);
@@ -53,20 +56,26 @@ fn draw_with_nemesis_entries(scenario: &Scenario, seed: u64) -> (Plan, Vec<(Faul
     };
     let mut script = Vec::new();
     let random = scenario.nemesis.as_ref().map(|nemesis| {
-        timeline::draw_with_entries(nemesis, &targets, heal.at, scenario.numbered(), dice)
+        timeline::draw_with_entries(
+            nemesis,
+            &targets,
+            heal.at,
+            scenario.nemesis_number_base(),
+            dice,
+        )
     });
     let (mut nemesis, entries) = random.unwrap_or_default();
     steps(scenario, &targets, heal.at, dice, &mut script, &mut nemesis);
     nemesis.sort_by_key(|timed| timed.at);
     let (knobs, network, disk) = (
-        knobs(scenario, dice),
+        engine_settings(scenario, dice),
         network(scenario, dice),
         disk(scenario, dice),
     );
-    heal.first_answer_within = span(
+    heal.first_answer_within = draw_span(
         &scenario.heal.first_answer_within,
-        Place::FirstAnswerWithin,
-        Heal::usual_first_answer(&knobs, &network, &disk, &workload),
+        PlanKey::FirstAnswerWithin,
+        Heal::default_first_answer_limit(&knobs, &network, &disk, &workload),
         dice,
     )
     .min(heal.progress_within);
@@ -79,7 +88,7 @@ fn draw_with_nemesis_entries(scenario: &Scenario, seed: u64) -> (Plan, Vec<(Faul
             .unwrap_or(&scenario.name)
             .clone(),
         seed,
-        strategy: word(&scenario.strategy, Place::Strategy, dice),
+        strategy: draw_choice(&scenario.strategy, PlanKey::Strategy, dice),
         cluster: Cluster { replicas, knobs },
         network,
         disk,
@@ -105,41 +114,60 @@ fn draw_with_nemesis_entries(scenario: &Scenario, seed: u64) -> (Plan, Vec<(Faul
 }
 
 /// Draws the value of a key, or returns `default` if the scenario omits the key.
-fn natural<U: Unit>(value: &Maybe<Ranged<U>>, place: Place, default: u64, dice: &mut Dice) -> u64 {
-    value
-        .as_ref()
-        .map_or(default, |value| dice.at(place, 0).natural(value.get_ref()))
-}
-
-fn small<U: Unit>(value: &Maybe<Ranged<U>>, place: Place, default: u32, dice: &mut Dice) -> u32 {
-    u32::try_from(natural(value, place, u64::from(default), dice))
-        .expect("a validated value fits in a u32")
-}
-
-fn word<T: Clone + Default>(value: &Maybe<Choice<T>>, place: Place, dice: &mut Dice) -> T {
-    value
-        .as_ref()
-        .map_or_else(T::default, |value| dice.at(place, 0).word(value.get_ref()))
-}
-
-fn span<U: Unit>(value: &Maybe<Ranged<U>>, place: Place, default: Span, dice: &mut Dice) -> Span {
-    Span(natural(value, place, default.0, dice))
-}
-
-fn shape(
-    value: &Maybe<Shape>,
-    place: Place,
-    default: Distribution,
-    dice: &mut Dice,
-) -> Distribution {
+fn draw_u64<U: Unit>(
+    value: &Maybe<Ranged<U>>,
+    place: PlanKey,
+    default: u64,
+    dice: &mut PlanRng,
+) -> u64 {
     value.as_ref().map_or(default, |value| {
-        dice.at(place, 0).distribution(value.get_ref())
+        dice.stream(place, 0).unsigned(value.get_ref())
     })
 }
 
-fn knobs(scenario: &Scenario, dice: &mut Dice) -> Knobs {
+fn draw_u32<U: Unit>(
+    value: &Maybe<Ranged<U>>,
+    place: PlanKey,
+    default: u32,
+    dice: &mut PlanRng,
+) -> u32 {
+    u32::try_from(draw_u64(value, place, u64::from(default), dice))
+        .expect("a validated value fits in a u32")
+}
+
+fn draw_choice<T: Clone + Default>(
+    value: &Maybe<Choice<T>>,
+    place: PlanKey,
+    dice: &mut PlanRng,
+) -> T {
+    value.as_ref().map_or_else(T::default, |value| {
+        dice.stream(place, 0).choice(value.get_ref())
+    })
+}
+
+fn draw_span<U: Unit>(
+    value: &Maybe<Ranged<U>>,
+    place: PlanKey,
+    default: Span,
+    dice: &mut PlanRng,
+) -> Span {
+    Span(draw_u64(value, place, default.0, dice))
+}
+
+fn draw_distribution(
+    value: &Maybe<DistributionForm>,
+    place: PlanKey,
+    default: Distribution,
+    dice: &mut PlanRng,
+) -> Distribution {
+    value.as_ref().map_or(default, |value| {
+        dice.stream(place, 0).distribution(value.get_ref())
+    })
+}
+
+fn engine_settings(scenario: &Scenario, dice: &mut PlanRng) -> EngineSettings {
     let (engine, cluster) = (&scenario.engine, &scenario.cluster);
-    let mut defaults = Knobs::default();
+    let mut defaults = EngineSettings::default();
     // A reproducer omits `snapshot` when snapshots are off.
     if scenario.repro.is_some() {
         defaults.snapshot = 0;
@@ -152,85 +180,89 @@ fn knobs(scenario: &Scenario, dice: &mut Dice) -> Knobs {
         .election_timeout
         .as_ref()
         .map_or(default_timeout, |bounds| {
-            dice.at(Place::ElectionTimeout, 0).bounds(bounds.get_ref())
+            dice.stream(PlanKey::ElectionTimeout, 0)
+                .bounds(bounds.get_ref())
         });
-    let heartbeat = span(
+    let heartbeat = draw_span(
         &cluster.heartbeat,
-        Place::Heartbeat,
+        PlanKey::Heartbeat,
         Span(HEARTBEAT.unsigned_abs().min(election_timeout.0.0 / 3)),
         dice,
     );
     let mut blocks = |value: &Maybe<Ranged<Size>>, place, default: u32| {
         let bytes = value.as_ref().map_or(i64::from(default), |value| {
-            dice.at(place, 0).multiple(value.get_ref(), SEGMENT_UNIT)
+            dice.stream(place, 0)
+                .multiple(value.get_ref(), SEGMENT_UNIT)
         });
         u32::try_from(bytes).expect("a validated segment size fits in a u32")
     };
-    let segment = blocks(&engine.segment, Place::Segment, defaults.segment);
+    let segment = blocks(&engine.segment, PlanKey::Segment, defaults.segment);
     let segment_after_restart = blocks(
         &engine.segment_after_restart,
-        Place::SegmentAfterRestart,
+        PlanKey::SegmentAfterRestart,
         defaults.segment_after_restart,
     );
-    Knobs {
-        window: small(&engine.window, Place::Window, defaults.window, dice),
-        batch: small(&engine.batch, Place::Batch, defaults.batch, dice),
-        batch_delay: span(
+    EngineSettings {
+        window: draw_u32(&engine.window, PlanKey::Window, defaults.window, dice),
+        batch: draw_u32(&engine.batch, PlanKey::Batch, defaults.batch, dice),
+        batch_delay: draw_span(
             &engine.batch_delay,
-            Place::BatchDelay,
+            PlanKey::BatchDelay,
             defaults.batch_delay,
             dice,
         ),
-        queue: small(&engine.queue, Place::Queue, defaults.queue, dice),
-        backlog: small(&engine.backlog, Place::Backlog, defaults.backlog, dice),
+        queue: draw_u32(&engine.queue, PlanKey::Queue, defaults.queue, dice),
+        backlog: draw_u32(&engine.backlog, PlanKey::Backlog, defaults.backlog, dice),
         segment,
         segment_after_restart,
-        message: small(&engine.message, Place::Message, defaults.message, dice),
-        sessions: small(&engine.sessions, Place::Sessions, defaults.sessions, dice),
-        snapshot: small(&engine.snapshot, Place::Snapshot, defaults.snapshot, dice),
-        snapshot_bytes: small(
+        message: draw_u32(&engine.message, PlanKey::Message, defaults.message, dice),
+        sessions: draw_u32(&engine.sessions, PlanKey::Sessions, defaults.sessions, dice),
+        snapshot: draw_u32(&engine.snapshot, PlanKey::Snapshot, defaults.snapshot, dice),
+        snapshot_bytes: draw_u32(
             &engine.snapshot_bytes,
-            Place::SnapshotBytes,
+            PlanKey::SnapshotBytes,
             defaults.snapshot_bytes,
             dice,
         ),
-        scrub: span(&engine.scrub, Place::Scrub, defaults.scrub, dice),
-        block: small(&scenario.disk.block, Place::Block, 512, dice).next_power_of_two(),
+        scrub: draw_span(&engine.scrub, PlanKey::Scrub, defaults.scrub, dice),
+        block: draw_u32(&scenario.disk.block, PlanKey::Block, 512, dice).next_power_of_two(),
         election_timeout,
         heartbeat,
-        retransmit: span(
+        retransmit: draw_span(
             &cluster.retransmit,
-            Place::Retransmit,
+            PlanKey::Retransmit,
             heartbeat + Span::from_millis(10),
             dice,
         ),
         own: (0..)
             .zip(&scenario.own)
-            .map(|(nth, (name, choice))| (name.clone(), dice.at(Place::Own, nth).word(choice)))
+            .map(|(nth, (name, choice))| {
+                (name.clone(), dice.stream(PlanKey::Own, nth).choice(choice))
+            })
             .collect(),
     }
 }
 
 /// Draws the network settings. By default there are no background faults.
-fn network(scenario: &Scenario, dice: &mut Dice) -> Network {
+fn network(scenario: &Scenario, dice: &mut PlanRng) -> Network {
     let form = &scenario.network;
     Network {
-        latency: shape(
+        latency: draw_distribution(
             &form.latency,
-            Place::Latency,
+            PlanKey::Latency,
             Distribution::Constant(Span::from_millis(1)),
             dice,
         ),
-        bandwidth: natural(&form.bandwidth, Place::Bandwidth, 0, dice),
-        loss: small(&form.loss, Place::Loss, 0, dice),
-        duplicate: small(&form.duplicate, Place::Duplicate, 0, dice),
-        duplicate_later: span(
+        bandwidth: draw_u64(&form.bandwidth, PlanKey::Bandwidth, 0, dice),
+        loss: draw_u32(&form.loss, PlanKey::Loss, 0, dice),
+        duplicate: draw_u32(&form.duplicate, PlanKey::Duplicate, 0, dice),
+        duplicate_later: draw_span(
             &form.duplicate_later,
-            Place::DuplicateLater,
+            PlanKey::DuplicateLater,
             Span::from_millis(10),
             dice,
         ),
-        corrupt: small(&form.corrupt, Place::Corrupt, 0, dice),
+        corrupt: draw_u32(&form.corrupt, PlanKey::Corrupt, 0, dice),
         beyond_contract: form
             .beyond_contract
             .as_ref()
@@ -238,40 +270,50 @@ fn network(scenario: &Scenario, dice: &mut Dice) -> Network {
     }
 }
 
-fn disk(scenario: &Scenario, dice: &mut Dice) -> Disk {
+fn disk(scenario: &Scenario, dice: &mut PlanRng) -> Disk {
     let form = &scenario.disk;
     Disk {
-        access: shape(
+        access: draw_distribution(
             &form.access,
-            Place::Access,
+            PlanKey::Access,
             Distribution::Constant(Span::from_micros(50)),
             dice,
         ),
-        sync: shape(
+        sync: draw_distribution(
             &form.sync,
-            Place::Sync,
+            PlanKey::Sync,
             Distribution::Constant(Span::from_micros(500)),
             dice,
         ),
-        capacity: natural(&form.capacity, Place::Capacity, 64 << 20, dice),
+        capacity: draw_u64(&form.capacity, PlanKey::Capacity, 64 << 20, dice),
         reserve: form
             .reserve
             .as_ref()
-            .is_some_and(|reserve| dice.at(Place::Reserve, 0).word(reserve.get_ref())),
+            .is_some_and(|reserve| dice.stream(PlanKey::Reserve, 0).choice(reserve.get_ref())),
     }
 }
 
-fn clocks(scenario: &Scenario, replicas: u8, dice: &mut Dice) -> Vec<Clock> {
+fn clocks(scenario: &Scenario, replicas: u8, dice: &mut PlanRng) -> Vec<Clock> {
     let mut clock = |node: usize| Clock {
-        drift: i32::try_from(each(&scenario.clock.drift, Place::Drift, node, dice))
-            .expect("a validated drift fits in an i32"),
-        offset: each(&scenario.clock.offset, Place::Offset, node, dice),
+        drift: i32::try_from(draw_per_replica(
+            &scenario.clock.drift,
+            PlanKey::Drift,
+            node,
+            dice,
+        ))
+        .expect("a validated drift fits in an i32"),
+        offset: draw_per_replica(&scenario.clock.offset, PlanKey::Offset, node, dice),
     };
     (0..usize::from(replicas)).map(&mut clock).collect()
 }
 
-fn each<U: Unit>(value: &Maybe<PerReplica<U>>, place: Place, node: usize, dice: &mut Dice) -> i64 {
-    let mut die = dice.at(place, node);
+fn draw_per_replica<U: Unit>(
+    value: &Maybe<PerReplica<U>>,
+    place: PlanKey,
+    node: usize,
+    dice: &mut PlanRng,
+) -> i64 {
+    let mut die = dice.stream(place, node);
     match value.as_ref().map(Spanned::get_ref) {
         None => 0,
         Some(PerReplica::Each(ranged)) => die.value(ranged),
@@ -281,39 +323,39 @@ fn each<U: Unit>(value: &Maybe<PerReplica<U>>, place: Place, node: usize, dice: 
 
 /// Draws the workload. Without a `[workload]` table there are no workload clients, but the default
 /// timeouts still apply to scripted clients.
-fn workload(scenario: &Scenario, heal: Instant, dice: &mut Dice) -> Workload {
+fn workload(scenario: &Scenario, heal: Instant, dice: &mut PlanRng) -> Workload {
     let empty = WorkloadForm::default();
     let form = scenario.workload.as_ref();
     let (form, (default_clients, default_operations)) =
         form.map_or((&empty, (0, 0)), |form| (form, (4, 400)));
-    let clients = u16::try_from(natural(
+    let clients = u16::try_from(draw_u64(
         &form.clients,
-        Place::Clients,
+        PlanKey::Clients,
         default_clients,
         dice,
     ))
     .expect("a validated client count fits in a u16");
-    let operations = small(
+    let operations = draw_u32(
         &form.operations,
-        Place::Operations,
+        PlanKey::Operations,
         default_operations,
         dice,
     ) * scenario.longer;
-    let pipeline = u8::try_from(natural(&form.pipeline, Place::Pipeline, 1, dice))
+    let pipeline = u8::try_from(draw_u64(&form.pipeline, PlanKey::Pipeline, 1, dice))
         .expect("a validated pipeline depth fits in a u8");
     let open = form.rate.is_some()
         || form
             .open
             .as_ref()
-            .is_some_and(|open| dice.at(Place::Open, 0).word(open.get_ref()));
+            .is_some_and(|open| dice.stream(PlanKey::Open, 0).choice(open.get_ref()));
     let think = match (&form.think, &form.rate) {
-        (Some(think), _) => dice.at(Place::Think, 0).distribution(think.get_ref()),
-        (None, Some(rate)) => spread(
+        (Some(think), _) => dice.stream(PlanKey::Think, 0).distribution(think.get_ref()),
+        (None, Some(rate)) => think_time(
             1_000_000_000,
             u64::from(clients),
-            dice.at(Place::Rate, 0).natural(rate.get_ref()),
+            dice.stream(PlanKey::Rate, 0).unsigned(rate.get_ref()),
         ),
-        (None, None) => spread(
+        (None, None) => think_time(
             heal.0 / 2,
             u64::from(clients) * if open { 1 } else { u64::from(pipeline) },
             u64::from(operations),
@@ -326,33 +368,33 @@ fn workload(scenario: &Scenario, heal: Instant, dice: &mut Dice) -> Workload {
             .map_or_else(Vec::new, |idle| idle.get_ref().0.clone()),
         clients,
         operations,
-        sticky: u16::try_from(natural(&form.sticky, Place::Sticky, 0, dice)).unwrap_or(u16::MAX),
+        sticky: u16::try_from(draw_u64(&form.sticky, PlanKey::Sticky, 0, dice)).unwrap_or(u16::MAX),
         keys: u16::try_from(keys(&form.keys, dice)).expect("a validated key count fits in a u16"),
-        hot: small(&form.hot, Place::Hot, 0, dice),
+        hot: draw_u32(&form.hot, PlanKey::Hot, 0, dice),
         mix: mix(form.mix.as_ref().map(|mix| *mix.get_ref()), dice),
         pipeline,
         think,
         open,
-        attempt_timeout: span(
+        attempt_timeout: draw_span(
             &form.attempt_timeout,
-            Place::AttemptTimeout,
+            PlanKey::AttemptTimeout,
             Span::from_millis(400),
             dice,
         ),
-        patience: span(&form.patience, Place::Patience, Span::from_secs(2), dice),
-        duplicate: small(&form.duplicate, Place::DuplicateRequest, 0, dice),
-        abandon: small(&form.abandon, Place::Abandon, 0, dice),
-        value_size: small(&form.value_size, Place::ValueSize, 0, dice),
+        patience: draw_span(&form.patience, PlanKey::Patience, Span::from_secs(2), dice),
+        duplicate: draw_u32(&form.duplicate, PlanKey::DuplicateRequest, 0, dice),
+        abandon: draw_u32(&form.abandon, PlanKey::Abandon, 0, dice),
+        value_size: draw_u32(&form.value_size, PlanKey::ValueSize, 0, dice),
     }
 }
 
-fn keys(value: &Maybe<Ranged<Count>>, dice: &mut Dice) -> u64 {
-    natural(value, Place::Keys, 4, dice)
+fn keys(value: &Maybe<Ranged<Count>>, dice: &mut PlanRng) -> u64 {
+    draw_u64(value, PlanKey::Keys, 4, dice)
 }
 
 /// Returns the weights of the operations. Swarm testing omits each kind with probability 1/4,
 /// unless that would leave only reads or only writes.
-fn mix(form: Option<MixForm>, dice: &mut Dice) -> Mix {
+fn mix(form: Option<MixForm>, dice: &mut PlanRng) -> OperationMix {
     let form = form.unwrap_or(MixForm {
         get: 4,
         put: 3,
@@ -363,13 +405,13 @@ fn mix(form: Option<MixForm>, dice: &mut Dice) -> Mix {
     let all = [form.get, form.put, form.append, form.cas, form.delete].map(u32::from);
     let mut kept = all;
     for (kind, weight) in kept.iter_mut().enumerate() {
-        if dice.leaves_out(Place::SwarmMix, kind, 1) {
+        if dice.omits(PlanKey::SwarmMix, kind, 1) {
             *weight = 0;
         }
     }
     let has_reads_and_writes = kept[0] > 0 && kept[1..].iter().any(|weight| *weight > 0);
     let [get, put, append, cas, delete] = if has_reads_and_writes { kept } else { all };
-    Mix {
+    OperationMix {
         get,
         put,
         append,
@@ -380,7 +422,7 @@ fn mix(form: Option<MixForm>, dice: &mut Dice) -> Mix {
 
 /// Returns the think time with which `processes` concurrent processes issue `operations` operations
 /// in about `time` nanoseconds.
-fn spread(time: u64, processes: u64, operations: u64) -> Distribution {
+fn think_time(time: u64, processes: u64, operations: u64) -> Distribution {
     let mean = time.saturating_mul(processes) / operations.max(1);
     Distribution::Exponential {
         mean: Span(mean),
@@ -390,23 +432,23 @@ fn spread(time: u64, processes: u64, operations: u64) -> Distribution {
 
 /// Draws the end of the fault phase and the limits on the run's length. `longer` scales both, but
 /// not the time limit for progress.
-fn phases(scenario: &Scenario, core: Vec<Node>, dice: &mut Dice) -> (Heal, End) {
+fn phases(scenario: &Scenario, core: Vec<Node>, dice: &mut PlanRng) -> (Heal, RunLimits) {
     let longer = u64::from(scenario.longer);
     let time = scenario
         .end
         .time
         .as_ref()
-        .map(|time| dice.at(Place::EndTime, 0).span(time.get_ref()));
-    let at = span(
+        .map(|time| dice.stream(PlanKey::EndTime, 0).span(time.get_ref()));
+    let at = draw_span(
         &scenario.heal.at,
-        Place::HealAt,
+        PlanKey::HealAt,
         time.map_or(Span::from_secs(30), |time| Span(time.0 / 3 * 2)),
         dice,
     );
     let left = time.map_or(u64::MAX, |time| time.0.saturating_sub(at.0) / 4 * 3);
-    let progress_within = span(
+    let progress_within = draw_span(
         &scenario.heal.progress_within,
-        Place::ProgressWithin,
+        PlanKey::ProgressWithin,
         Span(Span::from_secs(10).0.min(left)),
         dice,
     );
@@ -424,8 +466,8 @@ fn phases(scenario: &Scenario, core: Vec<Node>, dice: &mut Dice) -> (Heal, End) 
         .heal
         .others
         .as_ref()
-        .map_or(Outside::Gone, |others| {
-            dice.at(Place::Others, 0).word(others.get_ref())
+        .map_or(NonCoreFault::Gone, |others| {
+            dice.stream(PlanKey::Others, 0).choice(others.get_ref())
         });
     (
         Heal {
@@ -435,24 +477,28 @@ fn phases(scenario: &Scenario, core: Vec<Node>, dice: &mut Dice) -> (Heal, End) 
             progress_within,
             first_answer_within: progress_within,
         },
-        End {
+        RunLimits {
             time: Instant(time.0.saturating_mul(longer)),
             events: events.saturating_mul(longer),
         },
     )
 }
 
-fn checks(scenario: &Scenario, dice: &mut Dice) -> Checks {
+fn checks(scenario: &Scenario, dice: &mut PlanRng) -> Checks {
     let form = &scenario.checks;
     let expect_failure = form.fails.as_ref().map(|fails| fails.get_ref().clone());
-    let default_share = if expect_failure.is_some() { CERTAIN } else { 0 };
+    let default_share = if expect_failure.is_some() {
+        PPM_CERTAIN
+    } else {
+        0
+    };
     Checks {
         milestones: form
             .milestones
             .as_ref()
             .map_or_else(Vec::new, |milestones| milestones.get_ref().clone()),
         expect_failure,
-        at_least_ppm: small(&form.at_least, Place::AtLeast, default_share, dice),
+        at_least_ppm: draw_u32(&form.at_least, PlanKey::AtLeast, default_share, dice),
     }
 }
 
@@ -462,20 +508,20 @@ fn steps(
     scenario: &Scenario,
     targets: &Targets<'_>,
     heal: Instant,
-    dice: &mut Dice,
+    dice: &mut PlanRng,
     script: &mut Vec<Step>,
-    timed: &mut Vec<Timed>,
+    timed: &mut Vec<TimedFault>,
 ) {
     for step in &scenario.steps {
         let (number, ordinal) = (step.number, usize::from(step.number.0));
-        let mut die = dice.at(Place::StepTime, ordinal);
+        let mut die = dice.stream(PlanKey::StepTime, ordinal);
         let when = match &step.when {
             ScenarioWhen::Next => When::Next,
             ScenarioWhen::After(span) => When::After(die.span(span)),
-            ScenarioWhen::At(at) | ScenarioWhen::Apart(at) => When::At(Instant(die.natural(at))),
+            ScenarioWhen::At(at) | ScenarioWhen::Apart(at) => When::At(Instant(die.unsigned(at))),
         };
         let hold = step.hold.as_ref().map(|hold| die.span(hold));
-        let mut die = dice.at(Place::StepFault, ordinal);
+        let mut die = dice.stream(PlanKey::StepFault, ordinal);
         let verb = match &step.verb {
             ScenarioVerb::Fault(fault) => {
                 let Some(fault) = targets.draw(fault, &mut die) else {
@@ -483,7 +529,7 @@ fn steps(
                 };
                 if let (ScenarioWhen::Apart(_), When::At(at), Some(hold)) = (&step.when, when, hold)
                 {
-                    timed.push(Timed {
+                    timed.push(TimedFault {
                         number,
                         at,
                         hold: if heal > at { hold.min(heal - at) } else { hold },
@@ -498,12 +544,12 @@ fn steps(
                 }
             }
             ScenarioVerb::Heal(scope) => Verb::Heal(match scope {
-                HealWhat::All => Healing::All,
-                HealWhat::Network => Healing::Network,
-                HealWhat::Disk => Healing::Disk,
+                HealScopeForm::All => HealScope::All,
+                HealScopeForm::Network => HealScope::Network,
+                HealScopeForm::Disk => HealScope::Disk,
             }),
-            ScenarioVerb::Restart(select) => Verb::Restart(targets.known(select)),
-            ScenarioVerb::Resume(select) => Verb::Resume(targets.known(select)),
+            ScenarioVerb::Restart(select) => Verb::Restart(targets.resolve_without_draw(select)),
+            ScenarioVerb::Resume(select) => Verb::Resume(targets.resolve_without_draw(select)),
             ScenarioVerb::Invoke(invoke) => {
                 let expect = invoke.expect.iter().map(expected).collect();
                 Verb::Invoke {
@@ -543,21 +589,25 @@ fn text(text: &str) -> Text {
     Text::from(text.as_bytes())
 }
 
-fn expected(ending: &Ending) -> Expected {
+fn expected(ending: &AllowedOutcome) -> ExpectedOutcome {
     match ending {
-        Ending::Ok => Expected::Ok,
-        Ending::Absent => Expected::Value(None),
-        Ending::Value(value) => Expected::Value(Some(text(value))),
-        Ending::Timeout => Expected::Timeout,
-        Ending::Refused => Expected::Refused,
-        Ending::Mismatch => Expected::Mismatch,
+        AllowedOutcome::Ok => ExpectedOutcome::Ok,
+        AllowedOutcome::Absent => ExpectedOutcome::Value(None),
+        AllowedOutcome::Value(value) => ExpectedOutcome::Value(Some(text(value))),
+        AllowedOutcome::Timeout => ExpectedOutcome::Timeout,
+        AllowedOutcome::Refused => ExpectedOutcome::Refused,
+        AllowedOutcome::Mismatch => ExpectedOutcome::Mismatch,
     }
 }
 
-fn expectation(condition: &Condition, targets: &Targets<'_>, die: &mut Die<'_>) -> Expectation {
-    let known = |select| targets.known(select);
+fn expectation(
+    condition: &Condition,
+    targets: &Targets<'_>,
+    die: &mut PlanStream<'_>,
+) -> Expectation {
+    let known = |select| targets.resolve_without_draw(select);
     match condition {
-        Condition::Operations(count) => Expectation::Operations(die.natural(count)),
+        Condition::Operations(count) => Expectation::Operations(die.unsigned(count)),
         Condition::Lag(node, slots) => Expectation::Lag {
             node: *node,
             slots: slots.0,

@@ -7,15 +7,15 @@
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::ids::{Client, Node};
 
-use crate::aim_form::AimForm;
+use crate::aim_form::MessageFilterForm;
 use crate::fault::{
-    Aim, Boundary, Cut, DiskWork, Fault, LinkFault, MessageFault, Moment, Partition, Side, Spots,
-    Who,
+    CrashTiming, DiskTriggerOp, Fault, LinkFault, MessageFault, MessageFilter, Partition,
+    PartitionShape, ReplicaTarget, SectorSelection, Side, Trigger,
 };
-use crate::fault_form::{BitRotForm, Parted, PartitionForm, Share, WhenForm};
-use crate::kinds::Kinds;
-use crate::plan::dice::Die;
-use crate::select::{Member, Select};
+use crate::fault_form::{BitRotForm, ClientAssignment, ClientShare, PartitionForm, WhenForm};
+use crate::kinds::MessageKinds;
+use crate::plan::dice::PlanStream;
+use crate::select::{ReplicaSelection, SideMember};
 use crate::units::Count;
 use crate::value::{Choice, Ranged};
 use crate::verbs::FaultForm;
@@ -35,49 +35,51 @@ pub struct Targets<'a> {
 impl Targets<'_> {
     /// Draws a concrete fault, or returns `None` if the corruption budget or the cluster size
     /// leaves it without a target.
-    pub fn draw(&self, form: &FaultForm, die: &mut Die<'_>) -> Option<Fault> {
+    pub fn draw(&self, form: &FaultForm, die: &mut PlanStream<'_>) -> Option<Fault> {
         // A cluster of one or two has an empty minority, which a reproducer cannot express.
-        let is_empty = |who: &Who| matches!(who, Who::Nodes(nodes) if nodes.is_empty());
-        self.fault(form, die).filter(|fault| !fault.means(is_empty))
+        let is_empty =
+            |who: &ReplicaTarget| matches!(who, ReplicaTarget::Nodes(nodes) if nodes.is_empty());
+        self.fault(form, die)
+            .filter(|fault| !fault.any_target(is_empty))
     }
 
-    fn fault(&self, form: &FaultForm, die: &mut Die<'_>) -> Option<Fault> {
+    fn fault(&self, form: &FaultForm, die: &mut PlanStream<'_>) -> Option<Fault> {
         Some(match form {
             FaultForm::Partition(form) => {
                 let cut = Fault::Partition(self.partition(&form.0, die)?);
-                before(form.0.when.as_ref(), cut, die)
+                with_trigger(form.0.when.as_ref(), cut, die)
             }
             FaultForm::Kill(form) => Fault::Kill {
-                who: self.who(&form.0.replicas, die),
+                who: self.resolve(&form.0.replicas, die),
                 boundary: boundary(&form.0.boundary, &form.0.deaths, form.0.when.as_ref(), die),
             },
             FaultForm::PowerLoss(form) => Fault::PowerLoss {
-                who: self.who(&form.0.replicas, die),
-                keep: die.word(&form.0.keep),
+                who: self.resolve(&form.0.replicas, die),
+                keep: die.choice(&form.0.keep),
                 boundary: boundary(&form.0.boundary, &form.0.deaths, form.0.when.as_ref(), die),
             },
-            FaultForm::Campaign(form) => Fault::Campaign(self.who(&form.0.replicas, die)),
-            FaultForm::Snapshot(form) => Fault::Snapshot(self.who(&form.0.replicas, die)),
+            FaultForm::Campaign(form) => Fault::Campaign(self.resolve(&form.0.replicas, die)),
+            FaultForm::Snapshot(form) => Fault::Snapshot(self.resolve(&form.0.replicas, die)),
             FaultForm::Pause(form) => {
-                let who = self.who(&form.0.replicas, die);
-                if die.word(&form.0.suspended) {
+                let who = self.resolve(&form.0.replicas, die);
+                if die.choice(&form.0.suspended) {
                     Fault::Suspend(who)
                 } else {
                     Fault::Pause(who)
                 }
             }
             FaultForm::SlowCpu(form) => Fault::SlowCpu {
-                who: self.who(&form.0.replicas, die),
+                who: self.resolve(&form.0.replicas, die),
                 by: die.span(&form.0.by),
             },
             FaultForm::Clog(form) => {
                 let clog = self.links(&form.from, &form.to, die, |_| LinkFault::Clog);
-                before(form.when.as_ref(), clog, die)
+                with_trigger(form.when.as_ref(), clog, die)
             }
             FaultForm::SlowLink(form) => {
-                let slow = |die: &mut Die<'_>| LinkFault::Slow(die.span(&form.by));
+                let slow = |die: &mut PlanStream<'_>| LinkFault::Slow(die.span(&form.by));
                 let slow = self.links(&form.from, &form.to, die, slow);
-                before(form.when.as_ref(), slow, die)
+                with_trigger(form.when.as_ref(), slow, die)
             }
             FaultForm::Lose(form) => self.messages(form.aim(), die, |die| {
                 MessageFault::Lose(ppm(die.value(&form.rate)))
@@ -95,53 +97,55 @@ impl Targets<'_> {
                 MessageFault::Delay(die.span(&form.by))
             }),
             FaultForm::HoldBack(form) => self.messages(form.aim(), die, |die| {
-                MessageFault::HoldBack(die.word(&form.until))
+                MessageFault::HoldBack(die.choice(&form.until))
             }),
             FaultForm::SyncFailure(form) => Fault::SyncFailure {
-                who: self.who(&form.0.replicas, die),
+                who: self.resolve(&form.0.replicas, die),
                 ppm: ppm(die.value(&form.0.rate)),
             },
             FaultForm::WriteFailure(form) => Fault::WriteFailure {
-                who: self.who(&form.0.replicas, die),
+                who: self.resolve(&form.0.replicas, die),
                 ppm: ppm(die.value(&form.0.rate)),
             },
             FaultForm::ReadFailure(form) => Fault::ReadFailure {
-                who: self.who(&form.0.replicas, die),
+                who: self.resolve(&form.0.replicas, die),
                 ppm: ppm(die.value(&form.0.rate)),
             },
-            FaultForm::DiskFull(form) => Fault::DiskFull(self.who(&form.0.replicas, die)),
+            FaultForm::DiskFull(form) => Fault::DiskFull(self.resolve(&form.0.replicas, die)),
             FaultForm::SlowDisk(form) => Fault::SlowDisk {
-                who: self.who(&form.0.replicas, die),
+                who: self.resolve(&form.0.replicas, die),
                 by: die.span(&form.0.by),
             },
             FaultForm::LateWrites(form) => Fault::LateWrites {
-                who: self.who(&form.0.replicas, die),
+                who: self.resolve(&form.0.replicas, die),
                 by: die.span(&form.0.by),
             },
-            FaultForm::DiskStall(form) => Fault::DiskStall(self.who(&form.0.replicas, die)),
+            FaultForm::DiskStall(form) => Fault::DiskStall(self.resolve(&form.0.replicas, die)),
             FaultForm::BitRot(form) => {
-                let who = self.damaged(&form.0.replicas, die)?;
+                let who = self.resolve_victims(&form.0.replicas, die)?;
                 let spots = spots(&form.0, die);
                 Fault::BitRot { who, spots }
             }
             FaultForm::SectorError(form) => {
-                let who = self.damaged(&form.0.replicas, die)?;
+                let who = self.resolve_victims(&form.0.replicas, die)?;
                 let spots = spots(&form.0, die);
                 Fault::SectorError { who, spots }
             }
             FaultForm::MisdirectedWrite(form) => {
-                Fault::MisdirectedWrite(self.damaged(&form.0.replicas, die)?)
+                Fault::MisdirectedWrite(self.resolve_victims(&form.0.replicas, die)?)
             }
-            FaultForm::DiskLoss(form) => Fault::DiskLoss(self.damaged(&form.0.replicas, die)?),
+            FaultForm::DiskLoss(form) => {
+                Fault::DiskLoss(self.resolve_victims(&form.0.replicas, die)?)
+            }
             FaultForm::ClockJump(form) => Fault::ClockJump {
-                who: self.who(&form.replicas, die),
+                who: self.resolve(&form.replicas, die),
                 by: die.value(&form.by),
             },
             FaultForm::ClockDrift(form) => {
                 let ppm =
                     i32::try_from(die.value(&form.rate)).expect("a validated drift fits in an i32");
                 Fault::ClockDrift {
-                    who: self.who(&form.replicas, die),
+                    who: self.resolve(&form.replicas, die),
                     ppm,
                 }
             }
@@ -149,33 +153,35 @@ impl Targets<'_> {
     }
 
     /// Resolves a selector to a list of replicas, or to a role.
-    fn who(&self, select: &Select, die: &mut Die<'_>) -> Who {
+    fn resolve(&self, select: &ReplicaSelection, die: &mut PlanStream<'_>) -> ReplicaTarget {
         match select {
-            Select::All => Who::Nodes(self.all.to_vec()),
-            Select::Any => Who::Nodes(die.some(self.all, 1)),
-            Select::Leader => Who::Leader,
-            Select::Others => Who::Others,
-            Select::Follower => Who::Follower,
-            Select::Minority => {
-                Who::Nodes(die.some(self.all, self.all.len().saturating_sub(1) / 2))
+            ReplicaSelection::All => ReplicaTarget::Nodes(self.all.to_vec()),
+            ReplicaSelection::Any => ReplicaTarget::Nodes(die.sample(self.all, 1)),
+            ReplicaSelection::Leader => ReplicaTarget::Leader,
+            ReplicaSelection::Others => ReplicaTarget::Others,
+            ReplicaSelection::Follower => ReplicaTarget::Follower,
+            ReplicaSelection::Minority => {
+                ReplicaTarget::Nodes(die.sample(self.all, self.all.len().saturating_sub(1) / 2))
             }
-            Select::Majority => Who::Nodes(die.some(self.all, self.all.len() / 2 + 1)),
-            Select::Core => Who::Nodes(self.core.to_vec()),
-            Select::Acknowledgers => Who::Acknowledgers(self.all.to_vec()),
-            Select::Laggards => Who::Laggards(self.all.to_vec()),
-            Select::LastHolder => Who::LastHolder,
-            Select::Count(count) => {
+            ReplicaSelection::Majority => {
+                ReplicaTarget::Nodes(die.sample(self.all, self.all.len() / 2 + 1))
+            }
+            ReplicaSelection::Core => ReplicaTarget::Nodes(self.core.to_vec()),
+            ReplicaSelection::Acknowledgers => ReplicaTarget::Acknowledgers(self.all.to_vec()),
+            ReplicaSelection::Laggards => ReplicaTarget::Laggards(self.all.to_vec()),
+            ReplicaSelection::LastHolder => ReplicaTarget::LastHolder,
+            ReplicaSelection::Count(count) => {
                 let count = usize::try_from(
                     die.value(count)
                         .min(i64::try_from(self.all.len()).unwrap_or(i64::MAX)),
                 )
                 .unwrap_or(1);
-                Who::Nodes(die.some(self.all, count))
+                ReplicaTarget::Nodes(die.sample(self.all, count))
             }
-            Select::Nodes(nodes) => Who::Nodes(nodes.clone()),
-            Select::Pick(options) => {
+            ReplicaSelection::Nodes(nodes) => ReplicaTarget::Nodes(nodes.clone()),
+            ReplicaSelection::Pick(options) => {
                 let index = die.index(options.len());
-                self.who(&options[index], die)
+                self.resolve(&options[index], die)
             }
         }
     }
@@ -185,12 +191,16 @@ impl Targets<'_> {
     ///
     /// Counts such as `1` or `majority` refer to the victims. Most roles are allowed only if every
     /// replica is a victim.
-    fn damaged(&self, select: &Select, die: &mut Die<'_>) -> Option<Who> {
+    fn resolve_victims(
+        &self,
+        select: &ReplicaSelection,
+        die: &mut PlanStream<'_>,
+    ) -> Option<ReplicaTarget> {
         if self.victims.is_empty() {
             return None;
         }
         if self.victims.len() == self.all.len() {
-            return Some(self.who(select, die));
+            return Some(self.resolve(select, die));
         }
         match (Targets {
             all: self.victims,
@@ -198,52 +208,63 @@ impl Targets<'_> {
             core: self.core,
             clients: self.clients,
         })
-        .who(select, die)
+        .resolve(select, die)
         {
-            Who::Nodes(mut nodes) => {
+            ReplicaTarget::Nodes(mut nodes) => {
                 nodes.retain(|node| self.victims.contains(node));
-                Some(Who::Nodes(nodes)).filter(|who| *who != Who::Nodes(Vec::new()))
+                Some(ReplicaTarget::Nodes(nodes))
+                    .filter(|who| *who != ReplicaTarget::Nodes(Vec::new()))
             }
-            by_accepts @ (Who::Acknowledgers(_) | Who::Laggards(_)) => Some(by_accepts),
+            by_accepts @ (ReplicaTarget::Acknowledgers(_) | ReplicaTarget::Laggards(_)) => {
+                Some(by_accepts)
+            }
             // These roles may resolve to a replica that is no victim. Within the budget, a value
             // either has another copy, or its last holder is no victim.
-            Who::All | Who::Leader | Who::Others | Who::Follower | Who::LastHolder => None,
+            ReplicaTarget::All
+            | ReplicaTarget::Leader
+            | ReplicaTarget::Others
+            | ReplicaTarget::Follower
+            | ReplicaTarget::LastHolder => None,
         }
     }
 
     /// Resolves the selector for one end of a set of links. `all` stays a role.
-    fn end(&self, select: &Select, die: &mut Die<'_>) -> Who {
-        if *select == Select::All {
-            Who::All
+    fn resolve_link_end(
+        &self,
+        select: &ReplicaSelection,
+        die: &mut PlanStream<'_>,
+    ) -> ReplicaTarget {
+        if *select == ReplicaSelection::All {
+            ReplicaTarget::All
         } else {
-            self.who(select, die)
+            self.resolve(select, die)
         }
     }
 
     fn links(
         &self,
-        from: &Select,
-        to: &Select,
-        die: &mut Die<'_>,
-        fault: impl FnOnce(&mut Die<'_>) -> LinkFault,
+        from: &ReplicaSelection,
+        to: &ReplicaSelection,
+        die: &mut PlanStream<'_>,
+        fault: impl FnOnce(&mut PlanStream<'_>) -> LinkFault,
     ) -> Fault {
         Fault::Links {
-            from: self.end(from, die),
-            to: self.end(to, die),
+            from: self.resolve_link_end(from, die),
+            to: self.resolve_link_end(to, die),
             fault: fault(die),
         }
     }
 
     fn messages(
         &self,
-        aim: AimForm<'_>,
-        die: &mut Die<'_>,
-        fault: impl FnOnce(&mut Die<'_>) -> MessageFault,
+        aim: MessageFilterForm<'_>,
+        die: &mut PlanStream<'_>,
+        fault: impl FnOnce(&mut PlanStream<'_>) -> MessageFault,
     ) -> Fault {
-        let aim = Aim {
-            from: self.end(aim.from, die),
-            to: self.end(aim.to, die),
-            kinds: drawn(aim.kind, die),
+        let aim = MessageFilter {
+            from: self.resolve_link_end(aim.from, die),
+            to: self.resolve_link_end(aim.to, die),
+            kinds: pick_kinds(aim.kind, die),
             nth: aim
                 .nth
                 .map(|nth| u32::try_from(die.value(nth)).unwrap_or(u32::MAX)),
@@ -254,12 +275,12 @@ impl Targets<'_> {
         }
     }
 
-    fn partition(&self, form: &PartitionForm, die: &mut Die<'_>) -> Option<Partition> {
+    fn partition(&self, form: &PartitionForm, die: &mut PlanStream<'_>) -> Option<Partition> {
         if let Some(Choice(cuts)) = &form.shape {
-            let cuts: Vec<Cut> = cuts
+            let cuts: Vec<PartitionShape> = cuts
                 .iter()
                 .copied()
-                .filter(|cut| usize::from(cut.least()) <= self.all.len())
+                .filter(|cut| usize::from(cut.min_replicas()) <= self.all.len())
                 .collect();
             let cut = match cuts.as_slice() {
                 [] => return None,
@@ -271,19 +292,21 @@ impl Targets<'_> {
                     cut,
                     order: order.0.clone(),
                     clients: match &form.clients {
-                        Some(Parted::Named(clients)) => clients.0.clone(),
-                        Some(Parted::Share(_)) | None => Vec::new(),
+                        Some(ClientAssignment::Named(clients)) => clients.0.clone(),
+                        Some(ClientAssignment::Share(_)) | None => Vec::new(),
                     },
                 },
                 None => self.cut(cut, form.clients.as_ref(), die),
             });
         }
-        let side = |members: &Vec<Member>| {
+        let side = |members: &Vec<SideMember>| {
             let mut side = Side::default();
             for member in members {
                 match member {
-                    Member::Client(client) => side.clients.push(*client),
-                    Member::Replicas(select) => side.replicas.push(self.known(select)),
+                    SideMember::Client(client) => side.clients.push(*client),
+                    SideMember::Replicas(select) => {
+                        side.replicas.push(self.resolve_without_draw(select))
+                    }
                 }
             }
             side
@@ -294,43 +317,48 @@ impl Targets<'_> {
 
     /// Resolves a selector without randomness. A selector that would need a draw, such as `any`,
     /// matches all replicas.
-    pub fn known(&self, select: &Select) -> Who {
+    pub fn resolve_without_draw(&self, select: &ReplicaSelection) -> ReplicaTarget {
         match select {
-            Select::All
-            | Select::Any
-            | Select::Minority
-            | Select::Majority
-            | Select::Count(_)
-            | Select::Pick(_) => Who::All,
-            Select::Leader => Who::Leader,
-            Select::Others => Who::Others,
-            Select::Follower => Who::Follower,
-            Select::Core => Who::Nodes(self.core.to_vec()),
-            Select::Acknowledgers => Who::Acknowledgers(everybody()),
-            Select::Laggards => Who::Laggards(everybody()),
-            Select::LastHolder => Who::LastHolder,
-            Select::Nodes(nodes) => Who::Nodes(nodes.clone()),
+            ReplicaSelection::All
+            | ReplicaSelection::Any
+            | ReplicaSelection::Minority
+            | ReplicaSelection::Majority
+            | ReplicaSelection::Count(_)
+            | ReplicaSelection::Pick(_) => ReplicaTarget::All,
+            ReplicaSelection::Leader => ReplicaTarget::Leader,
+            ReplicaSelection::Others => ReplicaTarget::Others,
+            ReplicaSelection::Follower => ReplicaTarget::Follower,
+            ReplicaSelection::Core => ReplicaTarget::Nodes(self.core.to_vec()),
+            ReplicaSelection::Acknowledgers => ReplicaTarget::Acknowledgers(all_replicas()),
+            ReplicaSelection::Laggards => ReplicaTarget::Laggards(all_replicas()),
+            ReplicaSelection::LastHolder => ReplicaTarget::LastHolder,
+            ReplicaSelection::Nodes(nodes) => ReplicaTarget::Nodes(nodes.clone()),
         }
     }
 
     /// Draws the positions of the replicas and clients in a partition of this shape.
-    fn cut(&self, cut: Cut, parted: Option<&Parted>, die: &mut Die<'_>) -> Partition {
+    fn cut(
+        &self,
+        cut: PartitionShape,
+        parted: Option<&ClientAssignment>,
+        die: &mut PlanStream<'_>,
+    ) -> Partition {
         let order = die.shuffled(self.all);
         let minority = match cut {
-            Cut::Halves => 1 + die.index(((order.len() - 1) / 2).max(1)),
+            PartitionShape::Halves => 1 + die.index(((order.len() - 1) / 2).max(1)),
             _ => 1,
         };
         let all = 0..self.clients;
         let in_minority: Vec<bool> = match parted {
             _ if !cut.draws_clients() => Vec::new(),
-            Some(Parted::Share(Share::All)) => all.map(|_| true).collect(),
-            Some(Parted::Share(Share::None)) => all.map(|_| false).collect(),
-            Some(Parted::Share(Share::Half)) => {
+            Some(ClientAssignment::Share(ClientShare::All)) => all.map(|_| true).collect(),
+            Some(ClientAssignment::Share(ClientShare::None)) => all.map(|_| false).collect(),
+            Some(ClientAssignment::Share(ClientShare::Half)) => {
                 let all_clients: Vec<u16> = all.clone().collect();
-                let half = die.some(&all_clients, all_clients.len().div_ceil(2));
+                let half = die.sample(&all_clients, all_clients.len().div_ceil(2));
                 all.map(|client| half.contains(&client)).collect()
             }
-            Some(Parted::Named(_)) | None => all.map(|_| die.index(2) == 0).collect(),
+            Some(ClientAssignment::Named(_)) | None => all.map(|_| die.index(2) == 0).collect(),
         };
         let clients = |side: bool| {
             (0..self.clients)
@@ -340,7 +368,7 @@ impl Targets<'_> {
                 .map(|(client, _)| client)
                 .collect::<Vec<_>>()
         };
-        if !cut.is_of_sides() {
+        if !cut.is_plain_split() {
             return Partition::Cut {
                 cut,
                 clients: clients(true),
@@ -350,7 +378,9 @@ impl Targets<'_> {
         let side = |nodes: &[Node], clients: Vec<Client>| {
             let mut nodes = nodes.to_vec();
             nodes.sort_unstable();
-            let replicas = nodes.into_iter().map(|node| Who::Nodes(vec![node]));
+            let replicas = nodes
+                .into_iter()
+                .map(|node| ReplicaTarget::Nodes(vec![node]));
             Side {
                 replicas: replicas.collect(),
                 clients,
@@ -364,7 +394,7 @@ impl Targets<'_> {
 }
 
 /// Returns the replicas of the largest possible cluster.
-fn everybody() -> Vec<Node> {
+fn all_replicas() -> Vec<Node> {
     (0..REPLICAS_MAX).map(Node).collect()
 }
 
@@ -372,65 +402,65 @@ fn ppm(value: i64) -> u32 {
     u32::try_from(value).expect("a validated rate fits in a u32")
 }
 
-fn few(value: i64) -> u8 {
+fn saturating_u8(value: i64) -> u8 {
     u8::try_from(value).unwrap_or(u8::MAX)
 }
 
-fn spots(form: &BitRotForm, die: &mut Die<'_>) -> Spots {
-    Spots {
-        sectors: few(die.value(&form.sectors)),
+fn spots(form: &BitRotForm, die: &mut PlanStream<'_>) -> SectorSelection {
+    SectorSelection {
+        sectors: saturating_u8(die.value(&form.sectors)),
         files: form.files.clone(),
-        tail: die.word(&form.tail),
+        tail: die.choice(&form.tail),
     }
 }
 
 /// Picks one of the alternative sets of message kinds.
-fn drawn(kinds: &Kinds, die: &mut Die<'_>) -> Vec<String> {
-    die.one(&kinds.0).cloned().unwrap_or_default()
+fn pick_kinds(kinds: &MessageKinds, die: &mut PlanStream<'_>) -> Vec<String> {
+    die.pick(&kinds.0).cloned().unwrap_or_default()
 }
 
 /// Attaches the `when` trigger to the fault, if there is one.
-fn before(when: Option<&WhenForm>, fault: Fault, die: &mut Die<'_>) -> Fault {
+fn with_trigger(when: Option<&WhenForm>, fault: Fault, die: &mut PlanStream<'_>) -> Fault {
     match when {
-        Some(when) => Fault::Before(moment(when, die), Box::new(fault)),
+        Some(when) => Fault::Before(draw_trigger(when, die), Box::new(fault)),
         None => fault,
     }
 }
 
-fn moment(when: &WhenForm, die: &mut Die<'_>) -> Moment {
+fn draw_trigger(when: &WhenForm, die: &mut PlanStream<'_>) -> Trigger {
     let file = when.file.clone().unwrap_or_default();
     match when {
         WhenForm {
             sends: Some(kinds), ..
-        } => Moment::Send(drawn(kinds, die)),
+        } => Trigger::Send(pick_kinds(kinds, die)),
         WhenForm {
             disk: Some(disk), ..
-        } => match die.word(disk) {
-            DiskWork::SyncDir => Moment::Disk(DiskWork::SyncDir, String::new()),
-            work => Moment::Disk(work, file),
+        } => match die.choice(disk) {
+            DiskTriggerOp::SyncDir => Trigger::Disk(DiskTriggerOp::SyncDir, String::new()),
+            work => Trigger::Disk(work, file),
         },
         WhenForm {
             moment: Some(moment),
             ..
-        } => die.word(moment),
-        _ => Moment::Sync(file),
+        } => die.choice(moment),
+        _ => Trigger::Sync(file),
     }
 }
 
 /// Draws the point at which a process crashes. For a crash in recovery, also draws the number of
 /// consecutive boots that crash.
 fn boundary(
-    words: &Choice<Boundary>,
+    words: &Choice<CrashTiming>,
     deaths: &Ranged<Count>,
     when: Option<&WhenForm>,
-    die: &mut Die<'_>,
-) -> Boundary {
+    die: &mut PlanStream<'_>,
+) -> CrashTiming {
     if let Some(when) = when {
-        return Boundary::Before(moment(when, die));
+        return CrashTiming::Before(draw_trigger(when, die));
     }
-    match die.word(words) {
-        Boundary::InRecovery { .. } => Boundary::InRecovery {
-            deaths: few(die.value(deaths)),
+    match die.choice(words) {
+        CrashTiming::InRecovery { .. } => CrashTiming::InRecovery {
+            deaths: saturating_u8(die.value(deaths)),
         },
         other => other,
     }

@@ -7,25 +7,25 @@
 
 use std::time::Duration;
 
-use super::End;
+use super::RunLimits;
 use crate::check::EVENTS;
 
 /// Returns the length of a run as a multiple of the default event limit, at least 1.
 #[must_use]
-pub fn length(end: &End) -> u32 {
+pub fn length(end: &RunLimits) -> u32 {
     let length = end.events / EVENTS.unsigned_abs();
     u32::try_from(length).unwrap_or(u32::MAX).max(1)
 }
 
 /// Returns the memory limit in bytes for a run of this length, given the limit of a standard run.
 #[must_use]
-pub const fn memory(base: u64, length: u32) -> u64 {
+pub const fn memory_limit(base: u64, length: u32) -> u64 {
     base.saturating_mul(1 + length as u64 / 10)
 }
 
 /// Returns the time limit for a run of this length, given the limit of a standard run.
 #[must_use]
-pub fn time(base: Duration, length: u32) -> Duration {
+pub fn time_limit(base: Duration, length: u32) -> Duration {
     base.saturating_mul(length.max(1))
 }
 
@@ -37,12 +37,12 @@ mod tests {
     #[test]
     fn a_longer_run_gets_higher_memory_and_time_limits() {
         let limits = |times: u64| {
-            let length = length(&End {
+            let length = length(&RunLimits {
                 time: Instant(0),
                 events: times * 5_000_000,
             });
-            let minutes = time(Duration::from_secs(120), length).as_secs() / 60;
-            (memory(256, length), minutes)
+            let minutes = time_limit(Duration::from_secs(120), length).as_secs() / 60;
+            (memory_limit(256, length), minutes)
         };
         assert_eq!([0, 1, 9].map(limits), [(256, 2), (256, 2), (256, 18)]);
         assert_eq!([10, 100].map(limits), [(512, 20), (11 * 256, 200)]);

@@ -1,7 +1,7 @@
 //! A plan is a scenario in which a seed has resolved every range and random pick. It can be
 //! printed, edited, replayed and shrunk.
 //!
-//! Fine-grained decisions are left to the run's [`Choices`](crate::choices::Choices): the delay and
+//! Fine-grained decisions are left to the run's [`DecisionSource`](crate::choices::DecisionSource): the delay and
 //! loss of each message, which unsynced sectors survive, and each client's next operation. Roles
 //! such as `leader` are also resolved during the run.
 //!
@@ -24,14 +24,14 @@ mod tests;
 pub mod timeline;
 
 use synod_adapter::ids::{Client, FaultNumber, Node};
-use synod_adapter::settings::Knobs;
+use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::{Instant, Span};
 use synod_linearizability::history::operation::Call;
 
 use crate::choices::overrides::Override;
-use crate::choices::strike::Strike;
+use crate::choices::strike::CrashPoint;
 use crate::choices::{Branch, Strategy};
-use crate::fault::{DamageBudget, Fault, Moment, Outside, Who};
+use crate::fault::{Fault, FaultBudget, NonCoreFault, ReplicaTarget, Trigger};
 
 pub use entries::EntryDraw;
 
@@ -58,22 +58,22 @@ pub struct Plan {
     /// The scripted steps, in order. A step without a time starts when the previous one completes.
     pub script: Vec<Step>,
     /// The faults that start at fixed times, sorted by time.
-    pub nemesis: Vec<Timed>,
+    pub nemesis: Vec<TimedFault>,
     /// The limit on corruption and disk loss.
-    pub budget: DamageBudget,
+    pub budget: FaultBudget,
     /// The end of the fault phase.
     pub heal: Heal,
     /// The scenario's requirements in addition to the standard checks.
     pub checks: Checks,
     /// The limits on the run's length.
-    pub end: End,
+    pub end: RunLimits,
     /// The individual decisions that are fixed instead of random.
     pub overrides: Vec<Override>,
     /// The points at which the run switches to new random streams, in event order. Only reproducers
     /// have them.
     pub branches: Vec<Branch>,
     /// The crash points, in event order. Only reproducers have them.
-    pub strikes: Vec<Strike>,
+    pub strikes: Vec<CrashPoint>,
 }
 
 impl Plan {
@@ -100,14 +100,14 @@ impl Plan {
 
     /// Returns whether a fault or step depends on which replicas accepted a value.
     #[must_use]
-    pub fn goes_by_votes(&self) -> bool {
-        let awaits_quorum = |fault: &Fault| fault.moment() == Some(&Moment::CompletesQuorum);
-        self.means(Who::is_by_votes) || self.faults().any(awaits_quorum)
+    pub fn depends_on_accepts(&self) -> bool {
+        let awaits_quorum = |fault: &Fault| fault.trigger() == Some(&Trigger::CompletesQuorum);
+        self.any_selector(ReplicaTarget::needs_accept_tracking) || self.faults().any(awaits_quorum)
     }
 
     /// Returns whether a fault or step depends on the durable contents of the replicas' disks.
     #[must_use]
-    pub fn goes_by_media(&self) -> bool {
+    pub fn depends_on_storage(&self) -> bool {
         let lag = |step: &Step| {
             matches!(
                 step.verb,
@@ -117,17 +117,17 @@ impl Plan {
                 }
             )
         };
-        self.means(Who::is_by_media) || self.script.iter().any(lag)
+        self.any_selector(ReplicaTarget::needs_storage_inspection) || self.script.iter().any(lag)
     }
 
     /// Returns whether any replica selector in a fault or step satisfies `predicate`.
-    fn means(&self, predicate: fn(&Who) -> bool) -> bool {
+    fn any_selector(&self, predicate: fn(&ReplicaTarget) -> bool) -> bool {
         let step = |step: &Step| match &step.verb {
             Verb::Restart(target) | Verb::Resume(target) => predicate(target),
-            Verb::Expect { what, .. } => what.whom().is_some_and(predicate),
+            Verb::Expect { what, .. } => what.selector().is_some_and(predicate),
             _ => false,
         };
-        self.faults().any(|fault| fault.means(predicate)) || self.script.iter().any(step)
+        self.faults().any(|fault| fault.any_target(predicate)) || self.script.iter().any(step)
     }
 }
 
@@ -137,7 +137,7 @@ pub struct Cluster {
     /// The number of replicas, from 1 to 9.
     pub replicas: u8,
     /// The engine's settings.
-    pub knobs: Knobs,
+    pub knobs: EngineSettings,
 }
 
 /// A probability distribution of durations.
@@ -239,7 +239,7 @@ pub struct Workload {
     /// The rest are spread evenly.
     pub hot: u32,
     /// The relative frequency of each kind of operation.
-    pub mix: Mix,
+    pub mix: OperationMix,
     /// The number of concurrent requests per client. Each is a separate process in the history.
     pub pipeline: u8,
     /// In a closed loop, the pause between a reply and the next request. In an open loop, the time
@@ -262,7 +262,7 @@ pub struct Workload {
 
 /// Relative weights of the operations.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Mix {
+pub struct OperationMix {
     /// The weight of gets.
     pub get: u32,
     /// The weight of puts.
@@ -277,7 +277,7 @@ pub struct Mix {
 
 /// A fault at a fixed time.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Timed {
+pub struct TimedFault {
     /// The fault's number, which is unique in the plan.
     pub number: FaultNumber,
     /// The start time.
@@ -323,11 +323,11 @@ pub enum Verb {
         hold: Option<Span>,
     },
     /// Ends all faults, or all faults of one class.
-    Heal(Healing),
+    Heal(HealScope),
     /// Restarts processes that are down.
-    Restart(Who),
+    Restart(ReplicaTarget),
     /// Resumes paused processes.
-    Resume(Who),
+    Resume(ReplicaTarget),
     /// Makes a client invoke one operation.
     Invoke {
         /// The client.
@@ -335,7 +335,7 @@ pub enum Verb {
         /// The operation.
         call: Call,
         /// The allowed outcomes. An empty list allows any outcome.
-        expect: Vec<Expected>,
+        expect: Vec<ExpectedOutcome>,
         /// Whether the step completes at once, instead of when the operation does.
         background: bool,
     },
@@ -354,7 +354,7 @@ pub enum Verb {
 
 /// The class of faults that a `heal` step ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Healing {
+pub enum HealScope {
     /// Every fault. Processes that are down restart.
     All,
     /// Partitions, link faults and message faults.
@@ -365,7 +365,7 @@ pub enum Healing {
 
 /// An allowed outcome of a scripted operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Expected {
+pub enum ExpectedOutcome {
     /// The operation took effect.
     Ok,
     /// A get returned this value. `None` means that the key was absent.
@@ -382,9 +382,9 @@ pub enum Expected {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Expectation {
     /// One of these replicas is up and is the most recently elected leader.
-    Leader(Who),
+    Leader(ReplicaTarget),
     /// None of these replicas is leader.
-    NoLeader(Who),
+    NoLeader(ReplicaTarget),
     /// A new read of the key returns this value.
     Value {
         /// The key.
@@ -393,11 +393,11 @@ pub enum Expectation {
         is: Option<synod_linearizability::history::operation::Text>,
     },
     /// These replicas have applied the same log, up to the highest chosen slot.
-    CaughtUp(Who),
+    CaughtUp(ReplicaTarget),
     /// These replicas have halted voluntarily.
-    Halted(Who),
+    Halted(ReplicaTarget),
     /// These replicas have finished recovery and are ready.
-    Ready(Who),
+    Ready(ReplicaTarget),
     /// At least this many client operations have been answered since the start of the run.
     Operations(u64),
     /// The number of chosen slots that a replica does not have on disk is within a range.
@@ -420,7 +420,7 @@ impl Expectation {
     /// Returns the condition's replica selector, if it has one.
     #[inline]
     #[must_use]
-    pub const fn whom(&self) -> Option<&Who> {
+    pub const fn selector(&self) -> Option<&ReplicaTarget> {
         match self {
             Self::Leader(target)
             | Self::NoLeader(target)
@@ -440,7 +440,7 @@ pub struct Heal {
     /// The core: the replicas that are healed and must make progress.
     pub core: Vec<Node>,
     /// The permanent state of the replicas outside the core.
-    pub others: Outside,
+    pub others: NonCoreFault,
     /// The time limit for the core to answer all requests after the heal.
     pub progress_within: Span,
     /// The time limit for each client's first request after the heal. An unlucky run may exceed it
@@ -460,8 +460,8 @@ impl Heal {
     /// limit. One extra heartbeat interval therefore passes, and a recovery that takes twice as
     /// long fails.
     #[must_use]
-    pub fn usual_first_answer(
-        knobs: &Knobs,
+    pub fn default_first_answer_limit(
+        knobs: &EngineSettings,
         network: &Network,
         disk: &Disk,
         workload: &Workload,
@@ -477,7 +477,7 @@ impl Heal {
 
 impl Plan {
     /// Returns the replicas outside the core.
-    pub fn outside(&self) -> impl Iterator<Item = Node> {
+    pub fn outside_core(&self) -> impl Iterator<Item = Node> {
         let all = (0..self.cluster.replicas).map(Node);
         all.filter(|node| !self.heal.core.contains(node))
     }
@@ -485,16 +485,16 @@ impl Plan {
     /// Describes the replicas outside the core and their permanent state, or returns `None` if the
     /// core is the whole cluster.
     #[must_use]
-    pub fn left_out(&self) -> Option<String> {
-        let nodes: Vec<String> = self.outside().map(|node| node.to_string()).collect();
-        let state = self.heal.others.ailment();
+    pub fn describe_outside_core(&self) -> Option<String> {
+        let nodes: Vec<String> = self.outside_core().map(|node| node.to_string()).collect();
+        let state = self.heal.others.name();
         (!nodes.is_empty()).then(|| format!("{} permanently {state}", nodes.join(", ")))
     }
 
     /// Returns a copy whose time limits after the heal are multiplied by `times`. The limits on the
     /// run's length grow to match.
     #[must_use]
-    pub fn patient(&self, times: u64) -> Self {
+    pub fn with_timeout_multiplier(&self, times: u64) -> Self {
         let mut plan = self.clone();
         let scale = |span: Span| Span(span.0.saturating_mul(times));
         let before = plan.heal.progress_within;
@@ -508,13 +508,13 @@ impl Plan {
 
     /// Adds replicas to the core.
     ///
-    /// They may be victims of corruption, so the plan switches to [`DamageBudget::None`], under
+    /// They may be victims of corruption, so the plan switches to [`FaultBudget::None`], under
     /// which only detectable corruption is injected.
-    pub fn heal_too(&mut self, more: Vec<Node>) {
+    pub fn extend_core(&mut self, more: Vec<Node>) {
         if !more.is_empty() {
             self.heal.core.extend(more);
             self.heal.core.sort_unstable();
-            self.budget = DamageBudget::None;
+            self.budget = FaultBudget::None;
         }
     }
 }
@@ -534,7 +534,7 @@ pub struct Checks {
 
 /// The limits on a run's length.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct End {
+pub struct RunLimits {
     /// The limit on simulated time.
     pub time: Instant,
     /// The limit on the number of events.

@@ -6,17 +6,21 @@
 
 use std::fmt::{Display, Write};
 
-use synod_adapter::settings::Knobs;
+use synod_adapter::settings::EngineSettings;
 
 use crate::choices::Branch;
 use crate::choices::Strategy;
-use crate::choices::overrides::{MessageName, OperationName, Override, Passage, Treatment};
-use crate::choices::strike::Strike;
-use crate::fault::{DamageBudget, Outside};
+use crate::choices::overrides::{
+    DiskOpSelector, DiskOverride, MessageOverride, MessageSelector, Override,
+};
+use crate::choices::strike::CrashPoint;
+use crate::fault::{FaultBudget, NonCoreFault};
 use crate::form::Repro;
-use crate::plan::pin_steps::{script_step, verb};
-use crate::plan::pin_text::{distribution, join, nodes, quoted, shown, span, time, unit, word};
-use crate::plan::{Plan, Timed};
+use crate::plan::pin_steps::{format_fault, script_step};
+use crate::plan::pin_text::{
+    distribution, join, nodes, quoted, span, time, unit, unquoted_span, word,
+};
+use crate::plan::{Plan, TimedFault};
 use crate::units::{Drift, Offset, Rate, Size};
 
 /// Returns the reproducer of a plan, with a generated `title` and `why`.
@@ -106,12 +110,16 @@ fn write(
         writeln!(out, "branches = [{}]", join(shown))?;
     }
     if !plan.strikes.is_empty() {
-        writeln!(out, "strikes = [{}]", join(plan.strikes.iter().map(struck)))?;
+        writeln!(
+            out,
+            "strikes = [{}]",
+            join(plan.strikes.iter().map(format_crash_point))
+        )?;
     }
-    settings(out, plan)?;
-    workload(out, plan)?;
+    write_settings(out, plan)?;
+    write_workload(out, plan)?;
 
-    if plan.budget != DamageBudget::Survivable {
+    if plan.budget != FaultBudget::Survivable {
         writeln!(out, "\n[nemesis]\nbudget = {}", word(plan.budget))?;
     }
     writeln!(out, "\n[heal]\nat = {}", time(plan.heal.at))?;
@@ -122,7 +130,7 @@ fn write(
         span(plan.heal.progress_within),
         span(plan.heal.first_answer_within)
     )?;
-    if plan.heal.others != Outside::Gone {
+    if plan.heal.others != NonCoreFault::Gone {
         writeln!(out, "others = {}", word(plan.heal.others))?;
     }
     if !plan.checks.milestones.is_empty() || plan.checks.expect_failure.is_some() {
@@ -151,12 +159,12 @@ fn write(
     )?;
 
     for entry in &plan.overrides {
-        overridden(out, entry)?;
+        write_override(out, entry)?;
     }
     for step in &plan.script {
         script_step(out, step)?;
     }
-    for Timed {
+    for TimedFault {
         number,
         at,
         hold,
@@ -169,14 +177,14 @@ fn write(
             number.0,
             time(*at),
             span(*hold),
-            verb(fault)
+            format_fault(fault)
         )?;
     }
     Ok(())
 }
 
-fn struck(strike: &Strike) -> String {
-    let Strike {
+fn format_crash_point(strike: &CrashPoint) -> String {
+    let CrashPoint {
         event,
         replica,
         after,
@@ -190,15 +198,15 @@ fn struck(strike: &Strike) -> String {
     )
 }
 
-fn settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
+fn write_settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
     let knobs = &plan.cluster.knobs;
     let (low, high) = knobs.election_timeout;
     writeln!(out, "\n[cluster]\nreplicas = {}", plan.cluster.replicas)?;
     writeln!(
         out,
         "election-timeout = \"{}..{}\"",
-        shown(low),
-        shown(high)
+        unquoted_span(low),
+        unquoted_span(high)
     )?;
     writeln!(
         out,
@@ -226,7 +234,7 @@ fn settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
         unit::<Size>(knobs.message.into()),
         knobs.sessions
     )?;
-    if knobs.backlog != Knobs::default().backlog {
+    if knobs.backlog != EngineSettings::default().backlog {
         writeln!(out, "backlog = {}", knobs.backlog)?;
     }
     if knobs.segment_after_restart > 0 {
@@ -291,7 +299,7 @@ fn settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
     if plan.disk.reserve {
         writeln!(out, "reserve = true")?;
     }
-    if knobs.block != Knobs::default().block {
+    if knobs.block != EngineSettings::default().block {
         writeln!(out, "block = {}", unit::<Size>(knobs.block.into()))?;
     }
 
@@ -311,7 +319,7 @@ fn settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
     )
 }
 
-fn workload(out: &mut String, plan: &Plan) -> std::fmt::Result {
+fn write_workload(out: &mut String, plan: &Plan) -> std::fmt::Result {
     let workload = &plan.workload;
     let mix = workload.mix;
     writeln!(
@@ -363,11 +371,11 @@ fn workload(out: &mut String, plan: &Plan) -> std::fmt::Result {
     )
 }
 
-fn overridden(out: &mut String, entry: &Override) -> std::fmt::Result {
+fn write_override(out: &mut String, entry: &Override) -> std::fmt::Result {
     writeln!(out, "\n[[override]]")?;
     match entry {
         Override::Message(name, passage) => {
-            let MessageName {
+            let MessageSelector {
                 from,
                 to,
                 kind,
@@ -382,21 +390,21 @@ fn overridden(out: &mut String, entry: &Override) -> std::fmt::Result {
                 write!(out, ", slot = {slot}")?;
             }
             writeln!(out, ", nth = {nth} }}")?;
-            let Passage {
+            let MessageOverride {
                 intact,
                 lost,
                 delay,
                 copy_after,
                 damage,
             } = *passage;
-            key(out, "intact", intact.then_some(true))?;
-            key(out, "lost", lost)?;
-            key(out, "delay", delay.map(span))?;
-            key(out, "copy-after", copy_after.map(span))?;
-            key(out, "damage", damage)
+            write_optional(out, "intact", intact.then_some(true))?;
+            write_optional(out, "lost", lost)?;
+            write_optional(out, "delay", delay.map(span))?;
+            write_optional(out, "copy-after", copy_after.map(span))?;
+            write_optional(out, "damage", damage)
         }
         Override::Disk(name, treatment) => {
-            let OperationName {
+            let DiskOpSelector {
                 node,
                 operation,
                 nth,
@@ -406,14 +414,14 @@ fn overridden(out: &mut String, entry: &Override) -> std::fmt::Result {
                 "disk = {{ replica = \"{node}\", op = {}, nth = {nth} }}",
                 word(*operation)
             )?;
-            let Treatment { takes, fails } = *treatment;
-            key(out, "takes", takes.map(span))?;
-            key(out, "fails", fails)
+            let DiskOverride { takes, fails } = *treatment;
+            write_optional(out, "takes", takes.map(span))?;
+            write_optional(out, "fails", fails)
         }
     }
 }
 
 /// Writes `name = value`, or nothing if the value is `None`.
-fn key(out: &mut String, name: &str, value: Option<impl Display>) -> std::fmt::Result {
+fn write_optional(out: &mut String, name: &str, value: Option<impl Display>) -> std::fmt::Result {
     value.map_or(Ok(()), |value| writeln!(out, "{name} = {value}"))
 }

@@ -4,11 +4,14 @@ use std::fmt::Write;
 
 use synod_linearizability::history::operation::{Action, Call};
 
-use crate::asking::Slots;
-use crate::fault::{Aim, Boundary, Fault, LinkFault, MessageFault, Moment, Partition, Side, Who};
+use crate::asking::SlotRange;
+use crate::fault::{
+    CrashTiming, Fault, LinkFault, MessageFault, MessageFilter, Partition, ReplicaTarget, Side,
+    Trigger,
+};
 use crate::kinds::ANY;
 use crate::plan::pin_text::{join, nodes, quoted, span, text, time, unit, word};
-use crate::plan::{Expectation, Expected, Healing, Step, Verb, When};
+use crate::plan::{Expectation, ExpectedOutcome, HealScope, Step, Verb, When};
 use crate::units::{Drift, Offset, Rate};
 
 pub(super) fn script_step(out: &mut String, step: &Step) -> std::fmt::Result {
@@ -37,13 +40,13 @@ pub(super) fn script_step(out: &mut String, step: &Step) -> std::fmt::Result {
             if let Some(hold) = hold {
                 writeln!(out, "hold = {}", span(*hold))?;
             }
-            writeln!(out, "{}", verb(fault))
+            writeln!(out, "{}", format_fault(fault))
         }
-        Verb::Heal(Healing::All) => writeln!(out, "heal = \"all\""),
-        Verb::Heal(Healing::Network) => writeln!(out, "heal = \"network\""),
-        Verb::Heal(Healing::Disk) => writeln!(out, "heal = \"disk\""),
-        Verb::Restart(who) => writeln!(out, "restart = {}", whom(who)),
-        Verb::Resume(who) => writeln!(out, "resume = {}", whom(who)),
+        Verb::Heal(HealScope::All) => writeln!(out, "heal = \"all\""),
+        Verb::Heal(HealScope::Network) => writeln!(out, "heal = \"network\""),
+        Verb::Heal(HealScope::Disk) => writeln!(out, "heal = \"disk\""),
+        Verb::Restart(who) => writeln!(out, "restart = {}", format_selector(who)),
+        Verb::Resume(who) => writeln!(out, "resume = {}", format_selector(who)),
         Verb::Invoke {
             client,
             call: Call { key, action },
@@ -70,7 +73,7 @@ pub(super) fn script_step(out: &mut String, step: &Step) -> std::fmt::Result {
             writeln!(
                 out,
                 ", expect = [{}], background = {background} }}",
-                join(expect.iter().map(ending))
+                join(expect.iter().map(format_expected_outcome))
             )
         }
         Verb::Expect {
@@ -92,22 +95,26 @@ pub(super) fn script_step(out: &mut String, step: &Step) -> std::fmt::Result {
 }
 
 /// Formats a fault as a TOML key and value.
-pub(super) fn verb(fault: &Fault) -> String {
+pub(super) fn format_fault(fault: &Fault) -> String {
     let value = match fault {
         Fault::Before(moment, fault) => {
-            let verb = verb(fault);
+            let verb = format_fault(fault);
             let table = verb
                 .strip_suffix(" }")
                 .expect("a fault is written as an inline table");
-            return format!("{table}, {} }}", when(moment));
+            return format!("{table}, {} }}", format_trigger(moment));
         }
-        Fault::Partition(partition) => cut(partition),
+        Fault::Partition(partition) => format_partition(partition),
         Fault::Links { from, to, fault } => {
             let more = match fault {
                 LinkFault::Clog => String::new(),
                 LinkFault::Slow(by) => format!(", by = {}", span(*by)),
             };
-            format!("{{ from = {}, to = {}{more} }}", whom(from), whom(to))
+            format!(
+                "{{ from = {}, to = {}{more} }}",
+                format_selector(from),
+                format_selector(to)
+            )
         }
         Fault::Messages { aim, fault } => {
             let more = match fault {
@@ -122,16 +129,20 @@ pub(super) fn verb(fault: &Fault) -> String {
                 MessageFault::Delay(by) => format!("by = {}", span(*by)),
                 MessageFault::HoldBack(until) => format!("until = {}", word(*until)),
             };
-            format!("{{ {}, {more} }}", aimed_at(aim))
+            format!("{{ {}, {more} }}", format_message_filter(aim))
         }
-        Fault::Kill { who, boundary } => on(who, &moment(boundary)),
+        Fault::Kill { who, boundary } => with_replicas(who, &format_crash_boundary(boundary)),
         Fault::PowerLoss {
             who,
             keep,
             boundary,
-        } => on(
+        } => with_replicas(
             who,
-            &format!("keep = {}, {}", word(*keep), moment(boundary)),
+            &format!(
+                "keep = {}, {}",
+                word(*keep),
+                format_crash_boundary(boundary)
+            ),
         ),
         Fault::Campaign(who)
         | Fault::Snapshot(who)
@@ -140,45 +151,47 @@ pub(super) fn verb(fault: &Fault) -> String {
         | Fault::DiskStall(who)
         | Fault::MisdirectedWrite(who)
         | Fault::DiskLoss(who) => {
-            format!("{{ replicas = {} }}", whom(who))
+            format!("{{ replicas = {} }}", format_selector(who))
         }
-        Fault::Suspend(who) => on(who, "suspended = true"),
+        Fault::Suspend(who) => with_replicas(who, "suspended = true"),
         Fault::SyncFailure { who, ppm }
         | Fault::WriteFailure { who, ppm }
         | Fault::ReadFailure { who, ppm } => {
-            on(who, &format!("rate = {}", unit::<Rate>((*ppm).into())))
+            with_replicas(who, &format!("rate = {}", unit::<Rate>((*ppm).into())))
         }
         Fault::SlowDisk { who, by }
         | Fault::SlowCpu { who, by }
-        | Fault::LateWrites { who, by } => on(who, &format!("by = {}", span(*by))),
+        | Fault::LateWrites { who, by } => with_replicas(who, &format!("by = {}", span(*by))),
         Fault::BitRot { who, spots } | Fault::SectorError { who, spots } => {
             let (sectors, files, tail) = (spots.sectors, quoted(&spots.files), spots.tail);
-            on(
+            with_replicas(
                 who,
                 &format!("sectors = {sectors}, files = {files}, tail = {tail}"),
             )
         }
-        Fault::ClockJump { who, by } => on(who, &format!("by = {}", unit::<Offset>(*by))),
+        Fault::ClockJump { who, by } => {
+            with_replicas(who, &format!("by = {}", unit::<Offset>(*by)))
+        }
         Fault::ClockDrift { who, ppm } => {
-            on(who, &format!("rate = {}", unit::<Drift>((*ppm).into())))
+            with_replicas(who, &format!("rate = {}", unit::<Drift>((*ppm).into())))
         }
     };
     format!("{} = {value}", fault.kind())
 }
 
-fn aimed_at(aim: &Aim) -> String {
+fn format_message_filter(aim: &MessageFilter) -> String {
     let nth = aim
         .nth
         .map_or_else(String::new, |nth| format!(", nth = {nth}"));
     format!(
         "from = {}, to = {}, kind = {}{nth}",
-        whom(&aim.from),
-        whom(&aim.to),
-        kinds_of(&aim.kinds)
+        format_selector(&aim.from),
+        format_selector(&aim.to),
+        format_kinds(&aim.kinds)
     )
 }
 
-fn kinds_of(kinds: &[String]) -> String {
+fn format_kinds(kinds: &[String]) -> String {
     match kinds {
         [] => quoted(ANY),
         [only] => quoted(only),
@@ -186,11 +199,11 @@ fn kinds_of(kinds: &[String]) -> String {
     }
 }
 
-fn on(who: &Who, more: &str) -> String {
-    format!("{{ replicas = {}, {more} }}", whom(who))
+fn with_replicas(who: &ReplicaTarget, more: &str) -> String {
+    format!("{{ replicas = {}, {more} }}", format_selector(who))
 }
 
-fn cut(partition: &Partition) -> String {
+fn format_partition(partition: &Partition) -> String {
     match partition {
         Partition::Groups(sides) => format!("{{ groups = [{}] }}", join(sides.iter().map(side))),
         Partition::Cut {
@@ -217,86 +230,88 @@ fn side(side: &Side) -> String {
     let mut members: Vec<String> = Vec::new();
     for who in &side.replicas {
         match who {
-            Who::All => members.push("\"all\"".into()),
-            Who::Leader => members.push("\"leader\"".into()),
-            Who::Others => members.push("\"others\"".into()),
-            Who::Follower => members.push("\"follower\"".into()),
-            Who::Acknowledgers(_) => members.push("\"acknowledgers\"".into()),
-            Who::Laggards(_) => members.push("\"laggards\"".into()),
-            Who::LastHolder => members.push("\"last-holder\"".into()),
-            Who::Nodes(nodes) => members.extend(nodes.iter().map(|node| format!("\"{node}\""))),
+            ReplicaTarget::All => members.push("\"all\"".into()),
+            ReplicaTarget::Leader => members.push("\"leader\"".into()),
+            ReplicaTarget::Others => members.push("\"others\"".into()),
+            ReplicaTarget::Follower => members.push("\"follower\"".into()),
+            ReplicaTarget::Acknowledgers(_) => members.push("\"acknowledgers\"".into()),
+            ReplicaTarget::Laggards(_) => members.push("\"laggards\"".into()),
+            ReplicaTarget::LastHolder => members.push("\"last-holder\"".into()),
+            ReplicaTarget::Nodes(nodes) => {
+                members.extend(nodes.iter().map(|node| format!("\"{node}\"")))
+            }
         }
     }
     members.extend(side.clients.iter().map(|client| format!("\"{client}\"")));
     format!("[{}]", members.join(", "))
 }
 
-fn whom(who: &Who) -> String {
+fn format_selector(who: &ReplicaTarget) -> String {
     match who {
-        Who::All => "\"all\"".into(),
-        Who::Leader => "\"leader\"".into(),
-        Who::Others => "\"others\"".into(),
-        Who::Follower => "\"follower\"".into(),
-        Who::Acknowledgers(_) => "\"acknowledgers\"".into(),
-        Who::Laggards(_) => "\"laggards\"".into(),
-        Who::LastHolder => "\"last-holder\"".into(),
-        Who::Nodes(list) => nodes(list),
+        ReplicaTarget::All => "\"all\"".into(),
+        ReplicaTarget::Leader => "\"leader\"".into(),
+        ReplicaTarget::Others => "\"others\"".into(),
+        ReplicaTarget::Follower => "\"follower\"".into(),
+        ReplicaTarget::Acknowledgers(_) => "\"acknowledgers\"".into(),
+        ReplicaTarget::Laggards(_) => "\"laggards\"".into(),
+        ReplicaTarget::LastHolder => "\"last-holder\"".into(),
+        ReplicaTarget::Nodes(list) => nodes(list),
     }
 }
 
 /// Formats the keys that specify the point at which a process crashes.
-fn moment(boundary: &Boundary) -> String {
+fn format_crash_boundary(boundary: &CrashTiming) -> String {
     match boundary {
-        Boundary::InRecovery { deaths } => {
-            let boundary = word(Boundary::IN_RECOVERY);
+        CrashTiming::InRecovery { deaths } => {
+            let boundary = word(CrashTiming::IN_RECOVERY);
             format!("boundary = {boundary}, deaths = {deaths}")
         }
-        Boundary::Before(moment) => when(moment),
+        CrashTiming::Before(moment) => format_trigger(moment),
         other => format!("boundary = {}", word(other.clone())),
     }
 }
 
-fn when(moment: &Moment) -> String {
+fn format_trigger(moment: &Trigger) -> String {
     match moment {
-        Moment::Send(kinds) => format!("when = {{ sends = {} }}", kinds_of(kinds)),
-        Moment::Sync(file) => {
+        Trigger::Send(kinds) => format!("when = {{ sends = {} }}", format_kinds(kinds)),
+        Trigger::Sync(file) => {
             let file = quoted(file);
             format!("when = {{ between = [\"write\", \"sync\"], file = {file} }}")
         }
-        Moment::Disk(work, file) if file.is_empty() => {
+        Trigger::Disk(work, file) if file.is_empty() => {
             format!("when = {{ disk = {} }}", word(*work))
         }
-        Moment::Disk(work, file) => {
+        Trigger::Disk(work, file) => {
             let file = quoted(file);
             format!("when = {{ disk = {}, file = {file} }}", word(*work))
         }
-        Moment::CompletesQuorum | Moment::FirstAck => {
+        Trigger::CompletesQuorum | Trigger::FirstAck => {
             format!("when = {{ moment = {} }}", word(moment.clone()))
         }
     }
 }
 
-fn ending(expected: &Expected) -> String {
+fn format_expected_outcome(expected: &ExpectedOutcome) -> String {
     match expected {
-        Expected::Ok => "\"ok\"".into(),
-        Expected::Value(None) => "\"absent\"".into(),
-        Expected::Value(Some(value)) => format!("{{ value = {} }}", text(value)),
-        Expected::Timeout => "\"timeout\"".into(),
-        Expected::Refused => "\"refused\"".into(),
-        Expected::Mismatch => "\"mismatch\"".into(),
+        ExpectedOutcome::Ok => "\"ok\"".into(),
+        ExpectedOutcome::Value(None) => "\"absent\"".into(),
+        ExpectedOutcome::Value(Some(value)) => format!("{{ value = {} }}", text(value)),
+        ExpectedOutcome::Timeout => "\"timeout\"".into(),
+        ExpectedOutcome::Refused => "\"refused\"".into(),
+        ExpectedOutcome::Mismatch => "\"mismatch\"".into(),
     }
 }
 
 fn expectation(what: &Expectation) -> String {
     match what {
-        Expectation::Leader(who) => format!("leader = {}", whom(who)),
-        Expectation::NoLeader(who) => format!("no-leader = {}", whom(who)),
-        Expectation::CaughtUp(who) => format!("caught-up = {}", whom(who)),
-        Expectation::Halted(who) => format!("halted = {}", whom(who)),
-        Expectation::Ready(who) => format!("ready = {}", whom(who)),
+        Expectation::Leader(who) => format!("leader = {}", format_selector(who)),
+        Expectation::NoLeader(who) => format!("no-leader = {}", format_selector(who)),
+        Expectation::CaughtUp(who) => format!("caught-up = {}", format_selector(who)),
+        Expectation::Halted(who) => format!("halted = {}", format_selector(who)),
+        Expectation::Ready(who) => format!("ready = {}", format_selector(who)),
         Expectation::Operations(count) => format!("operations = {count}"),
         Expectation::Lag { node, slots } => {
-            let slots = quoted(&Slots::shown(*slots));
+            let slots = quoted(&SlotRange::format_range(*slots));
             format!("lag = {{ replica = \"{node}\", slots = {slots} }}")
         }
         Expectation::Value { key, is } => {

@@ -6,13 +6,13 @@ use synod_linearizability::history::operation::Text;
 
 use crate::plan::Distribution;
 use crate::units::{Time, Unit, show};
-use crate::value::{Word, name};
+use crate::value::{Keyword, name};
 
 pub(super) fn nodes(list: &[Node]) -> String {
     format!("[{}]", join(list.iter().map(|node| format!("\"{node}\""))))
 }
 
-pub(super) fn word<T: Word + PartialEq>(word: T) -> String {
+pub(super) fn word<T: Keyword + PartialEq>(word: T) -> String {
     format!("\"{}\"", name(word))
 }
 
@@ -32,12 +32,12 @@ pub(super) fn distribution(distribution: Distribution) -> String {
     }
 }
 
-pub(super) fn shown(span: Span) -> String {
+pub(super) fn unquoted_span(span: Span) -> String {
     show::<Time>(i64::try_from(span.0).unwrap_or(i64::MAX))
 }
 
 pub(super) fn span(span: Span) -> String {
-    format!("\"{}\"", shown(span))
+    format!("\"{}\"", unquoted_span(span))
 }
 
 pub(super) fn time(at: Instant) -> String {

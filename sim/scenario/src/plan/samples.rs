@@ -1,11 +1,15 @@
 //! Small plans for the tests of this crate and of the crates that depend on it.
 
-use crate::fault::{Boundary, Cut, DamageBudget, Fault, Keep, LinkFault, Outside, Partition, Who};
+use crate::fault::{
+    CrashTiming, Fault, FaultBudget, LinkFault, NonCoreFault, Partition, PartitionShape,
+    ReplicaTarget, UnsyncedSurvival,
+};
 use crate::plan::{
-    Checks, Clock, Cluster, Disk, Distribution, End, Heal, Mix, Network, Plan, Timed, Workload,
+    Checks, Clock, Cluster, Disk, Distribution, Heal, Network, OperationMix, Plan, RunLimits,
+    TimedFault, Workload,
 };
 use synod_adapter::ids::{Client, FaultNumber, Node};
-use synod_adapter::settings::Knobs;
+use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::{Instant, Span};
 
 /// Returns a plan without faults, in which two clients issue 120 operations.
@@ -16,7 +20,7 @@ pub fn plan(replicas: u8) -> Plan {
         seed: 1,
         cluster: Cluster {
             replicas,
-            knobs: Knobs::default(),
+            knobs: EngineSettings::default(),
         },
         network: Network {
             latency: Distribution::Uniform(ms(1), ms(3)),
@@ -41,7 +45,7 @@ pub fn plan(replicas: u8) -> Plan {
             sticky: 0,
             keys: 4,
             hot: 0,
-            mix: Mix {
+            mix: OperationMix {
                 get: 4,
                 put: 3,
                 append: 2,
@@ -59,16 +63,16 @@ pub fn plan(replicas: u8) -> Plan {
         },
         script: Vec::new(),
         nemesis: Vec::new(),
-        budget: DamageBudget::Survivable,
+        budget: FaultBudget::Survivable,
         heal: Heal {
             at: Instant(3_000_000_000),
             core: (0..replicas).map(Node).collect(),
-            others: Outside::Gone,
+            others: NonCoreFault::Gone,
             progress_within: Span::from_secs(5),
             first_answer_within: Span::from_secs(5),
         },
         checks: Checks::default(),
-        end: End {
+        end: RunLimits {
             time: Instant(30_000_000_000),
             events: 1_000_000,
         },
@@ -86,7 +90,7 @@ pub fn with(faults: &[(u64, u64, Fault)]) -> Plan {
     plan.nemesis = faults
         .iter()
         .zip(1..)
-        .map(|((at, hold, fault), number)| Timed {
+        .map(|((at, hold, fault), number)| TimedFault {
             number: FaultNumber(number),
             at: Instant(0) + ms(*at),
             hold: ms(*hold),
@@ -97,7 +101,7 @@ pub fn with(faults: &[(u64, u64, Fault)]) -> Plan {
 }
 
 /// Returns a partition of r1, r2 and r3 in this shape, with client c2 on the leader's side.
-pub fn cut(cut: Cut) -> Fault {
+pub fn cut(cut: PartitionShape) -> Fault {
     Fault::Partition(Partition::Cut {
         cut,
         order: (0..3).map(Node).collect(),
@@ -108,31 +112,31 @@ pub fn cut(cut: Cut) -> Fault {
 /// Returns a plan with background network faults and a mix of network, process and disk faults.
 pub fn storm(seed: u64) -> Plan {
     let mut plan = with(&[
-        (100, 300, cut(Cut::OneWay)),
+        (100, 300, cut(PartitionShape::OneWay)),
         (
             300,
             200,
             Fault::PowerLoss {
-                who: Who::Nodes(vec![Node(2)]),
-                keep: Keep::Any,
-                boundary: Boundary::InStep,
+                who: ReplicaTarget::Nodes(vec![Node(2)]),
+                keep: UnsyncedSurvival::Any,
+                boundary: CrashTiming::InStep,
             },
         ),
-        (700, 300, Fault::Pause(Who::Nodes(vec![Node(1)]))),
+        (700, 300, Fault::Pause(ReplicaTarget::Nodes(vec![Node(1)]))),
         (
             900,
             300,
             Fault::Kill {
-                who: Who::Leader,
-                boundary: Boundary::IN_RECOVERY,
+                who: ReplicaTarget::Leader,
+                boundary: CrashTiming::IN_RECOVERY,
             },
         ),
         (
             1500,
             400,
             Fault::Links {
-                from: Who::All,
-                to: Who::Nodes(vec![Node(0)]),
+                from: ReplicaTarget::All,
+                to: ReplicaTarget::Nodes(vec![Node(0)]),
                 fault: LinkFault::Clog,
             },
         ),
@@ -140,7 +144,7 @@ pub fn storm(seed: u64) -> Plan {
             1600,
             400,
             Fault::SlowDisk {
-                who: Who::All,
+                who: ReplicaTarget::All,
                 by: Span::from_millis(2),
             },
         ),

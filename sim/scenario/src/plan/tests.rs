@@ -11,17 +11,17 @@ use synod_port::files::FileName;
 use toml::Spanned;
 
 use crate::choices::Branch;
-use crate::choices::loose::{Loose, Part};
+use crate::choices::loose::{UnsyncedItem, UnsyncedPart};
 use crate::choices::overrides::{
-    MessageName, Operation, OperationName, Override, Passage, Treatment,
+    DiskOpKind, DiskOpSelector, DiskOverride, MessageOverride, MessageSelector, Override,
 };
-use crate::choices::strike::{Blow, Strike};
+use crate::choices::strike::{CrashKind, CrashPoint};
 use crate::embedded;
-use crate::fault::{DamageBudget, Fault, Who};
+use crate::fault::{Fault, FaultBudget, ReplicaTarget};
 use crate::form::Repro;
 use crate::library::Library;
 use crate::load::parse;
-use crate::mix::Mix;
+use crate::mix::DefaultSuite;
 use crate::model::Scenario;
 use crate::plan::draw::draw;
 use crate::plan::pin::{fingerprint, to_toml};
@@ -61,21 +61,21 @@ fn assert_valid(plan: &Plan) {
             "{timed:?}"
         );
         if let Fault::BitRot {
-            who: Who::Nodes(nodes),
+            who: ReplicaTarget::Nodes(nodes),
             ..
         }
         | Fault::SectorError {
-            who: Who::Nodes(nodes),
+            who: ReplicaTarget::Nodes(nodes),
             ..
         }
-        | Fault::MisdirectedWrite(Who::Nodes(nodes))
-        | Fault::DiskLoss(Who::Nodes(nodes)) = &timed.fault
+        | Fault::MisdirectedWrite(ReplicaTarget::Nodes(nodes))
+        | Fault::DiskLoss(ReplicaTarget::Nodes(nodes)) = &timed.fault
         {
             victims.extend(nodes);
         }
     }
     assert!(plan.nemesis.windows(2).all(|pair| pair[0].at <= pair[1].at));
-    if plan.budget == DamageBudget::None {
+    if plan.budget == FaultBudget::None {
         return;
     }
     victims.sort_unstable();
@@ -89,55 +89,55 @@ fn assert_valid(plan: &Plan) {
 
 /// Returns message and disk overrides, each with all fields set and with only one field set.
 fn overrides() -> Vec<Override> {
-    let message = |kind: Option<&str>, slot, nth| MessageName {
+    let message = |kind: Option<&str>, slot, nth| MessageSelector {
         from: Endpoint::Node(Node(0)),
         to: Endpoint::Client(Client(1)),
         kind: kind.map(str::to_owned),
         slot,
         nth,
     };
-    let everything = Passage {
+    let everything = MessageOverride {
         intact: true,
         lost: Some(false),
         delay: Some(Span(7)),
         copy_after: Some(Span::from_millis(3)),
         damage: Some(u32::MAX),
     };
-    let lost = Passage {
+    let lost = MessageOverride {
         lost: Some(true),
-        ..Passage::default()
+        ..MessageOverride::default()
     };
-    let sync = |operation, nth| OperationName {
+    let sync = |operation, nth| DiskOpSelector {
         node: Node(0),
         operation,
         nth,
     };
-    let slow = Treatment {
+    let slow = DiskOverride {
         takes: Some(Span::from_secs(2)),
         fails: Some(true),
     };
-    let works = Treatment {
+    let works = DiskOverride {
         takes: None,
         fails: Some(false),
     };
     vec![
         Override::Message(message(Some("accept"), Some(1 << 40), 2), everything),
         Override::Message(message(None, None, 1), lost),
-        Override::Disk(sync(Operation::SyncNames, 9), slow),
-        Override::Disk(sync(Operation::Read, 1), works),
+        Override::Disk(sync(DiskOpKind::SyncNames, 9), slow),
+        Override::Disk(sync(DiskOpKind::Read, 1), works),
     ]
 }
 
 fn assert_round_trip(plan: &Plan) {
     let branch = |event, salt| Branch { event, salt };
-    let strike = |event, by| Strike {
+    let strike = |event, by| CrashPoint {
         event,
         replica: plan.cluster.replicas,
         after: 3,
         by,
-        keep: vec![Loose {
+        keep: vec![UnsyncedItem {
             file: FileName::new("log-00000002").expect("the name is valid"),
-            part: Part::Landing(7),
+            part: UnsyncedPart::Landing(7),
         }],
     };
     let plan = &Plan {
@@ -149,8 +149,8 @@ fn assert_round_trip(plan: &Plan) {
             branch(5000, u64::MAX),
         ],
         strikes: vec![
-            strike(17, Blow::Kill),
-            strike(18, Blow::OutageKeptElsewhere),
+            strike(17, CrashKind::Kill),
+            strike(18, CrashKind::OutageKeptElsewhere),
         ],
         ..plan.clone()
     };
@@ -218,7 +218,7 @@ fn a_suspension_round_trips() {
                 hold = \"1s\"\npause = { replicas = \"leader\", suspended = true }\n";
     let scenario = parse("t", text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
     let plan = draw(&scenario, 1);
-    assert!(plan.faults().eq([&Fault::Suspend(Who::Leader)]));
+    assert!(plan.faults().eq([&Fault::Suspend(ReplicaTarget::Leader)]));
     assert_round_trip(&plan);
 }
 
@@ -245,7 +245,7 @@ fn a_network_fault_with_a_trigger_round_trips() {
             let scenario =
                 parse("t", &text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
             let plan = draw(&scenario, 1);
-            assert!(plan.faults().all(|fault| fault.moment().is_some()));
+            assert!(plan.faults().all(|fault| fault.trigger().is_some()));
             assert_round_trip(&plan);
         }
     }
@@ -294,7 +294,7 @@ fn editing_one_key_changes_no_other_part_of_the_plan() {
 
 #[test]
 fn the_default_suite_has_enough_operations_and_faults() {
-    let mix = Mix::of(&Library::open(None, &names()).unwrap(), &[]).unwrap();
+    let mix = DefaultSuite::of(&Library::open(None, &names()).unwrap(), &[]).unwrap();
     let (mut replicas, mut faults, mut random, runs) = (0, 0, 0, 2_000);
     for seed in 0..runs {
         let scenario = mix.scenario(seed).unwrap();
@@ -453,7 +453,10 @@ fn swarm_testing_omits_half_of_the_message_kinds_of_a_fault() {
         );
         let scenario = parse("t", &text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
         let plan = draw(&scenario, seed);
-        let kinds: BTreeSet<_> = plan.faults().map(|fault| fault.kinds().to_vec()).collect();
+        let kinds: BTreeSet<_> = plan
+            .faults()
+            .map(|fault| fault.message_kinds().to_vec())
+            .collect();
         kinds
     };
     let four = "\"accept\", \"accepted\", \"promise\", [\"prepare\", \"reject\"]";
@@ -474,7 +477,7 @@ fn slow_disks_and_low_bandwidth_raise_the_limit_for_the_first_answer() {
         let mut plan = samples::plan(3);
         change(&mut plan);
         let knobs = &plan.cluster.knobs;
-        Heal::usual_first_answer(knobs, &plan.network, &plan.disk, &plan.workload).0
+        Heal::default_first_answer_limit(knobs, &plan.network, &plan.disk, &plan.workload).0
     };
     let quick = usual(|_| {});
     let slow = usual(|plan| plan.disk.access = Distribution::Constant(Span::from_secs(1)));

@@ -8,10 +8,10 @@
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::time::{Instant, Span};
 
-use crate::kinds::Kinds;
+use crate::kinds::MessageKinds;
 use crate::model::{Nemesis, NemesisFault};
-use crate::plan::Timed;
-use crate::plan::dice::{Dice, Place};
+use crate::plan::TimedFault;
+use crate::plan::dice::{PlanKey, PlanRng};
 use crate::plan::faults::Targets;
 
 /// Draws the faults up to the heal, numbered from `above + 1`. A fault that the corruption budget
@@ -22,8 +22,8 @@ pub fn draw(
     targets: &Targets<'_>,
     heal: Instant,
     above: FaultNumber,
-    dice: &mut Dice,
-) -> Vec<Timed> {
+    dice: &mut PlanRng,
+) -> Vec<TimedFault> {
     draw_with_entries(nemesis, targets, heal, above, dice).0
 }
 
@@ -34,23 +34,26 @@ pub(super) fn draw_with_entries(
     targets: &Targets<'_>,
     heal: Instant,
     above: FaultNumber,
-    dice: &mut Dice,
-) -> (Vec<Timed>, Vec<(FaultNumber, usize)>) {
-    let fewer = dice.is_of_swarm().then(|| with_fewer_kinds(nemesis, dice));
+    dice: &mut PlanRng,
+) -> (Vec<TimedFault>, Vec<(FaultNumber, usize)>) {
+    let fewer = dice.is_swarm().then(|| with_fewer_kinds(nemesis, dice));
     let nemesis = fewer.as_ref().unwrap_or(nemesis);
-    let faults = some(nemesis, dice);
+    let faults = enabled_entries(nemesis, dice);
     let total: u64 = faults
         .iter()
         .map(|(_, fault)| u64::from(fault.weight))
         .sum();
     let (mut timeline, mut entries) = (Vec::new(), Vec::new());
     let mut at = Instant(0);
-    for number in 0..usize::from(above.room_above()) {
-        at += dice.at(Place::Every, 0).span(&nemesis.every).max(Span(1));
+    for number in 0..usize::from(above.numbers_above()) {
+        at += dice
+            .stream(PlanKey::Every, 0)
+            .span(&nemesis.every)
+            .max(Span(1));
         if at >= heal || total == 0 {
             break;
         }
-        let mut die = dice.at(Place::NemesisFault, number);
+        let mut die = dice.stream(PlanKey::NemesisFault, number);
         let mut ticket =
             u64::try_from(die.between(0, i64::try_from(total - 1).unwrap_or(i64::MAX)))
                 .unwrap_or(0);
@@ -67,7 +70,7 @@ pub(super) fn draw_with_entries(
         entries.push((number, *index));
         let hold = die.span(&drawn.hold).min(heal - at);
         if let Some(fault) = targets.draw(&drawn.fault, &mut die) {
-            timeline.push(Timed {
+            timeline.push(TimedFault {
                 number,
                 at,
                 hold: if drawn.fault.is_instant() {
@@ -84,12 +87,14 @@ pub(super) fn draw_with_entries(
 
 /// Applies swarm testing to message faults: a fault that picks among kinds of message keeps a
 /// random half of them, rounded up.
-fn with_fewer_kinds(nemesis: &Nemesis, dice: &mut Dice) -> Nemesis {
+fn with_fewer_kinds(nemesis: &Nemesis, dice: &mut PlanRng) -> Nemesis {
     let mut fewer = nemesis.clone();
     for (position, fault) in fewer.faults.iter_mut().enumerate() {
-        if let Some(Kinds(kinds)) = fault.fault.kinds_mut() {
+        if let Some(MessageKinds(kinds)) = fault.fault.kinds_mut() {
             let half = kinds.len().div_ceil(2);
-            *kinds = dice.at(Place::SwarmKinds, position).some(kinds, half);
+            *kinds = dice
+                .stream(PlanKey::SwarmKinds, position)
+                .sample(kinds, half);
         }
     }
     fewer
@@ -97,10 +102,10 @@ fn with_fewer_kinds(nemesis: &Nemesis, dice: &mut Dice) -> Nemesis {
 
 /// Returns the nemesis entries that this seed uses, with their indexes. Swarm testing omits each
 /// with probability 1/2. If that omits all of them, all are used.
-fn some<'a>(nemesis: &'a Nemesis, dice: &mut Dice) -> Vec<(usize, &'a NemesisFault)> {
+fn enabled_entries<'a>(nemesis: &'a Nemesis, dice: &mut PlanRng) -> Vec<(usize, &'a NemesisFault)> {
     let mut left = Vec::new();
     for (position, fault) in nemesis.faults.iter().enumerate() {
-        if fault.weight > 0 && !dice.leaves_out(Place::Swarm, position, 2) {
+        if fault.weight > 0 && !dice.omits(PlanKey::Swarm, position, 2) {
             left.push((position, fault));
         }
     }

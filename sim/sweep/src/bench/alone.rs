@@ -6,30 +6,30 @@ use std::time::Instant;
 
 use synod_adapter::catalog;
 use synod_adapter::catalog::default_subject;
-use synod_adapter::process::{CLUSTER, ProbeLevel, Setup, Subject};
-use synod_adapter::settings::Knobs;
+use synod_adapter::process::{CLUSTER_ID, ProbeLevel, Setup, Subject};
+use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::{self, Span};
-use synod_check::checkers::jury::Jury;
+use synod_check::checkers::jury::CheckFilter;
 use synod_check::checkers::suite::Checks;
 use synod_check::trace::observer::Observer;
-use synod_check::trace::recorder::Recorder;
-use synod_check::trace::tale::Teller;
-use synod_check::verdict::court::Court;
+use synod_check::trace::recorder::HistoryRecorder;
+use synod_check::trace::tale::EventLogRecorder;
+use synod_check::verdict::court::RunChecker;
 use synod_core::run::{RunSpec, run};
 use synod_core::world::pinging;
 use synod_core::world::world::World;
-use synod_reports::figure::Figure;
+use synod_reports::figure::Measurement;
 use synod_reports::record::Verdict;
-use synod_scenario::choices::Seeded;
+use synod_scenario::choices::SeededSource;
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::{Clock, Cluster, Disk, Distribution, Network, Plan};
 
-use crate::cost::cpu_of_this;
+use crate::cost::own_cpu_time;
 
 /// The size of each benchmark.
 #[derive(Clone, Debug)]
-pub struct Work {
+pub struct BenchmarkSizes {
     /// The number of messages in the ping benchmark.
     pub pings: u64,
     /// The five-replica scenario for the full-run and copy benchmarks.
@@ -48,21 +48,21 @@ pub struct Work {
 ///
 /// # Errors
 /// Fails if a run does not pass or cannot be copied.
-pub fn figures(
+pub fn measure_all(
     times: u64,
-    work: &Work,
+    work: &BenchmarkSizes,
     progress: &mut dyn FnMut(&str),
-) -> Result<Vec<Figure>, String> {
+) -> Result<Vec<Measurement>, String> {
     let mut samples: [Vec<f64>; 5] = Default::default();
     for time in 0..times {
         progress(&format!("one thread, {} of {times}", time + 1));
         // Interleave the benchmarks, so that a slow period of the machine affects them all equally.
-        samples[0].push(kernel(time, work.pings));
-        samples[1].push(runs(&work.scenario, work.seeds.clone())?);
-        samples[2].push(idle(time, work.idle, Watched::ByNobody));
-        samples[3].push(idle(time, work.idle, Watched::ByAll));
+        samples[0].push(kernel_message_rate(time, work.pings));
+        samples[1].push(full_run_message_rate(&work.scenario, work.seeds.clone())?);
+        samples[2].push(idle_speed(time, work.idle, IdleChecking::ByNobody));
+        samples[3].push(idle_speed(time, work.idle, IdleChecking::ByAll));
         samples[4].push(
-            1e6 * copying(
+            1e6 * seconds_per_copy(
                 &work.scenario,
                 work.seeds.start + time,
                 work.operations,
@@ -72,27 +72,27 @@ pub fn figures(
     }
     let [kernel, five, bare, watched, copy] = samples;
     Ok(vec![
-        Figure::new(
+        Measurement::new(
             "kernel alone, five hosts pinging",
             "delivered messages per CPU second",
             &kernel,
         ),
-        Figure::new(
+        Measurement::new(
             "five replicas, faults, all checkers",
             "delivered messages per CPU second",
             &five,
         ),
-        Figure::new(
+        Measurement::new(
             "idle, five replicas",
             "simulated seconds per CPU second",
             &bare,
         ),
-        Figure::new(
+        Measurement::new(
             "idle, five replicas, all checkers",
             "simulated seconds per CPU second",
             &watched,
         ),
-        Figure::new(
+        Measurement::new(
             &format!("copy of a run at {} operations", work.operations),
             "CPU microseconds",
             &copy,
@@ -102,10 +102,10 @@ pub fn figures(
 
 /// Returns the result of `work` and the CPU seconds that it took, or wall seconds if the system
 /// does not report CPU time.
-pub fn seconds_of<T>(work: impl FnOnce() -> T) -> (T, f64) {
-    let (wall, cpu) = (Instant::now(), cpu_of_this());
+pub fn timed<T>(work: impl FnOnce() -> T) -> (T, f64) {
+    let (wall, cpu) = (Instant::now(), own_cpu_time());
     let given = std::hint::black_box(work());
-    let spent = cpu.zip(cpu_of_this()).map_or_else(
+    let spent = cpu.zip(own_cpu_time()).map_or_else(
         || wall.elapsed(),
         |(before, after)| after.saturating_sub(before),
     );
@@ -115,8 +115,8 @@ pub fn seconds_of<T>(work: impl FnOnce() -> T) -> (T, f64) {
 /// Returns the delivered messages per CPU second of the bare simulator, with five hosts that ping
 /// each other until `messages` have been delivered.
 #[must_use]
-pub fn kernel(seed: u64, messages: u64) -> f64 {
-    let (pinged, seconds) = seconds_of(|| pinging::ping(seed, messages));
+pub fn kernel_message_rate(seed: u64, messages: u64) -> f64 {
+    let (pinged, seconds) = timed(|| pinging::ping(seed, messages));
     float(pinged.delivered) / seconds
 }
 
@@ -125,8 +125,8 @@ pub fn kernel(seed: u64, messages: u64) -> f64 {
 ///
 /// # Errors
 /// Fails if a run does not pass, because its speed would be meaningless.
-pub fn runs(scenario: &Scenario, seeds: Range<u64>) -> Result<f64, String> {
-    let (delivered, seconds) = seconds_of(|| {
+pub fn full_run_message_rate(scenario: &Scenario, seeds: Range<u64>) -> Result<f64, String> {
+    let (delivered, seconds) = timed(|| {
         seeds
             .map(|seed| passed(scenario, seed))
             .sum::<Result<u64, String>>()
@@ -149,7 +149,7 @@ fn passed(scenario: &Scenario, seed: u64) -> Result<u64, String> {
 
 /// The checking that is enabled in the idle benchmark.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Watched {
+pub enum IdleChecking {
     /// Engine assertions and all checkers, as in a normal run.
     ByAll,
     /// No instrumentation and no checkers, as in production.
@@ -158,17 +158,17 @@ pub enum Watched {
 
 /// Returns the simulated seconds per CPU second of five idle replicas with a 50 ms heartbeat.
 #[must_use]
-pub fn idle(seed: u64, span: Span, watched: Watched) -> f64 {
+pub fn idle_speed(seed: u64, span: Span, watched: IdleChecking) -> f64 {
     let plan = idle_plan(seed);
     let end = time::Instant(0) + span;
     let ((), seconds) = match watched {
-        Watched::ByAll => {
+        IdleChecking::ByAll => {
             let mut world = checked_world(plan);
-            seconds_of(|| world.run_until(end))
+            timed(|| world.run_until(end))
         }
-        Watched::ByNobody => {
+        IdleChecking::ByNobody => {
             let mut world = world(plan, ProbeLevel::Nothing, ());
-            seconds_of(|| world.run_until(end))
+            timed(|| world.run_until(end))
         }
     };
     float(span.0) / 1e9 / seconds
@@ -177,9 +177,9 @@ pub fn idle(seed: u64, span: Span, watched: Watched) -> f64 {
 /// Returns a fault-free plan with the message latencies of the ping benchmark.
 fn idle_plan(seed: u64) -> Plan {
     let pinging = pinging::plan(seed);
-    let knobs = Knobs {
+    let knobs = EngineSettings {
         heartbeat: Span::from_millis(50),
-        ..Knobs::default()
+        ..EngineSettings::default()
     };
     let access = Distribution::Constant(Span::from_micros(50));
     let sync = Distribution::Constant(Span::from_millis(1));
@@ -213,7 +213,7 @@ fn idle_plan(seed: u64) -> Plan {
 ///
 /// # Errors
 /// Fails if the run ends too early or cannot be copied.
-pub fn copying(
+pub fn seconds_per_copy(
     scenario: &Scenario,
     seed: u64,
     operations: u32,
@@ -232,7 +232,7 @@ pub fn copying(
         }
     }
     let (copied, seconds) =
-        seconds_of(|| (0..copies).all(|_| std::hint::black_box(world.fork()).is_some()));
+        timed(|| (0..copies).all(|_| std::hint::black_box(world.fork()).is_some()));
     if copied {
         Ok(seconds / f64::from(copies.max(1)))
     } else {
@@ -241,12 +241,12 @@ pub fn copying(
 }
 
 /// Returns a world with the instrumentation and checkers of a normal run.
-fn checked_world(plan: Plan) -> World<(Court, Option<(Recorder, Teller)>)> {
-    let court = Court::new(
+fn checked_world(plan: Plan) -> World<(RunChecker, Option<(HistoryRecorder, EventLogRecorder)>)> {
+    let court = RunChecker::new(
         plan.cluster.replicas,
         subject().reader(),
         Checks::All,
-        Jury::default(),
+        CheckFilter::default(),
     );
     world(plan, ProbeLevel::Full, (court, None))
 }
@@ -254,7 +254,7 @@ fn checked_world(plan: Plan) -> World<(Court, Option<(Recorder, Teller)>)> {
 fn world<O: Observer>(plan: Plan, probe: ProbeLevel, observer: O) -> World<O> {
     let plan = Arc::new(plan);
     let setup = Setup {
-        cluster: CLUSTER,
+        cluster: CLUSTER_ID,
         replicas: plan.cluster.replicas,
         knobs: plan.cluster.knobs.clone(),
         bug: None,
@@ -264,7 +264,7 @@ fn world<O: Observer>(plan: Plan, probe: ProbeLevel, observer: O) -> World<O> {
         plan.clone(),
         subject(),
         setup,
-        Box::new(Seeded::new(plan.seed)),
+        Box::new(SeededSource::new(plan.seed)),
         observer,
     )
 }
@@ -304,15 +304,21 @@ mod tests {
             "the memory of an idle cluster must not grow"
         );
         assert!(
-            idle(1, Span::from_secs(1), Watched::ByAll) > 0.0
-                && idle(1, Span::from_secs(1), Watched::ByNobody) > 0.0
+            idle_speed(1, Span::from_secs(1), IdleChecking::ByAll) > 0.0
+                && idle_speed(1, Span::from_secs(1), IdleChecking::ByNobody) > 0.0
         );
     }
 
     #[test]
     fn runs_and_copies_are_measured() {
-        assert!(kernel(1, 1_000) > 0.0);
-        assert!(runs(&faulty_scenario(), 500_000..500_001).expect("the run passes") > 0.0);
-        assert!(copying(&faulty_scenario(), 500_000, 100, 2).expect("the run can be copied") > 0.0);
+        assert!(kernel_message_rate(1, 1_000) > 0.0);
+        assert!(
+            full_run_message_rate(&faulty_scenario(), 500_000..500_001).expect("the run passes")
+                > 0.0
+        );
+        assert!(
+            seconds_per_copy(&faulty_scenario(), 500_000, 100, 2).expect("the run can be copied")
+                > 0.0
+        );
     }
 }

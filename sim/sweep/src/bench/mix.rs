@@ -6,16 +6,16 @@ use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use synod_core::world::tally::{Effect, Milestone};
-use synod_reports::figure::Figure;
+use synod_reports::figure::Measurement;
 use synod_reports::record::RunRecord;
 
-use crate::cost::cpu_of_all;
-use crate::pool::{Broken, Place, Pool};
-use crate::settings::{Item, Keep, Settings, Target};
+use crate::cost::cpu_time_with_children;
+use crate::pool::{Executor, HarnessError, WorkerPool};
+use crate::settings::{Artifacts, Job, Settings, Target};
 
 /// A run counts towards the seed rate only if it has at least this many client operations and a
 /// fault that took effect.
-const OPERATIONS: u64 = 300;
+const MIN_OPERATIONS: u64 = 300;
 
 /// The timings and results of one pass over the seeds.
 #[derive(Default)]
@@ -33,9 +33,9 @@ struct Sample {
 pub fn measure<'a>(
     times: u64,
     seeds: &Range<u64>,
-    place: &mut dyn FnMut() -> Result<Place<'a>, String>,
+    place: &mut dyn FnMut() -> Result<Executor<'a>, String>,
     progress: &mut dyn FnMut(),
-) -> Result<Vec<Figure>, Broken> {
+) -> Result<Vec<Measurement>, HarnessError> {
     let mut alone = Vec::new();
     let mut speedups = Vec::new();
     for time in 0..times {
@@ -51,11 +51,11 @@ pub fn measure<'a>(
         alone.push(one);
     }
     let each = |name: &str, unit: &str, value: &dyn Fn(&Sample) -> f64| {
-        Figure::new(name, unit, &alone.iter().map(value).collect::<Vec<_>>())
+        Measurement::new(name, unit, &alone.iter().map(value).collect::<Vec<_>>())
     };
     let median = |name: &str, unit: &str, value: fn(&RunRecord) -> u64| {
         each(name, unit, &|sample| {
-            Figure::new(
+            Measurement::new(
                 "",
                 "",
                 &sample
@@ -75,9 +75,9 @@ pub fn measure<'a>(
     };
     Ok(vec![
         each("seeds of the mix", "seeds per CPU minute", &|sample| {
-            60.0 * sum(sample, |record| u64::from(counts(record))) / sample.cpu_seconds
+            60.0 * sum(sample, |record| u64::from(counts_as_seed(record))) / sample.cpu_seconds
         }),
-        share("runs with 300 operations and a fault", counts),
+        share("runs with 300 operations and a fault", counts_as_seed),
         median(
             "operations of a run",
             "client operations, median",
@@ -89,8 +89,10 @@ pub fn measure<'a>(
             |record| record.messages_delivered,
         ),
         median("faults of a run", "effects, median", effects),
-        median("leader changes of a run", "changes, median", changes),
-        share("runs with a leader change", |record| changes(record) > 0),
+        median("leader changes of a run", "changes, median", leader_changes),
+        share("runs with a leader change", |record| {
+            leader_changes(record) > 0
+        }),
         each(
             "messages of the mix",
             "delivered messages per CPU second",
@@ -111,7 +113,7 @@ pub fn measure<'a>(
         median("accounted memory of a run", "bytes, median", |record| {
             record.accounted_bytes
         }),
-        Figure::new("two workers against one", "times as fast", &speedups),
+        Measurement::new("two workers against one", "times as fast", &speedups),
     ])
 }
 
@@ -119,10 +121,10 @@ pub fn measure<'a>(
 ///
 /// # Errors
 /// Fails if the harness itself fails.
-pub fn kinds<'a>(
+pub fn fault_kind_shares<'a>(
     seeds: &Range<u64>,
-    place: &mut dyn FnMut() -> Result<Place<'a>, String>,
-) -> Result<BTreeMap<String, f64>, Broken> {
+    place: &mut dyn FnMut() -> Result<Executor<'a>, String>,
+) -> Result<BTreeMap<String, f64>, HarnessError> {
     let sample = sample(2, seeds, place, &mut || ())?;
     let share =
         |kind| sample.share(|record| record.faults.get(kind).is_some_and(|&times| times > 0));
@@ -137,8 +139,8 @@ impl Sample {
     }
 }
 
-fn counts(record: &RunRecord) -> bool {
-    record.client_operations >= OPERATIONS && effects(record) > 0
+fn counts_as_seed(record: &RunRecord) -> bool {
+    record.client_operations >= MIN_OPERATIONS && effects(record) > 0
 }
 
 /// Returns the number of fault effects. Reordering is excluded, because it needs no fault.
@@ -151,7 +153,7 @@ fn effects(record: &RunRecord) -> u64 {
         .sum()
 }
 
-fn changes(record: &RunRecord) -> u64 {
+fn leader_changes(record: &RunRecord) -> u64 {
     record
         .milestones
         .get(Milestone::LeaderChanged.name())
@@ -162,11 +164,11 @@ fn changes(record: &RunRecord) -> u64 {
 fn sample<'a>(
     jobs: usize,
     seeds: &Range<u64>,
-    place: &mut dyn FnMut() -> Result<Place<'a>, String>,
+    place: &mut dyn FnMut() -> Result<Executor<'a>, String>,
     progress: &mut dyn FnMut(),
-) -> Result<Sample, Broken> {
+) -> Result<Sample, HarnessError> {
     let (settings, halt) = (Settings::default(), AtomicBool::new(false));
-    let pool = Pool {
+    let pool = WorkerPool {
         settings: &settings,
         jobs,
         hang_after: Duration::from_secs(600),
@@ -175,16 +177,16 @@ fn sample<'a>(
     };
     let mut numbered = (0..).zip(seeds.clone());
     let mut next = || {
-        numbered.next().map(|(number, seed)| Item {
+        numbered.next().map(|(number, seed)| Job {
             number,
             target: Target::Mix(seed),
-            keep: Keep::Line,
+            keep: Artifacts::Line,
         })
     };
     let mut sample = Sample::default();
     let mut jobs_ns = 0;
-    let mut place = place().map_err(Broken)?;
-    let (began, cpu) = (Instant::now(), cpu_of_all());
+    let mut place = place().map_err(HarnessError)?;
+    let (began, cpu) = (Instant::now(), cpu_time_with_children());
     pool.work(&mut place, &mut next, &mut |report| {
         jobs_ns += report.cpu_ns;
         sample.records.push(report.line.record);
@@ -194,7 +196,7 @@ fn sample<'a>(
     sample.wall = began.elapsed();
     // Prefer the total that includes the coordinator and worker startup to the sum over jobs.
     let spent = cpu
-        .zip(cpu_of_all())
+        .zip(cpu_time_with_children())
         .map_or(Duration::from_nanos(jobs_ns), |(before, after)| {
             after.saturating_sub(before)
         });
@@ -210,12 +212,16 @@ const fn float(count: u64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fake::{Behaviour, Fake};
+    use crate::fake::{Behaviour, ScriptedSource};
 
     #[test]
     fn every_figure_has_one_sample_per_round() {
         let mut runs = 0;
-        let mut open = || Ok(Place::Here(Box::leak(Box::new(Fake::new(Behaviour::Pass)))));
+        let mut open = || {
+            Ok(Executor::Here(Box::leak(Box::new(ScriptedSource::new(
+                Behaviour::Pass,
+            )))))
+        };
         let figures = measure(3, &(500_000..500_010), &mut open, &mut || runs += 1)
             .expect("the harness does not fail");
         assert!(
@@ -230,7 +236,8 @@ mod tests {
             .find(|figure| figure.name == "messages of a run")
             .expect("the figure exists");
         assert_eq!(messages.median, 500_004.5);
-        let kinds = kinds(&(500_000..500_010), &mut open).expect("the harness does not fail");
+        let kinds =
+            fault_kind_shares(&(500_000..500_010), &mut open).expect("the harness does not fail");
         assert_eq!(kinds.len(), Effect::ALL.len());
     }
 
@@ -244,10 +251,10 @@ mod tests {
                 .collect(),
             ..RunRecord::blank("a", 1, synod_reports::record::Verdict::Pass)
         };
-        assert!(counts(&record(300, &[("kill", 1), ("reorder", 5)])));
-        assert!(!counts(&record(299, &[("kill", 1)])));
+        assert!(counts_as_seed(&record(300, &[("kill", 1), ("reorder", 5)])));
+        assert!(!counts_as_seed(&record(299, &[("kill", 1)])));
         assert!(
-            !counts(&record(300, &[("reorder", 5)])),
+            !counts_as_seed(&record(300, &[("reorder", 5)])),
             "reordering is not a fault"
         );
     }

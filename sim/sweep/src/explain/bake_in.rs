@@ -10,20 +10,20 @@ use synod_reports::record::Verdict;
 use synod_scenario::choices::Branch;
 use synod_scenario::plan::Plan;
 
-use crate::shrink::case::Case;
+use crate::shrink::case::TrialRunner;
 
 /// The number of re-runs from each checkpoint.
-pub const FUTURES: u64 = 20;
+pub const RERUNS: u64 = 20;
 /// The number of equal intervals into which the first checkpoints divide the run.
 const INITIAL_INTERVALS: u64 = 8;
 /// The maximum number of checkpoints that bisection adds.
 const BISECTIONS_MAX: usize = 24;
 /// The smallest change in the number of failing re-runs that counts as a jump.
-const JUMP_MIN: u64 = FUTURES / 4;
+const JUMP_MIN: u64 = RERUNS / 4;
 
 /// A checkpoint, and the outcome of the re-runs from it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
-pub struct Moment {
+pub struct RerunCheckpoint {
     /// The number of events that are handled as in the original run; see [`Branch`].
     pub event: u64,
     /// The event number of the next line in the event log.
@@ -37,7 +37,7 @@ pub struct Moment {
     pub passing: Option<u64>,
 }
 
-impl Moment {
+impl RerunCheckpoint {
     /// Returns the percentage of re-runs that failed.
     #[must_use]
     pub const fn percent(&self) -> u64 {
@@ -58,7 +58,7 @@ pub fn branched(plan: &Plan, event: u64, salt: u64) -> Plan {
 
 /// Returns the first event at which `plan` can branch, which is after its existing branches.
 #[must_use]
-pub fn first_moment(plan: &Plan) -> u64 {
+pub fn first_branch_point(plan: &Plan) -> u64 {
     plan.branches.last().map_or(0, |branch| branch.event + 1)
 }
 
@@ -66,8 +66,12 @@ pub fn first_moment(plan: &Plan) -> u64 {
 /// are denser where the failure rate jumps, and fewer if the budget runs out.
 ///
 /// `steps` is the run's [`RunOutcome::steps`](synod_core::run::RunOutcome::steps).
-pub fn bake_in(case: &mut Case<'_>, plan: &Plan, steps: &[(u64, u64)]) -> Vec<Moment> {
-    let first = first_moment(plan);
+pub fn failure_rate_by_checkpoint(
+    case: &mut TrialRunner<'_>,
+    plan: &Plan,
+    steps: &[(u64, u64)],
+) -> Vec<RerunCheckpoint> {
+    let first = first_branch_point(plan);
     let mut moments = Vec::new();
     let Some(&(last, _)) = steps.last() else {
         return moments;
@@ -104,12 +108,17 @@ pub fn bake_in(case: &mut Case<'_>, plan: &Plan, steps: &[(u64, u64)]) -> Vec<Mo
 }
 
 /// Makes the re-runs from `event`. Returns `None` if the budget runs out.
-fn rerun_from(case: &mut Case<'_>, plan: &Plan, event: u64, number: u64) -> Option<Moment> {
-    let plans: Vec<Plan> = (1..=FUTURES)
+fn rerun_from(
+    case: &mut TrialRunner<'_>,
+    plan: &Plan,
+    event: u64,
+    number: u64,
+) -> Option<RerunCheckpoint> {
+    let plans: Vec<Plan> = (1..=RERUNS)
         .map(|salt| branched(plan, event, salt))
         .collect();
-    let records = case.all(&plans);
-    let mut moment = Moment {
+    let records = case.run_all(&plans);
+    let mut moment = RerunCheckpoint {
         event,
         number,
         failed: 0,
@@ -129,7 +138,7 @@ fn rerun_from(case: &mut Case<'_>, plan: &Plan, event: u64, number: u64) -> Opti
 }
 
 /// Returns the index of the checkpoint before the largest jump that can still be bisected.
-fn steepest(moments: &[Moment]) -> Option<usize> {
+fn steepest(moments: &[RerunCheckpoint]) -> Option<usize> {
     let pairs = moments.windows(2).enumerate();
     let leaps = pairs.filter(|(_, pair)| is_jump(pair) && pair[1].event > pair[0].event + 1);
     // A tie goes to the last jump, which is closest to the failure.
@@ -137,15 +146,15 @@ fn steepest(moments: &[Moment]) -> Option<usize> {
     Some(place)
 }
 
-const fn is_jump(pair: &[Moment]) -> bool {
+const fn is_jump(pair: &[RerunCheckpoint]) -> bool {
     pair[0].failed.abs_diff(pair[1].failed) >= JUMP_MIN
 }
 
 /// Returns up to `most` pairs of adjacent checkpoints between which the failure rate jumps, the
 /// largest jump first.
 #[must_use]
-pub fn leaps(moments: &[Moment], most: usize) -> Vec<(Moment, Moment)> {
-    let mut leaps: Vec<(Moment, Moment)> = moments
+pub fn jumps(moments: &[RerunCheckpoint], most: usize) -> Vec<(RerunCheckpoint, RerunCheckpoint)> {
+    let mut leaps: Vec<(RerunCheckpoint, RerunCheckpoint)> = moments
         .windows(2)
         .filter(|pair| is_jump(pair))
         .map(|pair| (pair[0], pair[1]))
@@ -159,12 +168,12 @@ pub fn leaps(moments: &[Moment], most: usize) -> Vec<(Moment, Moment)> {
 mod tests {
     use super::*;
 
-    fn moment(event: u64, failed: u64) -> Moment {
-        Moment {
+    fn moment(event: u64, failed: u64) -> RerunCheckpoint {
+        RerunCheckpoint {
             event,
             number: 2 * event,
             failed,
-            futures: FUTURES,
+            futures: RERUNS,
             passing: None,
         }
     }
@@ -175,7 +184,7 @@ mod tests {
         assert_eq!(steepest(&moments), Some(1));
         assert_eq!(steepest(&[moment(7, 0), moment(8, 20)]), None);
         assert_eq!(steepest(&[moment(0, 0), moment(80, JUMP_MIN - 1)]), None);
-        let found = leaps(&moments, 3);
+        let found = jumps(&moments, 3);
         assert_eq!(found, [(moments[1], moments[2])]);
         assert_eq!(moments[2].percent(), 90);
     }

@@ -18,7 +18,7 @@ const TIMEOUT_MULTIPLIER: u64 = 10;
 /// The likely source of a failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Who {
+pub enum FailureSource {
     /// The engine under test.
     Subject,
     /// A time limit, set by the scenario or by default.
@@ -29,10 +29,10 @@ pub enum Who {
     Nondeterminism,
 }
 
-impl Who {
+impl FailureSource {
     /// Returns a noun phrase for the source.
     #[must_use]
-    pub const fn words(self) -> &'static str {
+    pub const fn description(self) -> &'static str {
         match self {
             Self::Subject => "the system under test",
             Self::Bound => "a time limit that is too tight",
@@ -46,7 +46,7 @@ impl Who {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Blame {
     /// The likely source.
-    pub who: Who,
+    pub who: FailureSource,
     /// The evidence, one sentence per item.
     pub why: Vec<String>,
 }
@@ -61,18 +61,24 @@ pub fn blame(spec: &RunSpec, record: &RunRecord) -> Blame {
     };
     if record.verdict == Verdict::Nondeterministic || check == DETERMINISM {
         return one(
-            Who::Nondeterminism,
+            FailureSource::Nondeterminism,
             "two runs of the same plan differed: look for inputs that the simulator does not \
                          control, such as hash map order, threads, clocks and addresses; `cargo clippy` finds \
                          such calls with the clippy.toml that `new-harness` writes",
         );
     }
     if check == HARNESS {
-        return one(Who::Harness, "the panic is in the simulator's own code");
+        return one(
+            FailureSource::Harness,
+            "the panic is in the simulator's own code",
+        );
     }
     let again = run(spec);
     if again.record.digest != record.digest || again.record.check != record.check {
-        return one(Who::Nondeterminism, "a second run gave a different result");
+        return one(
+            FailureSource::Nondeterminism,
+            "a second run gave a different result",
+        );
     }
     let mut why = Vec::new();
     if record.verdict == Verdict::Liveness {
@@ -88,7 +94,7 @@ pub fn blame(spec: &RunSpec, record: &RunRecord) -> Blame {
                 _ => "heal.progress-within",
             };
             return Blame {
-                who: Who::Bound,
+                who: FailureSource::Bound,
                 why: vec![format!(
                     "the run passes with {TIMEOUT_MULTIPLIER}x longer time limits, so it is slow but \
                                          not stuck; if that is acceptable, set {bound}"
@@ -106,21 +112,21 @@ pub fn blame(spec: &RunSpec, record: &RunRecord) -> Blame {
         });
         if spec.plan.heal.progress_within < spec.plan.cluster.knobs.election_timeout.1 {
             return one(
-                Who::Bound,
+                FailureSource::Bound,
                 "no leader can be elected within heal.progress-within, which is shorter than \
                                  cluster.election-timeout; raise the limit",
             );
         }
         if is_round_trip_above_timeout(&spec.plan) {
             return one(
-                Who::Bound,
+                FailureSource::Bound,
                 "a round trip takes longer than cluster.election-timeout or \
                                  workload.attempt-timeout; raise them, or lower network.latency",
             );
         }
     }
     Blame {
-        who: Who::Subject,
+        who: FailureSource::Subject,
         why: evidence_against_engine(spec, record, check, why),
     }
 }

@@ -8,13 +8,13 @@ use synod_adapter::ids::Node;
 use synod_reports::record::RunRecord;
 use synod_scenario::plan::Plan;
 
-use crate::explain::bake_in::{FUTURES, branched, first_moment};
-use crate::shrink::brief::Brief;
-use crate::shrink::case::Case;
+use crate::explain::bake_in::{RERUNS, branched, first_branch_point};
+use crate::shrink::brief::ReproFile;
+use crate::shrink::case::TrialRunner;
 
 /// The outcome of several re-runs of a plan with new random decisions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
-pub struct Share {
+pub struct RerunCounts {
     /// The number of re-runs that failed.
     pub failed: u64,
     /// The number of re-runs.
@@ -23,7 +23,7 @@ pub struct Share {
 
 /// An entry of the plan (a fault, step or override), and the effect of removing it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Cause {
+pub struct EntryEffect {
     /// The entry's TOML, on one line.
     pub what: String,
     /// Whether the run fails any check without the entry. `None` if the budget ran out, or the plan is
@@ -36,13 +36,13 @@ pub struct Cause {
     /// step is removed.
     pub needs_its_time: bool,
     /// The re-runs without the entry. `None` if the entry is not needed or the budget ran out.
-    pub futures: Option<Share>,
+    pub futures: Option<RerunCounts>,
     /// The plan without the entry, if that plan is valid.
     #[serde(skip)]
     pub without: Option<Plan>,
 }
 
-impl Cause {
+impl EntryEffect {
     /// Creates an entry that has not been tested yet.
     const fn new(what: String, without: Option<Plan>) -> Self {
         Self {
@@ -57,29 +57,33 @@ impl Cause {
 }
 
 /// Tests every entry of `plan`, and returns the results with the needed entries first.
-pub fn causes(case: &mut Case<'_>, plan: &Plan, record: &RunRecord) -> Vec<Cause> {
-    let brief = case.scribe.brief(plan);
-    let mut causes: Vec<Cause> = brief
+pub fn test_entries(
+    case: &mut TrialRunner<'_>,
+    plan: &Plan,
+    record: &RunRecord,
+) -> Vec<EntryEffect> {
+    let brief = case.scribe.minimal_file(plan);
+    let mut causes: Vec<EntryEffect> = brief
         .blocks()
         .into_iter()
         .map(|block| {
-            let less = brief.with_idle(&block);
-            Cause::new(
+            let less = brief.with_block_disabled(&block);
+            EntryEffect::new(
                 on_one_line(&brief.lists[block]),
                 case.scribe.read(&less.text()),
             )
         })
         .collect();
-    if let Some(left_out) = case.left_out(plan, record) {
+    if let Some(left_out) = case.unhealed_replicas(plan, record) {
         let mut whole = plan.clone();
         whole.heal.core = (0..plan.cluster.replicas).map(Node).collect();
-        causes.push(Cause::new(format!("heal: {left_out}"), Some(whole)));
+        causes.push(EntryEffect::new(format!("heal: {left_out}"), Some(whole)));
     }
     let plans: Vec<Plan> = causes
         .iter()
         .filter_map(|one| one.without.clone())
         .collect();
-    let mut records = case.all(&plans).into_iter();
+    let mut records = case.run_all(&plans).into_iter();
     for cause in causes.iter_mut().filter(|cause| cause.without.is_some()) {
         let Some(record) = records.next().flatten() else {
             continue;
@@ -92,7 +96,7 @@ pub fn causes(case: &mut Case<'_>, plan: &Plan, record: &RunRecord) -> Vec<Cause
     find_needed_delays(case, &brief, &mut causes);
     for cause in &mut causes {
         if let (Some(false), Some(without)) = (cause.fails_without, &cause.without) {
-            cause.futures = share(case, without);
+            cause.futures = failure_rate(case, without);
         }
     }
     causes.sort_by_key(|cause| match cause.fails_without {
@@ -106,7 +110,7 @@ pub fn causes(case: &mut Case<'_>, plan: &Plan, record: &RunRecord) -> Vec<Cause
 
 /// Sets `needs_its_time` for the steps whose action is not needed. The first elements of `causes`
 /// correspond to the blocks of `brief`.
-fn find_needed_delays(case: &mut Case<'_>, brief: &Brief, causes: &mut [Cause]) {
+fn find_needed_delays(case: &mut TrialRunner<'_>, brief: &ReproFile, causes: &mut [EntryEffect]) {
     let blocks = brief.blocks();
     let idle = blocks
         .iter()
@@ -116,25 +120,25 @@ fn find_needed_delays(case: &mut Case<'_>, brief: &Brief, causes: &mut [Cause]) 
         let gone = case.scribe.read(&brief.without_block(block).text())?;
         (cause.without.as_ref() != Some(&gone)).then_some((cause, gone))
     });
-    let (steps, plans): (Vec<&mut Cause>, Vec<Plan>) = steps.unzip();
-    for (step, record) in steps.into_iter().zip(case.all(&plans)) {
+    let (steps, plans): (Vec<&mut EntryEffect>, Vec<Plan>) = steps.unzip();
+    for (step, record) in steps.into_iter().zip(case.run_all(&plans)) {
         step.needs_its_time = record.is_some_and(|record| !case.goal.is_met(&record));
     }
 }
 
 /// Re-runs `plan` from its start with new random decisions. Returns `None` if the budget runs out.
-pub fn share(case: &mut Case<'_>, plan: &Plan) -> Option<Share> {
-    let first = first_moment(plan);
-    let plans: Vec<Plan> = (1..=FUTURES)
+pub fn failure_rate(case: &mut TrialRunner<'_>, plan: &Plan) -> Option<RerunCounts> {
+    let first = first_branch_point(plan);
+    let plans: Vec<Plan> = (1..=RERUNS)
         .map(|salt| branched(plan, first, salt))
         .collect();
     let mut failed = 0;
-    for record in case.all(&plans) {
+    for record in case.run_all(&plans) {
         failed += u64::from(record?.verdict.is_failure());
     }
-    Some(Share {
+    Some(RerunCounts {
         failed,
-        futures: FUTURES,
+        futures: RERUNS,
     })
 }
 
@@ -156,8 +160,8 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::shrink::brief::Scribe;
-    use crate::shrink::case::{Goal, Spent};
+    use crate::shrink::brief::ReproWriter;
+    use crate::shrink::case::{TargetFailure, WorkDone};
     use synod_core::glossary::names;
     use synod_core::run::{RunSpec, run};
     use synod_scenario::form::Repro;
@@ -194,19 +198,19 @@ at = "4s"
             seed: 1,
             ..Repro::default()
         };
-        let mut case = Case {
+        let mut case = TrialRunner {
             spec,
-            goal: Goal::of(&record).expect("there is a leader by then"),
-            scribe: Scribe::new(repro),
+            goal: TargetFailure::of(&record).expect("there is a leader by then"),
+            scribe: ReproWriter::new(repro),
             jobs: 1,
             budget: u64::MAX,
             halt: &|| false,
             ground: None,
             is_by_the_bug: false,
-            spent: Spent::default(),
+            spent: WorkDone::default(),
             tried: BTreeSet::new(),
         };
-        let found = causes(&mut case, &plan, &record);
+        let found = test_entries(&mut case, &plan, &record);
         let of = |what: &str| {
             let cause = found.iter().find(|cause| cause.what.contains(what));
             let cause = cause.expect(what);

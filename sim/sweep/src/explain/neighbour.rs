@@ -6,8 +6,8 @@ use synod_core::run::{Recording, RunSpec, run};
 use synod_reports::record::Verdict;
 use synod_scenario::plan::Plan;
 
-use crate::explain::bake_in::{Moment, branched};
-use crate::explain::causes::Cause;
+use crate::explain::bake_in::{RerunCheckpoint, branched};
+use crate::explain::causes::EntryEffect;
 
 /// The number of lines kept from each run after they diverge.
 const LINES: usize = 4;
@@ -16,7 +16,7 @@ const PLANS: usize = 8;
 
 /// The point at which a passing run diverges from the failing run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Parting {
+pub struct Divergence {
     /// How the passing run was derived from the failing one.
     pub how: String,
     /// The number of equal lines at the start of both event logs.
@@ -30,12 +30,12 @@ pub struct Parting {
 /// Returns the passing run that diverges latest. The candidates are the last passing re-run of
 /// `moments`, and the plans without one needed entry of `causes`.
 #[must_use]
-pub fn nearest(
+pub fn closest_passing_run(
     spec: &RunSpec,
     tale: &[Line],
-    moments: &[Moment],
-    causes: &[Cause],
-) -> Option<Parting> {
+    moments: &[RerunCheckpoint],
+    causes: &[EntryEffect],
+) -> Option<Divergence> {
     let late = moments
         .iter()
         .rev()
@@ -56,7 +56,7 @@ pub fn nearest(
         .max_by_key(|parting| parting.same)
 }
 
-fn parting(spec: &RunSpec, tale: &[Line], how: String, plan: Plan) -> Option<Parting> {
+fn parting(spec: &RunSpec, tale: &[Line], how: String, plan: Plan) -> Option<Divergence> {
     let other = run(&RunSpec {
         plan,
         record: Recording::Story,
@@ -65,10 +65,10 @@ fn parting(spec: &RunSpec, tale: &[Line], how: String, plan: Plan) -> Option<Par
     if other.record.verdict != Verdict::Pass {
         return None;
     }
-    Some(Parting::of(how, tale, &other.tale))
+    Some(Divergence::of(how, tale, &other.tale))
 }
 
-impl Parting {
+impl Divergence {
     fn of(how: String, fails: &[Line], passes: &[Line]) -> Self {
         let without_notes = |log: &[Line]| -> Vec<Line> {
             log.iter().filter(|line| !line.is_note()).cloned().collect()
@@ -90,17 +90,17 @@ impl Parting {
 mod tests {
     use super::*;
     use synod_adapter::time::Instant;
-    use synod_check::trace::about::{About, NOTE};
-    use synod_check::trace::tale::Depth;
+    use synod_check::trace::about::{LineTags, NOTE};
+    use synod_check::trace::tale::LogDepth;
 
     fn line(number: u64, kind: &str, text: &str) -> Line {
         Line {
-            depth: Depth::Story,
+            depth: LogDepth::Story,
             time: Instant(number),
             number,
-            about: About {
+            about: LineTags {
                 kind: Some(kind.to_owned()),
-                ..About::default()
+                ..LineTags::default()
             },
             state: None,
             text: text.to_owned(),
@@ -117,7 +117,7 @@ mod tests {
             ]
         };
         let (fails, passes) = (tale("08:02", "r2 leads"), tale("08:06", "r3 leads"));
-        let parting = Parting::of(String::new(), &fails, &passes);
+        let parting = Divergence::of(String::new(), &fails, &passes);
         assert_eq!(parting.same, 1);
         assert_eq!([parting.fails, parting.passes], [&fails[2..], &passes[2..]]);
     }

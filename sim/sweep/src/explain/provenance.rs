@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use synod_adapter::fact::BallotPair;
-use synod_check::trace::tale::{Depth, Line};
+use synod_check::trace::tale::{Line, LogDepth};
 
 /// Returns the highest slots, at most `most` and in ascending order, that hold operations on `key`.
 #[must_use]
@@ -24,7 +24,7 @@ pub fn slots_of_key(tale: &[Line], key: &str, most: usize) -> Vec<u64> {
 #[must_use]
 pub fn of_slot(tale: &[Line], slot: u64) -> Vec<&Line> {
     let is_of_slot =
-        |line: &Line| line.depth == Depth::Story && line.about.slots == Some((slot, slot));
+        |line: &Line| line.depth == LogDepth::Story && line.about.slots == Some((slot, slot));
     let ballots: BTreeSet<BallotPair> = tale
         .iter()
         .filter(|line| is_of_slot(line))
@@ -32,7 +32,7 @@ pub fn of_slot(tale: &[Line], slot: u64) -> Vec<&Line> {
         .collect();
     let is_of_ballot = |line: &Line| {
         let ballot = line.about.ballot;
-        line.depth == Depth::Story
+        line.depth == LogDepth::Story
             && line.about.slots.is_none()
             && ballot.is_some_and(|ballot| ballots.contains(&ballot))
     };
@@ -45,18 +45,18 @@ pub fn of_slot(tale: &[Line], slot: u64) -> Vec<&Line> {
 mod tests {
     use super::*;
     use synod_adapter::time::Instant;
-    use synod_check::trace::about::About;
+    use synod_check::trace::about::LineTags;
 
-    fn line(number: u64, depth: Depth, slot: Option<u64>, ballot: Option<BallotPair>) -> Line {
+    fn line(number: u64, depth: LogDepth, slot: Option<u64>, ballot: Option<BallotPair>) -> Line {
         Line {
             depth,
             time: Instant(number),
             number,
-            about: About {
+            about: LineTags {
                 slots: slot.map(|slot| (slot, slot)),
                 ballot,
                 key: slot.map(|slot| format!("k{}", slot % 2)),
-                ..About::default()
+                ..LineTags::default()
             },
             state: None,
             text: String::new(),
@@ -65,7 +65,7 @@ mod tests {
 
     #[test]
     fn slot_includes_the_elections_of_its_ballots() {
-        use Depth::{Story, Wire};
+        use LogDepth::{Story, Wire};
         let tale = [
             line(0, Story, None, Some((1, 0))),
             line(1, Story, None, Some((2, 1))),

@@ -13,16 +13,16 @@ fn folder_never_mixes_results_of_two_sweeps() {
     let path = place.path();
     let [old, new] =
         ["old", "new"].map(|name| info(&[name], Seeds { start: 0, end: 9 }, None, None));
-    let mut first = Folder::create(path, &old).expect("the write succeeds");
+    let mut first = ResultFolder::create(path, &old).expect("the write succeeds");
     let line = lost::line("old", 0, synod_check::verdict::CRASH, String::new());
     first
         .add(&line)
         .and_then(|()| first.flush())
         .expect("the write succeeds");
     // Replacing `run.json` must not release the lock.
-    let same = fs::read(path.join(RUN)).expect("the read succeeds");
-    put(&path.join(RUN), same).expect("the write succeeds");
-    let taken = Folder::create(path, &new)
+    let same = fs::read(path.join(RUN_INFO_FILE)).expect("the read succeeds");
+    write_atomically(&path.join(RUN_INFO_FILE), same).expect("the write succeeds");
+    let taken = ResultFolder::create(path, &new)
         .err()
         .expect("the first sweep holds the lock");
     assert_eq!(taken.kind(), io::ErrorKind::WouldBlock);
@@ -33,7 +33,7 @@ fn folder_never_mixes_results_of_two_sweeps() {
     drop(first);
     // Make the second sweep fail just before it replaces `run.json`.
     fs::create_dir(path.join("run.json.part")).expect("the write succeeds");
-    assert!(Folder::create(path, &new).is_err());
+    assert!(ResultFolder::create(path, &new).is_err());
     assert_eq!(read_results(path), Ok(Vec::new()));
 }
 
@@ -41,8 +41,8 @@ fn folder_never_mixes_results_of_two_sweeps() {
 fn tracking_key_keeps_its_released_wording() {
     let mut info = info(&[], Seeds { start: 0, end: 9 }, None, None);
     info.settings.bug = Some("b".to_owned());
-    info.settings.only = synod_check::checkers::jury::Jury::only(["answers"]);
-    info.settings.judges = Some(Judges::Client);
+    info.settings.only = synod_check::checkers::jury::CheckFilter::only(["answers"]);
+    info.settings.judges = Some(CheckScope::Client);
     assert_eq!(
         info.tracking_key(),
         "the mix with b planted, judged by answers alone, judged by what clients see, seeds 0..9"
@@ -53,18 +53,21 @@ fn tracking_key_keeps_its_released_wording() {
 fn checks_that_lack_instrumentation_are_listed() {
     let mut info = info(&["a"], Seeds { start: 0, end: 9 }, None, None);
     assert!(
-        info.unjudged().is_empty(),
+        info.unavailable_checks().is_empty(),
         "the engine is fully instrumented"
     );
     info.settings.subject = Some("abd".to_owned());
-    let unjudged = info.unjudged();
+    let unjudged = info.unavailable_checks();
     let lacks = |check| unjudged.get(check).map(String::as_str);
     assert_eq!(
         ["agreement", "ghost", "durability", "answers"].map(lacks),
         [Some("facts"), Some("media"), Some("media"), None]
     );
-    info.settings.judges = Some(Judges::Client);
-    assert!(info.unjudged().is_empty(), "white-box checks are disabled");
+    info.settings.judges = Some(CheckScope::Client);
+    assert!(
+        info.unavailable_checks().is_empty(),
+        "white-box checks are disabled"
+    );
 }
 
 #[test]
@@ -72,13 +75,13 @@ fn new_sweep_does_not_delete_its_own_input() {
     let place = tempfile::tempdir().expect("a temporary folder is available");
     let path = place.path();
     let seeds = Seeds { start: 0, end: 1 };
-    drop(Folder::create(path, &info(&["a"], seeds, None, None)).expect("the write succeeds"));
-    let repro = of_failure(path, "a-1").join(REPRO);
-    fs::create_dir_all(of_failure(path, "a-1")).expect("the write succeeds");
+    drop(ResultFolder::create(path, &info(&["a"], seeds, None, None)).expect("the write succeeds"));
+    let repro = failure_folder(path, "a-1").join(REPRO_FILE);
+    fs::create_dir_all(failure_folder(path, "a-1")).expect("the write succeeds");
     fs::write(&repro, "").expect("the write succeeds");
     for given in [&repro, path] {
         let given = given.display().to_string();
-        let refused = Folder::create(path, &info(&[&given], seeds, None, None));
+        let refused = ResultFolder::create(path, &info(&[&given], seeds, None, None));
         let refused = refused
             .err()
             .expect("the input would be deleted")
@@ -97,9 +100,9 @@ fn new_sweep_does_not_overwrite_unrelated_files() {
     let notes = place.path().join("summary.md");
     fs::write(&notes, "# Notes").expect("the write succeeds");
     let info = info(&["a"], Seeds { start: 0, end: 1 }, None, None);
-    let create = || Folder::create(place.path(), &info);
+    let create = || ResultFolder::create(place.path(), &info);
     let refused = create().err().expect("the notes would be overwritten");
-    assert!(is_refused(&refused), "{refused}");
+    assert!(is_folder_conflict(&refused), "{refused}");
     fs::remove_file(notes).expect("the file exists");
     assert!(create().is_ok());
 }
@@ -117,15 +120,15 @@ fn resumed_sweep_survives_a_crash_at_any_point() {
     // The interrupted sweep left a gap: only seeds 0, 1 and 4 finished.
     let old = [all[0].clone(), all[1].clone(), all[4].clone()];
     let info = info(&["a"], Seeds { start: 0, end: 6 }, None, None);
-    drop(Folder::create(path, &info).expect("the write succeeds"));
-    fs::write(path.join(RESULTS), text(&old)).expect("the write succeeds");
+    drop(ResultFolder::create(path, &info).expect("the write succeeds"));
+    fs::write(path.join(RESULTS_FILE), text(&old)).expect("the write succeeds");
     let seeds = || {
         let lines = read_results(path).expect("the read succeeds");
         let seeds = lines.iter().map(|line| line.record.seed);
         seeds.collect::<Vec<u64>>()
     };
     let known = || results(path, &info).expect("the read succeeds");
-    let mut folder = Folder::resume(path, known()).expect("the write succeeds");
+    let mut folder = ResultFolder::resume(path, known()).expect("the write succeeds");
     assert_eq!(seeds(), [0, 1, 4]);
     for line in &all[..3] {
         folder.add(line).expect("the write succeeds");
@@ -134,7 +137,7 @@ fn resumed_sweep_survives_a_crash_at_any_point() {
     drop(folder);
     assert_eq!(seeds(), [0, 1, 2, 4]);
     let before = known();
-    let mut folder = Folder::resume(path, known()).expect("the write succeeds");
+    let mut folder = ResultFolder::resume(path, known()).expect("the write succeeds");
     assert_eq!(seeds(), [0, 1, 2, 4]);
     assert_eq!(before.count(), 4, "an open reader stays valid");
     for line in &all {
@@ -143,9 +146,9 @@ fn resumed_sweep_survives_a_crash_at_any_point() {
     }
     folder.commit_results().expect("the write succeeds");
     drop(folder);
-    assert!(!path.join(BESIDE).exists());
+    assert!(!path.join(RESUMED_RESULTS_FILE).exists());
     assert_eq!(
-        fs::read_to_string(path.join(RESULTS)).expect("the read succeeds"),
+        fs::read_to_string(path.join(RESULTS_FILE)).expect("the read succeeds"),
         text(&all)
     );
 }

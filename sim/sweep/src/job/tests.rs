@@ -1,25 +1,30 @@
 //! Tests of job execution, the determinism check and the final verdict.
 
-use synod_check::checkers::jury::Jury;
+use synod_check::checkers::jury::CheckFilter;
 use synod_check::verdict::DETERMINISM;
 use synod_core::run::final_verdict::{Cause, run_to_final_verdict};
 use synod_reports::record::Verdict;
 use synod_scenario::choices::Strategy;
 
 use super::*;
-use crate::fake::{Behaviour, Fake};
+use crate::fake::{Behaviour, ScriptedSource};
 use crate::settings::Target;
 use crate::shelf;
 
 fn line(behaviour: Behaviour, settings: &Settings, seed: u64) -> ResultLine {
-    let item = Item {
+    let item = Job {
         number: 0,
         target: Target::Scenario("smoke/fake".to_owned(), seed),
-        keep: Keep::Line,
+        keep: Artifacts::Line,
     };
-    execute(&mut Fake::new(behaviour), settings, &item, &mut |_| ())
-        .expect("the scenario has a plan")
-        .line
+    execute(
+        &mut ScriptedSource::new(behaviour),
+        settings,
+        &item,
+        &mut |_| (),
+    )
+    .expect("the scenario has a plan")
+    .line
 }
 
 #[test]
@@ -104,12 +109,12 @@ fn different_digests_are_reported_as_nondeterminism() {
 #[test]
 fn rerun_without_instrumentation_tolerates_a_repair() {
     let scenario = "storage/repair-disturbed".to_owned();
-    let item = Item {
+    let item = Job {
         number: 0,
         target: Target::Scenario(scenario.clone(), 71_277_987),
-        keep: Keep::Line,
+        keep: Artifacts::Line,
     };
-    for only in [Jury::default(), Jury::only(["promises"])] {
+    for only in [CheckFilter::default(), CheckFilter::only(["promises"])] {
         let settings = Settings {
             scenarios: vec![scenario.clone()],
             only,
@@ -210,13 +215,13 @@ fn library_and_sweep_report_the_same_final_verdict() {
             set: set.iter().map(|&set| set.to_owned()).collect(),
             ..Settings::default()
         };
-        let item = Item {
+        let item = Job {
             number: 0,
             target: Target::Scenario(scenario.to_owned(), 0),
-            keep: Keep::Line,
+            keep: Artifacts::Line,
         };
         let mut source = shelf::open(&settings).expect("the scenario loads");
-        let (spec, _) = spec_of(
+        let (spec, _) = run_spec(
             &settings,
             source.plan(&item.target).expect("the scenario has a plan"),
         );

@@ -7,18 +7,18 @@ use std::time::Duration;
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
-use synod_adapter::process::{Dialect, Input, Now, Output, Process, Setup, Subject};
+use synod_adapter::process::{ClientCodec, Input, Now, Output, Process, Setup, Subject};
 use synod_builtin::primary_copy::PrimaryCopy;
-use synod_check::checkers::jury::Jury;
-use synod_core::run::{RunOutcome, RunSpec, run_judged};
+use synod_check::checkers::jury::CheckFilter;
+use synod_core::run::{RunOutcome, RunSpec, run_with_checker};
 use synod_port::files::FileName;
 use synod_reports::fingerprint::normalise;
 use synod_scenario::plan::Plan;
 use synod_scenario::plan::samples;
 
-use crate::pool::{Place, Pool};
-use crate::settings::{Item, Keep, Settings, Target};
-use crate::source::{Origin, Planned, Source};
+use crate::pool::{Executor, WorkerPool};
+use crate::settings::{Artifacts, Job, Settings, Target};
+use crate::source::{LoadedPlan, PlanSource, ReproMetadata};
 use crate::worker::work_from;
 
 /// The way in which a replica leaks memory.
@@ -61,7 +61,7 @@ impl Subject for LeakySubject {
         })
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
+    fn dialect(&self) -> &'static dyn ClientCodec {
         PrimaryCopy.dialect()
     }
 }
@@ -115,7 +115,7 @@ impl Process for Replica {
 /// A source whose scenario names select the kind of leak.
 struct LeakySource;
 
-impl Source for LeakySource {
+impl PlanSource for LeakySource {
     fn scenario(&mut self, target: &Target) -> Result<String, String> {
         match target {
             Target::Scenario(name, _) => Ok(name.clone()),
@@ -123,21 +123,21 @@ impl Source for LeakySource {
         }
     }
 
-    fn plan(&mut self, target: &Target) -> Result<Planned, String> {
-        Ok(Planned {
+    fn plan(&mut self, target: &Target) -> Result<LoadedPlan, String> {
+        Ok(LoadedPlan {
             plan: Plan {
                 scenario: self.scenario(target)?,
                 ..samples::plan(3)
             },
             subject: None,
             bug: None,
-            only: Jury::default(),
+            only: CheckFilter::default(),
             judges: None,
             origin: None,
         })
     }
 
-    fn pin(&self, plan: &Plan, _: &Origin) -> String {
+    fn pin(&self, plan: &Plan, _: &ReproMetadata) -> String {
         plan.scenario.clone()
     }
 
@@ -146,7 +146,7 @@ impl Source for LeakySource {
             .iter()
             .find(|(name, _)| *name == spec.plan.scenario)
             .expect("the scenario names a leak");
-        run_judged(spec, subject, ())
+        run_with_checker(spec, subject, ())
     }
 }
 
@@ -172,19 +172,19 @@ fn work(jobs: usize, runs: &[&str]) -> Vec<(u64, String)> {
         "memory::tests::worker",
         AS_A_WORKER,
     ];
-    let mut place = Place::Children(program, arguments.map(str::to_owned).to_vec());
+    let mut place = Executor::Children(program, arguments.map(str::to_owned).to_vec());
     let (settings, halt) = (Settings::default(), AtomicBool::new(false));
-    let pool = Pool {
+    let pool = WorkerPool {
         settings: &settings,
         jobs,
         hang_after: Duration::from_secs(60),
         until: None,
         halt: &halt,
     };
-    let mut items = (0..).zip(runs).map(|(number, &name)| Item {
+    let mut items = (0..).zip(runs).map(|(number, &name)| Job {
         number,
         target: Target::Scenario(name.to_owned(), 1),
-        keep: Keep::Line,
+        keep: Artifacts::Line,
     });
     let mut reports = Vec::new();
     pool.work(&mut place, &mut || items.next(), &mut |report| {

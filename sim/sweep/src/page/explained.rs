@@ -1,16 +1,16 @@
 //! Converts operations and counterexamples into the types of the HTML report.
 
 use synod_linearizability::checker::answer::{self, text};
-use synod_linearizability::history::recorded::{History, Outcome, Recorded};
+use synod_linearizability::history::recorded::{Outcome, RecordedHistory, RecordedOperation};
 use synod_linearizability::history::values::ABSENT;
-use synod_reports::page::model::{Explanation, Fate};
+use synod_reports::page::model::{Explanation, OperationOutcome};
 
 /// The maximum number of operations shown from the end of a partial linearization.
 const ORDER_MAX: usize = 2_000;
 
 /// Converts the linearizability checker's counterexample.
 #[must_use]
-pub fn explanation(history: &History, why: &answer::Explanation) -> Explanation {
+pub fn explanation(history: &RecordedHistory, why: &answer::Explanation) -> Explanation {
     let left_out = why.linearized.len().saturating_sub(ORDER_MAX);
     let found = why.contradiction.as_ref();
     Explanation {
@@ -24,18 +24,18 @@ pub fn explanation(history: &History, why: &answer::Explanation) -> Explanation 
 
 /// Returns the name of an operation's key, or `None` if the history has a single register.
 #[must_use]
-pub fn key(history: &History, operation: &Recorded) -> Option<String> {
+pub fn key(history: &RecordedHistory, operation: &RecordedOperation) -> Option<String> {
     let key = history.keys[operation.key as usize];
     let bytes = history.values.get(key).map(|(_, bytes)| bytes)?;
     (key != ABSENT).then(|| String::from_utf8_lossy(bytes).into_owned())
 }
 
-/// Returns an operation's outcome. A compare-and-set that found another value is [`Fate::Ok`].
+/// Returns an operation's outcome. A compare-and-set that found another value is [`MessageFate::Ok`].
 #[must_use]
-pub const fn fate(operation: &Recorded) -> Fate {
+pub const fn fate(operation: &RecordedOperation) -> OperationOutcome {
     match operation.outcome {
-        Outcome::Ok(_) | Outcome::Saw(_) | Outcome::Mismatch => Fate::Ok,
-        Outcome::Fail => Fate::Fail,
-        Outcome::Unknown => Fate::Unknown,
+        Outcome::Ok(_) | Outcome::Saw(_) | Outcome::Mismatch => OperationOutcome::Ok,
+        Outcome::Fail => OperationOutcome::Fail,
+        Outcome::Unknown => OperationOutcome::Unknown,
     }
 }

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use synod_linearizability::checker::answer::{self, text};
-use synod_linearizability::history::recorded::{History, NEVER};
-use synod_reports::page::model::{At, Lane, Operation, Page, Sort, Window};
+use synod_linearizability::history::recorded::{NEVER, RecordedHistory};
+use synod_reports::page::model::{EventPosition, Lane, LaneKind, Operation, Page, Window};
 
 use crate::page::{explained, transition};
 
@@ -19,7 +19,7 @@ const OPERATIONS_MAX: usize = 12_000;
 pub fn of_history(
     title: &str,
     verdict: &str,
-    history: &History,
+    history: &RecordedHistory,
     why: Option<&answer::Explanation>,
 ) -> Page {
     let chosen = near(history, why);
@@ -48,7 +48,7 @@ pub fn of_history(
         failed: why.is_some(),
         check: why.map(|_| "linearizability".to_owned()),
         message: why.map(|why| {
-            let line = text::line(history, why.operation);
+            let line = text::operation_line(history, why.operation);
             format!("the history is not linearizable: no valid order includes {line}")
         }),
         figures: [
@@ -62,7 +62,7 @@ pub fn of_history(
             .iter()
             .map(|process| Lane {
                 name: format!("process {}", history.process_name(*process)),
-                sort: Sort::Client,
+                sort: LaneKind::Client,
             })
             .collect(),
         end,
@@ -84,7 +84,7 @@ pub fn of_history(
 
 /// Returns the indices of the operations to show, in call order: those in the counterexample, and
 /// then those nearest to the failing operation.
-fn near(history: &History, why: Option<&answer::Explanation>) -> Vec<u32> {
+fn near(history: &RecordedHistory, why: Option<&answer::Explanation>) -> Vec<u32> {
     let all = 0..u32::try_from(history.operations.len()).unwrap_or(u32::MAX);
     let mut chosen: BTreeSet<u32> = BTreeSet::new();
     let Some(why) = why else {
@@ -107,7 +107,7 @@ fn near(history: &History, why: Option<&answer::Explanation>) -> Vec<u32> {
 }
 
 /// Returns the processes of the `chosen` operations, ordered by their number in the input.
-fn processes(history: &History, chosen: &[u32]) -> Vec<u32> {
+fn processes(history: &RecordedHistory, chosen: &[u32]) -> Vec<u32> {
     let of = |number: &u32| history.operations[*number as usize].process;
     let distinct: BTreeSet<u32> = chosen.iter().map(of).collect();
     let mut processes: Vec<u32> = distinct.into_iter().collect();
@@ -116,12 +116,12 @@ fn processes(history: &History, chosen: &[u32]) -> Vec<u32> {
     processes
 }
 
-fn process_number(history: &History, process: u32) -> i64 {
+fn process_number(history: &RecordedHistory, process: u32) -> i64 {
     let known = history.processes.get(process as usize);
     known.copied().unwrap_or_default()
 }
 
-fn operation(history: &History, number: u32, lane: u16) -> Operation {
+fn operation(history: &RecordedHistory, number: u32, lane: u16) -> Operation {
     let recorded = &history.operations[number as usize];
     Operation {
         id: number,
@@ -137,8 +137,8 @@ fn operation(history: &History, number: u32, lane: u16) -> Operation {
 }
 
 /// Converts a timestamp of a history, which serves as both event number and time.
-const fn at(time: u64) -> At {
-    At { number: time, time }
+const fn at(time: u64) -> EventPosition {
+    EventPosition { number: time, time }
 }
 
 #[cfg(test)]
@@ -146,8 +146,8 @@ mod tests {
     use super::*;
     use synod_linearizability::checker::answer::explain;
     use synod_linearizability::checker::budget::Budget;
-    use synod_linearizability::history::input::{Format, Model, read};
-    use synod_reports::page::model::Fate;
+    use synod_linearizability::history::input::{BuiltinModel, Format, read};
+    use synod_reports::page::model::OperationOutcome;
 
     const STALE: &str = r#"{"process": 1, "type": "invoke", "f": "write", "value": "<b>"}
 {"process": 1, "type": "ok", "f": "write"}
@@ -160,7 +160,8 @@ mod tests {
 
     #[test]
     fn report_opens_at_the_stale_read() {
-        let history = read(STALE.as_bytes(), Format::Synod, Model::Register).expect("a history");
+        let history =
+            read(STALE.as_bytes(), Format::Synod, BuiltinModel::Register).expect("a history");
         let why = explain(&history, 0, Budget::default()).expect("an explanation");
         let page = of_history("stale", "not-linearizable", &history, Some(&why));
         let read = &page.operations[2];
@@ -173,7 +174,7 @@ mod tests {
             "{}",
             why.text
         );
-        assert_eq!(page.operations[1].fate, Fate::Unknown);
+        assert_eq!(page.operations[1].fate, OperationOutcome::Unknown);
         assert_eq!(page.operations[1].ret, None, "the outcome is unknown");
         assert_eq!(page.lanes.len(), 3);
     }
@@ -191,7 +192,8 @@ mod tests {
             "{\"process\":2,\"type\":\"invoke\",\"f\":\"read\"}\n\
              {\"process\":2,\"type\":\"ok\",\"f\":\"read\",\"value\":7}\n",
         );
-        let history = read(lines.as_bytes(), Format::Synod, Model::Register).expect("a history");
+        let history =
+            read(lines.as_bytes(), Format::Synod, BuiltinModel::Register).expect("a history");
         let why = explain(&history, 0, Budget::default()).expect("an explanation");
         let page = of_history("long", "not-linearizable", &history, Some(&why));
         assert!(page.operations.len() <= OPERATIONS_MAX);

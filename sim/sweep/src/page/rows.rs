@@ -6,15 +6,15 @@ use std::iter;
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::{Endpoint, Node};
 use synod_check::trace::event::Stamp;
-use synod_check::trace::portrait::Portraits;
-use synod_check::trace::shown::Shown;
-use synod_check::trace::spacetime::{Row, What};
-use synod_reports::page::model::{At, Change, Happening, Message};
+use synod_check::trace::portrait::ReplicaSummaries;
+use synod_check::trace::shown::Pretty;
+use synod_check::trace::spacetime::{Row, RowKind};
+use synod_reports::page::model::{EventPosition, Message, ReportEvent, StateChange};
 
 /// Converts an event's stamp into the report's type.
 #[must_use]
-pub const fn at(stamp: Stamp) -> At {
-    At {
+pub const fn at(stamp: Stamp) -> EventPosition {
+    EventPosition {
         number: stamp.number,
         time: stamp.time.0,
     }
@@ -22,13 +22,13 @@ pub const fn at(stamp: Stamp) -> At {
 
 /// Interns names, numbering them in order of first use.
 #[derive(Default)]
-pub struct Names {
+pub struct NameInterner {
     /// The names, indexed by number.
     pub all: Vec<String>,
     numbers: BTreeMap<String, u16>,
 }
 
-impl Names {
+impl NameInterner {
     /// Returns the number of `name`. All names beyond the 65,536th share `u16::MAX`.
     pub fn number(&mut self, name: &str) -> u16 {
         if let Some(number) = self.numbers.get(name) {
@@ -44,31 +44,31 @@ impl Names {
 }
 
 /// Collects the report's messages and events from recorded rows.
-pub struct Rows<'a> {
+pub struct RowCollector<'a> {
     /// Maps a replica or client to its lane.
     pub lane_of: &'a dyn Fn(Endpoint) -> u16,
     /// The names of message types and event kinds.
-    pub kinds: Names,
+    pub kinds: NameInterner,
     /// The formatted ballots.
-    pub ballots: Names,
+    pub ballots: NameInterner,
     /// The messages, ordered by their first collected event.
     pub messages: Vec<Message>,
     /// The replica events and faults.
-    pub happenings: Vec<Happening>,
+    pub happenings: Vec<ReportEvent>,
     /// The replica states after the last collected row.
-    pub portraits: Portraits,
+    pub portraits: ReplicaSummaries,
     /// The index in `messages` for each send event number.
     sent: BTreeMap<u64, usize>,
 }
 
-impl<'a> Rows<'a> {
+impl<'a> RowCollector<'a> {
     /// Creates an empty collector whose replicas start in the states `portraits`.
     #[must_use]
-    pub fn new(lane_of: &'a dyn Fn(Endpoint) -> u16, portraits: Portraits) -> Self {
+    pub fn new(lane_of: &'a dyn Fn(Endpoint) -> u16, portraits: ReplicaSummaries) -> Self {
         Self {
             lane_of,
-            kinds: Names::default(),
-            ballots: Names::default(),
+            kinds: NameInterner::default(),
+            ballots: NameInterner::default(),
             messages: Vec::new(),
             happenings: Vec::new(),
             portraits,
@@ -79,7 +79,7 @@ impl<'a> Rows<'a> {
     /// Adds a row.
     pub fn on(&mut self, row: &Row) {
         match &row.what {
-            What::Sent {
+            RowKind::Sent {
                 from,
                 to,
                 kind,
@@ -88,7 +88,7 @@ impl<'a> Rows<'a> {
             } => {
                 self.sent.insert(row.stamp.number, self.messages.len());
                 let ballot =
-                    ballot.map(|it| u32::from(self.ballots.number(&Shown(it).to_string())));
+                    ballot.map(|it| u32::from(self.ballots.number(&Pretty(it).to_string())));
                 self.messages.push(Message {
                     from: (self.lane_of)(*from),
                     to: (self.lane_of)(*to),
@@ -99,7 +99,7 @@ impl<'a> Rows<'a> {
                     ballot,
                 });
             }
-            What::Delivered { from, to, sent } => {
+            RowKind::Delivered { from, to, sent } => {
                 if self.complete(row) {
                     return;
                 }
@@ -122,7 +122,7 @@ impl<'a> Rows<'a> {
 
     /// If `row` delivers a message that was collected, adds the delivery to it and returns true.
     pub(super) fn complete(&mut self, row: &Row) -> bool {
-        let What::Delivered {
+        let RowKind::Delivered {
             sent: Some(sent), ..
         } = row.what
         else {
@@ -135,20 +135,20 @@ impl<'a> Rows<'a> {
         true
     }
 
-    fn add_event(&mut self, stamp: Stamp, what: &What) {
+    fn add_event(&mut self, stamp: Stamp, what: &RowKind) {
         let Some((node, kind, slot, text)) = describe(what) else {
             return;
         };
-        let before = node.map(|node| self.portraits.aspects(node));
+        let before = node.map(|node| self.portraits.fields(node));
         if let Some(event) = what.as_event() {
             self.portraits.on(&event);
         }
-        let after = node.map(|node| self.portraits.aspects(node));
+        let after = node.map(|node| self.portraits.fields(node));
         let changes = match (before, after) {
             (Some(before), Some(after)) => changes(&before, after),
             _ => Vec::new(),
         };
-        self.happenings.push(Happening {
+        self.happenings.push(ReportEvent {
             at: at(stamp),
             lane: node.map(|node| (self.lane_of)(Endpoint::Node(node))),
             kind: self.kinds.number(kind),
@@ -161,11 +161,11 @@ impl<'a> Rows<'a> {
 
 /// Converts a replica's whole state into a list of changes.
 #[must_use]
-pub fn state(aspects: [String; 7]) -> Vec<Change> {
+pub fn state(aspects: [String; 7]) -> Vec<StateChange> {
     (0..).zip(aspects).collect()
 }
 
-fn changes(before: &[String; 7], after: [String; 7]) -> Vec<Change> {
+fn changes(before: &[String; 7], after: [String; 7]) -> Vec<StateChange> {
     let pairs = (0..).zip(before).zip(after);
     pairs
         .filter(|((_, before), after)| *before != after)
@@ -178,44 +178,46 @@ type Description = (Option<Node>, &'static str, Option<u64>, String);
 
 /// Describes a row in the words of the event log. Returns `None` for messages, operations and
 /// inferred roles.
-fn describe(what: &What) -> Option<Description> {
+fn describe(what: &RowKind) -> Option<Description> {
     let plain = |node: &Node, kind: &'static str| Some((Some(*node), kind, None, kind.to_owned()));
     match what {
-        What::Boot(node, boot) => {
+        RowKind::Boot(node, boot) => {
             Some((Some(*node), "starts", None, format!("starts (boot {boot})")))
         }
-        What::Ready(node) => plain(node, "is ready"),
-        What::Killed(node) => plain(node, "is killed"),
-        What::PowerLost(node) => plain(node, "loses power"),
-        What::Halted(node, reason) => {
+        RowKind::Ready(node) => plain(node, "is ready"),
+        RowKind::Killed(node) => plain(node, "is killed"),
+        RowKind::PowerLost(node) => plain(node, "loses power"),
+        RowKind::Halted(node, reason) => {
             Some((Some(*node), "halts", None, format!("halts: {reason}")))
         }
-        What::Noted(node, text) => Some((Some(*node), "logs", None, format!("logs: {text}"))),
-        What::Paused(node) => plain(node, "is paused"),
-        What::Resumed(node) => plain(node, "is resumed"),
-        What::DiskFailed(node, what, error) => {
+        RowKind::Noted(node, text) => Some((Some(*node), "logs", None, format!("logs: {text}"))),
+        RowKind::Paused(node) => plain(node, "is paused"),
+        RowKind::Resumed(node) => plain(node, "is resumed"),
+        RowKind::DiskFailed(node, what, error) => {
             let text = format!("has a disk error: {what} fails: {error:?}");
             Some((Some(*node), "disk error", None, text))
         }
-        What::Fact(node, fact) => {
+        RowKind::Fact(node, fact) => {
             let (kind, slot) = kind_of(fact);
-            Some((Some(*node), kind, slot, Shown(fact).to_string()))
+            Some((Some(*node), kind, slot, Pretty(fact).to_string()))
         }
-        What::Effect(kind, node, harm) => {
+        RowKind::Effect(kind, node, harm) => {
             let harm = harm.iter().map(|harm| format!(": {harm}"));
             let text = iter::once((*kind).to_owned()).chain(harm).collect();
             Some((Some(*node), kind, None, text))
         }
-        What::FaultBegins(detail) => Some((None, "fault", None, format!("{detail} begins"))),
-        What::FaultHappens(detail) => Some((None, "fault", None, format!("{detail} is injected"))),
-        What::FaultEnds(detail) => Some((None, "fault", None, format!("{detail} ends"))),
-        What::Leads(..)
-        | What::Campaigns(..)
-        | What::Sent { .. }
-        | What::Delivered { .. }
-        | What::Invoked(..)
-        | What::Returned(_)
-        | What::Reread(..) => None,
+        RowKind::FaultBegins(detail) => Some((None, "fault", None, format!("{detail} begins"))),
+        RowKind::FaultHappens(detail) => {
+            Some((None, "fault", None, format!("{detail} is injected")))
+        }
+        RowKind::FaultEnds(detail) => Some((None, "fault", None, format!("{detail} ends"))),
+        RowKind::Leads(..)
+        | RowKind::Campaigns(..)
+        | RowKind::Sent { .. }
+        | RowKind::Delivered { .. }
+        | RowKind::Invoked(..)
+        | RowKind::Returned(_)
+        | RowKind::Reread(..) => None,
     }
 }
 

@@ -5,25 +5,27 @@ use std::collections::{BTreeMap, BTreeSet};
 use synod_adapter::ids::{Client, Endpoint, Node};
 use synod_check::checkers::jury::RECOVERY_TIME;
 use synod_check::trace::event::Stamp;
-use synod_check::trace::portrait::ASPECTS;
-use synod_check::trace::spacetime::{Row, Spacetime, What};
+use synod_check::trace::portrait::STATE_FIELDS;
+use synod_check::trace::spacetime::{Row, RowKind, SpacetimeRecorder};
 use synod_linearizability::checker::answer::{Explanation, explain_on, text};
 use synod_linearizability::checker::budget::Budget;
 use synod_linearizability::checker::models::check_model;
-use synod_linearizability::history::input::{Format, Model, read};
-use synod_linearizability::history::recorded::{History, Recorded};
-use synod_reports::page::model::{At, Fate, Lane, Operation, Page, Sort, Window};
+use synod_linearizability::history::input::{BuiltinModel, Format, read};
+use synod_linearizability::history::recorded::{RecordedHistory, RecordedOperation};
+use synod_reports::page::model::{
+    EventPosition, Lane, LaneKind, Operation, OperationOutcome, Page, Window,
+};
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::table::{duration, grouped};
-use synod_reports::waits::{Collected, Waits};
+use synod_reports::waits::{LatencyHistogram, LatencyPercentiles};
 
 use crate::build;
-use crate::page::rows::{Rows, at, state};
+use crate::page::rows::{RowCollector, at, state};
 use crate::page::spans::spans;
 use crate::page::{explained, stall, transition};
 
 /// The number of messages and other events that fit into an HTML report.
-pub const ROWS: usize = 24_000;
+pub const REPORT_ROWS_MAX: usize = 24_000;
 /// The maximum number of operations shown.
 const OPERATIONS_MAX: usize = 4_000;
 /// The budget of the counterexample search. Exhausting it does not affect the verdict.
@@ -38,14 +40,14 @@ const BUDGET: Budget = Budget {
 pub fn of_run(
     record: &RunRecord,
     history: Option<&str>,
-    seen: &Spacetime,
+    seen: &SpacetimeRecorder,
     rows_max: usize,
 ) -> Page {
     let failed = record.verdict.is_failure();
-    let history = history.and_then(read_back);
+    let history = history.and_then(parse_history);
     let message = record.message.as_deref().unwrap_or_default();
     let failing = history.as_ref().filter(|_| failed);
-    let why = failing.and_then(|history| why(message, history));
+    let why = failing.and_then(|history| find_counterexample(message, history));
     let end = at(seen.last());
     let operations = operations(seen, history.as_ref());
     let stuck = why.as_ref().and_then(|why| {
@@ -61,8 +63,8 @@ pub fn of_run(
         figures: figures(record),
         end,
         violation: failed.then(|| stuck.unwrap_or(end)),
-        spans: spans(seen.lasting().iter().chain(seen.rows()), end),
-        aspects: ASPECTS.map(str::to_owned).to_vec(),
+        spans: spans(seen.span_rows().iter().chain(seen.rows()), end),
+        aspects: STATE_FIELDS.map(str::to_owned).to_vec(),
         waits: waits(record, history.as_ref(), &operations),
         ..Page::default()
     };
@@ -91,22 +93,22 @@ pub fn of_run(
 
 /// Parses the history that a run recorded. Returns `None` if it is malformed.
 #[must_use]
-pub fn read_back(lines: &str) -> Option<History> {
-    read(lines.as_bytes(), Format::Synod, Model::KeyValue).ok()
+pub fn parse_history(lines: &str) -> Option<RecordedHistory> {
+    read(lines.as_bytes(), Format::Synod, BuiltinModel::KeyValue).ok()
 }
 
 /// Returns the counterexample for a run that failed with `message`. Returns `None` if the history
 /// is linearizable or the search runs out of budget.
 #[must_use]
-pub fn why(message: &str, history: &History) -> Option<Explanation> {
+pub fn find_counterexample(message: &str, history: &RecordedHistory) -> Option<Explanation> {
     let named = key_in(message, history).and_then(|key| explain_on(history, key, BUDGET));
-    named.or_else(|| check_model(history, Model::KeyValue, BUDGET).1)
+    named.or_else(|| check_model(history, BuiltinModel::KeyValue, BUDGET).1)
 }
 
 /// Returns the key that `message` names. Other keys may be non-linearizable too, so the report must
 /// explain this one.
-fn key_in(message: &str, history: &History) -> Option<u32> {
-    let is_named = |operation: &&Recorded| {
+fn key_in(message: &str, history: &RecordedHistory) -> Option<u32> {
+    let is_named = |operation: &&RecordedOperation| {
         explained::key(history, operation)
             .is_some_and(|key| message.contains(&format!(" key {key} ")))
     };
@@ -117,23 +119,23 @@ fn key_in(message: &str, history: &History) -> Option<u32> {
 fn lanes(replicas: u8, clients: &[Client]) -> Vec<Lane> {
     let replicas = (0..replicas).map(|node| Lane {
         name: Node(node).to_string(),
-        sort: Sort::Replica,
+        sort: LaneKind::Replica,
     });
     let clients = clients.iter().map(|client| Lane {
         name: client.to_string(),
-        sort: Sort::Client,
+        sort: LaneKind::Client,
     });
     replicas.chain(clients).collect()
 }
 
 fn client_of(row: &Row) -> Option<Client> {
     match row.what {
-        What::Invoked(_, client)
-        | What::Sent {
+        RowKind::Invoked(_, client)
+        | RowKind::Sent {
             from: Endpoint::Client(client),
             ..
         }
-        | What::Sent {
+        | RowKind::Sent {
             to: Endpoint::Client(client),
             ..
         } => Some(client),
@@ -152,7 +154,7 @@ fn lane_of(replicas: u8, clients: &[Client], end: Endpoint) -> u16 {
 }
 
 /// Adds the messages and other events around the violation, and the replica states before them.
-fn add_window(page: &mut Page, seen: &Spacetime, clients: &[Client], rows_max: usize) {
+fn add_window(page: &mut Page, seen: &SpacetimeRecorder, clients: &[Client], rows_max: usize) {
     let replicas = seen.replicas();
     let place = |end| lane_of(replicas, clients, end);
     let shown = seen.rows().filter(|row| row.what.is_shown());
@@ -166,7 +168,7 @@ fn add_window(page: &mut Page, seen: &Spacetime, clients: &[Client], rows_max: u
     let most = rows_max.saturating_mul(2);
     let last = (total - behind + most / 4).min(total).max(most.min(total));
     let first = last.saturating_sub(most);
-    let mut rows = Rows::new(&place, seen.before().clone());
+    let mut rows = RowCollector::new(&place, seen.initial_states().clone());
     let mut before = rows.portraits.clone();
     let mut late_deliveries = 0;
     for (number, row) in shown.enumerate() {
@@ -188,16 +190,16 @@ fn add_window(page: &mut Page, seen: &Spacetime, clients: &[Client], rows_max: u
             page.window.to = at(row.stamp);
         }
     }
-    page.window.before = seen.forgotten() + first as u64;
+    page.window.before = seen.discarded() + first as u64;
     page.window.behind = (total - last - late_deliveries) as u64;
     if page.window.before == 0 {
-        page.window.from = At::default();
+        page.window.from = EventPosition::default();
     }
     if page.window.behind == 0 {
         page.window.to = page.end;
     }
     page.states = (0..replicas)
-        .map(|node| state(before.aspects(Node(node))))
+        .map(|node| state(before.fields(Node(node))))
         .collect();
     page.kinds = rows.kinds.all;
     page.ballots = rows.ballots.all;
@@ -208,24 +210,24 @@ fn add_window(page: &mut Page, seen: &Spacetime, clients: &[Client], rows_max: u
 }
 
 /// Returns the operations whose invocation is among the retained rows.
-fn operations(seen: &Spacetime, history: Option<&History>) -> Vec<Operation> {
+fn operations(seen: &SpacetimeRecorder, history: Option<&RecordedHistory>) -> Vec<Operation> {
     let mut all: Vec<Operation> = Vec::new();
     let mut open: BTreeMap<u32, usize> = BTreeMap::new();
-    let mut next = seen.forgotten_calls();
+    let mut next = seen.discarded_calls();
     for row in seen.rows() {
         match row.what {
-            What::Invoked(process, client) => {
+            RowKind::Invoked(process, client) => {
                 open.insert(process, all.len());
                 all.push(operation(history, next, (process, client), row.stamp));
                 next += 1;
             }
-            What::Returned(process) => {
+            RowKind::Returned(process) => {
                 if let Some(one) = open.get(&process).and_then(|place| all.get_mut(*place)) {
                     one.ret = Some(at(row.stamp));
                 }
             }
             // Repeated reads come last in the history, so their index must be looked up.
-            What::Reread(process, client, since) => {
+            RowKind::Reread(process, client, since) => {
                 let id = history.and_then(|history| by_process(history, process));
                 all.extend(id.map(|id| Operation {
                     ret: Some(at(row.stamp)),
@@ -240,7 +242,7 @@ fn operations(seen: &Spacetime, history: Option<&History>) -> Vec<Operation> {
 
 /// Converts the operation with index `id` in the history, without its completion.
 fn operation(
-    history: Option<&History>,
+    history: Option<&RecordedHistory>,
     id: u32,
     (process, client): (u32, Client),
     call: Stamp,
@@ -256,23 +258,28 @@ fn operation(
             .unwrap_or_default(),
         call: at(call),
         ret: None,
-        fate: recorded.map_or(Fate::Unknown, |(_, it)| explained::fate(it)),
+        fate: recorded.map_or(OperationOutcome::Unknown, |(_, it)| explained::fate(it)),
         slot: recorded.and_then(|(_, it)| Some(it.place?.slot())),
     }
 }
 
 /// Returns the index of the first operation of `process`.
-fn by_process(history: &History, process: u32) -> Option<u32> {
-    let name = |it: &Recorded| history.processes.get(it.process as usize).copied();
+fn by_process(history: &RecordedHistory, process: u32) -> Option<u32> {
+    let name = |it: &RecordedOperation| history.processes.get(it.process as usize).copied();
     let mut operations = (0u32..).zip(&history.operations);
     let found = operations.find(|(_, it)| name(it) == Some(i64::from(process)))?;
     Some(found.0)
 }
 
 /// Adds the operations that overlap the window, up to the [`OPERATIONS_MAX`] nearest the violation.
-fn add_operations(page: &mut Page, all: Vec<Operation>, seen: &Spacetime, clients: &[Client]) {
+fn add_operations(
+    page: &mut Page,
+    all: Vec<Operation>,
+    seen: &SpacetimeRecorder,
+    clients: &[Client],
+) {
     let Window { from, to, .. } = page.window;
-    let total = all.len() + seen.forgotten_calls() as usize;
+    let total = all.len() + seen.discarded_calls() as usize;
     let overlaps = |one: &Operation| one.call <= to && one.ret.is_none_or(|ret| ret >= from);
     let centre = page.centre().number;
     let mut chosen: Vec<Operation> = all.into_iter().filter(overlaps).collect();
@@ -288,10 +295,10 @@ fn add_operations(page: &mut Page, all: Vec<Operation>, seen: &Spacetime, client
 }
 
 /// Notes in the header that the history is not linearizable, if another check failed first.
-fn note_non_linearizable(page: &mut Page, history: &History, why: &Explanation) {
+fn note_non_linearizable(page: &mut Page, history: &RecordedHistory, why: &Explanation) {
     let found = page.check.as_deref().unwrap_or_default();
     if found != "linearizability" {
-        let line = text::line(history, why.operation);
+        let line = text::operation_line(history, why.operation);
         let also = format!("also violated: no valid order includes {line}");
         page.figures.push(("linearizability".to_owned(), also));
     }
@@ -315,13 +322,16 @@ fn figures(record: &RunRecord) -> Vec<(String, String)> {
 /// Returns the latency percentiles of each kind of operation, and of the writes after the heal.
 fn waits(
     record: &RunRecord,
-    history: Option<&History>,
+    history: Option<&RecordedHistory>,
     operations: &[Operation],
-) -> Vec<(String, Waits)> {
+) -> Vec<(String, LatencyPercentiles)> {
     let mut kinds: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
-    for one in operations.iter().filter(|one| one.fate == Fate::Ok) {
+    for one in operations
+        .iter()
+        .filter(|one| one.fate == OperationOutcome::Ok)
+    {
         let recorded = history.and_then(|history| history.operations.get(one.id as usize));
-        if let (Some(recorded), Some(At { time, .. })) = (recorded, one.ret) {
+        if let (Some(recorded), Some(EventPosition { time, .. })) = (recorded, one.ret) {
             let micros = time.saturating_sub(one.call.time) / 1_000;
             kinds.entry(recorded.asked.name()).or_default().push(micros);
         }
@@ -335,9 +345,9 @@ fn waits(
         .chain(recovery)
         .filter(|(_, micros)| !micros.is_empty())
         .map(|(name, micros)| {
-            let mut collected = Collected::default();
+            let mut collected = LatencyHistogram::default();
             collected.add(micros);
-            (name.to_owned(), collected.waits())
+            (name.to_owned(), collected.percentiles())
         })
         .collect()
 }
@@ -383,7 +393,7 @@ mod tests {
         });
         assert_eq!(backwards, None);
         let leads = |span: &&synod_reports::page::model::Span| {
-            span.sort == synod_reports::page::model::SpanSort::Leads
+            span.sort == synod_reports::page::model::SpanKind::Leads
         };
         assert!(page.spans.iter().filter(leads).count() > 0);
         assert!(
@@ -455,7 +465,7 @@ mod tests {
             .map(|seed| storm(seed, Some("candidate-skips-own-votes")))
             .find(|outcome| outcome.record.verdict.is_failure())
             .expect("half of the runs fail");
-        let page = page(&outcome, ROWS);
+        let page = page(&outcome, REPORT_ROWS_MAX);
         assert!(page.failed);
         let at = page.violation.expect("a failing run has a violation");
         assert!(at <= page.end && page.window.from <= at && at <= page.window.to);

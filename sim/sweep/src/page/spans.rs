@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::Node;
-use synod_check::trace::shown::Shown;
-use synod_check::trace::spacetime::{Row, What};
-use synod_reports::page::model::{At, Span, SpanSort};
+use synod_check::trace::shown::Pretty;
+use synod_check::trace::spacetime::{Row, RowKind};
+use synod_reports::page::model::{EventPosition, Span, SpanKind};
 
 /// Returns the spans of a run, ordered by their start. A span that is still open extends to `end`.
 #[must_use]
-pub fn spans<'a>(rows: impl Iterator<Item = &'a Row>, end: At) -> Vec<Span> {
+pub fn spans<'a>(rows: impl Iterator<Item = &'a Row>, end: EventPosition) -> Vec<Span> {
     let mut spans = Spans::default();
     rows.for_each(|row| spans.on(row));
     for (at, _) in spans.open {
@@ -30,13 +30,13 @@ struct Spans {
 
 impl Spans {
     fn on(&mut self, row: &Row) {
-        let at = At {
+        let at = EventPosition {
             number: row.stamp.number,
             time: row.stamp.time.0,
         };
         let lane = |node: &Node| vec![u16::from(node.0)];
         match &row.what {
-            What::Leads(node, ballot) => {
+            RowKind::Leads(node, ballot) => {
                 // A previous leader may still consider itself leader, so its span stays open. A
                 // candidate with a lower ballot has lost.
                 let lost = |(other, own): (&Node, &BallotPair)| (own < ballot).then_some(*other);
@@ -44,47 +44,47 @@ impl Spans {
                 for other in lost {
                     self.give_up(at, other);
                 }
-                self.end(at, &lane(node), &[SpanSort::Leads, SpanSort::Campaigns]);
-                let name = Shown(*ballot).to_string();
-                self.begin(SpanSort::Leads, name, at, lane(node));
+                self.end(at, &lane(node), &[SpanKind::Leads, SpanKind::Campaigns]);
+                let name = Pretty(*ballot).to_string();
+                self.begin(SpanKind::Leads, name, at, lane(node));
             }
-            What::Fact(node, Fact::Promised(ballot))
+            RowKind::Fact(node, Fact::Promised(ballot))
                 if self.campaigns.get(node).is_some_and(|own| own < ballot) =>
             {
                 self.give_up(at, *node);
             }
-            What::Campaigns(node, ballot) => {
+            RowKind::Campaigns(node, ballot) => {
                 self.campaigns.insert(*node, *ballot);
-                self.end(at, &lane(node), &[SpanSort::Leads, SpanSort::Campaigns]);
-                let name = Shown(*ballot).to_string();
-                self.begin(SpanSort::Campaigns, name, at, lane(node));
+                self.end(at, &lane(node), &[SpanKind::Leads, SpanKind::Campaigns]);
+                let name = Pretty(*ballot).to_string();
+                self.begin(SpanKind::Campaigns, name, at, lane(node));
             }
-            What::Fact(node, Fact::SteppedDown(_)) => {
-                self.end(at, &lane(node), &[SpanSort::Leads, SpanSort::Campaigns]);
+            RowKind::Fact(node, Fact::SteppedDown(_)) => {
+                self.end(at, &lane(node), &[SpanKind::Leads, SpanKind::Campaigns]);
             }
-            What::Boot(node, _) => self.end(at, &lane(node), &[SpanSort::Down]),
-            What::Killed(node) => self.down("killed", at, lane(node)),
-            What::PowerLost(node) => self.down("power lost", at, lane(node)),
-            What::Halted(node, _) => self.down("halted", at, lane(node)),
-            What::Paused(node) => self.begin(SpanSort::Paused, String::new(), at, lane(node)),
-            What::Resumed(node) => self.end(at, &lane(node), &[SpanSort::Paused]),
-            What::FaultBegins(detail) => self.fault(detail, at),
-            What::FaultHappens(detail) => {
+            RowKind::Boot(node, _) => self.end(at, &lane(node), &[SpanKind::Down]),
+            RowKind::Killed(node) => self.down("killed", at, lane(node)),
+            RowKind::PowerLost(node) => self.down("power lost", at, lane(node)),
+            RowKind::Halted(node, _) => self.down("halted", at, lane(node)),
+            RowKind::Paused(node) => self.begin(SpanKind::Paused, String::new(), at, lane(node)),
+            RowKind::Resumed(node) => self.end(at, &lane(node), &[SpanKind::Paused]),
+            RowKind::FaultBegins(detail) => self.fault(detail, at),
+            RowKind::FaultHappens(detail) => {
                 self.fault(detail, at);
                 self.open.pop();
             }
-            What::FaultEnds(detail) => self.end_fault(at, &fault(detail)),
+            RowKind::FaultEnds(detail) => self.end_fault(at, &fault(detail)),
             _ => {}
         }
     }
 
     /// Ends the candidacy of `node`.
-    fn give_up(&mut self, at: At, node: Node) {
+    fn give_up(&mut self, at: EventPosition, node: Node) {
         self.campaigns.remove(&node);
-        self.end(at, &[u16::from(node.0)], &[SpanSort::Campaigns]);
+        self.end(at, &[u16::from(node.0)], &[SpanKind::Campaigns]);
     }
 
-    fn begin(&mut self, sort: SpanSort, name: String, from: At, lanes: Vec<u16>) {
+    fn begin(&mut self, sort: SpanKind, name: String, from: EventPosition, lanes: Vec<u16>) {
         self.open.push((self.all.len(), lanes.clone()));
         self.all.push(Span {
             sort,
@@ -95,18 +95,18 @@ impl Spans {
         });
     }
 
-    fn down(&mut self, name: &str, at: At, lanes: Vec<u16>) {
+    fn down(&mut self, name: &str, at: EventPosition, lanes: Vec<u16>) {
         let all = [
-            SpanSort::Leads,
-            SpanSort::Campaigns,
-            SpanSort::Paused,
-            SpanSort::Down,
+            SpanKind::Leads,
+            SpanKind::Campaigns,
+            SpanKind::Paused,
+            SpanKind::Down,
         ];
         self.end(at, &lanes, &all);
-        self.begin(SpanSort::Down, name.to_owned(), at, lanes);
+        self.begin(SpanKind::Down, name.to_owned(), at, lanes);
     }
 
-    fn end(&mut self, at: At, lanes: &[u16], sorts: &[SpanSort]) {
+    fn end(&mut self, at: EventPosition, lanes: &[u16], sorts: &[SpanKind]) {
         let all = &mut self.all;
         self.open.retain(|(span, of)| {
             let ends = of == lanes && sorts.contains(&all[*span].sort);
@@ -117,15 +117,15 @@ impl Spans {
         });
     }
 
-    fn fault(&mut self, detail: &str, at: At) {
+    fn fault(&mut self, detail: &str, at: EventPosition) {
         let (kind, lanes) = fault(detail);
-        self.begin(SpanSort::Fault, kind, at, lanes);
+        self.begin(SpanKind::Fault, kind, at, lanes);
     }
 
     /// Ends the oldest matching fault. The event does not distinguish between identical faults.
-    fn end_fault(&mut self, at: At, (kind, lanes): &(String, Vec<u16>)) {
+    fn end_fault(&mut self, at: EventPosition, (kind, lanes): &(String, Vec<u16>)) {
         let is_match = |span: &Span| {
-            span.sort == SpanSort::Fault && span.name == *kind && span.lanes == *lanes
+            span.sort == SpanKind::Fault && span.name == *kind && span.lanes == *lanes
         };
         let found = self
             .open
@@ -157,15 +157,15 @@ mod tests {
     fn spans_end_at_their_closing_event_or_with_the_run() {
         let node = Node(1);
         let whats = [
-            What::Campaigns(Node(2), (2, 2)),
-            What::Campaigns(node, (3, 1)),
-            What::Leads(node, (3, 1)),
-            What::FaultBegins("partition r1 r3".into()),
-            What::Killed(node),
-            What::FaultEnds("partition r1 r3".into()),
-            What::Boot(node, 2),
-            What::Paused(node),
-            What::FaultHappens("bit-rot r2".into()),
+            RowKind::Campaigns(Node(2), (2, 2)),
+            RowKind::Campaigns(node, (3, 1)),
+            RowKind::Leads(node, (3, 1)),
+            RowKind::FaultBegins("partition r1 r3".into()),
+            RowKind::Killed(node),
+            RowKind::FaultEnds("partition r1 r3".into()),
+            RowKind::Boot(node, 2),
+            RowKind::Paused(node),
+            RowKind::FaultHappens("bit-rot r2".into()),
         ];
         let rows: Vec<Row> = (0..)
             .zip(whats)
@@ -177,7 +177,7 @@ mod tests {
                 what,
             })
             .collect();
-        let end = At {
+        let end = EventPosition {
             number: 99,
             time: 99,
         };
@@ -191,13 +191,13 @@ mod tests {
         assert_eq!(
             actual,
             [
-                one(SpanSort::Campaigns, "2.r3", 0, 2, &[2]),
-                one(SpanSort::Campaigns, "3.r2", 1, 2, &[1]),
-                one(SpanSort::Leads, "3.r2", 2, 4, &[1]),
-                one(SpanSort::Fault, "partition", 3, 5, &[0, 2]),
-                one(SpanSort::Down, "killed", 4, 6, &[1]),
-                one(SpanSort::Paused, "", 7, 99, &[1]),
-                one(SpanSort::Fault, "bit-rot", 8, 8, &[1]),
+                one(SpanKind::Campaigns, "2.r3", 0, 2, &[2]),
+                one(SpanKind::Campaigns, "3.r2", 1, 2, &[1]),
+                one(SpanKind::Leads, "3.r2", 2, 4, &[1]),
+                one(SpanKind::Fault, "partition", 3, 5, &[0, 2]),
+                one(SpanKind::Down, "killed", 4, 6, &[1]),
+                one(SpanKind::Paused, "", 7, 99, &[1]),
+                one(SpanKind::Fault, "bit-rot", 8, 8, &[1]),
             ]
         );
     }

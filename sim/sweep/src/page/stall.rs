@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
-use synod_check::trace::spacetime::{Row, What};
-use synod_reports::page::model::{At, Fate, Operation};
+use synod_check::trace::spacetime::{Row, RowKind};
+use synod_reports::page::model::{EventPosition, Operation, OperationOutcome};
 
 use crate::page::rows::at;
 
@@ -15,7 +15,7 @@ use crate::page::rows::at;
 #[derive(PartialEq, Eq, Debug)]
 pub(super) struct Stall {
     /// The event.
-    pub at: At,
+    pub at: EventPosition,
     /// A clause that says what happened at that event.
     pub description: String,
 }
@@ -25,7 +25,7 @@ pub(super) struct Stall {
 struct Applied {
     node: Node,
     slot: u64,
-    at: At,
+    at: EventPosition,
 }
 
 /// Returns the stall of a run that ended at `end` with the failure `message`. Returns `None` if no
@@ -36,19 +36,22 @@ pub(super) fn find<'a>(
     rows: impl Iterator<Item = &'a Row>,
     operations: &[Operation],
     message: &str,
-    end: At,
+    end: EventPosition,
 ) -> Option<Stall> {
     let applied = highest_applied(rows);
     let leading = applied.iter().min_by_key(|it| (u64::MAX - it.slot, it.at));
     // The end of a run completes every pending operation with an unknown outcome.
     let is_pending = |operation: &&Operation| {
-        operation.fate == Fate::Unknown && operation.ret.is_none_or(|ret| ret.time == end.time)
+        operation.fate == OperationOutcome::Unknown
+            && operation.ret.is_none_or(|ret| ret.time == end.time)
     };
     let pending = operations.iter().filter(is_pending);
     let (Some(oldest), Some(newest)) = (pending.clone().next(), pending.clone().next_back()) else {
         return lagging_replica(&applied, leading?.slot, message);
     };
-    let mut succeeded = operations.iter().filter(|it| it.fate == Fate::Ok);
+    let mut succeeded = operations
+        .iter()
+        .filter(|it| it.fate == OperationOutcome::Ok);
     let last_reply = succeeded.clone().filter_map(|it| it.ret).max();
     let others_are_served = succeeded.any(|it| it.call.time >= newest.call.time);
     let (at, description) = match (leading, last_reply) {
@@ -73,7 +76,9 @@ pub(super) fn find<'a>(
 /// Returns the invocation of the operation that completed last. For a `recovery-time` failure, this
 /// is the slowest of the first writes after the heal.
 pub(super) fn slowest_write(operations: &[Operation]) -> Option<Stall> {
-    let succeeded = operations.iter().filter(|it| it.fate == Fate::Ok);
+    let succeeded = operations
+        .iter()
+        .filter(|it| it.fate == OperationOutcome::Ok);
     let last = succeeded.max_by_key(|it| it.ret)?;
     Some(Stall {
         at: last.call,
@@ -102,8 +107,8 @@ fn highest_applied<'a>(rows: impl Iterator<Item = &'a Row>) -> Vec<Applied> {
     let mut highest: BTreeMap<Node, Applied> = BTreeMap::new();
     for row in rows {
         let (node, slot) = match row.what {
-            What::Fact(node, Fact::Applied { slot, .. }) => (node, slot),
-            What::Fact(node, Fact::Installed { below, .. }) if below > 0 => (node, below - 1),
+            RowKind::Fact(node, Fact::Applied { slot, .. }) => (node, slot),
+            RowKind::Fact(node, Fact::Installed { below, .. }) if below > 0 => (node, below - 1),
             _ => continue,
         };
         if highest.get(&node).is_none_or(|known| known.slot < slot) {
@@ -123,8 +128,8 @@ mod tests {
 
     const END: u64 = 100;
 
-    fn event(number: u64) -> At {
-        At::from((number, number))
+    fn event(number: u64) -> EventPosition {
+        EventPosition::from((number, number))
     }
 
     /// r1 reaches slot 9 at event 30. r2 reaches slot 4 at event 20 and again at event 40.
@@ -134,12 +139,12 @@ mod tests {
                 time: Instant(number),
                 number,
             },
-            what: What::Fact(Node(node), Fact::Installed { below, state: 0 }),
+            what: RowKind::Fact(Node(node), Fact::Installed { below, state: 0 }),
         };
         [(20, 1, 5), (30, 0, 10), (40, 1, 5)].map(installs).into()
     }
 
-    fn operation(call: u64, ret: u64, fate: Fate) -> Operation {
+    fn operation(call: u64, ret: u64, fate: OperationOutcome) -> Operation {
         Operation {
             call: event(call),
             ret: Some(event(ret)),
@@ -155,8 +160,8 @@ mod tests {
     #[test]
     fn stalled_cluster_stops_at_its_last_apply_or_reply() {
         let operations = [
-            operation(1, 35, Fate::Ok),
-            operation(50, END, Fate::Unknown),
+            operation(1, 35, OperationOutcome::Ok),
+            operation(50, END, OperationOutcome::Unknown),
         ];
         assert_eq!(stall_at(&rows(), &operations, "r2 lags"), Some(30));
         assert_eq!(stall_at(&[], &operations, ""), Some(35));
@@ -165,15 +170,15 @@ mod tests {
     #[test]
     fn single_stuck_request_stops_at_its_invocation() {
         let operations = [
-            operation(5, END, Fate::Unknown),
-            operation(25, 35, Fate::Ok),
+            operation(5, END, OperationOutcome::Unknown),
+            operation(25, 35, OperationOutcome::Ok),
         ];
         assert_eq!(stall_at(&rows(), &operations, ""), Some(5));
     }
 
     #[test]
     fn lagging_replica_counts_only_if_the_failure_names_it() {
-        let operations = [operation(1, 35, Fate::Ok)];
+        let operations = [operation(1, 35, OperationOutcome::Ok)];
         assert_eq!(stall_at(&rows(), &operations, "r2 lags"), Some(20));
         assert_eq!(stall_at(&rows(), &operations, "r1 and r21"), None);
     }

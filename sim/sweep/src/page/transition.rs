@@ -4,8 +4,10 @@
 //! result is impossible in that state. The state's value is computed for registers only.
 
 use synod_linearizability::checker::answer::{Explanation, text};
-use synod_linearizability::history::recorded::{Asked, History, Outcome, Recorded};
-use synod_linearizability::history::values::{ABSENT, Val};
+use synod_linearizability::history::recorded::{
+    Invocation, Outcome, RecordedHistory, RecordedOperation,
+};
+use synod_linearizability::history::values::{ABSENT, ValueId};
 use synod_reports::page::model::Page;
 
 use crate::page::explained;
@@ -17,7 +19,7 @@ const APPENDS_MAX: usize = 3;
 
 /// Adds the illegal transition to `page`, unless the search ran out of budget before it found the
 /// shortest failing prefix.
-pub(super) fn add_to(page: &mut Page, history: &History, explanation: &Explanation) {
+pub(super) fn add_to(page: &mut Page, history: &RecordedHistory, explanation: &Explanation) {
     if !explanation.shortest {
         return;
     }
@@ -39,28 +41,32 @@ pub(super) fn add_to(page: &mut Page, history: &History, explanation: &Explanati
     page.set_illegal_transition(state, describe(history, failing), allowed);
 }
 
-fn describe(history: &History, operation: &Recorded) -> String {
+fn describe(history: &RecordedHistory, operation: &RecordedOperation) -> String {
     let process = history.process_name(operation.process);
     format!("process {process}: {}", text::action(history, operation))
 }
 
-const fn is_register_operation(operation: &Recorded) -> bool {
+const fn is_register_operation(operation: &RecordedOperation) -> bool {
     matches!(
         operation.asked,
-        Asked::Read | Asked::Write(_) | Asked::Append(_) | Asked::Cas { .. } | Asked::Delete
+        Invocation::Read
+            | Invocation::Write(_)
+            | Invocation::Append(_)
+            | Invocation::Cas { .. }
+            | Invocation::Delete
     )
 }
 
 /// A register that replays a linearization. Its value is `base` followed by `appended`.
 struct Register<'a> {
-    history: &'a History,
-    base: Val,
-    appended: Vec<Val>,
-    last_update: Option<&'a Recorded>,
+    history: &'a RecordedHistory,
+    base: ValueId,
+    appended: Vec<ValueId>,
+    last_update: Option<&'a RecordedOperation>,
 }
 
 impl<'a> Register<'a> {
-    const fn new(history: &'a History) -> Self {
+    const fn new(history: &'a RecordedHistory) -> Self {
         Self {
             history,
             base: history.initial,
@@ -69,26 +75,28 @@ impl<'a> Register<'a> {
         }
     }
 
-    fn apply(&mut self, operation: &'a Recorded) {
+    fn apply(&mut self, operation: &'a RecordedOperation) {
         match (operation.asked, operation.outcome) {
             (_, Outcome::Fail | Outcome::Mismatch) => return,
-            (_, Outcome::Saw(value)) | (Asked::Read, Outcome::Ok(value)) => return self.set(value),
-            (Asked::Write(value), _) => self.set(value),
-            (Asked::Delete, _) => self.set(ABSENT),
-            (Asked::Append(value), _) => self.appended.push(value),
-            (Asked::Cas { new, .. }, Outcome::Ok(_)) => self.set(new),
-            (Asked::Cas { expected, new }, _) if self.holds(expected) => self.set(new),
+            (_, Outcome::Saw(value)) | (Invocation::Read, Outcome::Ok(value)) => {
+                return self.set(value);
+            }
+            (Invocation::Write(value), _) => self.set(value),
+            (Invocation::Delete, _) => self.set(ABSENT),
+            (Invocation::Append(value), _) => self.appended.push(value),
+            (Invocation::Cas { new, .. }, Outcome::Ok(_)) => self.set(new),
+            (Invocation::Cas { expected, new }, _) if self.holds(expected) => self.set(new),
             _ => return,
         }
         self.last_update = Some(operation);
     }
 
-    fn set(&mut self, value: Val) {
+    fn set(&mut self, value: ValueId) {
         self.base = value;
         self.appended.clear();
     }
 
-    fn holds(&self, value: Val) -> bool {
+    fn holds(&self, value: ValueId) -> bool {
         if self.appended.is_empty() {
             return self.base == value;
         }
@@ -100,7 +108,7 @@ impl<'a> Register<'a> {
 
     /// Formats the value, such as `"a" + "b"` after an append.
     fn value(&self) -> String {
-        let show = |value: &Val| text::value(self.history, *value, VALUE_CHARS_MAX);
+        let show = |value: &ValueId| text::value(self.history, *value, VALUE_CHARS_MAX);
         let skipped = self.appended.len().saturating_sub(APPENDS_MAX);
         let base = (self.base != ABSENT || self.appended.is_empty()).then(|| show(&self.base));
         let gap = (skipped > 0).then(|| "…".to_owned());
@@ -110,7 +118,7 @@ impl<'a> Register<'a> {
     }
 
     /// Formats the state of the key that `operation` uses, and on a second line its origin.
-    fn describe(&self, operation: &Recorded) -> String {
+    fn describe(&self, operation: &RecordedOperation) -> String {
         let key = explained::key(self.history, operation);
         let origin = self.last_update.map_or_else(
             || "the initial value".to_owned(),
@@ -121,11 +129,11 @@ impl<'a> Register<'a> {
     }
 
     /// Formats the result that `operation` must have in this state, if it depends on the state.
-    fn allowed(&self, operation: &Recorded) -> Option<String> {
+    fn allowed(&self, operation: &RecordedOperation) -> Option<String> {
         match operation.asked {
-            Asked::Read => Some(format!("read → {}", self.value())),
-            Asked::Cas { expected, .. } if self.holds(expected) => Some("cas → ok".to_owned()),
-            Asked::Cas { .. } => Some(format!("cas → saw {}", self.value())),
+            Invocation::Read => Some(format!("read → {}", self.value())),
+            Invocation::Cas { expected, .. } if self.holds(expected) => Some("cas → ok".to_owned()),
+            Invocation::Cas { .. } => Some(format!("cas → saw {}", self.value())),
             _ => None,
         }
     }
@@ -135,13 +143,13 @@ impl<'a> Register<'a> {
 mod tests {
     use synod_linearizability::checker::budget::Budget;
     use synod_linearizability::checker::models::check_model;
-    use synod_linearizability::history::input::{Format, Model, read};
+    use synod_linearizability::history::input::{BuiltinModel, Format, read};
 
     use super::*;
 
     /// Returns the transition of a sequential history. Each operation is a function, its argument
     /// and its result.
-    fn transition(model: Model, operations: &[(&str, &str, &str)]) -> Vec<String> {
+    fn transition(model: BuiltinModel, operations: &[(&str, &str, &str)]) -> Vec<String> {
         let mut lines = String::new();
         for (f, argument, result) in operations {
             for (kind, value) in [("invoke", argument), ("ok", result)] {
@@ -164,7 +172,7 @@ mod tests {
             ("read", "null", "1"),
         ];
         assert_eq!(
-            transition(Model::Register, &stale),
+            transition(BuiltinModel::Register, &stale),
             [
                 "value = 2\nafter process 1: write 2",
                 "process 1: read → 1",
@@ -176,7 +184,7 @@ mod tests {
     #[test]
     fn impossible_cas_shows_the_value_that_it_should_have_seen() {
         let cas = [("write", "1", "1"), ("cas", "[2,3]", "[2,3]")];
-        assert_eq!(transition(Model::Register, &cas)[2], "cas → saw 1");
+        assert_eq!(transition(BuiltinModel::Register, &cas)[2], "cas → saw 1");
     }
 
     #[test]
@@ -187,7 +195,7 @@ mod tests {
             ("dequeue", "null", "2"),
         ];
         assert_eq!(
-            transition(Model::Queue, &queue)[..2],
+            transition(BuiltinModel::Queue, &queue)[..2],
             [
                 "the state after process 1: enqueue 2",
                 "process 1: dequeue → 2"

@@ -3,31 +3,31 @@
 use synod_reports::record::Verdict;
 
 use super::*;
-use crate::job::{Report, execute};
-use crate::settings::{Item, Keep};
+use crate::job::{JobReport, execute};
+use crate::settings::{Artifacts, Job};
 
 #[test]
 fn unknown_and_unavailable_checks_are_rejected() {
     let refused = |judges, name: &str| {
         validate_check_filter(&Settings {
             judges: Some(judges),
-            only: Jury::only([name]),
+            only: CheckFilter::only([name]),
             ..Settings::default()
         })
     };
-    let message = refused(Judges::All, "agrement").unwrap_err();
+    let message = refused(CheckScope::All, "agrement").unwrap_err();
     assert!(
         message.contains("unknown check `agrement`")
             && message.contains("agreement, answers, ballots"),
         "{message}"
     );
-    assert_eq!(refused(Judges::All, "contract"), Ok(()));
+    assert_eq!(refused(CheckScope::All, "contract"), Ok(()));
     assert!(
-        refused(Judges::Client, "contract")
+        refused(CheckScope::Client, "contract")
             .unwrap_err()
             .contains("not a black-box check")
     );
-    assert_eq!(refused(Judges::Client, "exactly-once"), Ok(()));
+    assert_eq!(refused(CheckScope::Client, "exactly-once"), Ok(()));
 }
 
 #[test]
@@ -41,11 +41,11 @@ fn reproducer_records_its_check_scope() {
     let plan = source.plan(&target).expect("the scenario has a plan").plan;
     let folder = tempfile::tempdir().expect("a temporary folder is available");
     let file = folder.path().join("repro.toml");
-    for judges in [Judges::Client, Judges::All] {
-        let own = Origin {
+    for judges in [CheckScope::Client, CheckScope::All] {
+        let own = ReproMetadata {
             subject: default_subject().to_owned(),
             judges,
-            ..Origin::default()
+            ..ReproMetadata::default()
         };
         std::fs::write(&file, source.pin(&plan, &own)).expect("the write succeeds");
         let target = Target::Repro(file.display().to_string());
@@ -79,17 +79,17 @@ fn reproducer_of_a_longer_run_replays_exactly() {
             set: set.iter().map(|&set| set.to_owned()).collect(),
             ..Settings::default()
         };
-        let item = Item {
+        let item = Job {
             number: 0,
             target: target.clone(),
-            keep: Keep::Everything,
+            keep: Artifacts::Everything,
         };
         let mut source = open(&settings).expect("the scenario loads");
         execute(source.as_mut(), &settings, &item, &mut |_| {}).expect("the job runs")
     };
     let target = Target::Scenario("safety/weather-3".to_owned(), 4);
     let [once, thrice] = [&[][..], &["longer=3"]].map(|set| run(set, &target));
-    let of = |report: &Report| {
+    let of = |report: &JobReport| {
         let record = &report.line.record;
         assert_eq!(record.verdict, Verdict::Pass);
         (record.client_operations, record.virtual_seconds)
@@ -145,10 +145,10 @@ fn bug_that_triggers_at_the_start_of_a_fork_is_counted() {
     let mut source = open(&settings).expect("the scenario loads");
     let mut failed = 0;
     for seed in 1_000_010..1_000_022 {
-        let item = Item {
+        let item = Job {
             number: 0,
             target: Target::Scenario("safety/weather-5".to_owned(), seed),
-            keep: Keep::Line,
+            keep: Artifacts::Line,
         };
         let report = execute(source.as_mut(), &settings, &item, &mut |_| {});
         let record = report.expect("the job runs").line.record;

@@ -5,11 +5,11 @@ use std::ops::Range;
 
 use synod_scenario::units::{Count, Offset, Rate, Size, Time, Unit, parse, show};
 
-use crate::shrink::brief::Brief;
+use crate::shrink::brief::ReproFile;
 
 /// The unit of an amount.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Kind {
+pub enum AmountUnit {
     /// Nanoseconds.
     Time,
     /// Nanoseconds, possibly negative.
@@ -27,14 +27,14 @@ pub enum Kind {
 pub struct Amount {
     /// The TOML key to which the amount belongs.
     pub key: String,
-    /// Whether the amount is in [`Brief::lists`], as opposed to [`Brief::settings`].
+    /// Whether the amount is in [`ReproFile::lists`], as opposed to [`ReproFile::settings`].
     pub listed: bool,
     /// The index of its line in that list.
     pub line: usize,
     /// Its byte range in the line, including any quotes.
     place: Range<usize>,
     /// Its unit.
-    pub kind: Kind,
+    pub kind: AmountUnit,
     /// Its value, in that unit.
     pub value: i64,
 }
@@ -61,7 +61,7 @@ const FIXED_KEYS: [&str; 12] = [
 impl Amount {
     /// Returns all amounts of a file, those of the settings first.
     #[must_use]
-    pub fn all(brief: &Brief) -> Vec<Self> {
+    pub fn all(brief: &ReproFile) -> Vec<Self> {
         let mut all = Vec::new();
         for (line, (_, text)) in brief.settings.iter().enumerate() {
             all.extend(Self::of_line(text, false, line));
@@ -114,7 +114,7 @@ impl Amount {
 
     /// Returns `brief` with this amount replaced by `value`.
     #[must_use]
-    pub fn set(&self, brief: &Brief, value: i64) -> Brief {
+    pub fn set(&self, brief: &ReproFile, value: i64) -> ReproFile {
         let mut other = brief.clone();
         let line = if self.listed {
             &mut other.lists[self.line]
@@ -128,31 +128,31 @@ impl Amount {
     /// Formats `value` as a TOML value of this amount's unit.
     fn written(&self, value: i64) -> String {
         match self.kind {
-            Kind::Count => value.to_string(),
-            _ => format!("\"{}\"", self.shown(value)),
+            AmountUnit::Count => value.to_string(),
+            _ => format!("\"{}\"", self.format(value)),
         }
     }
 
     /// Formats `value` with this amount's unit, without quotes.
     #[must_use]
-    pub fn shown(&self, value: i64) -> String {
+    pub fn format(&self, value: i64) -> String {
         match self.kind {
-            Kind::Time => show::<Time>(value),
-            Kind::Offset => show::<Offset>(value),
-            Kind::Rate => show::<Rate>(value),
-            Kind::Size => show::<Size>(value),
-            Kind::Count => show::<Count>(value),
+            AmountUnit::Time => show::<Time>(value),
+            AmountUnit::Offset => show::<Offset>(value),
+            AmountUnit::Rate => show::<Rate>(value),
+            AmountUnit::Size => show::<Size>(value),
+            AmountUnit::Count => show::<Count>(value),
         }
     }
 
     /// Returns rounder values to try, the roundest first. For the duration or intensity of a fault,
     /// smaller values come before them.
     #[must_use]
-    pub fn rounder(&self) -> Vec<i64> {
+    pub fn rounder_values(&self) -> Vec<i64> {
         let value = self.value;
         let mut all = Vec::new();
         if ["hold", "by", "later", "sectors", "deaths"].contains(&self.key.as_str()) {
-            let least = if self.kind == Kind::Time {
+            let least = if self.kind == AmountUnit::Time {
                 MILLISECOND
             } else {
                 1
@@ -177,7 +177,7 @@ impl Amount {
 impl Amount {
     /// Returns smaller values, in descending order.
     #[must_use]
-    pub fn less(&self) -> Vec<i64> {
+    pub fn smaller_values(&self) -> Vec<i64> {
         let value = self.value;
         self.distinct_rounded([
             value - tenth(value),
@@ -190,10 +190,10 @@ impl Amount {
 
     /// Returns larger values, in ascending order.
     #[must_use]
-    pub fn more(&self) -> Vec<i64> {
+    pub fn larger_values(&self) -> Vec<i64> {
         // Grow a zero time from a millisecond instead of a nanosecond.
         let value = match (self.kind, self.value) {
-            (Kind::Time, 0) => MILLISECOND,
+            (AmountUnit::Time, 0) => MILLISECOND,
             (_, value) => value,
         };
         let times = |factor| value.saturating_mul(factor);
@@ -228,7 +228,7 @@ impl Amount {
     /// Rounds `values` down to two significant digits, and drops duplicates and the current value.
     fn distinct_rounded(&self, values: [i64; 5]) -> Vec<i64> {
         let mut values: Vec<i64> = values.map(|value| rounded(value, 2).0).into();
-        let signed = self.kind == Kind::Offset;
+        let signed = self.kind == AmountUnit::Offset;
         values.retain(|value| *value != self.value && (signed || *value >= 0));
         values.dedup();
         values
@@ -267,26 +267,26 @@ fn string_length(text: &str) -> usize {
 }
 
 /// Parses a TOML token as an amount.
-fn amount(word: &str) -> Option<(Kind, i64)> {
+fn amount(word: &str) -> Option<(AmountUnit, i64)> {
     let Some(inner) = word.strip_prefix('"') else {
-        return word.parse().ok().map(|value| (Kind::Count, value));
+        return word.parse().ok().map(|value| (AmountUnit::Count, value));
     };
     let inner = inner.strip_suffix('"')?;
-    fn as_of<U: Unit>(kind: Kind, text: &str) -> Option<(Kind, i64)> {
+    fn as_of<U: Unit>(kind: AmountUnit, text: &str) -> Option<(AmountUnit, i64)> {
         parse::<U>(text).ok().map(|value| (kind, value))
     }
-    as_of::<Time>(Kind::Time, inner)
-        .or_else(|| as_of::<Offset>(Kind::Offset, inner))
-        .or_else(|| as_of::<Rate>(Kind::Rate, inner))
-        .or_else(|| as_of::<Size>(Kind::Size, inner))
+    as_of::<Time>(AmountUnit::Time, inner)
+        .or_else(|| as_of::<Offset>(AmountUnit::Offset, inner))
+        .or_else(|| as_of::<Rate>(AmountUnit::Rate, inner))
+        .or_else(|| as_of::<Size>(AmountUnit::Size, inner))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn brief(lists: &[&str]) -> Brief {
-        Brief {
+    fn brief(lists: &[&str]) -> ReproFile {
+        ReproFile {
             head: vec!["seed = 7".to_owned()],
             settings: Vec::new(),
             lists: lists.iter().map(|line| (*line).to_owned()).collect(),
@@ -312,9 +312,9 @@ mod tests {
         assert_eq!(
             found,
             [
-                ("at", Kind::Time, 1_380_000_000),
-                ("rate", Kind::Rate, 75_000),
-                ("sectors", Kind::Count, 3)
+                ("at", AmountUnit::Time, 1_380_000_000),
+                ("rate", AmountUnit::Rate, 75_000),
+                ("sectors", AmountUnit::Count, 3)
             ]
         );
         let lists = |place: usize, value| all[place].set(&brief, value).lists.concat();
@@ -334,7 +334,7 @@ mod tests {
 
     #[test]
     fn rounder_values_are_distinct_and_roundest_first() {
-        let of = |line: &str| Amount::all(&brief(&[line]))[0].rounder();
+        let of = |line: &str| Amount::all(&brief(&[line]))[0].rounder_values();
         let ms = |all: Vec<i64>| all.into_iter().map(|ns| ns / 1_000_000).collect::<Vec<_>>();
         assert_eq!(
             ms(of("at = \"1384ms\"")),
@@ -365,9 +365,9 @@ mod tests {
         let brief = brief(&["hold = \"200ms\""]);
         let all = Amount::all(&brief);
         let ms = |all: Vec<i64>| all.into_iter().map(|ns| ns / 1_000_000).collect::<Vec<_>>();
-        assert_eq!(ms(all[0].less()), [180, 100, 50, 20, 2]);
-        assert_eq!(ms(all[0].more()), [220, 300, 600, 2000, 20_000]);
+        assert_eq!(ms(all[0].smaller_values()), [180, 100, 50, 20, 2]);
+        assert_eq!(ms(all[0].larger_values()), [220, 300, 600, 2000, 20_000]);
         let at_once = Amount::all(&self::brief(&["at = \"0s\""]));
-        assert_eq!(at_once[0].more().first(), Some(&1_100_000));
+        assert_eq!(at_once[0].larger_values().first(), Some(&1_100_000));
     }
 }

@@ -10,32 +10,32 @@ use synod_core::glossary::names;
 use synod_reports::record::RunRecord;
 use synod_scenario::form::Repro;
 use synod_scenario::load::parse;
-use synod_scenario::names::{Names, Naming};
+use synod_scenario::names::{NameCategory, Names};
 use synod_scenario::plan::Plan;
 use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::pin::{to_toml, to_toml_titled};
 
 /// Converts between plans and minimal reproducer files.
-pub struct Scribe {
+pub struct ReproWriter {
     names: Names,
     repro: Repro,
 }
 
 /// The TOML section and key of a setting.
-pub type Place = (String, String);
+pub type SettingPath = (String, String);
 
 /// A reproducer file, split into lines that can be edited separately.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Brief {
+pub struct ReproFile {
     /// The lines of `format`, `title`, `why` and `[repro]`.
     pub head: Vec<String>,
     /// The `key = value` line of each setting in the file, with its section and key.
-    pub settings: Vec<(Place, String)>,
+    pub settings: Vec<(SettingPath, String)>,
     /// The lines of the array tables, such as `[[override]]` and `[[step]]`.
     pub lists: Vec<String>,
 }
 
-impl Brief {
+impl ReproFile {
     /// Splits the TOML of a pinned plan.
     fn of(text: &str) -> Self {
         let mut brief = Self {
@@ -67,7 +67,7 @@ impl Brief {
     }
 
     /// Returns a copy with only the settings that satisfy `kept`.
-    fn with(&self, kept: impl Fn(&Place) -> bool) -> Self {
+    fn with(&self, kept: impl Fn(&SettingPath) -> bool) -> Self {
         Self {
             settings: self
                 .settings
@@ -81,7 +81,7 @@ impl Brief {
 
     /// Returns a copy without the settings that satisfy `gone`.
     #[must_use]
-    pub fn without(&self, gone: impl Fn(&Place) -> bool) -> Self {
+    pub fn without(&self, gone: impl Fn(&SettingPath) -> bool) -> Self {
         self.with(|place| !gone(place))
     }
 
@@ -106,7 +106,7 @@ impl Brief {
     /// Returns a copy in which one of the [`Self::blocks`] has no effect. A scripted step keeps its
     /// delay, so that later steps run at the same times.
     #[must_use]
-    pub fn with_idle(&self, block: &Range<usize>) -> Self {
+    pub fn with_block_disabled(&self, block: &Range<usize>) -> Self {
         let lines = &self.lists[block.clone()];
         let has = |key: &str| lines.iter().any(|line| line.starts_with(key));
         // A nemesis fault is independent of the script, so no step depends on its timing.
@@ -155,7 +155,7 @@ impl Brief {
 
     /// Returns the number of non-empty lines of faults, steps and overrides.
     #[must_use]
-    pub fn decisions(&self) -> usize {
+    pub fn entry_line_count(&self) -> usize {
         let has_text = |line: &&String| !line.is_empty();
         self.lists.iter().filter(has_text).count()
     }
@@ -168,11 +168,11 @@ impl Brief {
             .iter()
             .map(|((name, _), _)| name.as_str())
             .collect();
-        self.settings.len() + sections.len() + self.decisions()
+        self.settings.len() + sections.len() + self.entry_line_count()
     }
 }
 
-impl Scribe {
+impl ReproWriter {
     /// Creates a writer whose files have `repro` as their `[repro]` section.
     #[must_use]
     pub fn new(repro: Repro) -> Self {
@@ -184,7 +184,7 @@ impl Scribe {
 
     /// Records the failed check and the digest of `record` in the `[repro]` section.
     #[must_use]
-    pub fn of(mut self, record: &RunRecord) -> Self {
+    pub fn with_outcome(mut self, record: &RunRecord) -> Self {
         self.repro.check.clone_from(&record.check);
         self.repro.digest = Some(record.digest.clone());
         self
@@ -192,9 +192,9 @@ impl Scribe {
 
     /// Returns `brief` with the given `title` and `why`, and the complete `[repro]` section.
     #[must_use]
-    pub fn titled(&self, brief: &Brief, plan: &Plan, title: &str, why: &str) -> Brief {
+    pub fn titled(&self, brief: &ReproFile, plan: &Plan, title: &str, why: &str) -> ReproFile {
         let mut titled = brief.clone();
-        titled.head = Brief::of(&to_toml_titled(plan, &self.repro, title, why)).head;
+        titled.head = ReproFile::of(&to_toml_titled(plan, &self.repro, title, why)).head;
         titled
     }
 
@@ -202,7 +202,7 @@ impl Scribe {
     #[must_use]
     pub fn message_kinds(&self) -> Vec<&'static str> {
         self.names
-            .of(Naming::Message, self.repro.subject.as_deref())
+            .of(NameCategory::Message, self.repro.subject.as_deref())
     }
 
     /// Parses a file into its plan. Returns `None` if the file is invalid.
@@ -218,16 +218,16 @@ impl Scribe {
 
     /// Writes `plan` and reads it back. Returns `None` if that changes the plan.
     #[must_use]
-    pub fn settled(&self, plan: &Plan) -> Option<Plan> {
+    pub fn round_trip(&self, plan: &Plan) -> Option<Plan> {
         self.read(&to_toml(plan, &self.repro))
             .filter(|read| read == plan)
     }
 
     /// Returns the shortest file that parses to `plan`.
     #[must_use]
-    pub fn brief(&self, plan: &Plan) -> Brief {
-        let whole = Brief::of(&to_toml(plan, &self.repro));
-        let same = |brief: &Brief| self.read(&brief.text()).as_ref() == Some(plan);
+    pub fn minimal_file(&self, plan: &Plan) -> ReproFile {
+        let whole = ReproFile::of(&to_toml(plan, &self.repro));
+        let same = |brief: &ReproFile| self.read(&brief.text()).as_ref() == Some(plan);
         let mut brief = self.needed(plan, &whole);
         // A default can depend on other settings, so try to drop each remaining setting too.
         for (place, _) in brief.settings.clone() {
@@ -245,8 +245,8 @@ impl Scribe {
 
     /// Starts from a file with almost no settings, and adds those that parse to a wrong value until
     /// the file gives `plan`.
-    fn needed(&self, plan: &Plan, whole: &Brief) -> Brief {
-        let mut kept: BTreeSet<Place> = BTreeSet::new();
+    fn needed(&self, plan: &Plan, whole: &ReproFile) -> ReproFile {
+        let mut kept: BTreeSet<SettingPath> = BTreeSet::new();
         kept.insert(("cluster".to_owned(), "replicas".to_owned()));
         loop {
             let brief = whole.with(|place| kept.contains(place));
@@ -257,14 +257,14 @@ impl Scribe {
             let Some(read) = read else {
                 return whole.clone();
             };
-            let other = Brief::of(&to_toml(&read, &self.repro));
-            let other: BTreeMap<&Place, &String> = other
+            let other = ReproFile::of(&to_toml(&read, &self.repro));
+            let other: BTreeMap<&SettingPath, &String> = other
                 .settings
                 .iter()
                 .map(|(place, line)| (place, line))
                 .collect();
             let before = kept.len();
-            let differ = |(place, line): &&(Place, String)| other.get(place) != Some(&line);
+            let differ = |(place, line): &&(SettingPath, String)| other.get(place) != Some(&line);
             kept.extend(
                 whole
                     .settings
@@ -285,17 +285,17 @@ mod tests {
 
     #[test]
     fn disabled_step_keeps_its_delay_and_nemesis_fault_is_removed() {
-        let brief = Brief::of(
+        let brief = ReproFile::of(
             "format = 1\n\n[[step]]\nnumber = 1\nat = \"1s\"\nhold = \"2s\"\npause = \"r1\"\n\n\
              [[step]]\nline = 7\nafter = \"300ms\"\nkill = \"r1\"\n\n[[step]]\nline = 9\nheal = \"all\"\n",
         );
         let blocks = brief.blocks();
-        let left = |nth: usize| brief.with_idle(&blocks[nth]).lists.join("\n");
+        let left = |nth: usize| brief.with_block_disabled(&blocks[nth]).lists.join("\n");
         assert!(!left(0).contains("pause") && !left(0).contains("sleep"));
         assert!(
             left(1).contains("[[step]]\nafter = \"300ms\"\nsleep = \"0s\"\n\n[[step]]\nline = 9")
         );
         assert!(!left(1).contains("kill") && !left(2).contains("heal"));
-        assert_eq!(brief.with_idle(&blocks[2]).blocks().len(), 2);
+        assert_eq!(brief.with_block_disabled(&blocks[2]).blocks().len(), 2);
     }
 }

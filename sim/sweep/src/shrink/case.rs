@@ -14,14 +14,14 @@ use std::sync::{Mutex, PoisonError};
 use synod_adapter::catalog;
 use synod_check::checkers::jury::EXPECTATION;
 use synod_check::checkers::jury::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
-use synod_check::panics::caught;
+use synod_check::panics::catch_panic;
 use synod_core::run::{RunSpec, run};
 use synod_reports::fingerprint::split_site;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::plan::{Plan, Verb};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::shrink::brief::{Brief, Scribe};
+use crate::shrink::brief::{ReproFile, ReproWriter};
 
 /// The number of candidates that are run between two checks of the budget.
 const CHUNK: usize = 32;
@@ -30,7 +30,7 @@ const STACK: usize = 8 << 20;
 
 /// The failure that a candidate must reproduce.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Goal {
+pub struct TargetFailure {
     /// The verdict.
     pub class: Verdict,
     /// The name of the failed check.
@@ -40,7 +40,7 @@ pub struct Goal {
     pub site: Option<String>,
 }
 
-impl Goal {
+impl TargetFailure {
     /// Returns the failure of a run, or `None` if it did not fail.
     #[must_use]
     pub fn of(record: &RunRecord) -> Option<Self> {
@@ -74,7 +74,7 @@ pub enum Candidate {
     /// A plan as a value.
     Plan(Box<Plan>),
     /// A plan as the lines of a reproducer file.
-    File(Box<Brief>),
+    File(Box<ReproFile>),
 }
 
 impl From<Plan> for Candidate {
@@ -83,8 +83,8 @@ impl From<Plan> for Candidate {
     }
 }
 
-impl From<Brief> for Candidate {
-    fn from(brief: Brief) -> Self {
+impl From<ReproFile> for Candidate {
+    fn from(brief: ReproFile) -> Self {
         Self::File(Box::new(brief))
     }
 }
@@ -105,14 +105,14 @@ fn check_inside(message: &str) -> Option<&str> {
 /// The context of a failed expectation, which shrinking must preserve. Without the steps before
 /// it, an expectation could fail for a trivial reason.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Ground {
+pub struct ExpectationContext {
     /// The script's steps other than faults, in order.
     verbs: Vec<Verb>,
     /// Whether the expectation failed before the heal.
     before_heal: bool,
 }
 
-impl Ground {
+impl ExpectationContext {
     /// Returns the context if the run failed an expectation.
     fn of(plan: &Plan, record: &RunRecord) -> Option<Self> {
         (record.check.as_deref() == Some(EXPECTATION)).then(|| Self {
@@ -153,7 +153,7 @@ pub struct Hit {
 
 /// The work done so far.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Spent {
+pub struct WorkDone {
     /// The number of runs. Runs of candidates after the first hit are not counted, because their
     /// number depends on the threads.
     pub runs: u64,
@@ -162,26 +162,26 @@ pub struct Spent {
 }
 
 /// Runs candidate plans against a goal, within a budget.
-pub struct Case<'a> {
+pub struct TrialRunner<'a> {
     /// The settings for every run. Its plan is replaced by the candidate's.
     pub spec: RunSpec,
     /// The failure to reproduce.
-    pub goal: Goal,
+    pub goal: TargetFailure,
     /// Converts between plans and reproducer files.
-    pub scribe: Scribe,
+    pub scribe: ReproWriter,
     /// The number of threads.
     pub jobs: usize,
     /// The maximum number of events in all runs.
     pub budget: u64,
     /// Returns `true` to stop early, as after Ctrl-C.
     pub halt: &'a (dyn Fn() -> bool + Sync),
-    /// The context to preserve if the goal is an expectation; set by [`Self::stands_on`].
-    pub ground: Option<Ground>,
+    /// The context to preserve if the goal is an expectation; set by [`Self::set_original`].
+    pub ground: Option<ExpectationContext>,
     /// Whether the original run passes without its injected bug. Every candidate must then do so
     /// too, or the reproducer would still fail after the bug is fixed.
     pub is_by_the_bug: bool,
     /// The work done so far, excluding the runs that verify `is_by_the_bug`.
-    pub spent: Spent,
+    pub spent: WorkDone,
     /// The hashes of the plans that were already run, which are skipped.
     pub tried: BTreeSet<u64>,
 }
@@ -200,16 +200,16 @@ enum Tried {
     },
 }
 
-impl Case<'_> {
+impl TrialRunner<'_> {
     /// Returns whether the budget is spent or a stop was requested.
     #[must_use]
-    pub fn is_over(&self) -> bool {
+    pub fn should_stop(&self) -> bool {
         self.spent.events >= self.budget || (self.halt)()
     }
 
     /// Returns whether a run reproduces the failure, in the same context and for the same reason.
     #[must_use]
-    pub fn meets(&self, plan: &Plan, record: &RunRecord) -> bool {
+    pub fn reproduces(&self, plan: &Plan, record: &RunRecord) -> bool {
         let ground = self.ground.as_ref();
         self.goal.is_met(record)
             && ground.is_none_or(|ground| ground.is_preserved_by(plan, record))
@@ -217,8 +217,8 @@ impl Case<'_> {
     }
 
     /// Takes the run of `plan` as the original, and sets `ground` and `is_by_the_bug` from it.
-    pub fn stands_on(&mut self, plan: &Plan, record: &RunRecord) {
-        self.ground = Ground::of(plan, record);
+    pub fn set_original(&mut self, plan: &Plan, record: &RunRecord) {
+        self.ground = ExpectationContext::of(plan, record);
         self.is_by_the_bug = self.spec.bug.is_some() && !self.fails_without_bug(plan);
     }
 
@@ -233,17 +233,19 @@ impl Case<'_> {
     /// Describes the replicas that stay faulty after the heal. Returns `None` if there are none, or
     /// the run ended before the heal.
     #[must_use]
-    pub fn left_out(&self, plan: &Plan, record: &RunRecord) -> Option<String> {
+    pub fn unhealed_replicas(&self, plan: &Plan, record: &RunRecord) -> Option<String> {
         let spec = RunSpec {
             plan: plan.clone(),
             ..self.spec.clone()
         };
-        let left_out = spec.plan_for(catalog::find(&spec.subject)?).left_out();
+        let left_out = spec
+            .plan_for(catalog::find(&spec.subject)?)
+            .describe_outside_core();
         left_out.filter(|_| !is_before_heal(plan, record))
     }
 
     /// Marks `plan` as tried, so that it is skipped.
-    pub fn knows(&mut self, plan: &Plan) {
+    pub fn mark_tried(&mut self, plan: &Plan) {
         self.tried.insert(hash_of(plan));
     }
 
@@ -255,10 +257,10 @@ impl Case<'_> {
     }
 
     /// Returns the first candidate, in list order, that reproduces the failure.
-    pub fn first(&mut self, candidates: &[Candidate]) -> Option<Hit> {
+    pub fn first_failing(&mut self, candidates: &[Candidate]) -> Option<Hit> {
         let mut before = 0;
         for chunk in candidates.chunks(CHUNK) {
-            if self.is_over() {
+            if self.should_stop() {
                 return None;
             }
             if let Some(hit) = self.first_of(chunk, before) {
@@ -340,10 +342,10 @@ impl Case<'_> {
     }
 
     /// Runs all `plans`. A plan gives `None` if the budget ran out before it.
-    pub fn all(&mut self, plans: &[Plan]) -> Vec<Option<RunRecord>> {
+    pub fn run_all(&mut self, plans: &[Plan]) -> Vec<Option<RunRecord>> {
         let mut records = Vec::new();
         for chunk in plans.chunks(CHUNK) {
-            if self.is_over() {
+            if self.should_stop() {
                 break;
             }
             records.extend(self.in_parallel(chunk.len(), &|place| Some(self.run(&chunk[place]))));
@@ -368,14 +370,14 @@ impl Case<'_> {
         let record = Box::new(self.run(&plan));
         Tried::Ran {
             name,
-            fails: self.meets(&plan, &record),
+            fails: self.reproduces(&plan, &record),
             plan: Box::new(plan),
             record,
         }
     }
 
     /// Runs a candidate even if it was tried before. Returns `None` if it is invalid.
-    pub fn anew(&mut self, candidate: &Candidate) -> Option<(Plan, RunRecord)> {
+    pub fn run_uncached(&mut self, candidate: &Candidate) -> Option<(Plan, RunRecord)> {
         let plan = self.plan_of(candidate)?;
         let record = self.run(&plan);
         self.spent.runs += 1;
@@ -385,7 +387,7 @@ impl Case<'_> {
 
     fn plan_of(&self, candidate: &Candidate) -> Option<Plan> {
         match candidate {
-            Candidate::Plan(plan) => self.scribe.settled(plan),
+            Candidate::Plan(plan) => self.scribe.round_trip(plan),
             Candidate::File(brief) => self.scribe.read(&brief.text()),
         }
     }
@@ -398,7 +400,7 @@ fn run_plan(spec: &RunSpec, plan: &Plan) -> RunRecord {
         ..spec.clone()
     };
     let blank = || RunRecord::blank(&plan.scenario, plan.seed, Verdict::Pass);
-    caught(|| run(&spec).record).unwrap_or_else(|_| blank())
+    catch_panic(|| run(&spec).record).unwrap_or_else(|_| blank())
 }
 
 fn hash_of(plan: &Plan) -> u64 {

@@ -9,11 +9,11 @@
 //! depends on them keeps its background faults.
 
 use synod_core::run::decisions;
-use synod_scenario::choices::overrides::{Operation, Override, Passage};
+use synod_scenario::choices::overrides::{DiskOpKind, MessageOverride, Override};
 use synod_scenario::plan::{Distribution, Plan};
 
 use crate::shrink::edits;
-use crate::shrink::search::Search;
+use crate::shrink::search::ShrinkSearch;
 
 /// The pass is skipped for a run that needs more overrides than this.
 const OVERRIDES_MAX: usize = 1_200;
@@ -22,13 +22,13 @@ const BUDGET_DIVISOR: u64 = 12;
 /// The result is discarded if it has more lines of faults and overrides than this.
 const LINES_MAX: usize = 24;
 
-impl Search<'_> {
+impl ShrinkSearch<'_> {
     /// Replaces the network and disk settings by overrides, if a few of them suffice.
     pub(super) fn decisions(&mut self) {
         let quiet = self
             .case
             .scribe
-            .brief(&self.best)
+            .minimal_file(&self.best)
             .without(|(section, key)| {
                 section == "network" || (section == "disk" && key != "capacity" && key != "reserve")
             });
@@ -50,14 +50,14 @@ impl Search<'_> {
         self.silent = true;
         if self.take(&[Plan { overrides, ..quiet }.into()]).is_some() {
             let mut pieces = usize::MAX;
-            while edits::pieces(&self.best) < pieces && !self.case.is_over() {
-                pieces = edits::pieces(&self.best);
+            while edits::entry_count(&self.best) < pieces && !self.case.should_stop() {
+                pieces = edits::entry_count(&self.best);
                 self.pieces();
             }
         }
         self.silent = false;
         self.case.budget = budget;
-        if self.case.scribe.brief(&self.best).decisions() > LINES_MAX {
+        if self.case.scribe.minimal_file(&self.best).entry_line_count() > LINES_MAX {
             (self.best, self.record) = before;
         }
     }
@@ -70,13 +70,13 @@ pub(super) fn deviations(all: Vec<Override>, quiet: &Plan) -> Vec<Override> {
         Override::Message(name, passage) => {
             let usual = quiet.network.latency;
             let delay = passage.delay.filter(|span| !is_usual(*span, usual));
-            let passage = Passage { delay, ..passage };
-            (passage != Passage::default()).then_some(Override::Message(name, passage))
+            let passage = MessageOverride { delay, ..passage };
+            (passage != MessageOverride::default()).then_some(Override::Message(name, passage))
         }
         Override::Disk(name, treatment) => {
             let usual = match name.operation {
-                Operation::Read | Operation::Write => quiet.disk.access,
-                Operation::Sync | Operation::SyncNames => quiet.disk.sync,
+                DiskOpKind::Read | DiskOpKind::Write => quiet.disk.access,
+                DiskOpKind::Sync | DiskOpKind::SyncNames => quiet.disk.sync,
             };
             let is_usual = treatment.takes.is_some_and(|span| is_usual(span, usual));
             (!is_usual).then_some(Override::Disk(name, treatment))

@@ -6,17 +6,17 @@
 use synod_scenario::plan::Plan;
 
 use crate::shrink::edits;
-use crate::shrink::search::Search;
+use crate::shrink::search::ShrinkSearch;
 
 /// Other seeds are tried only while the file has more lines of faults and overrides than this.
 const SHORT_ENOUGH_LINES: usize = 12;
 /// The number of other seeds to try.
 const SEEDS: u64 = 32;
 
-impl Search<'_> {
+impl ShrinkSearch<'_> {
     /// Removes entries and changes the seed, until the file is short or no candidate fails.
     pub(super) fn try_other_seeds(&mut self) {
-        while self.case.scribe.brief(&self.best).decisions() > SHORT_ENOUGH_LINES {
+        while self.case.scribe.minimal_file(&self.best).entry_line_count() > SHORT_ENOUGH_LINES {
             let candidates: Vec<_> = under_other_seeds(&self.best)
                 .into_iter()
                 .map(Into::into)
@@ -31,17 +31,17 @@ impl Search<'_> {
 /// Returns candidates under each other seed: first without half of the entries, then without one.
 /// Explicit fault numbers only key random decisions, so they are dropped too.
 fn under_other_seeds(plan: &Plan) -> Vec<Plan> {
-    let pieces = edits::pieces(plan);
+    let pieces = edits::entry_count(plan);
     let without = |size: usize| -> Vec<Plan> {
         let starts = (0..pieces).step_by(size);
         starts
             .map(|start| edits::without(plan, &(start..start + size)))
-            .map(|fewer| edits::numbered_by_place(&fewer))
+            .map(|fewer| edits::numbered_by_position(&fewer))
             .collect()
     };
     let halves = without(pieces.div_ceil(2));
     let mut singles = without(1);
-    let numbered = edits::numbered_by_place(plan);
+    let numbered = edits::numbered_by_position(plan);
     if numbered != *plan {
         singles.push(numbered);
     }
@@ -59,12 +59,12 @@ fn under_other_seeds(plan: &Plan) -> Vec<Plan> {
 mod tests {
     use super::*;
     use synod_adapter::ids::FaultNumber;
-    use synod_scenario::fault::{Fault, Who};
+    use synod_scenario::fault::{Fault, ReplicaTarget};
     use synod_scenario::plan::samples;
 
     #[test]
     fn candidates_drop_halves_then_single_entries_then_fault_numbers() {
-        let pause = |at| (at, 50, Fault::Pause(Who::All));
+        let pause = |at| (at, 50, Fault::Pause(ReplicaTarget::All));
         let mut plan = samples::with(&[pause(100), pause(200), pause(300)]);
         plan.nemesis[2].number = FaultNumber(7);
         let summary = |other: &Plan| {
@@ -82,7 +82,7 @@ mod tests {
         assert_eq!(singles[3], (1, vec![(1, 100), (2, 200), (3, 300)]));
         assert_eq!(singles.len(), 4 * seeds);
         // With default fault numbers, every candidate must drop an entry.
-        let others = under_other_seeds(&edits::numbered_by_place(&plan));
+        let others = under_other_seeds(&edits::numbered_by_position(&plan));
         assert_eq!(others.len(), 5 * seeds);
     }
 }

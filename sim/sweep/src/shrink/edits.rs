@@ -9,15 +9,15 @@ use synod_adapter::ids::{Client, Endpoint, Node};
 use synod_adapter::time::{Instant, Span};
 use synod_scenario::choices::Strategy;
 use synod_scenario::choices::overrides::Override;
-use synod_scenario::fault::{Fault, Partition, Who};
-use synod_scenario::plan::{Distribution, Expectation, Plan, Step, Timed, Verb, When};
+use synod_scenario::fault::{Fault, Partition, ReplicaTarget};
+use synod_scenario::plan::{Distribution, Expectation, Plan, Step, TimedFault, Verb, When};
 
-use crate::shrink::faults::{fault_mut, whose};
+use crate::shrink::faults::{fault_mut, target_mut};
 
 /// Returns the number of entries that can be removed individually: faults, steps, overrides,
 /// branches and crash points.
 #[must_use]
-pub fn pieces(plan: &Plan) -> usize {
+pub fn entry_count(plan: &Plan) -> usize {
     plan.nemesis.len()
         + plan.script.len()
         + plan.overrides.len()
@@ -25,7 +25,7 @@ pub fn pieces(plan: &Plan) -> usize {
         + plan.strikes.len()
 }
 
-/// Returns `plan` without the entries in `gone`, indexed in the order of [`pieces`].
+/// Returns `plan` without the entries in `gone`, indexed in the order of [`entry_count`].
 #[must_use]
 pub fn without(plan: &Plan, gone: &Range<usize>) -> Plan {
     let mut left = plan.clone();
@@ -56,7 +56,7 @@ pub fn shorter_scripts(plan: &Plan) -> Vec<Plan> {
 /// Moves each scripted fault that has a fixed time and duration to the nemesis, where it can be
 /// moved, removed or merged independently of the script.
 #[must_use]
-pub fn apart(plan: &Plan) -> Plan {
+pub fn move_faults_to_nemesis(plan: &Plan) -> Plan {
     let mut left = plan.clone();
     left.script.retain(|step| {
         let (
@@ -70,7 +70,7 @@ pub fn apart(plan: &Plan) -> Plan {
         else {
             return true;
         };
-        left.nemesis.push(Timed {
+        left.nemesis.push(TimedFault {
             number: *number,
             at: *at,
             hold: *hold,
@@ -86,7 +86,7 @@ pub fn apart(plan: &Plan) -> Plan {
 /// until the heal or is instantaneous. Returns none if the script has other kinds of step, which
 /// the new step could delay.
 #[must_use]
-pub fn lasting(plan: &Plan) -> Vec<Plan> {
+pub fn without_hold(plan: &Plan) -> Vec<Plan> {
     let begins = |step: &Step| match (&step.when, &step.verb) {
         (When::At(at), Verb::Inject { hold: None, .. }) => Some(*at),
         _ => None,
@@ -96,7 +96,7 @@ pub fn lasting(plan: &Plan) -> Vec<Plan> {
     }
     let with = |place| {
         let mut left = plan.clone();
-        let Timed {
+        let TimedFault {
             number, at, fault, ..
         } = left.nemesis.remove(place);
         left.script.push(Step {
@@ -116,7 +116,7 @@ pub fn lasting(plan: &Plan) -> Vec<Plan> {
 
 /// Returns `plan` with the default strategy, which makes random decisions.
 #[must_use]
-pub fn by_the_seed(plan: &Plan) -> Plan {
+pub fn with_default_strategy(plan: &Plan) -> Plan {
     Plan {
         strategy: Strategy::default(),
         ..plan.clone()
@@ -143,7 +143,7 @@ const MIN_TIME_SAVED: Span = Span::from_millis(100);
 /// Returns plans in which the gap before one fault, or before the heal, is shorter. Everything
 /// after the gap moves earlier.
 #[must_use]
-pub fn sooner(plan: &Plan) -> Vec<Plan> {
+pub fn shorter_gaps(plan: &Plan) -> Vec<Plan> {
     let mut all = Vec::new();
     let mut before = Instant(0);
     let times = plan
@@ -219,7 +219,7 @@ fn without_idle(plan: &Plan) -> Plan {
     left.workload.clients -=
         u16::try_from(idle.len()).expect("the count is at most the number of clients");
     for place in 0..plan.faults().count() {
-        match fault_mut(&mut left, place).map(Fault::itself_mut) {
+        match fault_mut(&mut left, place).map(Fault::without_trigger_mut) {
             Some(Fault::Partition(Partition::Groups(sides))) => {
                 sides
                     .iter_mut()
@@ -428,10 +428,16 @@ fn without_replicas(plan: &Plan, gone: &[Node]) -> Plan {
 type Renumber<'a> = dyn Fn(&[Node]) -> Vec<Node> + 'a;
 
 /// Restricts a selector to the remaining replicas. Returns `false` if it selects none of them.
-fn restrict_selector(who: &mut Who, renumber: &Renumber<'_>) -> bool {
+fn restrict_selector(who: &mut ReplicaTarget, renumber: &Renumber<'_>) -> bool {
     match who {
-        Who::All | Who::Leader | Who::Others | Who::Follower | Who::LastHolder => true,
-        Who::Nodes(nodes) | Who::Acknowledgers(nodes) | Who::Laggards(nodes) => {
+        ReplicaTarget::All
+        | ReplicaTarget::Leader
+        | ReplicaTarget::Others
+        | ReplicaTarget::Follower
+        | ReplicaTarget::LastHolder => true,
+        ReplicaTarget::Nodes(nodes)
+        | ReplicaTarget::Acknowledgers(nodes)
+        | ReplicaTarget::Laggards(nodes) => {
             *nodes = renumber(nodes);
             !nodes.is_empty()
         }
@@ -451,7 +457,7 @@ fn restrict_fault(fault: &mut Fault, renumber: &Renumber<'_>) -> bool {
         }
         Fault::Partition(Partition::Cut { cut, order, .. }) => {
             *order = renumber(order);
-            order.len() >= usize::from(cut.least())
+            order.len() >= usize::from(cut.min_replicas())
         }
         Fault::Links { from, to, .. } => {
             restrict_selector(from, renumber) && restrict_selector(to, renumber)
@@ -460,13 +466,13 @@ fn restrict_fault(fault: &mut Fault, renumber: &Renumber<'_>) -> bool {
             restrict_selector(&mut aim.from, renumber) && restrict_selector(&mut aim.to, renumber)
         }
         Fault::Before(_, fault) => restrict_fault(fault, renumber),
-        other => whose(other).is_none_or(|who| restrict_selector(who, renumber)),
+        other => target_mut(other).is_none_or(|who| restrict_selector(who, renumber)),
     }
 }
 
 /// Numbers the faults by their position in the file, so that the file can omit their numbers.
 #[must_use]
-pub fn numbered_by_place(plan: &Plan) -> Plan {
+pub fn numbered_by_position(plan: &Plan) -> Plan {
     let mut left = plan.clone();
     let places = || (1..).map(synod_adapter::ids::FaultNumber);
     for (step, place) in left.script.iter_mut().zip(places()) {
@@ -474,7 +480,7 @@ pub fn numbered_by_place(plan: &Plan) -> Plan {
             *number = place;
         }
     }
-    for (Timed { number, .. }, place) in left
+    for (TimedFault { number, .. }, place) in left
         .nemesis
         .iter_mut()
         .zip(places().skip(plan.script.len()))
@@ -496,7 +502,7 @@ mod tests {
 
     #[test]
     fn earlier_heal_cuts_off_later_faults() {
-        let pause = |at, hold| (at, hold, Fault::Pause(Who::All));
+        let pause = |at, hold| (at, hold, Fault::Pause(ReplicaTarget::All));
         let plan = samples::with(&[pause(100, 500), pause(300, 10), pause(400, 10)]);
         let early = healed_at(&plan, Instant(400_000_000));
         let left: Vec<_> = early
@@ -511,15 +517,15 @@ mod tests {
 
     #[test]
     fn faults_move_between_the_script_and_the_nemesis() {
-        let pause = |at| (at, 50, Fault::Pause(Who::All));
+        let pause = |at| (at, 50, Fault::Pause(ReplicaTarget::All));
         let plan = samples::with(&[pause(200), pause(100), pause(300)]);
         let count = |plan: &Plan| (plan.script.len(), plan.nemesis.len());
-        let [first, second, _] = &lasting(&plan)[..] else {
+        let [first, second, _] = &without_hold(&plan)[..] else {
             panic!("there are three faults");
         };
         assert_eq!((count(first), count(second)), ((1, 2), (1, 2)));
         // A script runs in order, so its steps must be sorted by time.
-        let times: Vec<_> = lasting(first)[0]
+        let times: Vec<_> = without_hold(first)[0]
             .script
             .iter()
             .map(|step| &step.when)
@@ -528,7 +534,7 @@ mod tests {
         let ms = |at: u64| When::At(Instant(at * 1_000_000));
         assert_eq!(times, [ms(100), ms(200)]);
         assert_eq!(
-            count(&apart(first)),
+            count(&move_faults_to_nemesis(first)),
             (1, 2),
             "a fault without `hold` stays in the script"
         );
@@ -536,14 +542,14 @@ mod tests {
         let mut scripted = first.clone();
         scripted.script[0].verb = Verb::Inject {
             number: synod_adapter::ids::FaultNumber(1),
-            fault: Fault::Pause(Who::All),
+            fault: Fault::Pause(ReplicaTarget::All),
             hold: Some(Span(1)),
         };
-        let apart = apart(&scripted);
+        let apart = move_faults_to_nemesis(&scripted);
         assert_eq!(count(&apart), (0, 3));
         assert!(apart.nemesis.is_sorted_by_key(|timed| timed.at));
         assert!(
-            lasting(&scripted).is_empty(),
+            without_hold(&scripted).is_empty(),
             "the existing step could be delayed"
         );
     }
@@ -552,22 +558,22 @@ mod tests {
     fn remaining_replicas_are_renumbered() {
         let cut = |sides: [&[u8]; 2]| {
             let side = |numbers: &[u8]| Side {
-                replicas: vec![Who::Nodes(nodes(numbers))],
+                replicas: vec![ReplicaTarget::Nodes(nodes(numbers))],
                 clients: Vec::new(),
             };
             Fault::Partition(Partition::Groups(sides.map(side).into()))
         };
         let mut plan = samples::plan(5);
         plan.heal.core = nodes(&[1, 2, 4]);
-        let timed = |fault| Timed {
+        let timed = |fault| TimedFault {
             number: synod_adapter::ids::FaultNumber(7),
             at: Instant(1),
             hold: Span(1),
             fault,
         };
         let faults = [
-            Fault::Pause(Who::Nodes(nodes(&[1]))),
-            Fault::Pause(Who::Nodes(nodes(&[1, 4]))),
+            Fault::Pause(ReplicaTarget::Nodes(nodes(&[1]))),
+            Fault::Pause(ReplicaTarget::Nodes(nodes(&[1, 4]))),
             cut([&[1], &[2, 4]]),
             cut([&[0, 1], &[2, 4]]),
         ];
@@ -578,7 +584,10 @@ mod tests {
         let faults: Vec<_> = left.faults().cloned().collect();
         assert_eq!(
             faults,
-            [Fault::Pause(Who::Nodes(nodes(&[2]))), cut([&[0], &[1, 2]])]
+            [
+                Fault::Pause(ReplicaTarget::Nodes(nodes(&[2]))),
+                cut([&[0], &[1, 2]])
+            ]
         );
     }
 
@@ -597,9 +606,9 @@ mod tests {
 
     #[test]
     fn shorter_gap_moves_all_later_faults() {
-        let pause = |at| (at, 50, Fault::Pause(Who::All));
+        let pause = |at| (at, 50, Fault::Pause(ReplicaTarget::All));
         let plan = samples::with(&[pause(1000), pause(1100)]);
-        let first = sooner(&plan).remove(0);
+        let first = shorter_gaps(&plan).remove(0);
         let times: Vec<u64> = first
             .nemesis
             .iter()
@@ -611,9 +620,9 @@ mod tests {
 
     #[test]
     fn entries_are_removed_by_index() {
-        let pause = |at| (at, 50, Fault::Pause(Who::All));
+        let pause = |at| (at, 50, Fault::Pause(ReplicaTarget::All));
         let plan = samples::with(&[pause(100), pause(200), pause(300)]);
-        assert_eq!(pieces(&plan), 3);
+        assert_eq!(entry_count(&plan), 3);
         let left = without(&plan, &(1..2));
         let times: Vec<u64> = left
             .nemesis
@@ -621,6 +630,6 @@ mod tests {
             .map(|timed| timed.at.0 / 1_000_000)
             .collect();
         assert_eq!(times, [100, 300]);
-        assert_eq!(pieces(&without(&plan, &(0..9))), 0);
+        assert_eq!(entry_count(&without(&plan, &(0..9))), 0);
     }
 }

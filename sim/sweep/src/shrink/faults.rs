@@ -2,13 +2,14 @@
 //! whole faults.
 
 use synod_scenario::fault::{
-    Aim, Boundary, Fault, Keep, LinkFault, MessageFault, Partition, Side, Who,
+    CrashTiming, Fault, LinkFault, MessageFault, MessageFilter, Partition, ReplicaTarget, Side,
+    UnsyncedSurvival,
 };
 use synod_scenario::plan::{Plan, Verb};
 
 /// Returns the selector of a process, disk or clock fault.
 #[must_use]
-pub const fn whose(fault: &mut Fault) -> Option<&mut Who> {
+pub const fn target_mut(fault: &mut Fault) -> Option<&mut ReplicaTarget> {
     match fault {
         Fault::Partition(_) | Fault::Links { .. } | Fault::Messages { .. } | Fault::Before(..) => {
             None
@@ -102,7 +103,7 @@ fn simpler(fault: &Fault) -> Vec<Fault> {
             fault: LinkFault::Clog | LinkFault::Slow(_),
         }
         | Fault::Messages {
-            aim: Aim { from, to, .. },
+            aim: MessageFilter { from, to, .. },
             ..
         } => {
             for (ends, smaller) in [(true, fewer_of(from)), (false, fewer_of(to))] {
@@ -120,9 +121,9 @@ fn simpler(fault: &Fault) -> Vec<Fault> {
             }
         }
         other => {
-            for who in other.whose().map(fewer_of).unwrap_or_default() {
+            for who in other.target().map(fewer_of).unwrap_or_default() {
                 let mut left = other.clone();
-                if let Some(all) = whose(&mut left) {
+                if let Some(all) = target_mut(&mut left) {
                     *all = who;
                 }
                 all.push(left);
@@ -138,9 +139,9 @@ fn less_random(fault: &Fault) -> Vec<Fault> {
     match fault {
         Fault::PowerLoss {
             who,
-            keep: Keep::Any,
+            keep: UnsyncedSurvival::Any,
             boundary,
-        } => [Keep::Nothing, Keep::Everything]
+        } => [UnsyncedSurvival::Nothing, UnsyncedSurvival::Everything]
             .map(|keep| Fault::PowerLoss {
                 who: who.clone(),
                 keep,
@@ -151,17 +152,17 @@ fn less_random(fault: &Fault) -> Vec<Fault> {
             who,
             keep,
             boundary,
-        } if *boundary != Boundary::Now => {
+        } if *boundary != CrashTiming::Now => {
             vec![Fault::PowerLoss {
                 who: who.clone(),
                 keep: *keep,
-                boundary: Boundary::Now,
+                boundary: CrashTiming::Now,
             }]
         }
-        Fault::Kill { who, boundary } if *boundary != Boundary::Now => {
+        Fault::Kill { who, boundary } if *boundary != CrashTiming::Now => {
             vec![Fault::Kill {
                 who: who.clone(),
-                boundary: Boundary::Now,
+                boundary: CrashTiming::Now,
             }]
         }
         Fault::Messages {
@@ -215,9 +216,11 @@ fn fewer<T: Clone>(list: &[T]) -> Vec<Vec<T>> {
         .collect()
 }
 
-fn fewer_of(who: &Who) -> Vec<Who> {
+fn fewer_of(who: &ReplicaTarget) -> Vec<ReplicaTarget> {
     match who {
-        Who::Nodes(nodes) if nodes.len() > 1 => fewer(nodes).into_iter().map(Who::Nodes).collect(),
+        ReplicaTarget::Nodes(nodes) if nodes.len() > 1 => {
+            fewer(nodes).into_iter().map(ReplicaTarget::Nodes).collect()
+        }
         _ => Vec::new(),
     }
 }

@@ -9,15 +9,15 @@ use std::collections::BTreeSet;
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::{Instant, Span};
-use synod_scenario::fault::{Aim, Fault, MessageFault, Who};
-use synod_scenario::plan::{Plan, Timed, Verb};
+use synod_scenario::fault::{Fault, MessageFault, MessageFilter, ReplicaTarget};
+use synod_scenario::plan::{Plan, TimedFault, Verb};
 
-use crate::shrink::search::Search;
+use crate::shrink::search::ShrinkSearch;
 
 /// A plan with at most this many faults is short enough.
 const SHORT_ENOUGH_FAULTS: usize = 5;
 
-impl Search<'_> {
+impl ShrinkSearch<'_> {
     /// If the plan has many faults, tries to replace them all by one that lasts until the heal.
     pub(super) fn replace_all_faults(&mut self) {
         if self.best.faults().count() <= SHORT_ENOUGH_FAULTS {
@@ -47,9 +47,9 @@ fn replace_all_faults(plan: &Plan, kinds: &[&str]) -> Vec<Plan> {
         }
     }
     let losses = kinds.iter().map(|kind| Fault::Messages {
-        aim: Aim {
-            from: Who::All,
-            to: Who::All,
+        aim: MessageFilter {
+            from: ReplicaTarget::All,
+            to: ReplicaTarget::All,
             kinds: vec![(*kind).to_owned()],
             nth: None,
         },
@@ -61,7 +61,7 @@ fn replace_all_faults(plan: &Plan, kinds: &[&str]) -> Vec<Plan> {
         let mut left = plan.clone();
         left.script
             .retain(|step| !matches!(step.verb, Verb::Inject { .. }));
-        left.nemesis = vec![Timed {
+        left.nemesis = vec![TimedFault {
             number: FaultNumber(1),
             at,
             hold: (plan.heal.at - at).max(Span(1)),
@@ -92,7 +92,7 @@ fn merge_faults(plan: &Plan) -> Vec<Plan> {
 }
 
 /// Merges two faults into one that spans both. Returns `None` if they are incompatible.
-fn merged(one: &Timed, other: &Timed) -> Option<Timed> {
+fn merged(one: &TimedFault, other: &TimedFault) -> Option<TimedFault> {
     let fault = match (&one.fault, &other.fault) {
         (same, fault) if same == fault => fault.clone(),
         (
@@ -102,7 +102,7 @@ fn merged(one: &Timed, other: &Timed) -> Option<Timed> {
                 fault: same,
             },
         ) if fault == same => Fault::Messages {
-            aim: Aim {
+            aim: MessageFilter {
                 from: union_of_targets(&aim.from, &also.from),
                 to: union_of_targets(&aim.to, &also.to),
                 kinds: union_of_kinds(&aim.kinds, &also.kinds),
@@ -114,7 +114,7 @@ fn merged(one: &Timed, other: &Timed) -> Option<Timed> {
     };
     let at = one.at.min(other.at);
     let end = (one.at + one.hold).max(other.at + other.hold);
-    Some(Timed {
+    Some(TimedFault {
         number: one.number,
         at,
         hold: end - at,
@@ -122,14 +122,14 @@ fn merged(one: &Timed, other: &Timed) -> Option<Timed> {
     })
 }
 
-fn union_of_targets(one: &Who, other: &Who) -> Who {
+fn union_of_targets(one: &ReplicaTarget, other: &ReplicaTarget) -> ReplicaTarget {
     match (one, other) {
         (one, other) if one == other => one.clone(),
-        (Who::Nodes(some), Who::Nodes(more)) => {
+        (ReplicaTarget::Nodes(some), ReplicaTarget::Nodes(more)) => {
             let all: BTreeSet<Node> = some.iter().chain(more).copied().collect();
-            Who::Nodes(all.into_iter().collect())
+            ReplicaTarget::Nodes(all.into_iter().collect())
         }
-        _ => Who::All,
+        _ => ReplicaTarget::All,
     }
 }
 
@@ -145,8 +145,8 @@ fn union_of_kinds(some: &[String], more: &[String]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shrink::brief::Scribe;
-    use crate::shrink::case::{Case, Goal, Spent};
+    use crate::shrink::brief::ReproWriter;
+    use crate::shrink::case::{TargetFailure, TrialRunner, WorkDone};
     use synod_core::glossary::names;
     use synod_core::run::{RunSpec, run};
     use synod_scenario::embedded;
@@ -158,22 +158,22 @@ mod tests {
     #[test]
     fn merged_fault_covers_both_originals() {
         let lose = |from: &[u8], kind: &str| Fault::Messages {
-            aim: Aim {
-                from: Who::Nodes(from.iter().copied().map(Node).collect()),
-                to: Who::Leader,
+            aim: MessageFilter {
+                from: ReplicaTarget::Nodes(from.iter().copied().map(Node).collect()),
+                to: ReplicaTarget::Leader,
                 kinds: vec![kind.to_owned()],
                 nth: Some(1),
             },
             fault: MessageFault::Lose(1_000_000),
         };
-        let pause = Fault::Pause(Who::Leader);
+        let pause = Fault::Pause(ReplicaTarget::Leader);
         let plan = samples::with(&[
             (100, 50, pause.clone()),
             (200, 50, lose(&[0], "accept")),
             (210, 10, lose(&[2, 0], "promise")),
             (300, 50, pause.clone()),
         ]);
-        let ms = |timed: &Timed| (timed.at.0 / 1_000_000, timed.hold.0 / 1_000_000);
+        let ms = |timed: &TimedFault| (timed.at.0 / 1_000_000, timed.hold.0 / 1_000_000);
         let plans = merge_faults(&plan);
         assert_eq!(plans.len(), 2);
         assert_eq!(
@@ -185,8 +185,8 @@ mod tests {
         let Fault::Messages { aim, .. } = &both.fault else {
             panic!("{both:?}");
         };
-        assert_eq!(aim.from, Who::Nodes(vec![Node(0), Node(2)]));
-        assert_eq!((&aim.to, aim.nth), (&Who::Leader, None));
+        assert_eq!(aim.from, ReplicaTarget::Nodes(vec![Node(0), Node(2)]));
+        assert_eq!((&aim.to, aim.nth), (&ReplicaTarget::Leader, None));
         assert_eq!(aim.kinds, ["accept", "promise"]);
     }
 
@@ -205,8 +205,8 @@ mod tests {
             bug: Some("backoff-never-resets".to_owned()),
             ..RunSpec::new(plan.clone())
         };
-        let goal = Goal::of(&run(&spec).record).expect("the run fails");
-        let scribe = Scribe::new(Repro {
+        let goal = TargetFailure::of(&run(&spec).record).expect("the run fails");
+        let scribe = ReproWriter::new(Repro {
             scenario: NAME.to_owned(),
             seed: SEED,
             ..Repro::default()
@@ -216,7 +216,7 @@ mod tests {
             assert_eq!(plan.faults().count(), 1);
         }
         assert_eq!(plans[0].nemesis[0].at, plan.nemesis[0].at);
-        let mut case = Case {
+        let mut case = TrialRunner {
             spec,
             goal,
             scribe,
@@ -225,11 +225,13 @@ mod tests {
             halt: &|| false,
             ground: None,
             is_by_the_bug: false,
-            spent: Spent::default(),
+            spent: WorkDone::default(),
             tried: BTreeSet::new(),
         };
         let candidates: Vec<_> = plans.into_iter().map(Into::into).collect();
-        let hit = case.first(&candidates).expect("one candidate fails");
+        let hit = case
+            .first_failing(&candidates)
+            .expect("one candidate fails");
         assert_eq!(hit.plan.nemesis[0].fault.kind(), "lose");
     }
 }

@@ -4,9 +4,9 @@
 //! is *free* within the range of values that still fail. An entry that turns out not to be needed
 //! is removed before labelling.
 
-use crate::shrink::amounts::{Amount, Kind};
-use crate::shrink::brief::Brief;
-use crate::shrink::search::Search;
+use crate::shrink::amounts::{Amount, AmountUnit};
+use crate::shrink::brief::ReproFile;
+use crate::shrink::search::ShrinkSearch;
 
 /// The label of a line without which the failure does not occur.
 pub const NEEDED: &str = "  # needed";
@@ -16,12 +16,12 @@ const KEPT: &str = "  # kept: without it, the same check fails for a different r
 /// The label of a line that was not tested.
 const UNTRIED: &str = "  # not tried: the budget ran out";
 
-impl Search<'_> {
+impl ShrinkSearch<'_> {
     /// Returns the file of the best plan, with a comment on each line that says whether it is needed.
-    pub fn labelled(&mut self) -> Brief {
+    pub fn labelled(&mut self) -> ReproFile {
         self.center_amounts();
         self.settings();
-        let mut brief = self.case.scribe.brief(&self.best);
+        let mut brief = self.case.scribe.minimal_file(&self.best);
         while let Some(smaller) = self.remove_one_entry(&brief) {
             brief = smaller;
         }
@@ -68,21 +68,21 @@ impl Search<'_> {
     }
 
     /// Removes one fault, step or override if the run still fails without it, and returns the file.
-    fn remove_one_entry(&mut self, brief: &Brief) -> Option<Brief> {
+    fn remove_one_entry(&mut self, brief: &ReproFile) -> Option<ReproFile> {
         let blocks = brief.blocks().into_iter();
         let candidates: Vec<_> = blocks
             .map(|block| brief.without_block(&block).into())
             .collect();
         self.take(&candidates)?;
-        Some(self.case.scribe.brief(&self.best))
+        Some(self.case.scribe.minimal_file(&self.best))
     }
 
-    fn needs(&mut self, without: &Brief) -> &'static str {
-        if self.case.is_over() {
+    fn needs(&mut self, without: &ReproFile) -> &'static str {
+        if self.case.should_stop() {
             return UNTRIED;
         }
-        match self.case.anew(&without.clone().into()) {
-            Some((plan, record)) if self.case.meets(&plan, &record) => {
+        match self.case.run_uncached(&without.clone().into()) {
+            Some((plan, record)) if self.case.reproduces(&plan, &record) => {
                 "  # free: the run also fails without it"
             }
             Some((_, record)) if self.case.goal.is_met(&record) => KEPT,
@@ -95,13 +95,13 @@ impl Search<'_> {
     fn center_amounts(&mut self) {
         let mut place = 0;
         loop {
-            let brief = self.case.scribe.brief(&self.best);
+            let brief = self.case.scribe.minimal_file(&self.best);
             let amounts = Amount::all(&brief);
             let Some(amount) = amounts.get(place) else {
                 return;
             };
             place += 1;
-            if amount.kind == Kind::Count || self.case.is_over() {
+            if amount.kind == AmountUnit::Count || self.case.should_stop() {
                 continue;
             }
             let Some((ends, _)) = self.ends(&brief, amount) else {
@@ -111,8 +111,8 @@ impl Search<'_> {
                 continue;
             };
             let moved = amount.set(&brief, middle);
-            if let Some((plan, record)) = self.case.anew(&moved.into())
-                && self.case.meets(&plan, &record)
+            if let Some((plan, record)) = self.case.run_uncached(&moved.into())
+                && self.case.reproduces(&plan, &record)
             {
                 (self.best, self.record) = (plan, record);
                 (self.told)(&self.best, &self.case);
@@ -122,20 +122,20 @@ impl Search<'_> {
 
     /// Returns whether a file reproduces the failure, or `None` if the budget has run out. An invalid
     /// file does not reproduce it.
-    fn reproduces(&mut self, brief: &Brief) -> Option<bool> {
-        if self.case.is_over() {
+    fn reproduces(&mut self, brief: &ReproFile) -> Option<bool> {
+        if self.case.should_stop() {
             return None;
         }
-        let tried = self.case.anew(&brief.clone().into());
-        Some(tried.is_some_and(|(plan, record)| self.case.meets(&plan, &record)))
+        let tried = self.case.run_uncached(&brief.clone().into());
+        Some(tried.is_some_and(|(plan, record)| self.case.reproduces(&plan, &record)))
     }
 
     /// Returns the label that gives the range of values over which an amount still fails.
-    fn range(&mut self, brief: &Brief, amount: &Amount) -> String {
+    fn range(&mut self, brief: &ReproFile, amount: &Amount) -> String {
         let Some((ends, beyond)) = self.ends(brief, amount) else {
             return UNTRIED.trim_start_matches("  # ").to_owned();
         };
-        let [low, high] = ends.map(|end| amount.shown(end));
+        let [low, high] = ends.map(|end| amount.format(end));
         if ends == [amount.value; 2] && !beyond.is_empty() {
             format!("needed: does not fail at {}", beyond.join(" or "))
         } else {
@@ -145,10 +145,13 @@ impl Search<'_> {
 
     /// Returns the lowest and highest tested values that fail, and the next values that do not.
     /// Returns `None` if the budget runs out.
-    fn ends(&mut self, brief: &Brief, amount: &Amount) -> Option<([i64; 2], Vec<String>)> {
+    fn ends(&mut self, brief: &ReproFile, amount: &Amount) -> Option<([i64; 2], Vec<String>)> {
         let mut ends = [amount.value; 2];
         let mut beyond = Vec::new();
-        for (end, values) in ends.iter_mut().zip([amount.less(), amount.more()]) {
+        for (end, values) in ends
+            .iter_mut()
+            .zip([amount.smaller_values(), amount.larger_values()])
+        {
             for value in values {
                 let moved = amount.set(brief, value);
                 // The value is outside the range that the format allows.
@@ -156,7 +159,7 @@ impl Search<'_> {
                     break;
                 }
                 if !self.reproduces(&moved)? {
-                    beyond.push(amount.shown(value));
+                    beyond.push(amount.format(value));
                     break;
                 }
                 *end = value;

@@ -14,8 +14,8 @@ use synod_scenario::choices::Strategy;
 use synod_scenario::plan::{Checks, Plan};
 
 use crate::shrink::amounts::Amount;
-use crate::shrink::brief::{Brief, Place};
-use crate::shrink::case::{Candidate, Case, Goal, Spent};
+use crate::shrink::brief::{ReproFile, SettingPath};
+use crate::shrink::case::{Candidate, TargetFailure, TrialRunner, WorkDone};
 use crate::shrink::{edits, faults};
 
 /// The maximum number of characters of the failure message in a title.
@@ -37,7 +37,7 @@ pub struct Shrunk {
     /// The result of running the plan.
     pub record: RunRecord,
     /// The work that shrinking took.
-    pub spent: Spent,
+    pub spent: WorkDone,
     /// Whether the search finished before its budget ran out.
     pub is_done: bool,
 }
@@ -47,30 +47,30 @@ pub struct Shrunk {
 /// # Errors
 /// Fails if a plan cannot be written as a file that fails in the same way.
 pub fn shrink(
-    mut case: Case<'_>,
+    mut case: TrialRunner<'_>,
     plan: &Plan,
-    on_improvement: &mut dyn FnMut(&Plan, &Case<'_>),
+    on_improvement: &mut dyn FnMut(&Plan, &TrialRunner<'_>),
 ) -> Result<Shrunk, String> {
-    let (best, record) = written(&case, plan)?;
-    case.knows(&best);
-    case.stands_on(&best, &record);
+    let (best, record) = round_trip_and_run(&case, plan)?;
+    case.mark_tried(&best);
+    case.set_original(&best, &record);
     let all = case.budget;
     case.budget = all / 4 * SEARCH_QUARTERS;
-    let mut search = Search {
+    let mut search = ShrinkSearch {
         case,
         best,
         record,
         silent: false,
         told: on_improvement,
     };
-    let is_done = search.whole();
+    let is_done = search.run_passes();
     search.case.budget = all;
     let brief = search.labelled();
-    let Search {
+    let ShrinkSearch {
         case, best, record, ..
     } = search;
-    let why = why(plan, &best, case.left_out(&best, &record));
-    let scribe = case.scribe.of(&record);
+    let why = why(plan, &best, case.unhealed_replicas(&best, &record));
+    let scribe = case.scribe.with_outcome(&record);
     let file = scribe
         .titled(&brief, &best, &title(plan, &record), &why)
         .text();
@@ -79,7 +79,7 @@ pub fn shrink(
     }
     Ok(Shrunk {
         file,
-        decisions: brief.decisions(),
+        decisions: brief.entry_line_count(),
         lines: brief.length(),
         plan: best,
         record,
@@ -92,10 +92,13 @@ pub fn shrink(
 ///
 /// # Errors
 /// Fails if the plan cannot be written, or then fails differently.
-pub fn written(case: &Case<'_>, plan: &Plan) -> Result<(Plan, RunRecord), String> {
+pub fn round_trip_and_run(
+    case: &TrialRunner<'_>,
+    plan: &Plan,
+) -> Result<(Plan, RunRecord), String> {
     let plan = case
         .scribe
-        .settled(&for_single_run(plan).without_lines())
+        .round_trip(&for_single_run(plan).without_lines())
         .ok_or("the plan cannot be written as a reproducer")?;
     let record = case.run(&plan);
     if case.goal.is_met(&record) {
@@ -158,9 +161,9 @@ fn why(from: &Plan, plan: &Plan, left_out: Option<String>) -> String {
 }
 
 /// The state of the search.
-pub struct Search<'a> {
+pub struct ShrinkSearch<'a> {
     /// Runs the candidates and tracks the budget.
-    pub case: Case<'a>,
+    pub case: TrialRunner<'a>,
     /// The smallest failing plan so far.
     pub best: Plan,
     /// The result of running `best`.
@@ -168,7 +171,7 @@ pub struct Search<'a> {
     /// Whether improvements are tentative, so that `told` is not called for them.
     pub silent: bool,
     /// Called with each better plan.
-    pub told: &'a mut dyn FnMut(&Plan, &Case<'_>),
+    pub told: &'a mut dyn FnMut(&Plan, &TrialRunner<'_>),
 }
 
 /// Settings that have their own passes, because their defaults could make the run larger.
@@ -182,7 +185,7 @@ const OWN_PASS: [(&str, &str); 5] = [
 
 /// Returns whether a setting must not be reset to its default, because it has its own pass or is
 /// the time limit that the run violates.
-fn must_keep(goal: &Goal, (section, key): &Place) -> bool {
+fn must_keep(goal: &TargetFailure, (section, key): &SettingPath) -> bool {
     match key.as_str() {
         "progress-within" => goal.class == Verdict::Liveness,
         "first-answer-within" => goal.check == RECOVERY_TIME,
@@ -190,10 +193,10 @@ fn must_keep(goal: &Goal, (section, key): &Place) -> bool {
     }
 }
 
-impl Search<'_> {
+impl ShrinkSearch<'_> {
     /// Applies all passes until none makes progress. Returns `false` if the budget ran out first.
-    pub fn whole(&mut self) -> bool {
-        self.take(&[edits::apart(&self.best).into()]);
+    pub fn run_passes(&mut self) -> bool {
+        self.take(&[edits::move_faults_to_nemesis(&self.best).into()]);
         let is_done = loop {
             let before = self.best.clone();
             self.structure();
@@ -205,7 +208,7 @@ impl Search<'_> {
             self.log_pass("other seeds");
             self.descend(|plan, _| faults::simpler_faults(plan));
             self.log_pass("faults");
-            self.descend(|plan, _| edits::sooner(plan));
+            self.descend(|plan, _| edits::shorter_gaps(plan));
             self.log_pass("times");
             self.amounts();
             self.log_pass("amounts");
@@ -213,12 +216,12 @@ impl Search<'_> {
                 self.decisions();
                 self.log_pass("decisions");
             }
-            if self.case.is_over() || self.best == before {
-                break !self.case.is_over();
+            if self.case.should_stop() || self.best == before {
+                break !self.case.should_stop();
             }
         };
-        self.descend(|plan, _| edits::lasting(plan));
-        let numbered = edits::numbered_by_place(&self.best);
+        self.descend(|plan, _| edits::without_hold(plan));
+        let numbered = edits::numbered_by_position(&self.best);
         self.take(&[numbered.into()]);
         is_done
     }
@@ -233,7 +236,7 @@ impl Search<'_> {
             self.log_pass("entries");
             self.descend(|plan, _| edits::shorter_scripts(plan));
             self.log_pass("script");
-            self.take(&[edits::by_the_seed(&self.best).into()]);
+            self.take(&[edits::with_default_strategy(&self.best).into()]);
             self.descend(|plan, _| edits::fewer_clients(plan));
             self.log_pass("clients");
             self.descend(|plan, _| edits::fewer_operations(plan));
@@ -242,7 +245,7 @@ impl Search<'_> {
             self.log_pass("replicas");
             self.settings();
             self.descend(|plan, case| {
-                let brief = case.scribe.brief(plan);
+                let brief = case.scribe.minimal_file(plan);
                 let is_written = |section: &str, key: &str| {
                     let mut places = brief.settings.iter().map(|(place, _)| place);
                     places.any(|place| (place.0.as_str(), place.1.as_str()) == (section, key))
@@ -250,7 +253,7 @@ impl Search<'_> {
                 edits::simpler_settings(plan, is_written)
             });
             self.log_pass("settings");
-            if self.case.is_over() || self.best == before {
+            if self.case.should_stop() || self.best == before {
                 return;
             }
         }
@@ -262,14 +265,14 @@ impl Search<'_> {
             "{pass}: {} runs, {} events so far, {} entries, {} operations",
             self.case.spent.runs,
             self.case.spent.events,
-            edits::pieces(&self.best),
+            edits::entry_count(&self.best),
             self.best.workload.operations
         );
     }
 
     /// Makes the first failing candidate the best plan, and returns its index.
     pub(super) fn take(&mut self, candidates: &[Candidate]) -> Option<usize> {
-        let hit = self.case.first(candidates)?;
+        let hit = self.case.first_failing(candidates)?;
         (self.best, self.record) = (hit.plan, hit.record);
         if !self.silent {
             (self.told)(&self.best, &self.case);
@@ -281,7 +284,7 @@ impl Search<'_> {
     /// does. Each round resumes at the index of the last hit.
     pub(super) fn descend<C: Into<Candidate>>(
         &mut self,
-        make: impl Fn(&Plan, &Case<'_>) -> Vec<C>,
+        make: impl Fn(&Plan, &TrialRunner<'_>) -> Vec<C>,
     ) {
         let mut from = 0;
         loop {
@@ -318,11 +321,11 @@ impl Search<'_> {
 
     /// Removes entries by delta debugging: all, then halves, quarters and so on down to single ones.
     pub(super) fn pieces(&mut self) {
-        let mut size = edits::pieces(&self.best);
+        let mut size = edits::entry_count(&self.best);
         while size > 0 {
             let mut from = 0;
-            while from < edits::pieces(&self.best) {
-                let starts = (from..edits::pieces(&self.best)).step_by(size);
+            while from < edits::entry_count(&self.best) {
+                let starts = (from..edits::entry_count(&self.best)).step_by(size);
                 let candidates: Vec<Candidate> = starts
                     .map(|start| edits::without(&self.best, &(start..start + size)).into())
                     .collect();
@@ -338,10 +341,10 @@ impl Search<'_> {
     /// Resets settings to their defaults: all at once, then by section, then one by one.
     pub(super) fn settings(&mut self) {
         self.descend(|plan, case| {
-            let brief = case.scribe.brief(plan);
-            let stays = |place: &Place| must_keep(&case.goal, place);
+            let brief = case.scribe.minimal_file(plan);
+            let stays = |place: &SettingPath| must_keep(&case.goal, place);
             let all = brief.without(|place| !stays(place));
-            let mut candidates: Vec<Brief> = vec![all];
+            let mut candidates: Vec<ReproFile> = vec![all];
             let mut sections: Vec<&String> =
                 brief.settings.iter().map(|((name, _), _)| name).collect();
             sections.dedup();
@@ -365,12 +368,12 @@ impl Search<'_> {
     fn amounts(&mut self) {
         let mut next = 0;
         loop {
-            let brief = self.case.scribe.brief(&self.best);
+            let brief = self.case.scribe.minimal_file(&self.best);
             let amounts = Amount::all(&brief);
             let Some(amount) = amounts.get(next) else {
                 return;
             };
-            let rounder = amount.rounder().into_iter();
+            let rounder = amount.rounder_values().into_iter();
             let candidates: Vec<Candidate> = rounder
                 .map(|value| amount.set(&brief, value).into())
                 .collect();
@@ -378,7 +381,7 @@ impl Search<'_> {
             if self.take(&candidates).is_none() {
                 next += 1;
             }
-            if self.case.is_over() {
+            if self.case.should_stop() {
                 return;
             }
         }

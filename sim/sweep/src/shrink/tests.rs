@@ -13,8 +13,8 @@ use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::pin::to_toml;
 use synod_scenario::plan::{Plan, Verb};
 
-use crate::shrink::brief::{Brief, Scribe};
-use crate::shrink::case::{Candidate, Case, Goal, Spent};
+use crate::shrink::brief::{ReproFile, ReproWriter};
+use crate::shrink::case::{Candidate, TargetFailure, TrialRunner, WorkDone};
 use crate::shrink::decisions::deviations;
 use crate::shrink::edits;
 use crate::shrink::labels::NEEDED;
@@ -81,24 +81,24 @@ fn spec(plan: Plan, bug: Option<&str>) -> RunSpec {
     }
 }
 
-fn case(goal: Goal, jobs: usize, budget: u64) -> Case<'static> {
-    Case {
+fn case(goal: TargetFailure, jobs: usize, budget: u64) -> TrialRunner<'static> {
+    TrialRunner {
         spec: spec(plan(), Some(BUG)),
         goal,
-        scribe: Scribe::new(repro(Some(BUG))),
+        scribe: ReproWriter::new(repro(Some(BUG))),
         jobs,
         budget,
         halt: &|| false,
         ground: None,
         is_by_the_bug: false,
-        spent: Spent::default(),
+        spent: WorkDone::default(),
         tried: BTreeSet::new(),
     }
 }
 
-fn goal() -> Goal {
+fn goal() -> TargetFailure {
     let record = run(&spec(plan(), Some(BUG))).record;
-    Goal::of(&record).expect("the bug is found in this run")
+    TargetFailure::of(&record).expect("the bug is found in this run")
 }
 
 fn shrunk(jobs: usize, budget: u64) -> (Shrunk, Vec<Plan>) {
@@ -115,7 +115,7 @@ fn injected_bug_shrinks_to_a_few_lines_that_fail_the_same_check() {
     let goal = goal();
     assert!(goal.is_met(&one.record) && one.is_done, "{}", one.file);
     assert!(
-        one.decisions <= 8 && edits::pieces(&one.plan) < 4,
+        one.decisions <= 8 && edits::entry_count(&one.plan) < 4,
         "{}",
         one.file
     );
@@ -129,7 +129,7 @@ fn injected_bug_shrinks_to_a_few_lines_that_fail_the_same_check() {
     assert_eq!((&one.file, one.spent), (&two.file, two.spent));
 
     // The file replays to its recorded digest.
-    let scribe = Scribe::new(repro(Some(BUG)));
+    let scribe = ReproWriter::new(repro(Some(BUG)));
     let read = scribe.read(&one.file).expect("the file is valid");
     let replayed = run(&spec(read, Some(BUG))).record;
     assert_eq!(
@@ -154,20 +154,22 @@ fn injected_bug_shrinks_to_a_few_lines_that_fail_the_same_check() {
             needed += 1;
         }
     }
-    assert_eq!(needed, edits::pieces(&one.plan), "{}", one.file);
+    assert_eq!(needed, edits::entry_count(&one.plan), "{}", one.file);
 }
 
 #[test]
 fn candidate_that_fails_another_check_is_rejected() {
-    let Goal { class, check, site } = goal();
+    let TargetFailure { class, check, site } = goal();
     let fails: [Candidate; 1] = [plan().into()];
     let hit = |class, check: &str| {
-        let goal = Goal {
+        let goal = TargetFailure {
             class,
             check: check.to_owned(),
             site: site.clone(),
         };
-        case(goal, 1, u64::MAX).first(&fails).map(|hit| hit.place)
+        case(goal, 1, u64::MAX)
+            .first_failing(&fails)
+            .map(|hit| hit.place)
     };
     assert_eq!(hit(class, &check), Some(0));
     assert_eq!(hit(class, "agreement"), None);
@@ -182,7 +184,7 @@ fn audit_failures_are_distinguished_by_their_inner_check() {
             message: Some(message.to_owned()),
             ..RunRecord::blank("a", 1, Verdict::Safety)
         };
-        Goal::of(&record).expect("the run fails")
+        TargetFailure::of(&record).expect("the run fails")
     };
     let order =
         goal("in a fork where r1 promised r2 and lost its power (linearizability): no order");
@@ -202,9 +204,13 @@ fn violated_time_limit_is_not_shrunk() {
     plan.heal.first_answer_within = plan.heal.progress_within;
     let record = run(&spec(plan.clone(), None)).record;
     assert_eq!(record.check.as_deref(), Some("progress"), "{record:?}");
-    let mut case = case(Goal::of(&record).expect("the run fails"), 1, 1_000_000);
+    let mut case = case(
+        TargetFailure::of(&record).expect("the run fails"),
+        1,
+        1_000_000,
+    );
     case.spec = spec(plan.clone(), None);
-    case.scribe = Scribe::new(repro(None));
+    case.scribe = ReproWriter::new(repro(None));
     let shrunk = shrink(case, &plan, &mut |_, _| ()).expect("the plan can be written");
     let within = |plan: &Plan| plan.heal.progress_within;
     assert_eq!(within(&shrunk.plan), within(&plan), "{}", shrunk.file);
@@ -217,10 +223,10 @@ fn first_failing_candidate_wins_for_any_number_of_threads() {
     let all: Vec<Candidate> = [fine, plan(), quick].map(Candidate::from).into();
     for jobs in 1..4 {
         let mut case = case(goal(), jobs, u64::MAX);
-        let hit = case.first(&all).expect("the second fails");
+        let hit = case.first_failing(&all).expect("the second fails");
         assert_eq!((hit.place, case.spent.runs), (1, 2), "{jobs} jobs");
         // Candidates that were already tried are skipped.
-        assert_eq!(case.first(&all[..2]).map(|hit| hit.place), None);
+        assert_eq!(case.first_failing(&all[..2]).map(|hit| hit.place), None);
         assert_eq!(case.spent.runs, 2);
     }
 }
@@ -241,9 +247,9 @@ fn overrides_reproduce_the_background_faults() {
     let plan = plan();
     let of = |plan: &Plan| run(&spec(plan.clone(), Some(BUG))).record;
     let all = decisions(&spec(plan.clone(), Some(BUG)));
-    let usual = Scribe::new(repro(Some(BUG)));
+    let usual = ReproWriter::new(repro(Some(BUG)));
     let quiet = usual
-        .brief(&plan)
+        .minimal_file(&plan)
         .without(|(section, _)| section == "network");
     let quiet = usual.read(&quiet.text()).expect("the file is valid");
     let overridden = Plan {
@@ -290,9 +296,13 @@ fn operations_before_an_expectation_are_kept() {
     let record = run(&spec(plan.clone(), None)).record;
     let message = record.message.clone().unwrap_or_default();
     assert!(message.starts_with("step 4: expected"), "{message}");
-    let mut case = case(Goal::of(&record).expect("the run fails"), 1, 5_000_000);
+    let mut case = case(
+        TargetFailure::of(&record).expect("the run fails"),
+        1,
+        5_000_000,
+    );
     case.spec = spec(plan.clone(), None);
-    case.scribe = Scribe::new(repro(None));
+    case.scribe = ReproWriter::new(repro(None));
     let shrunk = shrink(case, &plan, &mut |_, _| ()).expect("the plan can be written");
     let left: Vec<&Verb> = shrunk.plan.script.iter().map(|step| &step.verb).collect();
     let rests_on = [&plan.script[0], &plan.script[2], &plan.script[3]];
@@ -313,19 +323,19 @@ fn shrunk_plan_still_passes_without_its_bug() {
     let with = |bug| run(&spec(plan.clone(), bug)).record;
     assert!(!with(None).verdict.is_failure());
     let mut case = case(
-        Goal::of(&with(Some(OTHER_BUG))).expect("the run fails"),
+        TargetFailure::of(&with(Some(OTHER_BUG))).expect("the run fails"),
         1,
         2_000_000,
     );
     case.spec = spec(plan.clone(), Some(OTHER_BUG));
-    case.scribe = Scribe::new(Repro {
+    case.scribe = ReproWriter::new(Repro {
         seed: 1,
         ..repro(Some(OTHER_BUG))
     });
     let shrunk = shrink(case, &plan, &mut |_, _| ()).expect("the plan can be written");
     let fixed = run(&spec(shrunk.plan.clone(), None)).record;
     assert!(!fixed.verdict.is_failure(), "{}", shrunk.file);
-    assert!(edits::pieces(&shrunk.plan) < edits::pieces(&plan));
+    assert!(edits::entry_count(&shrunk.plan) < edits::entry_count(&plan));
 }
 
 #[test]
@@ -340,8 +350,8 @@ fn every_library_plan_round_trips_through_its_minimal_file() {
             ..Repro::default()
         };
         let whole = to_toml(&plan, &repro);
-        let scribe = Scribe::new(repro);
-        let brief: Brief = scribe.brief(&plan);
+        let scribe = ReproWriter::new(repro);
+        let brief: ReproFile = scribe.minimal_file(&plan);
         assert_eq!(
             scribe.read(&brief.text()).as_ref(),
             Some(&plan),

@@ -1,16 +1,16 @@
 //! Benchmarks of the engine alone: three replicas in one thread, without the simulator.
 
 use synod_bench::{Counts, Workload, bytes, typed};
-use synod_reports::figure::Figure;
-use synod_sweep::bench::alone::seconds_of;
+use synod_reports::figure::Measurement;
+use synod_sweep::bench::alone::timed;
 
 use super::goals::{BOOT, COMMANDS};
 
 /// Measures commands per CPU second for each workload. Repeats the sequence `times` times.
-pub fn figures(times: u64, commands: u64) -> Vec<Figure> {
+pub fn figures(times: u64, commands: u64) -> Vec<Measurement> {
     let (many, one) = (
-        Workload::many(commands),
-        Workload::one_by_one(commands / 10),
+        Workload::saturating(commands),
+        Workload::sequential(commands / 10),
     );
     let runs = [
         (typed::run as fn(&Workload) -> Counts, many),
@@ -22,7 +22,7 @@ pub fn figures(times: u64, commands: u64) -> Vec<Figure> {
     for time in 0..times {
         eprintln!("the engine alone, {} of {times}", time + 1);
         for ((run, workload), samples) in runs.iter().zip(&mut samples) {
-            let (counts, seconds) = seconds_of(|| run(workload));
+            let (counts, seconds) = timed(|| run(workload));
             #[expect(clippy::cast_precision_loss, reason = "the count is far below 2^53")]
             samples.push(counts.commands as f64 / seconds);
         }
@@ -30,16 +30,16 @@ pub fn figures(times: u64, commands: u64) -> Vec<Figure> {
     COMMANDS
         .iter()
         .zip(&samples)
-        .map(|(name, samples)| Figure::new(name, "commands per CPU second", samples))
+        .map(|(name, samples)| Measurement::new(name, "commands per CPU second", samples))
         .collect()
 }
 
 /// Measures the CPU seconds of recovery per gigabyte, for a log of `commands` commands.
-pub fn boot(times: u64, commands: u64) -> Figure {
+pub fn boot(times: u64, commands: u64) -> Measurement {
     eprintln!("recovery from a log of {commands} commands");
     let mut log = bytes::Log::of(commands);
     #[expect(clippy::cast_precision_loss, reason = "the size is far below 2^53")]
     let gigabytes = log.bytes() as f64 / 1e9;
-    let samples = (0..times).map(|_| seconds_of(|| log.boot()).1 / gigabytes);
-    Figure::new(BOOT, "CPU seconds per GB", &samples.collect::<Vec<_>>())
+    let samples = (0..times).map(|_| timed(|| log.boot()).1 / gigabytes);
+    Measurement::new(BOOT, "CPU seconds per GB", &samples.collect::<Vec<_>>())
 }

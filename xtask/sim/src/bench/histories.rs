@@ -8,17 +8,17 @@ use std::process::Command;
 
 use serde::{Deserialize, Serialize};
 use synod_linearizability::checker::budget::Budget;
-use synod_linearizability::checker::check::{ByKey, Verdict, check};
-use synod_linearizability::checker::generate::{Shape, generate};
-use synod_linearizability::checker::partition::Renumber;
+use synod_linearizability::checker::check::{KeyIndex, Verdict, check};
+use synod_linearizability::checker::generate::{HistoryShape, generate};
+use synod_linearizability::checker::partition::ValueRenumbering;
 use synod_linearizability::checker::register::RegisterMachine;
-use synod_linearizability::checker::search::{Ending, Remember, search};
-use synod_linearizability::history::input::{Format, Model, read};
-use synod_linearizability::history::recorded::History;
-use synod_reports::figure::Figure;
-use synod_sweep::bench::alone::seconds_of;
-use synod_sweep::child::KEEPS_MEMORY;
-use synod_sweep::cost::peak_rss_of_this;
+use synod_linearizability::checker::search::{Remember, SearchResult, search};
+use synod_linearizability::history::input::{BuiltinModel, Format, read};
+use synod_linearizability::history::recorded::RecordedHistory;
+use synod_reports::figure::Measurement;
+use synod_sweep::bench::alone::timed;
+use synod_sweep::child::RETAIN_MEMORY_ENV;
+use synod_sweep::cost::own_peak_rss;
 
 /// The algorithm that must decide a generated history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -38,19 +38,19 @@ enum Algorithm {
 /// The parameters of a generated history.
 struct GeneratedHistory {
     name: &'static str,
-    shape: Shape,
+    shape: HistoryShape,
     algorithm: Algorithm,
 }
 
 /// A million operations of five clients: half reads, half writes of unique values.
-const MILLION: Shape = Shape::new(1_000_000, 5);
+const MILLION: HistoryShape = HistoryShape::new(1_000_000, 5);
 
 /// The generated histories. Changing one invalidates earlier figures. A history with few values
 /// writes each value many times, so only a search can decide it.
 const GENERATED: [GeneratedHistory; 8] = [
     GeneratedHistory {
         name: "1 M operations, 5 clients, witnesses",
-        shape: Shape {
+        shape: HistoryShape {
             places: true,
             ..MILLION
         },
@@ -68,7 +68,7 @@ const GENERATED: [GeneratedHistory; 8] = [
     },
     GeneratedHistory {
         name: "1 M operations, 5 clients, few values",
-        shape: Shape {
+        shape: HistoryShape {
             values: Some(10),
             ..MILLION
         },
@@ -76,31 +76,31 @@ const GENERATED: [GeneratedHistory; 8] = [
     },
     GeneratedHistory {
         name: "30 k operations, 15 clients",
-        shape: Shape {
+        shape: HistoryShape {
             values: Some(10),
-            ..Shape::new(30_000, 15)
+            ..HistoryShape::new(30_000, 15)
         },
         algorithm: Algorithm::BreadthFirst,
     },
     GeneratedHistory {
         name: "30 k operations, 15 clients, unique",
-        shape: Shape::new(30_000, 15),
+        shape: HistoryShape::new(30_000, 15),
         algorithm: Algorithm::BreadthFirstOnly,
     },
     GeneratedHistory {
         name: "10 k operations, 100 unknown writes",
-        shape: Shape {
+        shape: HistoryShape {
             values: Some(10),
             unknown: 100,
-            ..Shape::new(10_000, 5)
+            ..HistoryShape::new(10_000, 5)
         },
         algorithm: Algorithm::DepthFirst,
     },
     GeneratedHistory {
         name: "10 k operations, 100 unknown writes, unique",
-        shape: Shape {
+        shape: HistoryShape {
             unknown: 100,
-            ..Shape::new(10_000, 5)
+            ..HistoryShape::new(10_000, 5)
         },
         algorithm: Algorithm::BreadthFirstOnly,
     },
@@ -157,14 +157,14 @@ impl Input {
     }
 
     /// Measures the input `times` times, each in a new child process.
-    pub fn measure(&self, times: u64) -> Result<Vec<Figure>, String> {
+    pub fn measure(&self, times: u64) -> Result<Vec<Measurement>, String> {
         let program = std::env::current_exe().map_err(|error| error.to_string())?;
         let mut costs = Vec::new();
         for _ in 0..times {
             let mut command = Command::new(&program);
             command.args(["measure", self.name()]);
             // `synod check-history` does not run with the allocator settings of a sweep worker.
-            command.env_remove(KEEPS_MEMORY.0);
+            command.env_remove(RETAIN_MEMORY_ENV.0);
             if let Self::Folder(_, _, folder) = self {
                 command.arg(folder);
             }
@@ -181,13 +181,13 @@ impl Input {
         };
         #[expect(clippy::cast_precision_loss, reason = "the size is far below 2^53")]
         let memory = of(&|cost| cost.bytes.map(|bytes| bytes as f64));
-        let mut figures = vec![Figure::new(
+        let mut figures = vec![Measurement::new(
             self.name(),
             "CPU milliseconds",
             &of(&|cost| Some(1e3 * cost.seconds)),
         )];
         if !memory.is_empty() {
-            figures.push(Figure::new(
+            figures.push(Measurement::new(
                 &format!("{}: memory", self.name()),
                 "bytes, largest resident set",
                 &memory,
@@ -213,7 +213,7 @@ pub fn measure_in_this_process(name: &str, folder: Option<&Path>) -> Result<(), 
         "{}",
         serde_json::to_string(&Cost {
             seconds,
-            bytes: peak_rss_of_this()
+            bytes: own_peak_rss()
         })
         .expect("numbers serialise to JSON")
     );
@@ -222,7 +222,7 @@ pub fn measure_in_this_process(name: &str, folder: Option<&Path>) -> Result<(), 
 
 fn time_generated(spec: &GeneratedHistory) -> Result<f64, String> {
     let history = generate(spec.shape);
-    let (methods, seconds) = seconds_of(|| match spec.algorithm {
+    let (methods, seconds) = timed(|| match spec.algorithm {
         Algorithm::BreadthFirstOnly => search_finds_order(&history).then_some([0, 0, 1, 0, 0]),
         _ => {
             let report = check(&history, Budget::default());
@@ -249,8 +249,8 @@ fn time_generated(spec: &GeneratedHistory) -> Result<f64, String> {
 }
 
 /// Returns whether the breadth-first search finds a linearization of the history's only key.
-fn search_finds_order(history: &History) -> bool {
-    let partition = ByKey::new(history).partition(history, 0, &mut Renumber::default());
+fn search_finds_order(history: &RecordedHistory) -> bool {
+    let partition = KeyIndex::new(history).partition(history, 0, &mut ValueRenumbering::default());
     let mut machine = RegisterMachine::new(&partition);
     let ending = search(
         &mut machine,
@@ -259,7 +259,7 @@ fn search_finds_order(history: &History) -> bool {
         Remember::Verdict,
         Budget::default(),
     );
-    matches!(ending, Ending::Linearizable { .. })
+    matches!(ending, SearchResult::Linearizable { .. })
 }
 
 /// Reads the histories whose path starts with `part`, and returns the CPU seconds to check them
@@ -273,17 +273,17 @@ fn time_recorded(folder: &Path, part: &str) -> Result<f64, String> {
             return Err(format!("invalid line in verdicts.tsv: {line}"));
         };
         let model = if model == "register" {
-            Model::Register
+            BuiltinModel::Register
         } else {
-            Model::KeyValue
+            BuiltinModel::KeyValue
         };
         let bytes = std::fs::read(folder.join(file)).map_err(|error| format!("{file}: {error}"))?;
         let history =
             read(&bytes[..], Format::Auto, model).map_err(|error| format!("{file}: {error}"))?;
         histories.push((file, history, linearizable == "true"));
     }
-    let (wrong, seconds) = seconds_of(|| {
-        let right = |history: &History, linearizable: bool| {
+    let (wrong, seconds) = timed(|| {
+        let right = |history: &RecordedHistory, linearizable: bool| {
             (check(history, Budget::default()).verdict == Verdict::Linearizable) == linearizable
         };
         histories
@@ -309,7 +309,7 @@ mod tests {
         for spec in &GENERATED {
             // A million operations take too long for a test.
             let small = GeneratedHistory {
-                shape: Shape {
+                shape: HistoryShape {
                     operations: spec.shape.operations.min(30_000),
                     ..spec.shape
                 },

@@ -1,7 +1,7 @@
 //! Prints the figures as a text table, a Markdown table or JSON.
 
 use serde::Serialize;
-use synod_reports::figure::Figure;
+use synod_reports::figure::Measurement;
 use synod_reports::table::{self, rounded};
 
 use super::goals::{self, Better, Goal, Standing};
@@ -19,7 +19,7 @@ pub enum Format {
 }
 
 /// Prints the figures and then the notes. `about` is the line above a table.
-pub fn print(figures: &[Figure], notes: &[String], format: Format, about: &str) {
+pub fn print(figures: &[Measurement], notes: &[String], format: Format, about: &str) {
     let heading = ["figure", "unit", "median", "min..max", "floor", "aim", ""];
     let rows: Vec<_> = figures.iter().map(row).collect();
     match format {
@@ -43,14 +43,14 @@ pub fn print(figures: &[Figure], notes: &[String], format: Format, about: &str) 
 #[derive(Serialize)]
 struct Line<'a> {
     #[serde(flatten)]
-    figure: &'a Figure,
+    figure: &'a Measurement,
     floor: Option<f64>,
     aim: Option<f64>,
     standing: &'static str,
 }
 
 impl<'a> Line<'a> {
-    fn new(figure: &'a Figure) -> Self {
+    fn new(figure: &'a Measurement) -> Self {
         let goal = goals::of(&figure.name);
         let standing = match goal.map(|goal| goal.compare(figure.median)) {
             None => "no goal",
@@ -67,7 +67,7 @@ impl<'a> Line<'a> {
     }
 }
 
-fn row(figure: &Figure) -> Vec<String> {
+fn row(figure: &Measurement) -> Vec<String> {
     let goal = goals::of(&figure.name);
     let mark = |value: Option<f64>| value.map(rounded).unwrap_or_default();
     vec![
@@ -104,7 +104,7 @@ mod tests {
 
     #[test]
     fn a_row_shows_by_how_much_a_floor_is_missed() {
-        let last = |name: &str, value: f64| row(&Figure::new(name, "", &[value]))[6].clone();
+        let last = |name: &str, value: f64| row(&Measurement::new(name, "", &[value]))[6].clone();
         assert_eq!(last("seeds of the mix", 2_880.0), "MISSED by 20 %");
         assert_eq!(last("seeds of the mix", 3_600.0), "met");
         assert_eq!(last("accounted memory of a run", 5e6), "MISSED by 25 %");
@@ -113,7 +113,7 @@ mod tests {
 
     #[test]
     fn json_has_the_fields_of_synod_bench_and_of_the_goal() {
-        let figure = Figure::new("two workers against one", "times as fast", &[1.7]);
+        let figure = Measurement::new("two workers against one", "times as fast", &[1.7]);
         let line = serde_json::to_value(Line::new(&figure)).unwrap();
         let fields: Vec<&str> = line
             .as_object()

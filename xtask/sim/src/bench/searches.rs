@@ -5,16 +5,16 @@ use std::fs;
 use std::path::Path;
 
 use synod_linearizability::checker::budget::Budget;
-use synod_linearizability::checker::check::{ByKey, Verdict, check};
+use synod_linearizability::checker::check::{KeyIndex, Verdict, check};
 use synod_linearizability::checker::depth::depth_first;
-use synod_linearizability::checker::partition::{Partition, Renumber};
-use synod_linearizability::checker::pending::{Known, all};
-use synod_linearizability::checker::plain::plain;
+use synod_linearizability::checker::partition::{Partition, ValueRenumbering};
+use synod_linearizability::checker::pending::{BenchmarkHistory, all};
+use synod_linearizability::checker::plain::reference_search;
 use synod_linearizability::checker::register::RegisterMachine;
-use synod_linearizability::checker::search::{Ending, Remember, search};
+use synod_linearizability::checker::search::{Remember, SearchResult, search};
 use synod_linearizability::history::jsonl;
-use synod_linearizability::history::recorded::History;
-use synod_sweep::bench::alone::seconds_of;
+use synod_linearizability::history::recorded::RecordedHistory;
+use synod_sweep::bench::alone::timed;
 
 /// Prints the timings for each history whose name contains `only`, and returns an error for a wrong
 /// verdict. Given a `folder`, writes the histories there as `good-NAME.jsonl` or `bad-NAME.jsonl`.
@@ -31,7 +31,7 @@ pub fn run(only: &str, folder: Option<&Path>) -> Result<(), String> {
     Ok(())
 }
 
-fn write(folder: &Path, known: &Known) -> Result<(), String> {
+fn write(folder: &Path, known: &BenchmarkHistory) -> Result<(), String> {
     let verdict = if known.linearizable { "good" } else { "bad" };
     let file = folder.join(format!("{verdict}-{}.jsonl", known.name));
     let fail = |error: std::io::Error| format!("{}: {error}", file.display());
@@ -39,7 +39,7 @@ fn write(folder: &Path, known: &Known) -> Result<(), String> {
     jsonl::write(&known.history, std::io::BufWriter::new(out)).map_err(fail)
 }
 
-fn measure(known: &Known) -> Result<(), String> {
+fn measure(known: &BenchmarkHistory) -> Result<(), String> {
     let history = &known.history;
     let (report, seconds) = fastest_of_five(&mut || check(history, Budget::default()));
     let verdict = match report.verdict {
@@ -56,10 +56,10 @@ fn measure(known: &Known) -> Result<(), String> {
         println!("{:>24} {seconds:15.3} s {found:?}", name);
         found.is_none_or(|found| found == known.linearizable)
     };
-    let verdict_of = |ending: Ending| match ending {
-        Ending::Linearizable { .. } => Some(true),
-        Ending::Stuck { .. } => Some(false),
-        Ending::Exhausted(_) => None,
+    let verdict_of = |ending: SearchResult| match ending {
+        SearchResult::Linearizable { .. } => Some(true),
+        SearchResult::Stuck { .. } => Some(false),
+        SearchResult::Exhausted(_) => None,
     };
     let budget = Budget::default();
     let is_correct = [
@@ -85,7 +85,7 @@ fn measure(known: &Known) -> Result<(), String> {
         }),
         time_search("plain", &mut |partition| {
             let mut machine = RegisterMachine::new(partition);
-            plain(&mut machine, &partition.steps, budget).ok()
+            reference_search(&mut machine, &partition.steps, budget).ok()
         }),
     ];
     if is_correct.contains(&false) || verdict.is_some_and(|verdict| verdict != known.linearizable) {
@@ -97,12 +97,12 @@ fn measure(known: &Known) -> Result<(), String> {
 /// Returns the result of `work` and its lowest time in seconds. Repeats only work that takes at
 /// most half a second, because the first measurement includes page faults for new memory.
 fn fastest_of_five<T>(work: &mut dyn FnMut() -> T) -> (T, f64) {
-    let (result, mut seconds) = seconds_of(&mut *work);
+    let (result, mut seconds) = timed(&mut *work);
     for _ in 0..4 {
         if seconds > 0.5 {
             break;
         }
-        seconds = seconds.min(seconds_of(&mut *work).1);
+        seconds = seconds.min(timed(&mut *work).1);
     }
     (result, seconds)
 }
@@ -110,11 +110,11 @@ fn fastest_of_five<T>(work: &mut dyn FnMut() -> T) -> (T, f64) {
 /// Runs `search` on each key. Returns `Some(false)` at the first key that is not linearizable, and
 /// otherwise `None` if any key is undecided.
 fn check_each_key(
-    history: &History,
+    history: &RecordedHistory,
     search: &mut dyn FnMut(&Partition<'_>) -> Option<bool>,
 ) -> Option<bool> {
-    let by_key = ByKey::new(history);
-    let mut renumber = Renumber::default();
+    let by_key = KeyIndex::new(history);
+    let mut renumber = ValueRenumbering::default();
     let mut all = Some(true);
     for key in (0u32..).take(history.keys.len()) {
         match search(&by_key.partition(history, key, &mut renumber)) {

@@ -9,9 +9,9 @@ use std::ops::Range;
 
 use synod_adapter::time::Span;
 use synod_core::glossary::names;
-use synod_reports::figure::Figure;
+use synod_reports::figure::Measurement;
 use synod_scenario::load::parse;
-use synod_sweep::bench::alone::Work;
+use synod_sweep::bench::alone::BenchmarkSizes;
 
 /// The scenario of the five-replica figure. The figure for copying a run also uses it.
 const FIVE_REPLICAS: &str = include_str!("five-replicas.toml");
@@ -121,11 +121,11 @@ const MIN_RATES: [(&str, f64); 38] = [
 ];
 
 /// Returns the workload of the single-threaded figures.
-pub fn single_thread(size: &Size) -> Result<Work, String> {
+pub fn single_thread(size: &Size) -> Result<BenchmarkSizes, String> {
     let scenario = parse("bench/five-replicas", FIVE_REPLICAS, &[], &names())
         .map_err(|error| error.to_string())?;
     let idle = Span::from_secs(size.idle_seconds);
-    Ok(Work {
+    Ok(BenchmarkSizes {
         pings: size.pings,
         scenario,
         seeds: size.five.clone(),
@@ -143,7 +143,7 @@ pub const ALL_KINDS: f64 = MIN_RATES.len() as f64;
 
 /// Returns the figure [`KINDS`], and a note for each fault kind below its minimum rate. `found` has
 /// the percentage of runs in which each kind took effect.
-pub fn rates(found: &BTreeMap<String, f64>) -> (Figure, Vec<String>) {
+pub fn rates(found: &BTreeMap<String, f64>) -> (Measurement, Vec<String>) {
     let of = |kind: &str| found.get(kind).copied().unwrap_or(0.0);
     let below = MIN_RATES
         .iter()
@@ -158,7 +158,7 @@ pub fn rates(found: &BTreeMap<String, f64>) -> (Figure, Vec<String>) {
         .collect();
     #[expect(clippy::cast_precision_loss, reason = "the count is small")]
     let kept = (MIN_RATES.len() - notes.len()) as f64;
-    (Figure::new(KINDS, "kinds", &[kept]), notes)
+    (Measurement::new(KINDS, "kinds", &[kept]), notes)
 }
 
 #[cfg(test)]

@@ -19,7 +19,7 @@ fn an_out_of_range_kind_is_reported_as_misuse() {
     assert_eq!(
         panic
             .downcast_ref::<String>()
-            .and_then(|text| text.strip_prefix(MISUSE)),
+            .and_then(|text| text.strip_prefix(MISUSE_PREFIX)),
         Some("`Reader::kind` returned index 2, but there are only 2 message kinds")
     );
 }

@@ -4,9 +4,9 @@
 use std::rc::Rc;
 
 use crc_fast::crc32_iscsi;
-use synod_adapter::process::Durable;
+use synod_adapter::process::DurableRecord;
 
-use super::sectors::{SECTOR, word};
+use super::sectors::{SECTOR, u64_at};
 
 /// The offsets of the header fields that this module reads.
 const CUT: usize = 40;
@@ -32,7 +32,7 @@ pub(super) struct Headers {
     confirmed: u64,
     /// The records of the provisional segments, which are withheld until the repair's snapshot is
     /// durable.
-    held: Rc<Vec<Durable>>,
+    withheld: Rc<Vec<DurableRecord>>,
 }
 
 impl Headers {
@@ -44,21 +44,21 @@ impl Headers {
         let cuts = Rc::make_mut(&mut self.cuts);
         // A boot reuses the numbers of removed segments.
         cuts.retain(|cut| cut.segment < segment);
-        let (group, is_durable) = (word(header, CUT), false);
+        let (group, is_durable) = (u64_at(header, CUT), false);
         cuts.extend((group != u64::MAX).then_some(Cut {
             segment,
             group,
             is_durable,
         }));
-        let since = Some(word(header, PROVISIONAL_SINCE)).filter(|since| *since > self.confirmed);
+        let since = Some(u64_at(header, PROVISIONAL_SINCE)).filter(|since| *since > self.confirmed);
         if since != self.provisional_since {
             // A later boot has abandoned the repair.
-            (self.provisional_since, self.held) = (since, Rc::default());
+            (self.provisional_since, self.withheld) = (since, Rc::default());
         }
     }
 
     /// Updates the cuts, given all segments that now have durable names, in ascending order.
-    pub(super) fn named(&mut self, segments: &[u64]) {
+    pub(super) fn on_names_durable(&mut self, segments: &[u64]) {
         Rc::make_mut(&mut self.cuts).retain_mut(|cut| {
             cut.is_durable |= segments.binary_search(&cut.segment).is_ok();
             let bound = if cut.is_durable {
@@ -77,16 +77,16 @@ impl Headers {
     }
 
     /// Withholds the records in `found[first..]` if their segment is provisional.
-    pub(super) fn hold(&mut self, segment: u64, found: &mut Vec<Durable>, first: usize) {
+    pub(super) fn withhold(&mut self, segment: u64, found: &mut Vec<DurableRecord>, first: usize) {
         if self.provisional_since.is_some_and(|since| segment >= since) {
-            Rc::make_mut(&mut self.held).extend(found.drain(first..));
+            Rc::make_mut(&mut self.withheld).extend(found.drain(first..));
         }
     }
 
     /// Confirms the provisional segments after a snapshot became durable, and returns their
     /// records.
-    pub(super) fn confirm(&mut self) -> Vec<Durable> {
+    pub(super) fn confirm(&mut self) -> Vec<DurableRecord> {
         self.confirmed = self.provisional_since.take().unwrap_or(self.confirmed);
-        Rc::unwrap_or_clone(std::mem::take(&mut self.held))
+        Rc::unwrap_or_clone(std::mem::take(&mut self.withheld))
     }
 }

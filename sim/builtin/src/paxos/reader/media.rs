@@ -15,27 +15,27 @@ use std::rc::Rc;
 
 use crc_fast::crc32_iscsi;
 use synod_adapter::fact::value_hash;
-use synod_adapter::process::{Durable, MediaReader};
+use synod_adapter::process::{DurableRecord, StorageReader};
 use synod_port::files::FileName;
 
 use super::headers::Headers;
-use super::sectors::{SECTOR, at, is_sound, number, short, word};
+use super::sectors::{SECTOR, at, has_valid_checksum, parse_decimal, u16_at, u64_at};
 use super::snapshots::Snapshots;
 
 const PROMISE_MAGIC: &[u8] = b"SPR2";
 
 /// The tag of an accept record.
-const VOTE: u8 = 1;
+const ACCEPT_RECORD: u8 = 1;
 /// The bytes before the value in an accept record: tag, slot, ballot round, ballot node.
-const VOTE_HEAD: usize = 18;
+const ACCEPT_HEADER_BYTES: usize = 18;
 /// The tag of a record with a learned value.
-const LEARNED: u8 = 2;
+const LEARNED_RECORD: u8 = 2;
 /// The bytes before the value in a learned record: tag, slot.
-const LEARNED_HEAD: usize = 9;
+const LEARNED_HEADER_BYTES: usize = 9;
 
 /// The kind of a file, from its name.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Role {
+enum FileKind {
     /// `log-N`.
     Segment(u64),
     /// `tmp-N`.
@@ -44,14 +44,14 @@ enum Role {
     Promise,
 }
 
-impl Role {
+impl FileKind {
     fn of(file: FileName) -> Option<Self> {
         let name = file.as_bytes();
         if let Some(digits) = name.strip_prefix(b"log-") {
-            return number(digits).map(Self::Segment);
+            return parse_decimal(digits).map(Self::Segment);
         }
         if let Some(digits) = name.strip_prefix(b"tmp-") {
-            return number(digits).map(Self::Prepared);
+            return parse_decimal(digits).map(Self::Prepared);
         }
         (name.starts_with(b"promise-a-") || name.starts_with(b"promise-b-"))
             .then_some(Self::Promise)
@@ -60,7 +60,7 @@ impl Role {
 
 /// A group of which only some sectors are durable.
 #[derive(Clone, Default, Debug)]
-struct Partial {
+struct PartialGroup {
     segment: u64,
     group: u64,
     count: u16,
@@ -70,40 +70,40 @@ struct Partial {
 
 /// A synced copy of the promise.
 #[derive(Clone, Copy, Debug)]
-struct Promise {
+struct PromiseCopy {
     file: FileName,
     /// Whether the file's name is durable.
-    named: bool,
+    has_durable_name: bool,
     /// The promised ballot, or `None` if the sector is corrupt.
     ballot: Option<(u64, u8)>,
 }
 
-/// The [`MediaReader`] for one replica of the engine.
+/// The [`StorageReader`] for one replica of the engine.
 #[derive(Clone, Default, Debug)]
-pub struct Media {
-    /// Whether `MediaReader::named` has been called. Until then, every name counts as durable.
-    told: bool,
+pub struct SynodStorageReader {
+    /// Whether `StorageReader::named` has been called. Until then, every name counts as durable.
+    tracks_names: bool,
     /// The segments with a durable name, in ascending order.
     segments: Rc<Vec<u64>>,
     /// The promise files with a durable name.
-    copies: Rc<Vec<FileName>>,
+    promise_files: Rc<Vec<FileName>>,
     /// The synced records whose segment has no durable name yet, with the segment number.
-    waiting: Rc<Vec<(u64, Durable)>>,
-    partial: Partial,
-    promises: Vec<Promise>,
+    waiting: Rc<Vec<(u64, DurableRecord)>>,
+    partial: PartialGroup,
+    promises: Vec<PromiseCopy>,
     /// The promise that was last reported.
     promised: Option<(u64, u8)>,
     snapshots: Snapshots,
     headers: Headers,
 }
 
-impl MediaReader for Media {
-    fn synced(&mut self, file: FileName, sectors: &[(u32, &[u8])], found: &mut Vec<Durable>) {
-        let role = Role::of(file);
+impl StorageReader for SynodStorageReader {
+    fn synced(&mut self, file: FileName, sectors: &[(u32, &[u8])], found: &mut Vec<DurableRecord>) {
+        let role = FileKind::of(file);
         match role {
-            Some(Role::Segment(segment) | Role::Prepared(segment)) => {
-                let named = !self.told
-                    || (matches!(role, Some(Role::Segment(_)))
+            Some(FileKind::Segment(segment) | FileKind::Prepared(segment)) => {
+                let named = !self.tracks_names
+                    || (matches!(role, Some(FileKind::Segment(_)))
                         && self.segments.binary_search(&segment).is_ok());
                 if !named && let Some((0, header)) = sectors.first() {
                     self.headers.synced(segment, header);
@@ -112,20 +112,20 @@ impl MediaReader for Media {
                 }
                 let first = found.len();
                 for (index, sector) in sectors.iter().filter(|(index, _)| *index > 0) {
-                    self.sector(segment, *index, sector, found);
+                    self.decode_sector(segment, *index, sector, found);
                 }
                 if !named && found.len() > first {
                     Rc::make_mut(&mut self.waiting)
                         .extend(found.drain(first..).map(|record| (segment, record)));
                 }
-                self.headers.hold(segment, found, first);
+                self.headers.withhold(segment, found, first);
             }
-            Some(Role::Promise) => {
+            Some(FileKind::Promise) => {
                 for (_, sector) in sectors.iter().filter(|(index, _)| *index == 0) {
-                    let promise = Promise {
+                    let promise = PromiseCopy {
                         file,
-                        named: self.copies.contains(&file),
-                        ballot: promise(sector),
+                        has_durable_name: self.promise_files.contains(&file),
+                        ballot: decode_promise(sector),
                     };
                     match self
                         .promises
@@ -136,26 +136,28 @@ impl MediaReader for Media {
                         None => self.promises.push(promise),
                     }
                 }
-                self.weigh(found);
+                self.report_promise(found);
             }
-            None => self.snapshots.synced(file, sectors, self.told, found),
+            None => self
+                .snapshots
+                .synced(file, sectors, self.tracks_names, found),
         }
     }
 
-    fn named(&mut self, names: &[FileName], found: &mut Vec<Durable>) {
-        self.told = true;
+    fn named(&mut self, names: &[FileName], found: &mut Vec<DurableRecord>) {
+        self.tracks_names = true;
         let first = found.len();
-        self.snapshots.named(names, found);
+        self.snapshots.on_names_durable(names, found);
         if found.len() > first {
             found.splice(first..first, self.headers.confirm());
         }
         let mut segments = Vec::with_capacity(names.len());
         let mut copies = Vec::new();
         for name in names {
-            match Role::of(*name) {
-                Some(Role::Segment(segment)) => segments.push(segment),
-                Some(Role::Promise) => copies.push(*name),
-                Some(Role::Prepared(_)) | None => {}
+            match FileKind::of(*name) {
+                Some(FileKind::Segment(segment)) => segments.push(segment),
+                Some(FileKind::Promise) => copies.push(*name),
+                Some(FileKind::Prepared(_)) | None => {}
             }
         }
         segments.sort_unstable();
@@ -166,69 +168,78 @@ impl MediaReader for Media {
             Rc::make_mut(&mut self.waiting).retain(|(segment, record)| {
                 if segments.binary_search(segment).is_ok() {
                     found.push(record.clone());
-                    self.headers.hold(*segment, found, found.len() - 1);
+                    self.headers.withhold(*segment, found, found.len() - 1);
                 }
                 *segment > newest
             });
         }
-        self.headers.named(&segments);
+        self.headers.on_names_durable(&segments);
         if *self.segments != segments {
             self.segments = Rc::new(segments);
         }
-        if *self.copies != copies {
-            self.copies = Rc::new(copies);
+        if *self.promise_files != copies {
+            self.promise_files = Rc::new(copies);
         }
-        let copies = &self.copies;
+        let copies = &self.promise_files;
         self.promises.retain_mut(|promise| {
             let named = copies.contains(&promise.file);
-            let removed = promise.named && !named;
-            promise.named = named;
+            let removed = promise.has_durable_name && !named;
+            promise.has_durable_name = named;
             !removed
         });
-        self.weigh(found);
+        self.report_promise(found);
     }
 
     fn power_lost(&mut self) {
         // The surviving name may refer to a removed segment with the same number. If it refers to
         // the new segment, recovery writes the records again.
-        let is_unambiguous = |(segment, _): &(u64, Durable)| !self.segments.contains(segment);
+        let is_unambiguous = |(segment, _): &(u64, DurableRecord)| !self.segments.contains(segment);
         Rc::make_mut(&mut self.waiting).retain(is_unambiguous);
     }
 
     fn booted(&mut self) {
-        if self.told {
-            self.promises.retain(|promise| promise.named);
+        if self.tracks_names {
+            self.promises.retain(|promise| promise.has_durable_name);
         }
     }
 
-    fn fork(&self) -> Box<dyn MediaReader> {
+    fn fork(&self) -> Box<dyn StorageReader> {
         Box::new(self.clone())
     }
 }
 
-impl Media {
+impl SynodStorageReader {
     /// Decodes one sector of a segment, and reports the records of the group if it is complete.
-    fn sector(&mut self, segment: u64, index: u32, sector: &[u8], found: &mut Vec<Durable>) {
+    fn decode_sector(
+        &mut self,
+        segment: u64,
+        index: u32,
+        sector: &[u8],
+        found: &mut Vec<DurableRecord>,
+    ) {
         let Ok(sector): Result<&[u8; SECTOR], _> = sector.try_into() else {
             return;
         };
         let (part, count, used) = (
-            short(sector, at::INDEX),
-            short(sector, at::COUNT),
-            usize::from(short(sector, at::USED)),
+            u16_at(sector, at::INDEX),
+            u16_at(sector, at::COUNT),
+            usize::from(u16_at(sector, at::USED)),
         );
-        if part >= count || used > SECTOR - at::PAYLOAD || !is_sound(segment, index, sector) {
+        if part >= count
+            || used > SECTOR - at::PAYLOAD
+            || !has_valid_checksum(segment, index, sector)
+        {
             return;
         }
         let (group, payload) = (
-            word(sector, at::GROUP),
+            u64_at(sector, at::GROUP),
             &sector[at::PAYLOAD..at::PAYLOAD + used],
         );
         if self.headers.is_void(segment, group) {
             return;
         }
         if count == 1 {
-            return records(payload, found);
+            return decode_records(payload, found);
         }
         let partial = &mut self.partial;
         if part == 0 {
@@ -242,16 +253,16 @@ impl Media {
             partial.payload.extend_from_slice(payload);
             partial.next += 1;
             if partial.next == count {
-                records(&partial.payload, found);
-                *partial = Partial::default();
+                decode_records(&partial.payload, found);
+                *partial = PartialGroup::default();
             }
         }
     }
 
     /// Reports the lowest ballot among the promise copies with a durable name, if it has changed.
-    fn weigh(&mut self, found: &mut Vec<Durable>) {
-        let tracks_names = self.told;
-        let counts = |promise: &&Promise| promise.named || !tracks_names;
+    fn report_promise(&mut self, found: &mut Vec<DurableRecord>) {
+        let tracks_names = self.tracks_names;
+        let counts = |promise: &&PromiseCopy| promise.has_durable_name || !tracks_names;
         let has_copy = |prefix: &str| {
             self.promises
                 .iter()
@@ -275,20 +286,20 @@ impl Media {
         };
         if lowest != self.promised {
             self.promised = lowest;
-            found.extend(lowest.map(Durable::Promise));
+            found.extend(lowest.map(DurableRecord::Promise));
         }
     }
 
     /// Returns the highest ballot that both copies of some pair hold, ignoring the other pairs.
     fn best_pair(&self) -> Option<(u64, u8)> {
-        let generation = |promise: &Promise| {
+        let generation = |promise: &PromiseCopy| {
             promise
                 .file
                 .as_str()
                 .get("promise-a-".len()..)
                 .and_then(|number| number.parse::<u64>().ok())
         };
-        let other = |one: &Promise| {
+        let other = |one: &PromiseCopy| {
             self.promises
                 .iter()
                 .find(|other| other.file != one.file && generation(other) == generation(one))
@@ -302,26 +313,26 @@ impl Media {
 
 /// Decodes the accepts and learned values in a group's payload. Each record has a u32 length
 /// prefix.
-fn records(mut payload: &[u8], found: &mut Vec<Durable>) {
+fn decode_records(mut payload: &[u8], found: &mut Vec<DurableRecord>) {
     while let Some((length, rest)) = payload.split_first_chunk::<4>() {
         let length = usize::try_from(u32::from_le_bytes(*length)).unwrap_or(usize::MAX);
         let Some((record, rest)) = rest.split_at_checked(length) else {
             return;
         };
         payload = rest;
-        if let Some((head, value)) = record.split_first_chunk::<VOTE_HEAD>()
-            && head[0] == VOTE
+        if let Some((head, value)) = record.split_first_chunk::<ACCEPT_HEADER_BYTES>()
+            && head[0] == ACCEPT_RECORD
         {
-            found.push(Durable::Vote {
-                slot: word(head, 1),
-                ballot: (word(head, 9), head[17]),
+            found.push(DurableRecord::Vote {
+                slot: u64_at(head, 1),
+                ballot: (u64_at(head, 9), head[17]),
                 value: value_hash(value),
             });
-        } else if let Some((head, value)) = record.split_first_chunk::<LEARNED_HEAD>()
-            && head[0] == LEARNED
+        } else if let Some((head, value)) = record.split_first_chunk::<LEARNED_HEADER_BYTES>()
+            && head[0] == LEARNED_RECORD
         {
-            found.push(Durable::Learned {
-                slot: word(head, 1),
+            found.push(DurableRecord::Learned {
+                slot: u64_at(head, 1),
                 value: value_hash(value),
             });
         }
@@ -329,10 +340,10 @@ fn records(mut payload: &[u8], found: &mut Vec<Durable>) {
 }
 
 /// Decodes the ballot in a promise file's sector, or returns `None` if the sector is corrupt.
-fn promise(sector: &[u8]) -> Option<(u64, u8)> {
+fn decode_promise(sector: &[u8]) -> Option<(u64, u8)> {
     let sector: &[u8; SECTOR] = sector.try_into().ok()?;
     let is_intact = crc32_iscsi(&sector[4..]).to_le_bytes() == sector[..4];
-    (is_intact && &sector[4..8] == PROMISE_MAGIC).then(|| (word(sector, 32), sector[48]))
+    (is_intact && &sector[4..8] == PROMISE_MAGIC).then(|| (u64_at(sector, 32), sector[48]))
 }
 
 #[doc(hidden)]

@@ -17,7 +17,7 @@ pub(super) mod at {
 
 /// Verifies a sector's checksum. It also covers the segment number and the sector's index, so a
 /// misdirected write fails it.
-pub(super) fn is_sound(segment: u64, index: u32, sector: &[u8; SECTOR]) -> bool {
+pub(super) fn has_valid_checksum(segment: u64, index: u32, sector: &[u8; SECTOR]) -> bool {
     let mut summed = [0; 8 + SECTOR];
     summed[8..].copy_from_slice(sector);
     summed[..8].copy_from_slice(&segment.to_le_bytes());
@@ -26,20 +26,20 @@ pub(super) fn is_sound(segment: u64, index: u32, sector: &[u8; SECTOR]) -> bool 
 }
 
 /// Parses ASCII decimal digits.
-pub(super) fn number(digits: &[u8]) -> Option<u64> {
+pub(super) fn parse_decimal(digits: &[u8]) -> Option<u64> {
     digits.iter().try_fold(0u64, |number, digit| {
         let digit = digit.checked_sub(b'0').filter(|digit| *digit < 10)?;
         number.checked_mul(10)?.checked_add(u64::from(digit))
     })
 }
 
-pub(super) fn word(bytes: &[u8], at: usize) -> u64 {
+pub(super) fn u64_at(bytes: &[u8], at: usize) -> u64 {
     bytes[at..]
         .first_chunk()
         .map_or(0, |bytes| u64::from_le_bytes(*bytes))
 }
 
-pub(super) fn short(bytes: &[u8], at: usize) -> u16 {
+pub(super) fn u16_at(bytes: &[u8], at: usize) -> u16 {
     bytes[at..]
         .first_chunk()
         .map_or(0, |bytes| u16::from_le_bytes(*bytes))

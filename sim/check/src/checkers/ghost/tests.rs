@@ -2,10 +2,10 @@
 
 use super::*;
 
-fn vote(model: &mut Ghost, node: u8, slot: u64, ballot: (u64, u8), value: u64) -> Finding {
-    model.hear(&Signal::Durable(
+fn vote(model: &mut ReferenceModel, node: u8, slot: u64, ballot: (u64, u8), value: u64) -> Finding {
+    model.step(&Signal::Durable(
         Node(node),
-        &Durable::Vote {
+        &DurableRecord::Vote {
             slot,
             ballot,
             value,
@@ -13,19 +13,22 @@ fn vote(model: &mut Ghost, node: u8, slot: u64, ballot: (u64, u8), value: u64) -
     ))
 }
 
-fn fact(model: &mut Ghost, node: u8, fact: Fact) -> Finding {
-    model.hear(&Signal::Fact(Node(node), &fact))
+fn fact(model: &mut ReferenceModel, node: u8, fact: Fact) -> Finding {
+    model.step(&Signal::Fact(Node(node), &fact))
 }
 
-fn promise(model: &mut Ghost, node: u8, ballot: (u64, u8)) {
+fn promise(model: &mut ReferenceModel, node: u8, ballot: (u64, u8)) {
     model
-        .hear(&Signal::Durable(Node(node), &Durable::Promise(ballot)))
+        .step(&Signal::Durable(
+            Node(node),
+            &DurableRecord::Promise(ballot),
+        ))
         .unwrap();
 }
 
 #[test]
 fn majority_at_one_ballot_chooses_a_value() {
-    let mut model = Ghost::new(3, true);
+    let mut model = ReferenceModel::new(3, true);
     vote(&mut model, 0, 0, (1, 0), 7).unwrap();
     vote(&mut model, 0, 0, (1, 0), 7).unwrap();
     assert_eq!(model.chosen(0), None, "one replica must count only once");
@@ -42,7 +45,7 @@ fn majority_at_one_ballot_chooses_a_value() {
 
 #[test]
 fn conflicting_accepts_fail() {
-    let mut model = Ghost::new(3, true);
+    let mut model = ReferenceModel::new(3, true);
     vote(&mut model, 0, 0, (1, 0), 7).unwrap();
     let error = vote(&mut model.clone(), 1, 0, (1, 0), 8).unwrap_err();
     assert!(
@@ -58,7 +61,7 @@ fn conflicting_accepts_fail() {
     vote(&mut model.clone(), 2, 0, (2, 2), 7).unwrap();
     vote(&mut model, 2, 0, (0, 2), 8).unwrap();
 
-    let mut late = Ghost::new(3, true);
+    let mut late = ReferenceModel::new(3, true);
     vote(&mut late, 2, 0, (2, 2), 8).unwrap();
     vote(&mut late, 0, 0, (1, 0), 7).unwrap();
     let error = vote(&mut late, 1, 0, (1, 0), 7).unwrap_err();
@@ -70,14 +73,14 @@ fn conflicting_accepts_fail() {
 
 #[test]
 fn proposal_counts_as_soon_as_it_is_sent() {
-    let mut model = Ghost::new(3, true);
+    let mut model = ReferenceModel::new(3, true);
     let mut proposes = |node, slot, ballot, value| {
         let claim = Claim::Proposal {
             ballot,
             slot,
             value,
         };
-        model.hear(&Signal::Claim(Node(node), &claim))
+        model.step(&Signal::Claim(Node(node), &claim))
     };
     proposes(0, 0, (1, 0), 7).unwrap();
     proposes(0, 0, (1, 0), 7).unwrap();
@@ -98,7 +101,7 @@ fn proposal_counts_as_soon_as_it_is_sent() {
 
 #[test]
 fn second_chosen_value_fails_even_at_a_lower_ballot() {
-    let mut model = Ghost::new(5, true);
+    let mut model = ReferenceModel::new(5, true);
     for node in 0..3 {
         vote(&mut model, node, 4, (3, 0), 7).unwrap();
     }
@@ -113,7 +116,7 @@ fn second_chosen_value_fails_even_at_a_lower_ballot() {
 
 #[test]
 fn instrumentation_events_must_be_legal_steps() {
-    let mut model = Ghost::new(3, true);
+    let mut model = ReferenceModel::new(3, true);
     let error = fact(&mut model.clone(), 0, Fact::Led((1, 0))).unwrap_err();
     assert!(error.contains("only 0 of 3 replicas"), "{error}");
     promise(&mut model, 0, (1, 0));
@@ -186,7 +189,7 @@ fn instrumentation_events_must_be_legal_steps() {
 
 #[test]
 fn recovered_state_must_match_the_disks() {
-    let mut model = Ghost::new(3, true);
+    let mut model = ReferenceModel::new(3, true);
     vote(&mut model, 0, 0, (2, 0), 7).unwrap();
     let recovered = |promised, chosen_below| Fact::Recovered {
         promised,
@@ -200,15 +203,15 @@ fn recovered_state_must_match_the_disks() {
 
 #[test]
 fn repair_passes_only_if_no_chosen_value_depends_on_lost_accepts() {
-    let mut model = Ghost::new(3, true);
+    let mut model = ReferenceModel::new(3, true);
     for node in [0, 2] {
         promise(&mut model, node, (1, 0));
         vote(&mut model, node, 4, (1, 0), 7).unwrap();
     }
     vote(&mut model, 2, 5, (1, 0), 8).unwrap();
-    let repaired = |model: &mut Ghost, ballot, below| {
+    let repaired = |model: &mut ReferenceModel, ballot, below| {
         let fact = Fact::Repaired { ballot, below };
-        model.hear(&Signal::Fact(Node(2), &fact))
+        model.step(&Signal::Fact(Node(2), &fact))
     };
     let error = repaired(&mut model.clone(), (2, 1), 4).unwrap_err();
     assert!(
@@ -225,8 +228,9 @@ fn repair_passes_only_if_no_chosen_value_depends_on_lost_accepts() {
     assert!(error.contains("marked slot 0 as committed"), "{error}");
     repaired(&mut model, (0, 0), 0).unwrap();
 
-    let lost =
-        |model: &Ghost, slot, ballot| model.may_have_lost(Node(2), slot, BallotWord::of(ballot));
+    let lost = |model: &ReferenceModel, slot, ballot| {
+        model.may_have_lost(Node(2), slot, PackedBallot::of(ballot))
+    };
     assert!(!lost(&model, 5, (1, 0)));
     repaired(&mut model, (2, 1), 5).unwrap();
     assert!(lost(&model, 5, (1, 0)));
@@ -235,7 +239,7 @@ fn repair_passes_only_if_no_chosen_value_depends_on_lost_accepts() {
 
 #[test]
 fn interrupted_repair_counts_only_with_a_durable_snapshot() {
-    let mut model = Ghost::new(3, true);
+    let mut model = ReferenceModel::new(3, true);
     for node in [0, 2] {
         promise(&mut model, node, (1, 0));
         vote(&mut model, node, 4, (1, 0), 7).unwrap();
@@ -244,23 +248,23 @@ fn interrupted_repair_counts_only_with_a_durable_snapshot() {
     fact(&mut model, 2, Fact::Repairs { is_chosen: false }).unwrap();
     // The replica crashes, with or without a durable snapshot of the slots below `saved`, and
     // boots.
-    let restart = |model: &mut Ghost, saved: Option<u64>, is_still_corrupt: bool| {
+    let restart = |model: &mut ReferenceModel, saved: Option<u64>, is_still_corrupt: bool| {
         if let Some(below) = saved {
-            let snapshot = Durable::Snapshot { below };
-            model.hear(&Signal::Durable(Node(2), &snapshot)).unwrap();
+            let snapshot = DurableRecord::Snapshot { below };
+            model.step(&Signal::Durable(Node(2), &snapshot)).unwrap();
         }
-        model.hear(&Signal::Boot(Node(2))).unwrap();
+        model.step(&Signal::Boot(Node(2))).unwrap();
         model.chosen_below = 5;
         if is_still_corrupt {
             fact(model, 2, Fact::Repairs { is_chosen: false }).unwrap();
         }
-        model.hear(&Signal::Ready(Node(2)))
+        model.step(&Signal::Ready(Node(2)))
     };
-    let lost = |model: &Ghost| model.may_have_lost(Node(2), 5, BallotWord::of((1, 0)));
+    let lost = |model: &ReferenceModel| model.may_have_lost(Node(2), 5, PackedBallot::of((1, 0)));
     let mut leaderless = model.clone();
     restart(&mut leaderless, Some(5), false).unwrap();
     assert!(!lost(&leaderless), "no leader was elected since");
-    model.led.push(BallotWord::of((2, 1)));
+    model.leader_ballots.push(PackedBallot::of((2, 1)));
     restart(&mut model, None, true).unwrap();
     assert!(!lost(&model), "the log is still corrupt");
     let mut on_old_log = model.clone();
@@ -287,12 +291,12 @@ fn interrupted_repair_counts_only_with_a_durable_snapshot() {
 
 #[test]
 fn durable_accept_below_a_promise_fails_only_after_a_restart() {
-    let mut model = Ghost::new(3, true);
+    let mut model = ReferenceModel::new(3, true);
     promise(&mut model, 0, (5, 0));
     vote(&mut model, 0, 0, (4, 1), 7).unwrap();
-    model.hear(&Signal::Boot(Node(0))).unwrap();
+    model.step(&Signal::Boot(Node(0))).unwrap();
     vote(&mut model, 0, 1, (4, 1), 7).unwrap();
-    model.hear(&Signal::Ready(Node(0))).unwrap();
+    model.step(&Signal::Ready(Node(0))).unwrap();
     vote(&mut model, 0, 0, (4, 1), 7).unwrap();
     vote(&mut model, 0, 2, (5, 0), 7).unwrap();
     let error = vote(&mut model, 0, 2, (4, 1), 7).unwrap_err();
@@ -301,27 +305,27 @@ fn durable_accept_below_a_promise_fails_only_after_a_restart() {
 
 #[test]
 fn accept_that_survives_a_power_loss_may_stem_from_any_boot_since_power_on() {
-    let mut model = Ghost::new(3, true);
-    let boots = |model: &mut Ghost, promised| {
+    let mut model = ReferenceModel::new(3, true);
+    let boots = |model: &mut ReferenceModel, promised| {
         promise(model, 0, promised);
-        model.hear(&Signal::Boot(Node(0))).unwrap();
-        model.hear(&Signal::Ready(Node(0))).unwrap();
+        model.step(&Signal::Boot(Node(0))).unwrap();
+        model.step(&Signal::Ready(Node(0))).unwrap();
     };
     boots(&mut model, (3, 0));
     boots(&mut model, (5, 0));
-    model.hear(&Signal::PowerLost(Node(0))).unwrap();
+    model.step(&Signal::PowerLost(Node(0))).unwrap();
     vote(&mut model, 0, 0, (3, 0), 7).unwrap();
     let error = vote(&mut model, 0, 1, (2, 1), 7).unwrap_err();
     assert!(error.contains("the higher ballot 3.r1"), "{error}");
     boots(&mut model, (5, 0));
-    model.hear(&Signal::PowerLost(Node(0))).unwrap();
+    model.step(&Signal::PowerLost(Node(0))).unwrap();
     let error = vote(&mut model, 0, 2, (3, 0), 7).unwrap_err();
     assert!(error.contains("the higher ballot 5.r1"), "{error}");
 }
 
 #[test]
 fn slots_applied_by_all_replicas_are_still_checked() {
-    let mut model = Ghost::new(3, true);
+    let mut model = ReferenceModel::new(3, true);
     for slot in 0..130 {
         for node in 0..3 {
             vote(&mut model, node, slot, (1, 0), slot).unwrap();
@@ -341,8 +345,8 @@ fn slots_applied_by_all_replicas_are_still_checked() {
     }
     for slot in [0, 129] {
         let voted = |ballot| {
-            let ballot = BallotWord::of(ballot);
-            model.tallies().voted(Node(0), slot, ballot)
+            let ballot = PackedBallot::of(ballot);
+            model.tallies().has_accepted(Node(0), slot, ballot)
         };
         assert_eq!((voted((1, 0)), voted((2, 0))), (true, false));
     }
@@ -354,7 +358,7 @@ fn slots_applied_by_all_replicas_are_still_checked() {
 
 #[test]
 fn instrumentation_event_is_checked_but_not_trusted() {
-    let mut model = Ghost::new(3, false);
+    let mut model = ReferenceModel::new(3, false);
     let ballot = (1, 0);
     fact(&mut model, 0, Fact::Led(ballot)).unwrap();
     let voted = |value| Fact::Voted {
@@ -363,7 +367,7 @@ fn instrumentation_event_is_checked_but_not_trusted() {
         value,
     };
     fact(&mut model, 1, voted(7)).unwrap();
-    assert_eq!(model.tallies().proposed(0, BallotWord::of(ballot)), None);
+    assert_eq!(model.tallies().proposed(0, PackedBallot::of(ballot)), None);
     vote(&mut model, 0, 0, ballot, 8).unwrap();
     assert_eq!(
         fact(&mut model, 1, voted(7)).unwrap_err(),

@@ -17,7 +17,7 @@ fn suite(checks: Checks, only: Option<&str>) -> Suite {
         replicas: 3,
         reader: Some(&SynodReader),
         checks,
-        jury: Jury::only(only),
+        jury: CheckFilter::only(only),
     })
 }
 
@@ -141,12 +141,12 @@ fn correct_commit_of_one_slot_passes() {
     for node in 1..3 {
         assert!(send(&mut suite, 0, peer(node), &accept(b"value")).is_continue());
     }
-    let group = by_hand::group(1, 1, 1, &[by_hand::vote(0, (1, 0), b"value")]);
+    let group = by_hand::group(1, 1, 1, &[by_hand::accept_record(0, (1, 0), b"value")]);
     for node in 0..2 {
         assert!(sync(&mut suite, node, FILES[0], &group).is_continue());
         assert!(send(&mut suite, node, Endpoint::Node(Node(2)), &accepted()).is_continue());
     }
-    assert_eq!(suite.ghost.chosen(0), Some(value_hash(b"value")));
+    assert_eq!(suite.model.chosen(0), Some(value_hash(b"value")));
     for node in 0..3 {
         let fact = Fact::Applied {
             slot: 0,
@@ -213,7 +213,7 @@ fn filter_enables_a_single_check() {
         )
     };
     let mut agreement = led(Some("agreement"));
-    assert!(agreement.judges("agreement") && !agreement.judges("ghost"));
+    assert!(agreement.is_enabled("agreement") && !agreement.is_enabled("ghost"));
     assert!(chosen(&mut agreement, &illegal).is_continue());
     assert!(chosen(&mut agreement, &Fact::Chosen { slot: 0, value: 8 }).is_break());
     let mut durability = led(Some("durability"));
@@ -230,7 +230,11 @@ fn filter_enables_a_single_check() {
 #[test]
 fn black_box_mode_ignores_instrumentation_events() {
     let mut suite = suite(Checks::Client, None);
-    assert!(suite.judges("exactly-once") && !suite.judges("agreement") && suite.media.is_empty());
+    assert!(
+        suite.is_enabled("exactly-once")
+            && !suite.is_enabled("agreement")
+            && suite.disk_readers.is_empty()
+    );
     assert!(
         on(
             &mut suite,
@@ -370,7 +374,7 @@ fn cloned_suite_is_independent() {
     let mut suite = led(None);
     let mut fork = suite.clone();
     assert!(send(&mut fork, 1, Endpoint::Node(Node(0)), &accepted()).is_break());
-    let group = by_hand::group(1, 1, 1, &[by_hand::vote(0, (1, 0), b"value")]);
+    let group = by_hand::group(1, 1, 1, &[by_hand::accept_record(0, (1, 0), b"value")]);
     assert!(sync(&mut suite, 1, FILES[0], &group).is_continue());
     assert!(send(&mut suite, 1, Endpoint::Node(Node(0)), &accepted()).is_continue());
     assert!(suite.accounted_bytes() > fork.accounted_bytes());

@@ -3,29 +3,29 @@
 use std::collections::BTreeMap;
 
 use synod_adapter::ids::Node;
-use synod_scenario::choices::loose::Loose;
+use synod_scenario::choices::loose::UnsyncedItem;
 
-use crate::world::watch::{Asked, Stepped};
+use crate::world::watch::{OutputSummary, StepSummary};
 
 /// The largest number of unsynced items for which every subset of survivors is tried.
 pub const ALL_SUBSETS_UP_TO: usize = 4;
 
 /// Skips crash points that are equivalent to an earlier point.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Before {
+pub(super) struct CrashPointFilter {
     /// For each distinct message, the number of disk changes in the cluster when it was last sent.
-    last_sent: BTreeMap<(Node, Asked), u64>,
+    last_sent: BTreeMap<(Node, OutputSummary), u64>,
 }
 
-impl Before {
+impl CrashPointFilter {
     /// Returns the crash points of a step, as counts of preceding outputs, and the number skipped.
     ///
     /// A point is kept if it follows the completion of a disk change (`completed`), the submission
     /// of a disk change, or the first send of a message since any disk last changed. `changes` is
     /// the number of disk changes in the cluster so far.
-    pub fn boundaries(
+    pub fn crash_points(
         &mut self,
-        stepped: &Stepped,
+        stepped: &StepSummary,
         completed: bool,
         changes: u64,
     ) -> (Vec<u32>, u64) {
@@ -35,9 +35,9 @@ impl Before {
         }
         for (asked, after) in stepped.asked.iter().zip(1..) {
             let is_new = match asked {
-                Asked::Change => true,
-                Asked::Read | Asked::Nothing => false,
-                Asked::Send(..) | Asked::Reply(..) => {
+                OutputSummary::Change => true,
+                OutputSummary::Read | OutputSummary::Nothing => false,
+                OutputSummary::Send(..) | OutputSummary::Reply(..) => {
                     self.last_sent.insert((stepped.node, *asked), changes) != Some(changes)
                 }
             };
@@ -53,8 +53,8 @@ impl Before {
 ///
 /// Above [`ALL_SUBSETS_UP_TO`] items, the sample is: none, all, each item alone, and all but each
 /// item.
-pub(super) fn subsets(items: &[Loose]) -> (Vec<Vec<Loose>>, bool) {
-    let of = |keeps: &dyn Fn(usize) -> bool| -> Vec<Loose> {
+pub(super) fn subsets(items: &[UnsyncedItem]) -> (Vec<Vec<UnsyncedItem>>, bool) {
+    let of = |keeps: &dyn Fn(usize) -> bool| -> Vec<UnsyncedItem> {
         let all = items.iter().enumerate();
         all.filter(|(at, _)| keeps(*at))
             .map(|(_, item)| *item)
@@ -79,12 +79,12 @@ mod tests {
     use synod_port::files::FileName;
 
     use super::*;
-    use synod_scenario::choices::loose::Part;
+    use synod_scenario::choices::loose::UnsyncedPart;
 
-    fn sectors(count: u32) -> Vec<Loose> {
-        let item = |sector| Loose {
+    fn sectors(count: u32) -> Vec<UnsyncedItem> {
+        let item = |sector| UnsyncedItem {
             file: FileName::new("log-1").expect("the name is valid"),
-            part: Part::Sector(sector),
+            part: UnsyncedPart::Sector(sector),
         };
         (0..count).map(item).collect()
     }
@@ -108,14 +108,14 @@ mod tests {
     #[test]
     fn repeated_message_is_skipped_until_a_disk_changes() {
         let node = Node(1);
-        let beat = Asked::Send(Node(0), 9);
-        let stepped = Stepped {
+        let beat = OutputSummary::Send(Node(0), 9);
+        let stepped = StepSummary {
             node,
-            asked: vec![beat, Asked::Read, Asked::Change, beat],
+            asked: vec![beat, OutputSummary::Read, OutputSummary::Change, beat],
         };
-        let mut before = Before::default();
-        assert_eq!(before.boundaries(&stepped, true, 7), (vec![0, 1, 3], 2));
-        assert_eq!(before.boundaries(&stepped, false, 7), (vec![3], 4));
-        assert_eq!(before.boundaries(&stepped, false, 8), (vec![1, 3], 3));
+        let mut before = CrashPointFilter::default();
+        assert_eq!(before.crash_points(&stepped, true, 7), (vec![0, 1, 3], 2));
+        assert_eq!(before.crash_points(&stepped, false, 7), (vec![3], 4));
+        assert_eq!(before.crash_points(&stepped, false, 8), (vec![1, 3], 3));
     }
 }

@@ -4,29 +4,29 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synod_reports::fingerprint::fingerprint;
 use synod_reports::record::RunRecord;
-use synod_scenario::choices::strike::{Blow, Strike};
+use synod_scenario::choices::strike::{CrashKind, CrashPoint};
 
-use crate::world::watch::Window;
+use crate::world::watch::IoWindow;
 
-/// The number of injected crashes of each kind, in the order of [`Blow::ALL`].
-pub type Blows = [u64; Blow::ALL.len()];
+/// The number of injected crashes of each kind, in the order of [`CrashKind::ALL`].
+pub type CrashCounts = [u64; CrashKind::ALL.len()];
 
 /// The coverage of one [`Window`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Crossed {
+pub struct WindowCoverage {
     /// The number of occurrences of the window in the base runs of all passes.
     pub seen: u64,
     /// The crashes injected into the window.
-    pub blows: Blows,
+    pub blows: CrashCounts,
     /// The crashes that lead to the window, if it has occurred only in forks so far.
-    pub after: Vec<Strike>,
+    pub after: Vec<CrashPoint>,
 }
 
 /// One distinct failure.
 #[derive(Clone, Debug)]
-pub struct Found {
+pub struct CrashFailure {
     /// The crashes that cause the failure. Empty if the run fails without any.
-    pub strikes: Vec<Strike>,
+    pub strikes: Vec<CrashPoint>,
     /// The number of forks made when the failure was first found.
     pub forks: u64,
     /// The record of replaying the failure from the start.
@@ -35,7 +35,7 @@ pub struct Found {
     pub count: u64,
 }
 
-impl Found {
+impl CrashFailure {
     /// Returns the fingerprint of the failure.
     #[must_use]
     pub fn fingerprint(&self) -> String {
@@ -46,7 +46,7 @@ impl Found {
 
 /// The result of a crash-point search.
 #[derive(Clone, Debug, Default)]
-pub struct Survey {
+pub struct CrashSearchReport {
     /// The number of passes: one over the base run, and one per crash that led to a new window.
     pub walked: u64,
     /// The number of crash points tried.
@@ -56,7 +56,7 @@ pub struct Survey {
     /// The number of injected crashes, each in a fork of its own.
     pub forks: u64,
     /// The number of forks of each kind of crash.
-    pub blows: Blows,
+    pub blows: CrashCounts,
     /// The number of times that only a sample of the subsets of survivors was tried.
     pub sampled: u64,
     /// The number of times that subsets were taken of a non-empty set of unsynced items.
@@ -71,19 +71,22 @@ pub struct Survey {
     /// The checks that made at least one comparison in a fork.
     pub compared: BTreeSet<String>,
     /// The coverage of every window that occurred.
-    pub windows: BTreeMap<Window, Crossed>,
+    pub windows: BTreeMap<IoWindow, WindowCoverage>,
     /// One entry per distinct failure.
-    pub found: Vec<Found>,
+    pub found: Vec<CrashFailure>,
     /// The crashes whose fork failed, but whose replay from the start ended differently.
-    pub nondeterministic: Vec<Strike>,
+    pub nondeterministic: Vec<CrashPoint>,
 }
 
-impl Survey {
+impl CrashSearchReport {
     /// Returns the windows into which no crash of the given kinds was injected.
-    pub fn dark(&self, kinds: &[Blow]) -> impl Iterator<Item = (&Window, &Crossed)> {
+    pub fn uncovered_windows(
+        &self,
+        kinds: &[CrashKind],
+    ) -> impl Iterator<Item = (&IoWindow, &WindowCoverage)> {
         let kinds = kinds.to_vec();
-        let is_covered = move |coverage: &Crossed| {
-            let all = Blow::ALL.iter().zip(coverage.blows);
+        let is_covered = move |coverage: &WindowCoverage| {
+            let all = CrashKind::ALL.iter().zip(coverage.blows);
             all.filter(|(kind, _)| kinds.contains(kind))
                 .any(|(_, times)| times > 0)
         };
@@ -92,7 +95,7 @@ impl Survey {
             .filter(move |(_, coverage)| !is_covered(coverage))
     }
 
-    pub(super) fn found(&mut self, found: Found) {
+    pub(super) fn found(&mut self, found: CrashFailure) {
         let name = found.fingerprint();
         match self
             .found
@@ -105,7 +108,7 @@ impl Survey {
     }
 
     /// Records one occurrence of `window`, with the crashes injected into it.
-    pub(super) fn fell(&mut self, window: Window, crashes: &Blows) {
+    pub(super) fn record_window(&mut self, window: IoWindow, crashes: &CrashCounts) {
         let coverage = self.windows.entry(window).or_default();
         coverage.seen += 1;
         coverage.after.clear();

@@ -3,9 +3,9 @@
 use synod_adapter::process::ProbeLevel;
 use synod_adapter::time::{Instant, Span};
 use synod_builtin::paxos::Synod;
-use synod_check::checkers::jury::{FENCING_AUDIT, Jury, LAST_QUORUM_AUDIT};
+use synod_check::checkers::jury::{CheckFilter, FENCING_AUDIT, LAST_QUORUM_AUDIT};
 use synod_reports::record::Verdict;
-use synod_scenario::fault::Cut;
+use synod_scenario::fault::PartitionShape;
 use synod_scenario::plan::{Distribution, Plan};
 
 use super::*;
@@ -15,7 +15,7 @@ use crate::world::testing;
 /// Returns a plan with a few writes, small log segments and one isolation of the leader.
 fn plan() -> Plan {
     let ms = Span::from_millis;
-    let mut plan = testing::with(&[(130, 150, testing::cut(Cut::IsolateLeader))]);
+    let mut plan = testing::with(&[(130, 150, testing::cut(PartitionShape::IsolateLeader))]);
     let knobs = &mut plan.cluster.knobs;
     (knobs.election_timeout, knobs.heartbeat) = ((ms(60), ms(120)), ms(20));
     knobs.segment = 4096;
@@ -31,14 +31,14 @@ fn plan() -> Plan {
 fn by_audits(bug: Option<&str>) -> RunSpec {
     RunSpec {
         bug: bug.map(str::to_owned),
-        jury: Jury::only([FENCING_AUDIT, LAST_QUORUM_AUDIT]),
+        jury: CheckFilter::only([FENCING_AUDIT, LAST_QUORUM_AUDIT]),
         probe: ProbeLevel::BugsOnly,
         ..RunSpec::new(plan())
     }
 }
 
-fn survey(spec: &RunSpec, forks: u64) -> Survey {
-    let bounds = Bounds { forks, failures: 1 };
+fn survey(spec: &RunSpec, forks: u64) -> CrashSearchReport {
+    let bounds = CrashSearchLimits { forks, failures: 1 };
     crash_points(spec, bounds, &mut |_| ()).expect("the engine is in the catalog")
 }
 
@@ -90,10 +90,10 @@ fn correct_engine_survives_every_crash() {
         survey.left_out > 0,
         "the report must show that the fork budget ran out"
     );
-    for (kind, times) in Blow::ALL.iter().zip(survey.blows) {
+    for (kind, times) in CrashKind::ALL.iter().zip(survey.blows) {
         assert!(times > 20, "{kind:?} was injected only {times} times");
     }
-    let is_covered = |window: &&Crossed| window.blows.iter().any(|times| *times > 0);
+    let is_covered = |window: &&WindowCoverage| window.blows.iter().any(|times| *times > 0);
     assert!(survey.windows.values().filter(is_covered).count() > 20);
     let all = survey.windows.values();
     let after_crash = all.filter(|window| !window.after.is_empty()).count();
@@ -118,18 +118,18 @@ fn budget_that_ends_with_a_pass_reports_the_next_pass_as_skipped() {
 #[test]
 fn every_fork_matches_its_replay_from_the_start() {
     let spec = by_audits(Some("accepted-before-fsync"));
-    let mut walk = Walk {
+    let mut walk = CrashSearch {
         subject: &Synod,
         spec: spec.clone(),
-        bounds: Bounds {
+        bounds: CrashSearchLimits {
             forks: 0,
             failures: 0,
         },
-        survey: Survey::default(),
-        wanted: None,
+        report: CrashSearchReport::default(),
+        target_intervals: None,
         on_progress: &mut |_| (),
     };
-    let mut run = walk.begin();
+    let mut run = walk.start_run();
     let mut digests = BTreeSet::new();
     for _ in 0..600 {
         let copy = walk.copy(&run);
@@ -138,19 +138,19 @@ fn every_fork_matches_its_replay_from_the_start() {
         let Some(stepped) = stepped.filter(|_| copy.world.events().is_multiple_of(11)) else {
             continue;
         };
-        let at = Strike {
+        let at = CrashPoint {
             event: copy.world.events(),
             replica: stepped.node.0 + 1,
             after: 1,
-            by: Blow::Kill,
+            by: CrashKind::Kill,
             keep: Vec::new(),
         };
-        let Some(cut) = walk.cut(&copy, &at) else {
+        let Some(cut) = walk.run_partial_step(&copy, &at) else {
             continue;
         };
-        for strike in walk.deaths(&cut, stepped.node, &at) {
+        for strike in walk.crash_variants(&cut, stepped.node, &at) {
             let mut fork = walk.copy(&cut);
-            fork.goes_on(&strike);
+            fork.crash_and_finish(&strike);
             assert_eq!(
                 fork.plan.strikes,
                 std::slice::from_ref(&strike),
@@ -159,7 +159,7 @@ fn every_fork_matches_its_replay_from_the_start() {
             let mut replay = spec.clone();
             replay.plan.strikes = vec![strike.clone()];
             let (fork, replay) = (
-                fork.outcome(&spec).record,
+                fork.into_outcome(&spec).record,
                 super::super::run(&replay).record,
             );
             assert_eq!(fork, replay, "{strike}");
@@ -172,11 +172,11 @@ fn every_fork_matches_its_replay_from_the_start() {
 #[test]
 fn unreached_crash_point_is_reported() {
     let mut spec = RunSpec::new(plan());
-    spec.plan.strikes = vec![Strike {
+    spec.plan.strikes = vec![CrashPoint {
         event: 1_000_000,
         replica: 1,
         after: 0,
-        by: Blow::Kill,
+        by: CrashKind::Kill,
         keep: Vec::new(),
     }];
     let record = run(&spec).record;

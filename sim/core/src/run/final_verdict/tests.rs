@@ -1,6 +1,6 @@
 //! Tests of the rules that turn a raw verdict into the final verdict.
 
-use synod_scenario::fault::Who;
+use synod_scenario::fault::ReplicaTarget;
 use synod_scenario::plan::{Expectation, When, samples};
 
 use super::ExpectedFailure::{Absent, NotExpected, Occurred};
@@ -58,7 +58,7 @@ fn escaped_panic_of_the_simulator_is_a_harness_failure() {
 #[test]
 fn white_box_expectation_need_not_fail_under_black_box_checks() {
     let apply = |what, scope, verdict| {
-        let mut plan = plan_expecting("expectation", CERTAIN);
+        let mut plan = plan_expecting("expectation", PPM_CERTAIN);
         plan.script.push(Step {
             line: 0,
             when: When::Next,
@@ -68,9 +68,14 @@ fn white_box_expectation_need_not_fail_under_black_box_checks() {
                 throughout: None,
             },
         });
-        apply_expected_failure(&plan, &Jury::default(), scope, &mut record(verdict, None))
+        apply_expected_failure(
+            &plan,
+            &CheckFilter::default(),
+            scope,
+            &mut record(verdict, None),
+        )
     };
-    let white_box = || Expectation::NoLeader(Who::All);
+    let white_box = || Expectation::NoLeader(ReplicaTarget::All);
     assert_eq!(
         [
             apply(white_box(), Checks::Client, Verdict::Pass),
@@ -87,27 +92,28 @@ fn expected_failure_passes_and_its_absence_fails() {
     use Verdict::{Expectation, Pass, Safety};
     let (expected, missing) = (Some("linearizability"), Some(EXPECTED_FAILURE));
     for (at_least_ppm, raw, check, result) in [
-        (CERTAIN, Safety, expected, (Occurred, Pass)),
-        (CERTAIN, Pass, expected, (Occurred, Pass)),
-        (CERTAIN, Pass, None, (Absent, Expectation)),
+        (PPM_CERTAIN, Safety, expected, (Occurred, Pass)),
+        (PPM_CERTAIN, Pass, expected, (Occurred, Pass)),
+        (PPM_CERTAIN, Pass, None, (Absent, Expectation)),
         (100, Pass, None, (Absent, Pass)),
         (100, Expectation, missing, (Absent, Pass)),
         (100, Safety, Some("agreement"), (Absent, Safety)),
     ] {
         let plan = plan_expecting("linearizability", at_least_ppm);
         let mut record = record(raw, check);
-        let applied = apply_expected_failure(&plan, &Jury::default(), Checks::All, &mut record);
+        let applied =
+            apply_expected_failure(&plan, &CheckFilter::default(), Checks::All, &mut record);
         assert_eq!((applied, record.verdict), result, "{raw:?} {check:?}");
     }
 }
 
 #[test]
 fn disabled_check_is_not_required_to_fail() {
-    let apply = |expected: &str, filter: &Jury, scope| {
-        let plan = plan_expecting(expected, CERTAIN);
+    let apply = |expected: &str, filter: &CheckFilter, scope| {
+        let plan = plan_expecting(expected, PPM_CERTAIN);
         apply_expected_failure(&plan, filter, scope, &mut record(Verdict::Pass, None))
     };
-    let (only_prefix, all) = (Jury::only(["prefix"]), Jury::default());
+    let (only_prefix, all) = (CheckFilter::only(["prefix"]), CheckFilter::default());
     assert_eq!(
         [
             apply("linearizability", &only_prefix, Checks::All),

@@ -2,18 +2,18 @@
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
-use synod_adapter::process::{Dialect, Facts, Input, Now, Output, Process, Setup, Subject};
+use synod_adapter::process::{ClientCodec, FactLevel, Input, Now, Output, Process, Setup, Subject};
 use synod_adapter::time::Span;
 use synod_builtin::abd::Abd;
 use synod_builtin::paxos::Synod;
 use synod_port::files::FileName;
 use synod_reports::record::RunRecord;
 use synod_scenario::choices::Strategy;
-use synod_scenario::fault::{Fault, Who};
-use synod_scenario::plan::{Mix, Plan};
+use synod_scenario::fault::{Fault, ReplicaTarget};
+use synod_scenario::plan::{OperationMix, Plan};
 
 use crate::run::course::{Phase, Run};
-use crate::run::{RunSpec, run_judged};
+use crate::run::{RunSpec, run_with_checker};
 use crate::world::testing;
 
 /// The ABD register, modified to ignore clients for 1.2 s after the heal. Unless `always` is set,
@@ -88,7 +88,7 @@ impl Subject for Deaf {
         })
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
+    fn dialect(&self) -> &'static dyn ClientCodec {
         Abd.dialect()
     }
 
@@ -96,8 +96,8 @@ impl Subject for Deaf {
         false
     }
 
-    fn tells_facts(&self) -> Facts {
-        Facts::Nothing
+    fn tells_facts(&self) -> FactLevel {
+        FactLevel::Nothing
     }
 }
 
@@ -111,7 +111,7 @@ fn record(subject: &'static Deaf, seed: u64, within: Span) -> RunRecord {
         subject: subject.name.to_owned(),
         ..RunSpec::new(plan)
     };
-    run_judged(&spec, subject, ()).record
+    run_with_checker(&spec, subject, ()).record
 }
 
 #[test]
@@ -158,8 +158,8 @@ fn assert_rerun_matches(mut run: Run<()>) {
         healed = run.digest();
         run.step().expect("the run has no checker");
     }
-    let mut again = run.branching_at_the_heal(1);
-    while again.world.events() < run.healed_after {
+    let mut again = run.rerun_with_branch_at_heal(1);
+    while again.world.events() < run.fault_phase_events {
         again.step().expect("the run has no checker");
     }
     assert_eq!(again.digest(), healed);
@@ -170,7 +170,7 @@ fn confirmation_rerun_is_identical_up_to_the_heal() {
     let begun = |strategy| {
         let mut plan = testing::storm(1);
         plan.strategy = strategy;
-        Run::begin(&RunSpec::new(plan), &Synod, ())
+        Run::start(&RunSpec::new(plan), &Synod, ())
     };
     assert_rerun_matches(begun(Strategy::Random));
     assert_rerun_matches(begun(Strategy::Priorities));
@@ -184,7 +184,7 @@ fn confirmation_rerun_is_identical_up_to_the_heal() {
 
 #[test]
 fn replica_restarts_if_a_disk_error_reaches_it_after_the_heal() {
-    let who = Who::Nodes(vec![Node(0)]);
+    let who = ReplicaTarget::Nodes(vec![Node(0)]);
     let by = Span::from_millis(200);
     let slow = Fault::SlowCpu {
         who: who.clone(),
@@ -201,12 +201,12 @@ fn replica_restarts_if_a_disk_error_reaches_it_after_the_heal() {
             subject: Abd.name().to_owned(),
             ..RunSpec::new(plan)
         };
-        let mut run = Run::begin(&spec, &Abd, ());
+        let mut run = Run::start(&spec, &Abd, ());
         while run.phase == Phase::Chaos {
             run.step().expect("the fault phase passes");
         }
         let before = run.world.halts();
-        run.whole();
+        run.run_to_completion();
         assert_eq!(run.failure, None, "{seed}");
         late += run.world.halts() - before;
     }
@@ -218,11 +218,11 @@ fn oversized_value_is_refused_without_retries() {
     let mut plan = testing::plan(3);
     plan.cluster.knobs.segment = 4096;
     plan.workload.value_size = 3000;
-    plan.workload.mix = Mix {
+    plan.workload.mix = OperationMix {
         put: 1,
-        ..Mix::default()
+        ..OperationMix::default()
     };
-    let record = run_judged(&RunSpec::new(plan), &Synod, ()).record;
+    let record = run_with_checker(&RunSpec::new(plan), &Synod, ()).record;
     assert_eq!(record.verdict.name(), "pass", "{:?}", record.message);
     assert_eq!(record.operations["put"].answered, 0);
     assert!(record.operations["put"].sent > 50);

@@ -64,7 +64,7 @@ impl Observer for LostAppends {
     }
 }
 
-impl Judge for LostAppends {
+impl TestOracle for LostAppends {
     type Auditor = Self;
 
     fn violation(&self) -> Option<Violation> {
@@ -74,7 +74,7 @@ impl Judge for LostAppends {
         })
     }
 
-    fn auditor(&self, sent: &[Sent]) -> Self {
+    fn auditor(&self, sent: &[InFlightReply]) -> Self {
         let mut auditor = self.clone();
         for sent in sent {
             let _ = auditor.on(sent.stamp, &sent.as_event());
@@ -82,17 +82,18 @@ impl Judge for LostAppends {
         auditor
     }
 
-    fn close(&mut self, _: &[Node]) -> Closing {
-        self.violation().map_or(Closing::Passed, Closing::Failed)
+    fn close(&mut self, _: &[Node]) -> FinalCheck {
+        self.violation()
+            .map_or(FinalCheck::Passed, FinalCheck::Failed)
     }
 }
 
 fn appending(replicas: u8) -> Plan {
     let mut plan = testing::plan(replicas);
-    plan.workload.mix = Mix {
+    plan.workload.mix = OperationMix {
         get: 1,
         append: 3,
-        ..Mix::default()
+        ..OperationMix::default()
     };
     plan
 }
@@ -105,7 +106,7 @@ fn audit_finds_a_write_held_by_only_one_replica() {
             seed,
             ..appending(3)
         };
-        run_judged(&spec(plan), &PrimaryCopy, LostAppends::default()).record
+        run_with_checker(&spec(plan), &PrimaryCopy, LostAppends::default()).record
     };
     let record = (0..20)
         .map(of)
@@ -123,7 +124,7 @@ fn audit_finds_a_write_held_by_only_one_replica() {
         "{message}"
     );
     // A single replica is its own quorum.
-    let record = run_judged(&spec(appending(1)), &PrimaryCopy, LostAppends::default()).record;
+    let record = run_with_checker(&spec(appending(1)), &PrimaryCopy, LostAppends::default()).record;
     assert_eq!((record.verdict.name(), &record.message), ("pass", &None));
     assert!(record.audits > 0);
 }
@@ -131,7 +132,7 @@ fn audit_finds_a_write_held_by_only_one_replica() {
 /// A checker that is inconclusive in every audit, and returns `final_result` for the run itself.
 #[derive(Clone)]
 struct InconclusiveAudits {
-    final_result: Closing,
+    final_result: FinalCheck,
 }
 
 impl Observer for InconclusiveAudits {
@@ -140,23 +141,23 @@ impl Observer for InconclusiveAudits {
     }
 }
 
-impl Judge for InconclusiveAudits {
+impl TestOracle for InconclusiveAudits {
     type Auditor = Self;
 
     fn violation(&self) -> Option<Violation> {
         None
     }
 
-    fn auditor(&self, _: &[Sent]) -> Self {
+    fn auditor(&self, _: &[InFlightReply]) -> Self {
         Self {
-            final_result: Closing::Unknown {
+            final_result: FinalCheck::Unknown {
                 check: "search",
                 message: "gave up".to_owned(),
             },
         }
     }
 
-    fn close(&mut self, _: &[Node]) -> Closing {
+    fn close(&mut self, _: &[Node]) -> FinalCheck {
         self.final_result.clone()
     }
 }
@@ -164,14 +165,14 @@ impl Judge for InconclusiveAudits {
 #[test]
 fn inconclusive_audit_makes_the_run_inconclusive_unless_it_fails() {
     let ends = |final_result| {
-        run_judged(
+        run_with_checker(
             &spec(testing::plan(3)),
             &Synod,
             InconclusiveAudits { final_result },
         )
         .record
     };
-    let inconclusive = ends(Closing::Passed);
+    let inconclusive = ends(FinalCheck::Passed);
     assert_eq!(
         (inconclusive.verdict.name(), inconclusive.check.as_deref()),
         ("inconclusive", Some("last-quorum-audit"))
@@ -188,7 +189,7 @@ fn inconclusive_audit_makes_the_run_inconclusive_unless_it_fails() {
             && inconclusive.digest == run(&spec(testing::plan(3))).record.digest,
         "the run must continue after an inconclusive audit"
     );
-    let failed = ends(Closing::Failed(Violation {
+    let failed = ends(FinalCheck::Failed(Violation {
         check: "late",
         message: String::new(),
     }));
@@ -202,10 +203,11 @@ fn inconclusive_audit_makes_the_run_inconclusive_unless_it_fails() {
 fn violation_outside_an_audit_ends_the_run() {
     let mut plan = appending(3);
     // In some seeds, the checker finds the violation before any audit is sampled.
-    plan.nemesis = testing::with(&[(300, 2000, testing::cut(Cut::IsolateLeader))]).nemesis;
+    plan.nemesis =
+        testing::with(&[(300, 2000, testing::cut(PartitionShape::IsolateLeader))]).nemesis;
     let checks: BTreeSet<String> = (0..20)
         .filter_map(|seed| {
-            run_judged(
+            run_with_checker(
                 &spec(Plan {
                     seed,
                     ..plan.clone()

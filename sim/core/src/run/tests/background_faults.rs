@@ -5,18 +5,18 @@ use super::*;
 #[test]
 fn network_that_skips_its_background_faults_makes_a_sweep_vacuous() {
     use synod_reports::line::ResultLine;
-    use synod_reports::summary::{Cost, FLOOR_RUNS};
+    use synod_reports::summary::{ResourceUsage, VACUITY_RUNS_MIN};
     use synod_reports::tally::Tally;
-    use synod_scenario::choices::CERTAIN;
+    use synod_scenario::choices::PPM_CERTAIN;
 
     let vacuous = |skips_faults: bool| {
         let spec = spec(testing::storm(3));
-        let mut run = Run::begin(&spec, &Synod, ());
+        let mut run = Run::start(&spec, &Synod, ());
         if skips_faults {
-            run.world.ignore_weather();
+            run.world.disable_background_faults();
         }
-        run.whole();
-        let outcome = run.outcome(&spec);
+        run.run_to_completion();
+        let outcome = run.into_outcome(&spec);
         assert_eq!(outcome.record.verdict.name(), "pass");
         let mut line = ResultLine::new(outcome.record);
         let network = &spec.plan.network;
@@ -27,18 +27,18 @@ fn network_that_skips_its_background_faults_makes_a_sweep_vacuous() {
         ] {
             // A sweep expects a background fault if its rate predicts at least one occurrence.
             assert!(
-                u64::from(ppm) * outcome.in_weather >= CERTAIN.into(),
+                u64::from(ppm) * outcome.in_weather >= PPM_CERTAIN.into(),
                 "{fault}"
             );
             line.planned.push(fault.to_owned());
         }
         let mut tally = Tally::new();
-        for seed in 0..FLOOR_RUNS {
+        for seed in 0..VACUITY_RUNS_MIN {
             line.record.seed = seed;
             tally.add(&line);
         }
         let vacuous = tally
-            .finish(&BTreeMap::new(), Cost::default(), false)
+            .finish(&BTreeMap::new(), ResourceUsage::default(), false)
             .vacuous;
         vacuous
             .into_iter()

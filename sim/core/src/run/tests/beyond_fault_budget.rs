@@ -5,13 +5,15 @@ use std::collections::BTreeSet;
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
-use synod_adapter::kit::cell::Cell;
-use synod_adapter::kit::frame::unsealed;
-use synod_adapter::process::{Dialect, Input, Now, Output, Process};
+use synod_adapter::kit::cell::DurableBlob;
+use synod_adapter::kit::frame::strip_checksum;
+use synod_adapter::process::{ClientCodec, Input, Now, Output, Process};
 use synod_builtin::abd::Abd;
 use synod_port::files::{DiskOk, FileName};
-use synod_scenario::fault::{Boundary, DamageBudget, Fault, Keep, Spots, Who};
-use synod_scenario::plan::Mix;
+use synod_scenario::fault::{
+    CrashTiming, Fault, FaultBudget, ReplicaTarget, SectorSelection, UnsyncedSurvival,
+};
+use synod_scenario::plan::OperationMix;
 
 use crate::run::*;
 use crate::world::testing;
@@ -28,9 +30,9 @@ impl Process for ForgetfulProcess {
             Input::Disk {
                 op,
                 result: Ok(DiskOk::Data(data)),
-            } if unsealed(&data).is_none() => Input::Disk {
+            } if strip_checksum(&data).is_none() => Input::Disk {
                 op,
-                result: Ok(DiskOk::Data(Cell::format(b"").1.into())),
+                result: Ok(DiskOk::Data(DurableBlob::format(b"").1.into())),
             },
             other => other,
         };
@@ -63,7 +65,7 @@ impl Subject for Forgetful {
         Box::new(ForgetfulProcess(Abd.make(setup, node)))
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
+    fn dialect(&self) -> &'static dyn ClientCodec {
         Abd.dialect()
     }
 
@@ -71,7 +73,7 @@ impl Subject for Forgetful {
         Abd.has_leader()
     }
 
-    fn tells_facts(&self) -> Facts {
+    fn tells_facts(&self) -> FactLevel {
         Abd.tells_facts()
     }
 }
@@ -80,17 +82,17 @@ impl Subject for Forgetful {
 /// pairs of verdict and check over 20 seeds.
 fn verdicts(subject: &'static dyn Subject, sectors: u8) -> BTreeSet<(String, String)> {
     let rot = Fault::BitRot {
-        who: Who::All,
-        spots: Spots::anywhere(sectors),
+        who: ReplicaTarget::All,
+        spots: SectorSelection::anywhere(sectors),
     };
     let power = Fault::PowerLoss {
-        who: Who::All,
-        keep: Keep::Nothing,
-        boundary: Boundary::Now,
+        who: ReplicaTarget::All,
+        keep: UnsyncedSurvival::Nothing,
+        boundary: CrashTiming::Now,
     };
     let mut plan = testing::with(&[(250, 400, power), (300, 0, rot)]);
-    plan.budget = DamageBudget::None;
-    plan.workload.mix = Mix {
+    plan.budget = FaultBudget::None;
+    plan.workload.mix = OperationMix {
         get: 4,
         put: 3,
         append: 0,
@@ -107,8 +109,8 @@ fn verdicts(subject: &'static dyn Subject, sectors: u8) -> BTreeSet<(String, Str
             checks: Checks::Client,
             ..RunSpec::new(plan)
         };
-        let checker = Court::new(3, subject.reader(), spec.checks, spec.jury.clone());
-        let record = run_judged(&spec, subject, checker).record;
+        let checker = RunChecker::new(3, subject.reader(), spec.checks, spec.jury.clone());
+        let record = run_with_checker(&spec, subject, checker).record;
         let check = record.check.unwrap_or_default();
         (record.verdict.name().to_owned(), check)
     };

@@ -129,7 +129,7 @@ impl Subject for Broken {
         })
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
+    fn dialect(&self) -> &'static dyn ClientCodec {
         PrimaryCopy.dialect()
     }
 }

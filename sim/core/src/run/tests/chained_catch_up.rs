@@ -3,7 +3,7 @@
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
-use synod_adapter::process::{Dialect, Facts, Input, Now, Output, Process, Reader};
+use synod_adapter::process::{ClientCodec, FactLevel, Input, Now, Output, Process, Reader};
 use synod_builtin::paxos::Synod;
 use synod_port::files::FileName;
 use synod_scenario::load::parse;
@@ -82,7 +82,7 @@ impl Subject for IgnoresCatchUp {
         Box::new(Replica(Synod.make(setup, node)))
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
+    fn dialect(&self) -> &'static dyn ClientCodec {
         Synod.dialect()
     }
 
@@ -98,7 +98,7 @@ impl Subject for IgnoresCatchUp {
         true
     }
 
-    fn tells_facts(&self) -> Facts {
+    fn tells_facts(&self) -> FactLevel {
         Synod.tells_facts()
     }
 
@@ -111,7 +111,7 @@ impl Subject for IgnoresCatchUp {
 fn blamed(subject: &'static IgnoresCatchUp, laggard: &str) -> Vec<&'static str> {
     let scenario = parse("chain", &chain(laggard), &[], &names()).expect("the scenario is valid");
     let spec = RunSpec::new(draw(&scenario, 0));
-    let record = run_judged(&spec, subject, ()).record;
+    let record = run_with_checker(&spec, subject, ()).record;
     let message = record.message.unwrap_or_default();
     let is_behind = |node: &&str| message.contains(&format!("{node} has applied"));
     let blamed: Vec<_> = ["r1", "r2"].into_iter().filter(is_behind).collect();

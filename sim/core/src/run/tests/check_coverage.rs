@@ -3,7 +3,8 @@
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{
-    Acknowledged, Answer, Claim, Description, Dialect, Input, Now, Output, Process, Reader, Session,
+    Acknowledgement, Claim, ClientCodec, ClientReply, Input, MessageInfo, Now, Output, Process,
+    Reader, Session,
 };
 use synod_adapter::time::Span;
 use synod_builtin::abd::Abd;
@@ -11,9 +12,9 @@ use synod_builtin::paxos::Synod;
 use synod_linearizability::history::operation::{Action, Call};
 use synod_port::files::{Bytes, FileName};
 use synod_reports::line::ResultLine;
-use synod_reports::summary::{Cost, FLOOR_RUNS};
+use synod_reports::summary::{ResourceUsage, VACUITY_RUNS_MIN};
 use synod_reports::tally::Tally;
-use synod_scenario::fault::{Fault, Who};
+use synod_scenario::fault::{Fault, ReplicaTarget};
 
 use crate::run::*;
 use crate::world::testing;
@@ -87,7 +88,7 @@ impl Subject for Adapter {
         Box::new(AdapterProcess(Synod.make(setup, node), *self))
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
+    fn dialect(&self) -> &'static dyn ClientCodec {
         match self {
             Self::NoFacts | Self::FalseCommit | Self::FalseCorruption | Self::OpaqueFiles => {
                 Synod.dialect()
@@ -107,8 +108,8 @@ impl Subject for Adapter {
         Synod.leads(node, bytes)
     }
 
-    fn tells_facts(&self) -> Facts {
-        Facts::All
+    fn tells_facts(&self) -> FactLevel {
+        FactLevel::All
     }
 }
 
@@ -122,7 +123,7 @@ impl NoMedia {
 }
 
 impl Reader for NoMedia {
-    fn describe(&self, bytes: &[u8]) -> Option<Description> {
+    fn describe(&self, bytes: &[u8]) -> Option<MessageInfo> {
         Self::whole().describe(bytes)
     }
 
@@ -130,7 +131,7 @@ impl Reader for NoMedia {
         Self::whole().claim(bytes)
     }
 
-    fn acknowledged(&self, bytes: &[u8]) -> Option<Acknowledged> {
+    fn acknowledged(&self, bytes: &[u8]) -> Option<Acknowledgement> {
         Self::whole().acknowledged(bytes)
     }
 }
@@ -138,7 +139,7 @@ impl Reader for NoMedia {
 /// The engine's client codec, except that a compare-and-set is encoded as garbage.
 struct GarbledCas;
 
-impl Dialect for GarbledCas {
+impl ClientCodec for GarbledCas {
     fn register(&self, nonce: u64) -> Option<Bytes> {
         Synod.dialect().register(nonce)
     }
@@ -152,7 +153,7 @@ impl Dialect for GarbledCas {
             .request(session, sequence, answered_below, call)
     }
 
-    fn reply(&self, bytes: &[u8]) -> Option<Answer> {
+    fn reply(&self, bytes: &[u8]) -> Option<ClientReply> {
         Synod.dialect().reply(bytes)
     }
 }
@@ -162,17 +163,17 @@ fn record(subject: &'static dyn Subject) -> RunRecord {
 }
 
 fn record_of(subject: &'static dyn Subject, plan: Plan) -> RunRecord {
-    let checker = Court::new(
+    let checker = RunChecker::new(
         plan.cluster.replicas,
         subject.reader(),
         Checks::All,
-        Jury::default(),
+        CheckFilter::default(),
     );
     let spec = RunSpec {
         subject: subject.name().to_owned(),
         ..RunSpec::new(plan)
     };
-    let record = run_judged(&spec, subject, checker).record;
+    let record = run_with_checker(&spec, subject, checker).record;
     assert_eq!(record.verdict, Verdict::Pass, "{record:?}");
     record
 }
@@ -181,12 +182,12 @@ fn record_of(subject: &'static dyn Subject, plan: Plan) -> RunRecord {
 fn vacuous(record: RunRecord) -> Vec<String> {
     let mut tally = Tally::new();
     let mut line = ResultLine::new(record);
-    for seed in 0..FLOOR_RUNS {
+    for seed in 0..VACUITY_RUNS_MIN {
         line.record.seed = seed;
         tally.add(&line);
     }
     let vacuous = tally
-        .finish(&BTreeMap::new(), Cost::default(), false)
+        .finish(&BTreeMap::new(), ResourceUsage::default(), false)
         .vacuous;
     vacuous.into_iter().map(|one| one.name).collect()
 }
@@ -251,7 +252,7 @@ fn requests_in_flight_at_the_heal_must_complete() {
     let mut plan = testing::plan(3);
     plan.workload.operations = 4_000;
     let spec = RunSpec::new(plan);
-    let record = run_judged(&spec, &GARBLED_CAS, ()).record;
+    let record = run_with_checker(&spec, &GARBLED_CAS, ()).record;
     assert_eq!(record.check.as_deref(), Some("progress"));
     let message = record.message.expect("a failure has a message");
     assert!(
@@ -264,7 +265,7 @@ fn requests_in_flight_at_the_heal_must_complete() {
 #[test]
 fn clock_jump_counts_only_if_the_engine_reads_the_wall_clock() {
     let jump = Fault::ClockJump {
-        who: Who::All,
+        who: ReplicaTarget::All,
         by: 7,
     };
     let jumps = |subject: &'static dyn Subject| {
@@ -276,7 +277,7 @@ fn clock_jump_counts_only_if_the_engine_reads_the_wall_clock() {
 
 #[test]
 fn campaign_command_counts_only_if_the_engine_supports_it() {
-    let ask = Fault::Campaign(Who::Nodes(vec![Node(2)]));
+    let ask = Fault::Campaign(ReplicaTarget::Nodes(vec![Node(2)]));
     let asked = |subject: &'static dyn Subject| {
         let plan = testing::with(&[(600, 0, ask.clone()), (900, 0, ask.clone())]);
         let record = record_of(subject, plan);
@@ -296,7 +297,7 @@ fn black_box_checks_ignore_instrumentation() {
             probe,
             ..RunSpec::new(testing::plan(3))
         };
-        let record = run_judged(&spec, adapter, ()).record;
+        let record = run_with_checker(&spec, adapter, ()).record;
         (record.verdict.name(), record.digest)
     };
     for (adapter, by_facts) in [(&FALSE_COMMIT, "liveness"), (&FALSE_CORRUPTION, "safety")] {

@@ -13,14 +13,14 @@ fn disabled_check_does_not_end_the_run() {
         1000,
         500,
         Fault::Kill {
-            who: Who::All,
-            boundary: Boundary::Now,
+            who: ReplicaTarget::All,
+            boundary: CrashTiming::Now,
         },
     );
     let by = |names: &[&str], plan: Plan, subject: &'static dyn Subject| {
-        let record = run_judged(
+        let record = run_with_checker(
             &RunSpec {
-                jury: Jury::only(names.iter().copied()),
+                jury: CheckFilter::only(names.iter().copied()),
                 ..spec(plan)
             },
             subject,
@@ -56,7 +56,7 @@ fn disabled_check_does_not_end_the_run() {
         "an unexplained halt must not excuse a stall"
     );
     let quiet = run(&RunSpec {
-        jury: Jury::only(["prefix"]),
+        jury: CheckFilter::only(["prefix"]),
         ..spec(testing::plan(3))
     })
     .record;

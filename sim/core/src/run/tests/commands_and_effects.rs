@@ -7,7 +7,7 @@ use synod_scenario::load::parse;
 use synod_scenario::plan::draw::{draw, entry_draws};
 
 use crate::glossary::names;
-use crate::run::{RunSpec, run_counting};
+use crate::run::{RunSpec, run_with_effect_counts};
 
 /// Runs a scenario, which must pass. `;` in `body` stands for a line break. Returns the number of
 /// effects of each entry that injects a fault, by its name without the line.
@@ -18,7 +18,7 @@ fn effects(body: &str, seed: u64) -> BTreeMap<String, u64> {
     let scenario = parse("x", &text.replace(';', "\n"), &[], &names());
     let scenario = scenario.unwrap_or_else(|error| panic!("{error}"));
     let mut counts = BTreeMap::new();
-    let record = run_counting(&RunSpec::new(draw(&scenario, seed)), &mut counts).record;
+    let record = run_with_effect_counts(&RunSpec::new(draw(&scenario, seed)), &mut counts).record;
     assert_eq!(
         record.verdict,
         Verdict::Pass,

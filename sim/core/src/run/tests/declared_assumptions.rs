@@ -1,11 +1,11 @@
 //! Tests that a run respects the quorums and the timeout multiplier that an engine declares.
 
 use synod_adapter::ids::Node;
-use synod_adapter::process::{Dialect, Process};
+use synod_adapter::process::{ClientCodec, Process};
 use synod_adapter::time::Span;
 use synod_builtin::paxos::Synod;
 use synod_port::files::FileName;
-use synod_scenario::fault::{Fault, Who};
+use synod_scenario::fault::{Fault, ReplicaTarget};
 
 use crate::run::*;
 use crate::world::testing;
@@ -33,7 +33,7 @@ impl Subject for Declared {
         Synod.make(&setup, node)
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
+    fn dialect(&self) -> &'static dyn ClientCodec {
         Synod.dialect()
     }
 
@@ -51,7 +51,7 @@ fn all_replicas(replicas: u8) -> Vec<Vec<Node>> {
 }
 
 fn record(subject: &'static Declared) -> RunRecord {
-    run_judged(&RunSpec::new(testing::plan(3)), subject, ()).record
+    run_with_checker(&RunSpec::new(testing::plan(3)), subject, ()).record
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn core_is_enlarged_to_contain_a_declared_quorum() {
     let digest = |subject: &'static Declared, core: &[u8]| {
         let mut plan = testing::plan(3);
         plan.heal.core = core.iter().copied().map(Node).collect();
-        let record = run_judged(&RunSpec::new(plan), subject, ()).record;
+        let record = run_with_checker(&RunSpec::new(plan), subject, ()).record;
         assert_eq!(record.verdict, Verdict::Pass, "{:?}", record.message);
         record.digest
     };
@@ -108,7 +108,7 @@ fn core_is_enlarged_to_contain_a_declared_quorum() {
     assert_ne!(digest(&THE_LAST_TWO, &[1, 2]), all, "r1 stays down");
     let mut spec = RunSpec::new(testing::plan(3));
     spec.plan.heal.core = vec![Node(1), Node(2)];
-    let is_left_out = |subject: &Declared| spec.plan_for(subject).left_out().is_some();
+    let is_left_out = |subject: &Declared| spec.plan_for(subject).describe_outside_core().is_some();
     assert_eq!([&ALL, &THE_LAST_TWO].map(is_left_out), [false, true]);
 }
 
@@ -125,9 +125,15 @@ fn disk_loss_excuses_a_stall_only_on_a_required_replica() {
     };
     // Both engines are too slow to make progress, and both need a larger core.
     let verdict = |subject: &'static Declared| {
-        let mut plan = testing::with(&[(250, 100, Fault::DiskLoss(Who::Nodes(vec![Node(2)])))]);
+        let mut plan = testing::with(&[(
+            250,
+            100,
+            Fault::DiskLoss(ReplicaTarget::Nodes(vec![Node(2)])),
+        )]);
         plan.heal.core = vec![Node(0)];
-        run_judged(&RunSpec::new(plan), subject, ()).record.verdict
+        run_with_checker(&RunSpec::new(plan), subject, ())
+            .record
+            .verdict
     };
     assert_eq!(verdict(&NEEDS_R3), Verdict::Excused);
     assert_eq!(verdict(&NEEDS_R2), Verdict::Liveness);
@@ -154,10 +160,10 @@ fn timeout_multiplier_lets_a_slow_engine_pass() {
     let audited = |patience| {
         let spec = RunSpec {
             patience,
-            jury: Jury::only([LAST_QUORUM_AUDIT]),
+            jury: CheckFilter::only([LAST_QUORUM_AUDIT]),
             ..RunSpec::new(plan.clone())
         };
-        run_judged(&spec, &SLOW, ()).record.verdict
+        run_with_checker(&spec, &SLOW, ()).record.verdict
     };
     assert_eq!([1, 10].map(audited), [Verdict::Liveness, Verdict::Pass]);
 }
@@ -170,7 +176,7 @@ fn quorum_that_is_empty_or_has_unknown_replicas_is_rejected() {
             patience: 1,
             quorums,
         };
-        impossible(&subject, &RunSpec::new(testing::plan(3)).setup()).is_some()
+        invalid_declaration(&subject, &RunSpec::new(testing::plan(3)).setup()).is_some()
     };
     assert!(is_impossible(|_| vec![Vec::new()]));
     assert!(is_impossible(|_| vec![vec![Node(0)], vec![Node(3)]]));

@@ -58,7 +58,7 @@ fn digest_does_not_depend_on_recording_instrumentation_or_checkers() {
             });
             assert_eq!(seen, watched);
         }
-        let judged = run_judged(
+        let judged = run_with_checker(
             &spec(testing::storm(seed)),
             &Synod,
             EventNumbering::default(),
@@ -82,18 +82,18 @@ impl Observer for EventNumbering {
     }
 }
 
-impl Judge for EventNumbering {
+impl TestOracle for EventNumbering {
     type Auditor = ();
 
     fn violation(&self) -> Option<Violation> {
         None
     }
 
-    fn auditor(&self, _: &[Sent]) -> Self::Auditor {}
+    fn auditor(&self, _: &[InFlightReply]) -> Self::Auditor {}
 
-    fn close(&mut self, ready_core: &[Node]) -> Closing {
+    fn close(&mut self, ready_core: &[Node]) -> FinalCheck {
         // A fork closes with an empty core.
         assert!(ready_core.is_empty() || ready_core.len() == 3);
-        Closing::Passed
+        FinalCheck::Passed
     }
 }

@@ -26,10 +26,10 @@ fn plan(step: &str) -> Plan {
 /// `agreement`.
 fn records(step: &str) -> [RunRecord; 4] {
     [
-        (Checks::All, Jury::default()),
-        (Checks::Client, Jury::default()),
-        (Checks::All, Jury::only([EXPECTATION])),
-        (Checks::All, Jury::only(["agreement"])),
+        (Checks::All, CheckFilter::default()),
+        (Checks::Client, CheckFilter::default()),
+        (Checks::All, CheckFilter::only([EXPECTATION])),
+        (Checks::All, CheckFilter::only(["agreement"])),
     ]
     .map(|(checks, jury)| {
         run(&RunSpec {
@@ -74,7 +74,7 @@ fn met_expectation_keeps_the_digest_and_is_counted_only_if_checked() {
 #[test]
 fn expectation_on_state_that_the_engine_hides_is_not_checked() {
     let judged = |step| {
-        let record = run_judged(&RunSpec::new(plan(step)), &Abd, ()).record;
+        let record = run_with_checker(&RunSpec::new(plan(step)), &Abd, ()).record;
         record.checks.get(EXPECTATION).copied()
     };
     let no_leader = judged(r#"expect = { no-leader = "all", for = "1s" }"#);

@@ -2,7 +2,7 @@
 
 use synod_check::verdict::histories::LINEARIZABILITY;
 use synod_linearizability::checker::models::check_model;
-use synod_linearizability::history::input::{Format, Model, read};
+use synod_linearizability::history::input::{BuiltinModel, Format, read};
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
@@ -69,7 +69,7 @@ fn judged(text: &str, seed: u64, by: &[&str]) -> RunOutcome {
     let scenario = parse("x", text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
     run(&RunSpec {
         subject: "primary_copy".to_owned(),
-        jury: Jury::only(by.iter().copied()),
+        jury: CheckFilter::only(by.iter().copied()),
         record: Recording::Story,
         ..RunSpec::new(draw(&scenario, seed))
     })
@@ -85,9 +85,9 @@ fn late_second_reply_is_checked() {
     let is_logged = |line: &Line| line.text.contains("second reply to the read at");
     assert!(outcome.tale.iter().any(is_logged), "{:#?}", outcome.tale);
     let lines = outcome.history.expect("the run was recorded");
-    let history =
-        read(lines.as_bytes(), Format::Synod, Model::KeyValue).expect("the history is valid");
-    let (_, why) = check_model(&history, Model::KeyValue, Default::default());
+    let history = read(lines.as_bytes(), Format::Synod, BuiltinModel::KeyValue)
+        .expect("the history is valid");
+    let (_, why) = check_model(&history, BuiltinModel::KeyValue, Default::default());
     assert!(
         why.is_some(),
         "a standalone checker must find the violation too"

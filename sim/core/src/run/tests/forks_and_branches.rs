@@ -21,17 +21,17 @@ fn spec(seed: u64, bug: Option<&str>) -> RunSpec {
     }
 }
 
-fn start(spec: &RunSpec) -> Run<Court> {
-    let checker = Court::new(3, Synod.reader(), spec.checks, spec.jury.clone());
-    Run::begin(spec, &Synod, checker)
+fn start(spec: &RunSpec) -> Run<RunChecker> {
+    let checker = RunChecker::new(3, Synod.reader(), spec.checks, spec.jury.clone());
+    Run::start(spec, &Synod, checker)
 }
 
 /// The record, the client history and the event log of a run.
 type Outcome = (RunRecord, String, String);
 
-fn finish(mut run: Run<Court>, spec: &RunSpec) -> Outcome {
-    run.whole();
-    let outcome = run.outcome(spec);
+fn finish(mut run: Run<RunChecker>, spec: &RunSpec) -> Outcome {
+    run.run_to_completion();
+    let outcome = run.into_outcome(spec);
     assert!(outcome.tale.len() > 10);
     let tale = outcome.tale.iter().map(|line| format!("{line:?}\n"));
     let history = outcome.history.expect("the run was recorded");
@@ -50,7 +50,7 @@ fn assert_same(one: &Outcome, other: &Outcome, context: &str) {
     }
 }
 
-fn at_event(spec: &RunSpec, event: u64) -> Run<Court> {
+fn at_event(spec: &RunSpec, event: u64) -> Run<RunChecker> {
     let mut run = start(spec);
     while run.world.events() < event {
         run.step().expect("the run passes");
@@ -66,14 +66,14 @@ fn copy_continues_like_the_original() {
         let original = finish(start(&spec), &spec);
         let mut run = start(&spec);
         let mut phases = BTreeSet::new();
-        while run.phase != Phase::Over {
+        while run.phase != Phase::Finished {
             let phase = match run.phase {
                 Phase::Chaos => "faults",
-                Phase::Writes(_) => "recovery",
-                Phase::Quiet(_) => "idle",
-                Phase::ReadBack { .. } => "final reads",
+                Phase::Recovery(_) => "recovery",
+                Phase::Idle(_) => "idle",
+                Phase::FinalReads { .. } => "final reads",
                 Phase::CatchUp { .. } => "catch-up",
-                Phase::Unrest { .. } | Phase::Over => "other",
+                Phase::AwaitStableLeader { .. } | Phase::Finished => "other",
             };
             if phases.insert(phase) || run.world.events().is_multiple_of(EVERY) {
                 let copy = run.fork().expect("the engine can be copied");

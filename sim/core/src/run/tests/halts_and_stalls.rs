@@ -14,16 +14,16 @@ fn halt_on_corruption_is_excused_only_by_injected_corruption() {
         1000,
         500,
         Fault::Kill {
-            who: Who::All,
-            boundary: Boundary::Now,
+            who: ReplicaTarget::All,
+            boundary: CrashTiming::Now,
         },
     );
     let rot = (
         900,
         0,
         Fault::BitRot {
-            who: Who::All,
-            spots: Spots::anywhere(200),
+            who: ReplicaTarget::All,
+            spots: SectorSelection::anywhere(200),
         },
     );
     let found = verdict(
@@ -42,7 +42,7 @@ fn a_process_that_stops_the_clock_is_a_stall() {
         after: Span::from_millis(0),
         defect: Defect::Spin,
     };
-    let record = run_judged(&spec(testing::plan(3)), &SPINS, ()).record;
+    let record = run_with_checker(&spec(testing::plan(3)), &SPINS, ()).record;
     assert_eq!(record.verdict, Verdict::Liveness);
     assert_eq!(record.check.as_deref(), Some("progress"));
     assert!(record.events < 1_000_000, "{}", record.events);
@@ -53,13 +53,13 @@ fn a_process_that_stops_the_clock_is_a_stall() {
     );
     // Having no corruption budget is no excuse. Without the progress check, the run is inconclusive.
     let mut plan = testing::plan(3);
-    plan.budget = DamageBudget::None;
+    plan.budget = FaultBudget::None;
     assert_eq!(verdict(plan, &SPINS).0, "liveness");
     let unjudged = RunSpec {
-        jury: Jury::only(["agreement"]),
+        jury: CheckFilter::only(["agreement"]),
         ..spec(testing::plan(3))
     };
-    let record = run_judged(&unjudged, &SPINS, ()).record;
+    let record = run_with_checker(&unjudged, &SPINS, ()).record;
     assert_eq!(record.verdict, Verdict::Inconclusive);
     let message = record.message.unwrap_or_default();
     assert!(
@@ -79,11 +79,11 @@ fn unexplained_halt_fails_the_run_at_once() {
         1500,
         500,
         Fault::Kill {
-            who: Who::All,
-            boundary: Boundary::Now,
+            who: ReplicaTarget::All,
+            boundary: CrashTiming::Now,
         },
     );
-    let record = run_judged(&spec(testing::with(&[kill])), &HALTS, ()).record;
+    let record = run_with_checker(&spec(testing::with(&[kill])), &HALTS, ()).record;
     assert_eq!(record.verdict, Verdict::Safety);
     assert_eq!(record.check.as_deref(), Some("unexplained-halt"));
     assert!(record.virtual_seconds < 1.5, "{}", record.virtual_seconds);
@@ -92,11 +92,11 @@ fn unexplained_halt_fails_the_run_at_once() {
         1,
         1400,
         Fault::SyncFailure {
-            who: Who::All,
+            who: ReplicaTarget::All,
             ppm: 1_000_000,
         },
     );
-    let record = run_judged(&spec(testing::with(&[fails])), &HALTS, ()).record;
+    let record = run_with_checker(&spec(testing::with(&[fails])), &HALTS, ()).record;
     assert_eq!(record.check.as_deref(), Some("unexplained-halt"));
     assert!(record.virtual_seconds > 1.4, "{}", record.virtual_seconds);
 }
@@ -112,7 +112,7 @@ fn silence_is_a_stall_and_an_exhausted_budget_is_inconclusive() {
          r2 has not recovered; r3 has not recovered"
     );
     let mut plan = testing::plan(3);
-    plan.budget = DamageBudget::None;
+    plan.budget = FaultBudget::None;
     assert_eq!(verdict(plan, &Ping).1, "progress", "no disk is corrupted");
     let mut plan = testing::plan(3);
     plan.end.events = 500;

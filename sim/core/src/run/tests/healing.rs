@@ -4,7 +4,7 @@ use super::*;
 
 /// Leaves each of three replicas outside the core in turn. Returns whether the next replica, and the
 /// replica after that, still receive its messages 300 ms after the heal.
-fn reachable_after_heal(others: Outside) -> [[bool; 2]; 3] {
+fn reachable_after_heal(others: NonCoreFault) -> [[bool; 2]; 3] {
     let mut lost = false;
     let heard = [0, 1, 2].map(|outside: u8| {
         let core = [(outside + 1) % 3, (outside + 2) % 3];
@@ -36,9 +36,15 @@ fn reachable_after_heal(others: Outside) -> [[bool; 2]; 3] {
 
 #[test]
 fn replicas_outside_the_core_can_stay_deaf_mute_or_chained() {
-    assert_eq!(reachable_after_heal(Outside::Deaf), [[true, true]; 3]);
-    assert_eq!(reachable_after_heal(Outside::Mute), [[false, false]; 3]);
-    assert_eq!(reachable_after_heal(Outside::Chained), [[true, false]; 3]);
+    assert_eq!(reachable_after_heal(NonCoreFault::Deaf), [[true, true]; 3]);
+    assert_eq!(
+        reachable_after_heal(NonCoreFault::Mute),
+        [[false, false]; 3]
+    );
+    assert_eq!(
+        reachable_after_heal(NonCoreFault::Chained),
+        [[true, false]; 3]
+    );
 }
 
 #[test]
@@ -67,18 +73,18 @@ fn replicas_outside_the_core_are_killed_by_default() {
 
 #[test]
 fn cluster_survives_the_corruption_or_loss_of_one_disk() {
-    let one = || Who::Nodes(vec![Node(0)]);
+    let one = || ReplicaTarget::Nodes(vec![Node(0)]);
     let kill = (
         1000,
         100,
         Fault::Kill {
             who: one(),
-            boundary: Boundary::Now,
+            boundary: CrashTiming::Now,
         },
     );
     let errors = Fault::SectorError {
         who: one(),
-        spots: Spots::anywhere(200).of("log-"),
+        spots: SectorSelection::anywhere(200).in_files("log-"),
     };
     for (fault, milestone) in [
         (Fault::DiskLoss(one()), "halted"),

@@ -6,27 +6,30 @@ use std::sync::Arc;
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::{Client, FaultNumber, Node};
-use synod_adapter::process::{Dialect, Input, Now, Output, Process};
+use synod_adapter::process::{ClientCodec, Input, Now, Output, Process};
 use synod_adapter::time::{Instant, Span};
 use synod_builtin::paxos::Synod;
 use synod_builtin::primary_copy::PrimaryCopy;
 use synod_check::checkers::roster::Violation;
-use synod_check::trace::event::{Event, Outcome, Sent, Stamp};
+use synod_check::trace::event::{Event, InFlightReply, Outcome, Stamp};
 use synod_check::trace::observer::Observer;
-use synod_check::verdict::Closing;
+use synod_check::verdict::FinalCheck;
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 use synod_port::files::FileName;
 use synod_scenario::fault::{
-    Boundary, Cut, DamageBudget, Fault, Outside, Partition, Side, Spots, Who,
+    CrashTiming, Fault, FaultBudget, NonCoreFault, Partition, PartitionShape, ReplicaTarget,
+    SectorSelection, Side,
 };
 use synod_scenario::library::Library;
 use synod_scenario::plan::draw::draw;
-use synod_scenario::plan::{Expectation, Expected, Healing, Mix, Step as PlanStep, Verb, When};
+use synod_scenario::plan::{
+    Expectation, ExpectedOutcome, HealScope, OperationMix, Step as PlanStep, Verb, When,
+};
 
 use super::*;
 use crate::glossary::names;
 use crate::ping::Ping;
-use crate::world::audit::nobody_but;
+use crate::world::audit::describe_survivors;
 use crate::world::clock::EPOCH;
 use crate::world::testing;
 
@@ -62,7 +65,7 @@ fn spec(plan: Plan) -> RunSpec {
 
 /// Runs `plan` without trace checkers. Returns the verdict, the check and the message.
 fn verdict(plan: Plan, subject: &'static dyn Subject) -> (&'static str, String, String) {
-    let record = run_judged(&spec(plan), subject, ()).record;
+    let record = run_with_checker(&spec(plan), subject, ()).record;
     (
         record.verdict.name(),
         record.check.unwrap_or_default(),

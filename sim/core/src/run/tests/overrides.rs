@@ -13,13 +13,13 @@ use synod_check::trace::event::{Event, Stamp};
 use synod_check::trace::observer::Observer;
 use synod_linearizability::checker::budget::Budget;
 use synod_linearizability::checker::check as linearizability;
-use synod_linearizability::history::input::{Format, Model, read};
-use synod_scenario::choices::Seeded;
+use synod_linearizability::history::input::{BuiltinModel, Format, read};
+use synod_scenario::choices::SeededSource;
 use synod_scenario::choices::overrides::{
-    MessageName, Operation, OperationName, Override, Passage, Treatment,
+    DiskOpKind, DiskOpSelector, DiskOverride, MessageOverride, MessageSelector, Override,
 };
-use synod_scenario::choices::{CERTAIN, Choices, Matter, Topic};
-use synod_scenario::fault::{Fault, LinkFault, Who};
+use synod_scenario::choices::{DecisionSource, DecisionTarget, PPM_CERTAIN, Topic};
+use synod_scenario::fault::{Fault, LinkFault, ReplicaTarget};
 use synod_scenario::plan::{Distribution, Network};
 
 use crate::run::*;
@@ -29,7 +29,7 @@ use crate::world::testing;
 /// Records the name of every message, by link and in send order.
 #[derive(Clone, Default)]
 struct Names {
-    sent: BTreeMap<(Endpoint, Endpoint), Vec<MessageName>>,
+    sent: BTreeMap<(Endpoint, Endpoint), Vec<MessageSelector>>,
     counted: BTreeMap<(Endpoint, Endpoint, &'static str, Option<u64>), u32>,
 }
 
@@ -50,7 +50,7 @@ impl Observer for Names {
             let key = (*from, *to, described.kind, described.slot);
             let nth = self.counted.entry(key).or_default();
             *nth += 1;
-            MessageName {
+            MessageSelector {
                 // Messages without a slot are named by their number on the link.
                 kind: described.slot.map(|_| described.kind.to_owned()),
                 slot: described.slot,
@@ -63,7 +63,11 @@ impl Observer for Names {
 }
 
 /// Runs the fault phase of `plan`, and returns the world.
-fn fault_phase<O: Observer>(plan: &Plan, choices: Box<dyn Choices>, observer: O) -> World<O> {
+fn fault_phase<O: Observer>(
+    plan: &Plan,
+    choices: Box<dyn DecisionSource>,
+    observer: O,
+) -> World<O> {
     let spec = RunSpec {
         probe: ProbeLevel::Nothing,
         ..RunSpec::new(plan.clone())
@@ -75,7 +79,7 @@ fn fault_phase<O: Observer>(plan: &Plan, choices: Box<dyn Choices>, observer: O)
 }
 
 fn digest(plan: &Plan) -> (u64, Vec<String>) {
-    let world = fault_phase(plan, Box::new(Seeded::new(plan.seed)), ());
+    let world = fault_phase(plan, Box::new(SeededSource::new(plan.seed)), ());
     (world.digest(), world.unmatched())
 }
 
@@ -104,12 +108,12 @@ fn as_overrides(network: &Network, log: &Log, names: &Names) -> Vec<Override> {
         _ => Endpoint::Client(Client(party - 16)),
     };
     let happens = |word, ppm: u32| {
-        let word = below(word, u64::from(CERTAIN) << 32);
+        let word = below(word, u64::from(PPM_CERTAIN) << 32);
         (word >> 32 < u64::from(ppm)).then_some(word & 0xffff_ffff)
     };
-    let mut passages: BTreeMap<(u16, u16, u32), Passage> = BTreeMap::new();
+    let mut passages: BTreeMap<(u16, u16, u32), MessageOverride> = BTreeMap::new();
     for ((matter, topic), words) in log {
-        let Matter::Message(from, to, number) = *matter else {
+        let DecisionTarget::Message(from, to, number) = *matter else {
             continue;
         };
         let [word] = words[..] else {
@@ -119,7 +123,7 @@ fn as_overrides(network: &Network, log: &Log, names: &Names) -> Vec<Override> {
         match topic {
             Topic::Latency => passage.delay = Some(low + Span(below(word, high.0 - low.0 + 1))),
             Topic::Loss => {
-                let lost = below(word, CERTAIN.into()) < network.loss.into();
+                let lost = below(word, PPM_CERTAIN.into()) < network.loss.into();
                 passage.lost = lost.then_some(true);
             }
             Topic::Duplicate => {
@@ -134,7 +138,7 @@ fn as_overrides(network: &Network, log: &Log, names: &Names) -> Vec<Override> {
             _ => panic!("{topic:?} is not drawn in this plan"),
         }
     }
-    let named = |((from, to, number), passage): ((u16, u16, u32), Passage)| {
+    let named = |((from, to, number), passage): ((u16, u16, u32), MessageOverride)| {
         let name = &names.sent[&(end(from), end(to))][number as usize];
         Override::Message(name.clone(), passage)
     };
@@ -188,8 +192,8 @@ fn overrides_reproduce_the_background_network_faults() {
 }
 
 /// Names the `nth` message on a link.
-const fn message(from: Endpoint, to: Endpoint, nth: u32) -> MessageName {
-    MessageName {
+const fn message(from: Endpoint, to: Endpoint, nth: u32) -> MessageSelector {
+    MessageSelector {
         from,
         to,
         kind: None,
@@ -198,9 +202,9 @@ const fn message(from: Endpoint, to: Endpoint, nth: u32) -> MessageName {
     }
 }
 
-fn of_accept(from: u8, to: u8, slot: u64, passage: Passage) -> Override {
+fn of_accept(from: u8, to: u8, slot: u64, passage: MessageOverride) -> Override {
     let (from, to) = (Endpoint::Node(Node(from)), Endpoint::Node(Node(to)));
-    let name = MessageName {
+    let name = MessageSelector {
         kind: Some("accept".to_owned()),
         slot: Some(slot),
         ..message(from, to, 1)
@@ -208,8 +212,8 @@ fn of_accept(from: u8, to: u8, slot: u64, passage: Passage) -> Override {
     Override::Message(name, passage)
 }
 
-fn of_disk(node: u8, operation: Operation, nth: u32, treatment: Treatment) -> Override {
-    let name = OperationName {
+fn of_disk(node: u8, operation: DiskOpKind, nth: u32, treatment: DiskOverride) -> Override {
+    let name = DiskOpSelector {
         node: Node(node),
         operation,
         nth,
@@ -217,8 +221,8 @@ fn of_disk(node: u8, operation: Operation, nth: u32, treatment: Treatment) -> Ov
     Override::Disk(name, treatment)
 }
 
-fn of_sync(node: u8, nth: u32, treatment: Treatment) -> Override {
-    of_disk(node, Operation::Sync, nth, treatment)
+fn of_sync(node: u8, nth: u32, treatment: DiskOverride) -> Override {
+    of_disk(node, DiskOpKind::Sync, nth, treatment)
 }
 
 fn run_with(overrides: Vec<Override>) -> RunRecord {
@@ -230,7 +234,7 @@ fn run_with(overrides: Vec<Override>) -> RunRecord {
 #[test]
 fn override_fails_or_slows_the_named_fsync() {
     let plain = run_with(Vec::new());
-    let fails = Treatment {
+    let fails = DiskOverride {
         fails: Some(true),
         takes: None,
     };
@@ -240,7 +244,7 @@ fn override_fails_or_slows_the_named_fsync() {
         (failed.faults["override"], failed.faults["sync-failure"]),
         (1, 1)
     );
-    let slow = Treatment {
+    let slow = DiskOverride {
         fails: None,
         takes: Some(Span::from_millis(40)),
     };
@@ -253,14 +257,14 @@ fn override_fails_or_slows_the_named_fsync() {
 
 #[test]
 fn unmatched_override_makes_the_run_inconclusive() {
-    let lost = Passage {
+    let lost = MessageOverride {
         lost: Some(true),
-        ..Passage::default()
+        ..MessageOverride::default()
     };
     // A replica never sends to itself.
     let record = run_with(vec![
         of_accept(0, 0, 5, lost),
-        of_sync(0, 1, Treatment::default()),
+        of_sync(0, 1, DiskOverride::default()),
     ]);
     assert_eq!(
         (record.verdict, record.check.as_deref()),
@@ -276,16 +280,16 @@ fn override_makes_an_fsync_succeed_despite_a_fault() {
         200,
         2000,
         Fault::SyncFailure {
-            who: Who::Nodes(vec![Node(1)]),
-            ppm: CERTAIN,
+            who: ReplicaTarget::Nodes(vec![Node(1)]),
+            ppm: PPM_CERTAIN,
         },
     )]);
     let failed = run(&RunSpec::new(plan.clone())).record;
-    let works = Treatment {
+    let works = DiskOverride {
         fails: Some(false),
         takes: None,
     };
-    let all = [Operation::Sync, Operation::SyncNames];
+    let all = [DiskOpKind::Sync, DiskOpKind::SyncNames];
     plan.overrides = all
         .into_iter()
         .flat_map(|operation| (1..500).map(move |nth| (operation, nth)))
@@ -302,9 +306,9 @@ fn override_makes_an_fsync_succeed_despite_a_fault() {
 
 #[test]
 fn audit_covers_an_acknowledgement_that_was_sent_but_lost() {
-    let lost = Passage {
+    let lost = MessageOverride {
         lost: Some(true),
-        ..Passage::default()
+        ..MessageOverride::default()
     };
     let reply = |(from, to, nth)| {
         let (from, to) = (Endpoint::Node(Node(from)), Endpoint::Client(Client(to)));
@@ -353,7 +357,8 @@ fn audit_covers_an_acknowledgement_that_was_sent_but_lost() {
         "{history}"
     );
     // The recorded history must show the same violation to a standalone checker.
-    let history = read(history.as_bytes(), Format::Synod, Model::KeyValue).expect("a history");
+    let history =
+        read(history.as_bytes(), Format::Synod, BuiltinModel::KeyValue).expect("a history");
     let seen = linearizability::check(&history, Budget::default()).verdict;
     let is_refuted = matches!(seen, linearizability::Verdict::NotLinearizable { .. });
     assert!(is_refuted, "{seen:?}");
@@ -362,8 +367,8 @@ fn audit_covers_an_acknowledgement_that_was_sent_but_lost() {
 #[test]
 fn overrides_do_not_apply_in_an_audit() {
     let mut plan = testing::plan(3);
-    plan.overrides = vec![of_sync(0, 1_000_000, Treatment::default())];
-    let world = fault_phase(&plan, Box::new(Seeded::new(plan.seed)), ());
+    plan.overrides = vec![of_sync(0, 1_000_000, DiskOverride::default())];
+    let world = fault_phase(&plan, Box::new(SeededSource::new(plan.seed)), ());
     assert_eq!(world.unmatched(), ["the 1000000th sync of r1"]);
     let all: Vec<Node> = (0..3).map(Node).collect();
     assert_eq!(world.after_power_loss(&all, ()).unmatched(), [""; 0]);
@@ -373,12 +378,12 @@ fn overrides_do_not_apply_in_an_audit() {
 fn override_takes_precedence_over_slowness_faults() {
     let all = [
         Fault::SlowDisk {
-            who: Who::All,
+            who: ReplicaTarget::All,
             by: Span::from_millis(2),
         },
         Fault::Links {
-            from: Who::All,
-            to: Who::All,
+            from: ReplicaTarget::All,
+            to: ReplicaTarget::All,
             fault: LinkFault::Slow(Span::from_millis(2)),
         },
     ];
@@ -386,7 +391,7 @@ fn override_takes_precedence_over_slowness_faults() {
     plan.heal.at = Instant(1_000_000_000);
     plan.workload.operations = 0;
     let effects = |plan: &Plan| {
-        let world = fault_phase(plan, Box::new(Seeded::new(plan.seed)), ());
+        let world = fault_phase(plan, Box::new(SeededSource::new(plan.seed)), ());
         let of = |one| {
             let (effects, _) = world.counters();
             effects
@@ -398,19 +403,19 @@ fn override_takes_precedence_over_slowness_faults() {
     };
     let [disk, link, none] = effects(&plan);
     assert!(disk > 0 && link > 0 && none == 0);
-    let takes = Treatment {
+    let takes = DiskOverride {
         takes: Some(Span::from_micros(50)),
         fails: None,
     };
-    let passage = Passage {
+    let passage = MessageOverride {
         delay: Some(Span::from_millis(1)),
-        ..Passage::default()
+        ..MessageOverride::default()
     };
     let kinds = [
-        Operation::Read,
-        Operation::Write,
-        Operation::Sync,
-        Operation::SyncNames,
+        DiskOpKind::Read,
+        DiskOpKind::Write,
+        DiskOpKind::Sync,
+        DiskOpKind::SyncNames,
     ];
     for node in 0..3 {
         for nth in 1..200 {

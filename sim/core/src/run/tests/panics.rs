@@ -28,7 +28,7 @@ fn panic_and_failed_assertion_get_different_verdicts() {
             && found.2.starts_with("contract VotePrecedesMaxBal"),
         "{found:?}"
     );
-    let [one, two] = [0, 1].map(|_| run_judged(&spec(testing::plan(3)), &PANICS, ()).record);
+    let [one, two] = [0, 1].map(|_| run_with_checker(&spec(testing::plan(3)), &PANICS, ()).record);
     assert!(one == two && one.events > 0 && one.digest.len() == 16);
 }
 
@@ -49,8 +49,13 @@ fn second_panic_of_a_process_does_not_hide_the_first() {
     };
     let fork = "in a fork where all replicas lost power: ";
     for (subject, place) in [(&IN_THE_RUN, ""), (&IN_AN_AUDIT, fork)] {
-        let checker = Court::new(3, None, Checks::Client, Jury::only([LAST_QUORUM_AUDIT]));
-        let record = run_judged(&spec, subject, checker).record;
+        let checker = RunChecker::new(
+            3,
+            None,
+            Checks::Client,
+            CheckFilter::only([LAST_QUORUM_AUDIT]),
+        );
+        let record = run_with_checker(&spec, subject, checker).record;
         let message = record.message.unwrap_or_default();
         let first = format!("{place}in the middle of a step (");
         assert!(message.starts_with(&first), "{message}");
@@ -73,12 +78,12 @@ fn panic_in_an_audit_has_the_event_log_of_its_fork() {
         record: Recording::Story,
         ..spec(testing::plan(3))
     };
-    let quorum_only = nobody_but(&[Node(0), Node(1)]);
+    let quorum_only = describe_survivors(&[Node(0), Node(1)]);
     for (subject, fork, logged) in [
         (&IN_A_BOOT, "all replicas lost power", "power"),
         (&IN_A_QUORUM, quorum_only.as_str(), quorum_only.as_str()),
     ] {
-        let RunOutcome { record, tale, .. } = run_judged(&spec, subject, ());
+        let RunOutcome { record, tale, .. } = run_with_checker(&spec, subject, ());
         let message = record.message.unwrap_or_default();
         assert!(
             message.starts_with(&format!("in a fork where {fork}: ")),
@@ -98,7 +103,7 @@ fn panic_on_drop_fails_the_run() {
         after: Span(0),
         defect: Defect::Drop,
     };
-    let record = run_judged(&spec(testing::plan(3)), &DROPS, ()).record;
+    let record = run_with_checker(&spec(testing::plan(3)), &DROPS, ()).record;
     assert_eq!(record.check.as_deref(), Some("panic"));
     let message = record.message.unwrap_or_default();
     assert!(message.starts_with("panic on drop ("), "{message}");
@@ -112,10 +117,10 @@ fn failure_that_does_not_replay_is_nondeterministic() {
         defect: Defect::Fork { is_copy: false },
     };
     let spec = RunSpec {
-        jury: Jury::nobody(),
+        jury: CheckFilter::none(),
         ..spec(testing::plan(3))
     };
-    let checker = || Court::new(3, None, Checks::Client, Jury::nobody());
+    let checker = || RunChecker::new(3, None, Checks::Client, CheckFilter::none());
     let record = run_branching(&spec, &COPIED, &checker, &mut BTreeMap::new()).record;
     assert_eq!(record.verdict, Verdict::Nondeterministic, "{record:?}");
 }

@@ -1,7 +1,7 @@
 //! Tests of script steps and faults that depend on the slots that each replica holds durably.
 
 use synod_builtin::abd::Abd;
-use synod_check::trace::tale::{Depth, text_of};
+use synod_check::trace::tale::{LogDepth, text_of};
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
@@ -90,7 +90,7 @@ fn lag_expectation_fails_if_the_lag_is_too_small_or_too_large() {
 fn lag_expectation_passes_if_the_files_cannot_be_decoded() {
     let text = HEAD.to_owned() + &expect_lag("20..all");
     let scenario = parse("x", &text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
-    let outcome = run_judged(&RunSpec::new(draw(&scenario, 1)), &Abd, ());
+    let outcome = run_with_checker(&RunSpec::new(draw(&scenario, 1)), &Abd, ());
     assert_eq!(
         outcome.record.verdict,
         Verdict::Pass,
@@ -113,7 +113,7 @@ fn event_log(head: &str, steps: &[&str], seed: u64) -> String {
         "{:?}",
         outcome.record
     );
-    text_of(&outcome.tale, Depth::Story)
+    text_of(&outcome.tale, LogDepth::Story)
 }
 
 #[test]

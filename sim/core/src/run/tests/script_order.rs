@@ -1,6 +1,6 @@
 //! Tests that script steps run in their written order, including steps with `at` or `hold`.
 
-use synod_check::trace::tale::{Depth, text_of};
+use synod_check::trace::tale::{LogDepth, text_of};
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
@@ -39,7 +39,7 @@ fn a_step_with_a_time_and_a_hold_keeps_its_place() {
         "{:?}",
         outcome.record
     );
-    let log = text_of(&outcome.tale, Depth::Story);
+    let log = text_of(&outcome.tale, LogDepth::Story);
     let at = |text: &str| {
         log.find(text)
             .unwrap_or_else(|| panic!("`{text}` is missing in:\n{log}"))

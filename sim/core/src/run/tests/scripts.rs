@@ -28,7 +28,7 @@ fn expect(what: Expectation) -> Verb {
     }
 }
 
-fn invoke(client: u16, action: Action, expect: Vec<Expected>) -> Verb {
+fn invoke(client: u16, action: Action, expect: Vec<ExpectedOutcome>) -> Verb {
     Verb::Invoke {
         client: Client(client),
         call: Call {
@@ -42,34 +42,34 @@ fn invoke(client: u16, action: Action, expect: Vec<Expected>) -> Verb {
 
 /// Returns a script that isolates the primary with one client, writes a new value on the other side,
 /// and reads through the old primary.
-fn stale_read(expected: Vec<Expected>) -> Plan {
+fn stale_read(expected: Vec<ExpectedOutcome>) -> Plan {
     let side = |who, client| Side {
         replicas: vec![who],
         clients: vec![Client(client)],
     };
     let cut = Fault::Partition(Partition::Groups(vec![
-        side(Who::Leader, 0),
-        side(Who::Others, 1),
+        side(ReplicaTarget::Leader, 0),
+        side(ReplicaTarget::Others, 1),
     ]));
     scripted(vec![
-        expect(Expectation::Leader(Who::All)),
-        invoke(0, Action::Put(text("1")), vec![Expected::Ok]),
+        expect(Expectation::Leader(ReplicaTarget::All)),
+        invoke(0, Action::Put(text("1")), vec![ExpectedOutcome::Ok]),
         Verb::Inject {
             number: FaultNumber(1),
             fault: cut,
             hold: None,
         },
-        expect(Expectation::Leader(Who::Others)),
-        invoke(1, Action::Put(text("2")), vec![Expected::Ok]),
+        expect(Expectation::Leader(ReplicaTarget::Others)),
+        invoke(1, Action::Put(text("2")), vec![ExpectedOutcome::Ok]),
         invoke(0, Action::Get, expected),
-        Verb::Heal(Healing::All),
+        Verb::Heal(HealScope::All),
     ])
 }
 
 #[test]
 fn a_script_shows_the_stale_read() {
     let found = verdict(
-        stale_read(vec![Expected::Timeout, Expected::Refused]),
+        stale_read(vec![ExpectedOutcome::Timeout, ExpectedOutcome::Refused]),
         &PrimaryCopy,
     );
     assert_eq!(
@@ -81,7 +81,7 @@ fn a_script_shows_the_stale_read() {
         )
     );
     let found = verdict(
-        stale_read(vec![Expected::Value(Some(text("1")))]),
+        stale_read(vec![ExpectedOutcome::Value(Some(text("1")))]),
         &PrimaryCopy,
     );
     assert_eq!(found.0, "pass", "{}", found.2);
@@ -93,26 +93,29 @@ fn a_script_waits_kills_restarts_and_reads() {
         key: text("x"),
         is: Some(text(is)),
     };
-    let who = Who::Nodes(vec![Node(2)]);
+    let who = ReplicaTarget::Nodes(vec![Node(2)]);
     let plan = |last: &str| {
         scripted(vec![
-            expect(Expectation::Ready(Who::All)),
-            expect(Expectation::Leader(Who::Nodes(vec![Node(0)]))),
-            expect(Expectation::NoLeader(Who::Nodes(vec![Node(1), Node(2)]))),
-            invoke(0, Action::Put(text("1")), vec![Expected::Ok]),
+            expect(Expectation::Ready(ReplicaTarget::All)),
+            expect(Expectation::Leader(ReplicaTarget::Nodes(vec![Node(0)]))),
+            expect(Expectation::NoLeader(ReplicaTarget::Nodes(vec![
+                Node(1),
+                Node(2),
+            ]))),
+            invoke(0, Action::Put(text("1")), vec![ExpectedOutcome::Ok]),
             invoke(
                 0,
                 Action::Cas {
                     expected: None,
                     new: text("2"),
                 },
-                vec![Expected::Mismatch],
+                vec![ExpectedOutcome::Mismatch],
             ),
             Verb::Inject {
                 number: FaultNumber(2),
                 fault: Fault::Kill {
                     who: who.clone(),
-                    boundary: Boundary::InStep,
+                    boundary: CrashTiming::InStep,
                 },
                 hold: None,
             },

@@ -1,7 +1,7 @@
 //! Tests that random streams are independent: removing one fault, client or background fault from a
 //! plan changes no remaining decision. Shrinking relies on this.
 //!
-//! Each draw is identified by its [`Matter`], such as one message or one request, which is separate
+//! Each draw is identified by its [`DecisionTarget`], such as one message or one request, which is separate
 //! from its stream's label. If two matters share a stream, removing draws for the first shifts the
 //! values of the second. The tests compare raw random words, because the same word can select a
 //! different outcome when the candidates differ.
@@ -13,29 +13,29 @@ use synod_adapter::catalog;
 use synod_adapter::ids::{Client, FaultNumber};
 use synod_adapter::process::ProbeLevel;
 use synod_adapter::time::{Instant, Span};
-use synod_scenario::choices::{Label, Matter, Topic};
+use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 use synod_scenario::embedded;
 use synod_scenario::form::Repro;
 use synod_scenario::library::Library;
 use synod_scenario::load::parse;
-use synod_scenario::mix::Mix;
+use synod_scenario::mix::DefaultSuite;
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::pin::to_toml;
-use synod_scenario::plan::{Clock, Distribution, Plan, Timed, Verb};
+use synod_scenario::plan::{Clock, Distribution, Plan, TimedFault, Verb};
 
 use crate::glossary::names;
 use crate::run::RunSpec;
 use crate::world::world::World;
 
 /// The default suite. Loading it parses every built-in scenario, so the tests share one copy.
-static DEFAULT_SUITE: LazyLock<Mix> = LazyLock::new(|| {
+static DEFAULT_SUITE: LazyLock<DefaultSuite> = LazyLock::new(|| {
     let library = Library::open(None, &names()).expect("the library opens");
-    Mix::of(&library, &[]).expect("the default suite loads")
+    DefaultSuite::of(&library, &[]).expect("the default suite loads")
 });
 
 /// Maps a label to the stream that serves it. A non-identity map injects stream sharing.
-type StreamMap = fn(Label) -> Label;
+type StreamMap = fn(StreamKey) -> StreamKey;
 
 /// A part that can be removed from a plan.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -123,14 +123,14 @@ fn decisions(plan: &Plan, stream_of: StreamMap) -> Log {
     let mut world = World::new(plan.clone(), subject, setup, choices, ());
     world.run_until(plan.heal.at);
     world.heal_core(&plan.heal.core);
-    world.ask_progress(Span::from_secs(1));
+    world.start_progress_writes(Span::from_secs(1));
     world.run_until(plan.heal.at + Span::from_millis(500));
     std::mem::take(&mut *log.lock().expect("the lock is not poisoned"))
 }
 
 /// Returns, for each matter and topic, the index of the first draw that differs between two runs.
-fn changed(one: &Log, other: &Log) -> Vec<(Matter, Topic, usize)> {
-    let differs = |((matter, topic), words): (&(Matter, Topic), &Vec<u64>)| {
+fn changed(one: &Log, other: &Log) -> Vec<(DecisionTarget, Topic, usize)> {
+    let differs = |((matter, topic), words): (&(DecisionTarget, Topic), &Vec<u64>)| {
         let others = other.get(&(*matter, *topic))?;
         let at = words
             .iter()
@@ -141,7 +141,7 @@ fn changed(one: &Log, other: &Log) -> Vec<(Matter, Topic, usize)> {
     one.iter().filter_map(differs).collect()
 }
 
-const fn own_stream(label: Label) -> Label {
+const fn own_stream(label: StreamKey) -> StreamKey {
     label
 }
 
@@ -177,7 +177,7 @@ fn check_removals(plan: &Plan, first: usize, stride: usize) -> usize {
             &changed[..changed.len().min(5)]
         );
         if let Part::Fault(number) = part {
-            let its = |matter: &Matter| matches!(matter, Matter::Fault(at) if at.fault == number);
+            let its = |matter: &DecisionTarget| matches!(matter, DecisionTarget::Fault(at) if at.fault == number);
             assert!(
                 !reduced.keys().any(|(matter, _)| its(matter)),
                 "{part:?} still draws after its removal"
@@ -227,16 +227,16 @@ fn removing_any_part_of_200_plans_changes_no_other_decision() {
 /// Checks the test method itself, by injecting shared streams.
 #[test]
 fn shared_stream_is_detected() {
-    const fn one_stream(label: Label, topic: Topic) -> Label {
+    const fn one_stream(label: StreamKey, topic: Topic) -> StreamKey {
         if label.topic as u8 == topic as u8 {
-            Label::of(topic, 0)
+            StreamKey::of(topic, 0)
         } else {
             label
         }
     }
-    const fn per_node(label: Label, topic: Topic) -> Label {
+    const fn per_node(label: StreamKey, topic: Topic) -> StreamKey {
         if label.topic as u8 == topic as u8 {
-            Label::link(topic, 0, label.b)
+            StreamKey::link(topic, 0, label.b)
         } else {
             label
         }
@@ -307,7 +307,7 @@ fn deleting_a_step_from_a_reproducer_changes_no_other_step() {
 
 /// Returns O(log n) subsets of `faults` such that, for any two faults A and B, some subset contains
 /// A but not B. Deleting each fault separately would take quadratic parsing time.
-fn separating_subsets(faults: &[Timed]) -> Vec<Vec<FaultNumber>> {
+fn separating_subsets(faults: &[TimedFault]) -> Vec<Vec<FaultNumber>> {
     let bits = usize::BITS - faults.len().leading_zeros();
     let subset = |bit: u32, value: usize| {
         let indexed = faults.iter().enumerate();

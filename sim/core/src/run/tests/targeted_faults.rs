@@ -5,18 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use synod_adapter::ids::{Endpoint, Node};
-use synod_adapter::process::{Answer, Claim};
+use synod_adapter::process::{Claim, ClientReply};
 use synod_adapter::time::{Instant, Span};
 use synod_builtin::paxos::Synod;
 use synod_check::trace::event::{Event, Stamp};
 use synod_check::trace::observer::Observer;
-use synod_scenario::choices::CERTAIN;
-use synod_scenario::choices::Seeded;
+use synod_scenario::choices::PPM_CERTAIN;
+use synod_scenario::choices::SeededSource;
 use synod_scenario::fault::{
-    Aim, Boundary, Fault, Keep, LinkFault, MessageFault, Moment, Partition, Side, Until, Who,
+    CrashTiming, Fault, LinkFault, MessageFault, MessageFilter, Partition, ReleaseEvent,
+    ReplicaTarget, Side, Trigger, UnsyncedSurvival,
 };
 use synod_scenario::plan::Distribution;
-use synod_scenario::value::Word;
+use synod_scenario::value::Keyword;
 
 use crate::run::*;
 use crate::world::tally::Effect;
@@ -46,7 +47,7 @@ impl Message {
 #[derive(Clone, Default)]
 struct MessageLog {
     messages: Vec<Message>,
-    triggers: Vec<(Stamp, Until, Node)>,
+    triggers: Vec<(Stamp, ReleaseEvent, Node)>,
     /// The latest ballot with which each replica campaigned, and with which it led.
     campaigned: BTreeMap<Node, (u64, u8)>,
     led: BTreeMap<Node, (u64, u8)>,
@@ -66,17 +67,18 @@ impl MessageLog {
         match (described.kind, own) {
             ("prepare", Some(ballot)) if self.campaigned.get(&from) < Some(&ballot) => {
                 self.campaigned.insert(from, ballot);
-                self.triggers.push((sent, Until::Campaigned, from));
+                self.triggers.push((sent, ReleaseEvent::Campaigned, from));
             }
             ("heartbeat", Some(ballot)) => {
                 if self.led.get(&from) < Some(&ballot) {
                     self.led.insert(from, ballot);
-                    self.triggers.push((sent, Until::Elected, from));
+                    self.triggers.push((sent, ReleaseEvent::Elected, from));
                 }
                 let latest = self.latest.get_or_insert((ballot, from));
                 if ballot > latest.0 {
                     if latest.1 != from {
-                        self.triggers.push((sent, Until::LeaderChanged, from));
+                        self.triggers
+                            .push((sent, ReleaseEvent::LeaderChanged, from));
                     }
                     *latest = (ballot, from);
                 }
@@ -136,7 +138,7 @@ impl Observer for MessageLog {
                 to: Endpoint::Client(_),
                 bytes,
             } => {
-                if let Some(Answer::Done { .. }) = Synod.dialect().reply(bytes) {
+                if let Some(ClientReply::Done { .. }) = Synod.dialect().reply(bytes) {
                     self.acknowledged.push((stamp, from));
                 }
             }
@@ -150,14 +152,14 @@ impl Observer for MessageLog {
                 let boots = self.boots.entry(node).or_default();
                 *boots += 1;
                 if *boots > 1 {
-                    self.triggers.push((stamp, Until::Rejoined, node));
+                    self.triggers.push((stamp, ReleaseEvent::Rejoined, node));
                 }
             }
             Event::Fault {
                 kind: "ends",
                 detail,
             } if detail.to_string().starts_with("slow-link") => {
-                self.triggers.push((stamp, Until::Healed, Node(4)));
+                self.triggers.push((stamp, ReleaseEvent::Healed, Node(4)));
             }
             _ => {}
         }
@@ -166,15 +168,15 @@ impl Observer for MessageLog {
 }
 
 fn message_fault(
-    from: Who,
-    to: Who,
+    from: ReplicaTarget,
+    to: ReplicaTarget,
     kinds: &[&str],
     nth: Option<u32>,
     fault: MessageFault,
 ) -> Fault {
     let kinds = kinds.iter().map(|kind| (*kind).to_owned()).collect();
     Fault::Messages {
-        aim: Aim {
+        aim: MessageFilter {
             from,
             to,
             kinds,
@@ -193,7 +195,7 @@ fn fault_phase(replicas: u8, seed: u64, faults: &[(u64, u64, Fault)]) -> World<M
     plan.network.latency = Distribution::Constant(LATENCY);
     plan.heal.at = Instant(5_000_000_000);
     let setup = RunSpec::new(plan.clone()).setup();
-    let choices = Box::new(Seeded::new(seed));
+    let choices = Box::new(SeededSource::new(seed));
     let plan = Arc::new(plan);
     let mut world = World::new(plan.clone(), &Synod, setup, choices, MessageLog::default());
     world.run_until(plan.heal.at);
@@ -204,24 +206,30 @@ fn fault_phase(replicas: u8, seed: u64, faults: &[(u64, u64, Fault)]) -> World<M
 fn all_faults() -> [(MessageFault, Effect); 5] {
     let later = Span::from_millis(30);
     [
-        (MessageFault::Lose(CERTAIN), Effect::Lose),
+        (MessageFault::Lose(PPM_CERTAIN), Effect::Lose),
         (
             MessageFault::Duplicate {
-                ppm: CERTAIN,
+                ppm: PPM_CERTAIN,
                 later,
             },
             Effect::Duplicate,
         ),
-        (MessageFault::Corrupt(CERTAIN), Effect::Corrupt),
+        (MessageFault::Corrupt(PPM_CERTAIN), Effect::Corrupt),
         (MessageFault::Delay(later), Effect::Delay),
-        (MessageFault::HoldBack(Until::End), Effect::HoldBack),
+        (MessageFault::HoldBack(ReleaseEvent::End), Effect::HoldBack),
     ]
 }
 
 #[test]
 fn fault_on_the_nth_message_affects_only_that_message() {
     for (fault, effect) in all_faults() {
-        let aim = message_fault(Who::All, Who::Leader, &["accepted"], Some(3), fault);
+        let aim = message_fault(
+            ReplicaTarget::All,
+            ReplicaTarget::Leader,
+            &["accepted"],
+            Some(3),
+            fault,
+        );
         let world = fault_phase(3, 1, &[(600, 400, aim.clone())]);
         let log = world.observer();
         let selected = log
@@ -240,7 +248,13 @@ fn fault_on_the_nth_message_affects_only_that_message() {
 fn fault_affects_exactly_the_matching_messages() {
     let kinds = ["heartbeat", "accept"];
     for (fault, effect) in all_faults() {
-        let aim = message_fault(Who::Leader, Who::All, &kinds, None, fault);
+        let aim = message_fault(
+            ReplicaTarget::Leader,
+            ReplicaTarget::All,
+            &kinds,
+            None,
+            fault,
+        );
         let world = fault_phase(3, 1, &[(600, 40, aim.clone())]);
         let log = world.observer();
         let selected = log.of(&kinds, 600, 640);
@@ -261,27 +275,27 @@ fn held_back_message_is_delivered_when_its_trigger_fires() {
     let (second, end) = (Node(1), 4500);
     let kill = |who| Fault::Kill {
         who,
-        boundary: Boundary::Now,
+        boundary: CrashTiming::Now,
     };
-    for (name, until) in Until::WORDS {
+    for (name, until) in ReleaseEvent::WORDS {
         let mut waited = 0;
         for seed in 0..4 {
-            let from = Who::Nodes(vec![second]);
+            let from = ReplicaTarget::Nodes(vec![second]);
             let aim = message_fault(
                 from.clone(),
-                Who::All,
+                ReplicaTarget::All,
                 &KINDS,
                 None,
                 MessageFault::HoldBack(*until),
             );
             let mut faults = vec![(300, end - 300, aim), (900, 200, kill(from))];
             for at in [1500, 2100, 2700, 3300, 3900] {
-                faults.push((at, 300, kill(Who::Leader)));
+                faults.push((at, 300, kill(ReplicaTarget::Leader)));
             }
-            if *until == Until::Healed {
+            if *until == ReleaseEvent::Healed {
                 let slow = Fault::Links {
-                    from: Who::Nodes(vec![Node(4)]),
-                    to: Who::Nodes(vec![Node(3)]),
+                    from: ReplicaTarget::Nodes(vec![Node(4)]),
+                    to: ReplicaTarget::Nodes(vec![Node(3)]),
                     fault: LinkFault::Slow(LATENCY),
                 };
                 faults.extend([800, 1700, 2600].map(|at| (at, 500, slow.clone())));
@@ -293,10 +307,10 @@ fn held_back_message_is_delivered_when_its_trigger_fires() {
                 let [delivered] = message.delivered[..] else {
                     continue;
                 };
-                let releases = |trigger: Until, node: Node| match trigger {
-                    Until::Rejoined => node == message.from,
-                    Until::Campaigned | Until::Elected => node == message.to,
-                    Until::LeaderChanged | Until::Healed | Until::End => true,
+                let releases = |trigger: ReleaseEvent, node: Node| match trigger {
+                    ReleaseEvent::Rejoined => node == message.from,
+                    ReleaseEvent::Campaigned | ReleaseEvent::Elected => node == message.to,
+                    ReleaseEvent::LeaderChanged | ReleaseEvent::Healed | ReleaseEvent::End => true,
                 };
                 let mut after = log.triggers.iter().filter(|(stamp, trigger, node)| {
                     trigger == until
@@ -308,7 +322,7 @@ fn held_back_message_is_delivered_when_its_trigger_fires() {
                 let due = message.sent.time + LATENCY;
                 assert_eq!(delivered.time, next.max(due), "until {name}: {message:?}");
                 if next > due {
-                    waited += u64::from(next < end || *until == Until::End);
+                    waited += u64::from(next < end || *until == ReleaseEvent::End);
                     let before = last.insert(delivered.time, delivered.number);
                     assert!(
                         before < Some(delivered.number),
@@ -325,10 +339,10 @@ fn held_back_message_is_delivered_when_its_trigger_fires() {
 #[test]
 fn message_held_by_two_faults_waits_for_both() {
     let (from, fault) = (
-        Who::Nodes(vec![Node(1)]),
-        MessageFault::HoldBack(Until::End),
+        ReplicaTarget::Nodes(vec![Node(1)]),
+        MessageFault::HoldBack(ReleaseEvent::End),
     );
-    let aim = message_fault(from, Who::All, &["accepted"], None, fault);
+    let aim = message_fault(from, ReplicaTarget::All, &["accepted"], None, fault);
     for [first, second] in [[200, 400], [400, 200]] {
         let world = fault_phase(
             3,
@@ -347,7 +361,9 @@ fn message_held_by_two_faults_waits_for_both() {
 /// Returns a partition that isolates `r2` in a cluster of three.
 fn second_alone() -> Fault {
     let sides = [&[1][..], &[0, 2]].map(|nodes| Side {
-        replicas: vec![Who::Nodes(nodes.iter().copied().map(Node).collect())],
+        replicas: vec![ReplicaTarget::Nodes(
+            nodes.iter().copied().map(Node).collect(),
+        )],
         clients: Vec::new(),
     });
     Fault::Partition(Partition::Groups(sides.into()))
@@ -355,13 +371,13 @@ fn second_alone() -> Fault {
 
 #[test]
 fn delayed_message_is_delivered_across_a_later_partition() {
-    let second = || Who::Nodes(vec![Node(1)]);
+    let second = || ReplicaTarget::Nodes(vec![Node(1)]);
     let cut = second_alone();
     for (fault, wait) in [
-        (MessageFault::HoldBack(Until::End), 400),
+        (MessageFault::HoldBack(ReleaseEvent::End), 400),
         (MessageFault::Delay(Span::from_millis(200)), 200),
     ] {
-        let aim = message_fault(second(), Who::All, &["accepted"], None, fault);
+        let aim = message_fault(second(), ReplicaTarget::All, &["accepted"], None, fault);
         let world = fault_phase(3, 1, &[(600, 400, aim), (700, 800, cut.clone())]);
         let log = world.observer();
         let of_second = |from, to| {
@@ -391,26 +407,26 @@ fn acknowledgers_laggards_and_leader_partition_the_cluster() {
     let all: Vec<Node> = (0..5).map(Node).collect();
     let mut seen = 0;
     for seed in 0..6 {
-        let deaths = |who: Who| {
+        let deaths = |who: ReplicaTarget| {
             let lags = message_fault(
-                Who::All,
-                Who::Nodes(vec![fifth]),
+                ReplicaTarget::All,
+                ReplicaTarget::Nodes(vec![fifth]),
                 &["accept", "catch-up-reply"],
                 None,
-                MessageFault::Lose(CERTAIN),
+                MessageFault::Lose(PPM_CERTAIN),
             );
             let kill = Fault::Kill {
                 who,
-                boundary: Boundary::Now,
+                boundary: CrashTiming::Now,
             };
             let world = fault_phase(5, seed, &[(300, 2000, lags), (1500, 300, kill)]);
             let led = world.observer().latest.map(|(_, node)| node);
             let deaths = world.observer().deaths.iter().map(|(_, node)| *node);
             (led, deaths.collect::<Vec<_>>())
         };
-        let (_, acknowledgers) = deaths(Who::Acknowledgers(all.clone()));
-        let (_, laggards) = deaths(Who::Laggards(all.clone()));
-        let (leader, no_deaths) = deaths(Who::Nodes(Vec::new()));
+        let (_, acknowledgers) = deaths(ReplicaTarget::Acknowledgers(all.clone()));
+        let (_, laggards) = deaths(ReplicaTarget::Laggards(all.clone()));
+        let (leader, no_deaths) = deaths(ReplicaTarget::Nodes(Vec::new()));
         let leader = leader.expect("a leader is elected");
         assert_eq!(no_deaths, []);
         if leader == fifth {
@@ -444,8 +460,8 @@ fn process_is_killed_just_before_the_selected_send() {
         let last = last.expect("the fault-free run sends the message").sent;
         let kinds = kinds.iter().map(|kind| (*kind).to_owned()).collect();
         let fault = Fault::Kill {
-            who: Who::Nodes(vec![second]),
-            boundary: Boundary::Before(Moment::Send(kinds)),
+            who: ReplicaTarget::Nodes(vec![second]),
+            boundary: CrashTiming::Before(Trigger::Send(kinds)),
         };
         let world = fault_phase(3, 2, &[(600, 400, fault)]);
         let log = world.observer();
@@ -465,9 +481,9 @@ fn process_is_killed_just_before_the_selected_send() {
 fn a_process_dies_between_a_write_and_its_sync() {
     for (file, dies) in [("log", true), ("", true), ("nothing", false)] {
         let fault = Fault::PowerLoss {
-            who: Who::Nodes(vec![Node(1)]),
-            keep: Keep::Nothing,
-            boundary: Boundary::Before(Moment::Sync(file.to_owned())),
+            who: ReplicaTarget::Nodes(vec![Node(1)]),
+            keep: UnsyncedSurvival::Nothing,
+            boundary: CrashTiming::Before(Trigger::Sync(file.to_owned())),
         };
         let world = fault_phase(3, 2, &[(600, 400, fault)]);
         let occurred = [Effect::DiedAtMoment, Effect::PowerLoss, Effect::LostSectors];
@@ -481,13 +497,13 @@ fn link_fault_starts_just_before_the_selected_send() {
     let second = Node(1);
     let ms = |at| Instant(0) + Span::from_millis(at);
     let clog = Fault::Links {
-        from: Who::Nodes(vec![second]),
-        to: Who::All,
+        from: ReplicaTarget::Nodes(vec![second]),
+        to: ReplicaTarget::All,
         fault: LinkFault::Clog,
     };
     for (fault, effect) in [(second_alone(), Effect::Partition), (clog, Effect::Clog)] {
         let before = |kind: &str| {
-            let moment = Moment::Send(vec![kind.to_owned()]);
+            let moment = Trigger::Send(vec![kind.to_owned()]);
             let fault = Fault::Before(moment, Box::new(fault.clone()));
             fault_phase(3, 2, &[(600, 400, fault)])
         };
@@ -529,10 +545,10 @@ fn link_fault_starts_just_before_the_selected_send() {
 }
 
 /// Returns a fault that kills each replica that reaches this trigger.
-fn kill_at(moment: Moment) -> Fault {
+fn kill_at(moment: Trigger) -> Fault {
     Fault::Kill {
-        who: Who::All,
-        boundary: Boundary::Before(moment),
+        who: ReplicaTarget::All,
+        boundary: CrashTiming::Before(moment),
     }
 }
 
@@ -556,7 +572,7 @@ fn replica_is_killed_before_the_accept_that_completes_a_quorum() {
         };
         let vote = quiet.observer().messages.iter().find(&mut completes);
         let vote = vote.expect("a value is chosen");
-        let world = fault_phase(5, seed, &[(600, 400, kill_at(Moment::CompletesQuorum))]);
+        let world = fault_phase(5, seed, &[(600, 400, kill_at(Trigger::CompletesQuorum))]);
         let (death, victim) = world.observer().deaths[0];
         assert_eq!((death.time, victim), (vote.sent.time, vote.from));
     }
@@ -565,23 +581,23 @@ fn replica_is_killed_before_the_accept_that_completes_a_quorum() {
 #[test]
 fn a_new_leader_dies_before_its_first_acknowledgement() {
     let kill = Fault::Kill {
-        who: Who::Leader,
-        boundary: Boundary::Now,
+        who: ReplicaTarget::Leader,
+        boundary: CrashTiming::Now,
     };
     let kill = (600, 4000, kill);
     for seed in 0..3 {
         let quiet = fault_phase(3, seed, std::slice::from_ref(&kill));
         let log = quiet.observer();
         let old = log.deaths[0].0;
-        let is_change = |(at, trigger, _): &&(Stamp, Until, Node)| {
-            *trigger == Until::LeaderChanged && at.number > old.number
+        let is_change = |(at, trigger, _): &&(Stamp, ReleaseEvent, Node)| {
+            *trigger == ReleaseEvent::LeaderChanged && at.number > old.number
         };
         let change = log.triggers.iter().find(is_change);
         let (change, _, leader) = *change.expect("a new leader is elected");
         let mut later = log.acknowledged.iter();
         let first = later.find(|(at, node)| at.number > change.number && *node == leader);
         let first = first.expect("the new leader serves clients").0;
-        let at_first_ack = (610, 3900, kill_at(Moment::FirstAck));
+        let at_first_ack = (610, 3900, kill_at(Trigger::FirstAck));
         let world = fault_phase(3, seed, &[kill.clone(), at_first_ack]);
         let (death, victim) = world.observer().deaths[1];
         assert_eq!((death.time, victim), (first.time, leader));

@@ -3,12 +3,12 @@
 use synod_adapter::ids::Node;
 use synod_adapter::process::Session;
 use synod_check::trace::event::{Event, Outcome};
-use synod_scenario::choices::{Label, Matter, Topic};
+use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 
-use super::client::{BACKOFF, Purpose, Sessions};
+use super::client::{BACKOFF, Purpose, SessionState};
 use super::{Clients, RetryOrder};
 use crate::world::context::Context;
-use crate::world::digest::Mark;
+use crate::world::digest::DigestTag;
 use crate::world::network::{Network, Sent};
 use crate::world::tally::Milestone;
 
@@ -22,28 +22,28 @@ impl Clients {
     ) {
         let state = &mut self.each[usize::from(client)];
         let (nonce, previous, preferred) = match state.session {
-            Sessions::Open(_) => return,
-            Sessions::Opening { next_try, .. } if next_try > ctx.now => return,
-            Sessions::None if state.requests.is_empty() => return,
-            Sessions::Opening {
+            SessionState::Open(_) => return,
+            SessionState::Opening { next_try, .. } if next_try > ctx.now => return,
+            SessionState::None if state.requests.is_empty() => return,
+            SessionState::Opening {
                 nonce, asked, next, ..
             } => (nonce, Some(asked), next),
             // The nonce is a per-client counter, so nonces of different clients collide, as they
             // would with a poor random number generator.
-            Sessions::None => {
+            SessionState::None => {
                 state.registrations += 1;
                 (state.registrations, None, state.favourite)
             }
         };
         let Some(bytes) = self.dialect.register(nonce) else {
             // The protocol has no sessions.
-            state.session = Sessions::Open(Session(0));
+            state.session = SessionState::Open(Session(0));
             return;
         };
-        let label = Label::link(Topic::Target, client, state.registration());
+        let label = StreamKey::link(Topic::Target, client, state.registration());
         let target =
             preferred.unwrap_or_else(|| other_than(ctx, label, previous, self.retry_order));
-        state.session = Sessions::Opening {
+        state.session = SessionState::Opening {
             nonce,
             asked: target,
             next: None,
@@ -138,7 +138,7 @@ impl Clients {
         } else {
             RetryOrder::RoundRobin
         };
-        let label = |topic| Label::link(topic, client, request.number);
+        let label = |topic| StreamKey::link(topic, client, request.number);
         if request.attempts == 0 {
             let is_sticky = is_workload && client < self.workload.sticky;
             let home = is_sticky.then(|| Node(u8::try_from(client % ctx.replicas).unwrap_or(0)));
@@ -161,8 +161,8 @@ impl Clients {
         request.since = ctx.stamp();
         state.sequence += 1;
         self.invoked += 1;
-        self.service.asked(ctx.now);
-        ctx.mix_digest(Mark::Invoked, client.into(), request.process.into());
+        self.service.on_invoke(ctx.now);
+        ctx.mix_digest(DigestTag::Invoked, client.into(), request.process.into());
         ctx.emit(&Event::Invoked {
             process: request.process,
             client: state.number,
@@ -175,7 +175,7 @@ impl Clients {
 /// Picks a replica other than `previous`. The parties of `label` are the client and the request.
 fn other_than(
     ctx: &mut Context<'_>,
-    label: Label,
+    label: StreamKey,
     previous: Option<Node>,
     order: RetryOrder,
 ) -> Node {
@@ -183,7 +183,7 @@ fn other_than(
         let next = (u16::from(previous.0) + 1) % ctx.replicas;
         return Node(u8::try_from(next).expect("at most 9 replicas"));
     }
-    ctx.choices.about(Matter::Request(label.a, label.b));
+    ctx.choices.about(DecisionTarget::Request(label.a, label.b));
     let bits = ctx.choices.draw(label, 1 << 32);
     nth_other(ctx.replicas, bits, previous)
 }
@@ -208,7 +208,7 @@ mod tests {
     use synod_adapter::time::{Instant, Span};
     use synod_check::trace::event::{Event, Stamp};
     use synod_check::trace::observer::Observer;
-    use synod_scenario::fault::{Boundary, Fault, Keep, Who};
+    use synod_scenario::fault::{CrashTiming, Fault, ReplicaTarget, UnsyncedSurvival};
     use synod_scenario::plan::Distribution;
 
     /// Counts the operations of c2, and its messages to each replica.
@@ -245,9 +245,9 @@ mod tests {
     #[test]
     fn retries_are_round_robin_after_the_heal() {
         let outage = Fault::PowerLoss {
-            who: Who::All,
-            keep: Keep::Any,
-            boundary: Boundary::Now,
+            who: ReplicaTarget::All,
+            keep: UnsyncedSurvival::Any,
+            boundary: CrashTiming::Now,
         };
         let mut plan = testing::with(&[(0, 60_000, outage)]);
         (plan.cluster.replicas, plan.workload.clients) = (5, 2);

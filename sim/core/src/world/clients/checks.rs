@@ -5,7 +5,7 @@ use synod_adapter::time::Span;
 use synod_check::trace::event::Outcome;
 
 use super::Clients;
-use super::client::{Ask, Finished, Purpose};
+use super::client::{Finished, Purpose, RequestParameters};
 use crate::world::context::Context;
 use crate::world::network::Network;
 
@@ -66,7 +66,7 @@ impl ClientChecks {
     ) -> usize {
         self.finished.clear();
         for client in clients.workers() {
-            clients.ask_write(ctx, network, client, timeout);
+            clients.submit_write(ctx, network, client, timeout);
         }
         clients.open_for(Purpose::Progress)
     }
@@ -82,8 +82,9 @@ impl ClientChecks {
         self.finished.clear();
         let keys = clients.keys.names.clone();
         for key in keys.iter() {
-            let read = Ask::read(self.audit_reader(), key.clone(), Purpose::Audit, timeout);
-            clients.ask(ctx, network, read);
+            let read =
+                RequestParameters::read(self.audit_reader(), key.clone(), Purpose::Audit, timeout);
+            clients.submit(ctx, network, read);
         }
         keys.len()
     }
@@ -98,10 +99,15 @@ impl ClientChecks {
     ) {
         for request in self.finished.extract_if(.., |it| !is_success(it)) {
             match request.purpose {
-                Purpose::Progress => clients.ask_write(ctx, network, request.client, timeout),
+                Purpose::Progress => clients.submit_write(ctx, network, request.client, timeout),
                 Purpose::Audit => {
-                    let read = Ask::read(request.client, request.call.key, Purpose::Audit, timeout);
-                    clients.ask(ctx, network, read);
+                    let read = RequestParameters::read(
+                        request.client,
+                        request.call.key,
+                        Purpose::Audit,
+                        timeout,
+                    );
+                    clients.submit(ctx, network, read);
                 }
                 Purpose::Workload | Purpose::Script(_) | Purpose::Value => {}
             }

@@ -43,7 +43,7 @@ pub(crate) enum OnRefusal {
 
 /// The parameters of a new request.
 #[derive(Clone, Debug)]
-pub(crate) struct Ask {
+pub(crate) struct RequestParameters {
     pub client: Client,
     pub call: Call,
     pub purpose: Purpose,
@@ -52,7 +52,7 @@ pub(crate) struct Ask {
     pub on_refusal: OnRefusal,
 }
 
-impl Ask {
+impl RequestParameters {
     /// Returns a read of `key` that is retried until `timeout`.
     pub const fn read(client: Client, key: Text, purpose: Purpose, timeout: Span) -> Self {
         Self {
@@ -120,7 +120,7 @@ pub(crate) struct Request {
 
 impl Request {
     /// Creates a request that has not been sent.
-    pub fn new(spec: Ask, number: u16, process: u32, now: Instant) -> Self {
+    pub fn new(spec: RequestParameters, number: u16, process: u32, now: Instant) -> Self {
         Self {
             number,
             purpose: spec.purpose,
@@ -155,8 +155,8 @@ impl Request {
     }
 
     /// Returns the record that is kept after the request has ended with `result`.
-    pub fn past(&self, result: Option<&Return>) -> Past {
-        Past {
+    pub fn to_ended(&self, result: Option<&Return>) -> EndedRequest {
+        EndedRequest {
             session: self.session,
             sequence: self.sequence,
             process: self.process,
@@ -170,7 +170,7 @@ impl Request {
 /// An ended request that may get another reply: its outcome is unknown, or it is a read that was
 /// sent more than once.
 #[derive(Clone, Debug)]
-pub(crate) struct Past {
+pub(crate) struct EndedRequest {
     pub session: Session,
     pub sequence: u64,
     pub process: u32,
@@ -182,7 +182,7 @@ pub(crate) struct Past {
 
 /// The state of a client's session.
 #[derive(Clone, Debug)]
-pub(crate) enum Sessions {
+pub(crate) enum SessionState {
     /// The client has no session and has not asked for one.
     None,
     /// A registration is pending.
@@ -201,7 +201,7 @@ pub(crate) enum Sessions {
 #[derive(Clone, Debug)]
 pub(crate) struct ClientState {
     pub number: Client,
-    pub session: Sessions,
+    pub session: SessionState,
     /// The sequence number of the next request in the session.
     pub sequence: u64,
     /// The number of sessions that the client has asked for.
@@ -213,7 +213,7 @@ pub(crate) struct ClientState {
     /// Whether the client lost its session and has not opened a new one.
     pub lost: bool,
     pub requests: Vec<Request>,
-    pub past: Vec<Past>,
+    pub past: Vec<EndedRequest>,
     /// The client's history processes that have no open operation.
     pub processes: Vec<u32>,
     /// The last value that the client read or wrote, by key index. A compare-and-set expects it.
@@ -231,7 +231,7 @@ impl ClientState {
     pub fn new(number: Client, keys: usize) -> Self {
         Self {
             number,
-            session: Sessions::None,
+            session: SessionState::None,
             sequence: 0,
             registrations: 0,
             begun: 0,
@@ -257,7 +257,7 @@ impl ClientState {
     }
 
     /// Returns the number for the next request of the script or a check: `0x8000..0xc000`.
-    pub const fn next_asked(&mut self) -> u16 {
+    pub const fn next_scripted(&mut self) -> u16 {
         self.asked = self.asked.wrapping_add(1);
         0x8000 | self.asked & 0x3fff
     }
@@ -270,7 +270,7 @@ impl ClientState {
     /// Returns the session, if it is open.
     pub const fn open(&self) -> Option<Session> {
         match self.session {
-            Sessions::Open(session) => Some(session),
+            SessionState::Open(session) => Some(session),
             _ => None,
         }
     }
@@ -279,7 +279,7 @@ impl ClientState {
     pub fn due(&self, workload_continues: bool) -> Option<Instant> {
         let has_session = self.open().is_some();
         let registration = match self.session {
-            Sessions::Opening { next_try, .. } => Some(next_try),
+            SessionState::Opening { next_try, .. } => Some(next_try),
             _ => None,
         };
         let requests = self.requests.iter().map(|request| {

@@ -4,10 +4,10 @@ use synod_check::trace::event::{Event, Outcome};
 use synod_linearizability::history::operation::Action;
 
 use super::Clients;
-use super::client::{Finished, Purpose, Request, Sessions};
+use super::client::{Finished, Purpose, Request, SessionState};
 use super::generator::draw_think_time;
 use crate::world::context::Context;
-use crate::world::digest::Mark;
+use crate::world::digest::DigestTag;
 use crate::world::tally::Milestone;
 
 impl Clients {
@@ -28,7 +28,7 @@ impl Clients {
     /// and the others wait for the next session.
     pub(super) fn lose_session(&mut self, ctx: &mut Context<'_>, client: u16) {
         let state = &mut self.each[usize::from(client)];
-        state.session = Sessions::None;
+        state.session = SessionState::None;
         state.lost = true;
         let sent = state.requests.extract_if(.., |it| it.attempts > 0);
         for request in sent.collect::<Vec<_>>() {
@@ -69,7 +69,7 @@ impl Clients {
         if was_sent && outcome == Outcome::Unknown {
             // The operation may still take effect, so its history process is never reused.
             ctx.count_milestone(Milestone::UnknownOutcome);
-            state.past.push(request.past(None));
+            state.past.push(request.to_ended(None));
         } else {
             state.processes.push(request.process);
         }
@@ -78,7 +78,7 @@ impl Clients {
                 state.remember_value(key, &request.call.action, result);
             }
             if !request.was_sent_once() && request.call.action == Action::Get {
-                state.past.push(request.past(Some(result)));
+                state.past.push(request.to_ended(Some(result)));
             }
             self.acknowledged += 1;
             if request.purpose == Purpose::Workload {
@@ -108,9 +108,9 @@ impl Clients {
     ) {
         let invoked_at = request.since.time;
         self.service
-            .ended(ctx.now, client, invoked_at, &request.call, outcome);
+            .on_complete(ctx.now, client, invoked_at, &request.call, outcome);
         let parties = u64::from(client) << 8 | u64::from(*outcome == Outcome::Unknown);
-        ctx.mix_digest(Mark::Returned, parties, request.process.into());
+        ctx.mix_digest(DigestTag::Returned, parties, request.process.into());
         ctx.emit(&Event::Returned {
             process: request.process,
             client: self.each[usize::from(client)].number,

@@ -2,11 +2,11 @@
 
 use synod_adapter::ids::Client;
 use synod_adapter::time::Span;
-use synod_scenario::choices::{Label, Matter, Topic};
+use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 use synod_scenario::plan::Workload;
 
 use super::Clients;
-use super::client::{Ask, OnRefusal, Purpose, Request};
+use super::client::{OnRefusal, Purpose, Request, RequestParameters};
 use crate::world::context::Context;
 
 /// The most requests that a client of an open-loop workload has open at once.
@@ -28,9 +28,9 @@ impl Clients {
             if self.workload.idle.contains(&Client(client)) {
                 continue;
             }
-            ctx.choices.about(Matter::Client(client));
+            ctx.choices.about(DecisionTarget::Client(client));
             for _ in 0..lanes {
-                let think = ctx.draw_span(Label::of(Topic::Think, client), self.workload.think);
+                let think = ctx.draw_span(StreamKey::of(Topic::Think, client), self.workload.think);
                 self.each[usize::from(client)].lanes.push(ctx.now + think);
             }
             self.rearm(ctx, client);
@@ -74,9 +74,9 @@ impl Clients {
     /// operations with a weight.
     fn draw_request(&mut self, ctx: &mut Context<'_>, client: u16) -> Option<Request> {
         let number = self.each[usize::from(client)].next_of_workload();
-        let label = |topic| Label::of(topic, client);
+        let label = |topic| StreamKey::of(topic, client);
         let choices = &mut *ctx.choices;
-        choices.about(Matter::Request(client, number));
+        choices.about(DecisionTarget::Request(client, number));
         let drawn = self.keys.draw(&self.workload, client, choices)?;
         let on_refusal = if choices.chance(label(Topic::Refusal), FAIL_ON_REFUSAL_PPM) {
             OnRefusal::Fail
@@ -90,7 +90,7 @@ impl Clients {
         self.values += 1;
         self.begun += 1;
         let last_seen = self.each[usize::from(client)].seen[drawn.key].as_ref();
-        let spec = Ask {
+        let spec = RequestParameters {
             client: Client(client),
             call: self.keys.call(drawn, process, self.values, last_seen),
             purpose: Purpose::Workload,
@@ -109,6 +109,6 @@ impl Clients {
 
 /// Draws the pause before the next request in a lane of `client`.
 pub(super) fn draw_think_time(ctx: &mut Context<'_>, workload: &Workload, client: u16) -> Span {
-    ctx.choices.about(Matter::Client(client));
-    ctx.draw_span(Label::of(Topic::Think, client), workload.think)
+    ctx.choices.about(DecisionTarget::Client(client));
+    ctx.draw_span(StreamKey::of(Topic::Think, client), workload.think)
 }

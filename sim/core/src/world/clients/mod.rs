@@ -12,20 +12,20 @@ pub(super) mod workload;
 use std::collections::BTreeMap;
 
 use synod_adapter::ids::Client;
-use synod_adapter::process::Dialect;
+use synod_adapter::process::ClientCodec;
 use synod_adapter::time::{Instant, Span};
 use synod_linearizability::history::operation::Action;
 use synod_reports::record::Operations;
-use synod_scenario::choices::{Label, Matter, Topic};
+use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 use synod_scenario::plan::Workload;
 
-use self::client::{Ask, ClientState, Finished, OnRefusal, Purpose, Request};
+use self::client::{ClientState, Finished, OnRefusal, Purpose, Request, RequestParameters};
 pub(super) use self::replies::Acknowledgement;
-use self::service::Service;
+use self::service::ServiceStats;
 use self::workload::Keys;
 use super::config::RunConfig;
 use super::context::Context;
-use super::due::Due;
+use super::due::ScheduledEvent;
 use super::network::Network;
 
 /// How a client picks the replica for a retry.
@@ -39,7 +39,7 @@ enum RetryOrder {
 /// All clients of a run.
 #[derive(Clone)]
 pub(super) struct Clients {
-    dialect: &'static dyn Dialect,
+    dialect: &'static dyn ClientCodec,
     /// The number of sessions that the engine promises to keep open, if it makes that promise.
     kept: Option<u32>,
     /// The number of registration messages so far: an upper bound on the sessions opened.
@@ -64,7 +64,7 @@ pub(super) struct Clients {
     reread: u32,
     /// The counter that makes every written value unique.
     values: u32,
-    pub service: Service,
+    pub service: ServiceStats,
     /// Finished requests of the script and of checks, until they are handed to their owners.
     pub finished: Vec<Finished>,
 }
@@ -89,7 +89,7 @@ impl Clients {
             processes: 0,
             reread: 0,
             values: 0,
-            service: Service::default(),
+            service: ServiceStats::default(),
             finished: Vec::new(),
         }
     }
@@ -111,13 +111,18 @@ impl Clients {
     }
 
     /// Starts a request of the script or of a check.
-    pub fn ask(&mut self, ctx: &mut Context<'_>, network: &mut Network, spec: Ask) {
+    pub fn submit(
+        &mut self,
+        ctx: &mut Context<'_>,
+        network: &mut Network,
+        spec: RequestParameters,
+    ) {
         let process = self.process(spec.client.0);
-        self.ask_as(ctx, network, process, spec);
+        self.submit_for_purpose(ctx, network, process, spec);
     }
 
     /// Starts a write that tests whether the cluster makes progress.
-    pub fn ask_write(
+    pub fn submit_write(
         &mut self,
         ctx: &mut Context<'_>,
         network: &mut Network,
@@ -126,22 +131,29 @@ impl Clients {
     ) {
         let process = self.process(client.0);
         self.values += 1;
-        let spec = Ask {
+        let spec = RequestParameters {
             client,
             call: self.keys.write(process, self.values),
             purpose: Purpose::Progress,
             patience: timeout,
             on_refusal: OnRefusal::Retry,
         };
-        self.ask_as(ctx, network, process, spec);
+        self.submit_for_purpose(ctx, network, process, spec);
     }
 
-    fn ask_as(&mut self, ctx: &mut Context<'_>, network: &mut Network, process: u32, spec: Ask) {
+    fn submit_for_purpose(
+        &mut self,
+        ctx: &mut Context<'_>,
+        network: &mut Network,
+        process: u32,
+        spec: RequestParameters,
+    ) {
         let client = spec.client.0;
         let state = &mut self.each[usize::from(client)];
-        let mut request = Request::new(spec, state.next_asked(), process, ctx.now);
-        ctx.choices.about(Matter::Request(client, request.number));
-        let label = Label::link(Topic::Audit, client, 1);
+        let mut request = Request::new(spec, state.next_scripted(), process, ctx.now);
+        ctx.choices
+            .about(DecisionTarget::Request(client, request.number));
+        let label = StreamKey::link(Topic::Audit, client, 1);
         request.audit = ctx.choices.draw(label, 1 << 32);
         state.requests.push(request);
         self.work(ctx, network, client);
@@ -185,7 +197,7 @@ impl Clients {
         let due = due.max(ctx.now);
         if state.wake.is_none_or(|pending| due < pending) {
             state.wake = Some(due);
-            ctx.queue.push(due, Due::Client(client));
+            ctx.queue.push(due, ScheduledEvent::Client(client));
         }
     }
 

@@ -1,14 +1,14 @@
 //! Handling the replies of replicas: acknowledgements, refusals, and late or repeated replies.
 
 use synod_adapter::ids::Node;
-use synod_adapter::process::{Answer, Refusal, Session};
+use synod_adapter::process::{ClientReply, Refusal, Session};
 use synod_adapter::time::Span;
-use synod_check::trace::event::{Event, Outcome, Sent, Stamp};
+use synod_check::trace::event::{Event, InFlightReply, Outcome, Stamp};
 use synod_linearizability::history::operation::Return;
-use synod_scenario::choices::{Label, Matter, Topic};
+use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 
 use super::Clients;
-use super::client::{BACKOFF, OnRefusal, Purpose, Sessions};
+use super::client::{BACKOFF, OnRefusal, Purpose, SessionState};
 use crate::world::context::Context;
 use crate::world::network::Network;
 use crate::world::tally::Milestone;
@@ -40,7 +40,7 @@ impl Clients {
     /// Records a reply at the time that a replica sends it. For audits, the first acknowledgement
     /// of a request counts from this time, even if it never arrives.
     pub fn on_sent(&mut self, ctx: &mut Context<'_>, client: u16, bytes: &[u8]) -> Acknowledgement {
-        let Some(Answer::Done {
+        let Some(ClientReply::Done {
             session,
             sequence,
             place,
@@ -72,11 +72,11 @@ impl Clients {
     }
 
     /// Returns the acknowledgements of open requests that were sent and have not arrived.
-    pub fn sent(&self, stamp: Stamp) -> Vec<Sent> {
+    pub fn sent(&self, stamp: Stamp) -> Vec<InFlightReply> {
         let mut in_flight = Vec::new();
         for state in &self.each {
             in_flight.extend(state.requests.iter().filter_map(|request| {
-                Some(Sent {
+                Some(InFlightReply {
                     stamp,
                     process: request.process,
                     client: state.number,
@@ -99,10 +99,10 @@ impl Clients {
     ) -> bool {
         let completed = match self.dialect.reply(bytes) {
             None => false,
-            Some(Answer::Registered { nonce, session }) => {
+            Some(ClientReply::Registered { nonce, session }) => {
                 self.on_registered(ctx, client, from, nonce, session)
             }
-            Some(Answer::Done {
+            Some(ClientReply::Done {
                 session,
                 sequence,
                 place,
@@ -111,7 +111,7 @@ impl Clients {
                 let outcome = Outcome::Ok { result, place };
                 self.on_done(ctx, client, from, RequestId { session, sequence }, outcome)
             }
-            Some(Answer::Refused {
+            Some(ClientReply::Refused {
                 session,
                 sequence,
                 refusal,
@@ -137,10 +137,11 @@ impl Clients {
         session: Session,
     ) -> bool {
         let state = &mut self.each[usize::from(client)];
-        if !matches!(state.session, Sessions::Opening { nonce: pending, .. } if pending == nonce) {
+        if !matches!(state.session, SessionState::Opening { nonce: pending, .. } if pending == nonce)
+        {
             return false;
         }
-        state.session = Sessions::Open(session);
+        state.session = SessionState::Open(session);
         state.sequence = 0;
         state.favourite = Some(from);
         if std::mem::take(&mut state.lost) {
@@ -225,7 +226,7 @@ impl Clients {
         if state.favourite.is_none_or(|preferred| preferred == from) {
             state.favourite = redirect;
         }
-        if matches!(state.session, Sessions::Opening { .. }) {
+        if matches!(state.session, SessionState::Opening { .. }) {
             // A refusal of a registration carries the nonce in place of a sequence number.
             return self.on_registration_refused(ctx, client, from, id.sequence, redirect);
         }
@@ -253,7 +254,7 @@ impl Clients {
     ) {
         let state = &mut self.each[usize::from(client)];
         let number = state.registration();
-        if let Sessions::Opening {
+        if let SessionState::Opening {
             nonce,
             asked,
             next: next @ None,
@@ -332,7 +333,7 @@ struct RequestId {
 
 /// Draws the delay before a refused request is retried: one to four times [`BACKOFF`].
 fn backoff(ctx: &mut Context<'_>, client: u16, request: u16) -> Span {
-    ctx.choices.about(Matter::Request(client, request));
-    let label = Label::link(Topic::Backoff, client, request);
+    ctx.choices.about(DecisionTarget::Request(client, request));
+    let label = StreamKey::link(Topic::Backoff, client, request);
     BACKOFF + Span(ctx.choices.draw(label, 3 * BACKOFF.0))
 }

@@ -5,12 +5,12 @@ use std::hash::{Hash, Hasher};
 use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::Outcome;
 use synod_linearizability::history::operation::Call;
-use synod_reports::record::{Costs, Service as Record};
+use synod_reports::record::{Costs, ServiceMetrics as Record};
 use xxhash_rust::xxh3::Xxh3Default;
 
 /// The statistics of the operations so far.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Service {
+pub(crate) struct ServiceStats {
     /// For each client, a hash of its calls and their outcomes, in order and without times.
     heard: Vec<u64>,
     /// The latency of each acknowledged operation, in microseconds.
@@ -23,15 +23,15 @@ pub(crate) struct Service {
     longest_silence: Span,
 }
 
-impl Service {
+impl ServiceStats {
     /// Records the invocation of an operation.
-    pub fn asked(&mut self, now: Instant) {
+    pub fn on_invoke(&mut self, now: Instant) {
         self.open += 1;
         self.silent_since.get_or_insert(now);
     }
 
     /// Records the end of an operation that was invoked at `began`.
-    pub fn ended(
+    pub fn on_complete(
         &mut self,
         now: Instant,
         client: u16,
@@ -118,16 +118,16 @@ mod tests {
 
     #[test]
     fn latencies_and_outages_count_only_while_requests_are_open() {
-        let mut service = Service::default();
+        let mut service = ServiceStats::default();
         let call = get("k");
-        service.asked(at(10));
-        service.ended(at(12), 0, at(10), &call, &ok());
+        service.on_invoke(at(10));
+        service.on_complete(at(12), 0, at(10), &call, &ok());
         // A long period without open requests is not an outage.
-        service.asked(at(500));
-        service.asked(at(510));
-        service.ended(at(540), 1, at(510), &call, &ok());
-        service.ended(at(600), 0, at(500), &call, &ok());
-        service.asked(at(700));
+        service.on_invoke(at(500));
+        service.on_invoke(at(510));
+        service.on_complete(at(540), 1, at(510), &call, &ok());
+        service.on_complete(at(600), 0, at(500), &call, &ok());
+        service.on_invoke(at(700));
         let record = service.record(at(705), &Costs::default());
         assert_eq!(
             (record.costs.answered, record.wait_p50, record.wait_max),
@@ -143,10 +143,10 @@ mod tests {
     #[test]
     fn response_hash_ignores_times_and_the_order_between_clients() {
         let hash = |order: &[(u16, u64, Outcome)], key: &str| {
-            let (mut service, call) = (Service::default(), get(key));
+            let (mut service, call) = (ServiceStats::default(), get(key));
             for (client, millis, outcome) in order {
-                service.asked(at(*millis));
-                service.ended(at(millis + 5), *client, at(*millis), &call, outcome);
+                service.on_invoke(at(*millis));
+                service.on_complete(at(millis + 5), *client, at(*millis), &call, outcome);
             }
             service.record(at(1000), &Costs::default()).answers
         };

@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use synod_linearizability::history::operation::{Action, Call, FILLER, Text};
-use synod_scenario::choices::{CERTAIN, Choices, Label, Topic};
+use synod_scenario::choices::{DecisionSource, PPM_CERTAIN, StreamKey, Topic};
 use synod_scenario::plan::{Plan, Verb, Workload};
 
 /// The keys of a run.
@@ -27,7 +27,7 @@ pub(crate) struct Keys {
 
 /// A random operation that has no value yet.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Drawn {
+pub(crate) struct OperationTemplate {
     /// The index into [`Keys::names`].
     pub key: usize,
     pub kind: Kind,
@@ -93,8 +93,8 @@ impl Keys {
         &self,
         workload: &Workload,
         client: u16,
-        choices: &mut dyn Choices,
-    ) -> Option<Drawn> {
+        choices: &mut dyn DecisionSource,
+    ) -> Option<OperationTemplate> {
         let mix = workload.mix;
         let weights = [
             (Kind::Get, mix.get),
@@ -107,7 +107,7 @@ impl Keys {
         if total == 0 || self.plain + self.appended == 0 {
             return None;
         }
-        let mut ticket = choices.draw(Label::of(Topic::Operation, client), total);
+        let mut ticket = choices.draw(StreamKey::of(Topic::Operation, client), total);
         let mut kind = Kind::Get;
         for (candidate, weight) in weights {
             if ticket < u64::from(weight) {
@@ -116,8 +116,8 @@ impl Keys {
             }
             ticket -= u64::from(weight);
         }
-        let word = choices.draw(Label::of(Topic::Key, client), 1 << 32);
-        let hot = (u64::from(workload.hot) << 32) / u64::from(CERTAIN);
+        let word = choices.draw(StreamKey::of(Topic::Key, client), 1 << 32);
+        let hot = (u64::from(workload.hot) << 32) / u64::from(PPM_CERTAIN);
         // A draw below `hot` picks the first key of the range, and the rest are uniform.
         let pick = |first: usize, count: usize| {
             let scaled = word.saturating_sub(hot) * count as u64;
@@ -137,9 +137,9 @@ impl Keys {
             (Topic::Abandon, workload.abandon),
         ]
         .map(|(topic, ppm)| {
-            choices.draw(Label::of(topic, client), u64::from(CERTAIN)) < u64::from(ppm)
+            choices.draw(StreamKey::of(topic, client), u64::from(PPM_CERTAIN)) < u64::from(ppm)
         });
-        Some(Drawn {
+        Some(OperationTemplate {
             key,
             kind,
             duplicate,
@@ -148,7 +148,13 @@ impl Keys {
     }
 
     /// Completes `drawn` with a unique value. A compare-and-set expects `last_seen`.
-    pub fn call(&self, drawn: Drawn, process: u32, number: u32, last_seen: Option<&Text>) -> Call {
+    pub fn call(
+        &self,
+        drawn: OperationTemplate,
+        process: u32,
+        number: u32,
+        last_seen: Option<&Text>,
+    ) -> Call {
         let action = match drawn.kind {
             Kind::Get => Action::Get,
             Kind::Put => Action::Put(self.value(process, number)),
@@ -199,14 +205,14 @@ fn text(text: &str) -> Text {
 mod tests {
     use super::*;
     use crate::world::testing;
-    use synod_scenario::choices::Seeded;
-    use synod_scenario::plan::{Expectation, Mix, Step, When};
+    use synod_scenario::choices::SeededSource;
+    use synod_scenario::plan::{Expectation, OperationMix, Step, When};
 
     #[test]
     fn a_third_of_the_keys_take_appends_only() {
         let mut plan = testing::plan(3);
         plan.workload.keys = 6;
-        plan.workload.mix = Mix {
+        plan.workload.mix = OperationMix {
             get: 4,
             put: 3,
             append: 2,
@@ -215,7 +221,7 @@ mod tests {
         };
         let keys = Keys::of(&plan);
         assert_eq!((keys.plain, keys.appended), (4, 2));
-        let mut choices = Seeded::new(1);
+        let mut choices = SeededSource::new(1);
         let mut seen = [0; 6];
         for _ in 0..2000 {
             let drawn = keys
@@ -256,17 +262,17 @@ mod tests {
     fn hot_key_gets_its_share_and_the_rest_is_uniform() {
         let mut plan = testing::plan(3);
         plan.workload.keys = 4;
-        plan.workload.mix = Mix {
+        plan.workload.mix = OperationMix {
             put: 1,
-            ..Mix::default()
+            ..OperationMix::default()
         };
         for (hot, expected) in [
             (0, [500, 500, 500, 500]),
             (600_000, [1400, 200, 200, 200]),
-            (CERTAIN, [2000, 0, 0, 0]),
+            (PPM_CERTAIN, [2000, 0, 0, 0]),
         ] {
             plan.workload.hot = hot;
-            let (keys, mut choices) = (Keys::of(&plan), Seeded::new(1));
+            let (keys, mut choices) = (Keys::of(&plan), SeededSource::new(1));
             let mut seen = [0_usize; 4];
             for _ in 0..2000 {
                 let drawn = keys.draw(&plan.workload, 0, &mut choices);
@@ -281,7 +287,7 @@ mod tests {
     fn appended_value_is_not_a_substring_of_another() {
         let plan = testing::plan(3);
         let keys = Keys::of(&plan);
-        let drawn = Drawn {
+        let drawn = OperationTemplate {
             key: 0,
             kind: Kind::Append,
             duplicate: false,

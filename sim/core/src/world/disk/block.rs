@@ -16,48 +16,48 @@ pub(super) static ZEROS: [u8; SECTOR] = [0; SECTOR];
 
 /// Identifies one injected corruption. Never reused on the same disk.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct FlawId(pub u32);
+pub struct CorruptionId(pub u32);
 
 /// Marks a sector's content as corrupted. Overwriting only part of the sector keeps the mark.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Flaw {
-    pub id: FlawId,
+pub(super) struct CorruptionMark {
+    pub id: CorruptionId,
     /// Whether reads fail until the whole sector is overwritten.
     pub unreadable: bool,
 }
 
 /// The content of a sector that is not sparse.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Block {
+pub(super) struct SectorData {
     pub bytes: [u8; SECTOR],
     /// The injected corruption, if any.
-    pub flaw: Option<Flaw>,
+    pub corruption: Option<CorruptionMark>,
 }
 
 /// A sector's content. `None` is a sparse sector, which reads as zeros.
-pub(super) type Sector = Option<Rc<Block>>;
+pub(super) type Sector = Option<Rc<SectorData>>;
 
 pub(super) fn bytes_of(sector: &Sector) -> &[u8; SECTOR] {
     sector.as_ref().map_or(&ZEROS, |block| &block.bytes)
 }
 
 /// Returns an uncorrupted sector with these bytes.
-pub(super) fn whole(bytes: &[u8; SECTOR]) -> Sector {
+pub(super) fn sector_from_bytes(bytes: &[u8; SECTOR]) -> Sector {
     if *bytes == ZEROS {
         None
     } else {
-        Some(Rc::new(Block {
+        Some(Rc::new(SectorData {
             bytes: *bytes,
-            flaw: None,
+            corruption: None,
         }))
     }
 }
 
 /// Returns a copy of `old` with `bytes` written at offset `within`.
 pub(super) fn patched(old: &Sector, within: usize, bytes: &[u8]) -> Sector {
-    let mut block = old.as_deref().cloned().unwrap_or(Block {
+    let mut block = old.as_deref().cloned().unwrap_or(SectorData {
         bytes: ZEROS,
-        flaw: None,
+        corruption: None,
     });
     block.bytes[within..within + bytes.len()].copy_from_slice(bytes);
     Some(Rc::new(block))
@@ -67,7 +67,7 @@ pub(super) fn patched(old: &Sector, within: usize, bytes: &[u8]) -> Sector {
 pub(super) fn unreadable(sector: &Sector) -> bool {
     sector
         .as_ref()
-        .is_some_and(|block| block.flaw.is_some_and(|flaw| flaw.unreadable))
+        .is_some_and(|block| block.corruption.is_some_and(|flaw| flaw.unreadable))
 }
 
 /// The number of sectors that `bytes` bytes take.

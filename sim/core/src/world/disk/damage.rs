@@ -3,22 +3,22 @@
 use std::fmt::{self, Formatter};
 
 use synod_port::files::FileName;
-use synod_scenario::fault::Spots;
+use synod_scenario::fault::SectorSelection;
 
-use super::block::FlawId;
+use super::block::CorruptionId;
 
 /// A request to corrupt sectors.
 #[derive(Clone, Copy, Debug)]
-pub struct Rot<'a> {
+pub struct CorruptionRequest<'a> {
     /// The files to corrupt, and the maximum number of sectors.
-    pub spots: &'a Spots,
-    /// The kinds from which each sector's corruption is drawn, such as [`Damage::ROT`].
-    pub kinds: &'a [Damage],
+    pub spots: &'a SectorSelection,
+    /// The kinds from which each sector's corruption is drawn, such as [`CorruptionKind::ROT`].
+    pub kinds: &'a [CorruptionKind],
 }
 
 /// The ways in which a sector can be corrupted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Damage {
+pub enum CorruptionKind {
     /// One bit is flipped.
     Bit,
     /// One byte is changed.
@@ -39,36 +39,36 @@ pub enum Damage {
     Unreadable,
 }
 
-impl Damage {
+impl CorruptionKind {
     /// The kinds of bit rot. Reads succeed and return wrong data.
     pub const ROT: [Self; 4] = [Self::Bit, Self::Byte, Self::Noise, Self::Zeroed];
     /// The kinds of bit rot that a checksum always detects. Zeros can look like a torn tail.
-    pub const REVEALED: [Self; 3] = [Self::Bit, Self::Byte, Self::Noise];
+    pub const DETECTABLE: [Self; 3] = [Self::Bit, Self::Byte, Self::Noise];
 }
 
 /// One injected corruption.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Hit {
-    /// The id that [`Disk::flaws`](super::Disk::flaws) returns while the corruption persists.
-    pub flaw: FlawId,
+pub struct CorruptedSector {
+    /// The id that [`Disk::corruptions`](super::Disk::corruptions) returns while the corruption persists.
+    pub flaw: CorruptionId,
     /// The corrupted file.
     pub file: FileName,
     /// The index of the sector within the file.
     pub sector: u32,
     /// The kind of corruption.
-    pub damage: Damage,
+    pub damage: CorruptionKind,
 }
 
-impl fmt::Display for Hit {
+impl fmt::Display for CorruptedSector {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let effect = match self.damage {
-            Damage::Bit => "has a flipped bit",
-            Damage::Byte => "has a wrong byte",
-            Damage::Noise => "holds random bytes",
-            Damage::Zeroed => "is all zeros",
-            Damage::Misdirected => "holds the data of another sector",
-            Damage::Unwritten | Damage::Outdated => "lost its last write",
-            Damage::Unreadable => "cannot be read",
+            CorruptionKind::Bit => "has a flipped bit",
+            CorruptionKind::Byte => "has a wrong byte",
+            CorruptionKind::Noise => "holds random bytes",
+            CorruptionKind::Zeroed => "is all zeros",
+            CorruptionKind::Misdirected => "holds the data of another sector",
+            CorruptionKind::Unwritten | CorruptionKind::Outdated => "lost its last write",
+            CorruptionKind::Unreadable => "cannot be read",
         };
         write!(f, "sector {} of {} {effect}", self.sector, self.file)
     }

@@ -2,10 +2,10 @@
 //! (creations, renames and removals) that separate them.
 
 use synod_port::files::FileName;
-use synod_scenario::choices::loose::{Loose, Part};
-use synod_scenario::choices::{Choices, Label};
+use synod_scenario::choices::loose::{UnsyncedItem, UnsyncedPart};
+use synod_scenario::choices::{DecisionSource, StreamKey};
 
-use super::survival::{Kept, Survival};
+use super::survival::{Survival, Survivors};
 
 /// Identifies a file independently of its name, like an inode number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -50,27 +50,27 @@ impl Names {
 
 /// The kind of a name operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Change {
+pub(super) enum NameChange {
     Create,
     Rename,
     Remove,
 }
 
-impl Change {
-    const fn part(self) -> Part {
+impl NameChange {
+    const fn part(self) -> UnsyncedPart {
         match self {
-            Self::Create => Part::Create,
-            Self::Rename => Part::Rename,
-            Self::Remove => Part::Remove,
+            Self::Create => UnsyncedPart::Create,
+            Self::Rename => UnsyncedPart::Rename,
+            Self::Remove => UnsyncedPart::Remove,
         }
     }
 }
 
 /// A completed name operation that may not be durable.
 #[derive(Clone, Copy, Debug)]
-struct Unsynced {
+struct UnsyncedNameOp {
     number: u64,
-    change: Change,
+    change: NameChange,
     /// The file's new name or, for a removal, its old name.
     name: FileName,
     file: FileId,
@@ -84,7 +84,7 @@ pub(super) struct NamesReport {
     /// The number of names that refer to an earlier file again.
     pub returned: u32,
     /// The name operations undone.
-    pub undone: Vec<Loose>,
+    pub undone: Vec<UnsyncedItem>,
 }
 
 /// The visible and durable state of the directory.
@@ -93,9 +93,9 @@ pub(super) struct Directory {
     pub visible: Names,
     pub durable: Names,
     /// In order of completion.
-    unsynced: Vec<Unsynced>,
+    unsynced: Vec<UnsyncedNameOp>,
     /// The sequence number of the next name operation.
-    number: u64,
+    next_sequence: u64,
     /// Whether name operations become durable in order, and with an fsync of their file.
     pub journaled: bool,
     /// A cache of the latest lookup. Most operations use the same file as the previous operation.
@@ -126,26 +126,26 @@ impl Directory {
     }
 
     /// Applies a name operation to the visible names, and records it as unsynced.
-    pub fn change(&mut self, change: Change, name: FileName, file: FileId) {
-        let operation = Unsynced {
-            number: self.number,
+    pub fn change(&mut self, change: NameChange, name: FileName, file: FileId) {
+        let operation = UnsyncedNameOp {
+            number: self.next_sequence,
             change,
             name,
             file,
         };
-        self.number += 1;
+        self.next_sequence += 1;
         self.recent = None;
         apply(operation, &mut self.visible);
         self.unsynced.push(operation);
     }
 
     /// Returns the sequence number below which a directory fsync submitted now covers operations.
-    pub const fn cover(&self) -> u64 {
-        self.number
+    pub const fn sequence(&self) -> u64 {
+        self.next_sequence
     }
 
     /// Makes the operations with a sequence number below `cover` durable.
-    pub fn synced(&mut self, cover: u64) {
+    pub fn mark_durable(&mut self, cover: u64) {
         let end = self
             .unsynced
             .partition_point(|operation| operation.number < cover);
@@ -160,10 +160,10 @@ impl Directory {
         if !self.journaled {
             return false;
         }
-        let covered = |one: &&Unsynced| one.file == file && one.number < cover;
+        let covered = |one: &&UnsyncedNameOp| one.file == file && one.number < cover;
         let last = self.unsynced.iter().rfind(covered).map(|one| one.number);
         if let Some(last) = last {
-            self.synced(last + 1);
+            self.mark_durable(last + 1);
         }
         last.is_some()
     }
@@ -175,14 +175,14 @@ impl Directory {
     /// was undone. The device could not have applied the operation before that rename.
     pub fn lose_power(
         &mut self,
-        kept: Kept<'_>,
-        choices: &mut dyn Choices,
-        label: Label,
+        kept: Survivors<'_>,
+        choices: &mut dyn DecisionSource,
+        label: StreamKey,
     ) -> NamesReport {
         let mut survival = Survival::of(kept, self.unsynced.len(), choices, label);
         let mut report = NamesReport::default();
         for operation in std::mem::take(&mut self.unsynced) {
-            let name_is_taken = operation.change != Change::Remove
+            let name_is_taken = operation.change != NameChange::Remove
                 && self.durable.get(operation.name).is_some_and(|holder| {
                     holder != operation.file && self.visible.name_of(holder).is_some()
                 });
@@ -192,7 +192,7 @@ impl Directory {
                 apply(operation, &mut self.durable);
             } else {
                 report.lost += 1;
-                report.undone.push(Loose { file, part });
+                report.undone.push(UnsyncedItem { file, part });
             }
         }
         let returned = self
@@ -206,7 +206,7 @@ impl Directory {
     }
 
     /// Returns the file's visible name, or else the last name that it had.
-    pub fn known_as(&self, file: FileId) -> Option<FileName> {
+    pub fn last_known_name(&self, file: FileId) -> Option<FileName> {
         let last = || {
             let mut all = self.unsynced.iter().rev();
             all.find(|one| one.file == file).map(|one| one.name)
@@ -216,8 +216,8 @@ impl Directory {
     }
 
     /// Returns the unsynced name operations.
-    pub fn loose(&self) -> impl Iterator<Item = Loose> {
-        self.unsynced.iter().map(|operation| Loose {
+    pub fn unsynced_changes(&self) -> impl Iterator<Item = UnsyncedItem> {
+        self.unsynced.iter().map(|operation| UnsyncedItem {
             file: operation.name,
             part: operation.change.part(),
         })
@@ -236,16 +236,16 @@ impl Directory {
 
 /// Applies `operation` to `names`. Earlier operations may be missing from `names`, so a rename
 /// moves the file from whichever name it has there.
-fn apply(operation: Unsynced, names: &mut Names) {
+fn apply(operation: UnsyncedNameOp, names: &mut Names) {
     match operation.change {
-        Change::Create => names.set(operation.name, operation.file),
-        Change::Rename => {
+        NameChange::Create => names.set(operation.name, operation.file),
+        NameChange::Rename => {
             if let Some(old) = names.name_of(operation.file) {
                 names.unset(old, operation.file);
             }
             names.set(operation.name, operation.file);
         }
-        Change::Remove => {
+        NameChange::Remove => {
             names.unset(operation.name, operation.file);
         }
     }

@@ -22,24 +22,25 @@ use std::sync::Arc;
 
 use smallvec::SmallVec;
 use synod_port::files::{Bytes, FileName};
-use synod_scenario::choices::loose::Part;
-use synod_scenario::choices::{Choices, Label};
+use synod_scenario::choices::loose::UnsyncedPart;
+use synod_scenario::choices::{DecisionSource, StreamKey};
 
 use super::block::{
-    SECTOR, SECTOR_BYTES, Sector, ZEROS, bytes_of, patched, sectors_in, unreadable, whole,
+    SECTOR, SECTOR_BYTES, Sector, ZEROS, bytes_of, patched, sector_from_bytes, sectors_in,
+    unreadable,
 };
-use super::cover::{Cover, Covered, Stamp};
+use super::cover::{SectorVersion, SyncSet, Version};
 use super::report::PowerReport;
-use super::survival::{Kept, Survival};
+use super::survival::{Survival, Survivors};
 
 /// A sector whose visible content may not be durable.
 #[derive(Clone, Debug)]
-struct Unsynced {
+struct UnsyncedSector {
     sector: u32,
     /// The durable content.
-    media: Sector,
+    durable: Sector,
     /// The version of the visible content if the sector is dirty, and otherwise `None`.
-    due: Option<Stamp>,
+    dirty: Option<Version>,
 }
 
 /// A file's visible and durable state.
@@ -51,9 +52,9 @@ pub(super) struct File {
     length: u64,
     media_length: u64,
     /// The version of the visible length, if the next fsync covers the length.
-    length_due: Option<Stamp>,
+    length_dirty: Option<Version>,
     /// Sorted by sector index.
-    unsynced: Vec<Unsynced>,
+    unsynced: Vec<UnsyncedSector>,
     /// The sectors that the latest fsync wrote, plus those that have since survived a power loss.
     newest: SmallVec<[u32; 4]>,
     /// A cache of the whole visible content, cleared by any change. Recovery reads whole files, and
@@ -63,7 +64,7 @@ pub(super) struct File {
 
 impl File {
     /// Returns an unshared file for modification, with its read cache cleared.
-    pub fn changing(file: &mut Rc<Self>) -> &mut Self {
+    pub fn make_mut(file: &mut Rc<Self>) -> &mut Self {
         let file = Rc::make_mut(file);
         file.image.take();
         file
@@ -72,8 +73,8 @@ impl File {
     /// Creates a file whose content is durable.
     pub fn durable(content: &[u8]) -> Self {
         let mut file = Self::default();
-        file.write(0, content, Stamp::MIN, || true);
-        file.synced(&file.cover());
+        file.write(0, content, Version::MIN, || true);
+        file.mark_durable(&file.sync_set());
         file.newest.clear();
         file
     }
@@ -90,7 +91,7 @@ impl File {
     }
 
     /// The number of sectors up to and including the last written sector.
-    pub const fn written(&self) -> u64 {
+    pub const fn written_sectors(&self) -> u64 {
         self.sectors.len() as u64
     }
 
@@ -101,7 +102,7 @@ impl File {
 
     /// Whether a power loss could change the file.
     pub const fn is_unsynced(&self) -> bool {
-        !self.unsynced.is_empty() || self.length_due.is_some() || self.length != self.media_length
+        !self.unsynced.is_empty() || self.length_dirty.is_some() || self.length != self.media_length
     }
 
     /// The approximate number of sector buffers that the file holds in memory.
@@ -110,7 +111,7 @@ impl File {
             + self
                 .unsynced
                 .iter()
-                .filter(|entry| entry.media.is_some())
+                .filter(|entry| entry.durable.is_some())
                 .count()
     }
 
@@ -139,7 +140,7 @@ impl File {
         let held = usize::try_from(held).expect("the count is at most `size`");
         let mut at = 0;
         while at < held {
-            let (sector, within) = place(offset + at as u64);
+            let (sector, within) = split_offset(offset + at as u64);
             let size = (SECTOR - within).min(held - at);
             if let Some(content @ Some(block)) = self.sectors.get(sector as usize) {
                 if unreadable(content) {
@@ -158,20 +159,20 @@ impl File {
         &mut self,
         offset: u64,
         data: &[u8],
-        stamp: Stamp,
+        stamp: Version,
         mut lands: impl FnMut() -> bool,
     ) -> u32 {
         let (mut at, mut end, mut landed) = (0, 0, 0);
         while at < data.len() {
             let position = offset + at as u64;
-            let (sector, within) = place(position);
+            let (sector, within) = split_offset(position);
             let part = &data[at..data.len().min(at + SECTOR - within)];
             at += part.len();
             if !lands() {
                 continue;
             }
             let new = match <&[u8; SECTOR]>::try_from(part) {
-                Ok(bytes) => whole(bytes),
+                Ok(bytes) => sector_from_bytes(bytes),
                 Err(_) => {
                     let old = self.sectors.get(sector as usize).unwrap_or(&None);
                     if unreadable(old) {
@@ -189,19 +190,23 @@ impl File {
     }
 
     /// Whether a write covers only part of an unreadable sector, and so would have to read it.
-    pub fn obstructs(&self, offset: u64, size: usize) -> bool {
+    pub fn partly_overwrites_unreadable(&self, offset: u64, size: usize) -> bool {
         let end = offset + size as u64;
         [offset, end].iter().any(|edge| {
             edge % SECTOR_BYTES != 0
-                && unreadable(self.sectors.get(place(*edge).0 as usize).unwrap_or(&None))
+                && unreadable(
+                    self.sectors
+                        .get(split_offset(*edge).0 as usize)
+                        .unwrap_or(&None),
+                )
         })
     }
 
     /// Sets the visible length. Shrinking discards data, and growing appends zeros.
-    pub fn truncate(&mut self, length: u64, stamp: Stamp) {
+    pub fn truncate(&mut self, length: u64, stamp: Version) {
         self.grow(length, stamp);
         if length < self.length {
-            let (last, within) = place(length);
+            let (last, within) = split_offset(length);
             if let Some(content) = self.sectors.get(last as usize).filter(|_| within > 0)
                 && bytes_of(content)[within..] != ZEROS[within..]
             {
@@ -211,37 +216,37 @@ impl File {
             self.drop_from(sectors_in(length));
             self.length = length;
         }
-        self.length_due = Some(stamp);
+        self.length_dirty = Some(stamp);
     }
 
     /// Returns the changes that an fsync submitted now would cover.
-    pub fn cover(&self) -> Cover {
-        let covered = |entry: &Unsynced| {
+    pub fn sync_set(&self) -> SyncSet {
+        let covered = |entry: &UnsyncedSector| {
             let content = self
                 .sectors
                 .get(entry.sector as usize)
                 .cloned()
                 .unwrap_or(None);
-            Some(Covered {
+            Some(SectorVersion {
                 sector: entry.sector,
-                stamp: entry.due?,
+                version: entry.dirty?,
                 content,
             })
         };
-        Cover {
+        SyncSet {
             sectors: self.unsynced.iter().filter_map(covered).collect(),
-            length: self.length_due.map(|stamp| (self.length, stamp)),
+            length: self.length_dirty.map(|stamp| (self.length, stamp)),
         }
     }
 
     /// Makes the changes in `cover` durable.
-    pub fn synced(&mut self, cover: &Cover) {
+    pub fn mark_durable(&mut self, cover: &SyncSet) {
         if let Some((length, stamp)) = cover.length {
             if length < self.media_length {
-                self.cut_media(length);
+                self.truncate_durable(length);
             }
             self.media_length = length;
-            self.length_due.take_if(|due| *due == stamp);
+            self.length_dirty.take_if(|due| *due == stamp);
         }
         if !cover.sectors.is_empty() {
             self.newest = cover.sectors.iter().map(|one| one.sector).collect();
@@ -255,10 +260,10 @@ impl File {
             let Some(now) = covered.next_if(|covered| covered.sector == entry.sector) else {
                 return true;
             };
-            if entry.due == Some(now.stamp) {
+            if entry.dirty == Some(now.version) {
                 return false;
             }
-            entry.media = now.content.clone();
+            entry.durable = now.content.clone();
             true
         });
     }
@@ -266,9 +271,9 @@ impl File {
     /// Marks the changes in `cover` as clean without making them durable, unless they have been
     /// overwritten since. A sector reverts to its old content if `drops` returns true for it.
     /// Returns the number of sectors marked clean.
-    pub fn sync_failed(&mut self, cover: &Cover, mut drops: impl FnMut(u32) -> bool) -> u32 {
+    pub fn sync_failed(&mut self, cover: &SyncSet, mut drops: impl FnMut(u32) -> bool) -> u32 {
         if let Some((_, stamp)) = cover.length {
-            self.length_due.take_if(|due| *due == stamp);
+            self.length_dirty.take_if(|due| *due == stamp);
         }
         let mut covered = cover.sectors.iter().peekable();
         let mut stranded = 0;
@@ -279,7 +284,7 @@ impl File {
                 .is_some()
             {}
             if let Some(now) = covered.next_if(|covered| covered.sector == entry.sector)
-                && entry.due.take_if(|due| *due == now.stamp).is_some()
+                && entry.dirty.take_if(|due| *due == now.version).is_some()
             {
                 stranded += 1;
                 if drops(entry.sector) {
@@ -287,22 +292,22 @@ impl File {
                 }
             }
         }
-        dropped.into_iter().for_each(|sector| self.drop(sector));
+        dropped.into_iter().for_each(|sector| self.evict(sector));
         stranded
     }
 
     /// Evicts a stranded sector, so that reads return its durable content. Does nothing if that
     /// would restore truncated bytes beyond the visible length.
-    fn drop(&mut self, sector: u32) {
+    fn evict(&mut self, sector: u32) {
         let at = self
             .unsynced
             .binary_search_by_key(&sector, |entry| entry.sector)
             .expect("a stranded sector has an entry");
-        let (last, within) = place(self.length);
-        let old = bytes_of(&self.unsynced[at].media);
+        let (last, within) = split_offset(self.length);
+        let old = bytes_of(&self.unsynced[at].durable);
         if sector != last || old[within..] == ZEROS[within..] {
             let entry = self.unsynced.remove(at);
-            self.set(sector, entry.media);
+            self.set(sector, entry.durable);
         }
     }
 
@@ -310,10 +315,10 @@ impl File {
     ///
     /// No fsync of the file may be in flight: a completing fsync assumes that a sector without an
     /// entry was made durable by another fsync.
-    pub fn tidy(&mut self) {
+    pub fn prune_sparse_entries(&mut self) {
         let sectors = &self.sectors;
         self.unsynced.retain(|entry| {
-            entry.media.is_some()
+            entry.durable.is_some()
                 || sectors
                     .get(entry.sector as usize)
                     .is_some_and(Option::is_some)
@@ -325,10 +330,10 @@ impl File {
     pub fn tear_blocks(
         &mut self,
         block: u32,
-        choices: &mut dyn Choices,
-        label: Label,
+        choices: &mut dyn DecisionSource,
+        label: StreamKey,
     ) -> SmallVec<[u32; 8]> {
-        let due = self.unsynced.iter().filter(|entry| entry.due.is_some());
+        let due = self.unsynced.iter().filter(|entry| entry.dirty.is_some());
         let mut blocks: SmallVec<[u32; 8]> = due.map(|entry| entry.sector / block).collect();
         blocks.dedup();
         let mut lost = SmallVec::new();
@@ -337,7 +342,7 @@ impl File {
                 continue;
             }
             for sector in torn * block..(torn + 1) * block {
-                let settled = |entry: &Unsynced| entry.sector != sector;
+                let settled = |entry: &UnsyncedSector| entry.sector != sector;
                 if self.unsynced.iter().all(settled) && self.set(sector, None).is_some() {
                     lost.push(sector);
                 }
@@ -350,71 +355,71 @@ impl File {
     /// sectors, and all others revert. Returns the survivors that changed the durable content.
     pub fn lose_power(
         &mut self,
-        (kept, name): (Kept<'_>, Option<FileName>),
+        (kept, name): (Survivors<'_>, Option<FileName>),
         block: u32,
-        choices: &mut dyn Choices,
-        label: Label,
+        choices: &mut dyn DecisionSource,
+        label: StreamKey,
         report: &mut PowerReport,
-    ) -> Cover {
+    ) -> SyncSet {
         let due = self
             .unsynced
             .iter()
-            .filter(|entry| entry.due.is_some())
+            .filter(|entry| entry.dirty.is_some())
             .count()
-            + usize::from(self.length_due.is_some());
+            + usize::from(self.length_dirty.is_some());
         let mut survival = Survival::of(kept, due, choices, label).in_blocks_of(block);
-        let keeps_length =
-            self.length_due.is_some() && survival.keeps((name, Part::Length), choices, label);
+        let keeps_length = self.length_dirty.is_some()
+            && survival.keeps((name, UnsyncedPart::Length), choices, label);
         let length = if keeps_length {
             self.length
         } else {
             self.media_length
         };
         report.lost_lengths += u32::from(length != self.length);
-        let mut writes: SmallVec<[(Stamp, bool); 8]> = SmallVec::new();
-        let mut survived: SmallVec<[(u32, Stamp); 8]> = SmallVec::new();
+        let mut writes: SmallVec<[(Version, bool); 8]> = SmallVec::new();
+        let mut survived: SmallVec<[(u32, Version); 8]> = SmallVec::new();
         for entry in std::mem::take(&mut self.unsynced) {
-            let item = (name, Part::Sector(entry.sector));
-            let kept = entry.due.is_some() && survival.keeps(item, choices, label);
+            let item = (name, UnsyncedPart::Sector(entry.sector));
+            let kept = entry.dirty.is_some() && survival.keeps(item, choices, label);
             let start = u64::from(entry.sector) * SECTOR_BYTES;
             let visible = self.sectors.get(entry.sector as usize).unwrap_or(&None);
-            if start < self.length && bytes_of(visible) != bytes_of(&entry.media) {
+            if start < self.length && bytes_of(visible) != bytes_of(&entry.durable) {
                 let survives = kept && start < length;
                 if survives {
                     report.kept_sectors += 1;
                 } else {
                     report.lose(name, entry.sector);
                 }
-                writes.extend(entry.due.map(|stamp| (stamp, survives)));
+                writes.extend(entry.dirty.map(|stamp| (stamp, survives)));
                 survived.extend(
                     entry
-                        .due
+                        .dirty
                         .filter(|_| survives)
                         .map(|stamp| (entry.sector, stamp)),
                 );
             }
             if !kept {
-                self.set(entry.sector, entry.media);
+                self.set(entry.sector, entry.durable);
             }
         }
-        report.torn_writes += torn(&mut writes);
+        report.torn_writes += count_torn_writes(&mut writes);
         self.sectors
             .truncate(usize::try_from(sectors_in(length)).expect("a file fits in memory"));
-        let (last, within) = place(length);
+        let (last, within) = split_offset(length);
         if let Some(content) = self.sectors.get_mut(last as usize).filter(|_| within > 0)
             && bytes_of(content)[within..] != ZEROS[within..]
         {
             *content = patched(content, within, &ZEROS[within..]);
         }
-        (self.length, self.media_length, self.length_due) = (length, length, None);
+        (self.length, self.media_length, self.length_dirty) = (length, length, None);
         self.newest
             .extend(survived.iter().map(|(sector, _)| *sector));
-        let covered = |(sector, stamp): (u32, Stamp)| Covered {
+        let covered = |(sector, stamp): (u32, Version)| SectorVersion {
             sector,
-            stamp,
-            content: self.media(sector).clone(),
+            version: stamp,
+            content: self.durable_sector(sector).clone(),
         };
-        Cover {
+        SyncSet {
             sectors: survived.into_iter().map(covered).collect(),
             length: None,
         }
@@ -422,25 +427,29 @@ impl File {
 
     /// Returns the parts that a power loss may keep or lose: each dirty sector that differs from
     /// its durable content, and a changed length. `end` is the end offset of the in-flight writes.
-    pub fn loose(&self, end: u64) -> Vec<Part> {
-        let differs = |entry: &&Unsynced| {
+    pub fn unsynced_parts(&self, end: u64) -> Vec<UnsyncedPart> {
+        let differs = |entry: &&UnsyncedSector| {
             let visible = self.sectors.get(entry.sector as usize).unwrap_or(&None);
-            entry.due.is_some() && bytes_of(visible) != bytes_of(&entry.media)
+            entry.dirty.is_some() && bytes_of(visible) != bytes_of(&entry.durable)
         };
         let sectors = self.unsynced.iter().filter(differs);
-        let mut parts: Vec<Part> = sectors.map(|entry| Part::Sector(entry.sector)).collect();
-        let changed = self.length_due.is_some() && self.length != self.media_length;
-        parts.extend((changed || end > self.length.max(self.media_length)).then_some(Part::Length));
+        let mut parts: Vec<UnsyncedPart> = sectors
+            .map(|entry| UnsyncedPart::Sector(entry.sector))
+            .collect();
+        let changed = self.length_dirty.is_some() && self.length != self.media_length;
+        parts.extend(
+            (changed || end > self.length.max(self.media_length)).then_some(UnsyncedPart::Length),
+        );
         parts
     }
 
     /// Returns the durable content of a sector.
-    pub fn media(&self, sector: u32) -> &Sector {
+    pub fn durable_sector(&self, sector: u32) -> &Sector {
         match self
             .unsynced
             .binary_search_by_key(&sector, |entry| entry.sector)
         {
-            Ok(at) => &self.unsynced[at].media,
+            Ok(at) => &self.unsynced[at].durable,
             Err(_) => self.sectors.get(sector as usize).unwrap_or(&None),
         }
     }
@@ -453,36 +462,36 @@ impl File {
     }
 
     /// Returns the durable content of the file.
-    pub fn media_bytes(&self) -> Vec<u8> {
+    pub fn durable_bytes(&self) -> Vec<u8> {
         let mut bytes =
             Vec::with_capacity(usize::try_from(self.media_length).expect("a file fits in memory"));
-        for sector in 0..count(self.media_length) {
-            bytes.extend_from_slice(bytes_of(self.media(sector)));
+        for sector in 0..sector_count(self.media_length) {
+            bytes.extend_from_slice(bytes_of(self.durable_sector(sector)));
         }
         bytes.truncate(usize::try_from(self.media_length).expect("a file fits in memory"));
         bytes
     }
 
     /// Returns the durable sectors that are not sparse.
-    pub fn media_blocks(&self) -> impl Iterator<Item = (u32, &Sector)> {
-        (0..count(self.media_length))
-            .map(|sector| (sector, self.media(sector)))
+    pub fn durable_sectors(&self) -> impl Iterator<Item = (u32, &Sector)> {
+        (0..sector_count(self.media_length))
+            .map(|sector| (sector, self.durable_sector(sector)))
             .filter(|(_, content)| content.is_some())
     }
 
     /// Returns the sectors whose visible content is durable, including sparse sectors.
-    pub fn settled(&self) -> impl Iterator<Item = (u32, &Sector)> {
+    pub fn synced_sectors(&self) -> impl Iterator<Item = (u32, &Sector)> {
         let settled = |sector: &u32| {
             self.unsynced
                 .binary_search_by_key(sector, |entry| entry.sector)
                 .is_err()
         };
-        let settled = (0..count(self.media_length)).filter(settled);
-        settled.map(|sector| (sector, self.media(sector)))
+        let settled = (0..sector_count(self.media_length)).filter(settled);
+        settled.map(|sector| (sector, self.durable_sector(sector)))
     }
 
     /// Replaces both the visible and the durable content of a synced sector.
-    pub fn damage(&mut self, sector: u32, content: Sector) {
+    pub fn corrupt(&mut self, sector: u32, content: Sector) {
         debug_assert!(
             self.unsynced
                 .binary_search_by_key(&sector, |entry| entry.sector)
@@ -503,7 +512,7 @@ impl File {
     }
 
     /// Replaces a sector's visible content and marks it dirty.
-    fn put(&mut self, sector: u32, content: Sector, stamp: Stamp) {
+    fn put(&mut self, sector: u32, content: Sector, stamp: Version) {
         let written = self.sectors.len().max(sector as usize + 1);
         self.sectors.resize(written, None);
         let old = self.set(sector, content);
@@ -511,13 +520,13 @@ impl File {
             .unsynced
             .binary_search_by_key(&sector, |entry| entry.sector)
         {
-            Ok(at) => self.unsynced[at].due = Some(stamp),
+            Ok(at) => self.unsynced[at].dirty = Some(stamp),
             Err(at) => self.unsynced.insert(
                 at,
-                Unsynced {
+                UnsyncedSector {
                     sector,
-                    media: old,
-                    due: Some(stamp),
+                    durable: old,
+                    dirty: Some(stamp),
                 },
             ),
         }
@@ -525,20 +534,20 @@ impl File {
 
     /// Makes the file at least `length` bytes long. Truncated sectors in the new range become dirty
     /// sectors of zeros.
-    fn grow(&mut self, length: u64, stamp: Stamp) {
+    fn grow(&mut self, length: u64, stamp: Version) {
         if length > self.length {
-            let (first, end) = (place(self.length).0, count(length));
+            let (first, end) = (split_offset(self.length).0, sector_count(length));
             let from = self.unsynced.partition_point(|entry| entry.sector < first);
             for entry in self.unsynced[from..]
                 .iter_mut()
                 .take_while(|entry| entry.sector < end)
             {
-                entry.due = Some(stamp);
+                entry.dirty = Some(stamp);
             }
             self.length = length;
-            self.length_due = Some(stamp);
+            self.length_dirty = Some(stamp);
         } else if length > self.media_length {
-            self.length_due = Some(stamp);
+            self.length_dirty = Some(stamp);
         }
     }
 
@@ -554,35 +563,40 @@ impl File {
         {
             let sector = u32::try_from(sector).expect("the capacity bounds a file to 2^31 sectors");
             if let Some(entry) = entries.next_if(|entry| entry.sector == sector) {
-                self.unsynced.push(Unsynced { due: None, ..entry });
+                self.unsynced.push(UnsyncedSector {
+                    dirty: None,
+                    ..entry
+                });
             } else if content.is_some() {
-                self.unsynced.push(Unsynced {
+                self.unsynced.push(UnsyncedSector {
                     sector,
-                    media: content,
-                    due: None,
+                    durable: content,
+                    dirty: None,
                 });
             }
         }
-        self.unsynced
-            .extend(entries.map(|entry| Unsynced { due: None, ..entry }));
+        self.unsynced.extend(entries.map(|entry| UnsyncedSector {
+            dirty: None,
+            ..entry
+        }));
     }
 
     /// Discards the durable content beyond `length`.
-    fn cut_media(&mut self, length: u64) {
-        let (last, within) = place(length);
+    fn truncate_durable(&mut self, length: u64) {
+        let (last, within) = split_offset(length);
         let from = self.unsynced.partition_point(|entry| entry.sector < last);
         for entry in &mut self.unsynced[from..] {
             if entry.sector > last || within == 0 {
-                entry.media = None;
-            } else if entry.media.is_some() {
-                entry.media = patched(&entry.media, within, &ZEROS[within..]);
+                entry.durable = None;
+            } else if entry.durable.is_some() {
+                entry.durable = patched(&entry.durable, within, &ZEROS[within..]);
             }
         }
     }
 }
 
 /// Counts the torn writes, given each dirty sector's version and whether the sector survived.
-fn torn(writes: &mut [(Stamp, bool)]) -> u32 {
+fn count_torn_writes(writes: &mut [(Version, bool)]) -> u32 {
     writes.sort_unstable();
     let torn = writes
         .chunk_by(|one, other| one.0 == other.0)
@@ -591,7 +605,7 @@ fn torn(writes: &mut [(Stamp, bool)]) -> u32 {
 }
 
 /// Splits a byte offset into a sector index and an offset within the sector.
-fn place(offset: u64) -> (u32, usize) {
+fn split_offset(offset: u64) -> (u32, usize) {
     let sector =
         u32::try_from(offset / SECTOR_BYTES).expect("the capacity bounds a file to 2^31 sectors");
     (
@@ -600,6 +614,6 @@ fn place(offset: u64) -> (u32, usize) {
     )
 }
 
-fn count(length: u64) -> u32 {
+fn sector_count(length: u64) -> u32 {
     u32::try_from(sectors_in(length)).expect("the capacity bounds a file to 2^31 sectors")
 }

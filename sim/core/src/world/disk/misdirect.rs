@@ -9,12 +9,12 @@
 use std::rc::Rc;
 
 use synod_adapter::ids::FaultNumber;
-use synod_scenario::choices::{Choices, FaultAt, Label, Matter, Topic};
+use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 
 use super::Disk;
-use super::block::{Block, Flaw, FlawId, Sector, ZEROS, bytes_of};
-use super::cover::{Cover, Stamp};
-use super::damage::{Damage, Hit};
+use super::block::{CorruptionId, CorruptionMark, Sector, SectorData, ZEROS, bytes_of};
+use super::cover::{SyncSet, Version};
+use super::damage::{CorruptedSector, CorruptionKind};
 use super::directory::FileId;
 
 /// The progress of a misdirected-write fault.
@@ -26,19 +26,19 @@ pub(super) enum Misdirection {
     /// The given fault will misdirect a sector of an upcoming fsync.
     Armed(FaultNumber),
     /// The given fault has chosen a sector, and takes effect when the file is synced again.
-    Hidden(FaultNumber, Hidden),
+    Pending(FaultNumber, PendingMisdirection),
 }
 
 /// A synced sector that was chosen to be misdirected.
 #[derive(Clone, Debug)]
-pub(super) struct Hidden {
+pub(super) struct PendingMisdirection {
     file: FileId,
     sector: u32,
     /// The durable content before the write.
     old: Sector,
     new: Sector,
     /// The disk's version when the sector was synced.
-    since: Stamp,
+    since: Version,
 }
 
 impl Disk {
@@ -55,7 +55,7 @@ impl Disk {
     fn misdirecting(&self) -> Option<FaultNumber> {
         match self.misdirection {
             Misdirection::Nothing => None,
-            Misdirection::Armed(fault) | Misdirection::Hidden(fault, _) => Some(fault),
+            Misdirection::Armed(fault) | Misdirection::Pending(fault, _) => Some(fault),
         }
     }
 
@@ -66,42 +66,42 @@ impl Disk {
     }
 
     /// Releases the chosen sector when the process dies. The fault stays armed.
-    pub(super) fn forget_hidden(&mut self) {
-        if let Misdirection::Hidden(fault, _) = self.misdirection {
+    pub(super) fn cancel_pending_misdirection(&mut self) {
+        if let Misdirection::Pending(fault, _) = self.misdirection {
             self.misdirection = Misdirection::Armed(fault);
         }
     }
 
     /// If a fault is active, chooses a sector that this fsync changes as a candidate to misdirect.
-    pub(super) fn to_hide(
+    pub(super) fn pick_misdirection(
         &self,
         file: FileId,
-        cover: &Cover,
-        choices: &mut dyn Choices,
+        cover: &SyncSet,
+        choices: &mut dyn DecisionSource,
         node: u16,
-    ) -> Option<Hidden> {
-        let by = FaultAt::node(self.misdirecting()?, node);
-        choices.about(Matter::Fault(by));
+    ) -> Option<PendingMisdirection> {
+        let by = FaultSite::node(self.misdirecting()?, node);
+        choices.about(DecisionTarget::Fault(by));
         let content = self.file(file);
         let differ = |old: &Sector, new: &Sector| bytes_of(old) != bytes_of(new);
         let mut sectors = cover
             .sectors
             .iter()
-            .filter(|covered| differ(content.media(covered.sector), &covered.content));
+            .filter(|covered| differ(content.durable_sector(covered.sector), &covered.content));
         let count = sectors.clone().count();
         let chosen = if count < 2 {
             0
         } else {
-            choices.pick(Label::fault(Topic::Misdirect, by), count)
+            choices.pick(StreamKey::fault(Topic::Misdirect, by), count)
         };
         let covered = sectors.nth(chosen)?;
-        let old = content.media(covered.sector).clone();
-        Some(Hidden {
+        let old = content.durable_sector(covered.sector).clone();
+        Some(PendingMisdirection {
             file,
             sector: covered.sector,
             old,
             new: covered.content.clone(),
-            since: self.stamp,
+            since: self.version,
         })
     }
 
@@ -112,42 +112,42 @@ impl Disk {
     pub(super) fn misdirect(
         &mut self,
         file: FileId,
-        cover: &Cover,
-        hide: Option<Hidden>,
-        choices: &mut dyn Choices,
+        cover: &SyncSet,
+        hide: Option<PendingMisdirection>,
+        choices: &mut dyn DecisionSource,
         node: u16,
-    ) -> Vec<Hit> {
-        if let Misdirection::Hidden(fault, hidden) = &self.misdirection
+    ) -> Vec<CorruptedSector> {
+        if let Misdirection::Pending(fault, hidden) = &self.misdirection
             && hidden.file == file
             && !cover.sectors.is_empty()
             && cover
                 .sectors
                 .iter()
-                .all(|covered| covered.sector != hidden.sector && covered.stamp > hidden.since)
+                .all(|covered| covered.sector != hidden.sector && covered.version > hidden.since)
         {
-            let (by, hidden) = (FaultAt::node(*fault, node), hidden.clone());
-            choices.about(Matter::Fault(by));
-            let hits = self.come_to_light(&hidden, choices, by);
+            let (by, hidden) = (FaultSite::node(*fault, node), hidden.clone());
+            choices.about(DecisionTarget::Fault(by));
+            let hits = self.apply_misdirection(&hidden, choices, by);
             if !hits.is_empty() {
                 self.misdirection = Misdirection::Nothing;
                 return hits;
             }
         }
         if let (Some(hide), Some(fault)) = (hide, self.misdirecting()) {
-            self.misdirection = Misdirection::Hidden(fault, hide);
+            self.misdirection = Misdirection::Pending(fault, hide);
         }
         Vec::new()
     }
 
     /// Corrupts the intended sector and a random other sector. Does nothing if the intended sector
     /// has changed since, or no other sector would change.
-    fn come_to_light(
+    fn apply_misdirection(
         &mut self,
-        hidden: &Hidden,
-        choices: &mut dyn Choices,
-        by: FaultAt,
-    ) -> Vec<Hit> {
-        let mut places = self.places("", Option::is_some);
+        hidden: &PendingMisdirection,
+        choices: &mut dyn DecisionSource,
+        by: FaultSite,
+    ) -> Vec<CorruptedSector> {
+        let mut places = self.corruptible_sectors("", Option::is_some);
         let Some(at) = places
             .iter()
             .position(|place| (place.file, place.sector) == (hidden.file, hidden.sector))
@@ -155,40 +155,40 @@ impl Disk {
             return Vec::new();
         };
         let missed = places.swap_remove(at);
-        if bytes_of(self.file(hidden.file).media(hidden.sector)) != bytes_of(&hidden.new) {
+        if bytes_of(self.file(hidden.file).durable_sector(hidden.sector)) != bytes_of(&hidden.new) {
             return Vec::new();
         }
         places.retain(|place| {
-            bytes_of(self.file(place.file).media(place.sector)) != bytes_of(&hidden.new)
+            bytes_of(self.file(place.file).durable_sector(place.sector)) != bytes_of(&hidden.new)
         });
         if places.is_empty() {
             return Vec::new();
         }
         let overwritten =
-            places.swap_remove(choices.pick(Label::fault(Topic::Misdirect, by), places.len()));
+            places.swap_remove(choices.pick(StreamKey::fault(Topic::Misdirect, by), places.len()));
         let is_hole = *bytes_of(&hidden.old) == ZEROS && !self.could_be_torn(&missed);
         let missed_damage = if is_hole {
-            Damage::Unwritten
+            CorruptionKind::Unwritten
         } else {
-            Damage::Outdated
+            CorruptionKind::Outdated
         };
         [
             (missed, &hidden.old, missed_damage),
-            (overwritten, &hidden.new, Damage::Misdirected),
+            (overwritten, &hidden.new, CorruptionKind::Misdirected),
         ]
         .map(|(place, content, damage)| {
-            let flaw = FlawId(self.flaws);
+            let flaw = CorruptionId(self.flaws);
             self.flaws += 1;
-            let block = Block {
+            let block = SectorData {
                 bytes: *bytes_of(content),
-                flaw: Some(Flaw {
+                corruption: Some(CorruptionMark {
                     id: flaw,
                     unreadable: false,
                 }),
             };
             self.file_mut(place.file)
-                .damage(place.sector, Some(Rc::new(block)));
-            Hit {
+                .corrupt(place.sector, Some(Rc::new(block)));
+            CorruptedSector {
                 flaw,
                 file: self.directory.name_of(place.file).unwrap_or(place.name),
                 sector: place.sector,

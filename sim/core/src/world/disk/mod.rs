@@ -16,7 +16,7 @@
 //! # Division of work
 //!
 //! The world decides when an operation completes and whether it fails. The disk draws the details
-//! of a fault from [`Choices`], and reports the effect that the fault had.
+//! of a fault from [`DecisionSource`], and reports the effect that the fault had.
 //!
 //! An operation on a file's content resolves the file name when it is *submitted*. Everything else,
 //! including free space and the data read, is evaluated when the operation *completes*.
@@ -37,46 +37,48 @@ mod survival;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-pub use block::{FlawId, SECTOR};
-pub use damage::{Damage, Hit, Rot};
-pub use report::{Completion, Fate, KillReport, Lost, PowerReport, Synced, Ticket};
-pub use survival::Kept;
+pub use block::{CorruptionId, SECTOR};
+pub use damage::{CorruptedSector, CorruptionKind, CorruptionRequest};
+pub use report::{
+    Completion, DeviceOutcome, DisplayLost, DurableChanges, KillReport, PowerReport, Ticket,
+};
+pub use survival::Survivors;
 
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
 
 use self::block::{SECTOR_BYTES, sectors_in};
-use self::cover::{Cover, Stamp};
-use self::directory::{Change, Directory, FileId};
+use self::cover::{SyncSet, Version};
+use self::directory::{Directory, FileId, NameChange};
 use self::file::File;
 use self::misdirect::Misdirection;
-use self::power::naming;
+use self::power::name_change;
 use self::survival::Survival;
 use synod_adapter::contract::Disks;
-use synod_scenario::choices::loose::{Loose, Part};
-use synod_scenario::choices::{Choices, FaultAt, Label, Matter, Topic};
-use synod_scenario::fault::Keep;
+use synod_scenario::choices::loose::{UnsyncedItem, UnsyncedPart};
+use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
+use synod_scenario::fault::UnsyncedSurvival;
 
 /// An operation that was submitted and has not completed.
 #[derive(Clone, Debug)]
-struct UnderWay {
+struct InFlightOp {
     ticket: Ticket,
     op: DiskOp,
     /// The file that had the name when the operation was submitted.
     file: Option<FileId>,
-    covers: Covers,
+    covers: SyncTarget,
     /// The number of name operations that had completed when this operation was submitted.
-    names: u64,
+    name_sequence: u64,
     /// The parts that are applied if the operation fails. `None` draws them at random.
-    lands: Option<Vec<Loose>>,
+    applied_on_failure: Option<Vec<UnsyncedItem>>,
     /// Whether this write outlives its killed process and is applied later.
     is_detached: bool,
 }
 
 /// The changes that an in-flight operation will make durable.
 #[derive(Clone, Debug)]
-enum Covers {
+enum SyncTarget {
     Nothing,
-    File(Cover),
+    File(SyncSet),
     Names(u64),
 }
 
@@ -87,26 +89,26 @@ pub struct Disk {
     files: Vec<Option<Rc<File>>>,
     directory: Directory,
     /// In order of submission.
-    under_way: Vec<UnderWay>,
+    in_flight: Vec<InFlightOp>,
     /// The id of the next operation.
-    ticket: u64,
+    next_ticket: u64,
     /// The version of the latest change to any file's content.
-    stamp: Stamp,
+    version: Version,
     capacity: u64,
     /// If set, a file takes space for its whole length, and otherwise up to its last written
     /// sector.
-    reserves: bool,
+    preallocates: bool,
     full: bool,
     /// The number of sectors that the device rewrites together. A power loss can destroy synced
     /// sectors that share such a block with an unsynced sector.
-    block: u32,
+    block_sectors: u32,
     /// The number of aligned sectors that become durable atomically.
-    atomic: u32,
-    /// The number of corruptions injected so far, which is also the next [`FlawId`].
+    atomic_sectors: u32,
+    /// The number of corruptions injected so far, which is also the next [`CorruptionId`].
     flaws: u32,
     misdirection: Misdirection,
     /// The file of the latest successful fsync.
-    synced: Option<FileId>,
+    last_synced_file: Option<FileId>,
 }
 
 /// The largest capacity in bytes. Sector indices then fit in 32 bits.
@@ -121,17 +123,17 @@ impl Disk {
         let mut disk = Self {
             files: Vec::with_capacity(files.len()),
             directory: Directory::default(),
-            under_way: Vec::new(),
-            ticket: 0,
-            stamp: Stamp::MIN,
+            in_flight: Vec::new(),
+            next_ticket: 0,
+            version: Version::MIN,
             capacity: capacity.min(CAPACITY_MAX),
-            reserves: false,
+            preallocates: false,
             full: false,
-            block: 1,
-            atomic: 1,
+            block_sectors: 1,
+            atomic_sectors: 1,
             flaws: 0,
             misdirection: Misdirection::Nothing,
-            synced: None,
+            last_synced_file: None,
         };
         for (name, content) in files {
             let file = disk.add(File::durable(content));
@@ -142,19 +144,19 @@ impl Disk {
 
     /// Sets the size of the blocks that the device rewrites together, a multiple of [`SECTOR`]. A
     /// power loss can destroy synced data in a block that has unsynced changes.
-    pub const fn write_in_blocks_of(&mut self, bytes: u32) {
-        self.block = bytes / SECTOR as u32;
+    pub const fn set_block_bytes(&mut self, bytes: u32) {
+        self.block_sectors = bytes / SECTOR as u32;
     }
 
     /// Provides the guarantees on atomic writes and journaled names that `disks` declares.
-    pub fn keep(&mut self, disks: Disks) {
-        self.atomic = (disks.atomic / SECTOR as u32).max(1);
+    pub fn set_guarantees(&mut self, disks: Disks) {
+        self.atomic_sectors = (disks.atomic / SECTOR as u32).max(1);
         self.directory.journaled = disks.journaled;
     }
 
     /// Sets whether growing a file allocates all its space at once, as `fallocate` does.
-    pub const fn set_reserving(&mut self, reserves: bool) {
-        self.reserves = reserves;
+    pub const fn set_preallocation(&mut self, reserves: bool) {
+        self.preallocates = reserves;
     }
 
     /// Sets whether every operation that needs more space fails with `NoSpace`.
@@ -165,10 +167,10 @@ impl Disk {
     /// Returns the bytes in use. The result can exceed the capacity, because creating a file never
     /// fails for lack of space, and a power loss can bring removed files back.
     #[must_use]
-    pub fn used(&self) -> u64 {
+    pub fn used_bytes(&self) -> u64 {
         let files = self.directory.visible.iter();
         files
-            .map(|(_, file)| (1 + self.taken(file)) * SECTOR_BYTES)
+            .map(|(_, file)| (1 + self.allocated_sectors(file)) * SECTOR_BYTES)
             .sum()
     }
 
@@ -188,19 +190,19 @@ impl Disk {
         };
         let file = name.and_then(|name| self.directory.find(name));
         let covers = match (&op, file) {
-            (DiskOp::Sync(_), Some(file)) => Covers::File(self.file(file).cover()),
-            (DiskOp::SyncDir, _) => Covers::Names(self.directory.cover()),
-            _ => Covers::Nothing,
+            (DiskOp::Sync(_), Some(file)) => SyncTarget::File(self.file(file).sync_set()),
+            (DiskOp::SyncDir, _) => SyncTarget::Names(self.directory.sequence()),
+            _ => SyncTarget::Nothing,
         };
-        let ticket = Ticket(self.ticket);
-        self.ticket += 1;
-        self.under_way.push(UnderWay {
+        let ticket = Ticket(self.next_ticket);
+        self.next_ticket += 1;
+        self.in_flight.push(InFlightOp {
             ticket,
             op,
             file,
             covers,
-            names: self.directory.cover(),
-            lands: None,
+            name_sequence: self.directory.sequence(),
+            applied_on_failure: None,
             is_detached: false,
         });
         ticket
@@ -214,58 +216,62 @@ impl Disk {
     pub fn complete(
         &mut self,
         ticket: Ticket,
-        fate: Fate,
-        choices: &mut dyn Choices,
-        by: FaultAt,
+        fate: DeviceOutcome,
+        choices: &mut dyn DecisionSource,
+        by: FaultSite,
     ) -> Completion {
         let at = self
-            .under_way
+            .in_flight
             .iter()
             .position(|operation| operation.ticket == ticket)
             .expect("the operation is in flight");
-        let operation = self.under_way.remove(at);
-        let lands = operation.lands.as_deref();
-        let lands = lands.map_or(Keep::Any.into(), Kept::Those);
+        let operation = self.in_flight.remove(at);
+        let lands = operation.applied_on_failure.as_deref();
+        let lands = lands.map_or(UnsyncedSurvival::Any.into(), Survivors::Those);
         match (operation.op, operation.covers) {
-            (DiskOp::Sync(name), Covers::File(cover)) => {
+            (DiskOp::Sync(name), SyncTarget::File(cover)) => {
                 let file = operation.file.expect("an fsync with a sync set has a file");
-                let hide = if fate == Fate::Ok {
-                    self.to_hide(file, &cover, choices, by.node)
+                let hide = if fate == DeviceOutcome::Ok {
+                    self.pick_misdirection(file, &cover, choices, by.node)
                 } else {
                     None
                 };
                 let (landed, rest) = match fate {
-                    Fate::Ok => (cover, Cover::default()),
-                    Fate::Fail(_) => self.land_part(file, cover, lands, (choices, by)),
+                    DeviceOutcome::Ok => (cover, SyncSet::default()),
+                    DeviceOutcome::Fail(_) => {
+                        self.split_failed_sync(file, cover, lands, (choices, by))
+                    }
                 };
                 let mut completion = self.end_sync(name, file, (landed, rest), fate, choices, by);
-                if let (Fate::Ok, Some(synced)) = (fate, &completion.synced) {
-                    self.synced = Some(file);
+                if let (DeviceOutcome::Ok, Some(synced)) = (fate, &completion.synced) {
+                    self.last_synced_file = Some(file);
                     completion.misdirected =
                         self.misdirect(file, &synced.cover, hide, choices, by.node);
                 }
-                if fate == Fate::Ok && self.directory.file_synced(file, operation.names) {
-                    self.forget_nameless();
+                if fate == DeviceOutcome::Ok
+                    && self.directory.file_synced(file, operation.name_sequence)
+                {
+                    self.free_unreferenced_files();
                 }
                 completion
             }
-            (op @ DiskOp::Write { .. }, _) if fate == Fate::Fail(DiskError::Io) => {
+            (op @ DiskOp::Write { .. }, _) if fate == DeviceOutcome::Fail(DiskError::Io) => {
                 self.fail_write(&op, operation.file, lands, (choices, by))
             }
             (op @ (DiskOp::Create(_) | DiskOp::Rename { .. } | DiskOp::Remove(_)), _)
-                if fate == Fate::Fail(DiskError::Io) =>
+                if fate == DeviceOutcome::Fail(DiskError::Io) =>
             {
-                self.fail_naming(op, lands, (choices, by))
+                self.fail_name_operation(op, lands, (choices, by))
             }
             (op, covers) => Completion::of(match fate {
-                Fate::Ok => {
+                DeviceOutcome::Ok => {
                     let result = self.perform(&op, operation.file, covers);
                     if result == Err(DiskError::NoSpace) {
-                        self.write_beginning(&op, operation.file, choices, by.node);
+                        self.write_prefix(&op, operation.file, choices, by.node);
                     }
                     result
                 }
-                Fate::Fail(error) => Err(error),
+                DeviceOutcome::Fail(error) => Err(error),
             }),
         }
     }
@@ -275,7 +281,7 @@ impl Disk {
         &mut self,
         op: &DiskOp,
         file: Option<FileId>,
-        covers: Covers,
+        covers: SyncTarget,
     ) -> Result<DiskOk, DiskError> {
         match op {
             DiskOp::List => {
@@ -299,8 +305,8 @@ impl Disk {
             }
             DiskOp::Truncate { length, .. } => {
                 let file = file.ok_or(DiskError::NotFound)?;
-                if self.reserves {
-                    self.room_for(file, *length)?;
+                if self.preallocates {
+                    self.check_space(file, *length)?;
                 } else if *length > self.capacity {
                     return Err(DiskError::NoSpace);
                 }
@@ -311,7 +317,7 @@ impl Disk {
                     return Err(DiskError::Exists);
                 }
                 let file = self.add(File::default());
-                self.directory.change(Change::Create, *name, file);
+                self.directory.change(NameChange::Create, *name, file);
             }
             DiskOp::Rename { from, to } => {
                 let file = self
@@ -320,7 +326,7 @@ impl Disk {
                     .get(*from)
                     .ok_or(DiskError::NotFound)?;
                 if from != to {
-                    self.directory.change(Change::Rename, *to, file);
+                    self.directory.change(NameChange::Rename, *to, file);
                 }
             }
             DiskOp::Remove(name) => {
@@ -329,13 +335,13 @@ impl Disk {
                     .visible
                     .get(*name)
                     .ok_or(DiskError::NotFound)?;
-                self.directory.change(Change::Remove, *name, file);
+                self.directory.change(NameChange::Remove, *name, file);
             }
             DiskOp::Sync(_) => return Err(DiskError::NotFound),
             DiskOp::SyncDir => {
-                if let Covers::Names(cover) = covers {
-                    self.directory.synced(cover);
-                    self.forget_nameless();
+                if let SyncTarget::Names(cover) = covers {
+                    self.directory.mark_durable(cover);
+                    self.free_unreferenced_files();
                 }
             }
         }
@@ -354,8 +360,11 @@ impl Disk {
         if data.is_empty() {
             return Ok(0);
         }
-        self.room_for(file, offset.saturating_add(data.len() as u64))?;
-        if self.file(file).obstructs(offset, data.len()) {
+        self.check_space(file, offset.saturating_add(data.len() as u64))?;
+        if self
+            .file(file)
+            .partly_overwrites_unreadable(offset, data.len())
+        {
             return Err(DiskError::Io);
         }
         Ok(self.change(file, |content, stamp| {
@@ -364,22 +373,22 @@ impl Disk {
     }
 
     /// Changes a file's content under a new version number.
-    fn change<R>(&mut self, file: FileId, change: impl FnOnce(&mut File, Stamp) -> R) -> R {
-        self.stamp = self
-            .stamp
+    fn change<R>(&mut self, file: FileId, change: impl FnOnce(&mut File, Version) -> R) -> R {
+        self.version = self
+            .version
             .checked_add(1)
             .expect("no run makes 2^64 changes");
-        let stamp = self.stamp;
+        let stamp = self.version;
         change(self.file_mut(file), stamp)
     }
 
     /// Applies a random prefix of a write that failed with `NoSpace`. The prefix can be shorter
     /// than the free space, because a real disk has other writers.
-    fn write_beginning(
+    fn write_prefix(
         &mut self,
         op: &DiskOp,
         file: Option<FileId>,
-        choices: &mut dyn Choices,
+        choices: &mut dyn DecisionSource,
         node: u16,
     ) {
         let (DiskOp::Write { offset, data, .. }, Some(file)) = (op, file) else {
@@ -387,11 +396,12 @@ impl Disk {
         };
         let first = offset / SECTOR_BYTES;
         let sectors = sectors_in(offset.saturating_add(data.len() as u64)).saturating_sub(first);
-        let fit = (self.taken(file) + self.free()).saturating_sub(first);
-        choices.about(Matter::Disk(node));
-        let label = Label::of(Topic::FullPart, node);
+        let fit = (self.allocated_sectors(file) + self.free_sectors()).saturating_sub(first);
+        choices.about(DecisionTarget::Disk(node));
+        let label = StreamKey::of(Topic::FullPart, node);
         let landing = choices.draw(label, sectors.min(fit + 1));
-        let whole = (first + landing) / u64::from(self.atomic) * u64::from(self.atomic);
+        let whole =
+            (first + landing) / u64::from(self.atomic_sectors) * u64::from(self.atomic_sectors);
         let end = (whole * SECTOR_BYTES).saturating_sub(*offset);
         let landing = &data[..usize::try_from(end).expect("the prefix is no longer than the data")];
         self.change(file, |content, stamp| {
@@ -404,17 +414,17 @@ impl Disk {
         &mut self,
         op: &DiskOp,
         file: Option<FileId>,
-        lands: Kept<'_>,
-        (choices, by): (&mut dyn Choices, FaultAt),
+        lands: Survivors<'_>,
+        (choices, by): (&mut dyn DecisionSource, FaultSite),
     ) -> Completion {
-        choices.about(Matter::Fault(by));
-        let name = file.and_then(|file| self.directory.known_as(file));
-        let (_, spoiled) = self.write_part(
+        choices.about(DecisionTarget::Fault(by));
+        let name = file.and_then(|file| self.directory.last_known_name(file));
+        let (_, spoiled) = self.write_subset(
             op,
             file,
             (lands, name),
             choices,
-            Label::fault(Topic::WritePart, by),
+            StreamKey::fault(Topic::WritePart, by),
         );
         Completion {
             result: Err(DiskError::Io),
@@ -425,33 +435,33 @@ impl Disk {
     }
 
     /// Fails a creation, rename or removal with an I/O error. The operation may still be applied.
-    fn fail_naming(
+    fn fail_name_operation(
         &mut self,
         op: DiskOp,
-        lands: Kept<'_>,
-        (choices, by): (&mut dyn Choices, FaultAt),
+        lands: Survivors<'_>,
+        (choices, by): (&mut dyn DecisionSource, FaultSite),
     ) -> Completion {
-        let Some((name, part)) = naming(&op) else {
+        let Some((name, part)) = name_change(&op) else {
             return Completion::of(Err(DiskError::Io));
         };
-        choices.about(Matter::Fault(by));
-        let label = Label::fault(Topic::WritePart, by);
+        choices.about(DecisionTarget::Fault(by));
+        let label = StreamKey::fault(Topic::WritePart, by);
         let mut survival = Survival::of(lands, 1, choices, label);
         if survival.keeps((Some(name), part), choices, label) {
             // The caller sees the same I/O error even if the operation is invalid.
-            let _ = self.perform(&op, None, Covers::Nothing);
+            let _ = self.perform(&op, None, SyncTarget::Nothing);
         }
         Completion::of(Err(DiskError::Io))
     }
 
     /// Applies a subset of a write's sectors. Returns the numbers of applied and dropped sectors.
-    fn write_part(
+    fn write_subset(
         &mut self,
         op: &DiskOp,
         file: Option<FileId>,
-        (kept, name): (Kept<'_>, Option<FileName>),
-        choices: &mut dyn Choices,
-        label: Label,
+        (kept, name): (Survivors<'_>, Option<FileName>),
+        choices: &mut dyn DecisionSource,
+        label: StreamKey,
     ) -> (u32, u32) {
         let DiskOp::Write { offset, data, .. } = op else {
             return (0, 0);
@@ -463,10 +473,10 @@ impl Disk {
         };
         let sectors = u32::try_from(sectors).expect("a write has fewer than 2^32 sectors");
         let mut survival =
-            Survival::of(kept, sectors as usize, choices, label).in_blocks_of(self.atomic);
+            Survival::of(kept, sectors as usize, choices, label).in_blocks_of(self.atomic_sectors);
         let mut sector = u32::try_from(*offset / SECTOR_BYTES).unwrap_or(u32::MAX);
         let lands = || {
-            let item = (name, Part::Landing(sector));
+            let item = (name, UnsyncedPart::Landing(sector));
             sector = sector.saturating_add(1);
             survival.keeps(item, choices, label)
         };
@@ -475,18 +485,19 @@ impl Disk {
     }
 
     /// Splits the changes that a failed fsync covers into those that become durable and the rest.
-    fn land_part(
+    fn split_failed_sync(
         &self,
         file: FileId,
-        cover: Cover,
-        lands: Kept<'_>,
-        (choices, by): (&mut dyn Choices, FaultAt),
-    ) -> (Cover, Cover) {
-        choices.about(Matter::Fault(by));
-        let label = Label::fault(Topic::SyncPart, by);
+        cover: SyncSet,
+        lands: Survivors<'_>,
+        (choices, by): (&mut dyn DecisionSource, FaultSite),
+    ) -> (SyncSet, SyncSet) {
+        choices.about(DecisionTarget::Fault(by));
+        let label = StreamKey::fault(Topic::SyncPart, by);
         let items = cover.sectors.len() + usize::from(cover.length.is_some());
-        let mut survival = Survival::of(lands, items, choices, label).in_blocks_of(self.atomic);
-        let name = self.directory.known_as(file);
+        let mut survival =
+            Survival::of(lands, items, choices, label).in_blocks_of(self.atomic_sectors);
+        let name = self.directory.last_known_name(file);
         let media_length = self.file(file).media_length();
         cover.split(media_length, |part| {
             survival.keeps((name, part), choices, label)
@@ -499,48 +510,48 @@ impl Disk {
         &mut self,
         name: FileName,
         file: FileId,
-        (landed, rest): (Cover, Cover),
-        fate: Fate,
-        choices: &mut dyn Choices,
-        by: FaultAt,
+        (landed, rest): (SyncSet, SyncSet),
+        fate: DeviceOutcome,
+        choices: &mut dyn DecisionSource,
+        by: FaultSite,
     ) -> Completion {
         let mut is_only_sync = true;
         for other in self
-            .under_way
+            .in_flight
             .iter_mut()
             .filter(|other| other.file == Some(file))
         {
-            let Covers::File(other_cover) = &mut other.covers else {
+            let SyncTarget::File(other_cover) = &mut other.covers else {
                 continue;
             };
             is_only_sync = false;
-            other_cover.supersede(&landed);
-            other_cover.give_up(&rest);
+            other_cover.remove_durable(&landed);
+            other_cover.remove_failed(&rest);
         }
-        let label = Label::fault(Topic::SyncPart, by);
+        let label = StreamKey::fault(Topic::SyncPart, by);
         // The page cache evicts nothing while another fsync may still have to write it.
         let drops = if is_only_sync {
-            Keep::Any
+            UnsyncedSurvival::Any
         } else {
-            Keep::Nothing
+            UnsyncedSurvival::Nothing
         };
-        let mut dropped =
-            Survival::of(drops, rest.sectors.len(), choices, label).in_blocks_of(self.atomic);
+        let mut dropped = Survival::of(drops, rest.sectors.len(), choices, label)
+            .in_blocks_of(self.atomic_sectors);
         let content = self.file_mut(file);
-        content.synced(&landed);
+        content.mark_durable(&landed);
         let spoiled = content.sync_failed(&rest, |sector| {
-            dropped.keeps((None, Part::Sector(sector)), choices, label)
+            dropped.keeps((None, UnsyncedPart::Sector(sector)), choices, label)
         });
         if is_only_sync {
-            content.tidy();
+            content.prune_sparse_entries();
         }
         let file = self.directory.name_of(file).unwrap_or(name);
         Completion {
             result: match fate {
-                Fate::Ok => Ok(DiskOk::Done),
-                Fate::Fail(error) => Err(error),
+                DeviceOutcome::Ok => Ok(DiskOk::Done),
+                DeviceOutcome::Fail(error) => Err(error),
             },
-            synced: (fate == Fate::Ok || !landed.is_empty()).then_some(Synced {
+            synced: (fate == DeviceOutcome::Ok || !landed.is_empty()).then_some(DurableChanges {
                 file,
                 cover: landed,
             }),
@@ -551,9 +562,9 @@ impl Disk {
 
     /// Checks that there is space for the file to reach `length` bytes. Sectors that the file
     /// already takes need no more space.
-    fn room_for(&self, file: FileId, length: u64) -> Result<(), DiskError> {
-        let more = sectors_in(length).saturating_sub(self.taken(file));
-        if more == 0 || (!self.full && more <= self.free()) {
+    fn check_space(&self, file: FileId, length: u64) -> Result<(), DiskError> {
+        let more = sectors_in(length).saturating_sub(self.allocated_sectors(file));
+        if more == 0 || (!self.full && more <= self.free_sectors()) {
             Ok(())
         } else {
             Err(DiskError::NoSpace)
@@ -561,18 +572,18 @@ impl Disk {
     }
 
     /// Returns the number of sectors that a file's content takes.
-    fn taken(&self, file: FileId) -> u64 {
+    fn allocated_sectors(&self, file: FileId) -> u64 {
         let file = self.file(file);
-        if self.reserves {
+        if self.preallocates {
             sectors_in(file.length())
         } else {
-            file.written()
+            file.written_sectors()
         }
     }
 
     /// Returns the number of free sectors.
-    fn free(&self) -> u64 {
-        self.capacity.saturating_sub(self.used()) / SECTOR_BYTES
+    fn free_sectors(&self) -> u64 {
+        self.capacity.saturating_sub(self.used_bytes()) / SECTOR_BYTES
     }
 
     fn file(&self, file: FileId) -> &File {
@@ -582,7 +593,7 @@ impl Disk {
     }
 
     fn file_mut(&mut self, file: FileId) -> &mut File {
-        File::changing(
+        File::make_mut(
             self.files[file.0 as usize]
                 .as_mut()
                 .expect("a referenced file is never freed"),
@@ -603,16 +614,18 @@ impl Disk {
     }
 
     /// Frees each file that has no name, cannot regain a name, and has no operation in flight.
-    fn forget_nameless(&mut self) {
+    fn free_unreferenced_files(&mut self) {
         let mut referred = vec![false; self.files.len()];
         for file in self
             .directory
             .files()
-            .chain(self.under_way.iter().filter_map(|operation| operation.file))
+            .chain(self.in_flight.iter().filter_map(|operation| operation.file))
         {
             referred[file.0 as usize] = true;
         }
-        self.synced = self.synced.filter(|file| referred[file.0 as usize]);
+        self.last_synced_file = self
+            .last_synced_file
+            .filter(|file| referred[file.0 as usize]);
         for (file, referred) in self.files.iter_mut().zip(referred) {
             if !referred {
                 *file = None;
@@ -624,7 +637,7 @@ impl Disk {
     #[must_use]
     pub fn accounted_bytes(&self) -> u64 {
         let blocks: usize = self.files.iter().flatten().map(|file| file.blocks()).sum();
-        (blocks * (SECTOR + 32) + self.files.len() * 160 + self.under_way.len() * 256) as u64
+        (blocks * (SECTOR + 32) + self.files.len() * 160 + self.in_flight.len() * 256) as u64
     }
 
     /// Returns a file's visible content, or `None` if the file is missing or unreadable.
@@ -643,8 +656,8 @@ impl Disk {
 
     /// Whether no operation is in flight.
     #[must_use]
-    pub const fn is_at_rest(&self) -> bool {
-        self.under_way.is_empty()
+    pub const fn is_idle(&self) -> bool {
+        self.in_flight.is_empty()
     }
 
     /// Returns the visible file names in sorted order.
@@ -655,7 +668,7 @@ impl Disk {
     /// Returns the current name of the file of the latest successful fsync.
     #[must_use]
     pub fn last_synced(&self) -> Option<FileName> {
-        self.directory.name_of(self.synced?)
+        self.directory.name_of(self.last_synced_file?)
     }
 
     /// Returns the durable file names in sorted order.
@@ -670,7 +683,7 @@ impl Disk {
         self.directory
             .durable
             .iter()
-            .map(|(name, file)| (name, self.file(file).media_bytes()))
+            .map(|(name, file)| (name, self.file(file).durable_bytes()))
             .collect()
     }
 

@@ -1,16 +1,16 @@
 //! The effects of a process kill, a power loss and a disk loss.
 
 use synod_port::files::{DiskOp, FileName};
-use synod_scenario::choices::loose::{Loose, Part};
-use synod_scenario::choices::{Choices, FaultAt, Label, Matter, Topic};
-use synod_scenario::fault::Keep;
+use synod_scenario::choices::loose::{UnsyncedItem, UnsyncedPart};
+use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
+use synod_scenario::fault::UnsyncedSurvival;
 
 use super::block::{SECTOR_BYTES, sectors_in};
 use super::directory::{Directory, FileId};
 use super::file::File;
-use super::report::{KillReport, PowerReport, Synced, Ticket};
-use super::survival::{Kept, Survival};
-use super::{Covers, Disk, UnderWay};
+use super::report::{DurableChanges, KillReport, PowerReport, Ticket};
+use super::survival::{Survival, Survivors};
+use super::{Disk, InFlightOp, SyncTarget};
 
 impl Disk {
     /// Simulates a kill of the disk's process.
@@ -18,33 +18,34 @@ impl Disk {
     /// Completed writes stay visible and unsynced. In-flight operations end in random order: a
     /// write applies any subset of its sectors, a truncation or name operation is applied or not,
     /// and an fsync has no effect. Only writes that were detached beforehand are applied later.
-    pub fn kill(&mut self, choices: &mut dyn Choices, by: FaultAt) -> KillReport {
-        self.kill_keeping(Keep::Any.into(), choices, by)
+    pub fn kill(&mut self, choices: &mut dyn DecisionSource, by: FaultSite) -> KillReport {
+        self.kill_keeping(UnsyncedSurvival::Any.into(), choices, by)
     }
 
     /// Like [`kill`](Self::kill), but `kept` selects the in-flight changes that are applied.
     pub fn kill_keeping(
         &mut self,
-        kept: Kept<'_>,
-        choices: &mut dyn Choices,
-        by: FaultAt,
+        kept: Survivors<'_>,
+        choices: &mut dyn DecisionSource,
+        by: FaultSite,
     ) -> KillReport {
-        choices.about(Matter::Fault(by));
+        choices.about(DecisionTarget::Fault(by));
         let names = self.names();
-        let detached = self.under_way.extract_if(.., |write| write.is_detached);
+        let detached = self.in_flight.extract_if(.., |write| write.is_detached);
         let detached = detached.collect();
-        let report = self.settle(kept, &names, choices, Label::fault(Topic::KillKeep, by));
-        self.under_way = detached;
-        self.forget_hidden();
-        self.forget_nameless();
+        let report =
+            self.end_in_flight(kept, &names, choices, StreamKey::fault(Topic::KillKeep, by));
+        self.in_flight = detached;
+        self.cancel_pending_misdirection();
+        self.free_unreferenced_files();
         report
     }
 
-    /// Lets the in-flight writes outlive a kill, until [`land`](Self::land) or a power loss.
+    /// Lets the in-flight writes outlive a kill, until [`apply_detached_write`](Self::apply_detached_write) or a power loss.
     /// Returns each write with its file.
     pub(crate) fn detach_writes(&mut self) -> Vec<(Ticket, FileName)> {
         let mut detached = Vec::new();
-        for write in self.under_way.iter_mut().filter(|it| !it.is_detached) {
+        for write in self.in_flight.iter_mut().filter(|it| !it.is_detached) {
             if let DiskOp::Write { file, .. } = write.op {
                 write.is_detached = true;
                 detached.push((write.ticket, file));
@@ -55,11 +56,11 @@ impl Disk {
 
     /// Applies a detached write, unless a power loss has ended it. The data is then visible and
     /// unsynced.
-    pub(crate) fn land(&mut self, ticket: Ticket) {
-        if let Some(at) = self.under_way.iter().position(|it| it.ticket == ticket) {
-            let write = self.under_way.remove(at);
+    pub(crate) fn apply_detached_write(&mut self, ticket: Ticket) {
+        if let Some(at) = self.in_flight.iter().position(|it| it.ticket == ticket) {
+            let write = self.in_flight.remove(at);
             // No process is left to see an error.
-            let _ = self.perform(&write.op, write.file, Covers::Nothing);
+            let _ = self.perform(&write.op, write.file, SyncTarget::Nothing);
         }
     }
 
@@ -70,17 +71,17 @@ impl Disk {
     /// [larger blocks](Self::write_in_blocks_of), synced sectors next to a dirty sector may be lost.
     pub fn lose_power<'a>(
         &mut self,
-        kept: impl Into<Kept<'a>>,
-        choices: &mut dyn Choices,
-        by: FaultAt,
+        kept: impl Into<Survivors<'a>>,
+        choices: &mut dyn DecisionSource,
+        by: FaultSite,
     ) -> PowerReport {
         let kept = kept.into();
-        choices.about(Matter::Fault(by));
+        choices.about(DecisionTarget::Fault(by));
         let names = self.names();
-        let sectors = Label::fault(Topic::PowerKeep, by);
-        self.forget_hidden();
+        let sectors = StreamKey::fault(Topic::PowerKeep, by);
+        self.cancel_pending_misdirection();
         let mut report = PowerReport {
-            under_way: self.settle(kept, &names, choices, sectors),
+            under_way: self.end_in_flight(kept, &names, choices, sectors),
             ..PowerReport::default()
         };
         let mut survived = Vec::new();
@@ -88,16 +89,20 @@ impl Disk {
             if let Some(file) = file
                 && file.is_unsynced()
             {
-                let file = File::changing(file);
+                let file = File::make_mut(file);
                 let name = named(&names, FileId(at));
-                if self.block > 1 && self.atomic == 1 && kept == Keep::Any.into() {
-                    let torn = Label::fault(Topic::TornBlock, by);
-                    let torn = file.tear_blocks(self.block, choices, torn);
+                if self.block_sectors > 1
+                    && self.atomic_sectors == 1
+                    && kept == UnsyncedSurvival::Any.into()
+                {
+                    let torn = StreamKey::fault(Topic::TornBlock, by);
+                    let torn = file.tear_blocks(self.block_sectors, choices, torn);
                     torn.into_iter()
                         .for_each(|sector| report.lose(name, sector));
                 }
                 let kept = (kept, name);
-                let cover = file.lose_power(kept, self.atomic, choices, sectors, &mut report);
+                let cover =
+                    file.lose_power(kept, self.atomic_sectors, choices, sectors, &mut report);
                 if !cover.sectors.is_empty() {
                     survived.push((FileId(at), cover));
                 }
@@ -105,17 +110,17 @@ impl Disk {
         }
         let lost = self
             .directory
-            .lose_power(kept, choices, Label::fault(Topic::NamesKeep, by));
+            .lose_power(kept, choices, StreamKey::fault(Topic::NamesKeep, by));
         (report.lost_names, report.returned_names) = (lost.lost, lost.returned);
         report.names = lost.undone;
         report.sectors.sort_unstable();
         let named = survived.into_iter().filter_map(|(file, cover)| {
             let file = self.directory.name_of(file)?;
-            Some(Synced { file, cover })
+            Some(DurableChanges { file, cover })
         });
         report.survived.extend(named);
         report.survived.sort_unstable_by_key(|synced| synced.file);
-        self.forget_nameless();
+        self.free_unreferenced_files();
         report
     }
 
@@ -123,25 +128,25 @@ impl Disk {
     pub fn lose_everything(&mut self) -> bool {
         let held = self.files.iter().any(Option::is_some);
         self.files.clear();
-        self.synced = None;
+        self.last_synced_file = None;
         let journaled = self.directory.journaled;
         self.directory = Directory::default();
         self.directory.journaled = journaled;
-        self.under_way.clear();
-        self.forget_hidden();
+        self.in_flight.clear();
+        self.cancel_pending_misdirection();
         held
     }
 
     /// Ends all in-flight operations, applying the kept changes in random order.
-    fn settle(
+    fn end_in_flight(
         &mut self,
-        kept: Kept<'_>,
+        kept: Survivors<'_>,
         names: &[Option<FileName>],
-        choices: &mut dyn Choices,
-        label: Label,
+        choices: &mut dyn DecisionSource,
+        label: StreamKey,
     ) -> KillReport {
-        let mut open = std::mem::take(&mut self.under_way);
-        open.retain(|operation| changes(&operation.op));
+        let mut open = std::mem::take(&mut self.in_flight);
+        open.retain(|operation| is_mutation(&operation.op));
         let mut report = KillReport::default();
         while !open.is_empty() {
             let next = if open.len() == 1 {
@@ -154,16 +159,16 @@ impl Disk {
                 let name = operation.file.and_then(|file| named(names, file));
                 let part = (kept, name);
                 let (landed, dropped) =
-                    self.write_part(&operation.op, operation.file, part, choices, label);
+                    self.write_subset(&operation.op, operation.file, part, choices, label);
                 report.landed_sectors += landed;
                 report.dropped_sectors += dropped;
                 report.torn_writes += u32::from(landed > 0 && dropped > 0);
             } else if Survival::of(kept, 1, choices, label).keeps(
-                self.under_way_name(&operation, names),
+                self.describe_change(&operation, names),
                 choices,
                 label,
             ) && self
-                .perform(&operation.op, operation.file, Covers::Nothing)
+                .perform(&operation.op, operation.file, SyncTarget::Nothing)
                 .is_ok()
             {
                 report.landed_operations += 1;
@@ -179,53 +184,53 @@ impl Disk {
         let files = (0..).zip(&self.files);
         let known = files.map(|(at, file)| {
             self.directory
-                .known_as(FileId(at))
+                .last_known_name(FileId(at))
                 .filter(|_| file.is_some())
         });
         known.collect()
     }
 
     /// Identifies the change made by an in-flight truncation or name operation.
-    fn under_way_name(
+    fn describe_change(
         &self,
-        operation: &UnderWay,
+        operation: &InFlightOp,
         names: &[Option<FileName>],
-    ) -> (Option<FileName>, Part) {
-        match naming(&operation.op) {
+    ) -> (Option<FileName>, UnsyncedPart) {
+        match name_change(&operation.op) {
             Some((name, part)) => (Some(name), part),
             None => (
                 operation.file.and_then(|file| named(names, file)),
-                Part::Resizing,
+                UnsyncedPart::Resizing,
             ),
         }
     }
 
     /// Returns the in-flight changes. A kill may apply any subset of them.
     #[must_use]
-    pub fn landing(&self) -> Vec<Loose> {
+    pub fn in_flight_changes(&self) -> Vec<UnsyncedItem> {
         let names = self.names();
         let mut found = Vec::new();
-        let open = self.under_way.iter();
-        for operation in open.filter(|operation| changes(&operation.op)) {
+        let open = self.in_flight.iter();
+        for operation in open.filter(|operation| is_mutation(&operation.op)) {
             if let DiskOp::Write { offset, data, .. } = &operation.op {
                 let file = operation.file.and_then(|file| named(&names, file));
-                let parts = sectors_of(*offset, data.len()).map(Part::Landing);
+                let parts = sectors_of(*offset, data.len()).map(UnsyncedPart::Landing);
                 found.extend(file.into_iter().flat_map(|file| {
-                    let part = move |part| Loose { file, part };
+                    let part = move |part| UnsyncedItem { file, part };
                     parts.clone().map(part)
                 }));
-            } else if let (Some(file), part) = self.under_way_name(operation, &names) {
-                found.push(Loose { file, part });
+            } else if let (Some(file), part) = self.describe_change(operation, &names) {
+                found.push(UnsyncedItem { file, part });
             }
         }
-        self.once(found)
+        self.dedup_atomic_blocks(found)
     }
 
     /// Sorts and deduplicates `items`, keeping one sector of each atomic block.
-    fn once(&self, mut items: Vec<Loose>) -> Vec<Loose> {
+    fn dedup_atomic_blocks(&self, mut items: Vec<UnsyncedItem>) -> Vec<UnsyncedItem> {
         items.sort_unstable();
-        items.dedup_by_key(|item| Loose {
-            part: item.part.in_blocks_of(self.atomic),
+        items.dedup_by_key(|item| UnsyncedItem {
+            part: item.part.in_blocks_of(self.atomic_sectors),
             ..*item
         });
         items
@@ -233,59 +238,68 @@ impl Disk {
 
     /// Returns the parts of an in-flight operation that may take effect even if it fails.
     #[must_use]
-    pub fn breakable(&self, ticket: Ticket) -> Vec<Loose> {
-        let mut open = self.under_way.iter();
+    pub fn parts_applicable_on_failure(&self, ticket: Ticket) -> Vec<UnsyncedItem> {
+        let mut open = self.in_flight.iter();
         let Some(operation) = open.find(|operation| operation.ticket == ticket) else {
             return Vec::new();
         };
-        if let Some((file, part)) = naming(&operation.op) {
-            return vec![Loose { file, part }];
+        if let Some((file, part)) = name_change(&operation.op) {
+            return vec![UnsyncedItem { file, part }];
         }
-        let mut parts: Vec<Part> = match (&operation.op, &operation.covers) {
-            (DiskOp::Write { offset, data, .. }, _) => {
-                sectors_of(*offset, data.len()).map(Part::Landing).collect()
-            }
-            (_, Covers::File(cover)) => cover.parts().collect(),
+        let mut parts: Vec<UnsyncedPart> = match (&operation.op, &operation.covers) {
+            (DiskOp::Write { offset, data, .. }, _) => sectors_of(*offset, data.len())
+                .map(UnsyncedPart::Landing)
+                .collect(),
+            (_, SyncTarget::File(cover)) => cover.parts().collect(),
             _ => Vec::new(),
         };
-        parts.dedup_by_key(|part| part.in_blocks_of(self.atomic));
+        parts.dedup_by_key(|part| part.in_blocks_of(self.atomic_sectors));
         let file = operation
             .file
-            .and_then(|file| self.directory.known_as(file));
-        let of = |file| parts.into_iter().map(|part| Loose { file, part }).collect();
+            .and_then(|file| self.directory.last_known_name(file));
+        let of = |file| {
+            parts
+                .into_iter()
+                .map(|part| UnsyncedItem { file, part })
+                .collect()
+        };
         file.map_or_else(Vec::new, of)
     }
 
     /// Makes exactly the parts `kept` take effect if this in-flight operation fails.
-    pub fn fails_keeping(&mut self, ticket: Ticket, kept: &[Loose]) {
-        let mut open = self.under_way.iter_mut();
+    pub fn set_applied_on_failure(&mut self, ticket: Ticket, kept: &[UnsyncedItem]) {
+        let mut open = self.in_flight.iter_mut();
         if let Some(operation) = open.find(|operation| operation.ticket == ticket) {
-            operation.lands = Some(kept.to_vec());
+            operation.applied_on_failure = Some(kept.to_vec());
         }
     }
 
     /// Returns all in-flight and unsynced changes. A power loss may keep any subset of them.
     #[must_use]
-    pub fn loose(&self) -> Vec<Loose> {
+    pub fn unsynced_changes(&self) -> Vec<UnsyncedItem> {
         let names = self.names();
-        let mut found = self.landing();
+        let mut found = self.in_flight_changes();
         for (at, file) in (0..).zip(&self.files) {
             let (Some(file), Some(name)) = (file, named(&names, FileId(at))) else {
                 continue;
             };
             let ends = self
-                .under_way
+                .in_flight
                 .iter()
                 .filter(|operation| operation.file == Some(FileId(at)));
             let end = ends.filter_map(|operation| match &operation.op {
                 DiskOp::Write { offset, data, .. } => Some(offset + data.len() as u64),
                 _ => None,
             });
-            let parts = file.loose(end.max().unwrap_or(0));
-            found.extend(parts.into_iter().map(|part| Loose { file: name, part }));
+            let parts = file.unsynced_parts(end.max().unwrap_or(0));
+            found.extend(
+                parts
+                    .into_iter()
+                    .map(|part| UnsyncedItem { file: name, part }),
+            );
         }
-        found.extend(self.directory.loose());
-        self.once(found)
+        found.extend(self.directory.unsynced_changes());
+        self.dedup_atomic_blocks(found)
     }
 }
 
@@ -294,11 +308,11 @@ fn named(names: &[Option<FileName>], file: FileId) -> Option<FileName> {
 }
 
 /// Returns the affected name and the kind of change, if `op` is a name operation.
-pub(super) const fn naming(op: &DiskOp) -> Option<(FileName, Part)> {
+pub(super) const fn name_change(op: &DiskOp) -> Option<(FileName, UnsyncedPart)> {
     match op {
-        DiskOp::Create(name) => Some((*name, Part::Create)),
-        DiskOp::Rename { to, .. } => Some((*to, Part::Rename)),
-        DiskOp::Remove(name) => Some((*name, Part::Remove)),
+        DiskOp::Create(name) => Some((*name, UnsyncedPart::Create)),
+        DiskOp::Rename { to, .. } => Some((*to, UnsyncedPart::Rename)),
+        DiskOp::Remove(name) => Some((*name, UnsyncedPart::Remove)),
         _ => None,
     }
 }
@@ -311,7 +325,7 @@ fn sectors_of(offset: u64, size: usize) -> impl Iterator<Item = u32> + Clone {
 }
 
 /// Whether an operation changes the visible state.
-const fn changes(op: &DiskOp) -> bool {
+const fn is_mutation(op: &DiskOp) -> bool {
     match op {
         DiskOp::Write { .. }
         | DiskOp::Truncate { .. }

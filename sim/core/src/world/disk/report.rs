@@ -5,11 +5,11 @@ use std::fmt::{self, Display, Formatter};
 
 use smallvec::SmallVec;
 use synod_port::files::{DiskError, DiskOk, FileName};
-use synod_scenario::choices::loose::{Loose, Part};
+use synod_scenario::choices::loose::{UnsyncedItem, UnsyncedPart};
 
 use super::block::bytes_of;
-use super::cover::Cover;
-use super::damage::Hit;
+use super::cover::SyncSet;
+use super::damage::CorruptedSector;
 
 /// Identifies an in-flight operation on one disk.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -17,7 +17,7 @@ pub struct Ticket(pub u64);
 
 /// Whether to inject a failure into a completing operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Fate {
+pub enum DeviceOutcome {
     /// Inject no failure. The operation can still fail, for example on a missing file or a full
     /// disk.
     Ok,
@@ -36,12 +36,12 @@ pub struct Completion {
     /// The result that the system under test receives.
     pub result: Result<DiskOk, DiskError>,
     /// The changes that a file fsync made durable, which can be a subset if the fsync failed.
-    pub synced: Option<Synced>,
+    pub synced: Option<DurableChanges>,
     /// The number of sectors that a failed write dropped, or that a failed fsync marked clean
     /// without making them durable.
     pub spoiled: u32,
     /// The intended and the overwritten sector of a misdirected write that this fsync exposed.
-    pub misdirected: Vec<Hit>,
+    pub misdirected: Vec<CorruptedSector>,
 }
 
 impl Completion {
@@ -57,13 +57,13 @@ impl Completion {
 
 /// Changes to one file that became durable, through an fsync or by surviving a power loss.
 #[derive(Clone, Debug)]
-pub struct Synced {
+pub struct DurableChanges {
     /// The file's current name, or else its last name.
     pub file: FileName,
-    pub(super) cover: Cover,
+    pub(super) cover: SyncSet,
 }
 
-impl Synced {
+impl DurableChanges {
     /// Returns the index and content of each sector that became durable, sorted by index. Sectors
     /// that were only added or removed by a length change are omitted.
     #[must_use]
@@ -116,29 +116,30 @@ pub struct PowerReport {
     /// The number of names that came back after a removal, a replacement or a rename.
     pub returned_names: u32,
     /// The lost sectors, sorted.
-    pub sectors: Vec<Loose>,
+    pub sectors: Vec<UnsyncedItem>,
     /// The undone name operations, in their original order.
-    pub names: Vec<Loose>,
+    pub names: Vec<UnsyncedItem>,
     /// The surviving unsynced sectors of the files that still have a name, sorted by name.
-    pub survived: Vec<Synced>,
+    pub survived: Vec<DurableChanges>,
 }
 
 impl PowerReport {
     /// Records a lost sector.
     pub(super) fn lose(&mut self, file: Option<FileName>, sector: u32) {
-        let part = Part::Sector(sector);
+        let part = UnsyncedPart::Sector(sector);
         self.lost_sectors += 1;
-        self.sectors.extend(file.map(|file| Loose { file, part }));
+        self.sectors
+            .extend(file.map(|file| UnsyncedItem { file, part }));
     }
 }
 
 /// Displays lost sectors and name operations: `0 3-5 of log-00000001, create of log-00000002`.
-pub struct Lost<'a>(pub &'a [Loose]);
+pub struct DisplayLost<'a>(pub &'a [UnsyncedItem]);
 
-impl Display for Lost<'_> {
+impl Display for DisplayLost<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let follows = |one: &Loose, next: &Loose| match (one.part, next.part) {
-            (Part::Sector(one), Part::Sector(next)) => one + 1 == next,
+        let follows = |one: &UnsyncedItem, next: &UnsyncedItem| match (one.part, next.part) {
+            (UnsyncedPart::Sector(one), UnsyncedPart::Sector(next)) => one + 1 == next,
             _ => false,
         };
         let mut before = "";

@@ -3,21 +3,21 @@
 use std::rc::Rc;
 
 use synod_port::files::FileName;
-use synod_scenario::choices::{Choices, FaultAt, Label, Matter, Topic};
+use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 
 use super::Disk;
-use super::block::{Block, Flaw, FlawId, SECTOR, Sector, ZEROS, bytes_of};
-use super::damage::{Damage, Hit, Rot};
+use super::block::{CorruptionId, CorruptionMark, SECTOR, Sector, SectorData, ZEROS, bytes_of};
+use super::damage::{CorruptedSector, CorruptionKind, CorruptionRequest};
 use super::directory::FileId;
 
 /// The number of non-zero sectors that form the tail of a file.
-const TAIL: usize = 4;
+const TAIL_SECTORS: usize = 4;
 
 /// One corruption fault in this many targets the unused sectors of files.
-const UNUSED: u64 = 16;
+const UNUSED_ONE_IN: u64 = 16;
 
 /// A sector that can be corrupted.
-pub(super) struct Place {
+pub(super) struct SectorLocation {
     pub name: FileName,
     pub file: FileId,
     pub sector: u32,
@@ -29,14 +29,19 @@ impl Disk {
     /// The candidates are the synced, uncorrupted sectors of files with a durable name. One fault
     /// in 16 targets unused sectors instead of written sectors, since a host may have filled them
     /// with zeros. Bytes beyond the end of a file are never corrupted.
-    pub fn rot(&mut self, rot: &Rot<'_>, choices: &mut dyn Choices, by: FaultAt) -> Vec<Hit> {
-        choices.about(Matter::Fault(by));
-        let label = Label::fault(Topic::BitRot, by);
-        let mut places = self.places(&rot.spots.files, Option::is_some);
+    pub fn corrupt(
+        &mut self,
+        rot: &CorruptionRequest<'_>,
+        choices: &mut dyn DecisionSource,
+        by: FaultSite,
+    ) -> Vec<CorruptedSector> {
+        choices.about(DecisionTarget::Fault(by));
+        let label = StreamKey::fault(Topic::BitRot, by);
+        let mut places = self.corruptible_sectors(&rot.spots.files, Option::is_some);
         if rot.spots.tail {
-            self.leave_tail(&mut places);
-        } else if choices.draw(Label::fault(Topic::UnusedRot, by), UNUSED) == 0 {
-            let unused = self.places(&rot.spots.files, Option::is_none);
+            self.retain_tail(&mut places);
+        } else if choices.draw(StreamKey::fault(Topic::UnusedRot, by), UNUSED_ONE_IN) == 0 {
+            let unused = self.corruptible_sectors(&rot.spots.files, Option::is_none);
             places = if unused.is_empty() { places } else { unused };
         }
         let mut hits = Vec::new();
@@ -47,52 +52,54 @@ impl Disk {
             let at = choices.pick(label, places.len());
             let place = places.swap_remove(at);
             let damage = match rot.kinds[choices.pick(label, rot.kinds.len())] {
-                Damage::Zeroed if self.could_be_torn(&place) => Damage::Noise,
+                CorruptionKind::Zeroed if self.could_be_torn(&place) => CorruptionKind::Noise,
                 damage => damage,
             };
             let file = self.file(place.file);
             let (old, extent) = (
-                *bytes_of(file.media(place.sector)),
+                *bytes_of(file.durable_sector(place.sector)),
                 file.extent(place.sector),
             );
             if extent == 0 {
                 continue;
             }
             let mut bytes = match damage {
-                Damage::Bit => flipped(old, choices.draw(label, 8 * extent as u64)),
-                Damage::Byte => {
+                CorruptionKind::Bit => flipped(old, choices.draw(label, 8 * extent as u64)),
+                CorruptionKind::Byte => {
                     let (at, by) = (choices.pick(label, extent), choices.draw(label, 255) + 1);
                     let mut bytes = old;
                     bytes[at] ^= u8::try_from(by).expect("at most 255");
                     bytes
                 }
-                Damage::Noise => noise(choices.draw(label, u64::MAX)),
-                Damage::Zeroed => ZEROS,
-                Damage::Misdirected if places.is_empty() => old,
-                Damage::Misdirected => {
+                CorruptionKind::Noise => noise(choices.draw(label, u64::MAX)),
+                CorruptionKind::Zeroed => ZEROS,
+                CorruptionKind::Misdirected if places.is_empty() => old,
+                CorruptionKind::Misdirected => {
                     let other = &places[choices.pick(label, places.len())];
-                    *bytes_of(self.file(other.file).media(other.sector))
+                    *bytes_of(self.file(other.file).durable_sector(other.sector))
                 }
-                Damage::Unreadable | Damage::Unwritten | Damage::Outdated => old,
+                CorruptionKind::Unreadable
+                | CorruptionKind::Unwritten
+                | CorruptionKind::Outdated => old,
             };
             bytes[extent..].fill(0);
-            let unreadable = damage == Damage::Unreadable;
+            let unreadable = damage == CorruptionKind::Unreadable;
             if bytes == old && !unreadable {
                 continue;
             }
-            let flaw = FlawId(self.flaws);
+            let flaw = CorruptionId(self.flaws);
             self.flaws += 1;
-            let block = Block {
+            let block = SectorData {
                 bytes,
-                flaw: Some(Flaw {
+                corruption: Some(CorruptionMark {
                     id: flaw,
                     unreadable,
                 }),
             };
             self.file_mut(place.file)
-                .damage(place.sector, Some(Rc::new(block)));
+                .corrupt(place.sector, Some(Rc::new(block)));
             let file = self.directory.name_of(place.file).unwrap_or(place.name);
-            hits.push(Hit {
+            hits.push(CorruptedSector {
                 flaw,
                 file,
                 sector: place.sector,
@@ -102,30 +109,31 @@ impl Disk {
         hits
     }
 
-    /// Keeps only the last [`TAIL`] non-zero sectors of the non-empty file whose name sorts last.
-    fn leave_tail(&self, places: &mut Vec<Place>) {
-        places.retain(|place| *bytes_of(self.file(place.file).media(place.sector)) != ZEROS);
+    /// Keeps only the last [`TAIL_SECTORS`] non-zero sectors of the non-empty file whose name sorts last.
+    fn retain_tail(&self, places: &mut Vec<SectorLocation>) {
+        places
+            .retain(|place| *bytes_of(self.file(place.file).durable_sector(place.sector)) != ZEROS);
         let last = places.iter().map(|place| place.name).max();
         places.retain(|place| Some(place.name) == last);
         places.sort_unstable_by_key(|place| place.sector);
-        places.drain(..places.len().saturating_sub(TAIL));
+        places.drain(..places.len().saturating_sub(TAIL_SECTORS));
     }
 
     /// Whether zeroing this sector would be indistinguishable from a torn write: only zeros follow
     /// it, or it is among the sectors that became durable last. No redundancy can reveal such a
     /// loss, so it is outside the fault model.
-    pub(super) fn could_be_torn(&self, place: &Place) -> bool {
+    pub(super) fn could_be_torn(&self, place: &SectorLocation) -> bool {
         let file = self.file(place.file);
         let is_last = |(sector, content): (u32, &Sector)| {
             sector <= place.sector || *bytes_of(content) == ZEROS
         };
-        file.is_newest(place.sector) || file.media_blocks().all(is_last)
+        file.is_newest(place.sector) || file.durable_sectors().all(is_last)
     }
 
     /// Returns the sorted ids of the corruptions that persist. A corruption ends when its sector is
     /// fully overwritten and synced, or its file is durably removed.
     #[must_use]
-    pub fn flaws(&self) -> Vec<FlawId> {
+    pub fn corruptions(&self) -> Vec<CorruptionId> {
         if self.flaws == 0 {
             return Vec::new();
         }
@@ -133,9 +141,9 @@ impl Disk {
             .files
             .iter()
             .flatten()
-            .flat_map(|file| file.media_blocks());
-        let mut flaws: Vec<FlawId> = blocks
-            .filter_map(|(_, sector)| Some(flaw_of(sector)?.id))
+            .flat_map(|file| file.durable_sectors());
+        let mut flaws: Vec<CorruptionId> = blocks
+            .filter_map(|(_, sector)| Some(corruption_of(sector)?.id))
             .collect();
         flaws.sort_unstable();
         flaws.dedup();
@@ -144,7 +152,11 @@ impl Disk {
 
     /// Returns the synced, uncorrupted sectors that satisfy `which`, in the files whose durable
     /// name starts with `prefix`.
-    pub(super) fn places(&self, prefix: &str, which: fn(&Sector) -> bool) -> Vec<Place> {
+    pub(super) fn corruptible_sectors(
+        &self,
+        prefix: &str,
+        which: fn(&Sector) -> bool,
+    ) -> Vec<SectorLocation> {
         let files = self
             .directory
             .durable
@@ -153,16 +165,16 @@ impl Disk {
         let sound = |(name, file)| {
             let settled = self
                 .file(file)
-                .settled()
-                .filter(move |(_, content)| which(content) && flaw_of(content).is_none());
-            settled.map(move |(sector, _)| Place { name, file, sector })
+                .synced_sectors()
+                .filter(move |(_, content)| which(content) && corruption_of(content).is_none());
+            settled.map(move |(sector, _)| SectorLocation { name, file, sector })
         };
         files.flat_map(sound).collect()
     }
 }
 
-fn flaw_of(sector: &Sector) -> Option<Flaw> {
-    sector.as_ref().and_then(|block| block.flaw)
+fn corruption_of(sector: &Sector) -> Option<CorruptionMark> {
+    sector.as_ref().and_then(|block| block.corruption)
 }
 
 fn flipped(mut bytes: [u8; SECTOR], bit: u64) -> [u8; SECTOR] {

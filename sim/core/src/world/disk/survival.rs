@@ -1,21 +1,21 @@
 //! Decides which unsynced changes survive a fault.
 
 use synod_port::files::FileName;
-use synod_scenario::choices::loose::{Loose, Part};
-use synod_scenario::choices::{Choices, Label};
-use synod_scenario::fault::Keep;
+use synod_scenario::choices::loose::{UnsyncedItem, UnsyncedPart};
+use synod_scenario::choices::{DecisionSource, StreamKey};
+use synod_scenario::fault::UnsyncedSurvival;
 
 /// Selects the unsynced changes that survive a crash.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Kept<'a> {
+pub enum Survivors<'a> {
     /// None, all or a random subset survives.
-    Drawn(Keep),
+    Drawn(UnsyncedSurvival),
     /// Exactly the listed changes survive.
-    Those(&'a [Loose]),
+    Those(&'a [UnsyncedItem]),
 }
 
-impl From<Keep> for Kept<'_> {
-    fn from(keep: Keep) -> Self {
+impl From<UnsyncedSurvival> for Survivors<'_> {
+    fn from(keep: UnsyncedSurvival) -> Self {
         Self::Drawn(keep)
     }
 }
@@ -24,15 +24,15 @@ impl From<Keep> for Kept<'_> {
 /// length of a file, or the name operations.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Survival<'a> {
-    how: How<'a>,
+    how: SurvivalRule<'a>,
     /// The number of sectors in an atomic block, which all share one decision.
     block: u32,
     /// The latest block and its decision, if blocks have several sectors.
-    last: Option<(Part, bool)>,
+    last: Option<(UnsyncedPart, bool)>,
 }
 
 #[derive(Clone, Copy, Debug)]
-enum How<'a> {
+enum SurvivalRule<'a> {
     /// No change survives.
     Nothing,
     /// Every change survives.
@@ -40,7 +40,7 @@ enum How<'a> {
     /// Each change survives with probability 1/2.
     Each,
     /// The listed changes survive.
-    Those(&'a [Loose]),
+    Those(&'a [UnsyncedItem]),
 }
 
 impl<'a> Survival<'a> {
@@ -49,28 +49,28 @@ impl<'a> Survival<'a> {
     /// Independent draws would rarely keep all or none of a large group, so each of these two cases
     /// is first chosen with probability 1/4.
     pub fn of(
-        kept: impl Into<Kept<'a>>,
+        kept: impl Into<Survivors<'a>>,
         items: usize,
-        choices: &mut dyn Choices,
-        label: Label,
+        choices: &mut dyn DecisionSource,
+        label: StreamKey,
     ) -> Self {
         let keep = match kept.into() {
-            Kept::Drawn(keep) => keep,
-            Kept::Those(named) => return Self::just(How::Those(named)),
+            Survivors::Drawn(keep) => keep,
+            Survivors::Those(named) => return Self::just(SurvivalRule::Those(named)),
         };
         Self::just(match keep {
-            Keep::Nothing => How::Nothing,
-            Keep::Everything => How::Everything,
-            Keep::Any if items < 2 => How::Each,
-            Keep::Any => match choices.draw(label, 4) {
-                0 => How::Nothing,
-                1 => How::Everything,
-                _ => How::Each,
+            UnsyncedSurvival::Nothing => SurvivalRule::Nothing,
+            UnsyncedSurvival::Everything => SurvivalRule::Everything,
+            UnsyncedSurvival::Any if items < 2 => SurvivalRule::Each,
+            UnsyncedSurvival::Any => match choices.draw(label, 4) {
+                0 => SurvivalRule::Nothing,
+                1 => SurvivalRule::Everything,
+                _ => SurvivalRule::Each,
             },
         })
     }
 
-    const fn just(how: How<'a>) -> Self {
+    const fn just(how: SurvivalRule<'a>) -> Self {
         Self {
             how,
             block: 1,
@@ -89,9 +89,9 @@ impl<'a> Survival<'a> {
     /// Decides whether the next change, `part` of `file`, survives.
     pub fn keeps(
         &mut self,
-        (file, part): (Option<FileName>, Part),
-        choices: &mut dyn Choices,
-        label: Label,
+        (file, part): (Option<FileName>, UnsyncedPart),
+        choices: &mut dyn DecisionSource,
+        label: StreamKey,
     ) -> bool {
         let size = self.block;
         let part = part.in_blocks_of(size);
@@ -100,14 +100,14 @@ impl<'a> Survival<'a> {
         {
             return kept;
         }
-        let fits = |named: &Loose| {
+        let fits = |named: &UnsyncedItem| {
             Some(named.file) == file && part.survives_with(named.part.in_blocks_of(size))
         };
         let kept = match self.how {
-            How::Nothing => false,
-            How::Everything => true,
-            How::Each => choices.draw(label, 2) == 1,
-            How::Those(named) => named.iter().any(fits),
+            SurvivalRule::Nothing => false,
+            SurvivalRule::Everything => true,
+            SurvivalRule::Each => choices.draw(label, 2) == 1,
+            SurvivalRule::Those(named) => named.iter().any(fits),
         };
         self.last = (size > 1).then_some((part, kept));
         kept

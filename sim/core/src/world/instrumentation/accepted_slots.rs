@@ -10,7 +10,7 @@ const WORDS: usize = 64;
 
 /// The accepts of one replica in its current boot.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Voted {
+pub(crate) struct AcceptedSlots {
     /// A sparse bitmap with one bit for each slot.
     words: BTreeMap<u64, u64>,
     /// The first slot that the last recovery did not restore, if the replica had accepted a value
@@ -18,7 +18,7 @@ pub(crate) struct Voted {
     lacks: Option<u64>,
 }
 
-impl Voted {
+impl AcceptedSlots {
     pub fn insert(&mut self, slot: u64) {
         *self.words.entry(slot / WORD).or_default() |= 1 << (slot % WORD);
         if self.words.len() > WORDS {
@@ -34,7 +34,7 @@ impl Voted {
     }
 
     /// Starts a new boot whose recovery has restored all slots below `slot`.
-    pub fn comes_back(&mut self, slot: u64) {
+    pub fn on_recovery(&mut self, slot: u64) {
         let bits = self.words.get(&(slot / WORD)).copied().unwrap_or(0);
         self.lacks = (bits >> (slot % WORD) & 1 == 1).then_some(slot);
         self.words.clear();
@@ -43,12 +43,12 @@ impl Voted {
     /// Records the start of a log repair. The accept in the first missing slot is certain to have
     /// been durable and then lost only if the log shows that slot as committed (`is_chosen`).
     /// Otherwise the replica may still have the accept, or may never have synced it.
-    pub fn repairs(&mut self, is_chosen: bool) {
+    pub fn on_repair_start(&mut self, is_chosen: bool) {
         self.lacks.take_if(|_| !is_chosen);
     }
 
     /// Returns whether a repair of the slots below `below` restores a lost accept.
-    pub fn lost_one_below(&self, below: u64) -> bool {
+    pub fn has_lost_slot_below(&self, below: u64) -> bool {
         self.lacks.is_some_and(|slot| slot < below)
     }
 }

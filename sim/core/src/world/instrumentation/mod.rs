@@ -6,7 +6,7 @@ use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 use synod_adapter::process::Subject;
 
-use self::accepted_slots::Voted;
+use self::accepted_slots::AcceptedSlots;
 use super::config::RunConfig;
 use super::context::Context;
 use super::tally::Milestone;
@@ -27,7 +27,7 @@ enum Mode {
 struct ReplicaReport {
     /// The replica has applied all slots below this one.
     applied: u64,
-    accepted: Voted,
+    accepted: AcceptedSlots,
     /// Whether the replica is repairing a corrupt log, and so stays out of quorums.
     repairing: bool,
 }
@@ -48,7 +48,7 @@ pub(super) struct Instrumentation {
 impl Instrumentation {
     pub fn new(config: &RunConfig) -> Self {
         Self {
-            mode: if config.setup.probe.tells_facts() {
+            mode: if config.setup.probe.emits_facts() {
                 Mode::Checked
             } else {
                 Mode::Off
@@ -118,7 +118,7 @@ impl Instrumentation {
                     ctx.count_milestone(Milestone::RecoveredWithLog);
                 }
                 replica.applied = chosen_below;
-                replica.accepted.comes_back(chosen_below);
+                replica.accepted.on_recovery(chosen_below);
             }
             _ if !is_checked => {}
             Fact::FellBack => ctx.count_milestone(Milestone::FellBack),
@@ -126,13 +126,13 @@ impl Instrumentation {
             Fact::FoundDamage(_) => ctx.count_milestone(Milestone::DamageFound),
             Fact::Voted { slot, .. } => replica.accepted.insert(slot),
             Fact::Repairs { is_chosen } => {
-                replica.accepted.repairs(is_chosen);
+                replica.accepted.on_repair_start(is_chosen);
                 replica.repairing = true;
             }
             Fact::Repaired { below, .. } => {
                 replica.repairing = false;
                 ctx.count_milestone(Milestone::Repaired);
-                if replica.accepted.lost_one_below(below) {
+                if replica.accepted.has_lost_slot_below(below) {
                     ctx.count_milestone(Milestone::LostVoteRepaired);
                 }
             }
@@ -178,10 +178,10 @@ mod tests {
     fn slot_applied_by_one_replica_puts_the_others_behind() {
         let mut world = testing::world(testing::plan(3), ());
         world.run_until(Instant(100_000_000));
-        assert!(world.behind(&[Node(1)]).is_empty());
+        assert!(world.describe_lagging(&[Node(1)]).is_empty());
         let (slot, value, state) = (1000, 1, 1);
         report(&mut world, &[Fact::Applied { slot, value, state }]);
-        let behind = world.behind(&[Node(0), Node(1)]);
+        let behind = world.describe_lagging(&[Node(0), Node(1)]);
         assert!(
             behind.len() == 1 && behind[0].starts_with("r2 has applied"),
             "{behind:?}"
@@ -193,7 +193,7 @@ mod tests {
         let mut world = testing::world(testing::plan(3), ());
         world.run_until(Instant(100_000_000));
         report(&mut world, &[Fact::Decided { below: 1000 }]);
-        let behind = world.behind(&[Node(0), Node(1)]);
+        let behind = world.describe_lagging(&[Node(0), Node(1)]);
         let lacks_slots = |line: &String| line.ends_with("of 1000 slots");
         assert!(
             behind.len() == 2 && behind.iter().all(lacks_slots),

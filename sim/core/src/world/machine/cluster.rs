@@ -6,9 +6,9 @@ use synod_adapter::contract::Clocks;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Output, Process};
 use synod_adapter::time::Instant;
-use synod_check::panics::caught;
-use synod_scenario::choices::{Choices, FaultAt};
-use synod_scenario::fault::Keep;
+use synod_check::panics::catch_panic;
+use synod_scenario::choices::{DecisionSource, FaultSite};
+use synod_scenario::fault::UnsyncedSurvival;
 use synod_scenario::plan;
 
 use super::{Machine, State};
@@ -73,9 +73,9 @@ impl Machines {
         let machine = |node: Node| {
             let files = config.subject.format(&config.setup, node);
             let mut disk = Disk::formatted(&files, plan.disk.capacity);
-            disk.write_in_blocks_of(config.setup.knobs.block);
-            disk.set_reserving(plan.disk.reserve);
-            disk.keep(assumptions.disks);
+            disk.set_block_bytes(config.setup.knobs.block);
+            disk.set_preallocation(plan.disk.reserve);
+            disk.set_guarantees(assumptions.disks);
             let clock = plan.clocks.get(usize::from(node.0)).copied();
             let clock = Clock::new(clock.unwrap_or_default(), assumptions.clocks);
             Machine::with_disk(disk, clock)
@@ -90,15 +90,18 @@ impl Machines {
     pub fn after_outage(
         &self,
         survivors: &[Node],
-        choices: &mut dyn Choices,
+        choices: &mut dyn DecisionSource,
     ) -> (Self, Vec<(Node, PowerReport)>) {
         let mut losses = Vec::new();
         let machines = self.iter().map(|(node, original)| {
             let survives = survivors.contains(&node);
             let disk = if survives {
                 let mut disk = original.disk.clone();
-                let no_fault = FaultAt::nobody(node.0.into());
-                losses.push((node, disk.lose_power(Keep::Nothing, choices, no_fault)));
+                let no_fault = FaultSite::no_fault(node.0.into());
+                losses.push((
+                    node,
+                    disk.lose_power(UnsyncedSurvival::Nothing, choices, no_fault),
+                ));
                 disk.set_full(false);
                 disk.set_misdirecting(None);
                 disk
@@ -152,12 +155,12 @@ impl Machines {
     /// Drops each process that panics when it is queried. Returns whether there was such a process.
     pub fn drop_poisoned_processes(&mut self) -> bool {
         let is_poisoned = |process: &mut Box<dyn Process>| {
-            caught(|| (process.bug(), process.accounted_bytes())).is_err()
+            catch_panic(|| (process.bug(), process.accounted_bytes())).is_err()
         };
         let mut dropped = false;
         for machine in &mut self.machines {
             if let Some(process) = machine.process.take_if(is_poisoned) {
-                let _ = caught(|| drop(process));
+                let _ = catch_panic(|| drop(process));
                 dropped = true;
             }
         }

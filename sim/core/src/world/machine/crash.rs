@@ -2,22 +2,22 @@
 
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::time::Span;
-use synod_scenario::fault::{Keep, Moment};
+use synod_scenario::fault::{Trigger, UnsyncedSurvival};
 
 /// The kind of a crash.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Death {
+pub(crate) enum CrashMode {
     /// The process is killed. Completed writes stay visible, even if they are not synced.
     Kill,
     /// The machine loses power. The value says how much unsynced data survives.
-    Power(Keep),
+    Power(UnsyncedSurvival),
 }
 
-impl Death {
+impl CrashMode {
     /// Returns how much of the data that the crash puts at risk survives.
-    pub const fn surviving_data(self) -> Keep {
+    pub const fn surviving_data(self) -> UnsyncedSurvival {
         match self {
-            Self::Kill => Keep::Any,
+            Self::Kill => UnsyncedSurvival::Any,
             Self::Power(keep) => keep,
         }
     }
@@ -26,7 +26,7 @@ impl Death {
 /// A crash that a fault has armed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct PendingCrash {
-    pub kind: Death,
+    pub kind: CrashMode,
     pub fault: FaultNumber,
     pub trigger: CrashTrigger,
 }
@@ -37,7 +37,7 @@ pub(crate) enum CrashTrigger {
     /// In the next step that has outputs, after a random number of them.
     InStep,
     /// Just before the next matching output, in this boot or a later one.
-    Before(Moment),
+    Before(Trigger),
     /// During each of the next recoveries.
     InRecovery(RecoveryCrashes),
 }

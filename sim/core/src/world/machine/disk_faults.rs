@@ -3,10 +3,10 @@
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::{Instant, Span};
 use synod_port::files::DiskError;
-use synod_scenario::choices::{FaultAt, Label, Matter, Topic};
+use synod_scenario::choices::{DecisionTarget, FaultSite, StreamKey, Topic};
 
 use crate::world::context::Context;
-use crate::world::disk::{Fate, Ticket};
+use crate::world::disk::{DeviceOutcome, Ticket};
 use crate::world::due::{OpKind, PendingDiskOp};
 use crate::world::leftover::RETRIED_WITHIN;
 
@@ -77,23 +77,30 @@ impl DiskFaultState {
 
     /// Decides whether `op` fails. Also returns the responsible fault.
     #[inline]
-    pub fn decide(&mut self, ctx: &mut Context<'_>, op: &PendingDiskOp) -> (Fate, FaultAt) {
+    pub fn decide(
+        &mut self,
+        ctx: &mut Context<'_>,
+        op: &PendingDiskOp,
+    ) -> (DeviceOutcome, FaultSite) {
         // Draw even for a forced result, so that later draws do not shift.
         let failed_by = self.draw_failure(ctx, op.node, op.kind);
         let position = self.forced.iter().position(|it| it.ticket == op.ticket);
         let forced = position.map(|index| self.forced.swap_remove(index).fails);
-        let no_fault = FaultAt::nobody(op.node.0.into());
+        let no_fault = FaultSite::no_fault(op.node.0.into());
         if forced.unwrap_or(failed_by.is_some()) {
-            (Fate::Fail(DiskError::Io), failed_by.unwrap_or(no_fault))
+            (
+                DeviceOutcome::Fail(DiskError::Io),
+                failed_by.unwrap_or(no_fault),
+            )
         } else {
-            (Fate::Ok, no_fault)
+            (DeviceOutcome::Ok, no_fault)
         }
     }
 
     /// Returns the first fault that fails an operation of `kind`. Every applicable fault draws, so
     /// that removing one fault from the plan does not change the decisions of the others.
     #[inline]
-    fn draw_failure(&self, ctx: &mut Context<'_>, node: Node, kind: OpKind) -> Option<FaultAt> {
+    fn draw_failure(&self, ctx: &mut Context<'_>, node: Node, kind: OpKind) -> Option<FaultSite> {
         let (topic, rates) = match kind {
             OpKind::Sync | OpKind::SyncNames => (Topic::SyncFailure, &self.faults.sync),
             OpKind::Write | OpKind::Name => (Topic::WriteFailure, &self.faults.write),
@@ -101,9 +108,12 @@ impl DiskFaultState {
         };
         let mut first = None;
         for rate in rates {
-            let source = FaultAt::node(rate.fault, node.0.into());
-            ctx.choices.about(Matter::Fault(source));
-            if ctx.choices.chance(Label::fault(topic, source), rate.ppm) {
+            let source = FaultSite::node(rate.fault, node.0.into());
+            ctx.choices.about(DecisionTarget::Fault(source));
+            if ctx
+                .choices
+                .chance(StreamKey::fault(topic, source), rate.ppm)
+            {
                 ctx.fault_counts.credit(rate.fault);
                 first = first.or(Some(source));
             }

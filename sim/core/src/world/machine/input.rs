@@ -5,15 +5,15 @@ use synod_adapter::process::Now;
 use synod_adapter::time::Span;
 use synod_port::files::{DiskError, DiskOk, OpId};
 
-use crate::world::due::Flight;
+use crate::world::due::Packet;
 
 /// The inbox length at which further messages are dropped, as by a full socket buffer.
 pub(crate) const INBOX_MAX: usize = 4096;
 
 /// An input in a process's inbox.
 #[derive(Clone, Debug)]
-pub(crate) enum Waiting {
-    Message(Flight),
+pub(crate) enum QueuedInput {
+    Message(Packet),
     Session(SessionNotice),
     Disk(OpId, Result<DiskOk, DiskError>),
     Command(Command),
@@ -43,7 +43,7 @@ pub(crate) enum Command {
 
 /// A step that has begun and has not finished.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Busy {
+pub(crate) struct SlowStep {
     /// The clock reading at the start of the step.
     pub since: Now,
     /// The duration of the step.

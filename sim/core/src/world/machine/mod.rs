@@ -12,9 +12,11 @@ use synod_adapter::process::{Now, Process, Subject};
 use synod_adapter::time::{Instant, Span};
 
 pub(super) use self::cluster::Machines;
-pub(super) use self::crash::{CrashTrigger, Death, PendingCrash, RecoveryCrashes};
+pub(super) use self::crash::{CrashMode, CrashTrigger, PendingCrash, RecoveryCrashes};
 pub(super) use self::disk_faults::{DiskFaultState, DiskFaults, FailureRate, LateWrites};
-pub(super) use self::input::{Busy, Command, INBOX_MAX, SessionChange, SessionNotice, Waiting};
+pub(super) use self::input::{
+    Command, INBOX_MAX, QueuedInput, SessionChange, SessionNotice, SlowStep,
+};
 use super::clock::Clock;
 use super::context::Context;
 use super::disk::Disk;
@@ -75,13 +77,13 @@ pub(crate) struct Machine {
     /// Crashes that wait for their trigger. At most one has [`CrashTrigger::InRecovery`].
     pub pending_crashes: Vec<PendingCrash>,
     /// Inputs that wait because the process is paused or busy.
-    pub inbox: VecDeque<Waiting>,
+    pub inbox: VecDeque<QueuedInput>,
     /// Operator commands that wait until the process is ready and not paused.
     pub commands: VecDeque<Command>,
     /// The duration of each step: zero, except under a `slow-cpu` fault.
     pub step_time: Span,
     /// The step in progress, whose input is the first in the inbox.
-    pub busy: Option<Busy>,
+    pub busy: Option<SlowStep>,
     /// The faults that keep the replica down. It restarts when the last of them ends.
     pub downed_by: Vec<FaultNumber>,
     /// The faults that pause the process. It resumes when the last of them ends.
@@ -173,7 +175,7 @@ impl Machine {
     ///
     /// The process may have received the first input and read its clocks just before it was
     /// stopped. That reading cannot be older than the input's arrival.
-    pub fn keep(&mut self, input: Waiting, now: Instant) {
+    pub fn keep(&mut self, input: QueuedInput, now: Instant) {
         if self.inbox.is_empty() {
             self.samples.before_pause = Some(self.clock.now(now));
         }

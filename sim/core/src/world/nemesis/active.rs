@@ -10,7 +10,7 @@ use crate::world::tally::Effect;
 
 /// A fault in effect. Its roles were resolved to replicas and links when it started.
 #[derive(Clone, Debug)]
-pub(crate) struct Active {
+pub(crate) struct ActiveFault {
     pub number: FaultNumber,
     pub fault: Fault,
     /// The replicas whose process, disk or clock the fault affects.
@@ -23,7 +23,7 @@ pub(crate) struct Active {
     pub cuts: Vec<(Port, Port)>,
 }
 
-impl Active {
+impl ActiveFault {
     /// Creates a fault on `nodes` that affects no links yet.
     pub const fn new(number: FaultNumber, fault: Fault, nodes: Vec<Node>) -> Self {
         Self {

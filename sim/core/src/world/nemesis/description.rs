@@ -4,17 +4,17 @@ use std::fmt::{self, Display, Formatter};
 
 use synod_adapter::time::Span;
 use synod_scenario::fault::{Fault, LinkFault, MessageFault};
-use synod_scenario::units::{Drift, Offset, Rate, Time, Unit, tell};
+use synod_scenario::units::{Drift, Offset, Rate, Time, Unit, show_decimal};
 use synod_scenario::value::name;
 
-use super::Active;
+use super::ActiveFault;
 use crate::world::due::Port;
 use crate::world::network::partition::between;
 
-impl Active {
+impl ActiveFault {
     /// What a person is told of it, among so many replicas.
-    pub const fn told(&self, replicas: u16) -> Told<'_> {
-        Told {
+    pub const fn describe(&self, replicas: u16) -> FaultDescription<'_> {
+        FaultDescription {
             fault: self,
             replicas,
         }
@@ -22,12 +22,12 @@ impl Active {
 }
 
 /// What a fault is, whom it strikes, and how hard. That is made only for those who read it.
-pub(crate) struct Told<'a> {
-    fault: &'a Active,
+pub(crate) struct FaultDescription<'a> {
+    fault: &'a ActiveFault,
     replicas: u16,
 }
 
-impl Display for Told<'_> {
+impl Display for FaultDescription<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let Self {
             fault: it,
@@ -94,7 +94,7 @@ fn longer(by: Span) -> String {
 }
 
 fn of<U: Unit>(word: &str, amount: impl Into<i64>) -> String {
-    format!(" {word} {}", tell::<U>(amount.into()))
+    format!(" {word} {}", show_decimal::<U>(amount.into()))
 }
 
 /// The sides of a partition, as in ` r1 | r2 r3`; where there are none, the links that are cut.

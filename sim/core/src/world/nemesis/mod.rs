@@ -9,9 +9,9 @@ mod description;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 use synod_scenario::fault::{Fault, LinkFault};
-use synod_scenario::plan::Healing;
+use synod_scenario::plan::HealScope;
 
-pub(super) use self::active::Active;
+pub(super) use self::active::ActiveFault;
 use super::due::Port;
 use super::machine::{DiskFaults, FailureRate, LateWrites};
 
@@ -42,7 +42,7 @@ pub(super) enum RunPhase {
 pub(super) struct Nemesis {
     pub phase: RunPhase,
     /// In order of their start. Includes the faults that wait for a trigger.
-    pub active: Vec<Active>,
+    pub active: Vec<ActiveFault>,
 }
 
 impl Nemesis {
@@ -51,7 +51,7 @@ impl Nemesis {
     }
 
     /// Removes and returns the fault `number`, if it is active.
-    pub fn remove(&mut self, number: FaultNumber) -> Option<Active> {
+    pub fn remove(&mut self, number: FaultNumber) -> Option<ActiveFault> {
         let index = self.active.iter().position(|it| it.number == number)?;
         Some(self.active.remove(index))
     }
@@ -59,21 +59,24 @@ impl Nemesis {
     /// Returns whether a network fault waits for a trigger.
     #[inline]
     pub fn has_armed_trigger(&self) -> bool {
-        let is_armed = |active: &Active| matches!(active.fault, Fault::Before(..));
+        let is_armed = |active: &ActiveFault| matches!(active.fault, Fault::Before(..));
         self.active.iter().any(is_armed)
     }
 
     /// Returns the active faults that a heal of `scope` ends.
-    pub fn ended_by(&self, scope: Healing) -> Vec<FaultNumber> {
+    pub fn ended_by(&self, scope: HealScope) -> Vec<FaultNumber> {
         let ends = |fault: &Fault| match scope {
-            Healing::All => true,
-            Healing::Network => matches!(
+            HealScope::All => true,
+            HealScope::Network => matches!(
                 fault,
                 Fault::Partition(_) | Fault::Links { .. } | Fault::Messages { .. }
             ),
-            Healing::Disk => affects_disk_operations(fault),
+            HealScope::Disk => affects_disk_operations(fault),
         };
-        let ended = self.active.iter().filter(|it| ends(it.fault.itself()));
+        let ended = self
+            .active
+            .iter()
+            .filter(|it| ends(it.fault.without_trigger()));
         ended.map(|active| active.number).collect()
     }
 
@@ -123,7 +126,7 @@ impl Nemesis {
         })
     }
 
-    fn on(&self, node: Node) -> impl DoubleEndedIterator<Item = &Active> {
+    fn on(&self, node: Node) -> impl DoubleEndedIterator<Item = &ActiveFault> {
         let active = self.active.iter();
         active.filter(move |active| active.nodes.contains(&node))
     }

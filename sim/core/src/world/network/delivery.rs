@@ -2,12 +2,12 @@
 
 use synod_adapter::contract::Links;
 use synod_adapter::time::Span;
-use synod_check::trace::event::{Event, Fate};
+use synod_check::trace::event::{Event, MessageFate};
 
 use super::{BlockedPacket, Network};
 use crate::world::context::Context;
-use crate::world::digest::{Digest, Mark};
-use crate::world::due::{Cause, Flight};
+use crate::world::digest::{Digest, DigestTag};
+use crate::world::due::{Cause, Packet};
 use crate::world::tally::Effect;
 
 impl Network {
@@ -16,7 +16,7 @@ impl Network {
     /// If not, the packet either waits for a blocked link, or is dropped because the link is cut,
     /// its session has ended, or it was overtaken on a FIFO link.
     #[inline]
-    pub fn gets_out(&mut self, ctx: &mut Context<'_>, packet: &Flight) -> bool {
+    pub fn is_deliverable(&mut self, ctx: &mut Context<'_>, packet: &Packet) -> bool {
         let link = &self.links[packet.link];
         let is_obsolete = packet.number < link.floor;
         let is_cut = link.cut > 0 && !packet.waits;
@@ -24,40 +24,44 @@ impl Network {
             return true;
         }
         if !is_obsolete && let Some(effect) = self.holds(packet) {
-            ctx.count_message_effect(Fate::Waits, effect, packet);
+            ctx.count_message_effect(MessageFate::Waits, effect, packet);
             self.held.push(BlockedPacket {
                 packet: packet.clone(),
                 remaining_delay: Span(0),
             });
             return false;
         }
-        ctx.mix_digest(Mark::Dropped, packet.digest_parties(), packet.number.into());
+        ctx.mix_digest(
+            DigestTag::Dropped,
+            packet.digest_parties(),
+            packet.number.into(),
+        );
         if is_cut {
-            ctx.count_message_effect(Fate::Lost, Effect::Partition, packet);
+            ctx.count_message_effect(MessageFate::Lost, Effect::Partition, packet);
         }
         false
     }
 
     /// Returns whether the link of `packet` delivers messages in the order of sending.
     #[inline]
-    pub fn keeps_order(&self, packet: &Flight) -> bool {
-        self.keeps(packet.from, packet.to) != Links::Datagrams
+    pub fn keeps_order(&self, packet: &Packet) -> bool {
+        self.guarantees(packet.from, packet.to) != Links::Datagrams
     }
 
     /// Puts `packet` into the reorder buffer of its link, from where [`Network::next_in_order`]
     /// takes it. A FIFO link gives up on the earlier messages, and a session link waits for them.
-    pub fn has_come(&mut self, ctx: &mut Context<'_>, packet: Flight) {
+    pub fn buffer_for_reordering(&mut self, ctx: &mut Context<'_>, packet: Packet) {
         let link = &mut self.links[packet.link];
         if self.keeps == Links::Fifo {
             link.floor = packet.number;
         } else if packet.number > link.floor {
-            ctx.count_message_effect(Fate::Overtaken, Effect::Reorder, &packet);
+            ctx.count_message_effect(MessageFate::Overtaken, Effect::Reorder, &packet);
         }
         link.early.insert(packet.number, packet);
     }
 
     /// Takes the next message of an ordered link, if that message has arrived.
-    pub fn next_in_order(&mut self, link: usize) -> Option<Flight> {
+    pub fn next_in_order(&mut self, link: usize) -> Option<Packet> {
         let link = &mut self.links[link];
         let next = link.early.remove(&link.floor)?;
         link.floor += 1;
@@ -65,7 +69,7 @@ impl Network {
     }
 
     /// Records in the digest, the counters and the trace that the receiver takes `packet`.
-    pub fn delivered(&mut self, ctx: &mut Context<'_>, packet: &Flight) {
+    pub fn delivered(&mut self, ctx: &mut Context<'_>, packet: &Packet) {
         let parties = u64::from(packet.damaged.is_some()) << 33
             | u64::from(packet.copy.is_some()) << 32
             | packet.digest_parties();
@@ -73,28 +77,28 @@ impl Network {
             Some(_) => Digest::content(&packet.bytes),
             None => packet.number.into(),
         };
-        ctx.mix_digest(Mark::Delivered, parties, content);
+        ctx.mix_digest(DigestTag::Delivered, parties, content);
         ctx.counters.delivered += 1;
 
         let link = &mut self.links[packet.link];
         if packet.number >= link.arrived {
             link.arrived = packet.number.wrapping_add(1);
         } else if packet.copy.is_none() {
-            ctx.count_message_effect(Fate::Overtaken, Effect::Reorder, packet);
+            ctx.count_message_effect(MessageFate::Overtaken, Effect::Reorder, packet);
         }
         if let Some(cause) = packet.copy {
             let effect = match cause {
                 Cause::Weather => Effect::NetworkDuplicate,
                 Cause::Fault => Effect::Duplicate,
             };
-            ctx.count_message_effect(Fate::Again, effect, packet);
+            ctx.count_message_effect(MessageFate::Again, effect, packet);
         }
         if let Some(cause) = packet.damaged {
             let effect = match cause {
                 Cause::Weather => Effect::NetworkCorrupt,
                 Cause::Fault => Effect::Corrupt,
             };
-            ctx.count_message_effect(Fate::Damaged, effect, packet);
+            ctx.count_message_effect(MessageFate::Damaged, effect, packet);
         }
 
         ctx.observer.announce_delivery(packet.sent);

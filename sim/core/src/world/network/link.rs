@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use synod_adapter::time::{Instant, Span};
 
-use crate::world::due::Flight;
+use crate::world::due::Packet;
 
 /// The state of one direction of a link. Its size counts against the run's memory limit.
 #[derive(Clone, Debug, Default)]
@@ -25,7 +25,7 @@ pub(crate) struct Link {
     /// were overtaken, or belong to a closed session.
     pub floor: u32,
     /// On an ordered link, the messages that wait for earlier ones, by sequence number.
-    pub early: BTreeMap<u32, Flight>,
+    pub early: BTreeMap<u32, Packet>,
 }
 
 impl Link {

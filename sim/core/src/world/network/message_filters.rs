@@ -10,18 +10,18 @@
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::Reader;
 use synod_adapter::time::{Instant, Span};
-use synod_check::trace::event::Fate;
-use synod_scenario::choices::{FaultAt, Label, Matter, Topic};
-use synod_scenario::fault::{Aim, MessageFault, Until};
-use synod_scenario::kinds::include;
+use synod_check::trace::event::MessageFate;
+use synod_scenario::choices::{DecisionTarget, FaultSite, StreamKey, Topic};
+use synod_scenario::fault::{MessageFault, MessageFilter, ReleaseEvent};
+use synod_scenario::kinds::includes_kind;
 
 use crate::world::context::{Context, fraction_of};
-use crate::world::due::{Due, Flight, Port};
+use crate::world::due::{Packet, Port, ScheduledEvent};
 use crate::world::tally::Effect;
 
 /// An active fault that targets messages.
 #[derive(Clone, Debug)]
-struct Shot {
+struct ActiveFilter {
     number: FaultNumber,
     from: Vec<Port>,
     to: Vec<Port>,
@@ -36,24 +36,24 @@ struct Shot {
 
 /// A message that is held back.
 #[derive(Clone, Debug)]
-struct Kept {
+struct HeldMessage {
     /// The holds that have not been released.
-    by: Vec<Keeper>,
+    by: Vec<Hold>,
     /// The time at which the message would have arrived without the holds.
     due: Instant,
-    flight: Flight,
+    flight: Packet,
 }
 
 /// The hold of one `hold-back` fault on a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Keeper {
+pub(crate) struct Hold {
     fault: FaultNumber,
-    until: Until,
+    until: ReleaseEvent,
 }
 
 /// The combined effect of all targeted faults on one message.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Hits {
+pub(crate) struct FilterEffects {
     pub lost: bool,
     /// If set, a duplicate arrives this long after the original.
     pub copy: Option<Span>,
@@ -61,18 +61,18 @@ pub(crate) struct Hits {
     pub damage: Option<u64>,
     /// The added delay.
     pub late: Span,
-    pub keepers: Vec<Keeper>,
+    pub keepers: Vec<Hold>,
 }
 
 /// The active faults that target messages, and the messages that they hold back.
 #[derive(Clone, Default)]
-pub(crate) struct Aimed {
-    shots: Vec<Shot>,
+pub(crate) struct MessageFilters {
+    shots: Vec<ActiveFilter>,
     /// In the order of sending.
-    kept: Vec<Kept>,
+    kept: Vec<HeldMessage>,
 }
 
-impl Aimed {
+impl MessageFilters {
     /// Returns whether no fault targets messages.
     #[inline]
     pub const fn is_empty(&self) -> bool {
@@ -85,10 +85,10 @@ impl Aimed {
         number: FaultNumber,
         from: &[Port],
         to: &[Port],
-        aim: &Aim,
+        aim: &MessageFilter,
         fault: &MessageFault,
     ) {
-        self.shots.push(Shot {
+        self.shots.push(ActiveFilter {
             number,
             from: from.to_vec(),
             to: to.to_vec(),
@@ -106,42 +106,43 @@ impl Aimed {
     }
 
     /// Releases the holds that wait for `event` at `node`.
-    pub fn happened(&mut self, ctx: &mut Context<'_>, event: Until, node: Node) {
+    pub fn on_event(&mut self, ctx: &mut Context<'_>, event: ReleaseEvent, node: Node) {
         let port = Port::from(node);
         self.release(ctx, |hold, packet| {
             hold.until == event
                 && match event {
-                    Until::End | Until::Healed => false,
-                    Until::LeaderChanged => true,
-                    Until::Rejoined => packet.from == port,
-                    Until::Campaigned | Until::Elected => packet.to == port,
+                    ReleaseEvent::End | ReleaseEvent::Healed => false,
+                    ReleaseEvent::LeaderChanged => true,
+                    ReleaseEvent::Rejoined => packet.from == port,
+                    ReleaseEvent::Campaigned | ReleaseEvent::Elected => packet.to == port,
                 }
         });
     }
 
     /// Releases the holds that wait for the end of a partition or a link fault.
-    pub fn healed(&mut self, ctx: &mut Context<'_>) {
-        self.release(ctx, |hold, _| hold.until == Until::Healed);
+    pub fn on_heal(&mut self, ctx: &mut Context<'_>) {
+        self.release(ctx, |hold, _| hold.until == ReleaseEvent::Healed);
     }
 
     /// Removes the holds that match, and schedules each message that has no hold left.
-    fn release(&mut self, ctx: &mut Context<'_>, is_released: impl Fn(&Keeper, &Flight) -> bool) {
-        let is_free = |held: &mut Kept| {
+    fn release(&mut self, ctx: &mut Context<'_>, is_released: impl Fn(&Hold, &Packet) -> bool) {
+        let is_free = |held: &mut HeldMessage| {
             held.by.retain(|hold| !is_released(hold, &held.flight));
             held.by.is_empty()
         };
         for held in self.kept.extract_if(.., is_free) {
             if held.due < ctx.now {
-                ctx.count_message_effect(Fate::Late, Effect::HoldBack, &held.flight);
+                ctx.count_message_effect(MessageFate::Late, Effect::HoldBack, &held.flight);
             }
             let arrival = held.due.max(ctx.now);
-            ctx.queue.push(arrival, Due::Deliver(held.flight));
+            ctx.queue
+                .push(arrival, ScheduledEvent::Deliver(held.flight));
         }
     }
 
     /// Holds back a message that would otherwise arrive at `due`.
-    pub fn keep(&mut self, holds: Vec<Keeper>, due: Instant, packet: Flight) {
-        self.kept.push(Kept {
+    pub fn hold(&mut self, holds: Vec<Hold>, due: Instant, packet: Packet) {
+        self.kept.push(HeldMessage {
             by: holds,
             due,
             flight: packet,
@@ -154,43 +155,43 @@ impl Aimed {
     }
 
     /// Applies every matching fault to a message that is being sent.
-    pub fn hits(
+    pub fn apply(
         &mut self,
         ctx: &mut Context<'_>,
         reader: Option<&'static dyn Reader>,
-        packet: &Flight,
-    ) -> Hits {
-        let mut effects = Hits::default();
+        packet: &Packet,
+    ) -> FilterEffects {
+        let mut effects = FilterEffects::default();
         let mut decoded_kind = None;
         for filter in &mut self.shots {
             if !filter.from.contains(&packet.from) || !filter.to.contains(&packet.to) {
                 continue;
             }
             let kind = || *decoded_kind.get_or_insert_with(|| reader?.kind_of(&packet.bytes));
-            if !include(&filter.kinds, kind) {
+            if !includes_kind(&filter.kinds, kind) {
                 continue;
             }
             filter.seen = filter.seen.saturating_add(1);
             if filter.nth.is_none_or(|nth| nth == filter.seen) {
-                filter.hit(ctx, packet, &mut effects);
+                filter.apply(ctx, packet, &mut effects);
             }
         }
         effects
     }
 
     /// Returns the messages that are held back.
-    pub fn kept(&self) -> impl Iterator<Item = &Flight> {
+    pub fn held(&self) -> impl Iterator<Item = &Packet> {
         self.kept.iter().map(|held| &held.flight)
     }
 }
 
-impl Shot {
+impl ActiveFilter {
     /// Decides whether the fault affects a matching message, and adds the result to `effects`.
-    fn hit(&self, ctx: &mut Context<'_>, packet: &Flight, effects: &mut Hits) {
+    fn apply(&self, ctx: &mut Context<'_>, packet: &Packet, effects: &mut FilterEffects) {
         let (from, to) = (ctx.stream_id(packet.from), ctx.stream_id(packet.to));
-        let source = FaultAt::link(self.number, from, to);
-        let label = |topic| Label::fault(topic, source);
-        ctx.choices.about(Matter::Fault(source));
+        let source = FaultSite::link(self.number, from, to);
+        let label = |topic| StreamKey::fault(topic, source);
+        ctx.choices.about(DecisionTarget::Fault(source));
         let fired = match self.fault {
             MessageFault::Lose(ppm) => {
                 let lost = ctx.choices.chance(label(Topic::FaultLoss), ppm);
@@ -213,7 +214,7 @@ impl Shot {
             }
             MessageFault::HoldBack(until) => {
                 let fault = self.number;
-                effects.keepers.push(Keeper { fault, until });
+                effects.keepers.push(Hold { fault, until });
                 true
             }
         };

@@ -31,23 +31,23 @@ use synod_adapter::contract::Links;
 use synod_adapter::ids::Node;
 use synod_adapter::process::Reader;
 use synod_adapter::time::{Instant, Span};
-use synod_scenario::choices::Label;
+use synod_scenario::choices::StreamKey;
 use synod_scenario::fault::LinkFault;
 use synod_scenario::plan;
 
 use self::connections::Sessions;
 use self::link::Link;
-use self::message_filters::Aimed;
+use self::message_filters::MessageFilters;
 pub(super) use self::send::Sent;
 use super::config::RunConfig;
 use super::context::Context;
-use super::due::{Due, Flight, Port};
+use super::due::{Packet, Port, ScheduledEvent};
 use super::tally::Effect;
 
 /// A message that waits on a clogged link, or on a cut session link.
 #[derive(Clone)]
 struct BlockedPacket {
-    packet: Flight,
+    packet: Packet,
     /// The time from the release of the message to its arrival.
     remaining_delay: Span,
 }
@@ -65,7 +65,7 @@ pub(super) struct Network {
     keeps: Links,
     held: Vec<BlockedPacket>,
     /// The active faults that target messages.
-    pub aimed: Aimed,
+    pub aimed: MessageFilters,
     /// Present if the engine expects session links. Under `beyond_contract` it is still notified of
     /// sessions, but messages travel as datagrams.
     pub sessions: Option<Box<Sessions>>,
@@ -89,7 +89,7 @@ impl Network {
                 expected
             },
             held: Vec::new(),
-            aimed: Aimed::default(),
+            aimed: MessageFilters::default(),
             sessions: (expected == Links::Sessions).then(|| Box::new(Sessions::new(replicas))),
             reader: config.subject.reader(),
         }
@@ -97,7 +97,7 @@ impl Network {
 
     /// Returns the guarantees of a link. A link to or from a client always carries datagrams.
     #[inline]
-    pub fn keeps(&self, from: Port, to: Port) -> Links {
+    pub fn guarantees(&self, from: Port, to: Port) -> Links {
         if self.keeps == Links::Datagrams || usize::from(from.0.max(to.0)) >= self.replicas {
             Links::Datagrams
         } else {
@@ -124,7 +124,7 @@ impl Network {
 
     /// Caps the background rates of loss, duplication and corruption at `ppm` parts per million
     /// each. Latency does not change.
-    pub fn calm(&mut self, ppm: u32) {
+    pub fn limit_background_faults(&mut self, ppm: u32) {
         for rate in [
             &mut self.weather.loss,
             &mut self.weather.duplicate,
@@ -135,7 +135,7 @@ impl Network {
     }
 
     /// Draws a one-way latency for traffic that is not simulated as a message, such as a handshake.
-    pub fn latency(&self, ctx: &mut Context<'_>, label: Label) -> Span {
+    pub fn latency(&self, ctx: &mut Context<'_>, label: StreamKey) -> Span {
         ctx.draw_span(label, self.weather.latency)
     }
 
@@ -215,7 +215,7 @@ impl Network {
     }
 
     /// Undoes one call of [`Network::cut`] with the same `links`.
-    pub fn mend(&mut self, ctx: &mut Context<'_>, links: &[(Port, Port)]) {
+    pub fn restore(&mut self, ctx: &mut Context<'_>, links: &[(Port, Port)]) {
         for (from, to) in links {
             self.link_mut(*from, *to).cut -= 1;
         }
@@ -253,13 +253,13 @@ impl Network {
 
     /// Returns the fault that currently makes `packet` wait on its link, if there is one.
     #[inline]
-    fn holds(&self, packet: &Flight) -> Option<Effect> {
+    fn holds(&self, packet: &Packet) -> Option<Effect> {
         let link = &self.links[packet.link];
         if link.clogged > 0 {
             Some(Effect::Clog)
         } else if link.cut > 0
             && !packet.waits
-            && self.keeps(packet.from, packet.to) == Links::Sessions
+            && self.guarantees(packet.from, packet.to) == Links::Sessions
         {
             Some(Effect::Partition)
         } else {
@@ -273,25 +273,28 @@ impl Network {
             if self.holds(&blocked.packet).is_some() {
                 self.held.push(blocked);
             } else {
-                ctx.schedule_after(blocked.remaining_delay, Due::Deliver(blocked.packet));
+                ctx.schedule_after(
+                    blocked.remaining_delay,
+                    ScheduledEvent::Deliver(blocked.packet),
+                );
             }
         }
     }
 
     /// Returns the messages that wait on a blocked link or for the end of a `hold-back` fault.
-    pub fn kept_back(&self) -> impl Iterator<Item = &Flight> {
+    pub fn held_back(&self) -> impl Iterator<Item = &Packet> {
         let blocked = self.held.iter().map(|blocked| &blocked.packet);
-        blocked.chain(self.aimed.kept())
+        blocked.chain(self.aimed.held())
     }
 
     /// Returns the messages that wait for an earlier message on an ordered link.
-    pub fn out_of_order(&self) -> impl Iterator<Item = &Flight> {
+    pub fn out_of_order(&self) -> impl Iterator<Item = &Packet> {
         self.links.iter().flat_map(|link| link.early.values())
     }
 
     /// Returns the bytes that the network counts against the run's memory limit.
     pub fn accounted_bytes(&self) -> u64 {
-        let waiting: usize = self.kept_back().map(|packet| packet.bytes.len()).sum();
+        let waiting: usize = self.held_back().map(|packet| packet.bytes.len()).sum();
         (self.links.len() * size_of::<Link>() + waiting) as u64
     }
 }

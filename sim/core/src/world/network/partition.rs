@@ -2,7 +2,7 @@
 //! the replicas, and the caller supplies the leader.
 
 use synod_adapter::ids::{Client, Node};
-use synod_scenario::fault::Cut;
+use synod_scenario::fault::PartitionShape;
 
 use crate::world::due::Port;
 
@@ -19,7 +19,7 @@ pub(crate) struct Parties<'a> {
 }
 
 /// Returns the links that the shape `cut` cuts.
-pub(crate) fn links(cut: Cut, parties: Parties<'_>) -> Vec<(Port, Port)> {
+pub(crate) fn links(cut: PartitionShape, parties: Parties<'_>) -> Vec<(Port, Port)> {
     let order = parties.order;
     let Some(first) = order.first().copied() else {
         return Vec::new();
@@ -28,8 +28,12 @@ pub(crate) fn links(cut: Cut, parties: Parties<'_>) -> Vec<(Port, Port)> {
     let replicas = u8::try_from(count).expect("at most 9 replicas");
     let minority = ((count - 1) / 2).max(1);
     match cut {
-        Cut::Halves | Cut::IsolateOne => {
-            let size = if cut == Cut::Halves { minority } else { 1 };
+        PartitionShape::Halves | PartitionShape::IsolateOne => {
+            let size = if cut == PartitionShape::Halves {
+                minority
+            } else {
+                1
+            };
             between(
                 &[
                     Port::of_replicas(&order[..size]),
@@ -38,7 +42,7 @@ pub(crate) fn links(cut: Cut, parties: Parties<'_>) -> Vec<(Port, Port)> {
                 replicas,
             )
         }
-        Cut::OneWay => {
+        PartitionShape::OneWay => {
             let half = (count / 2).max(1);
             let (half, rest) = (
                 Port::of_replicas(&order[..half]),
@@ -48,10 +52,10 @@ pub(crate) fn links(cut: Cut, parties: Parties<'_>) -> Vec<(Port, Port)> {
                 .flat_map(|from| rest.iter().map(move |to| (*from, *to)))
                 .collect()
         }
-        Cut::IsolateLeader | Cut::LeaderInMinority => {
+        PartitionShape::IsolateLeader | PartitionShape::LeaderInMinority => {
             let mut order = last(order, Some(parties.leader.unwrap_or(first)));
             order.rotate_right(1);
-            let size = if cut == Cut::LeaderInMinority {
+            let size = if cut == PartitionShape::LeaderInMinority {
                 minority
             } else {
                 1
@@ -68,14 +72,14 @@ pub(crate) fn links(cut: Cut, parties: Parties<'_>) -> Vec<(Port, Port)> {
             }
             between(&[with, without], replicas)
         }
-        Cut::Ring => unless(order, |a, b| (a + 1) % count == b || (b + 1) % count == a),
-        Cut::Chain => unless(order, |a, b| a.abs_diff(b) == 1),
-        Cut::Bridge => {
+        PartitionShape::Ring => unless(order, |a, b| (a + 1) % count == b || (b + 1) % count == a),
+        PartitionShape::Chain => unless(order, |a, b| a.abs_diff(b) == 1),
+        PartitionShape::Bridge => {
             let half = 1 + (count - 1) / 2;
             unless(order, |a, b| a == 0 || b == 0 || (a < half) == (b < half))
         }
-        Cut::Hub => unless(&last(order, parties.leader), |a, b| a == 0 || b == 0),
-        Cut::Constrained => {
+        PartitionShape::Hub => unless(&last(order, parties.leader), |a, b| a == 0 || b == 0),
+        PartitionShape::Constrained => {
             let leader = count - 1;
             unless(&last(order, parties.leader), |a, b| {
                 (a == 0 || b == 0) && a != leader && b != leader
@@ -126,20 +130,20 @@ fn last(order: &[Node], node: Option<Node>) -> Vec<Node> {
 mod tests {
     use super::*;
 
-    const ALL: [Cut; 10] = [
-        Cut::Halves,
-        Cut::OneWay,
-        Cut::IsolateOne,
-        Cut::IsolateLeader,
-        Cut::LeaderInMinority,
-        Cut::Ring,
-        Cut::Bridge,
-        Cut::Hub,
-        Cut::Chain,
-        Cut::Constrained,
+    const ALL: [PartitionShape; 10] = [
+        PartitionShape::Halves,
+        PartitionShape::OneWay,
+        PartitionShape::IsolateOne,
+        PartitionShape::IsolateLeader,
+        PartitionShape::LeaderInMinority,
+        PartitionShape::Ring,
+        PartitionShape::Bridge,
+        PartitionShape::Hub,
+        PartitionShape::Chain,
+        PartitionShape::Constrained,
     ];
 
-    fn cut(cut: Cut, order: &[u8], leader: Option<u8>) -> Vec<(Port, Port)> {
+    fn cut(cut: PartitionShape, order: &[u8], leader: Option<u8>) -> Vec<(Port, Port)> {
         let order: Vec<Node> = order.iter().copied().map(Node).collect();
         let parties = Parties {
             order: &order,
@@ -151,7 +155,7 @@ mod tests {
     }
 
     /// Returns how many of the 20 links between 5 replicas stay up.
-    fn remaining_links(shape: Cut) -> usize {
+    fn remaining_links(shape: PartitionShape) -> usize {
         let cut_links = cut(shape, &[3, 0, 4, 2, 1], Some(2));
         assert!(cut_links.iter().all(|(from, to)| from != to));
         20 - cut_links
@@ -187,9 +191,9 @@ mod tests {
                         .any(|(from, to)| from.0.max(to.0) < u16::from(size))
                 };
                 let cuts = between_replicas(cut(shape, &order, Some(0)));
-                if size >= shape.least() {
+                if size >= shape.min_replicas() {
                     assert!(cuts, "{shape:?} with {size} replicas");
-                } else if shape != Cut::Constrained {
+                } else if shape != PartitionShape::Constrained {
                     assert!(!cuts, "{shape:?} with {size} replicas");
                 }
             }
@@ -198,7 +202,7 @@ mod tests {
 
     #[test]
     fn leader_is_never_the_hub_and_is_isolated_when_constrained() {
-        for (shape, cuts) in [(Cut::Hub, 3), (Cut::Constrained, 4)] {
+        for (shape, cuts) in [(PartitionShape::Hub, 3), (PartitionShape::Constrained, 4)] {
             let links = cut(shape, &[3, 0, 1, 2, 4], Some(3));
             let from_leader = links.iter().filter(|(from, _)| from.0 == 3).count();
             assert_eq!(from_leader, cuts);
@@ -208,8 +212,11 @@ mod tests {
     #[test]
     fn leader_or_else_the_first_replica_is_isolated_with_its_clients() {
         for (leader, alone) in [(Some(2), 2), (None, 1)] {
-            let links = cut(Cut::IsolateLeader, &[1, 2, 0], leader);
-            assert_eq!(links, cut(Cut::LeaderInMinority, &[1, 2, 0], leader));
+            let links = cut(PartitionShape::IsolateLeader, &[1, 2, 0], leader);
+            assert_eq!(
+                links,
+                cut(PartitionShape::LeaderInMinority, &[1, 2, 0], leader)
+            );
             let client = |number: u16| Port(3 + number);
             assert!(links.contains(&(client(0), Port(alone))));
             assert!(!links.contains(&(client(1), Port(alone))));

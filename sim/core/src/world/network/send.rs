@@ -2,17 +2,17 @@
 
 use synod_adapter::contract::Links;
 use synod_adapter::time::Span;
-use synod_check::trace::event::{Event, Fate};
+use synod_check::trace::event::{Event, MessageFate};
 use synod_port::files::Bytes;
-use synod_scenario::choices::overrides::Passage;
+use synod_scenario::choices::overrides::MessageOverride;
 
 use super::corruption::corrupt;
-use super::message_filters::Keeper;
+use super::message_filters::Hold;
 use super::transit::Transit;
 use super::{BlockedPacket, Network};
 use crate::world::context::Context;
-use crate::world::digest::{Digest, Mark};
-use crate::world::due::{Due, Flight, Port};
+use crate::world::digest::{Digest, DigestTag};
+use crate::world::due::{Packet, Port, ScheduledEvent};
 use crate::world::tally::Effect;
 
 /// The result of [`Network::send`].
@@ -39,13 +39,13 @@ impl Network {
         let packet = self.new_packet(ctx, from, boot, to, bytes);
         let mut transit = self.decide_transit(ctx, &packet);
 
-        let guarantees = self.keeps(from, to);
+        let guarantees = self.guarantees(from, to);
         if guarantees != Links::Datagrams {
             transit.discard_duplicate_and_corruption();
         }
         let is_session = guarantees == Links::Sessions;
         if is_session && transit.loss == Some(Effect::NetworkLoss) {
-            ctx.count_message_effect(Fate::Late, Effect::NetworkLoss, &packet);
+            ctx.count_message_effect(MessageFate::Late, Effect::NetworkLoss, &packet);
             transit.retransmit();
         }
         if !is_session && self.links[packet.link].cut > 0 {
@@ -53,7 +53,7 @@ impl Network {
         }
 
         if let Some(effect) = transit.loss {
-            ctx.count_message_effect(Fate::Lost, effect, &packet);
+            ctx.count_message_effect(MessageFate::Lost, effect, &packet);
             return if is_session { Sent::Breaks } else { Sent::Once };
         }
         count_delays(ctx, &transit, &packet);
@@ -69,11 +69,11 @@ impl Network {
         boot: u32,
         to: Port,
         bytes: Bytes,
-    ) -> Flight {
+    ) -> Packet {
         let link = self.index(from, to);
         let number = self.links[link].sent;
         self.links[link].sent = number.wrapping_add(1);
-        let packet = Flight {
+        let packet = Packet {
             from,
             to,
             boot,
@@ -86,7 +86,7 @@ impl Network {
             bytes,
         };
         let content = Digest::content(&packet.bytes);
-        ctx.mix_digest(Mark::Sent, packet.digest_parties(), content);
+        ctx.mix_digest(DigestTag::Sent, packet.digest_parties(), content);
         ctx.emit(&Event::Sent {
             from: ctx.endpoint(from),
             to: ctx.endpoint(to),
@@ -97,7 +97,7 @@ impl Network {
 
     /// Applies background faults, the link's delays, targeted faults and overrides, in that order.
     #[inline]
-    fn decide_transit(&mut self, ctx: &mut Context<'_>, packet: &Flight) -> Transit {
+    fn decide_transit(&mut self, ctx: &mut Context<'_>, packet: &Packet) -> Transit {
         let mut transit = Transit::draw(ctx, &self.weather, packet);
         let drew_loss = transit.loss.is_some();
 
@@ -106,29 +106,29 @@ impl Network {
         transit.add_link_delays(link, queueing, transmission);
 
         if !self.aimed.is_empty() {
-            transit.add_targeted_faults(self.aimed.hits(ctx, self.reader, packet));
+            transit.add_targeted_faults(self.aimed.apply(ctx, self.reader, packet));
         }
-        if ctx.overrides.keeps() {
+        if ctx.overrides.is_recording() {
             self.record_decisions(ctx, packet, transit.to_override(drew_loss));
         }
         if !ctx.overrides.is_empty()
             && let Some(forced) = self.find_override(ctx, packet)
         {
-            ctx.count_message_effect(Fate::Told, Effect::Override, packet);
+            ctx.count_message_effect(MessageFate::Told, Effect::Override, packet);
             transit.apply_override(forced);
         }
         transit
     }
 
     #[cold]
-    fn record_decisions(&self, ctx: &mut Context<'_>, packet: &Flight, decisions: Passage) {
+    fn record_decisions(&self, ctx: &mut Context<'_>, packet: &Packet, decisions: MessageOverride) {
         let ends = (ctx.endpoint(packet.from), ctx.endpoint(packet.to));
         let description = self.reader.and_then(|it| it.describe(&packet.bytes));
         ctx.overrides
-            .keep_passage(ends, description.as_ref(), decisions);
+            .record_message(ends, description.as_ref(), decisions);
     }
 
-    fn find_override(&self, ctx: &mut Context<'_>, packet: &Flight) -> Option<Passage> {
+    fn find_override(&self, ctx: &mut Context<'_>, packet: &Packet) -> Option<MessageOverride> {
         let (from, to) = (ctx.endpoint(packet.from), ctx.endpoint(packet.to));
         let describe = || self.reader?.describe(&packet.bytes);
         ctx.overrides.of_message(from, to, describe)
@@ -140,11 +140,11 @@ impl Network {
         &mut self,
         ctx: &mut Context<'_>,
         transit: &Transit,
-        mut packet: Flight,
+        mut packet: Packet,
     ) -> Sent {
         packet.waits = transit.targeted_delay > Span(0) || !transit.held_by.is_empty();
         if let Some(duplicate) = transit.duplicate {
-            let copy = Flight {
+            let copy = Packet {
                 copy: Some(duplicate.cause),
                 ..packet.clone()
             };
@@ -163,31 +163,31 @@ impl Network {
 
     /// Schedules the arrival of `packet`, unless a `hold-back` fault or its link holds it.
     #[inline]
-    fn schedule(&mut self, ctx: &mut Context<'_>, packet: Flight, delay: Span, held_by: &[Keeper]) {
+    fn schedule(&mut self, ctx: &mut Context<'_>, packet: Packet, delay: Span, held_by: &[Hold]) {
         if !held_by.is_empty() {
-            self.aimed.keep(held_by.to_vec(), ctx.now + delay, packet);
+            self.aimed.hold(held_by.to_vec(), ctx.now + delay, packet);
         } else if let Some(effect) = self.holds(&packet) {
-            ctx.count_message_effect(Fate::Waits, effect, &packet);
+            ctx.count_message_effect(MessageFate::Waits, effect, &packet);
             self.held.push(BlockedPacket {
                 packet,
                 remaining_delay: delay,
             });
         } else {
-            ctx.schedule_after(delay, Due::Deliver(packet));
+            ctx.schedule_after(delay, ScheduledEvent::Deliver(packet));
         }
     }
 }
 
 /// Counts each cause that delays `packet` beyond the normal latency.
 #[inline]
-fn count_delays(ctx: &mut Context<'_>, transit: &Transit, packet: &Flight) {
+fn count_delays(ctx: &mut Context<'_>, transit: &Transit, packet: &Packet) {
     if transit.queueing > Span(0) {
-        ctx.count_message_effect(Fate::Late, Effect::NetworkQueue, packet);
+        ctx.count_message_effect(MessageFate::Late, Effect::NetworkQueue, packet);
     }
     if transit.slow_link > Span(0) {
-        ctx.count_message_effect(Fate::Late, Effect::SlowLink, packet);
+        ctx.count_message_effect(MessageFate::Late, Effect::SlowLink, packet);
     }
     if transit.targeted_delay > Span(0) {
-        ctx.count_message_effect(Fate::Late, Effect::Delay, packet);
+        ctx.count_message_effect(MessageFate::Late, Effect::Delay, packet);
     }
 }

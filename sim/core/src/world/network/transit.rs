@@ -1,14 +1,14 @@
 //! The decisions about one message: its delay, and whether it is lost, duplicated or corrupted.
 
 use synod_adapter::time::Span;
-use synod_scenario::choices::overrides::Passage;
-use synod_scenario::choices::{Label, Matter, Topic};
+use synod_scenario::choices::overrides::MessageOverride;
+use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 use synod_scenario::plan;
 
 use super::link::Link;
-use super::message_filters::{Hits, Keeper};
+use super::message_filters::{FilterEffects, Hold};
 use crate::world::context::{Context, fraction_of};
-use crate::world::due::{Cause, Flight};
+use crate::world::due::{Cause, Packet};
 use crate::world::tally::Effect;
 
 /// A second copy of a message.
@@ -43,7 +43,7 @@ pub(super) struct Transit {
     pub duplicate: Option<Duplicate>,
     pub corruption: Option<Corruption>,
     /// The `hold-back` faults that hold the message.
-    pub held_by: Vec<Keeper>,
+    pub held_by: Vec<Hold>,
 }
 
 impl Transit {
@@ -53,10 +53,11 @@ impl Transit {
     /// holding one message changes nothing for later ones. A decision with probability 0 draws
     /// nothing, which is safe because each decision has its own random stream.
     #[inline]
-    pub fn draw(ctx: &mut Context<'_>, rates: &plan::Network, packet: &Flight) -> Self {
+    pub fn draw(ctx: &mut Context<'_>, rates: &plan::Network, packet: &Packet) -> Self {
         let (from, to) = (ctx.stream_id(packet.from), ctx.stream_id(packet.to));
-        let label = |topic| Label::link(topic, from, to);
-        ctx.choices.about(Matter::Message(from, to, packet.number));
+        let label = |topic| StreamKey::link(topic, from, to);
+        ctx.choices
+            .about(DecisionTarget::Message(from, to, packet.number));
         let delay = ctx.draw_span(label(Topic::Latency), rates.latency);
         let is_lost = rates.loss > 0 && ctx.choices.chance(label(Topic::Loss), rates.loss);
         let duplicate = ctx.draw_fault_bits(label(Topic::Duplicate), rates.duplicate);
@@ -88,7 +89,7 @@ impl Transit {
     /// Adds the targeted faults, which take precedence over background faults. The difference
     /// matters on a session link, where a background loss only delays the message, and a targeted
     /// loss breaks the session.
-    pub fn add_targeted_faults(&mut self, hits: Hits) {
+    pub fn add_targeted_faults(&mut self, hits: FilterEffects) {
         let cause = Cause::Fault;
         if hits.lost {
             self.loss = Some(Effect::Lose);
@@ -106,10 +107,10 @@ impl Transit {
 
     /// Returns an override that reproduces the background decisions. It leaves out the decisions of
     /// targeted faults, because a replay with the override applies those faults again.
-    pub fn to_override(&self, drew_loss: bool) -> Passage {
+    pub fn to_override(&self, drew_loss: bool) -> MessageOverride {
         let duplicate = self.duplicate.filter(|it| it.cause == Cause::Weather);
         let corruption = self.corruption.filter(|it| it.cause == Cause::Weather);
-        Passage {
+        MessageOverride {
             intact: false,
             lost: (self.loss == Some(Effect::NetworkLoss)).then_some(true),
             // A forced delay would release a message that a fault holds back.
@@ -120,7 +121,7 @@ impl Transit {
     }
 
     /// Replaces the decisions that `forced` specifies.
-    pub fn apply_override(&mut self, forced: Passage) {
+    pub fn apply_override(&mut self, forced: MessageOverride) {
         let cause = Cause::Weather;
         if forced.intact {
             (self.loss, self.duplicate, self.corruption) = (None, None, None);

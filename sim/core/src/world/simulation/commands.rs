@@ -8,8 +8,8 @@ use synod_adapter::process::Input;
 use synod_adapter::time::Span;
 
 use super::DynSimulation;
-use crate::world::due::Due;
-use crate::world::machine::{Command, Waiting};
+use crate::world::due::ScheduledEvent;
+use crate::world::machine::{Command, QueuedInput};
 
 impl DynSimulation<'_> {
     pub(super) fn send_command(&mut self, node: Node, command: Command) {
@@ -22,7 +22,8 @@ impl DynSimulation<'_> {
     /// Delivers the waiting commands in an event of their own, after the current step.
     pub(super) fn schedule_commands(&mut self, node: Node) {
         if !self.machines[node].commands.is_empty() {
-            self.ctx.schedule_after(Span(0), Due::Commands(node));
+            self.ctx
+                .schedule_after(Span(0), ScheduledEvent::Commands(node));
         }
     }
 
@@ -32,7 +33,7 @@ impl DynSimulation<'_> {
             && let Some(command) = self.machines[node].commands.pop_front()
         {
             if self.machines[node].queues() {
-                self.enqueue(node, Waiting::Command(command));
+                self.enqueue(node, QueuedInput::Command(command));
             } else {
                 self.step_command(node, command);
             }

@@ -14,12 +14,12 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::Input;
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
-use synod_scenario::choices::{Label, Matter, Topic};
+use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 
 use super::DynSimulation;
-use crate::world::digest::Mark;
-use crate::world::due::{Due, SessionTimer};
-use crate::world::machine::{SessionChange, SessionNotice, State, Waiting};
+use crate::world::digest::DigestTag;
+use crate::world::due::{ScheduledEvent, SessionTimer};
+use crate::world::machine::{QueuedInput, SessionChange, SessionNotice, State};
 use crate::world::network::connections::{Pair, SessionView};
 use crate::world::tally::Effect;
 
@@ -57,7 +57,8 @@ impl DynSimulation<'_> {
                     let (pair, session) = ((a, b), latest.number);
                     let timeout = self.draw_session_timeout(Topic::Outlast, a, b, session);
                     let timer = SessionTimer::PartitionTimeout { pair, session };
-                    self.ctx.schedule_after(timeout, Due::Session(timer));
+                    self.ctx
+                        .schedule_after(timeout, ScheduledEvent::Session(timer));
                 }
             }
         }
@@ -106,8 +107,10 @@ impl DynSimulation<'_> {
         let label = label(Topic::Connect, a, b);
         let one_way = self.network.latency(&mut self.ctx, label);
         let round_trip = Span(one_way.0.saturating_mul(2));
-        self.ctx
-            .schedule_after(round_trip, Due::Session(SessionTimer::Connect(a, b)));
+        self.ctx.schedule_after(
+            round_trip,
+            ScheduledEvent::Session(SessionTimer::Connect(a, b)),
+        );
     }
 
     /// Opens a session at the end of a handshake, if that is still possible and necessary.
@@ -126,7 +129,7 @@ impl DynSimulation<'_> {
         });
         self.network.forget_between(a, b);
         self.ctx
-            .mix_digest(Mark::Connected, digest_parties(a, b), session);
+            .mix_digest(DigestTag::Connected, digest_parties(a, b), session);
         for ((node, peer), previous) in sides.into_iter().zip(previous) {
             let boot = self.machines[node].boot;
             // This side has not yet detected the close of the previous session.
@@ -152,7 +155,7 @@ impl DynSimulation<'_> {
         let [a_is_alive, b_is_alive] = [(a, b), (b, a)]
             .map(|(node, peer)| sessions.view_mut(node, peer).notified == Some(session));
         self.ctx
-            .mix_digest(Mark::Disconnected, digest_parties(a, b), session);
+            .mix_digest(DigestTag::Disconnected, digest_parties(a, b), session);
         if a_is_alive && b_is_alive {
             self.network.forget_between(a, b);
             self.ctx.count_effect(Effect::Disconnect, a);
@@ -177,7 +180,8 @@ impl DynSimulation<'_> {
             peer,
             session,
         };
-        self.ctx.schedule_after(delay, Due::Session(timer));
+        self.ctx
+            .schedule_after(delay, ScheduledEvent::Session(timer));
     }
 
     /// Draws a time of up to twice the maximum election timeout.
@@ -211,8 +215,8 @@ impl DynSimulation<'_> {
         let machine = &mut self.machines[node];
         match machine.state {
             State::Up if !machine.queues() => self.step_session_notice(node, notice),
-            State::Up => self.enqueue(node, Waiting::Session(notice)),
-            State::Paused => machine.keep(Waiting::Session(notice), self.ctx.now),
+            State::Up => self.enqueue(node, QueuedInput::Session(notice)),
+            State::Paused => machine.keep(QueuedInput::Session(notice), self.ctx.now),
             State::Down | State::Halted { .. } => {}
         }
     }
@@ -237,12 +241,12 @@ impl DynSimulation<'_> {
     }
 }
 
-fn label(topic: Topic, a: Node, b: Node) -> Label {
-    Label::link(topic, a.0.into(), b.0.into())
+fn label(topic: Topic, a: Node, b: Node) -> StreamKey {
+    StreamKey::link(topic, a.0.into(), b.0.into())
 }
 
-fn stream_key(a: Node, b: Node, session: u64) -> Matter {
-    Matter::Session(a.0.into(), b.0.into(), session)
+fn stream_key(a: Node, b: Node, session: u64) -> DecisionTarget {
+    DecisionTarget::Session(a.0.into(), b.0.into(), session)
 }
 
 fn digest_parties(a: Node, b: Node) -> u64 {

@@ -1,11 +1,11 @@
 //! Injecting disk corruption, and keeping the record of it up to date.
 
 use synod_adapter::ids::{FaultNumber, Node};
-use synod_scenario::choices::FaultAt;
+use synod_scenario::choices::FaultSite;
 
 use super::DynSimulation;
-use crate::world::digest::{Digest, Mark};
-use crate::world::disk::{Hit, Rot};
+use crate::world::digest::{Digest, DigestTag};
+use crate::world::disk::{CorruptedSector, CorruptionRequest};
 use crate::world::tally::Effect;
 
 impl DynSimulation<'_> {
@@ -13,13 +13,13 @@ impl DynSimulation<'_> {
     pub(super) fn corrupt_disk(
         &mut self,
         node: Node,
-        corruption: &Rot<'_>,
+        corruption: &CorruptionRequest<'_>,
         fault: FaultNumber,
         effect: Effect,
     ) {
-        let source = FaultAt::node(fault, node.0.into());
+        let source = FaultSite::node(fault, node.0.into());
         let disk = &mut self.machines[node].disk;
-        for sector in disk.rot(corruption, &mut *self.ctx.choices, source) {
+        for sector in disk.corrupt(corruption, &mut *self.ctx.choices, source) {
             self.record_corrupt_sector(node, sector);
             self.ctx.fault_counts.credit(fault);
             self.ctx
@@ -28,21 +28,22 @@ impl DynSimulation<'_> {
     }
 
     /// Records the sectors that a misdirected write has corrupted, once that becomes visible.
-    pub(super) fn record_misdirected_write(&mut self, node: Node, sectors: &[Hit]) {
+    pub(super) fn record_misdirected_write(&mut self, node: Node, sectors: &[CorruptedSector]) {
         for sector in sectors {
             self.record_corrupt_sector(node, *sector);
         }
-        let descriptions: Vec<String> = sectors.iter().map(Hit::to_string).collect();
+        let descriptions: Vec<String> = sectors.iter().map(CorruptedSector::to_string).collect();
         let detail = descriptions.join(", ");
         self.ctx
             .count_storage_effect(Effect::MisdirectedWrite, node, format_args!("{detail}"));
     }
 
-    fn record_corrupt_sector(&mut self, node: Node, sector: Hit) {
+    fn record_corrupt_sector(&mut self, node: Node, sector: CorruptedSector) {
         let location = Digest::content(sector.file.as_bytes()) ^ u64::from(sector.sector);
-        self.ctx.mix_digest(Mark::Rotten, node.0.into(), location);
+        self.ctx
+            .mix_digest(DigestTag::Rotten, node.0.into(), location);
         let injected = &mut self.storage_checks.injected;
-        injected.damaged(node, sector, self.ctx.now);
+        injected.record_corruption(node, sector, self.ctx.now);
     }
 
     /// Updates, for every replica, which of the injected corruption is still on its disk.

@@ -6,20 +6,20 @@ use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::Output;
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
-use synod_scenario::choices::{FaultAt, Label, Matter, Topic};
-use synod_scenario::fault::Boundary;
+use synod_scenario::choices::{DecisionTarget, FaultSite, StreamKey, Topic};
+use synod_scenario::fault::CrashTiming;
 
 use super::DynSimulation;
-use crate::world::digest::Mark;
-use crate::world::disk::{Kept, Lost, PowerReport};
-use crate::world::due::Due;
-use crate::world::machine::{CrashTrigger, Death, PendingCrash, RecoveryCrashes, State};
+use crate::world::digest::DigestTag;
+use crate::world::disk::{DisplayLost, PowerReport, Survivors};
+use crate::world::due::ScheduledEvent;
+use crate::world::machine::{CrashMode, CrashTrigger, PendingCrash, RecoveryCrashes, State};
 use crate::world::tally::Effect;
 
 /// A pending crash whose trigger has fired in the current step.
 #[derive(Clone, Copy)]
 pub(super) struct TriggeredCrash {
-    kind: Death,
+    kind: CrashMode,
     fault: FaultNumber,
     effect: Effect,
 }
@@ -29,8 +29,8 @@ impl DynSimulation<'_> {
     pub(super) fn inject_crash(
         &mut self,
         node: Node,
-        kind: Death,
-        boundary: &Boundary,
+        kind: CrashMode,
+        boundary: &CrashTiming,
         fault: FaultNumber,
         hold: Option<Span>,
     ) {
@@ -41,19 +41,19 @@ impl DynSimulation<'_> {
             trigger,
         };
         match boundary {
-            Boundary::Now => {
+            CrashTiming::Now => {
                 self.check_for_leaked_files(node);
                 self.crash_until_fault_ends(node, kind, fault);
             }
-            Boundary::InStep if machine.state == State::Up => {
+            CrashTiming::InStep if machine.state == State::Up => {
                 machine.pending_crashes.push(pending(CrashTrigger::InStep));
             }
-            Boundary::InStep => self.crash_until_fault_ends(node, kind, fault),
-            Boundary::Before(moment) => {
+            CrashTiming::InStep => self.crash_until_fault_ends(node, kind, fault),
+            CrashTiming::Before(moment) => {
                 let trigger = CrashTrigger::Before(moment.clone());
                 machine.pending_crashes.push(pending(trigger));
             }
-            Boundary::InRecovery { deaths } => {
+            CrashTiming::InRecovery { deaths } => {
                 let trigger = CrashTrigger::InRecovery(RecoveryCrashes {
                     remaining: *deaths,
                     operations_left: None,
@@ -80,9 +80,9 @@ impl DynSimulation<'_> {
         for crash in &self.machines[node].pending_crashes {
             let (position, effect) = match &crash.trigger {
                 CrashTrigger::InStep if !outputs.is_empty() => {
-                    let source = FaultAt::node(crash.fault, node.0.into());
-                    self.ctx.choices.about(Matter::Fault(source));
-                    let label = Label::fault(Topic::DeathInStep, source);
+                    let source = FaultSite::node(crash.fault, node.0.into());
+                    self.ctx.choices.about(DecisionTarget::Fault(source));
+                    let label = StreamKey::fault(Topic::DeathInStep, source);
                     let position = self.ctx.choices.draw(label, outputs.len() as u64 + 1);
                     (usize::try_from(position).ok(), Effect::DiedInStep)
                 }
@@ -143,17 +143,17 @@ impl DynSimulation<'_> {
         }
         if let Some(downtime) = series.restart_after {
             self.ctx
-                .schedule_after(downtime.max(Span(1)), Due::Boot { node, fault });
+                .schedule_after(downtime.max(Span(1)), ScheduledEvent::Boot { node, fault });
         }
     }
 
     /// Crashes `node`, and keeps it down at least until `fault` ends.
-    fn crash_until_fault_ends(&mut self, node: Node, kind: Death, fault: FaultNumber) {
+    fn crash_until_fault_ends(&mut self, node: Node, kind: CrashMode, fault: FaultNumber) {
         self.crash(node, kind, kind.surviving_data().into(), fault, Some(fault));
     }
 
     /// Crashes `node` for the simulator's own purposes. No fault keeps it down or restarts it.
-    pub(super) fn crash_without_fault(&mut self, node: Node, kind: Death) {
+    pub(super) fn crash_without_fault(&mut self, node: Node, kind: CrashMode) {
         let surviving = kind.surviving_data().into();
         self.crash(node, kind, surviving, FaultNumber::NONE, None);
     }
@@ -165,8 +165,8 @@ impl DynSimulation<'_> {
     pub(super) fn crash(
         &mut self,
         node: Node,
-        kind: Death,
-        surviving: Kept<'_>,
+        kind: CrashMode,
+        surviving: Survivors<'_>,
         fault: FaultNumber,
         down_until: Option<FaultNumber>,
     ) {
@@ -175,11 +175,11 @@ impl DynSimulation<'_> {
             self.ctx.fault_counts.credit(fault);
         }
         self.ctx.recently_disrupted = true;
-        let source = FaultAt::node(fault, node.0.into());
+        let source = FaultSite::node(fault, node.0.into());
         match kind {
-            Death::Kill if was_running => self.apply_kill(node, surviving, source),
-            Death::Kill => {}
-            Death::Power(_) => {
+            CrashMode::Kill if was_running => self.apply_kill(node, surviving, source),
+            CrashMode::Kill => {}
+            CrashMode::Power(_) => {
                 let report = self.apply_power_loss(node, surviving, source);
                 if was_running {
                     self.ctx.count_effect(Effect::PowerLoss, node);
@@ -209,13 +209,13 @@ impl DynSimulation<'_> {
     }
 
     /// Applies a kill to the disk operations that are in flight.
-    fn apply_kill(&mut self, node: Node, surviving: Kept<'_>, source: FaultAt) {
+    fn apply_kill(&mut self, node: Node, surviving: Survivors<'_>, source: FaultSite) {
         self.schedule_late_writes(node);
         let disk = &mut self.machines[node].disk;
         let report = disk.kill_keeping(surviving, &mut *self.ctx.choices, source);
         let torn = report.torn_writes;
         self.ctx
-            .mix_digest(Mark::Killed, node.0.into(), torn.into());
+            .mix_digest(DigestTag::Killed, node.0.into(), torn.into());
         self.ctx.emit(&Event::Killed(node));
         // The heal kills the replicas outside the core, which is not a fault.
         if !self.nemesis.is_healed() {
@@ -230,13 +230,14 @@ impl DynSimulation<'_> {
         let Some(late) = machine.io.faults.late_writes else {
             return;
         };
-        let source = FaultAt::node(late.fault, node.0.into());
-        let label = Label::fault(Topic::KillKeep, source);
+        let source = FaultSite::node(late.fault, node.0.into());
+        let label = StreamKey::fault(Topic::KillKeep, source);
         let range = late.max_delay.0.saturating_add(1);
         for (ticket, file) in machine.disk.detach_writes() {
-            self.ctx.choices.about(Matter::Fault(source));
+            self.ctx.choices.about(DecisionTarget::Fault(source));
             let delay = Span(self.ctx.choices.draw(label, range));
-            self.ctx.schedule_after(delay, Due::LateWrite(node, ticket));
+            self.ctx
+                .schedule_after(delay, ScheduledEvent::LateWrite(node, ticket));
             let detail = format_args!("a write to {file} lands {delay} after the kill");
             self.ctx
                 .count_storage_effect(Effect::LateWrites, node, detail);
@@ -247,13 +248,14 @@ impl DynSimulation<'_> {
     fn apply_power_loss(
         &mut self,
         node: Node,
-        surviving: Kept<'_>,
-        source: FaultAt,
+        surviving: Survivors<'_>,
+        source: FaultSite,
     ) -> PowerReport {
         let disk = &mut self.machines[node].disk;
         let report = disk.lose_power(surviving, &mut *self.ctx.choices, source);
         let sectors = u64::from(report.lost_sectors) << 32 | u64::from(report.kept_sectors);
-        self.ctx.mix_digest(Mark::PowerLost, node.0.into(), sectors);
+        self.ctx
+            .mix_digest(DigestTag::PowerLost, node.0.into(), sectors);
         self.ctx.emit(&Event::PowerLost(node));
         if let Some(durability) = &mut self.trackers.durability {
             durability.power_lost(node);
@@ -269,7 +271,7 @@ impl DynSimulation<'_> {
     /// Counts and traces the data that a power loss has destroyed.
     pub(super) fn count_lost_data(&mut self, node: Node, report: &PowerReport) {
         self.count_torn_writes(node, report.torn_writes + report.under_way.torn_writes);
-        let (sectors, names) = (Lost(&report.sectors), Lost(&report.names));
+        let (sectors, names) = (DisplayLost(&report.sectors), DisplayLost(&report.names));
         self.count_losses(Effect::LostSectors, node, report.lost_sectors, &sectors);
         let reverted_names = report.lost_names + report.returned_names;
         self.count_losses(Effect::LostNames, node, reverted_names, &names);
@@ -295,11 +297,13 @@ impl DynSimulation<'_> {
             return;
         }
         self.ctx.fault_counts.credit(fault);
-        self.storage_checks.injected.lost(node, self.ctx.now);
+        self.storage_checks
+            .injected
+            .record_disk_loss(node, self.ctx.now);
         if let Some(durability) = &mut self.trackers.durability {
             durability.lost(node);
         }
-        self.ctx.mix_digest(Mark::DiskLost, node.0.into(), 0);
+        self.ctx.mix_digest(DigestTag::DiskLost, node.0.into(), 0);
         self.ctx.emit(&Event::PowerLost(node));
         self.publish_durable_names(node);
         let detail = format_args!("all files are lost");

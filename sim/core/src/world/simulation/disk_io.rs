@@ -5,14 +5,14 @@ use synod_adapter::process::Input;
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
-use synod_scenario::choices::overrides::Treatment;
-use synod_scenario::choices::{Label, Matter, Topic};
+use synod_scenario::choices::overrides::DiskOverride;
+use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 
 use super::DynSimulation;
-use crate::world::digest::{Digest, Mark};
-use crate::world::disk::{Fate, Synced};
-use crate::world::due::{Due, OpKind, PendingDiskOp};
-use crate::world::machine::{State, Waiting};
+use crate::world::digest::{Digest, DigestTag};
+use crate::world::disk::{DeviceOutcome, DurableChanges};
+use crate::world::due::{OpKind, PendingDiskOp, ScheduledEvent};
+use crate::world::machine::{QueuedInput, State};
 use crate::world::tally::Effect;
 
 impl DynSimulation<'_> {
@@ -21,7 +21,7 @@ impl DynSimulation<'_> {
         let (kind, content) = classify(&request);
         let parties = digest_parties(node, kind);
         self.ctx
-            .mix_digest(Mark::DiskSubmitted, parties, content ^ id.0);
+            .mix_digest(DigestTag::DiskSubmitted, parties, content ^ id.0);
         if let Some(windows) = &mut self.crash_points.windows {
             windows.submitted(node, id, &request);
         }
@@ -37,7 +37,7 @@ impl DynSimulation<'_> {
             machine.io.force_result(op.ticket, true);
         }
         let latency = self.decide_disk_latency(&op);
-        self.ctx.schedule_after(latency, Due::Disk(op));
+        self.ctx.schedule_after(latency, ScheduledEvent::Disk(op));
     }
 
     /// Draws the latency of `op`, and applies `slow-disk` faults and overrides.
@@ -49,9 +49,9 @@ impl DynSimulation<'_> {
             (Topic::DiskAccess, self.config.plan.disk.access)
         };
         let disk = op.node.0.into();
-        self.ctx.choices.about(Matter::Disk(disk));
+        self.ctx.choices.about(DecisionTarget::Disk(disk));
         let slowdown = self.machines[op.node].io.faults.slow;
-        let latency = self.ctx.draw_span(Label::of(topic, disk), distribution) + slowdown;
+        let latency = self.ctx.draw_span(StreamKey::of(topic, disk), distribution) + slowdown;
         if let Some(forced) = self.apply_disk_override(op, latency) {
             return forced;
         }
@@ -65,13 +65,13 @@ impl DynSimulation<'_> {
     /// `op`, if there is one. Returns the latency that the override forces.
     fn apply_disk_override(&mut self, op: &PendingDiskOp, drawn: Span) -> Option<Span> {
         let operation = op.kind.operation()?;
-        let decision = Treatment {
+        let decision = DiskOverride {
             takes: Some(drawn),
             fails: None,
         };
         self.ctx
             .overrides
-            .keep_treatment(op.node, operation, decision);
+            .record_disk_op(op.node, operation, decision);
         let forced = self.ctx.overrides.of_operation(op.node, operation)?;
         self.ctx.count_effect(Effect::Override, op.node);
         if let Some(fails) = forced.fails {
@@ -95,10 +95,10 @@ impl DynSimulation<'_> {
         let result = self.complete_disk_op(&op);
         let machine = &mut self.machines[node];
         if machine.state == State::Paused {
-            machine.keep(Waiting::Disk(op.id, result), self.ctx.now);
+            machine.keep(QueuedInput::Disk(op.id, result), self.ctx.now);
             self.ctx.count_effect(Effect::Pause, node);
         } else if machine.queues() {
-            self.enqueue(node, Waiting::Disk(op.id, result));
+            self.enqueue(node, QueuedInput::Disk(op.id, result));
         } else {
             self.step(node, Input::Disk { op: op.id, result });
         }
@@ -123,7 +123,7 @@ impl DynSimulation<'_> {
         };
         let parties = digest_parties(node, op.kind);
         self.ctx
-            .mix_digest(Mark::DiskCompleted, parties, content ^ op.id.0);
+            .mix_digest(DigestTag::DiskCompleted, parties, content ^ op.id.0);
         if let Some(synced) = &completion.synced {
             self.publish_durable_sectors(node, synced);
         }
@@ -145,7 +145,7 @@ impl DynSimulation<'_> {
         completion.result
     }
 
-    fn record_disk_error(&mut self, op: &PendingDiskOp, error: DiskError, fate: Fate) {
+    fn record_disk_error(&mut self, op: &PendingDiskOp, error: DiskError, fate: DeviceOutcome) {
         let effect = match (error, op.kind) {
             (DiskError::NoSpace, _) => Effect::DiskFull,
             (_, OpKind::Sync | OpKind::SyncNames) => Effect::SyncFailure,
@@ -153,7 +153,7 @@ impl DynSimulation<'_> {
             (_, OpKind::Read | OpKind::List) => Effect::ReadFailure,
         };
         let injected = &mut self.storage_checks.injected;
-        injected.failed(op.node, effect == Effect::ReadFailure);
+        injected.record_io_error(op.node, effect == Effect::ReadFailure);
         self.ctx.recently_disrupted = true;
         self.ctx.emit(&Event::DiskFailed {
             node: op.node,
@@ -161,13 +161,13 @@ impl DynSimulation<'_> {
             error,
         });
         // An unreadable sector was already counted when it was injected.
-        if fate != Fate::Ok || error == DiskError::NoSpace {
+        if fate != DeviceOutcome::Ok || error == DiskError::NoSpace {
             self.ctx.count_effect(effect, op.node);
         }
     }
 
     /// Tells the durability tracker and the observer that sectors have become durable.
-    pub(super) fn publish_durable_sectors(&mut self, node: Node, synced: &Synced) {
+    pub(super) fn publish_durable_sectors(&mut self, node: Node, synced: &DurableChanges) {
         let sectors = synced.sectors();
         if let Some(durability) = &mut self.trackers.durability {
             durability.synced(node, synced.file, &sectors);

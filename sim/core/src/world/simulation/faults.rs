@@ -3,14 +3,14 @@
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
-use synod_scenario::fault::{DamageBudget, Fault};
+use synod_scenario::fault::{Fault, FaultBudget};
 
 use super::DynSimulation;
-use crate::world::digest::{Digest, Mark};
-use crate::world::disk::{Damage, Rot};
-use crate::world::due::{Due, Port};
-use crate::world::machine::{Command, Death, State};
-use crate::world::nemesis::{Active, affects_disk_operations, is_instantaneous};
+use crate::world::digest::{Digest, DigestTag};
+use crate::world::disk::{CorruptionKind, CorruptionRequest};
+use crate::world::due::{Port, ScheduledEvent};
+use crate::world::machine::{Command, CrashMode, State};
+use crate::world::nemesis::{ActiveFault, affects_disk_operations, is_instantaneous};
 use crate::world::tally::Effect;
 
 impl DynSimulation<'_> {
@@ -45,9 +45,9 @@ impl DynSimulation<'_> {
         hold: Option<Span>,
     ) -> Vec<Node> {
         let kind = Digest::content(fault.kind().as_bytes());
-        self.ctx.mix_digest(Mark::Fault, number.0.into(), kind);
-        let nodes = fault.whose().map_or_else(Vec::new, |it| self.resolve(it));
-        let mut active = Active::new(number, fault.clone(), nodes.clone());
+        self.ctx.mix_digest(DigestTag::Fault, number.0.into(), kind);
+        let nodes = fault.target().map_or_else(Vec::new, |it| self.resolve(it));
+        let mut active = ActiveFault::new(number, fault.clone(), nodes.clone());
         self.start_network_fault(&mut active);
         for node in &nodes {
             self.start_replica_fault(*node, number, fault, hold);
@@ -58,7 +58,8 @@ impl DynSimulation<'_> {
         self.nemesis.active.push(active);
         self.recompute_combined_effects(fault);
         if let Some(hold) = hold.filter(|_| !is_instantaneous) {
-            self.ctx.schedule_after(hold, Due::FaultEnds(number));
+            self.ctx
+                .schedule_after(hold, ScheduledEvent::FaultEnds(number));
         }
         if let Some(active) = self.nemesis.active.last() {
             self.ctx.emit(&Event::Fault {
@@ -67,7 +68,7 @@ impl DynSimulation<'_> {
                     _ if is_instantaneous => "happens",
                     _ => "begins",
                 },
-                detail: format_args!("{}", active.told(self.ctx.replicas)),
+                detail: format_args!("{}", active.describe(self.ctx.replicas)),
             });
         }
         if is_instantaneous {
@@ -77,7 +78,7 @@ impl DynSimulation<'_> {
     }
 
     /// Resolves the links of a network fault, and starts the fault. Ignores other faults.
-    fn start_network_fault(&mut self, active: &mut Active) {
+    fn start_network_fault(&mut self, active: &mut ActiveFault) {
         match &active.fault {
             Fault::Partition(partition) => {
                 active.cuts = self.resolve_partition(partition);
@@ -108,10 +109,10 @@ impl DynSimulation<'_> {
     ) {
         match fault {
             Fault::Kill { boundary, .. } => {
-                self.inject_crash(node, Death::Kill, boundary, number, hold);
+                self.inject_crash(node, CrashMode::Kill, boundary, number, hold);
             }
             Fault::PowerLoss { keep, boundary, .. } => {
-                self.inject_crash(node, Death::Power(*keep), boundary, number, hold);
+                self.inject_crash(node, CrashMode::Power(*keep), boundary, number, hold);
             }
             Fault::Campaign(_) if self.config.subject.campaigns_when_asked() => {
                 self.send_command(node, Command::Campaign(number));
@@ -123,15 +124,25 @@ impl DynSimulation<'_> {
             Fault::Pause(_) => self.pause(node, number),
             Fault::Suspend(_) => self.suspend(node, number),
             Fault::BitRot { spots, .. } => {
-                let kinds: &[Damage] = match self.config.plan.budget {
-                    DamageBudget::Survivable => &Damage::ROT,
-                    DamageBudget::None => &Damage::REVEALED,
+                let kinds: &[CorruptionKind] = match self.config.plan.budget {
+                    FaultBudget::Survivable => &CorruptionKind::ROT,
+                    FaultBudget::None => &CorruptionKind::DETECTABLE,
                 };
-                self.corrupt_disk(node, &Rot { spots, kinds }, number, Effect::BitRot);
+                self.corrupt_disk(
+                    node,
+                    &CorruptionRequest { spots, kinds },
+                    number,
+                    Effect::BitRot,
+                );
             }
             Fault::SectorError { spots, .. } => {
-                let kinds = &[Damage::Unreadable];
-                self.corrupt_disk(node, &Rot { spots, kinds }, number, Effect::SectorError);
+                let kinds = &[CorruptionKind::Unreadable];
+                self.corrupt_disk(
+                    node,
+                    &CorruptionRequest { spots, kinds },
+                    number,
+                    Effect::SectorError,
+                );
             }
             Fault::MisdirectedWrite(_) => self.machines[node].disk.set_misdirecting(Some(number)),
             Fault::DiskLoss(_) => self.lose_disk(node, number),
@@ -163,22 +174,22 @@ impl DynSimulation<'_> {
             return;
         };
         self.ctx.fault_counts.close(number);
-        self.ctx.mix_digest(Mark::Healed, number.0.into(), 0);
+        self.ctx.mix_digest(DigestTag::Healed, number.0.into(), 0);
         self.ctx.emit(&Event::Fault {
             kind: match ended.fault {
                 Fault::Before(..) => "never came",
                 _ => "ends",
             },
-            detail: format_args!("{}", ended.told(self.ctx.replicas)),
+            detail: format_args!("{}", ended.describe(self.ctx.replicas)),
         });
         if !ended.cuts.is_empty() {
-            self.network.mend(&mut self.ctx, &ended.cuts);
+            self.network.restore(&mut self.ctx, &ended.cuts);
             self.on_connectivity_change();
         }
         self.network.aimed.end(&mut self.ctx, number);
         self.recompute_combined_effects(&ended.fault);
         if !ended.cuts.is_empty() || matches!(ended.fault, Fault::Links { .. }) {
-            self.network.aimed.healed(&mut self.ctx);
+            self.network.aimed.on_heal(&mut self.ctx);
         }
         for node in &ended.nodes {
             self.end_replica_fault(*node, number, &ended.fault);
@@ -249,7 +260,7 @@ impl DynSimulation<'_> {
         }
         if !faults.stalled {
             for op in machine.io.stalled.drain(..) {
-                self.ctx.schedule_after(Span(0), Due::Disk(op));
+                self.ctx.schedule_after(Span(0), ScheduledEvent::Disk(op));
             }
         }
         machine.io.faults = faults;

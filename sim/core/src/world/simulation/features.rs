@@ -6,9 +6,9 @@
 use synod_adapter::time::Span;
 
 use super::DynSimulation;
-use crate::world::due::{Due, Flight};
+use crate::world::due::{Packet, ScheduledEvent};
 use crate::world::machine::State;
-use crate::world::trackers::leaders::Standing;
+use crate::world::trackers::leaders::RelativeRole;
 
 /// The largest lag, in slots, that counts as small.
 const LAGS: u64 = 3;
@@ -18,7 +18,7 @@ const LAGS: u64 = 3;
 struct Local {
     /// 0 for down, 1 for up, 2 for paused and 3 for halted.
     state: u8,
-    standing: Standing,
+    standing: RelativeRole,
     /// The distance of its newest accept from the newest of any replica: 0 for none, 1 for small
     /// and 2 for large.
     lag: u8,
@@ -67,20 +67,20 @@ impl DynSimulation<'_> {
             .collect();
         let late_after = self.ctx.now + usual_delay;
         for (arrival, event) in self.ctx.queue.entries() {
-            if let Due::Deliver(packet) = event
+            if let ScheduledEvent::Deliver(packet) = event
                 && arrival > late_after
             {
                 self.mark_late(packet, &mut states);
             }
         }
-        for packet in self.network.kept_back() {
+        for packet in self.network.held_back() {
             self.mark_late(packet, &mut states);
         }
         states
     }
 
     /// Sets the bit for the kind of `packet` in its receiver's state, if both ends are replicas.
-    fn mark_late(&self, packet: &Flight, states: &mut [Local]) {
+    fn mark_late(&self, packet: &Packet, states: &mut [Local]) {
         let kind = || self.config.subject.reader()?.kind(&packet.bytes);
         if let Some(receiver) = states.get_mut(usize::from(packet.to.0))
             && packet.from.0 < self.ctx.replicas
@@ -108,12 +108,12 @@ mod tests {
     use crate::world::testing;
     use synod_adapter::ids::Node;
     use synod_adapter::time::Instant;
-    use synod_scenario::fault::{Aim, Fault, MessageFault, Until, Who};
+    use synod_scenario::fault::{Fault, MessageFault, MessageFilter, ReleaseEvent, ReplicaTarget};
 
     /// Returns the features after one second under `fault`.
     fn features(fault: Fault) -> Vec<u64> {
         let mut world = testing::world(testing::with(&[(0, 2_000, fault)]), ());
-        world.heeds_votes();
+        world.track_accepts();
         world.run_until(Instant(1_000_000_000));
         let mut features = Vec::new();
         world.features(Span::from_millis(10), &mut features);
@@ -121,13 +121,15 @@ mod tests {
     }
 
     fn pause(nodes: &[u8]) -> Fault {
-        Fault::Pause(Who::Nodes(nodes.iter().copied().map(Node).collect()))
+        Fault::Pause(ReplicaTarget::Nodes(
+            nodes.iter().copied().map(Node).collect(),
+        ))
     }
 
     fn from_r1_to_r2(fault: MessageFault) -> Fault {
-        let aim = Aim {
-            from: Who::Nodes(vec![Node(0)]),
-            to: Who::Nodes(vec![Node(1)]),
+        let aim = MessageFilter {
+            from: ReplicaTarget::Nodes(vec![Node(0)]),
+            to: ReplicaTarget::Nodes(vec![Node(1)]),
             kinds: Vec::new(),
             nth: None,
         };
@@ -146,7 +148,7 @@ mod tests {
         let unaffected = features(from_r1_to_r2(MessageFault::Lose(0)));
         for fault in [
             MessageFault::Delay(Span::from_millis(500)),
-            MessageFault::HoldBack(Until::End),
+            MessageFault::HoldBack(ReleaseEvent::End),
         ] {
             let delayed = features(from_r1_to_r2(fault.clone()));
             assert_ne!(delayed, unaffected, "{fault:?}");

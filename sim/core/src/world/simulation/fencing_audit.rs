@@ -7,16 +7,19 @@ use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::{Claim, Reader};
 use synod_adapter::time::Span;
 use synod_port::files::Bytes;
-use synod_scenario::fault::{Cut, Fault, Keep, LinkFault, Partition, Side, Spots, Who};
-use synod_scenario::plan::Healing;
+use synod_scenario::fault::{
+    Fault, LinkFault, Partition, PartitionShape, ReplicaTarget, SectorSelection, Side,
+    UnsyncedSurvival,
+};
+use synod_scenario::plan::HealScope;
 
 use super::DynSimulation;
 use crate::world::audit_state::FencingCandidate;
-use crate::world::disk::{Damage, Rot};
-use crate::world::ledger::Owed;
-use crate::world::machine::Death;
+use crate::world::disk::{CorruptionKind, CorruptionRequest};
+use crate::world::ledger::RequiredAvailability;
+use crate::world::machine::CrashMode;
 use crate::world::nemesis::{FENCING_FAULT, RunPhase};
-use crate::world::pledge::{Pledge, Trial, Word};
+use crate::world::pledge::{FencingFault, FencingMessage, FencingSample};
 use crate::world::tally::Effect;
 
 impl DynSimulation<'_> {
@@ -29,7 +32,7 @@ impl DynSimulation<'_> {
         self.audits.check_fence(reader, from, message);
         let raises_ballot = self.audits.is_targeted()
             && fenced_ballot(reader, message)
-                .is_some_and(|ballot| self.trackers.leaders.pledged(from, ballot));
+                .is_some_and(|ballot| self.trackers.leaders.promised(from, ballot));
         let Some(kind) = self.fencing_kind(reader, from, to, message) else {
             return;
         };
@@ -39,13 +42,13 @@ impl DynSimulation<'_> {
             to,
             raises_ballot,
         };
-        let links = self.network.keeps(from.into(), to.into());
+        let links = self.network.guarantees(from.into(), to.into());
         let (choices, plan) = (&mut *self.ctx.choices, &self.config.plan);
         let faults = self
             .audits
             .draw_fencing_faults(choices, plan, links, candidate);
         if !faults.is_empty() {
-            self.audits.fencing_sample = Some(Pledge {
+            self.audits.fencing_sample = Some(FencingSample {
                 word: kind,
                 from,
                 to,
@@ -64,7 +67,7 @@ impl DynSimulation<'_> {
         from: Node,
         to: Node,
         message: &[u8],
-    ) -> Option<Word> {
+    ) -> Option<FencingMessage> {
         let is_promise = reader.is_promise(message);
         if !is_promise && !self.audits.is_targeted() {
             return None;
@@ -73,40 +76,40 @@ impl DynSimulation<'_> {
         let mut rivals = self.config.replicas().filter(is_rival).peekable();
         rivals.peek()?;
         if is_promise {
-            return Some(Word::Promise);
+            return Some(FencingMessage::Promise);
         }
         let Claim::Votes(ballot, _) = reader.claim(message) else {
             return None;
         };
         let is_fenced_out = |rival| self.trackers.leaders.acted_below(rival, ballot);
-        rivals.any(is_fenced_out).then_some(Word::Vote)
+        rivals.any(is_fenced_out).then_some(FencingMessage::Vote)
     }
 
     /// Returns whether a correct engine must survive `fault`, given the corruption so far.
     ///
     /// Corrupting one more replica must leave a majority intact. A bare quorum is not required to
     /// be right if any replica has undetectable corruption.
-    pub fn is_fencing_fault_fair(&self, sample: &Pledge, fault: Trial) -> bool {
+    pub fn is_fencing_fault_fair(&self, sample: &FencingSample, fault: FencingFault) -> bool {
         let injected = &self.storage_checks.injected;
         let all: Vec<Node> = self.config.replicas().collect();
-        if fault.costs_a_copy() {
+        if fault.loses_data() {
             let corrupt = all.iter().filter(|node| injected.copy_lost(**node)).count();
             return !injected.copy_lost(sample.from) && corrupt < (all.len() - 1) / 2;
         }
-        !fault.leaves_few() || injected.owed(&all) != Owed::Nothing
+        !fault.leaves_few() || injected.required_availability(&all) != RequiredAvailability::Nothing
     }
 
     /// Turns a fresh copy of a simulation into the fork that tests `sample` with `fault`.
-    pub fn start_fencing_fork(&mut self, sample: &Pledge, fault: Trial) {
+    pub fn start_fencing_fork(&mut self, sample: &FencingSample, fault: FencingFault) {
         self.branch(self.fork_salt(&[sample.from, sample.to]));
         let reader = self.config.subject.reader();
         let ballot = reader.and_then(|reader| fenced_ballot(reader, &sample.bytes));
         self.audits.start_fencing_fork(sample.from, ballot);
-        self.ctx.emit_fork_start(&sample.story(fault));
+        self.ctx.emit_fork_start(&sample.fork_description(fault));
     }
 
     /// Ends the script, the workload and all faults, isolates the candidate, and applies `fault`.
-    pub fn apply_fencing_fault(&mut self, sample: &Pledge, fault: Trial) {
+    pub fn apply_fencing_fault(&mut self, sample: &FencingSample, fault: FencingFault) {
         self.nemesis.phase = RunPhase::Healed;
         if !self.script.is_done(&self.config.plan) {
             // The remaining steps and expectations are about the original run.
@@ -114,25 +117,25 @@ impl DynSimulation<'_> {
             self.script.reset();
         }
         self.clients.stop();
-        self.heal(Healing::All);
-        self.network.calm(0);
+        self.heal(HealScope::All);
+        self.network.limit_background_faults(0);
         self.ctx.choices.calm();
         self.start_fault(FENCING_FAULT, &self.isolation(sample, fault), None);
 
         let acceptor = sample.from;
         match fault {
-            Trial::Time | Trial::Succession | Trial::Bridge => {}
-            Trial::PowerLoss => self.power_cycle(acceptor),
-            Trial::Rot | Trial::OneRots => {
-                self.crash_without_fault(acceptor, Death::Power(Keep::Nothing));
+            FencingFault::Time | FencingFault::Succession | FencingFault::Bridge => {}
+            FencingFault::PowerLoss => self.power_cycle(acceptor),
+            FencingFault::Rot | FencingFault::OneRots => {
+                self.crash_without_fault(acceptor, CrashMode::Power(UnsyncedSurvival::Nothing));
                 self.corrupt_last_synced_file(acceptor, fault);
                 self.boot(acceptor, FaultNumber::NONE);
             }
-            Trial::DiskLoss => {
+            FencingFault::DiskLoss => {
                 self.lose_disk(acceptor, FaultNumber::NONE);
                 self.boot(acceptor, FaultNumber::NONE);
             }
-            Trial::Twice => {
+            FencingFault::Twice => {
                 let (boot, copy) = (self.machines[acceptor].boot, sample.bytes.clone());
                 self.network
                     .send(&mut self.ctx, acceptor.into(), boot, sample.to.into(), copy);
@@ -141,78 +144,83 @@ impl DynSimulation<'_> {
     }
 
     /// Returns the network fault that separates the candidate from the other replicas.
-    fn isolation(&self, sample: &Pledge, fault: Trial) -> Fault {
-        let mut isolated = sample.apart(fault);
+    fn isolation(&self, sample: &FencingSample, fault: FencingFault) -> Fault {
+        let mut isolated = sample.isolated_replicas(fault);
         match fault {
-            Trial::Twice => {
+            FencingFault::Twice => {
                 let others = self.config.replicas().filter(|it| !isolated.contains(it));
                 let sides = [others.collect(), isolated].map(|nodes| Side {
-                    replicas: vec![Who::Nodes(nodes)],
+                    replicas: vec![ReplicaTarget::Nodes(nodes)],
                     clients: Vec::new(),
                 });
                 return Fault::Partition(Partition::Groups(sides.into()));
             }
-            Trial::Bridge => {
+            FencingFault::Bridge => {
                 return Fault::Partition(Partition::Cut {
-                    cut: Cut::Bridge,
+                    cut: PartitionShape::Bridge,
                     order: self.bridge_order(sample),
                     clients: Vec::new(),
                 });
             }
-            Trial::Succession => {
+            FencingFault::Succession => {
                 // From now on the old leaders can reach only clients.
                 let is_old_leader = |it: &Node| *it != sample.from && self.is_active_leader(*it);
                 isolated.extend(self.config.replicas().filter(is_old_leader));
             }
-            Trial::Time | Trial::PowerLoss | Trial::Rot | Trial::OneRots | Trial::DiskLoss => {}
+            FencingFault::Time
+            | FencingFault::PowerLoss
+            | FencingFault::Rot
+            | FencingFault::OneRots
+            | FencingFault::DiskLoss => {}
         }
         Fault::Links {
-            from: Who::Nodes(isolated),
-            to: Who::All,
+            from: ReplicaTarget::Nodes(isolated),
+            to: ReplicaTarget::All,
             fault: LinkFault::Clog,
         }
     }
 
     /// Returns the replicas other than the acceptor and the candidate.
-    fn bystanders(&self, sample: &Pledge) -> Vec<Node> {
+    fn bystanders(&self, sample: &FencingSample) -> Vec<Node> {
         let is_bystander = |node: &Node| ![sample.from, sample.to].contains(node);
         self.config.replicas().filter(is_bystander).collect()
     }
 
     /// Orders the replicas for [`Cut::Bridge`]: the acceptor is the bridge, the candidate is on the
     /// first side, and the old leaders are on the second.
-    fn bridge_order(&self, sample: &Pledge) -> Vec<Node> {
+    fn bridge_order(&self, sample: &FencingSample) -> Vec<Node> {
         let mut others = self.bystanders(sample);
         others.sort_by_key(|node| self.is_active_leader(*node));
         [sample.from, sample.to].into_iter().chain(others).collect()
     }
 
     /// Returns the acceptor and the old leader's side of the bridge, which form a quorum.
-    pub fn old_leader_quorum(&self, sample: &Pledge) -> Vec<Node> {
+    pub fn old_leader_quorum(&self, sample: &FencingSample) -> Vec<Node> {
         let mut order = self.bridge_order(sample);
         let candidate_side = 1..order.len().div_ceil(2);
         order.drain(candidate_side);
         order
     }
 
-    /// Corrupts the file that `node` synced last. [`Trial::Rot`] also corrupts its copies, which
+    /// Corrupts the file that `node` synced last. [`Trial::CorruptionRequest`] also corrupts its copies, which
     /// are taken to be the files whose names start with the same word.
-    fn corrupt_last_synced_file(&mut self, node: Node, fault: Trial) {
+    fn corrupt_last_synced_file(&mut self, node: Node, fault: FencingFault) {
         let Some(file) = self.machines[node].disk.last_synced() else {
             return;
         };
-        let is_in_prefix = |letter: &char| fault != Trial::Rot || letter.is_ascii_alphabetic();
+        let is_in_prefix =
+            |letter: &char| fault != FencingFault::Rot || letter.is_ascii_alphabetic();
         let prefix: String = file.as_str().chars().take_while(is_in_prefix).collect();
-        let corruption = Rot {
-            spots: &Spots::anywhere(u8::MAX).of(&prefix),
-            kinds: &Damage::REVEALED,
+        let corruption = CorruptionRequest {
+            spots: &SectorSelection::anywhere(u8::MAX).in_files(&prefix),
+            kinds: &CorruptionKind::DETECTABLE,
         };
         self.corrupt_disk(node, &corruption, FENCING_FAULT, Effect::BitRot);
     }
 
     /// Lets the old leader finish its open requests, and then stops all replicas except a bare
     /// quorum around the candidate. Returns false if the run has ended.
-    pub fn hand_over_to_candidate(&mut self, sample: &Pledge) -> bool {
+    pub fn hand_over_to_candidate(&mut self, sample: &FencingSample) -> bool {
         let half_timeout = Span(self.config.min_election_timeout().0 / 2);
         if !self.run_until_finished(usize::MAX, self.ctx.now + half_timeout) {
             return false;
@@ -231,8 +239,8 @@ impl DynSimulation<'_> {
     }
 
     /// Power-cycles the replicas that were not isolated, and waits for their recovery.
-    pub fn restart_unisolated(&mut self, sample: &Pledge, fault: Trial) {
-        let isolated = sample.apart(fault);
+    pub fn restart_unisolated(&mut self, sample: &FencingSample, fault: FencingFault) {
+        let isolated = sample.isolated_replicas(fault);
         for node in self.config.replicas().filter(|it| !isolated.contains(it)) {
             self.power_cycle(node);
         }
@@ -245,7 +253,7 @@ impl DynSimulation<'_> {
 
     /// Cuts the power of `node`, which loses all unsynced data, and boots it at once.
     fn power_cycle(&mut self, node: Node) {
-        self.crash_without_fault(node, Death::Power(Keep::Nothing));
+        self.crash_without_fault(node, CrashMode::Power(UnsyncedSurvival::Nothing));
         self.boot(node, FaultNumber::NONE);
     }
 }

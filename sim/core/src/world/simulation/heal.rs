@@ -1,32 +1,32 @@
 //! Ending many faults at once: a `heal` step of the script, and the end of the fault phase.
 
 use synod_adapter::ids::Node;
-use synod_scenario::fault::Outside;
-use synod_scenario::plan::Healing;
+use synod_scenario::fault::NonCoreFault;
+use synod_scenario::plan::HealScope;
 
 use super::DynSimulation;
 use crate::world::due::Port;
-use crate::world::machine::Death;
+use crate::world::machine::CrashMode;
 use crate::world::nemesis::{HEAL_RESTART, RunPhase};
 
 /// The cap on each background network fault rate after the fault phase, in parts per million.
 const HEALED_FAULT_RATE_PPM: u32 = 1000;
 
 impl DynSimulation<'_> {
-    /// Ends the faults in `scope`. [`Healing::All`] also restarts and resumes all replicas.
-    pub(super) fn heal(&mut self, scope: Healing) {
+    /// Ends the faults in `scope`. [`HealScope::All`] also restarts and resumes all replicas.
+    pub(super) fn heal(&mut self, scope: HealScope) {
         for machine in self.machines.iter_mut() {
-            if scope == Healing::All {
+            if scope == HealScope::All {
                 machine.pending_crashes.clear();
             }
-            if scope != Healing::Network {
+            if scope != HealScope::Network {
                 machine.disk.set_misdirecting(None);
             }
         }
         for number in self.nemesis.ended_by(scope) {
             self.end_fault(number);
         }
-        if scope == Healing::All {
+        if scope == HealScope::All {
             for node in self.config.replicas() {
                 self.resume(node);
                 let machine = &mut self.machines[node];
@@ -46,15 +46,15 @@ impl DynSimulation<'_> {
         }
         let mut outsiders: Vec<Node> = self.config.replicas().collect();
         outsiders.retain(|node| !core.contains(node));
-        if self.config.plan.heal.others == Outside::Gone {
+        if self.config.plan.heal.others == NonCoreFault::Gone {
             for node in &outsiders {
                 self.machines[*node].pending_crashes.clear();
                 self.machines[*node].banished = true;
-                self.crash_without_fault(*node, Death::Kill);
+                self.crash_without_fault(*node, CrashMode::Kill);
             }
         }
-        self.heal(Healing::All);
-        self.network.calm(HEALED_FAULT_RATE_PPM);
+        self.heal(HealScope::All);
+        self.network.limit_background_faults(HEALED_FAULT_RATE_PPM);
         self.ctx.choices.calm();
         let outsiders = Port::of_replicas(&outsiders);
         for outsider in &outsiders {
@@ -67,10 +67,10 @@ impl DynSimulation<'_> {
     /// Returns the links of `outsider`, a replica outside the core, that stay cut after the heal.
     fn links_to_cut(&self, outsider: Port, outsiders: &[Port]) -> Vec<(Port, Port)> {
         match self.config.plan.heal.others {
-            Outside::Gone => Vec::new(),
-            Outside::Deaf => self.network.links_to(outsider),
-            Outside::Mute => self.network.links_from(outsider),
-            Outside::Chained => {
+            NonCoreFault::Gone => Vec::new(),
+            NonCoreFault::Deaf => self.network.links_to(outsider),
+            NonCoreFault::Mute => self.network.links_from(outsider),
+            NonCoreFault::Chained => {
                 let replicas = self.ctx.replicas;
                 let mut following = (1..replicas).map(|step| Port((outsider.0 + step) % replicas));
                 let neighbour = following.find(|port| !outsiders.contains(port));

@@ -9,22 +9,22 @@ use synod_adapter::process::Input;
 use synod_adapter::time::Span;
 
 use super::DynSimulation;
-use crate::world::digest::Mark;
-use crate::world::due::{Due, Flight};
-use crate::world::machine::{Busy, INBOX_MAX, State, Waiting};
+use crate::world::digest::DigestTag;
+use crate::world::due::{Packet, ScheduledEvent};
+use crate::world::machine::{INBOX_MAX, QueuedInput, SlowStep, State};
 use crate::world::tally::Effect;
 
 impl DynSimulation<'_> {
     /// Delivers, queues or drops a message for `node`, depending on the state of its process.
     #[inline]
-    pub(super) fn offer_message(&mut self, node: Node, packet: Flight) {
+    pub(super) fn offer_message(&mut self, node: Node, packet: Packet) {
         let machine = &mut self.machines[node];
         let has_room = machine.inbox.len() < INBOX_MAX;
         match machine.state {
             State::Up if !machine.queues() => self.step_message(node, &packet),
-            State::Up if has_room => self.enqueue(node, Waiting::Message(packet)),
+            State::Up if has_room => self.enqueue(node, QueuedInput::Message(packet)),
             State::Paused if has_room => {
-                machine.keep(Waiting::Message(packet), self.ctx.now);
+                machine.keep(QueuedInput::Message(packet), self.ctx.now);
                 self.ctx.count_effect(Effect::Pause, node);
             }
             State::Up | State::Paused | State::Down | State::Halted { .. } => {
@@ -33,9 +33,12 @@ impl DynSimulation<'_> {
         }
     }
 
-    fn drop_message(&mut self, node: Node, packet: &Flight) {
-        self.ctx
-            .mix_digest(Mark::Dropped, packet.digest_parties(), packet.number.into());
+    fn drop_message(&mut self, node: Node, packet: &Packet) {
+        self.ctx.mix_digest(
+            DigestTag::Dropped,
+            packet.digest_parties(),
+            packet.number.into(),
+        );
         if let Some(sender) = self.ctx.replica_at(packet.from) {
             // A session must not have gaps. Closing it is not enough: if the sender has crashed,
             // the session is already closed and its remaining messages would still arrive.
@@ -44,7 +47,7 @@ impl DynSimulation<'_> {
         }
     }
 
-    fn step_message(&mut self, node: Node, packet: &Flight) {
+    fn step_message(&mut self, node: Node, packet: &Packet) {
         self.record_delivery(packet);
         let bytes = &packet.bytes;
         let input = match self.ctx.endpoint(packet.from) {
@@ -55,7 +58,7 @@ impl DynSimulation<'_> {
     }
 
     /// Queues an input for a process that is slow or still works off its inbox.
-    pub(super) fn enqueue(&mut self, node: Node, input: Waiting) {
+    pub(super) fn enqueue(&mut self, node: Node, input: QueuedInput) {
         self.machines[node].inbox.push_back(input);
         self.begin_slow_step(node);
     }
@@ -66,13 +69,13 @@ impl DynSimulation<'_> {
         if machine.state != State::Up || machine.busy.is_some() || machine.inbox.is_empty() {
             return;
         }
-        machine.busy = Some(Busy {
+        machine.busy = Some(SlowStep {
             since: machine.clock.now(self.ctx.now),
             takes: machine.step_time,
         });
         let boot = machine.boot;
         self.ctx
-            .schedule_after(machine.step_time, Due::Step { node, boot });
+            .schedule_after(machine.step_time, ScheduledEvent::Step { node, boot });
     }
 
     /// Executes the step whose time has elapsed, and begins the next one.
@@ -101,13 +104,13 @@ impl DynSimulation<'_> {
     }
 
     /// Steps the process of `node` with an input from its inbox.
-    pub(super) fn step_queued(&mut self, node: Node, input: Waiting) {
+    pub(super) fn step_queued(&mut self, node: Node, input: QueuedInput) {
         match input {
-            Waiting::Message(packet) => self.step_message(node, &packet),
-            Waiting::Session(notice) => self.step_session_notice(node, notice),
-            Waiting::Disk(op, result) => self.step(node, Input::Disk { op, result }),
-            Waiting::Command(command) => self.step_command(node, command),
-            Waiting::Deadline => {
+            QueuedInput::Message(packet) => self.step_message(node, &packet),
+            QueuedInput::Session(notice) => self.step_session_notice(node, notice),
+            QueuedInput::Disk(op, result) => self.step(node, Input::Disk { op, result }),
+            QueuedInput::Command(command) => self.step_command(node, command),
+            QueuedInput::Deadline => {
                 self.step_deadline_if_due(node);
                 self.set_timer(node);
             }

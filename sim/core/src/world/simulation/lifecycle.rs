@@ -4,12 +4,12 @@ use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::Input;
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
-use synod_scenario::choices::{Choices, FaultAt, Label, Matter, Topic};
+use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 
 use super::DynSimulation;
 use crate::vigil;
-use crate::world::digest::Mark;
-use crate::world::due::Due;
+use crate::world::digest::DigestTag;
+use crate::world::due::ScheduledEvent;
 use crate::world::machine::State;
 use crate::world::nemesis::{HEAL_RESTART, SCRIPT_RESTART};
 use crate::world::tally::Milestone;
@@ -36,7 +36,7 @@ impl DynSimulation<'_> {
             durability.booted(node);
         }
         self.instrumentation.on_boot(node);
-        self.storage_checks.injected.booted(node);
+        self.storage_checks.injected.on_boot(node);
         self.storage_checks.refresh(node, &machine.disk);
 
         machine.clear();
@@ -45,21 +45,24 @@ impl DynSimulation<'_> {
         machine.downed_by.clear();
         machine.clock.boot(self.ctx.now);
         let setup = self.config.setup_for_boot(machine.boot);
-        let watchdog = vigil::begins(node.0, self.ctx.next_trace_number);
+        let watchdog = vigil::begin_step(node.0, self.ctx.next_trace_number);
         machine.process = Some(self.config.subject.make(setup, node));
         drop(watchdog);
 
         if let Some((crash_fault, crashes)) = machine.in_recovery() {
-            let source = FaultAt::node(crash_fault, node.0.into());
-            self.ctx.choices.about(Matter::Fault(source));
-            let label = Label::fault(Topic::DeathInRecovery, source);
+            let source = FaultSite::node(crash_fault, node.0.into());
+            self.ctx.choices.about(DecisionTarget::Fault(source));
+            let label = StreamKey::fault(Topic::DeathInRecovery, source);
             crashes.operations_left = Some(self.ctx.choices.draw(label, RECOVERY_OPERATIONS));
         }
         let boot = u64::from(machine.boot);
         self.ctx.recently_disrupted = true;
-        self.ctx.mix_digest(Mark::Boot, node.0.into(), boot);
+        self.ctx.mix_digest(DigestTag::Boot, node.0.into(), boot);
         self.ctx.emit(&Event::Boot { node, boot });
-        let entropy = draw_entropy(&mut *self.ctx.choices, FaultAt::node(fault, node.0.into()));
+        let entropy = draw_entropy(
+            &mut *self.ctx.choices,
+            FaultSite::node(fault, node.0.into()),
+        );
         self.step(node, Input::Boot { entropy });
     }
 
@@ -103,14 +106,14 @@ impl DynSimulation<'_> {
         // The other triggers can still fire in a later boot.
         machine.pending_crashes.retain(|crash| !crash.is_in_step());
         // Disk operations in flight fare as they do in a kill.
-        let no_fault = FaultAt::nobody(node.0.into());
+        let no_fault = FaultSite::no_fault(node.0.into());
         machine.disk.kill(&mut *self.ctx.choices, no_fault);
         self.ctx.count_milestone(Milestone::Halted);
         if std::mem::replace(&mut machine.gave_up, true) {
             self.ctx.count_milestone(Milestone::StayedHalted);
         }
         self.ctx
-            .mix_digest(Mark::Halted, node.0.into(), damaged.into());
+            .mix_digest(DigestTag::Halted, node.0.into(), damaged.into());
         self.ctx.emit(&Event::Halted {
             node,
             reason,
@@ -118,7 +121,8 @@ impl DynSimulation<'_> {
         });
         if restarts {
             let fault = HEAL_RESTART;
-            self.ctx.schedule_after(Span(0), Due::Boot { node, fault });
+            self.ctx
+                .schedule_after(Span(0), ScheduledEvent::Boot { node, fault });
         }
     }
 
@@ -143,7 +147,7 @@ impl DynSimulation<'_> {
         machine.state = State::Paused;
         let has_input = !machine.inbox.is_empty();
         machine.samples.before_pause = has_input.then(|| machine.clock.now(self.ctx.now));
-        self.ctx.mix_digest(Mark::Paused, node.0.into(), 0);
+        self.ctx.mix_digest(DigestTag::Paused, node.0.into(), 0);
         self.ctx.emit(&Event::Paused(node));
     }
 
@@ -167,19 +171,19 @@ impl DynSimulation<'_> {
         self.schedule_commands(node);
         let machine = &mut self.machines[node];
         machine.state = State::Up;
-        machine.clock.go_on(self.ctx.now);
+        machine.clock.resume(self.ctx.now);
         let fault = machine.paused_by.first().copied();
         machine.paused_by.clear();
 
-        let source = FaultAt::node(fault.unwrap_or(FaultNumber::NONE), node.0.into());
-        self.ctx.choices.about(Matter::Fault(source));
-        let mut flip = |topic| self.ctx.choices.draw(Label::fault(topic, source), 2) == 0;
+        let source = FaultSite::node(fault.unwrap_or(FaultNumber::NONE), node.0.into());
+        self.ctx.choices.about(DecisionTarget::Fault(source));
+        let mut flip = |topic| self.ctx.choices.draw(StreamKey::fault(topic, source), 2) == 0;
         let before_pause = machine.samples.before_pause.take();
         if flip(Topic::StaleSample) {
             machine.samples.stale = before_pause;
         }
         let deadline_first = flip(Topic::DeadlineFirst);
-        self.ctx.mix_digest(Mark::Resumed, node.0.into(), 0);
+        self.ctx.mix_digest(DigestTag::Resumed, node.0.into(), 0);
         self.ctx.emit(&Event::Resumed(node));
 
         if machine.step_time > Span(0) || machine.busy.is_some() {
@@ -212,11 +216,11 @@ impl DynSimulation<'_> {
 }
 
 /// Draws the entropy for a boot.
-fn draw_entropy(choices: &mut dyn Choices, source: FaultAt) -> [u8; 32] {
-    choices.about(Matter::Fault(source));
+fn draw_entropy(choices: &mut dyn DecisionSource, source: FaultSite) -> [u8; 32] {
+    choices.about(DecisionTarget::Fault(source));
     let mut bytes = [0; 32];
     for chunk in bytes.chunks_exact_mut(8) {
-        let word = choices.draw(Label::fault(Topic::Boot, source), u64::MAX);
+        let word = choices.draw(StreamKey::fault(Topic::Boot, source), u64::MAX);
         chunk.copy_from_slice(&word.to_le_bytes());
     }
     bytes

@@ -27,10 +27,10 @@ mod triggers;
 
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::time::Instant;
-use synod_scenario::choices::Choices;
+use synod_scenario::choices::DecisionSource;
 
 use super::audit_state::AuditState;
-use super::bookmark::Script;
+use super::bookmark::ScriptCursor;
 use super::clients::Clients;
 use super::clients::checks::ClientChecks;
 use super::clients::client::Purpose;
@@ -38,7 +38,7 @@ use super::clients::workload::Keys;
 use super::config::RunConfig;
 use super::context::{DynObserver, SimContext};
 use super::crash_point::CrashPointState;
-use super::due::{Due, Flight};
+use super::due::{Packet, ScheduledEvent};
 use super::instrumentation::Instrumentation;
 use super::machine::Machines;
 use super::nemesis::Nemesis;
@@ -55,7 +55,7 @@ pub(super) struct Simulation<O: ?Sized> {
     pub clients: Clients,
     pub client_checks: ClientChecks,
     pub nemesis: Nemesis,
-    pub script: Script,
+    pub script: ScriptCursor,
     pub trackers: Trackers,
     pub instrumentation: Instrumentation,
     pub storage_checks: StorageChecks,
@@ -70,7 +70,7 @@ pub(super) type DynSimulation<'a> = Simulation<dyn DynObserver + 'a>;
 
 impl Simulation<()> {
     /// Creates a cluster with formatted disks and an empty event queue.
-    pub fn new(config: RunConfig, choices: Box<dyn Choices>) -> Self {
+    pub fn new(config: RunConfig, choices: Box<dyn DecisionSource>) -> Self {
         let machines = Machines::formatted(&config);
         let keys = Keys::of(&config.plan);
         let client_checks = ClientChecks::new(config.planned_clients());
@@ -79,7 +79,7 @@ impl Simulation<()> {
 
     fn from_parts(
         config: RunConfig,
-        choices: Box<dyn Choices>,
+        choices: Box<dyn DecisionSource>,
         machines: Machines,
         keys: Keys,
         client_checks: ClientChecks,
@@ -91,7 +91,7 @@ impl Simulation<()> {
             clients: Clients::new(&config, keys, clients),
             client_checks,
             nemesis: Nemesis::default(),
-            script: Script::default(),
+            script: ScriptCursor::default(),
             trackers: Trackers::new(&config),
             instrumentation: Instrumentation::new(&config),
             storage_checks: StorageChecks::new(&config),
@@ -134,12 +134,16 @@ impl DynSimulation<'_> {
         for node in self.config.replicas() {
             self.publish_durable_names(node);
             let fault = FaultNumber::NONE;
-            self.ctx.queue.push(Instant(0), Due::Boot { node, fault });
+            self.ctx
+                .queue
+                .push(Instant(0), ScheduledEvent::Boot { node, fault });
         }
         for (index, timed) in (0..).zip(&self.config.plan.nemesis) {
-            self.ctx.queue.push(timed.at, Due::Nemesis(index));
+            self.ctx
+                .queue
+                .push(timed.at, ScheduledEvent::Nemesis(index));
         }
-        self.ctx.queue.push(Instant(0), Due::Script);
+        self.ctx.queue.push(Instant(0), ScheduledEvent::Script);
         self.clients.begin(&mut self.ctx);
     }
 
@@ -178,20 +182,23 @@ impl DynSimulation<'_> {
         self.ctx.now = time;
         self.ctx.counters.events += 1;
         match event {
-            Due::Deliver(packet) => self.on_arrival(packet),
-            Due::Disk(op) => self.on_disk_completion(op),
-            Due::LateWrite(node, ticket) => self.machines[node].disk.land(ticket),
-            Due::Wake { node, boot } => self.on_timer(node, boot),
-            Due::Step { node, boot } => self.on_slow_step_end(node, boot),
-            Due::Boot { node, fault } => self.on_scheduled_boot(node, fault),
-            Due::Session(timer) => self.on_session_timer(timer),
-            Due::Commands(node) => self.deliver_commands(node),
-            Due::Client(client) => self
-                .clients
-                .on_wake(&mut self.ctx, &mut self.network, client),
-            Due::Nemesis(index) => self.on_scheduled_fault(index as usize),
-            Due::FaultEnds(number) => self.end_fault(number),
-            Due::Script => self.script.tick = true,
+            ScheduledEvent::Deliver(packet) => self.on_arrival(packet),
+            ScheduledEvent::Disk(op) => self.on_disk_completion(op),
+            ScheduledEvent::LateWrite(node, ticket) => {
+                self.machines[node].disk.apply_detached_write(ticket)
+            }
+            ScheduledEvent::Wake { node, boot } => self.on_timer(node, boot),
+            ScheduledEvent::Step { node, boot } => self.on_slow_step_end(node, boot),
+            ScheduledEvent::Boot { node, fault } => self.on_scheduled_boot(node, fault),
+            ScheduledEvent::Session(timer) => self.on_session_timer(timer),
+            ScheduledEvent::Commands(node) => self.deliver_commands(node),
+            ScheduledEvent::Client(client) => {
+                self.clients
+                    .on_wake(&mut self.ctx, &mut self.network, client)
+            }
+            ScheduledEvent::Nemesis(index) => self.on_scheduled_fault(index as usize),
+            ScheduledEvent::FaultEnds(number) => self.end_fault(number),
+            ScheduledEvent::Script => self.script.tick = true,
         }
         if !self.clients.finished.is_empty() {
             self.route_finished_requests();
@@ -239,8 +246,8 @@ impl DynSimulation<'_> {
 
     /// Handles a message that has reached the end of its link.
     #[inline]
-    fn on_arrival(&mut self, packet: Flight) {
-        if !self.network.gets_out(&mut self.ctx, &packet) {
+    fn on_arrival(&mut self, packet: Packet) {
+        if !self.network.is_deliverable(&mut self.ctx, &packet) {
             return;
         }
         let Some(node) = self.ctx.replica_at(packet.to) else {
@@ -250,13 +257,13 @@ impl DynSimulation<'_> {
             return self.offer_message(node, packet);
         }
         let link = packet.link;
-        self.network.has_come(&mut self.ctx, packet);
+        self.network.buffer_for_reordering(&mut self.ctx, packet);
         while let Some(next) = self.network.next_in_order(link) {
             self.offer_message(node, next);
         }
     }
 
-    fn deliver_to_client(&mut self, packet: &Flight) {
+    fn deliver_to_client(&mut self, packet: &Packet) {
         self.record_delivery(packet);
         let sender = self.ctx.replica_at(packet.from);
         let sender = sender.expect("only replicas send to clients");
@@ -272,7 +279,7 @@ impl DynSimulation<'_> {
 
     /// Records that the receiver takes `packet`.
     #[inline]
-    fn record_delivery(&mut self, packet: &Flight) {
+    fn record_delivery(&mut self, packet: &Packet) {
         self.network.delivered(&mut self.ctx, packet);
         if let Some(sender) = self.ctx.replica_at(packet.from)
             && self.machines[sender].boot != packet.boot

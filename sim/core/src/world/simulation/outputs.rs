@@ -2,17 +2,17 @@
 
 use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::{Client, Node};
-use synod_adapter::process::{MISUSE, Output};
+use synod_adapter::process::{MISUSE_PREFIX, Output};
 use synod_check::trace::event::Event;
 use synod_port::files::Bytes;
-use synod_scenario::fault::Until;
+use synod_scenario::fault::ReleaseEvent;
 
 use super::DynSimulation;
 use crate::world::clients::Acknowledgement;
-use crate::world::digest::Mark;
+use crate::world::digest::DigestTag;
 use crate::world::network::Sent;
 use crate::world::tally::Milestone;
-use crate::world::trackers::leaders::Shown;
+use crate::world::trackers::leaders::LeaderUpdate;
 
 /// The reason that the remaining outputs of a step are discarded.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -73,7 +73,7 @@ impl DynSimulation<'_> {
         let replicas = self.ctx.replicas;
         assert!(
             u16::from(to.0) < replicas,
-            "{MISUSE}{node} sends to {to}, but the cluster has {replicas} replicas"
+            "{MISUSE_PREFIX}{node} sends to {to}, but the cluster has {replicas} replicas"
         );
         self.track_message(node, &bytes);
         self.sample_for_fencing(node, to, &bytes);
@@ -102,7 +102,7 @@ impl DynSimulation<'_> {
         }
         assert!(
             usize::from(to.0) < self.clients.count(),
-            "{MISUSE}{node} replies to {to}, but no such client exists"
+            "{MISUSE_PREFIX}{node} replies to {to}, but no such client exists"
         );
         self.audits.quorum_audit_due |= match self.clients.on_sent(&mut self.ctx, to.0, &bytes) {
             Acknowledgement::Sampled => true,
@@ -121,9 +121,10 @@ impl DynSimulation<'_> {
         machine.gave_up = false;
         let boot = machine.boot;
         if boot > 1 {
-            self.reach_milestone(Milestone::Rejoined, Until::Rejoined, node);
+            self.reach_milestone(Milestone::Rejoined, ReleaseEvent::Rejoined, node);
         }
-        self.ctx.mix_digest(Mark::Ready, node.0.into(), boot.into());
+        self.ctx
+            .mix_digest(DigestTag::Ready, node.0.into(), boot.into());
         self.ctx.emit(&Event::Ready(node));
         self.connect_to_peers(node);
         self.schedule_commands(node);
@@ -138,7 +139,7 @@ impl DynSimulation<'_> {
         if let Some(ballot) = self.config.subject.campaigns(node, message)
             && self.trackers.leaders.campaigned(node, ballot)
         {
-            self.reach_milestone(Milestone::Campaigned, Until::Campaigned, node);
+            self.reach_milestone(Milestone::Campaigned, ReleaseEvent::Campaigned, node);
         }
         if let Some(accepts) = &mut self.trackers.accepts {
             accepts.sent(node, message);
@@ -148,23 +149,23 @@ impl DynSimulation<'_> {
     /// Records that `node` acts as leader at `ballot`.
     fn track_leader_message(&mut self, node: Node, ballot: BallotPair) {
         if self.trackers.leaders.acted_below(node, ballot) {
-            self.reach_milestone(Milestone::Elected, Until::Elected, node);
+            self.reach_milestone(Milestone::Elected, ReleaseEvent::Elected, node);
         }
         match self.trackers.leaders.acted(node, ballot, self.ctx.now) {
-            Shown::Change => {
+            LeaderUpdate::Change => {
                 self.ctx.recently_disrupted = true;
-                self.reach_milestone(Milestone::LeaderChanged, Until::LeaderChanged, node);
+                self.reach_milestone(Milestone::LeaderChanged, ReleaseEvent::LeaderChanged, node);
             }
-            Shown::Deposed(successor) if self.machines[successor].runs() => {
+            LeaderUpdate::Deposed(successor) if self.machines[successor].runs() => {
                 self.ctx.count_milestone(Milestone::TwoLeadersAlive);
             }
-            Shown::Deposed(_) | Shown::Nothing => {}
+            LeaderUpdate::Deposed(_) | LeaderUpdate::Nothing => {}
         }
     }
 
     /// Counts `milestone`, and releases the messages that are held back until `condition`.
-    fn reach_milestone(&mut self, milestone: Milestone, condition: Until, node: Node) {
+    fn reach_milestone(&mut self, milestone: Milestone, condition: ReleaseEvent, node: Node) {
         self.ctx.count_milestone(milestone);
-        self.network.aimed.happened(&mut self.ctx, condition, node);
+        self.network.aimed.on_event(&mut self.ctx, condition, node);
     }
 }

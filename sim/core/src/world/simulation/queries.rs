@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use synod_adapter::ids::Node;
-use synod_scenario::fault::Outside;
+use synod_scenario::fault::NonCoreFault;
 
 use super::DynSimulation;
-use crate::world::due::{Due, Flight};
-use crate::world::leftover::Leftovers;
-use crate::world::machine::{State, Waiting};
+use crate::world::due::{Packet, ScheduledEvent};
+use crate::world::leftover::LeakedFiles;
+use crate::world::machine::{QueuedInput, State};
 
 /// The bytes that each scheduled event counts against the run's memory limit.
 const BYTES_PER_EVENT: u64 = 64;
@@ -18,19 +18,19 @@ impl DynSimulation<'_> {
     pub fn messages_in_flight(&self) -> BTreeSet<u64> {
         let events = self.ctx.queue.entries();
         let scheduled = events.filter_map(|(_, event)| match event {
-            Due::Deliver(packet) => Some(packet),
+            ScheduledEvent::Deliver(packet) => Some(packet),
             _ => None,
         });
         let inputs = self.machines.iter().flat_map(|(_, machine)| &machine.inbox);
         let queued = inputs.filter_map(|input| match input {
-            Waiting::Message(packet) => Some(packet),
+            QueuedInput::Message(packet) => Some(packet),
             _ => None,
         });
         scheduled
             .chain(queued)
-            .chain(self.network.kept_back())
+            .chain(self.network.held_back())
             .chain(self.network.out_of_order())
-            .map(|packet: &Flight| packet.sent)
+            .map(|packet: &Packet| packet.sent)
             .collect()
     }
 
@@ -79,12 +79,12 @@ impl DynSimulation<'_> {
     /// Returns whether `node` has a link to a replica from which its engine would catch up.
     ///
     /// That is false only for an engine that catches up from the leader alone, when the leader is
-    /// outside the core and linked to just one other core member ([`Outside::Chained`]).
+    /// outside the core and linked to just one other core member ([`NonCoreFault::Chained`]).
     fn can_catch_up(&self, node: Node) -> bool {
         let is_linked = |leader: Node| self.network.is_open(node, leader);
         self.config.subject.catches_up_from_peers()
             || !self.config.subject.has_leader()
-            || self.config.plan.heal.others != Outside::Chained
+            || self.config.plan.heal.others != NonCoreFault::Chained
             || self.trackers.leaders.latest().is_none_or(is_linked)
     }
 
@@ -97,7 +97,7 @@ impl DynSimulation<'_> {
     }
 
     /// Checks all replicas for leaked files, and returns the results of all checks so far.
-    pub fn check_all_for_leaked_files(&mut self) -> Leftovers {
+    pub fn check_all_for_leaked_files(&mut self) -> LeakedFiles {
         for node in self.config.replicas() {
             self.check_for_leaked_files(node);
         }

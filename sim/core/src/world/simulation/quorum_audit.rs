@@ -1,14 +1,14 @@
 //! The forks of the last-quorum audit, which [`crate::world::audit`] describes.
 
 use synod_adapter::ids::{FaultNumber, Node};
-use synod_adapter::process::Acknowledged;
+use synod_adapter::process::Acknowledgement;
 use synod_adapter::time::Span;
 
 use super::{DynSimulation, Simulation};
-use crate::world::audit::{Answered, nobody_but};
+use crate::world::audit::{QuorumReadResult, describe_survivors};
 use crate::world::audit_state::AuditSampling;
 use crate::world::disk::PowerReport;
-use crate::world::due::Due;
+use crate::world::due::ScheduledEvent;
 use crate::world::machine::State;
 use crate::world::nemesis::RunPhase;
 
@@ -29,9 +29,9 @@ impl DynSimulation<'_> {
             return false;
         };
         let slot = match reader.acknowledged(reply) {
-            Some(Acknowledged::Done { slot, .. }) => Some(slot),
-            Some(Acknowledged::Read { below }) => below.checked_sub(1),
-            Some(Acknowledged::Registered { .. }) | None => None,
+            Some(Acknowledgement::Done { slot, .. }) => Some(slot),
+            Some(Acknowledgement::Read { below }) => below.checked_sub(1),
+            Some(Acknowledgement::Registered { .. }) | None => None,
         };
         slot.is_some_and(|slot| !durability.is_chosen(slot))
     }
@@ -76,7 +76,8 @@ impl DynSimulation<'_> {
         }
         for node in survivors.iter().copied() {
             let fault = FaultNumber::NONE;
-            self.ctx.schedule_after(Span(0), Due::Boot { node, fault });
+            self.ctx
+                .schedule_after(Span(0), ScheduledEvent::Boot { node, fault });
         }
     }
 
@@ -90,7 +91,7 @@ impl DynSimulation<'_> {
     /// Turns a fresh copy of a simulation into the fork in which only `quorum` is running.
     pub fn start_quorum_fork(&mut self, quorum: &[Node]) {
         self.branch(self.fork_salt(quorum));
-        self.ctx.emit_fork_start(&nobody_but(quorum));
+        self.ctx.emit_fork_start(&describe_survivors(quorum));
         self.stop_all_except(quorum);
     }
 
@@ -105,12 +106,12 @@ impl DynSimulation<'_> {
     }
 
     /// Has a fresh client read every key, and runs until the reads succeed or `timeout` passes.
-    pub fn read_all_keys(&mut self, timeout: Span) -> Answered {
+    pub fn read_all_keys(&mut self, timeout: Span) -> QuorumReadResult {
         let end = self.ctx.now + timeout;
         let keys = self.start_reads(timeout);
         loop {
             if self.client_checks.succeeded() == keys {
-                return Answered::All;
+                return QuorumReadResult::All;
             }
             if self.client_checks.unsuccessful() > 0 && self.ctx.now < end {
                 self.retry_check_requests(end - self.ctx.now);
@@ -120,13 +121,13 @@ impl DynSimulation<'_> {
                 let mut quorum: Vec<Node> = self.config.replicas().collect();
                 quorum.retain(|node| !self.machines[*node].banished);
                 let committed = self.instrumentation.committed;
-                return Answered::TooFew(self.describe_lagging(&quorum, committed));
+                return QuorumReadResult::TooFew(self.describe_lagging(&quorum, committed));
             }
             if !self.has_events_left() {
-                return Answered::OutOfEvents;
+                return QuorumReadResult::OutOfEvents;
             }
             if !self.advance() {
-                return Answered::Ended;
+                return QuorumReadResult::Ended;
             }
         }
     }
@@ -166,8 +167,8 @@ mod tests {
     #[test]
     fn only_a_probe_independent_engine_is_audited_without_its_probe() {
         let probe = |world: World<()>| {
-            let fork = world.without_power(&[Node(0)], ());
-            assert!(fork.judges_without_facts());
+            let fork = world.fork_with_outage(&[Node(0)], ());
+            assert!(fork.ignores_instrumentation());
             fork.setup().probe
         };
         assert_eq!(probe(world(plan(3), ())), ProbeLevel::Full);

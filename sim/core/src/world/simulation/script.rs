@@ -8,13 +8,13 @@
 use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
 use synod_linearizability::history::operation::Text;
-use synod_scenario::fault::{Boundary, Fault};
-use synod_scenario::plan::{Expectation, Expected, Verb};
+use synod_scenario::fault::{CrashTiming, Fault};
+use synod_scenario::plan::{Expectation, ExpectedOutcome, Verb};
 
 use super::DynSimulation;
-use crate::world::bookmark::{Phase, Running, is_shown};
-use crate::world::clients::client::{Ask, OnRefusal, Purpose};
-use crate::world::due::Due;
+use crate::world::bookmark::{Phase, Running, is_client_visible};
+use crate::world::clients::client::{OnRefusal, Purpose, RequestParameters};
+use crate::world::due::ScheduledEvent;
 use crate::world::machine::{PendingCrash, State};
 use crate::world::script_messages::{self, Observed};
 
@@ -61,14 +61,14 @@ impl DynSimulation<'_> {
     }
 
     fn start_script_step(&mut self, verb: &Verb) {
-        if self.script.expecting.judges(verb) && is_shown(verb, self.config.subject) {
+        if self.script.expecting.includes(verb) && is_client_visible(verb, self.config.subject) {
             self.script.judged += 1;
         }
         let committed = self.instrumentation.committed;
         let nodes = self.perform_step_action(verb);
         let deadline = time_limit(verb).map(|limit| self.ctx.now + limit);
         if let Some(deadline) = deadline {
-            self.ctx.queue.push(deadline, Due::Script);
+            self.ctx.queue.push(deadline, ScheduledEvent::Script);
         }
         self.script.phase = Phase::Running(Running {
             by: deadline,
@@ -113,18 +113,19 @@ impl DynSimulation<'_> {
             } => {
                 self.script.background += usize::from(*background);
                 let index = u32::try_from(self.script.at).expect("step indices fit in 32 bits");
-                let request = Ask {
+                let request = RequestParameters {
                     client: *client,
                     call: call.clone(),
                     purpose: Purpose::Script(index),
                     patience: self.config.plan.workload.patience,
-                    on_refusal: if expect.contains(&Expected::Refused) {
+                    on_refusal: if expect.contains(&ExpectedOutcome::Refused) {
                         OnRefusal::Fail
                     } else {
                         OnRefusal::Retry
                     },
                 };
-                self.clients.ask(&mut self.ctx, &mut self.network, request);
+                self.clients
+                    .submit(&mut self.ctx, &mut self.network, request);
             }
             Verb::Expect { .. } | Verb::Sleep(_) => {}
         }
@@ -158,7 +159,7 @@ impl DynSimulation<'_> {
                 let holds = self.evaluate(what, expired);
                 match holds {
                     Some(true) => StepStatus::complete_if(expired || throughout.is_none()),
-                    _ if !self.script.expecting.judges(verb) => StepStatus::complete_if(expired),
+                    _ if !self.script.expecting.includes(verb) => StepStatus::complete_if(expired),
                     None if expired => StepStatus::Failed(script_messages::never_read(what)),
                     Some(false) if expired || throughout.is_some() => {
                         let observed = self.observed_instead_of(what);
@@ -227,8 +228,8 @@ impl DynSimulation<'_> {
         {
             let client = self.client_checks.script_reader();
             let timeout = self.config.plan.workload.patience;
-            let read = Ask::read(client, key.clone(), Purpose::Value, timeout);
-            self.clients.ask(&mut self.ctx, &mut self.network, read);
+            let read = RequestParameters::read(client, key.clone(), Purpose::Value, timeout);
+            self.clients.submit(&mut self.ctx, &mut self.network, read);
         }
     }
 
@@ -273,10 +274,10 @@ const fn is_crash_in_step(fault: &Fault) -> bool {
     matches!(
         fault,
         Fault::Kill {
-            boundary: Boundary::InStep,
+            boundary: CrashTiming::InStep,
             ..
         } | Fault::PowerLoss {
-            boundary: Boundary::InStep,
+            boundary: CrashTiming::InStep,
             ..
         }
     )

@@ -7,9 +7,9 @@ use synod_check::trace::event::Event;
 use super::DynSimulation;
 use super::outputs::Interruption;
 use crate::vigil;
-use crate::world::digest::Mark;
-use crate::world::due::Due;
-use crate::world::machine::{State, Waiting, Wakeup};
+use crate::world::digest::DigestTag;
+use crate::world::due::ScheduledEvent;
+use crate::world::machine::{QueuedInput, State, Wakeup};
 use crate::world::tally::Effect;
 
 impl DynSimulation<'_> {
@@ -57,7 +57,7 @@ impl DynSimulation<'_> {
             return;
         };
 
-        let watchdog = vigil::begins(node.0, self.ctx.next_trace_number);
+        let watchdog = vigil::begin_step(node.0, self.ctx.next_trace_number);
         let old_deadline = command.map(|_| process.deadline());
         process.step(now, input, outputs);
         // With a busy disk, a moved deadline may be the only visible reaction to a command.
@@ -94,7 +94,7 @@ impl DynSimulation<'_> {
     pub(super) fn set_timer(&mut self, node: Node) {
         let machine = &mut self.machines[node];
         let Some(deadline) = machine.process.as_ref().and_then(|process| {
-            let _watchdog = vigil::begins(node.0, self.ctx.next_trace_number);
+            let _watchdog = vigil::begin_step(node.0, self.ctx.next_trace_number);
             process.deadline()
         }) else {
             return;
@@ -107,7 +107,9 @@ impl DynSimulation<'_> {
         let fires_at = machine.clock.true_time(deadline).max(self.ctx.now) + lateness;
         machine.wakeup = Some(Wakeup { deadline, fires_at });
         let boot = machine.boot;
-        self.ctx.queue.push(fires_at, Due::Wake { node, boot });
+        self.ctx
+            .queue
+            .push(fires_at, ScheduledEvent::Wake { node, boot });
     }
 
     /// Handles a timer of `node`, unless a restart or an earlier timer has replaced it.
@@ -121,9 +123,9 @@ impl DynSimulation<'_> {
             State::Up if !machine.is_deadline_due(machine.clock.now(now)) => self.set_timer(node),
             State::Up if !machine.queues() => self.step_deadline(node),
             State::Up => {
-                let is_deadline = |input: &Waiting| matches!(input, Waiting::Deadline);
+                let is_deadline = |input: &QueuedInput| matches!(input, QueuedInput::Deadline);
                 if !machine.inbox.iter().any(is_deadline) {
-                    self.enqueue(node, Waiting::Deadline);
+                    self.enqueue(node, QueuedInput::Deadline);
                 }
             }
             State::Paused => self.ctx.count_effect(Effect::Pause, node),
@@ -142,7 +144,7 @@ impl DynSimulation<'_> {
     }
 
     fn step_deadline(&mut self, node: Node) {
-        self.ctx.mix_digest(Mark::Deadline, node.0.into(), 0);
+        self.ctx.mix_digest(DigestTag::Deadline, node.0.into(), 0);
         self.step(node, Input::Deadline);
     }
 }

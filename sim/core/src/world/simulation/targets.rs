@@ -1,7 +1,7 @@
 //! Resolving the roles in faults and script steps, such as `leader`, to replicas and links.
 
 use synod_adapter::ids::{Client, Node};
-use synod_scenario::fault::{Cut, Partition, Side, Who};
+use synod_scenario::fault::{Partition, PartitionShape, ReplicaTarget, Side};
 
 use super::DynSimulation;
 use crate::world::due::Port;
@@ -12,32 +12,32 @@ impl DynSimulation<'_> {
     ///
     /// Resolving `Leader` remembers the result, so that a later `Others` excludes the same replica
     /// even after a leader change.
-    pub(super) fn resolve(&mut self, target: &Who) -> Vec<Node> {
+    pub(super) fn resolve(&mut self, target: &ReplicaTarget) -> Vec<Node> {
         let leaders = &mut self.trackers.leaders;
         let accepts = self.trackers.accepts.as_ref();
         match target {
-            Who::All => self.config.replicas().collect(),
-            Who::Nodes(nodes) => {
+            ReplicaTarget::All => self.config.replicas().collect(),
+            ReplicaTarget::Nodes(nodes) => {
                 let exists = |node: &Node| u16::from(node.0) < self.ctx.replicas;
                 nodes.iter().copied().filter(exists).collect()
             }
-            Who::Leader => {
+            ReplicaTarget::Leader => {
                 let leader = leaders.latest();
                 leaders.named = leader.or(leaders.named);
                 leader.into_iter().collect()
             }
-            Who::Others => {
+            ReplicaTarget::Others => {
                 let leader = leaders.named.or(leaders.latest());
                 self.replicas_except(leader)
             }
-            Who::Follower => self.follower().into_iter().collect(),
-            Who::Acknowledgers(among) => {
+            ReplicaTarget::Follower => self.follower().into_iter().collect(),
+            ReplicaTarget::Acknowledgers(among) => {
                 accepts.map_or_else(Vec::new, |accepts| accepts.acknowledgers(among))
             }
-            Who::Laggards(among) => {
+            ReplicaTarget::Laggards(among) => {
                 accepts.map_or_else(Vec::new, |accepts| accepts.laggards(among))
             }
-            Who::LastHolder => self.last_holder().into_iter().collect(),
+            ReplicaTarget::LastHolder => self.last_holder().into_iter().collect(),
         }
     }
 
@@ -45,11 +45,11 @@ impl DynSimulation<'_> {
     ///
     /// Unlike [`Self::resolve`], this never names a leader, and `Others` excludes only a leader
     /// that an earlier step has named.
-    pub(super) fn resolve_leader_candidates(&mut self, target: &Who) -> Vec<Node> {
+    pub(super) fn resolve_leader_candidates(&mut self, target: &ReplicaTarget) -> Vec<Node> {
         match target {
-            Who::Nodes(nodes) => nodes.clone(),
-            Who::Leader => self.trackers.leaders.latest().into_iter().collect(),
-            Who::Others => self.replicas_except(self.trackers.leaders.named),
+            ReplicaTarget::Nodes(nodes) => nodes.clone(),
+            ReplicaTarget::Leader => self.trackers.leaders.latest().into_iter().collect(),
+            ReplicaTarget::Others => self.replicas_except(self.trackers.leaders.named),
             _ => self.resolve(target),
         }
     }
@@ -95,15 +95,15 @@ impl DynSimulation<'_> {
 
     fn resolve_shape(
         &mut self,
-        shape: Cut,
+        shape: PartitionShape,
         order: &[Node],
         with_leader: &[Client],
     ) -> Vec<(Port, Port)> {
         let leader = self.trackers.leaders.latest();
-        if shape.parts_leader() {
+        if shape.isolates_leader() {
             // Without a leader, the shape isolates this replica in its place.
             let substitute = match shape {
-                Cut::Constrained => order.last(),
+                PartitionShape::Constrained => order.last(),
                 _ => order.first(),
             };
             self.trackers.leaders.named = leader.or(substitute.copied());

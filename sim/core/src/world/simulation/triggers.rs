@@ -1,10 +1,10 @@
 //! Triggers: outputs of a process just before which a crash or a network fault occurs.
 
 use synod_adapter::ids::Node;
-use synod_adapter::process::{Answer, Output};
+use synod_adapter::process::{ClientReply, Output};
 use synod_port::files::{DiskOp, FileName};
-use synod_scenario::fault::{DiskWork, Fault, Moment};
-use synod_scenario::kinds::include;
+use synod_scenario::fault::{DiskTriggerOp, Fault, Trigger};
+use synod_scenario::kinds::includes_kind;
 
 use super::DynSimulation;
 
@@ -26,13 +26,13 @@ impl DynSimulation<'_> {
     }
 
     /// Returns whether `output` of `node` matches `trigger`.
-    pub(super) fn matches_trigger(&self, node: Node, output: &Output, trigger: &Moment) -> bool {
+    pub(super) fn matches_trigger(&self, node: Node, output: &Output, trigger: &Trigger) -> bool {
         match (trigger, output) {
-            (Moment::Send(kinds), Output::Send { bytes, .. }) => {
-                include(kinds, || self.config.subject.reader()?.kind_of(bytes))
+            (Trigger::Send(kinds), Output::Send { bytes, .. }) => {
+                includes_kind(kinds, || self.config.subject.reader()?.kind_of(bytes))
             }
             (
-                Moment::Sync(prefix),
+                Trigger::Sync(prefix),
                 Output::Disk {
                     what: DiskOp::Sync(file),
                     ..
@@ -41,14 +41,14 @@ impl DynSimulation<'_> {
                 let disk = &self.machines[node].disk;
                 file.as_str().starts_with(&prefix[..]) && disk.is_unsynced(*file)
             }
-            (Moment::Disk(kind, prefix), Output::Disk { what, .. }) => {
+            (Trigger::Disk(kind, prefix), Output::Disk { what, .. }) => {
                 matches_disk_op(what, *kind, prefix)
             }
-            (Moment::CompletesQuorum, Output::Send { bytes, .. }) => {
+            (Trigger::CompletesQuorum, Output::Send { bytes, .. }) => {
                 let accepts = self.trackers.accepts.as_ref();
                 accepts.is_some_and(|accepts| accepts.completes(node, bytes))
             }
-            (Moment::FirstAck, Output::Reply { bytes, .. }) => self.is_first_ack(node, bytes),
+            (Trigger::FirstAck, Output::Reply { bytes, .. }) => self.is_first_ack(node, bytes),
             _ => false,
         }
     }
@@ -56,21 +56,22 @@ impl DynSimulation<'_> {
     /// Returns whether `reply` is the first acknowledgement since `node` replaced another leader.
     pub(super) fn is_first_ack(&self, node: Node, reply: &[u8]) -> bool {
         let decoded = || self.config.subject.dialect().reply(reply);
-        self.trackers.leaders.is_unheard(node) && matches!(decoded(), Some(Answer::Done { .. }))
+        self.trackers.leaders.is_unheard(node)
+            && matches!(decoded(), Some(ClientReply::Done { .. }))
     }
 }
 
 /// Returns whether `op` is of `kind` and acts on a file whose name starts with `prefix`.
-fn matches_disk_op(op: &DiskOp, kind: DiskWork, prefix: &str) -> bool {
+fn matches_disk_op(op: &DiskOp, kind: DiskTriggerOp, prefix: &str) -> bool {
     let has_prefix = |file: &FileName| file.as_str().starts_with(prefix);
     match (kind, op) {
-        (DiskWork::Create, DiskOp::Create(file))
-        | (DiskWork::Write, DiskOp::Write { file, .. })
-        | (DiskWork::Sync, DiskOp::Sync(file))
-        | (DiskWork::Remove, DiskOp::Remove(file))
-        | (DiskWork::Truncate, DiskOp::Truncate { file, .. }) => has_prefix(file),
-        (DiskWork::Rename, DiskOp::Rename { from, to }) => has_prefix(from) || has_prefix(to),
-        (DiskWork::SyncDir, DiskOp::SyncDir) => true,
+        (DiskTriggerOp::Create, DiskOp::Create(file))
+        | (DiskTriggerOp::Write, DiskOp::Write { file, .. })
+        | (DiskTriggerOp::Sync, DiskOp::Sync(file))
+        | (DiskTriggerOp::Remove, DiskOp::Remove(file))
+        | (DiskTriggerOp::Truncate, DiskOp::Truncate { file, .. }) => has_prefix(file),
+        (DiskTriggerOp::Rename, DiskOp::Rename { from, to }) => has_prefix(from) || has_prefix(to),
+        (DiskTriggerOp::SyncDir, DiskOp::SyncDir) => true,
         _ => false,
     }
 }
@@ -78,13 +79,13 @@ fn matches_disk_op(op: &DiskOp, kind: DiskWork, prefix: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_scenario::value::Word;
+    use synod_scenario::value::Keyword;
 
     #[test]
     fn disk_trigger_matches_only_its_operation_and_files() {
         let file = |name| FileName::new(name).expect("the name is valid");
         let (log, tmp) = (file("log-1"), file("tmp-1"));
-        // In the order of `DiskWork::WORDS`.
+        // In the order of `DiskTriggerOp::WORDS`.
         let operations = [
             DiskOp::Create(log),
             DiskOp::Write {
@@ -101,15 +102,15 @@ mod tests {
             },
             DiskOp::SyncDir,
         ];
-        for (index, (word, kind)) in DiskWork::WORDS.iter().enumerate() {
+        for (index, (word, kind)) in DiskTriggerOp::WORDS.iter().enumerate() {
             let matching = |prefix| -> Vec<usize> {
                 let matches = |index: &usize| matches_disk_op(&operations[*index], *kind, prefix);
                 (0..operations.len()).filter(matches).collect()
             };
             assert_eq!(matching("log"), [index], "{word}");
-            let involves_tmp = matches!(kind, DiskWork::Rename | DiskWork::SyncDir);
+            let involves_tmp = matches!(kind, DiskTriggerOp::Rename | DiskTriggerOp::SyncDir);
             assert_eq!(!matching("tmp").is_empty(), involves_tmp, "{word}");
         }
-        assert!(!matches_disk_op(&DiskOp::List, DiskWork::Write, ""));
+        assert!(!matches_disk_op(&DiskOp::List, DiskTriggerOp::Write, ""));
     }
 }

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use synod_adapter::contract::Clocks;
-use synod_adapter::process::{Dialect, Input, Now, Output, Process, Setup, Subject};
+use synod_adapter::process::{ClientCodec, Input, Now, Output, Process, Setup, Subject};
 use synod_port::files::FileName;
 use synod_scenario::plan::Clock;
 
 use super::*;
-use crate::ping::Silent;
+use crate::ping::NullCodec;
 
 /// The duration of a lease in nanoseconds, on the grantor's clock.
 const LEASE: u64 = 100_000_000;
@@ -129,8 +129,8 @@ impl Subject for LeaseSubject {
         })
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
-        &Silent
+    fn dialect(&self) -> &'static dyn ClientCodec {
+        &NullCodec
     }
 
     fn clocks(&self) -> Clocks {
@@ -147,7 +147,7 @@ static EXACT: LeaseSubject = LeaseSubject(Clocks {
     wall: Some(Span(0)),
 });
 
-fn drift(who: Who, ppm: i32) -> Fault {
+fn drift(who: ReplicaTarget, ppm: i32) -> Fault {
     Fault::ClockDrift { who, ppm }
 }
 
@@ -173,12 +173,19 @@ fn clock_faults_stay_within_the_assumed_bounds() {
             let later = seed % 300;
             let ppm = [-400_000, -700, 700, 400_000][seed as usize % 4];
             let by = [-3_000_000_000, 3_000_000_000][seed as usize / 4 % 2];
-            let jump = Fault::ClockJump { who: Who::All, by };
+            let jump = Fault::ClockJump {
+                who: ReplicaTarget::All,
+                by,
+            };
             let mut plan = low_latency_plan(&[
                 (200 + later, 500, drift(r1(), ppm)),
-                (300 + later, 300, Fault::Suspend(Who::Nodes(vec![Node(1)]))),
+                (
+                    300 + later,
+                    300,
+                    Fault::Suspend(ReplicaTarget::Nodes(vec![Node(1)])),
+                ),
                 (900 + later, 0, jump),
-                (1000 + later, 400, drift(Who::All, -ppm)),
+                (1000 + later, 400, drift(ReplicaTarget::All, -ppm)),
             ]);
             (plan.clocks[1].drift, plan.clocks[1].offset) = (-ppm, by);
             plan.seed = seed;
@@ -211,6 +218,6 @@ fn clock_faults_exceed_the_bounds_under_beyond_contract() {
         plan.network.beyond_contract = true;
         let (seen, world) = run_leases(&BOUNDED, plan);
         assert_eq!(seen.as_deref(), Some(halt_reason), "{faults:?}");
-        assert!(world.goes_beyond_contract());
+        assert!(world.exceeds_fault_model());
     }
 }

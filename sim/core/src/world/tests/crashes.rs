@@ -6,7 +6,7 @@ use super::*;
 fn crashed_process_restarts_when_its_fault_ends() {
     let now = Fault::Kill {
         who: r1(),
-        boundary: Boundary::Now,
+        boundary: CrashTiming::Now,
     };
     assert_eq!(
         lifecycle_events(&[(600, 400, now.clone())]),
@@ -15,8 +15,8 @@ fn crashed_process_restarts_when_its_fault_ends() {
     for deaths in [1, 3] {
         let recovery = Fault::PowerLoss {
             who: r1(),
-            keep: Keep::Any,
-            boundary: Boundary::InRecovery { deaths },
+            keep: UnsyncedSurvival::Any,
+            boundary: CrashTiming::InRecovery { deaths },
         };
         let events: Vec<String> = lifecycle_events(&[(600, 400, recovery)])
             .into_iter()
@@ -27,7 +27,7 @@ fn crashed_process_restarts_when_its_fault_ends() {
     }
     let in_step = Fault::Kill {
         who: r1(),
-        boundary: Boundary::InStep,
+        boundary: CrashTiming::InStep,
     };
     let deaths = lifecycle_events(&[(600, 400, in_step)]);
     assert!(
@@ -46,7 +46,7 @@ fn crashed_process_restarts_when_its_fault_ends() {
 
 #[test]
 fn crash_in_a_step_discards_the_remaining_outputs() {
-    let parities = |boundary: Boundary| {
+    let parities = |boundary: CrashTiming| {
         let mut found = std::collections::BTreeSet::new();
         for seed in 0..40 {
             let mut plan = testing::with(&[(
@@ -67,7 +67,7 @@ fn crash_in_a_step_discards_the_remaining_outputs() {
     };
     // r1 sends two heartbeats in each step. Only a crash between them makes the total odd.
     assert_eq!(
-        (parities(Boundary::Now), parities(Boundary::InStep)),
+        (parities(CrashTiming::Now), parities(CrashTiming::InStep)),
         (1, 2)
     );
 }
@@ -93,7 +93,7 @@ fn messages_outlive_the_boot_that_sent_them() {
         1,
         Fault::Kill {
             who: r1(),
-            boundary: Boundary::Now,
+            boundary: CrashTiming::Now,
         },
     )]);
     plan.network.latency = Distribution::Uniform(Span::from_millis(5), Span::from_millis(80));
@@ -130,7 +130,7 @@ fn unsynced_data_that_survives_a_power_loss_is_reported_as_durable() {
             let loss = Fault::PowerLoss {
                 who: r1(),
                 keep,
-                boundary: Boundary::Now,
+                boundary: CrashTiming::Now,
             };
             let mut plan = testing::with(&[(500 + 7 * seed, 100, loss)]);
             plan.disk.sync = Distribution::Constant(Span::from_millis(20));
@@ -140,6 +140,6 @@ fn unsynced_data_that_survives_a_power_loss_is_reported_as_durable() {
         });
         losses.sum::<usize>()
     };
-    assert!(survives(Keep::Everything) > 0);
-    assert_eq!(survives(Keep::Nothing), 0);
+    assert!(survives(UnsyncedSurvival::Everything) > 0);
+    assert_eq!(survives(UnsyncedSurvival::Nothing), 0);
 }

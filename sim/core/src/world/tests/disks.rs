@@ -3,11 +3,11 @@
 use std::collections::VecDeque;
 
 use synod_adapter::contract::Disks;
-use synod_adapter::process::{Dialect, Input, Now, Output, Process, Setup, Subject};
+use synod_adapter::process::{ClientCodec, Input, Now, Output, Process, Setup, Subject};
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 
 use super::*;
-use crate::ping::Silent;
+use crate::ping::NullCodec;
 
 /// The size in bytes of the writes that the replica assumes to be atomic.
 const PAGE: u32 = 4096;
@@ -127,8 +127,8 @@ impl Subject for CounterSubject {
         Box::new(Counter::default())
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
-        &Silent
+    fn dialect(&self) -> &'static dyn ClientCodec {
+        &NullCodec
     }
 
     fn disks(&self) -> Disks {
@@ -142,13 +142,13 @@ impl Subject for CounterSubject {
 /// Runs a replica that crashes every 50 ms and has occasional I/O errors.
 fn run_counter(seed: u64, beyond: bool) -> World<()> {
     let deaths = (1..20).map(|turn| {
-        let (who, boundary) = (r1(), Boundary::Now);
+        let (who, boundary) = (r1(), CrashTiming::Now);
         let fault = if turn % 3 == 0 {
             Fault::Kill { who, boundary }
         } else {
             Fault::PowerLoss {
                 who,
-                keep: Keep::Any,
+                keep: UnsyncedSurvival::Any,
                 boundary,
             }
         };
@@ -165,7 +165,7 @@ fn run_counter(seed: u64, beyond: bool) -> World<()> {
     plan.network.beyond_contract = beyond;
     let mut world = testing::world_of(&CounterSubject, plan, ());
     world.run_until(Instant(1_000_000_000));
-    assert_eq!(world.goes_beyond_contract(), beyond);
+    assert_eq!(world.exceeds_fault_model(), beyond);
     world
 }
 

@@ -1,19 +1,21 @@
 //! Each kind of fault takes effect and is counted.
 
-use synod_scenario::fault::{Aim, LinkFault, MessageFault, Spots, Until};
+use synod_scenario::fault::{
+    LinkFault, MessageFault, MessageFilter, ReleaseEvent, SectorSelection,
+};
 
 use super::*;
 
 #[test]
 fn every_fault_kind_takes_effect() {
     let link = |fault| Fault::Links {
-        from: Who::All,
+        from: ReplicaTarget::All,
         to: r1(),
         fault,
     };
     let messages = |fault| Fault::Messages {
-        aim: Aim {
-            from: Who::All,
+        aim: MessageFilter {
+            from: ReplicaTarget::All,
             to: r1(),
             kinds: Vec::new(),
             nth: None,
@@ -22,7 +24,10 @@ fn every_fault_kind_takes_effect() {
     };
     let ms = Span::from_millis;
     let cases = [
-        (testing::cut(Cut::IsolateLeader), Effect::Partition),
+        (
+            testing::cut(PartitionShape::IsolateLeader),
+            Effect::Partition,
+        ),
         (link(LinkFault::Clog), Effect::Clog),
         (link(LinkFault::Slow(ms(7))), Effect::SlowLink),
         (messages(MessageFault::Lose(300_000)), Effect::Lose),
@@ -36,50 +41,50 @@ fn every_fault_kind_takes_effect() {
         (messages(MessageFault::Corrupt(300_000)), Effect::Corrupt),
         (messages(MessageFault::Delay(ms(30))), Effect::Delay),
         (
-            messages(MessageFault::HoldBack(Until::End)),
+            messages(MessageFault::HoldBack(ReleaseEvent::End)),
             Effect::HoldBack,
         ),
         (
             Fault::Kill {
                 who: r1(),
-                boundary: Boundary::Now,
+                boundary: CrashTiming::Now,
             },
             Effect::Kill,
         ),
         (
             Fault::Kill {
                 who: r1(),
-                boundary: Boundary::InStep,
+                boundary: CrashTiming::InStep,
             },
             Effect::DiedInStep,
         ),
         (
             Fault::Kill {
                 who: r1(),
-                boundary: Boundary::IN_RECOVERY,
+                boundary: CrashTiming::IN_RECOVERY,
             },
             Effect::DiedInRecovery,
         ),
         (
             Fault::PowerLoss {
                 who: r1(),
-                keep: Keep::Any,
-                boundary: Boundary::Now,
+                keep: UnsyncedSurvival::Any,
+                boundary: CrashTiming::Now,
             },
             Effect::PowerLoss,
         ),
         (
             Fault::PowerLoss {
                 who: r1(),
-                keep: Keep::Nothing,
-                boundary: Boundary::InStep,
+                keep: UnsyncedSurvival::Nothing,
+                boundary: CrashTiming::InStep,
             },
             Effect::DiedInStep,
         ),
         (
             Fault::Kill {
                 who: r1(),
-                boundary: Boundary::Before(Moment::Send(Vec::new())),
+                boundary: CrashTiming::Before(Trigger::Send(Vec::new())),
             },
             Effect::DiedAtMoment,
         ),
@@ -93,31 +98,31 @@ fn every_fault_kind_takes_effect() {
         ),
         (
             Fault::SyncFailure {
-                who: Who::All,
+                who: ReplicaTarget::All,
                 ppm: 900_000,
             },
             Effect::SyncFailure,
         ),
         (
             Fault::WriteFailure {
-                who: Who::All,
+                who: ReplicaTarget::All,
                 ppm: 900_000,
             },
             Effect::WriteFailure,
         ),
-        (Fault::DiskFull(Who::All), Effect::DiskFull),
+        (Fault::DiskFull(ReplicaTarget::All), Effect::DiskFull),
         (
             Fault::SlowDisk {
-                who: Who::All,
+                who: ReplicaTarget::All,
                 by: ms(4),
             },
             Effect::SlowDisk,
         ),
-        (Fault::DiskStall(Who::All), Effect::DiskStall),
+        (Fault::DiskStall(ReplicaTarget::All), Effect::DiskStall),
         (
             Fault::BitRot {
-                who: Who::All,
-                spots: Spots::anywhere(1),
+                who: ReplicaTarget::All,
+                spots: SectorSelection::anywhere(1),
             },
             Effect::BitRot,
         ),
@@ -143,7 +148,7 @@ fn every_fault_kind_takes_effect() {
             world.are_ready(&[Node(0), Node(1), Node(2)]),
             "{}: {:?}",
             fault.kind(),
-            world.behind(&[Node(0), Node(1), Node(2)])
+            world.describe_lagging(&[Node(0), Node(1), Node(2)])
         );
         assert_ne!(world.digest(), quiet.digest());
     }
@@ -153,7 +158,7 @@ fn every_fault_kind_takes_effect() {
             50,
             Fault::Kill {
                 who: r1(),
-                boundary: Boundary::Now,
+                boundary: CrashTiming::Now,
             },
         ),
         (
@@ -190,7 +195,7 @@ fn background_network_faults_take_effect() {
 
 #[test]
 fn partition_reports_the_number_of_reachable_peers() {
-    let [chain, one_way] = [Cut::Chain, Cut::OneWay].map(testing::cut);
+    let [chain, one_way] = [PartitionShape::Chain, PartitionShape::OneWay].map(testing::cut);
     let events = lifecycle_events(&[(600, 400, chain), (700, 100, one_way)]);
     let events: Vec<(u64, &str)> = events.iter().map(|(ms, text)| (*ms, &text[..])).collect();
     assert_eq!(
@@ -209,7 +214,7 @@ fn isolating_the_primary_causes_one_leader_change_and_two_live_leaders() {
     let world = run_plan(testing::with(&[(
         600,
         800,
-        testing::cut(Cut::IsolateLeader),
+        testing::cut(PartitionShape::IsolateLeader),
     )]));
     assert_eq!(
         (
@@ -226,7 +231,7 @@ fn isolating_the_primary_causes_one_leader_change_and_two_live_leaders() {
 #[test]
 fn failure_rate_of_zero_fails_no_operation() {
     let never = Fault::SyncFailure {
-        who: Who::All,
+        who: ReplicaTarget::All,
         ppm: 0,
     };
     let mut world = world(testing::with(&[(0, 2000, never)]), ());

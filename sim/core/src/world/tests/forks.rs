@@ -1,7 +1,7 @@
 //! Copies of a world, and the forks of the last-quorum audit.
 
 use super::*;
-use crate::world::audit::Answered;
+use crate::world::audit::QuorumReadResult;
 
 #[test]
 fn fork_continues_identically_and_branch_diverges() {
@@ -49,7 +49,7 @@ fn quorum_receives_no_messages_from_stopped_replicas() {
     let recovered = world.after_power_loss(&all, DeliveriesBySender::default());
     let mut together = recovered.fork().expect("the subject can be copied");
     let mut alone = recovered
-        .left_alone(&all[1..])
+        .quorum_fork(&all[1..])
         .expect("the subject can be copied");
     for fork in [&mut together, &mut alone] {
         fork.run_until(Instant(2_000_000_000));
@@ -77,15 +77,15 @@ fn audit_ends_when_its_observer_stops_the_run() {
     let all = [Node(0), Node(1), Node(2)];
     let mut recovered = world.after_power_loss(&all, StopAtOnce);
     assert_eq!(
-        recovered.read_everything(Span::from_secs(1)),
-        Answered::Ended
+        recovered.read_all_keys(Span::from_secs(1)),
+        QuorumReadResult::Ended
     );
 }
 
 #[test]
 fn audit_fork_has_no_misdirected_writes() {
     for stop in [300, 500, 700] {
-        let misdirect = Fault::MisdirectedWrite(Who::All);
+        let misdirect = Fault::MisdirectedWrite(ReplicaTarget::All);
         let mut world = world(testing::with(&[(250, 2000, misdirect)]), ());
         world.run_until(Instant(stop * 1_000_000));
         let all = [Node(0), Node(1), Node(2)];

@@ -7,17 +7,21 @@ use std::sync::Arc;
 use proptest::prelude::*;
 use synod_adapter::contract::Links;
 use synod_adapter::ids::{Endpoint, FaultNumber, Node};
-use synod_adapter::process::{Dialect, Input, Now, Output, ProbeLevel, Process, Setup, Subject};
+use synod_adapter::process::{
+    ClientCodec, Input, Now, Output, ProbeLevel, Process, Setup, Subject,
+};
 use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::{Event, Stamp};
 use synod_check::trace::observer::Observer;
 use synod_port::files::FileName;
-use synod_scenario::choices::Seeded;
-use synod_scenario::fault::{Aim, Boundary, Cut, Fault, MessageFault, Until, Who};
-use synod_scenario::plan::{Plan, Timed};
+use synod_scenario::choices::SeededSource;
+use synod_scenario::fault::{
+    CrashTiming, Fault, MessageFault, MessageFilter, PartitionShape, ReleaseEvent, ReplicaTarget,
+};
+use synod_scenario::plan::{Plan, TimedFault};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::ping::Silent;
+use crate::ping::NullCodec;
 use crate::world::tally::Effect;
 use crate::world::testing::{self, cut, storm};
 use crate::world::world::World;
@@ -178,8 +182,8 @@ impl Subject for CounterSubject {
         })
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
-        &Silent
+    fn dialect(&self) -> &'static dyn ClientCodec {
+        &NullCodec
     }
 
     fn links(&self) -> Links {
@@ -206,20 +210,23 @@ fn plan(seed: u64, beyond: bool) -> Plan {
         },
         MessageFault::Corrupt(5_000),
         MessageFault::Delay(Span::from_millis(100)),
-        MessageFault::HoldBack(Until::End),
+        MessageFault::HoldBack(ReleaseEvent::End),
     ];
     let targeted = faults.into_iter().zip(1..).map(|(fault, place)| {
-        let aim = Aim {
-            from: Who::All,
-            to: Who::Nodes(vec![Node(place % 3)]),
+        let aim = MessageFilter {
+            from: ReplicaTarget::All,
+            to: ReplicaTarget::Nodes(vec![Node(place % 3)]),
             kinds: Vec::new(),
             nth: (place == 5).then_some(7),
         };
         (u64::from(place) * 300, 250, Fault::Messages { aim, fault })
     });
-    let cuts = [(400, 30, cut(Cut::Ring)), (2000, 600, cut(Cut::IsolateOne))];
+    let cuts = [
+        (400, 30, cut(PartitionShape::Ring)),
+        (2000, 600, cut(PartitionShape::IsolateOne)),
+    ];
     for ((at, hold, fault), number) in targeted.chain(cuts).zip(100..) {
-        plan.nemesis.push(Timed {
+        plan.nemesis.push(TimedFault {
             number: FaultNumber(number),
             at: Instant(0) + Span::from_millis(at),
             hold: Span::from_millis(hold),
@@ -237,7 +244,7 @@ fn counter_world<O: Observer>(
     observer: O,
 ) -> World<O> {
     let setup = testing::setup(&plan, ProbeLevel::Nothing);
-    let choices = Box::new(Seeded::new(seed));
+    let choices = Box::new(SeededSource::new(seed));
     World::new(Arc::new(plan), subject, setup, choices, observer)
 }
 
@@ -300,9 +307,9 @@ fn targeted_fault_breaks_a_session_despite_background_loss() {
         (MessageFault::Lose(1_000_000), Effect::Lose),
         (MessageFault::Corrupt(1_000_000), Effect::Corrupt),
     ] {
-        let aim = Aim {
-            from: Who::All,
-            to: Who::All,
+        let aim = MessageFilter {
+            from: ReplicaTarget::All,
+            to: ReplicaTarget::All,
             kinds: Vec::new(),
             nth: Some(3),
         };
@@ -342,8 +349,8 @@ impl Observer for PostCrashDeliveries {
 fn messages_sent_before_a_kill_still_arrive() {
     let delivered = (0..20).map(|seed| {
         let kill = Fault::Kill {
-            who: Who::Nodes(vec![Node(0)]),
-            boundary: Boundary::Now,
+            who: ReplicaTarget::Nodes(vec![Node(0)]),
+            boundary: CrashTiming::Now,
         };
         let plan = testing::with(&[(601 + seed, 300, kill)]);
         let mut world = counter_world(&SESSIONS, plan, seed, PostCrashDeliveries::default());

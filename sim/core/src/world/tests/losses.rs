@@ -30,7 +30,7 @@ fn outage_fork_traces_the_lost_sectors() {
         .step_by(10)
         .flat_map(|ms| {
             world.run_until(Instant(ms * 1_000_000));
-            let fork = world.without_power(&all, StorageEffects::default());
+            let fork = world.fork_with_outage(&all, StorageEffects::default());
             fork.observer().0.clone()
         })
         .collect();

@@ -6,7 +6,9 @@ use synod_adapter::ids::{Endpoint, Node};
 use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::{Event, Stamp};
 use synod_check::trace::observer::Observer;
-use synod_scenario::fault::{Boundary, Cut, Fault, Keep, Moment, Who};
+use synod_scenario::fault::{
+    CrashTiming, Fault, PartitionShape, ReplicaTarget, Trigger, UnsyncedSurvival,
+};
 use synod_scenario::plan::{Distribution, Plan};
 
 use super::tally::{Effect, Milestone};
@@ -31,8 +33,8 @@ fn run_plan(plan: Plan) -> World<()> {
     world
 }
 
-fn r1() -> Who {
-    Who::Nodes(vec![Node(0)])
+fn r1() -> ReplicaTarget {
+    ReplicaTarget::Nodes(vec![Node(0)])
 }
 
 /// Records boots, crashes, pauses and connectivity changes, with their times in milliseconds.

@@ -7,7 +7,7 @@ use crate::world::machine::State;
 fn overlapping_faults_each_end_at_their_own_time() {
     let now = Fault::Kill {
         who: r1(),
-        boundary: Boundary::Now,
+        boundary: CrashTiming::Now,
     };
     let down = lifecycle_events(&[(600, 400, now.clone()), (700, 800, now)]);
     assert_eq!(
@@ -37,10 +37,10 @@ fn overlapping_faults_each_end_at_their_own_time() {
 fn two_pending_crashes_both_fire() {
     let before = |moment| Fault::Kill {
         who: r1(),
-        boundary: Boundary::Before(moment),
+        boundary: CrashTiming::Before(moment),
     };
-    let send = before(Moment::Send(Vec::new()));
-    let sync = before(Moment::Sync(String::new()));
+    let send = before(Trigger::Send(Vec::new()));
+    let sync = before(Trigger::Sync(String::new()));
     let deaths = lifecycle_events(&[(600, 200, send), (610, 1500, sync)]);
     let deaths: Vec<&str> = deaths.iter().map(|(_, text)| text.as_str()).collect();
     assert_eq!(deaths, ["r1 killed", "r1 boots"].repeat(2));

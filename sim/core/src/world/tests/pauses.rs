@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
-use synod_adapter::process::{Dialect, Input, Now, Output, ProbeLevel, Process, Setup, Subject};
+use synod_adapter::process::{
+    ClientCodec, Input, Now, Output, ProbeLevel, Process, Setup, Subject,
+};
 use synod_port::files::FileName;
-use synod_scenario::choices::{Choices, Label, Seeded};
+use synod_scenario::choices::{DecisionSource, SeededSource, StreamKey};
 
 use super::*;
-use crate::ping::Silent;
+use crate::ping::NullCodec;
 use crate::world::clock::EPOCH;
 
 /// Broadcasts its clock every 20 ms, and halts if it receives a time that is later than its own.
@@ -66,8 +68,8 @@ impl Subject for BroadcastSubject {
         Box::new(Broadcaster { node, deadline: 0 })
     }
 
-    fn dialect(&self) -> &'static dyn Dialect {
-        &Silent
+    fn dialect(&self) -> &'static dyn ClientCodec {
+        &NullCodec
     }
 }
 
@@ -77,13 +79,13 @@ fn run_broadcasters(faults: &[(u64, u64, Fault)]) -> impl Iterator<Item = World<
     plan.workload.operations = 0;
     let plan = Arc::new(plan);
     (0..20).map(move |seed| {
-        let mut world = broadcast_world(&plan, Box::new(Seeded::new(seed)));
+        let mut world = broadcast_world(&plan, Box::new(SeededSource::new(seed)));
         world.run_until(Instant(700_000_000));
         world
     })
 }
 
-fn broadcast_world(plan: &Arc<Plan>, choices: Box<dyn Choices>) -> World<SendTimes> {
+fn broadcast_world(plan: &Arc<Plan>, choices: Box<dyn DecisionSource>) -> World<SendTimes> {
     let setup = testing::setup(plan, ProbeLevel::Nothing);
     World::new(
         plan.clone(),
@@ -95,10 +97,10 @@ fn broadcast_world(plan: &Arc<Plan>, choices: Box<dyn Choices>) -> World<SendTim
 }
 
 /// Random decisions under which every timer fires as late as possible.
-struct LateTimers(Seeded);
+struct LateTimers(SeededSource);
 
-impl Choices for LateTimers {
-    fn draw(&mut self, label: Label, range: u64) -> u64 {
+impl DecisionSource for LateTimers {
+    fn draw(&mut self, label: StreamKey, range: u64) -> u64 {
         self.0.draw(label, range)
     }
 
@@ -106,11 +108,11 @@ impl Choices for LateTimers {
         most
     }
 
-    fn fork(&self) -> Box<dyn Choices> {
+    fn fork(&self) -> Box<dyn DecisionSource> {
         self.0.fork()
     }
 
-    fn branch(&self, salt: u64) -> Box<dyn Choices> {
+    fn branch(&self, salt: u64) -> Box<dyn DecisionSource> {
         self.0.branch(salt)
     }
 }
@@ -121,14 +123,14 @@ fn timer_is_late_by_at_most_the_maximum_network_latency() {
     plan.workload.operations = 0;
     // With a constant latency, no message wakes a process before its late timer does.
     plan.network.latency = Distribution::Constant(Span::from_millis(7));
-    let sent = |choices: Box<dyn Choices>| {
+    let sent = |choices: Box<dyn DecisionSource>| {
         let mut world = broadcast_world(&Arc::new(plan.clone()), choices);
         world.run_until(Instant(50_000_000));
         world.observer().0.clone()
     };
-    let on_time = sent(Box::new(Seeded::new(1)));
+    let on_time = sent(Box::new(SeededSource::new(1)));
     assert_eq!(on_time, [0, 20_000_000, 40_000_000]);
-    let late = sent(Box::new(LateTimers(Seeded::new(1))));
+    let late = sent(Box::new(LateTimers(SeededSource::new(1))));
     assert_eq!(late, [0, 27_000_000]);
 }
 
@@ -148,7 +150,7 @@ fn slow_process_gets_its_deadline_after_a_pause_without_other_inputs() {
         who: r1(),
         by: Span::from_millis(1),
     };
-    let alone = testing::cut(Cut::IsolateLeader);
+    let alone = testing::cut(PartitionShape::IsolateLeader);
     let pause = Fault::Pause(r1());
     for world in run_broadcasters(&[(500, 300, slow), (500, 300, alone), (607, 40, pause)]) {
         let sent = &world.observer().0;
@@ -176,7 +178,7 @@ fn suspension_stops_the_clocks_until_a_resume_or_a_boot() {
     );
     let kill = Fault::Kill {
         who: r1(),
-        boundary: Boundary::Now,
+        boundary: CrashTiming::Now,
     };
     let booted = [[600; 2], [100, 700], [700, 1300]];
     assert_eq!(
@@ -240,14 +242,14 @@ fn slow_process_takes_one_input_at_a_time_and_sends_at_the_end_of_each_step() {
             300,
             Fault::Kill {
                 who: r1(),
-                boundary: Boundary::Now,
+                boundary: CrashTiming::Now,
             },
         ),
     ]));
     assert!(
         killed.are_ready(&[Node(0), Node(1), Node(2)]),
         "{:?}",
-        killed.behind(&[Node(0), Node(1), Node(2)])
+        killed.describe_lagging(&[Node(0), Node(1), Node(2)])
     );
 }
 

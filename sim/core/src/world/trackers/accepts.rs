@@ -12,7 +12,7 @@ const SLOTS: usize = 64;
 
 /// The accepts for one slot at one ballot.
 #[derive(Clone, Copy, Debug)]
-struct Cast {
+struct SlotAccepts {
     slot: u64,
     ballot: BallotPair,
     /// A bit for each replica that has accepted.
@@ -21,14 +21,14 @@ struct Cast {
 
 /// The accepts in the newest slots.
 #[derive(Clone)]
-pub(crate) struct Votes {
+pub(crate) struct AcceptTracker {
     reader: Option<&'static dyn Reader>,
     replicas: u8,
     /// Sorted by slot and ballot.
-    casts: Vec<Cast>,
+    casts: Vec<SlotAccepts>,
 }
 
-impl Votes {
+impl AcceptTracker {
     /// Creates an empty tracker. Without a `reader`, it stays empty.
     pub const fn new(replicas: u8, reader: Option<&'static dyn Reader>) -> Self {
         Self {
@@ -84,7 +84,7 @@ impl Votes {
         {
             Ok(at) => self.casts[at].voters |= voters,
             Err(at) => {
-                let cast = Cast {
+                let cast = SlotAccepts {
                     slot,
                     ballot,
                     voters,
@@ -99,7 +99,7 @@ impl Votes {
 
     /// Returns the newest tracked slot in which `node` has accepted a value, or 0.
     pub fn newest_of(&self, node: Node) -> u64 {
-        let has_accepted = |cast: &&Cast| cast.voters >> node.0 & 1 == 1;
+        let has_accepted = |cast: &&SlotAccepts| cast.voters >> node.0 & 1 == 1;
         self.casts
             .iter()
             .rfind(has_accepted)
@@ -118,7 +118,7 @@ impl Votes {
 
     /// Filters `among` by the newest accepts that form a quorum. Empty if there is no quorum yet.
     fn of_newest(&self, among: &[Node], accepted: bool) -> Vec<Node> {
-        let is_committed = |accepts: &&Cast| self.is_quorum(accepts.voters);
+        let is_committed = |accepts: &&SlotAccepts| self.is_quorum(accepts.voters);
         let Some(newest) = self.casts.iter().rfind(is_committed) else {
             return Vec::new();
         };
@@ -137,7 +137,7 @@ mod tests {
     #[test]
     fn roles_follow_the_newest_quorum_and_exclude_its_proposer() {
         let all: Vec<Node> = (0..5).map(Node).collect();
-        let mut tracker = Votes::new(5, None);
+        let mut tracker = AcceptTracker::new(5, None);
         let nodes = |of: &[u8]| of.iter().copied().map(Node).collect::<Vec<_>>();
         tracker.cast(Node(1), 7, (1, 0));
         assert_eq!(tracker.of_newest(&all, true), []);
@@ -157,11 +157,11 @@ mod tests {
 
     #[test]
     fn accept_that_completes_a_quorum_is_detected_before_it_is_sent() {
-        let mut tracker = Votes::new(5, None);
+        let mut tracker = AcceptTracker::new(5, None);
         let ballot = (1, 0);
         assert!(!tracker.is_last_of_quorum(Node(1), 7, ballot));
         tracker.cast(Node(1), 7, ballot);
-        let completes = |tracker: &Votes| {
+        let completes = |tracker: &AcceptTracker| {
             [0, 1, 2, 3].map(|node| tracker.is_last_of_quorum(Node(node), 7, ballot))
         };
         assert_eq!(completes(&tracker), [false, false, true, true]);
@@ -175,7 +175,7 @@ mod tests {
             [false; 4],
             "the quorum is already complete"
         );
-        let mut three = Votes::new(3, None);
+        let mut three = AcceptTracker::new(3, None);
         assert!(three.is_last_of_quorum(Node(1), 0, ballot));
         (1..=SLOTS as u64).for_each(|slot| three.cast(Node(1), slot, ballot));
         assert!(
@@ -186,7 +186,7 @@ mod tests {
 
     #[test]
     fn old_slots_are_forgotten() {
-        let mut tracker = Votes::new(3, None);
+        let mut tracker = AcceptTracker::new(3, None);
         for slot in 0..1_000 {
             tracker.cast(Node(1), slot, (1, 0));
         }

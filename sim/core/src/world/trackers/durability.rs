@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 
 use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::Node;
-use synod_adapter::process::{Durable, MediaReader, Reader};
+use synod_adapter::process::{DurableRecord, Reader, StorageReader};
 use synod_port::files::FileName;
 
 /// The durable accepts for one value at one ballot.
 #[derive(Clone, Copy, Debug)]
-struct Cast {
+struct DurableAccepts {
     ballot: BallotPair,
     value: u64,
     /// A bit for each replica that has accepted.
@@ -30,8 +30,8 @@ struct LearnedCopies {
 
 /// The durable records of one slot.
 #[derive(Clone, Default, Debug)]
-struct Held {
-    casts: Vec<Cast>,
+struct SlotRecords {
+    casts: Vec<DurableAccepts>,
     learned: Vec<LearnedCopies>,
     /// A bit for each replica that has lost its disk and not written this slot since.
     lost: u16,
@@ -39,11 +39,11 @@ struct Held {
 
 /// The durable records of all replicas.
 #[derive(Clone)]
-pub(crate) struct Holders {
+pub(crate) struct DurabilityTracker {
     /// The decoder of each replica's disk.
-    media: Vec<Box<dyn MediaReader>>,
+    media: Vec<Box<dyn StorageReader>>,
     /// The slots from `held_below` on.
-    slots: BTreeMap<u64, Held>,
+    slots: BTreeMap<u64, SlotRecords>,
     /// Every replica has stored the committed value of each slot below this one.
     held_below: u64,
     /// For each replica, the slot below which its snapshots cover everything.
@@ -52,7 +52,7 @@ pub(crate) struct Holders {
     lost_below: Vec<u64>,
 }
 
-impl Holders {
+impl DurabilityTracker {
     /// Creates an empty tracker, or returns `None` if `reader` cannot decode disks.
     pub fn new(replicas: u8, reader: &dyn Reader) -> Option<Self> {
         let media: Option<Vec<_>> = (0..replicas).map(|_| reader.media()).collect();
@@ -92,7 +92,11 @@ impl Holders {
     }
 
     /// Runs `reading` on the decoder of `node`, and adds the records that it finds.
-    fn read(&mut self, node: Node, reading: impl FnOnce(&mut dyn MediaReader, &mut Vec<Durable>)) {
+    fn read(
+        &mut self,
+        node: Node,
+        reading: impl FnOnce(&mut dyn StorageReader, &mut Vec<DurableRecord>),
+    ) {
         let Some(media) = self.media.get_mut(usize::from(node.0)) else {
             return;
         };
@@ -104,10 +108,10 @@ impl Holders {
     }
 
     /// Adds a durable record of `node`, and drops the slots that all replicas now have.
-    fn holds(&mut self, node: Node, durable: &Durable) {
+    fn holds(&mut self, node: Node, durable: &DurableRecord) {
         let bit = 1 << node.0;
         match *durable {
-            Durable::Vote {
+            DurableRecord::Vote {
                 slot,
                 ballot,
                 value,
@@ -115,17 +119,18 @@ impl Holders {
                 let held = self.slots.entry(slot).or_default();
                 held.lost &= !bit;
                 let casts = &mut held.casts;
-                let same = |cast: &&mut Cast| (cast.ballot, cast.value) == (ballot, value);
+                let same =
+                    |cast: &&mut DurableAccepts| (cast.ballot, cast.value) == (ballot, value);
                 match casts.iter_mut().find(same) {
                     Some(cast) => cast.voters |= bit,
-                    None => casts.push(Cast {
+                    None => casts.push(DurableAccepts {
                         ballot,
                         value,
                         voters: bit,
                     }),
                 }
             }
-            Durable::Learned { slot, value } if slot >= self.held_below => {
+            DurableRecord::Learned { slot, value } if slot >= self.held_below => {
                 let held = self.slots.entry(slot).or_default();
                 held.lost &= !bit;
                 let learned = &mut held.learned;
@@ -137,13 +142,15 @@ impl Holders {
                     }),
                 }
             }
-            Durable::Snapshot { below } => {
+            DurableRecord::Snapshot { below } => {
                 let saved = &mut self.saved[usize::from(node.0)];
                 *saved = below.max(*saved);
             }
-            Durable::Promise(_) | Durable::Vote { .. } | Durable::Learned { .. } => return,
+            DurableRecord::Promise(_)
+            | DurableRecord::Vote { .. }
+            | DurableRecord::Learned { .. } => return,
         }
-        let all = self.everybody();
+        let all = self.all_replicas();
         while let Some(first) = self.slots.get(&self.held_below)
             && self.of(self.held_below, first) == Some(all)
         {
@@ -162,8 +169,9 @@ impl Holders {
 
     /// Returns a bit for each replica that has the committed value of `slot` on disk, or `None` if
     /// the slot is not committed.
-    fn of(&self, slot: u64, held: &Held) -> Option<u16> {
-        let quorum = |cast: &&Cast| cast.voters.count_ones() as usize > self.media.len() / 2;
+    fn of(&self, slot: u64, held: &SlotRecords) -> Option<u16> {
+        let quorum =
+            |cast: &&DurableAccepts| cast.voters.count_ones() as usize > self.media.len() / 2;
         let chosen = held.casts.iter().find(quorum)?.value;
         let voters = held.casts.iter().filter(|cast| cast.value == chosen);
         let voters = voters.fold(0, |nodes, cast| nodes | cast.voters);
@@ -174,7 +182,7 @@ impl Holders {
         Some(saved | logged & !held.lost)
     }
 
-    fn everybody(&self) -> u16 {
+    fn all_replicas(&self) -> u16 {
         (1 << self.media.len()) - 1
     }
 
@@ -193,7 +201,7 @@ impl Holders {
         let nodes = (0..self.media.len() as u8).map(Node);
         let intact = nodes.filter(|node| !lost(*node));
         let intact = intact.fold(0, |nodes, node| nodes | 1 << node.0);
-        let all = (self.held_below > 0).then(|| self.everybody());
+        let all = (self.held_below > 0).then(|| self.all_replicas());
         let newest_first = self.slots.iter().rev();
         let newest_first = newest_first.filter_map(|(slot, held)| self.of(*slot, held));
         let mut copies = newest_first.chain(all).map(|holders| holders & intact);
@@ -208,13 +216,13 @@ mod tests {
     use synod_adapter::process::Subject;
     use synod_builtin::paxos::Synod;
 
-    fn three() -> Holders {
+    fn three() -> DurabilityTracker {
         let reader = Synod.reader().expect("the engine has a reader");
-        Holders::new(3, reader).expect("the reader decodes disks")
+        DurabilityTracker::new(3, reader).expect("the reader decodes disks")
     }
 
-    fn accept(tracker: &mut Holders, node: u8, slot: u64, ballot: u64, value: u64) {
-        let accept = Durable::Vote {
+    fn accept(tracker: &mut DurabilityTracker, node: u8, slot: u64, ballot: u64, value: u64) {
+        let accept = DurableRecord::Vote {
             slot,
             ballot: (ballot, 0),
             value,
@@ -222,11 +230,11 @@ mod tests {
         tracker.holds(Node(node), &accept);
     }
 
-    fn learn(tracker: &mut Holders, node: u8, slot: u64, value: u64) {
-        tracker.holds(Node(node), &Durable::Learned { slot, value });
+    fn learn(tracker: &mut DurabilityTracker, node: u8, slot: u64, value: u64) {
+        tracker.holds(Node(node), &DurableRecord::Learned { slot, value });
     }
 
-    fn lags(tracker: &Holders) -> [u64; 3] {
+    fn lags(tracker: &DurabilityTracker) -> [u64; 3] {
         [0, 1, 2].map(|node| tracker.lag(Node(node)))
     }
 
@@ -268,7 +276,7 @@ mod tests {
         assert_eq!(lags(&tracker), [1, 0, 6], "slot 5 stays committed");
         accept(&mut tracker, 2, 5, 2, 7);
         assert_eq!(lags(&tracker), [1, 0, 5]);
-        tracker.holds(Node(2), &Durable::Snapshot { below: 4 });
+        tracker.holds(Node(2), &DurableRecord::Snapshot { below: 4 });
         assert_eq!(lags(&tracker), [1, 0, 1]);
     }
 

@@ -37,7 +37,7 @@ struct Winner {
 
 /// The leadership of the cluster, as its messages show it.
 #[derive(Clone, Debug)]
-pub(crate) struct Roles {
+pub(crate) struct LeaderTracker {
     replicas: Vec<ReplicaBallots>,
     highest: Option<Winner>,
     /// The replica whose acknowledgement a client received last.
@@ -52,7 +52,7 @@ pub(crate) struct Roles {
 
 /// The news in a message that shows its sender acting as leader.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Shown {
+pub(crate) enum LeaderUpdate {
     Nothing,
     /// The sender has replaced another leader.
     Change,
@@ -60,7 +60,7 @@ pub(crate) enum Shown {
     Deposed(Node),
 }
 
-impl Roles {
+impl LeaderTracker {
     /// Creates a tracker in which a replica counts as leader for `fresh` after each message as leader.
     pub fn new(replicas: usize, fresh: Span) -> Self {
         Self {
@@ -87,29 +87,29 @@ impl Roles {
     }
 
     /// Records a promise or an accept. Returns whether `ballot` is the highest of `node` so far.
-    pub fn pledged(&mut self, node: Node, ballot: BallotPair) -> bool {
+    pub fn promised(&mut self, node: Node, ballot: BallotPair) -> bool {
         raised(&mut self.ballots_mut(node).promised, ballot)
     }
 
     /// Records that `node` acts as leader at `ballot`.
-    pub fn acted(&mut self, node: Node, ballot: BallotPair, time: Instant) -> Shown {
+    pub fn acted(&mut self, node: Node, ballot: BallotPair, time: Instant) -> LeaderUpdate {
         self.ballots_mut(node).led = Some(LeaderActivity { ballot, time });
         match self.highest {
             Some(winner) if ballot < winner.ballot => {
                 let is_first = self.ballots_mut(node).deposed.replace(ballot) != Some(ballot);
                 if winner.node != node && is_first {
-                    Shown::Deposed(winner.node)
+                    LeaderUpdate::Deposed(winner.node)
                 } else {
-                    Shown::Nothing
+                    LeaderUpdate::Nothing
                 }
             }
             previous => {
                 self.highest = Some(Winner { node, ballot });
                 if previous.is_some_and(|previous| previous.node != node) {
                     self.unheard = true;
-                    Shown::Change
+                    LeaderUpdate::Change
                 } else {
-                    Shown::Nothing
+                    LeaderUpdate::Nothing
                 }
             }
         }
@@ -137,20 +137,20 @@ impl Roles {
     }
 
     /// Returns the role of `node` relative to the leader with the highest ballot.
-    pub fn standing(&self, node: Node) -> Standing {
+    pub fn standing(&self, node: Node) -> RelativeRole {
         let ballots = self.ballots(node);
         let led = ballots.led.map(|activity| activity.ballot);
         let Some(winner) = self.highest else {
             return ballots
                 .campaigned
-                .map_or(Standing::Follows, |_| Standing::Above);
+                .map_or(RelativeRole::Follows, |_| RelativeRole::Above);
         };
         match ballots.campaigned {
-            _ if winner.node == node => Standing::Leads,
-            Some(ballot) if ballot > winner.ballot => Standing::Above,
-            _ if ballots.deposed.is_some() && ballots.deposed == led => Standing::Deposed,
-            campaigned if campaigned > led => Standing::Below,
-            _ => Standing::Follows,
+            _ if winner.node == node => RelativeRole::Leads,
+            Some(ballot) if ballot > winner.ballot => RelativeRole::Above,
+            _ if ballots.deposed.is_some() && ballots.deposed == led => RelativeRole::Deposed,
+            campaigned if campaigned > led => RelativeRole::Below,
+            _ => RelativeRole::Follows,
         }
     }
 
@@ -180,7 +180,7 @@ fn raised(highest: &mut Option<BallotPair>, ballot: BallotPair) -> bool {
 /// The role of a replica relative to the leader with the highest ballot. The discriminants enter
 /// the coverage features.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Standing {
+pub(crate) enum RelativeRole {
     /// The replica is that leader.
     Leads,
     /// The replica has campaigned at a higher ballot.
@@ -199,34 +199,43 @@ mod tests {
 
     #[test]
     fn only_a_higher_ballot_is_a_new_campaign() {
-        let mut tracker = Roles::new(3, Span(10));
+        let mut tracker = LeaderTracker::new(3, Span(10));
         let ballots = [(1, 0), (1, 0), (3, 0), (2, 0), (3, 0), (4, 0)];
         let new = ballots.map(|ballot| tracker.campaigned(Node(0), ballot));
         assert_eq!(new, [true, false, true, false, false, true]);
         assert!(tracker.campaigned(Node(1), (1, 1)));
         // Promises are tracked separately from campaigns.
-        assert!(tracker.pledged(Node(0), (2, 1)) && !tracker.pledged(Node(0), (2, 0)));
+        assert!(tracker.promised(Node(0), (2, 1)) && !tracker.promised(Node(0), (2, 0)));
     }
 
     #[test]
     fn highest_ballot_leads_and_a_deposed_leader_is_reported_once() {
-        let mut tracker = Roles::new(3, Span(10));
+        let mut tracker = LeaderTracker::new(3, Span(10));
         tracker.answered(Node(2));
         assert_eq!(tracker.latest(), Some(Node(2)));
-        assert_eq!(tracker.acted(Node(0), (1, 0), Instant(1)), Shown::Nothing);
-        assert_eq!(tracker.acted(Node(1), (2, 1), Instant(2)), Shown::Change);
+        assert_eq!(
+            tracker.acted(Node(0), (1, 0), Instant(1)),
+            LeaderUpdate::Nothing
+        );
+        assert_eq!(
+            tracker.acted(Node(1), (2, 1), Instant(2)),
+            LeaderUpdate::Change
+        );
         assert_eq!(
             tracker.acted(Node(0), (1, 0), Instant(3)),
-            Shown::Deposed(Node(1))
+            LeaderUpdate::Deposed(Node(1))
         );
-        assert_eq!(tracker.acted(Node(0), (1, 0), Instant(4)), Shown::Nothing);
+        assert_eq!(
+            tracker.acted(Node(0), (1, 0), Instant(4)),
+            LeaderUpdate::Nothing
+        );
         assert_eq!(tracker.latest(), Some(Node(1)));
         assert!(tracker.leads(Node(1), Instant(12)) && !tracker.leads(Node(1), Instant(13)));
     }
 
     #[test]
     fn first_ack_is_awaited_only_after_a_leader_change() {
-        let mut tracker = Roles::new(3, Span(10));
+        let mut tracker = LeaderTracker::new(3, Span(10));
         tracker.acted(Node(0), (1, 0), Instant(1));
         assert!(!tracker.is_unheard(Node(0)), "r1 replaced no other leader");
         tracker.acted(Node(1), (2, 1), Instant(2));
@@ -238,10 +247,11 @@ mod tests {
 
     #[test]
     fn roles_are_relative_to_the_highest_leader() {
-        let mut tracker = Roles::new(5, Span(10));
+        let mut tracker = LeaderTracker::new(5, Span(10));
         tracker.campaigned(Node(3), (1, 3));
-        let standings = |tracker: &Roles| [0, 1, 2, 3, 4].map(|node| tracker.standing(Node(node)));
-        use Standing::{Above, Below, Deposed, Follows, Leads};
+        let standings =
+            |tracker: &LeaderTracker| [0, 1, 2, 3, 4].map(|node| tracker.standing(Node(node)));
+        use RelativeRole::{Above, Below, Deposed, Follows, Leads};
         assert_eq!(standings(&tracker)[2..], [Follows, Above, Follows]);
         tracker.campaigned(Node(0), (1, 0));
         tracker.acted(Node(0), (1, 0), Instant(1));

@@ -10,35 +10,35 @@ pub(super) mod leaders;
 use synod_adapter::ids::Node;
 use synod_port::files::FileName;
 
-use self::accepts::Votes;
-use self::durability::Holders;
-use self::leaders::Roles;
+use self::accepts::AcceptTracker;
+use self::durability::DurabilityTracker;
+use self::leaders::LeaderTracker;
 use super::config::RunConfig;
 use super::machine::Machines;
 
 /// The trackers of a run. The costly ones exist only if something uses them.
 #[derive(Clone)]
 pub(super) struct Trackers {
-    pub leaders: Roles,
+    pub leaders: LeaderTracker,
     /// Present if a fault or the branching search depends on recent accepts.
-    pub accepts: Option<Votes>,
+    pub accepts: Option<AcceptTracker>,
     /// Present if a fault, a script step or a targeted audit depends on durable slots, and the
     /// engine's adapter can decode its files.
-    pub durability: Option<Box<Holders>>,
+    pub durability: Option<Box<DurabilityTracker>>,
 }
 
 impl Trackers {
     pub fn new(config: &RunConfig) -> Self {
         let replicas = config.plan.cluster.replicas;
         let mut trackers = Self {
-            leaders: Roles::new(replicas.into(), config.max_election_timeout()),
+            leaders: LeaderTracker::new(replicas.into(), config.max_election_timeout()),
             accepts: None,
             durability: None,
         };
-        if config.plan.goes_by_votes() {
+        if config.plan.depends_on_accepts() {
             trackers.enable_accepts(config);
         }
-        if config.plan.goes_by_media() {
+        if config.plan.depends_on_storage() {
             trackers.durability = durability_tracker(config);
         }
         trackers
@@ -48,7 +48,7 @@ impl Trackers {
     pub fn enable_accepts(&mut self, config: &RunConfig) {
         let replicas = config.plan.cluster.replicas;
         self.accepts
-            .get_or_insert_with(|| Votes::new(replicas, config.subject.reader()));
+            .get_or_insert_with(|| AcceptTracker::new(replicas, config.subject.reader()));
     }
 
     /// Starts to track durable slots, unless they are already tracked.
@@ -71,6 +71,6 @@ impl Trackers {
     }
 }
 
-fn durability_tracker(config: &RunConfig) -> Option<Box<Holders>> {
-    Holders::new(config.plan.cluster.replicas, config.subject.reader()?).map(Box::new)
+fn durability_tracker(config: &RunConfig) -> Option<Box<DurabilityTracker>> {
+    DurabilityTracker::new(config.plan.cluster.replicas, config.subject.reader()?).map(Box::new)
 }

@@ -4,7 +4,7 @@ use serde_json::{Map, Value, json};
 
 use crate::checker::answer::{Explanation, text};
 use crate::checker::contradiction::Contradiction;
-use crate::history::recorded::{Asked, History, Outcome};
+use crate::history::recorded::{Invocation, Outcome, RecordedHistory};
 use crate::history::values::ABSENT;
 
 /// Returns the operation with index `number` as a JSON object.
@@ -13,7 +13,7 @@ use crate::history::values::ABSENT;
 /// they apply, `key`, `answer` (the boolean result of a set operation), `saw`, `mismatch` and
 /// `lines`.
 #[must_use]
-pub fn operation(history: &History, number: u32) -> Value {
+pub fn operation(history: &RecordedHistory, number: u32) -> Value {
     let operation = &history.operations[number as usize];
     let json = |value| history.values.json(value);
     let mut object = Map::new();
@@ -28,18 +28,18 @@ pub fn operation(history: &History, number: u32) -> Value {
         _ => Value::Null,
     };
     let (function, value) = match operation.asked {
-        Asked::Read => ("read", answered),
-        Asked::Dequeue => ("dequeue", answered),
-        Asked::Enqueue(value) => ("enqueue", json(value)),
-        Asked::Add(value) => ("add", json(value)),
-        Asked::Remove(value) => ("remove", json(value)),
-        Asked::Contains(value) => ("contains", json(value)),
-        Asked::Txn(value) if answered.is_null() => ("txn", json(value)),
-        Asked::Txn(_) => ("txn", answered),
-        Asked::Write(value) => ("write", json(value)),
-        Asked::Append(value) => ("append", json(value)),
-        Asked::Cas { expected, new } => ("cas", json!([json(expected), json(new)])),
-        Asked::Delete => ("delete", Value::Null),
+        Invocation::Read => ("read", answered),
+        Invocation::Dequeue => ("dequeue", answered),
+        Invocation::Enqueue(value) => ("enqueue", json(value)),
+        Invocation::Add(value) => ("add", json(value)),
+        Invocation::Remove(value) => ("remove", json(value)),
+        Invocation::Contains(value) => ("contains", json(value)),
+        Invocation::Txn(value) if answered.is_null() => ("txn", json(value)),
+        Invocation::Txn(_) => ("txn", answered),
+        Invocation::Write(value) => ("write", json(value)),
+        Invocation::Append(value) => ("append", json(value)),
+        Invocation::Cas { expected, new } => ("cas", json!([json(expected), json(new)])),
+        Invocation::Delete => ("delete", Value::Null),
     };
     object.insert("f".into(), function.into());
     let key = history.keys[operation.key as usize];
@@ -58,7 +58,7 @@ pub fn operation(history: &History, number: u32) -> Value {
             if answer != ABSENT
                 && matches!(
                     operation.asked,
-                    Asked::Add(_) | Asked::Remove(_) | Asked::Contains(_)
+                    Invocation::Add(_) | Invocation::Remove(_) | Invocation::Contains(_)
                 ) =>
         {
             object.insert("answer".into(), json(answer));
@@ -87,7 +87,7 @@ pub fn operation(history: &History, number: u32) -> Value {
     Value::Object(object)
 }
 
-fn operations(history: &History, numbers: &[u32]) -> Value {
+fn operations(history: &RecordedHistory, numbers: &[u32]) -> Value {
     numbers
         .iter()
         .map(|number| operation(history, *number))
@@ -96,7 +96,11 @@ fn operations(history: &History, numbers: &[u32]) -> Value {
 
 /// Adds a counterexample to `answer`, as the fields `key`, `operation`, `linearized`, `open`,
 /// `prefix` (the numbers of calls and returns) and `contradiction`.
-pub fn explain(answer: &mut Map<String, Value>, history: &History, explanation: &Explanation) {
+pub fn explain(
+    answer: &mut Map<String, Value>,
+    history: &RecordedHistory,
+    explanation: &Explanation,
+) {
     let key = history.keys[explanation.key as usize];
     if key != ABSENT {
         answer.insert("key".into(), history.values.json(key));

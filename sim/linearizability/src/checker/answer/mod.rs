@@ -8,17 +8,17 @@ pub mod json;
 pub mod text;
 
 use crate::checker::budget::{Budget, Exhausted};
-use crate::checker::check::ByKey;
+use crate::checker::check::KeyIndex;
 use crate::checker::contradiction::Contradiction;
 use crate::checker::depth::depth_first;
 use crate::checker::machine::Machine;
-use crate::checker::partition::{OPEN, Partition, Renumber};
+use crate::checker::partition::{NO_RETURN, Partition, ValueRenumbering};
 use crate::checker::register::RegisterMachine;
-use crate::checker::restriction::{refuted, written_once};
-use crate::checker::search::{Ending, Remember, search};
-use crate::checker::turns::InTurn;
+use crate::checker::restriction::{refute_unique_writes, written_once};
+use crate::checker::search::{Remember, SearchResult, search};
+use crate::checker::turns::ProgramOrderMachine;
 use crate::checker::zones::{Zones, zones};
-use crate::history::recorded::History;
+use crate::history::recorded::RecordedHistory;
 
 /// Why a key of a history is not linearizable. Operations are indices into [`History::operations`].
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -44,18 +44,18 @@ pub struct Explanation {
 /// Explains the violation on `key`. Returns `None` if the key is linearizable or the budget runs
 /// out.
 #[must_use]
-pub fn explain_on(history: &History, key: u32, budget: Budget) -> Option<Explanation> {
-    let by_key = ByKey::new(history);
-    let partition = by_key.partition(history, key, &mut Renumber::default());
+pub fn explain_on(history: &RecordedHistory, key: u32, budget: Budget) -> Option<Explanation> {
+    let by_key = KeyIndex::new(history);
+    let partition = by_key.partition(history, key, &mut ValueRenumbering::default());
     explain_key(&partition, key, budget)
 }
 
 /// Explains the violation on `key`, or an earlier violation on another key. Returns `None` if `key`
 /// is linearizable or the budget runs out.
 #[must_use]
-pub fn explain(history: &History, key: u32, budget: Budget) -> Option<Explanation> {
-    let by_key = ByKey::new(history);
-    let mut renumber = Renumber::default();
+pub fn explain(history: &RecordedHistory, key: u32, budget: Budget) -> Option<Explanation> {
+    let by_key = KeyIndex::new(history);
+    let mut renumber = ValueRenumbering::default();
     let mut found = explain_key(&by_key.partition(history, key, &mut renumber), key, budget)?;
     // An earlier violation is optional, so the other keys share one budget.
     let budget = Budget {
@@ -65,7 +65,7 @@ pub fn explain(history: &History, key: u32, budget: Budget) -> Option<Explanatio
     for other in (0..u32::try_from(history.keys.len()).ok()?).filter(|other| *other != key) {
         let end = history.operations[found.operation as usize].ret;
         if by_key
-            .of(other)
+            .operations_of(other)
             .iter()
             .all(|operation| history.operations[*operation as usize].call > end)
         {
@@ -86,7 +86,7 @@ pub fn explain(history: &History, key: u32, budget: Budget) -> Option<Explanatio
 }
 
 fn explain_key(partition: &Partition<'_>, key: u32, budget: Budget) -> Option<Explanation> {
-    if refuted(partition).is_some()
+    if refute_unique_writes(partition).is_some()
         && let Some(part) = written_once(partition)
     {
         // The restriction shows the same violation with fewer operations.
@@ -96,10 +96,10 @@ fn explain_key(partition: &Partition<'_>, key: u32, budget: Budget) -> Option<Ex
 }
 
 fn explain_part(partition: &Partition<'_>, key: u32, budget: Budget) -> Option<Explanation> {
-    let mut machine = InTurn::new(RegisterMachine::new(partition), partition);
-    let stuck = match stuck(&mut machine, partition, budget) {
+    let mut machine = ProgramOrderMachine::new(RegisterMachine::new(partition), partition);
+    let stuck = match find_failure_point(&mut machine, partition, budget) {
         Ok(stuck) => stuck?,
-        Err(_) => by_zones(partition)?,
+        Err(_) => failure_point_from_zones(partition)?,
     };
     let before = partition.prefix(stuck.place as usize + 1);
     let contradiction = match zones(&before) {
@@ -112,7 +112,7 @@ fn explain_part(partition: &Partition<'_>, key: u32, budget: Budget) -> Option<E
 }
 
 /// The point at which a partition stops being linearizable. Operations are partition indices.
-pub(super) struct Stuck {
+pub(super) struct FailurePoint {
     /// The operation that cannot be placed.
     pub operation: u32,
     /// The position of the operation's return.
@@ -125,7 +125,7 @@ pub(super) struct Stuck {
     pub searched: bool,
 }
 
-impl Stuck {
+impl FailurePoint {
     pub(super) fn explanation(
         self,
         partition: &Partition<'_>,
@@ -137,7 +137,7 @@ impl Stuck {
         let called = partition.steps.iter().take_while(|step| step.call < place);
         let open = called
             .clone()
-            .filter(|step| step.ret == OPEN || step.ret > place);
+            .filter(|step| step.ret == NO_RETURN || step.ret > place);
         Explanation {
             key,
             operation: id(self.operation),
@@ -155,52 +155,52 @@ impl Stuck {
 ///
 /// # Errors
 /// Returns the limit that was exceeded.
-pub(super) fn stuck<K: Machine>(
+pub(super) fn find_failure_point<K: Machine>(
     machine: &mut K,
     partition: &Partition<'_>,
     budget: Budget,
-) -> Result<Option<Stuck>, Exhausted> {
+) -> Result<Option<FailurePoint>, Exhausted> {
     let Partition { steps, events, .. } = partition;
     let found = match search(machine, steps, events, Remember::Verdict, budget) {
-        Ending::Stuck {
+        SearchResult::Stuck {
             operation, place, ..
         } => {
             // Search the prefix again, this time recording orders. The machine's look-ahead still
             // covers the whole partition, so the search stops at the same event.
             let events = &events[..=place as usize];
             let order = match search(machine, steps, events, Remember::Order, budget) {
-                Ending::Stuck { order, .. } => order,
+                SearchResult::Stuck { order, .. } => order,
                 _ => Vec::new(),
             };
-            Ending::Stuck {
+            SearchResult::Stuck {
                 operation,
                 place,
                 order,
             }
         }
-        Ending::Exhausted(_) => depth_first(machine, steps, events, budget),
-        found @ Ending::Linearizable { .. } => found,
+        SearchResult::Exhausted(_) => depth_first(machine, steps, events, budget),
+        found @ SearchResult::Linearizable { .. } => found,
     };
     match found {
-        Ending::Linearizable { .. } => Ok(None),
-        Ending::Stuck {
+        SearchResult::Linearizable { .. } => Ok(None),
+        SearchResult::Stuck {
             operation,
             place,
             order,
-        } => Ok(Some(Stuck {
+        } => Ok(Some(FailurePoint {
             operation,
             place,
             order,
             shortest: true,
             searched: true,
         })),
-        Ending::Exhausted(reason) => Err(reason),
+        SearchResult::Exhausted(reason) => Err(reason),
     }
 }
 
 /// Returns the position of the last event of the shortest prefix for which `contradicts` holds, by
 /// bisection. `contradicts` takes a prefix length and must hold for `events`.
-pub(super) fn shortest(events: usize, contradicts: impl Fn(usize) -> bool) -> usize {
+pub(super) fn bisect_shortest_prefix(events: usize, contradicts: impl Fn(usize) -> bool) -> usize {
     let (mut good, mut bad) = (0, events);
     while bad - good > 1 {
         let middle = usize::midpoint(good, bad);
@@ -215,23 +215,23 @@ pub(super) fn shortest(events: usize, contradicts: impl Fn(usize) -> bool) -> us
 
 /// Finds the shortest prefix that zones refute, by bisection. Used when the search is too
 /// expensive.
-fn by_zones(partition: &Partition<'_>) -> Option<Stuck> {
+fn failure_point_from_zones(partition: &Partition<'_>) -> Option<FailurePoint> {
     let contradicts =
         |events: usize| matches!(zones(&partition.prefix(events)), Zones::Contradiction(_));
     if !contradicts(partition.events.len()) {
         return None;
     }
-    let good = shortest(partition.events.len(), contradicts);
+    let good = bisect_shortest_prefix(partition.events.len(), contradicts);
     let prefix = partition.prefix(good);
     let order = match zones(&prefix) {
         Zones::Order(order) => {
-            let numbers = numbers(partition, &prefix);
+            let numbers = indices_in_partition(partition, &prefix);
             order.into_iter().map(|at| numbers[at as usize]).collect()
         }
         _ => Vec::new(),
     };
     let place = u32::try_from(good).ok()?;
-    Some(Stuck {
+    Some(FailurePoint {
         operation: partition.events[good] / 2,
         place,
         order,
@@ -241,7 +241,7 @@ fn by_zones(partition: &Partition<'_>) -> Option<Stuck> {
 }
 
 /// Maps each operation of `prefix` to its index in `partition`. Both are in call order.
-fn numbers(partition: &Partition<'_>, prefix: &Partition<'_>) -> Vec<u32> {
+fn indices_in_partition(partition: &Partition<'_>, prefix: &Partition<'_>) -> Vec<u32> {
     let mut whole = (0u32..).zip(&partition.steps);
     prefix
         .steps
@@ -257,17 +257,17 @@ fn numbers(partition: &Partition<'_>, prefix: &Partition<'_>) -> Vec<u32> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checker::generate::{Shape, generate};
-    use crate::history::input::{Format, Model, read};
-    use crate::history::recorded::{Asked, Outcome};
+    use crate::checker::generate::{HistoryShape, generate};
+    use crate::history::input::{BuiltinModel, Format, read};
+    use crate::history::recorded::{Invocation, Outcome};
 
     #[test]
     fn zones_find_the_shortest_prefix_when_the_search_budget_runs_out() {
-        let mut history = generate(Shape::new(300, 4));
+        let mut history = generate(HistoryShape::new(300, 4));
         let read = history
             .operations
             .iter()
-            .rposition(|operation| operation.asked == Asked::Read)
+            .rposition(|operation| operation.asked == Invocation::Read)
             .expect("there are reads");
         history.operations[read].outcome = Outcome::Ok(history.initial);
         let searched = explain(&history, 0, Budget::default()).expect("an explanation");
@@ -293,13 +293,13 @@ mod tests {
 
     #[test]
     fn key_with_the_earliest_violation_is_explained() {
-        let mut history = generate(Shape {
+        let mut history = generate(HistoryShape {
             keys: 3,
-            ..Shape::new(300, 4)
+            ..HistoryShape::new(300, 4)
         });
         for key in [2, 0] {
-            let on_key = |operation: &&mut crate::history::recorded::Recorded| {
-                operation.key == key && operation.asked == Asked::Read
+            let on_key = |operation: &&mut crate::history::recorded::RecordedOperation| {
+                operation.key == key && operation.asked == Invocation::Read
             };
             let late = history
                 .operations
@@ -331,7 +331,8 @@ mod tests {
 {"process": 1, "type": "invoke", "f": "read"}
 {"process": 1, "type": "ok", "f": "read", "value": 1}
 {"process": 0, "type": "fail", "f": "write"}"#;
-        let history = read(lines.as_bytes(), Format::Synod, Model::Register).expect("a history");
+        let history =
+            read(lines.as_bytes(), Format::Synod, BuiltinModel::Register).expect("a history");
         let explanation = explain(&history, 0, Budget::default()).expect("an explanation");
         assert_eq!(
             (explanation.operation, &explanation.prefix[..]),
@@ -344,7 +345,8 @@ mod tests {
 
     #[test]
     fn a_stale_read_is_explained() {
-        let history = read(STALE.as_bytes(), Format::Synod, Model::Register).expect("a history");
+        let history =
+            read(STALE.as_bytes(), Format::Synod, BuiltinModel::Register).expect("a history");
         let explanation = explain(&history, 0, Budget::default()).expect("an explanation");
         assert_eq!(
             (
@@ -361,8 +363,9 @@ mod tests {
             "{text}"
         );
         assert!(text.contains("contradiction: "), "{text}");
-        let client = |of: &crate::history::recorded::Recorded| format!("c{}", of.process + 1);
-        let summary = text::said(&history, &explanation, client);
+        let client =
+            |of: &crate::history::recorded::RecordedOperation| format!("c{}", of.process + 1);
+        let summary = text::summary(&history, &explanation, client);
         assert_eq!(summary, "c3 saw nil, after <b> was acknowledged at #2");
         let mut answer = serde_json::Map::new();
         json::explain(&mut answer, &history, &explanation);

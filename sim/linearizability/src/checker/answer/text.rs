@@ -4,22 +4,22 @@ use std::fmt::Write;
 
 use crate::checker::answer::Explanation;
 use crate::checker::contradiction::Contradiction;
-use crate::checker::witness::Refuted;
-use crate::history::recorded::{Asked, History, Outcome, Recorded};
-use crate::history::values::{ABSENT, Form, Val};
+use crate::checker::witness::OrderViolation;
+use crate::history::recorded::{Invocation, Outcome, RecordedHistory, RecordedOperation};
+use crate::history::values::{ABSENT, ValueId, ValueKind};
 
 /// The maximum number of operations shown from one list.
-const SHOWN: usize = 12;
+const MAX_SHOWN_OPERATIONS: usize = 12;
 
 /// Formats a value, eliding the middle if it exceeds `max_chars` characters. An absent value is `nil`.
 #[must_use]
-pub fn value(history: &History, value: Val, max_chars: usize) -> String {
+pub fn value(history: &RecordedHistory, value: ValueId, max_chars: usize) -> String {
     let whole = match history.values.get(value) {
         None => return "nil".into(),
-        Some((Form::Text, bytes)) => {
+        Some((ValueKind::Text, bytes)) => {
             format!("\"{}\"", String::from_utf8_lossy(bytes).escape_debug())
         }
-        Some((Form::Other, bytes)) => String::from_utf8_lossy(bytes).into_owned(),
+        Some((ValueKind::Other, bytes)) => String::from_utf8_lossy(bytes).into_owned(),
     };
     let count = whole.chars().count();
     if count <= max_chars {
@@ -33,29 +33,32 @@ pub fn value(history: &History, value: Val, max_chars: usize) -> String {
 
 /// Formats an operation and its result, such as `cas [1 2] → saw 3`.
 #[must_use]
-pub fn action(history: &History, operation: &Recorded) -> String {
+pub fn action(history: &RecordedHistory, operation: &RecordedOperation) -> String {
     let show = |shown| value(history, shown, 48);
     let asked = match operation.asked {
-        Asked::Read => "read".into(),
-        Asked::Write(value) => format!("write {}", show(value)),
-        Asked::Append(value) => format!("append {}", show(value)),
-        Asked::Cas { expected, new } => format!("cas [{} {}]", show(expected), show(new)),
-        Asked::Delete => "delete".into(),
-        Asked::Enqueue(value) => format!("enqueue {}", show(value)),
-        Asked::Dequeue => "dequeue".into(),
-        Asked::Add(value) => format!("add {}", show(value)),
-        Asked::Remove(value) => format!("remove {}", show(value)),
-        Asked::Contains(value) => format!("contains {}", show(value)),
-        Asked::Txn(value) => format!("txn {}", show(value)),
+        Invocation::Read => "read".into(),
+        Invocation::Write(value) => format!("write {}", show(value)),
+        Invocation::Append(value) => format!("append {}", show(value)),
+        Invocation::Cas { expected, new } => format!("cas [{} {}]", show(expected), show(new)),
+        Invocation::Delete => "delete".into(),
+        Invocation::Enqueue(value) => format!("enqueue {}", show(value)),
+        Invocation::Dequeue => "dequeue".into(),
+        Invocation::Add(value) => format!("add {}", show(value)),
+        Invocation::Remove(value) => format!("remove {}", show(value)),
+        Invocation::Contains(value) => format!("contains {}", show(value)),
+        Invocation::Txn(value) => format!("txn {}", show(value)),
     };
     match (operation.asked, operation.outcome) {
-        (Asked::Txn(_), Outcome::Ok(value)) if value != ABSENT => format!("txn {}", show(value)),
-        (Asked::Read | Asked::Dequeue, Outcome::Ok(value)) => {
+        (Invocation::Txn(_), Outcome::Ok(value)) if value != ABSENT => {
+            format!("txn {}", show(value))
+        }
+        (Invocation::Read | Invocation::Dequeue, Outcome::Ok(value)) => {
             format!("{asked} → {}", show(value))
         }
-        (Asked::Add(_) | Asked::Remove(_) | Asked::Contains(_), Outcome::Ok(value))
-            if value != ABSENT =>
-        {
+        (
+            Invocation::Add(_) | Invocation::Remove(_) | Invocation::Contains(_),
+            Outcome::Ok(value),
+        ) if value != ABSENT => {
             format!("{asked} → {}", show(value))
         }
         (_, Outcome::Ok(_)) => asked,
@@ -68,7 +71,7 @@ pub fn action(history: &History, operation: &Recorded) -> String {
 
 /// Formats the operation with index `number`, with its process, its times and any line numbers.
 #[must_use]
-pub fn line(history: &History, number: u32) -> String {
+pub fn operation_line(history: &RecordedHistory, number: u32) -> String {
     let operation = &history.operations[number as usize];
     let process = history.process_name(operation.process);
     let end = if operation.outcome == Outcome::Unknown {
@@ -91,8 +94,8 @@ pub fn line(history: &History, number: u32) -> String {
 
 /// Describes a contradiction in one sentence, followed by its operations on separate lines.
 #[must_use]
-pub fn contradiction(history: &History, contradiction: &Contradiction) -> String {
-    let line = |number: u32| line(history, number);
+pub fn contradiction(history: &RecordedHistory, contradiction: &Contradiction) -> String {
+    let line = |number: u32| operation_line(history, number);
     match *contradiction {
         Contradiction::Unwritten { operation } => format!(
             "no sequence of writes can have produced the value that this operation observed:\n    {}",
@@ -104,8 +107,8 @@ pub fn contradiction(history: &History, contradiction: &Contradiction) -> String
             value: unmade,
         } => {
             let (made, found) = match history.operations[operation as usize].asked {
-                Asked::Dequeue => ("enqueued", "dequeued"),
-                Asked::Txn(_) => ("written", "read"),
+                Invocation::Dequeue => ("enqueued", "dequeued"),
+                Invocation::Txn(_) => ("written", "read"),
                 _ => ("added", "observed"),
             };
             let to = if place == ABSENT {
@@ -162,10 +165,10 @@ pub fn contradiction(history: &History, contradiction: &Contradiction) -> String
 /// Summarises a violation in one line, such as `c2 saw 1, after 2 was acknowledged at #7`.
 /// `client_name` names the client of an operation.
 #[must_use]
-pub fn said(
-    history: &History,
+pub fn summary(
+    history: &RecordedHistory,
     explanation: &Explanation,
-    client_name: impl Fn(&Recorded) -> String,
+    client_name: impl Fn(&RecordedOperation) -> String,
 ) -> String {
     let of = |number: u32| &history.operations[number as usize];
     let show = |shown| match shown {
@@ -173,11 +176,11 @@ pub fn said(
         shown => value(history, shown, 48).trim_matches('"').to_owned(),
     };
     let made = |number: u32| match of(number).asked {
-        Asked::Write(new) | Asked::Append(new) | Asked::Cas { new, .. } => show(new),
+        Invocation::Write(new) | Invocation::Append(new) | Invocation::Cas { new, .. } => show(new),
         other => format!("a {}", other.name()),
     };
     let describe = |number: u32| match (of(number).asked, of(number).outcome) {
-        (_, Outcome::Saw(found)) | (Asked::Read, Outcome::Ok(found)) => {
+        (_, Outcome::Saw(found)) | (Invocation::Read, Outcome::Ok(found)) => {
             format!("{} saw {}", client_name(of(number)), show(found))
         }
         _ => format!("{} was acknowledged", made(number)),
@@ -215,13 +218,13 @@ pub fn said(
 
 /// Describes why the log order is not a linearization.
 #[must_use]
-pub fn refuted(history: &History, refuted: Refuted) -> String {
-    let line = |number: u32| line(history, number);
+pub fn order_violation(history: &RecordedHistory, refuted: OrderViolation) -> String {
+    let line = |number: u32| operation_line(history, number);
     match refuted {
-        Refuted::Missing { operation } => {
+        OrderViolation::Missing { operation } => {
             format!("the log has no position for {}", line(operation))
         }
-        Refuted::RealTime { earlier, later } => {
+        OrderViolation::RealTime { earlier, later } => {
             format!(
                 "the log order violates real-time order: the first operation is earlier in the \
                  log, but was called after the second returned\n    {}\n    {}",
@@ -229,7 +232,7 @@ pub fn refuted(history: &History, refuted: Refuted) -> String {
                 line(later)
             )
         }
-        Refuted::Reply { operation } => {
+        OrderViolation::Reply { operation } => {
             format!(
                 "the log order contradicts the result of {}",
                 line(operation)
@@ -240,7 +243,7 @@ pub fn refuted(history: &History, refuted: Refuted) -> String {
 
 /// Formats a whole counterexample as indented lines.
 #[must_use]
-pub fn explanation(history: &History, explanation: &Explanation) -> String {
+pub fn explanation(history: &RecordedHistory, explanation: &Explanation) -> String {
     let mut out = String::new();
     let key = history.keys[explanation.key as usize];
     if key != ABSENT {
@@ -249,7 +252,7 @@ pub fn explanation(history: &History, explanation: &Explanation) -> String {
     _ = writeln!(
         out,
         "  cannot be placed: {}",
-        line(history, explanation.operation)
+        operation_line(history, explanation.operation)
     );
     let (calls, returned) = (
         explanation.prefix.len(),
@@ -268,9 +271,12 @@ pub fn explanation(history: &History, explanation: &Explanation) -> String {
     if let Some(found) = &explanation.contradiction {
         _ = writeln!(out, "  contradiction: {}", contradiction(history, found));
     }
-    let skipped = explanation.linearized.len().saturating_sub(SHOWN);
+    let skipped = explanation
+        .linearized
+        .len()
+        .saturating_sub(MAX_SHOWN_OPERATIONS);
     let shown = if skipped > 0 {
-        format!("; the last {SHOWN} are")
+        format!("; the last {MAX_SHOWN_OPERATIONS} are")
     } else {
         String::new()
     };
@@ -282,15 +288,24 @@ pub fn explanation(history: &History, explanation: &Explanation) -> String {
         );
     }
     for (at, number) in explanation.linearized.iter().enumerate().skip(skipped) {
-        _ = writeln!(out, "    {:>4}. {}", at + 1, line(history, *number));
+        _ = writeln!(
+            out,
+            "    {:>4}. {}",
+            at + 1,
+            operation_line(history, *number)
+        );
     }
     if !explanation.open.is_empty() {
         _ = writeln!(out, "  pending when it returned:");
-        for number in explanation.open.iter().take(SHOWN) {
-            _ = writeln!(out, "    {}", line(history, *number));
+        for number in explanation.open.iter().take(MAX_SHOWN_OPERATIONS) {
+            _ = writeln!(out, "    {}", operation_line(history, *number));
         }
-        if explanation.open.len() > SHOWN {
-            _ = writeln!(out, "    and {} more", explanation.open.len() - SHOWN);
+        if explanation.open.len() > MAX_SHOWN_OPERATIONS {
+            _ = writeln!(
+                out,
+                "    and {} more",
+                explanation.open.len() - MAX_SHOWN_OPERATIONS
+            );
         }
     }
     out

@@ -2,14 +2,14 @@
 
 use crate::checker::machine::Machine;
 use crate::checker::partition::Partition;
-use crate::history::recorded::What;
+use crate::history::recorded::RegisterOperation;
 use crate::history::spec::Effect;
-use crate::history::values::{ABSENT, Val, Values};
+use crate::history::values::{ABSENT, ValueId, Values};
 
 /// A register whose state is its exact value.
 pub struct ExactMachine {
-    operations: Vec<What>,
-    initial: Val,
+    operations: Vec<RegisterOperation>,
+    initial: ValueId,
     values: Values,
 }
 
@@ -18,7 +18,7 @@ impl ExactMachine {
     #[must_use]
     pub fn new(partition: &Partition<'_>) -> Self {
         let mut values = Values::default();
-        let numbers: Vec<Val> = partition
+        let numbers: Vec<ValueId> = partition
             .vals
             .iter()
             .map(|value| {
@@ -28,13 +28,13 @@ impl ExactMachine {
                     .map_or(ABSENT, |(form, bytes)| values.intern(form, bytes))
             })
             .collect();
-        let number = |value: Val| numbers[value.0 as usize];
-        let what = |what: What| match what {
-            What::Read(value) => What::Read(number(value)),
-            What::Differs(value) => What::Differs(number(value)),
-            What::Write(value) => What::Write(number(value)),
-            What::Append(value) => What::Append(number(value)),
-            What::Cas { expected, new } => What::Cas {
+        let number = |value: ValueId| numbers[value.0 as usize];
+        let what = |what: RegisterOperation| match what {
+            RegisterOperation::Read(value) => RegisterOperation::Read(number(value)),
+            RegisterOperation::Differs(value) => RegisterOperation::Differs(number(value)),
+            RegisterOperation::Write(value) => RegisterOperation::Write(number(value)),
+            RegisterOperation::Append(value) => RegisterOperation::Append(number(value)),
+            RegisterOperation::Cas { expected, new } => RegisterOperation::Cas {
                 expected: number(expected),
                 new: number(new),
             },
@@ -55,12 +55,12 @@ impl Machine for ExactMachine {
 
     fn step(&mut self, state: u32, operation: u32, _now: u32) -> Option<u32> {
         match self.operations[operation as usize] {
-            What::Read(value) => (value.0 == state).then_some(state),
-            What::Differs(value) => (value.0 != state).then_some(state),
-            What::Write(value) => Some(value.0),
-            What::Cas { expected, new } => (expected.0 == state).then_some(new.0),
-            What::Append(tail) => {
-                let whole = [self.values.bytes(Val(state)), self.values.bytes(tail)].concat();
+            RegisterOperation::Read(value) => (value.0 == state).then_some(state),
+            RegisterOperation::Differs(value) => (value.0 != state).then_some(state),
+            RegisterOperation::Write(value) => Some(value.0),
+            RegisterOperation::Cas { expected, new } => (expected.0 == state).then_some(new.0),
+            RegisterOperation::Append(tail) => {
+                let whole = [self.values.bytes(ValueId(state)), self.values.bytes(tail)].concat();
                 Some(self.values.text(&whole).0)
             }
         }
@@ -68,10 +68,10 @@ impl Machine for ExactMachine {
 
     fn effect(&self, operation: u32) -> Effect {
         match self.operations[operation as usize] {
-            What::Read(_) | What::Differs(_) => Effect::Read,
-            What::Write(_) => Effect::Blind,
-            What::Append(_) => Effect::Total,
-            What::Cas { .. } => Effect::Partial,
+            RegisterOperation::Read(_) | RegisterOperation::Differs(_) => Effect::Read,
+            RegisterOperation::Write(_) => Effect::Blind,
+            RegisterOperation::Append(_) => Effect::Total,
+            RegisterOperation::Cas { .. } => Effect::Partial,
         }
     }
 

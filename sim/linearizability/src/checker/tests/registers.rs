@@ -7,49 +7,54 @@ use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
 
 use crate::checker::budget::Budget;
-use crate::checker::chain::{Answer, Method, judge};
+use crate::checker::chain::{Method, PartitionVerdict, check_partition};
 use crate::checker::check::Verdict;
 use crate::checker::depth::depth_first;
-use crate::checker::machine::Interned;
-use crate::checker::online::Online;
+use crate::checker::machine::SpecMachine;
+use crate::checker::online::OnlineChecker;
 use crate::checker::online::tests::replayed;
-use crate::checker::partition::{OPEN, Partition, Places, Renumber, Timed};
-use crate::checker::plain::plain;
-use crate::checker::portfolio::both;
+use crate::checker::partition::{
+    LogPositions, NO_RETURN, Partition, TimedOperation, ValueRenumbering,
+};
+use crate::checker::plain::reference_search;
+use crate::checker::portfolio::search_portfolio;
 use crate::checker::register::RegisterMachine;
 use crate::checker::repair::repair;
-use crate::checker::restriction::{certified, refuted};
-use crate::checker::search::{Ending, Remember, search};
+use crate::checker::restriction::{confirm_by_search, refute_unique_writes};
+use crate::checker::search::{Remember, SearchResult, search};
 use crate::checker::tests::exact_machine::ExactMachine;
 use crate::checker::tests::small_registers::{
-    Drawn, Shape, Small, brute_force, drawn, fast_config, small,
+    RandomOperation, Shape, SmallHistory, brute_force, fast_config, random_operations,
+    small_history,
 };
-use crate::checker::witness::{Refuted, log_order, replay};
+use crate::checker::witness::{OrderViolation, log_order, replay};
 use crate::checker::zones::{Zones, zones};
-use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded, What};
-use crate::history::spec::{Effect, Spec};
-use crate::history::values::{ABSENT, Val, Values};
+use crate::history::recorded::{
+    Invocation, LogPosition, NEVER, Outcome, RecordedHistory, RecordedOperation, RegisterOperation,
+};
+use crate::history::spec::{Effect, SequentialSpec};
+use crate::history::values::{ABSENT, ValueId, Values};
 
 /// Converts a partition back to timed operations, with event positions as times.
-fn retimed(partition: &Partition<'_>) -> Vec<Timed> {
-    let global = |value: Val| partition.vals[value.0 as usize];
+fn retimed(partition: &Partition<'_>) -> Vec<TimedOperation> {
+    let global = |value: ValueId| partition.vals[value.0 as usize];
     let retimed = |step: &crate::checker::partition::Step| {
         let what = match step.what {
-            What::Read(value) => What::Read(global(value)),
-            What::Differs(value) => What::Differs(global(value)),
-            What::Write(value) => What::Write(global(value)),
-            What::Append(value) => What::Append(global(value)),
-            What::Cas { expected, new } => What::Cas {
+            RegisterOperation::Read(value) => RegisterOperation::Read(global(value)),
+            RegisterOperation::Differs(value) => RegisterOperation::Differs(global(value)),
+            RegisterOperation::Write(value) => RegisterOperation::Write(global(value)),
+            RegisterOperation::Append(value) => RegisterOperation::Append(global(value)),
+            RegisterOperation::Cas { expected, new } => RegisterOperation::Cas {
                 expected: global(expected),
                 new: global(new),
             },
         };
-        let ret = if step.ret == OPEN {
+        let ret = if step.ret == NO_RETURN {
             NEVER
         } else {
             step.ret.into()
         };
-        Timed {
+        TimedOperation {
             call: step.call.into(),
             ret,
             what,
@@ -75,12 +80,12 @@ struct Plain {
 
 #[derive(PartialEq, Debug)]
 struct Bytes {
-    what: What,
+    what: RegisterOperation,
     /// The one or two values of `what`.
     values: [Option<Vec<u8>>; 2],
 }
 
-impl Spec for Plain {
+impl SequentialSpec for Plain {
     type Operation = Bytes;
     type State = Option<Vec<u8>>;
 
@@ -91,38 +96,39 @@ impl Spec for Plain {
     fn step(&self, state: &Self::State, operation: &Bytes) -> Option<Self::State> {
         let [one, two] = &operation.values;
         match operation.what {
-            What::Read(_) => (one == state).then(|| state.clone()),
-            What::Differs(_) => (one != state).then(|| state.clone()),
-            What::Write(_) => Some(one.clone()),
-            What::Append(_) => Some(Some(
+            RegisterOperation::Read(_) => (one == state).then(|| state.clone()),
+            RegisterOperation::Differs(_) => (one != state).then(|| state.clone()),
+            RegisterOperation::Write(_) => Some(one.clone()),
+            RegisterOperation::Append(_) => Some(Some(
                 [
                     state.as_deref().unwrap_or(b""),
                     one.as_deref().unwrap_or(b""),
                 ]
                 .concat(),
             )),
-            What::Cas { .. } => (one == state).then(|| two.clone()),
+            RegisterOperation::Cas { .. } => (one == state).then(|| two.clone()),
         }
     }
 
     fn effect(&self, operation: &Bytes) -> Effect {
         match operation.what {
             _ if !self.gives_guarantees => Effect::Partial,
-            What::Read(_) | What::Differs(_) => Effect::Read,
-            What::Write(_) => Effect::Blind,
-            What::Append(_) => Effect::Total,
-            What::Cas { .. } => Effect::Partial,
+            RegisterOperation::Read(_) | RegisterOperation::Differs(_) => Effect::Read,
+            RegisterOperation::Write(_) => Effect::Blind,
+            RegisterOperation::Append(_) => Effect::Total,
+            RegisterOperation::Cas { .. } => Effect::Partial,
         }
     }
 }
 
 fn in_bytes(partition: &Partition<'_>) -> Vec<Bytes> {
-    let bytes = |value: Val| (value != ABSENT).then(|| partition.bytes(value).to_vec());
-    let plain = |what: What| match what {
-        What::Read(value) | What::Differs(value) | What::Write(value) | What::Append(value) => {
-            [bytes(value), None]
-        }
-        What::Cas { expected, new } => [bytes(expected), bytes(new)],
+    let bytes = |value: ValueId| (value != ABSENT).then(|| partition.bytes(value).to_vec());
+    let plain = |what: RegisterOperation| match what {
+        RegisterOperation::Read(value)
+        | RegisterOperation::Differs(value)
+        | RegisterOperation::Write(value)
+        | RegisterOperation::Append(value) => [bytes(value), None],
+        RegisterOperation::Cas { expected, new } => [bytes(expected), bytes(new)],
     };
     partition
         .steps
@@ -134,31 +140,31 @@ fn in_bytes(partition: &Partition<'_>) -> Vec<Bytes> {
         .collect()
 }
 
-/// Converts the operations to a recorded history. Returns `None` if [`Online`] cannot express one.
-pub fn recorded(operations: &[Timed], values: &Values) -> Option<History> {
-    let mut history = History {
+/// Converts the operations to a recorded history. Returns `None` if [`OnlineChecker`] cannot express one.
+pub fn recorded(operations: &[TimedOperation], values: &Values) -> Option<RecordedHistory> {
+    let mut history = RecordedHistory {
         values: values.clone(),
-        ..History::default()
+        ..RecordedHistory::default()
     };
     history.keys.push(history.values.text(b"key"));
     for (process, operation) in (0u32..).zip(operations) {
         let asked = match operation.what {
-            What::Read(_) => Asked::Read,
-            What::Differs(_) => return None,
-            What::Write(ABSENT) => Asked::Delete,
-            What::Write(value) => Asked::Write(value),
-            What::Append(value) => Asked::Append(value),
-            What::Cas { new: ABSENT, .. } => return None,
-            What::Cas { expected, new } => Asked::Cas { expected, new },
+            RegisterOperation::Read(_) => Invocation::Read,
+            RegisterOperation::Differs(_) => return None,
+            RegisterOperation::Write(ABSENT) => Invocation::Delete,
+            RegisterOperation::Write(value) => Invocation::Write(value),
+            RegisterOperation::Append(value) => Invocation::Append(value),
+            RegisterOperation::Cas { new: ABSENT, .. } => return None,
+            RegisterOperation::Cas { expected, new } => Invocation::Cas { expected, new },
         };
         let outcome = match operation.what {
             _ if operation.ret == NEVER => Outcome::Unknown,
-            What::Read(value) => Outcome::Ok(value),
+            RegisterOperation::Read(value) => Outcome::Ok(value),
             _ => Outcome::Ok(ABSENT),
         };
         history.processes.push(process.into());
-        let Timed { call, ret, .. } = *operation;
-        history.operations.push(Recorded {
+        let TimedOperation { call, ret, .. } = *operation;
+        history.operations.push(RecordedOperation {
             call,
             ret,
             place: None,
@@ -183,12 +189,12 @@ struct Seen {
 }
 
 fn check_all_algorithms(
-    drawn: &[Drawn],
+    drawn: &[RandomOperation],
     shape: Shape,
     mostly_correct: bool,
     seen: &mut Seen,
 ) -> Result<(), TestCaseError> {
-    let Small { operations, values } = small(drawn, shape, mostly_correct);
+    let SmallHistory { operations, values } = small_history(drawn, shape, mostly_correct);
     let mut found = Vec::new();
     let expected_verdict = brute_force(&operations, &mut values.clone(), ABSENT, &mut found);
     *(if expected_verdict {
@@ -200,7 +206,7 @@ fn check_all_algorithms(
         operations.iter().copied(),
         ABSENT,
         &values,
-        &mut Renumber::default(),
+        &mut ValueRenumbering::default(),
     );
     let Partition { steps, events, .. } = &partition;
     let mut machine = RegisterMachine::new(&partition);
@@ -213,14 +219,14 @@ fn check_all_algorithms(
     ];
     for ending in endings {
         match ending {
-            Ending::Linearizable { order } => {
+            SearchResult::Linearizable { order } => {
                 prop_assert!(
                     expected_verdict,
                     "a search accepted a non-linearizable history"
                 );
                 prop_assert_eq!(replay(&mut machine, steps, &order), Ok(()));
             }
-            Ending::Stuck {
+            SearchResult::Stuck {
                 operation,
                 place,
                 order,
@@ -240,30 +246,30 @@ fn check_all_algorithms(
                 );
                 let partial = replay(&mut machine, steps, &order);
                 prop_assert!(
-                    matches!(partial, Err(Refuted::Missing { .. })),
+                    matches!(partial, Err(OrderViolation::Missing { .. })),
                     "{:?} is not a partial linearization: {:?}",
                     order,
                     partial
                 );
             }
-            Ending::Exhausted(reason) => prop_assert!(false, "exhausted {:?}", reason),
+            SearchResult::Exhausted(reason) => prop_assert!(false, "exhausted {:?}", reason),
         }
     }
     prop_assert_eq!(
-        plain(&mut ExactMachine::new(&partition), steps, budget),
+        reference_search(&mut ExactMachine::new(&partition), steps, budget),
         Ok(expected_verdict)
     );
 
     // Both searches with a user-defined specification, without and with guarantees.
     for gives_guarantees in [false, true] {
         let (spec, operations) = (Plain { gives_guarantees }, in_bytes(&partition));
-        let mut machine = Interned::new(&spec, operations.iter().collect());
+        let mut machine = SpecMachine::new(&spec, operations.iter().collect());
         for found in [
             search(&mut machine, steps, events, Remember::Verdict, budget),
             depth_first(&mut machine, steps, events, budget),
         ] {
             prop_assert_eq!(
-                matches!(found, Ending::Linearizable { .. }),
+                matches!(found, SearchResult::Linearizable { .. }),
                 expected_verdict,
                 "{:?} with guarantees: {}",
                 found,
@@ -289,7 +295,7 @@ fn check_all_algorithms(
                 "zones reported {:?} in a linearizable history",
                 contradiction
             );
-            let certified = certified(&partition, contradiction, budget);
+            let certified = confirm_by_search(&partition, contradiction, budget);
             prop_assert_ne!(
                 certified,
                 Some(false),
@@ -303,13 +309,16 @@ fn check_all_algorithms(
     }
 
     // Zones restricted to the values that are written once.
-    if let Some(contradiction) = refuted(&partition) {
+    if let Some(contradiction) = refute_unique_writes(&partition) {
         prop_assert!(
             !expected_verdict,
             "a restriction reported {:?} in a linearizable history",
             contradiction
         );
-        prop_assert_ne!(certified(&partition, &contradiction, budget), Some(false));
+        prop_assert_ne!(
+            confirm_by_search(&partition, &contradiction, budget),
+            Some(false)
+        );
         seen.refuted += 1;
     }
 
@@ -318,13 +327,13 @@ fn check_all_algorithms(
         found
             .iter()
             .position(|at| operations[*at].id == id)
-            .map(|at| Place::new(at as u64 / 2, (at % 2) as u16))
+            .map(|at| LogPosition::new(at as u64 / 2, (at % 2) as u16))
     };
     if expected_verdict {
         let order = log_order(steps, &place_of);
         prop_assert_eq!(replay(&mut machine, steps, &order), Ok(()));
     }
-    let drawn_place = |id: u32| Some(Place::new(drawn[id as usize].point.into(), 0));
+    let drawn_place = |id: u32| Some(LogPosition::new(drawn[id as usize].point.into(), 0));
     if replay(&mut machine, steps, &log_order(steps, &drawn_place)).is_ok() {
         prop_assert!(
             expected_verdict,
@@ -334,7 +343,7 @@ fn check_all_algorithms(
     }
 
     // Without indeterminate operations, repair always places the operations that lack a position.
-    if expected_verdict && steps.iter().all(|step| step.ret != OPEN) {
+    if expected_verdict && steps.iter().all(|step| step.ret != NO_RETURN) {
         let some = log_order(steps, &|id| place_of(id).filter(|_| id % 3 != 1));
         let (repaired, _) = repair(&mut machine, steps, &some, Budget::default());
         let replayed = repaired.map(|order| replay(&mut machine, steps, &order));
@@ -343,7 +352,7 @@ fn check_all_algorithms(
 
     // The online recorder.
     if let Some(history) = recorded(&operations, &values) {
-        let report = replayed(&history, Online::new()).verdict(Budget::default());
+        let report = replayed(&history, OnlineChecker::new()).verdict(Budget::default());
         prop_assert_eq!(
             report.verdict == Verdict::Linearizable,
             expected_verdict,
@@ -354,10 +363,10 @@ fn check_all_algorithms(
 
     // The pipeline with correct log positions, wrong ones (for all, some or only the completed
     // operations), and none.
-    let judged = judge(&partition, Some(&place_of), Budget::default());
+    let judged = check_partition(&partition, Some(&place_of), Budget::default());
     prop_assert_eq!(
         (
-            judged.answer == Answer::Linearizable,
+            judged.answer == PartitionVerdict::Linearizable,
             judged.method == Method::Witness
         ),
         (expected_verdict, expected_verdict)
@@ -366,12 +375,13 @@ fn check_all_algorithms(
     let is_known = |id| (operations.iter()).any(|one| one.id == id && one.ret != NEVER);
     let known = |id| drawn_place(id).filter(|_| is_known(id));
     let right = |id| place_of(id).filter(|_| is_known(id));
-    let log = judge(&partition, Some(&right), Budget::default()).log;
+    let log = check_partition(&partition, Some(&right), Budget::default()).log;
     prop_assert_eq!(log, None, "a correct log order was reported as wrong");
-    let wrong: [Places<'_>; 3] = [&drawn_place, &some, &known];
+    let wrong: [LogPositions<'_>; 3] = [&drawn_place, &some, &known];
     for places in wrong.map(Some).into_iter().chain([None]) {
         prop_assert_eq!(
-            judge(&partition, places, Budget::default()).answer == Answer::Linearizable,
+            check_partition(&partition, places, Budget::default()).answer
+                == PartitionVerdict::Linearizable,
             expected_verdict
         );
     }
@@ -388,7 +398,7 @@ fn check_all_algorithms(
 
 /// Checks the same operations on a register with a non-nil initial value.
 fn check_with_initial_value(
-    operations: &[Timed],
+    operations: &[TimedOperation],
     values: &Values,
     initial: &str,
 ) -> Result<(), TestCaseError> {
@@ -399,7 +409,7 @@ fn check_with_initial_value(
         operations.iter().copied(),
         initial,
         values,
-        &mut Renumber::default(),
+        &mut ValueRenumbering::default(),
     );
     let Partition { steps, events, .. } = &partition;
     let found = search(
@@ -410,7 +420,7 @@ fn check_with_initial_value(
         Budget::default(),
     );
     prop_assert_eq!(
-        matches!(found, Ending::Linearizable { .. }),
+        matches!(found, SearchResult::Linearizable { .. }),
         expected_verdict,
         "{:?} with an initial value",
         found
@@ -432,7 +442,7 @@ fn check_with_initial_value(
                 "zones reported {:?} in a linearizable history",
                 contradiction
             );
-            let certified = certified(&partition, &contradiction, Budget::default());
+            let certified = confirm_by_search(&partition, &contradiction, Budget::default());
             prop_assert_ne!(
                 certified,
                 Some(false),
@@ -443,16 +453,16 @@ fn check_with_initial_value(
         Zones::Inapplicable => {}
     }
     prop_assert!(
-        !expected_verdict || refuted(&partition).is_none(),
+        !expected_verdict || refute_unique_writes(&partition).is_none(),
         "with an initial value"
     );
     let by_return = |id| {
         let ret = operations.iter().find(|one| one.id == id)?.ret;
-        (ret != NEVER).then(|| Place::new(ret, 0))
+        (ret != NEVER).then(|| LogPosition::new(ret, 0))
     };
-    let answer = judge(&partition, Some(&by_return), Budget::default()).answer;
+    let answer = check_partition(&partition, Some(&by_return), Budget::default()).answer;
     prop_assert_eq!(
-        answer == Answer::Linearizable,
+        answer == PartitionVerdict::Linearizable,
         expected_verdict,
         "with an initial value"
     );
@@ -462,12 +472,12 @@ fn check_with_initial_value(
 #[test]
 fn read_is_ordered_after_the_write_at_the_same_log_position() {
     use crate::checker::check::check;
-    use crate::history::input::{Format, Model, read};
+    use crate::history::input::{BuiltinModel, Format, read};
     let text = r#"{"process": 0, "type": "invoke", "f": "read"}
 {"process": 1, "type": "invoke", "f": "write", "value": 1}
 {"process": 1, "type": "ok", "f": "write", "slot": 3, "index": 1}
 {"process": 0, "type": "ok", "f": "read", "value": 1, "slot": 3, "index": 1}"#;
-    let history = read(text.as_bytes(), Format::Synod, Model::Register).expect("a history");
+    let history = read(text.as_bytes(), Format::Synod, BuiltinModel::Register).expect("a history");
     let report = check(&history, Budget::default());
     assert_eq!(
         (report.verdict, report.methods[0], report.log),
@@ -479,7 +489,7 @@ fn against_brute_force(shape: Shape, cases: u32, max_operations: usize) -> Seen 
     let seen = RefCell::new(Seen::default());
     for mostly_correct in [true, false] {
         let mut runner = TestRunner::new(fast_config(cases / 2));
-        let tried = runner.run(&drawn(max_operations), |drawn| {
+        let tried = runner.run(&random_operations(max_operations), |drawn| {
             check_all_algorithms(&drawn, shape, mostly_correct, &mut seen.borrow_mut())
         });
         if let Err(error) = tried {
@@ -529,22 +539,22 @@ fn unique_appends_agree_with_brute_force() {
 /// compared with each other. Some histories have one altered read.
 #[test]
 fn machines_and_zones_agree_on_larger_histories() {
-    use crate::checker::check::ByKey;
-    use crate::checker::generate::{Shape, generate};
+    use crate::checker::check::KeyIndex;
+    use crate::checker::generate::{HistoryShape, generate};
     let mut seen = [0; 2];
     for seed in 0..600u64 {
         let (values, appends) =
             [(None, 0), (None, 15), (Some(3), 0), (Some(4), 15)][(seed % 4) as usize];
         let unknown = if seed % 3 == 0 { 6 } else { 0 };
         let clients = 3 + u32::try_from(seed % 7).expect("the remainder is below 7");
-        let mut history = generate(Shape {
+        let mut history = generate(HistoryShape {
             values,
             appends,
             unknown,
             swaps: 20,
             writes: 30,
             seed,
-            ..Shape::new(150, clients)
+            ..HistoryShape::new(150, clients)
         });
         if seed % 5 > 1 {
             let reads: Vec<usize> = (0..150)
@@ -558,7 +568,8 @@ fn machines_and_zones_agree_on_larger_histories() {
             let (one, other) = (reads[reads.len() * 2 / 3], reads[reads.len() * 3 / 4]);
             history.operations[other].outcome = history.operations[one].outcome;
         }
-        let partition = ByKey::new(&history).partition(&history, 0, &mut Renumber::default());
+        let partition =
+            KeyIndex::new(&history).partition(&history, 0, &mut ValueRenumbering::default());
         let Partition { steps, events, .. } = &partition;
         let look_ahead = search(
             &mut RegisterMachine::new(&partition),
@@ -581,7 +592,7 @@ fn machines_and_zones_agree_on_larger_histories() {
             events,
             Budget::default(),
         );
-        let shared = both(
+        let shared = search_portfolio(
             &mut RegisterMachine::new(&partition),
             steps,
             events,
@@ -590,24 +601,24 @@ fn machines_and_zones_agree_on_larger_histories() {
         for ending in [&deep, &shared.ending] {
             match (ending, &look_ahead) {
                 (
-                    Ending::Stuck {
+                    SearchResult::Stuck {
                         operation, place, ..
                     },
-                    Ending::Stuck {
+                    SearchResult::Stuck {
                         operation: same,
                         place: same_place,
                         ..
                     },
                 ) => assert_eq!((operation, place), (same, same_place), "seed {seed}"),
-                (Ending::Linearizable { .. }, Ending::Linearizable { .. }) => {}
+                (SearchResult::Linearizable { .. }, SearchResult::Linearizable { .. }) => {}
                 _ => panic!("seed {seed}: {ending:?} and {look_ahead:?}"),
             }
         }
-        if let Ending::Linearizable { order } = &deep {
+        if let SearchResult::Linearizable { order } = &deep {
             let replayed = replay(&mut RegisterMachine::new(&partition), steps, order);
             assert_eq!(replayed, Ok(()), "seed {seed}");
         }
-        let linearizable = matches!(look_ahead, Ending::Linearizable { .. });
+        let linearizable = matches!(look_ahead, SearchResult::Linearizable { .. });
         match zones(&partition) {
             Zones::Order(_) => assert!(linearizable, "seed {seed}"),
             Zones::Contradiction(contradiction) => {

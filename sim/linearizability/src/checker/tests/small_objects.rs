@@ -5,32 +5,36 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::checker::tests::small_registers::Drawn;
-use crate::history::input::Model;
-use crate::history::recorded::{Asked, History, NEVER, Outcome, Recorded};
-use crate::history::values::{ABSENT, Form, Val};
+use crate::checker::tests::small_registers::RandomOperation;
+use crate::history::input::BuiltinModel;
+use crate::history::recorded::{Invocation, NEVER, Outcome, RecordedHistory, RecordedOperation};
+use crate::history::values::{ABSENT, ValueId, ValueKind};
 
 /// A history and the initial state of its object.
-pub struct Small {
-    pub history: History,
+pub struct SmallObjectHistory {
+    pub history: RecordedHistory,
     start: State,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum State {
-    Queue(VecDeque<Val>),
-    Set(BTreeSet<Val>),
-    Registers(BTreeMap<Val, Val>),
+    Queue(VecDeque<ValueId>),
+    Set(BTreeSet<ValueId>),
+    Registers(BTreeMap<ValueId, ValueId>),
 }
 
 /// Builds a history of `model` from `drawn`. With `unique`, each value is enqueued or added once,
 /// and a set that is read as a whole has no removes.
-pub fn small_object(drawn: &[Drawn], model: Model, unique: bool) -> Small {
-    let mut history = History::default();
+pub fn small_object(
+    drawn: &[RandomOperation],
+    model: BuiltinModel,
+    unique: bool,
+) -> SmallObjectHistory {
+    let mut history = RecordedHistory::default();
     history.keys.push(ABSENT);
     let start = match model {
-        Model::Queue => State::Queue(VecDeque::new()),
-        Model::Set => State::Set(BTreeSet::new()),
+        BuiltinModel::Queue => State::Queue(VecDeque::new()),
+        BuiltinModel::Set => State::Set(BTreeSet::new()),
         _ => State::Registers(BTreeMap::new()),
     };
     // Half of the set histories have whole-set reads.
@@ -50,24 +54,24 @@ pub fn small_object(drawn: &[Drawn], model: Model, unique: bool) -> Small {
             } else {
                 1 + draw.value % 3
             };
-            values.intern(Form::Other, number.to_string().as_bytes())
+            values.intern(ValueKind::Other, number.to_string().as_bytes())
         };
         let values = &mut history.values;
         let asked = match (&start, draw.kind) {
-            (State::Queue(_), 0..8) => Asked::Enqueue(value(values, true)),
-            (State::Queue(_), _) => Asked::Dequeue,
-            (State::Set(_), 0..7) => Asked::Add(value(values, true)),
-            (State::Set(_), 7..11) if whole => Asked::Read,
-            (State::Set(_), _) if unique && whole => Asked::Read,
-            (State::Set(_), 11..14) => Asked::Remove(value(values, false)),
-            (State::Set(_), _) => Asked::Contains(value(values, false)),
-            (State::Registers(_), _) => Asked::Txn(transaction(draw, values)),
+            (State::Queue(_), 0..8) => Invocation::Enqueue(value(values, true)),
+            (State::Queue(_), _) => Invocation::Dequeue,
+            (State::Set(_), 0..7) => Invocation::Add(value(values, true)),
+            (State::Set(_), 7..11) if whole => Invocation::Read,
+            (State::Set(_), _) if unique && whole => Invocation::Read,
+            (State::Set(_), 11..14) => Invocation::Remove(value(values, false)),
+            (State::Set(_), _) => Invocation::Contains(value(values, false)),
+            (State::Registers(_), _) => Invocation::Txn(transaction(draw, values)),
         };
         points.push((
             u64::from(draw.call) + u64::from(draw.point) % (u64::from(draw.length) + 1),
             at,
         ));
-        history.operations.push(Recorded {
+        history.operations.push(RecordedOperation {
             call: u64::from(draw.call),
             ret: u64::from(draw.call + draw.length),
             place: None,
@@ -82,7 +86,7 @@ pub fn small_object(drawn: &[Drawn], model: Model, unique: bool) -> Small {
     let mut state = start.clone();
     for (_, at) in points {
         let draw = drawn[at];
-        let Recorded { asked, .. } = history.operations[at];
+        let RecordedOperation { asked, .. } = history.operations[at];
         let before = state.clone();
         if !draw.unknown || draw.other.is_multiple_of(2) {
             run(&mut state, asked, &history);
@@ -103,11 +107,11 @@ pub fn small_object(drawn: &[Drawn], model: Model, unique: bool) -> Small {
             operation.outcome = outcome;
         }
     }
-    Small { history, start }
+    SmallObjectHistory { history, start }
 }
 
 /// Returns a transaction of one or two accesses to three registers.
-fn transaction(draw: &Drawn, values: &mut crate::history::values::Values) -> Val {
+fn transaction(draw: &RandomOperation, values: &mut crate::history::values::Values) -> ValueId {
     let [read, write] = ["read", "write"].map(|name| values.text(name.as_bytes()));
     let mut parts = Vec::new();
     for (writes, key, value) in [
@@ -123,7 +127,7 @@ fn transaction(draw: &Drawn, values: &mut crate::history::values::Values) -> Val
         ),
     ] {
         let key = values.text(&[b'x' + key]);
-        let value = values.intern(Form::Other, value.to_string().as_bytes());
+        let value = values.intern(ValueKind::Other, value.to_string().as_bytes());
         parts.push(if writes {
             values.list(&[write, key, value])
         } else {
@@ -136,10 +140,10 @@ fn transaction(draw: &Drawn, values: &mut crate::history::values::Values) -> Val
     values.list(&parts)
 }
 
-fn shuffled(state: &State, by: u8, history: &mut History) -> State {
+fn shuffled(state: &State, by: u8, history: &mut RecordedHistory) -> State {
     let value = history
         .values
-        .intern(Form::Other, (1 + by % 4).to_string().as_bytes());
+        .intern(ValueKind::Other, (1 + by % 4).to_string().as_bytes());
     let mut other = state.clone();
     match &mut other {
         State::Queue(queue) => {
@@ -160,8 +164,8 @@ fn shuffled(state: &State, by: u8, history: &mut History) -> State {
 }
 
 /// Returns the accesses of a transaction as (is a write, key, value if known).
-fn parts(history: &History, transaction: Val) -> Vec<(bool, Val, Option<Val>)> {
-    let part = |part: &Val| {
+fn parts(history: &RecordedHistory, transaction: ValueId) -> Vec<(bool, ValueId, Option<ValueId>)> {
+    let part = |part: &ValueId| {
         let part = history.values.members(*part).expect("an access is a list");
         let writes = history.values.bytes(part[0]) == b"write";
         (writes, part[1], part.get(2).copied())
@@ -174,13 +178,13 @@ fn parts(history: &History, transaction: Val) -> Vec<(bool, Val, Option<Val>)> {
 }
 
 /// Applies the effect of an operation to `state`.
-fn run(state: &mut State, asked: Asked, history: &History) {
+fn run(state: &mut State, asked: Invocation, history: &RecordedHistory) {
     match (state, asked) {
-        (State::Queue(queue), Asked::Enqueue(value)) => queue.push_back(value),
-        (State::Queue(queue), Asked::Dequeue) => _ = queue.pop_front(),
-        (State::Set(set), Asked::Add(value)) => _ = set.insert(value),
-        (State::Set(set), Asked::Remove(value)) => _ = set.remove(&value),
-        (State::Registers(registers), Asked::Txn(transaction)) => {
+        (State::Queue(queue), Invocation::Enqueue(value)) => queue.push_back(value),
+        (State::Queue(queue), Invocation::Dequeue) => _ = queue.pop_front(),
+        (State::Set(set), Invocation::Add(value)) => _ = set.insert(value),
+        (State::Set(set), Invocation::Remove(value)) => _ = set.remove(&value),
+        (State::Registers(registers), Invocation::Txn(transaction)) => {
             for (writes, key, value) in parts(history, transaction) {
                 if let (true, Some(value)) = (writes, value) {
                     registers.insert(key, value);
@@ -193,22 +197,29 @@ fn run(state: &mut State, asked: Asked, history: &History) {
 
 /// Returns the result of an operation in `state`. With `reports_change`, an add or remove reports
 /// whether it changed the set.
-fn answer(state: &State, asked: Asked, reports_change: bool, history: &mut History) -> Outcome {
+fn answer(
+    state: &State,
+    asked: Invocation,
+    reports_change: bool,
+    history: &mut RecordedHistory,
+) -> Outcome {
     let [no, yes] =
-        ["false", "true"].map(|truth| history.values.intern(Form::Other, truth.as_bytes()));
+        ["false", "true"].map(|truth| history.values.intern(ValueKind::Other, truth.as_bytes()));
     let truth = |truth: bool| Outcome::Ok(if truth { yes } else { no });
     match (state, asked) {
-        (State::Queue(queue), Asked::Dequeue) => {
+        (State::Queue(queue), Invocation::Dequeue) => {
             Outcome::Ok(queue.front().copied().unwrap_or(ABSENT))
         }
-        (State::Set(set), Asked::Read) => {
-            let members: Vec<Val> = set.iter().rev().copied().collect();
+        (State::Set(set), Invocation::Read) => {
+            let members: Vec<ValueId> = set.iter().rev().copied().collect();
             Outcome::Ok(history.values.list(&members))
         }
-        (State::Set(set), Asked::Contains(value)) => truth(set.contains(&value)),
-        (State::Set(set), Asked::Add(value)) if reports_change => truth(!set.contains(&value)),
-        (State::Set(set), Asked::Remove(value)) if reports_change => truth(set.contains(&value)),
-        (State::Registers(registers), Asked::Txn(transaction)) => {
+        (State::Set(set), Invocation::Contains(value)) => truth(set.contains(&value)),
+        (State::Set(set), Invocation::Add(value)) if reports_change => truth(!set.contains(&value)),
+        (State::Set(set), Invocation::Remove(value)) if reports_change => {
+            truth(set.contains(&value))
+        }
+        (State::Registers(registers), Invocation::Txn(transaction)) => {
             let [read, write] = ["read", "write"].map(|name| history.values.text(name.as_bytes()));
             let mut registers = registers.clone();
             let mut seen = Vec::new();
@@ -227,7 +238,7 @@ fn answer(state: &State, asked: Asked, reports_change: bool, history: &mut Histo
     }
 }
 
-impl Small {
+impl SmallObjectHistory {
     /// Returns whether some legal order of `operations` contains all `required` ones.
     pub fn has_order(&self, operations: &[usize], required: &dyn Fn(usize) -> bool) -> bool {
         let mut left = operations.to_vec();
@@ -278,26 +289,26 @@ impl Small {
     }
 
     /// Returns the state after `operation`, or `None` if its result is impossible in `state`.
-    fn after(&self, state: &State, operation: &Recorded) -> Option<State> {
+    fn after(&self, state: &State, operation: &RecordedOperation) -> Option<State> {
         let history = &self.history;
         let mut after = state.clone();
         if let Outcome::Ok(answer) = operation.outcome {
             let truth = (answer != ABSENT).then(|| history.values.bytes(answer) == b"true");
             let possible = match (state, operation.asked) {
-                (State::Queue(queue), Asked::Dequeue) => {
+                (State::Queue(queue), Invocation::Dequeue) => {
                     queue.front().copied().unwrap_or(ABSENT) == answer
                 }
-                (State::Set(set), Asked::Read) => {
+                (State::Set(set), Invocation::Read) => {
                     let members = history.values.members(answer).unwrap_or_default();
                     *set == members.iter().copied().collect()
                 }
-                (State::Set(set), Asked::Contains(value) | Asked::Remove(value)) => {
+                (State::Set(set), Invocation::Contains(value) | Invocation::Remove(value)) => {
                     truth.is_none_or(|truth| truth == set.contains(&value))
                 }
-                (State::Set(set), Asked::Add(value)) => {
+                (State::Set(set), Invocation::Add(value)) => {
                     truth.is_none_or(|truth| truth != set.contains(&value))
                 }
-                (State::Registers(registers), Asked::Txn(_)) => {
+                (State::Registers(registers), Invocation::Txn(_)) => {
                     let mut registers = registers.clone();
                     parts(history, answer)
                         .into_iter()

@@ -6,9 +6,9 @@
 use proptest::prelude::*;
 use proptest::test_runner::RngAlgorithm;
 
-use crate::checker::partition::Timed;
-use crate::history::recorded::{NEVER, What};
-use crate::history::values::{ABSENT, Val, Values};
+use crate::checker::partition::TimedOperation;
+use crate::history::recorded::{NEVER, RegisterOperation};
+use crate::history::values::{ABSENT, ValueId, Values};
 
 /// Returns the configuration for a property test with many cases. The default RNG, ChaCha, is very
 /// slow in a debug build.
@@ -22,7 +22,7 @@ pub fn fast_config(cases: u32) -> ProptestConfig {
 
 /// The random parameters of one operation.
 #[derive(Clone, Copy, Debug)]
-pub struct Drawn {
+pub struct RandomOperation {
     pub call: u8,
     pub length: u8,
     pub kind: u8,
@@ -33,7 +33,7 @@ pub struct Drawn {
     pub wrong: bool,
 }
 
-pub fn drawn(max_operations: usize) -> impl Strategy<Value = Vec<Drawn>> {
+pub fn random_operations(max_operations: usize) -> impl Strategy<Value = Vec<RandomOperation>> {
     let one = (
         0..14u8,
         0..6u8,
@@ -45,7 +45,7 @@ pub fn drawn(max_operations: usize) -> impl Strategy<Value = Vec<Drawn>> {
         prop::bool::weighted(0.12),
     );
     let one = one.prop_map(
-        |(call, length, kind, value, other, point, unknown, wrong)| Drawn {
+        |(call, length, kind, value, other, point, unknown, wrong)| RandomOperation {
             call,
             length,
             kind,
@@ -73,12 +73,16 @@ pub enum Shape {
 }
 
 /// A history and its values.
-pub struct Small {
-    pub operations: Vec<Timed>,
+pub struct SmallHistory {
+    pub operations: Vec<TimedOperation>,
     pub values: Values,
 }
 
-pub fn small(drawn: &[Drawn], shape: Shape, mostly_correct: bool) -> Small {
+pub fn small_history(
+    drawn: &[RandomOperation],
+    shape: Shape,
+    mostly_correct: bool,
+) -> SmallHistory {
     let mut values = Values::default();
     for text in ["a", "b", "ab", "aa", "ba", "aba", ""] {
         values.text(text.as_bytes());
@@ -99,35 +103,35 @@ pub fn small(drawn: &[Drawn], shape: Shape, mostly_correct: bool) -> Small {
                 written.push(value);
                 value
             } else {
-                Val(u32::from(draw.value) % few)
+                ValueId(u32::from(draw.value) % few)
             }
         };
         let what = match draw.kind {
-            0..6 => What::Read(ABSENT),
-            6..9 => What::Write(new(&mut values, few)),
+            0..6 => RegisterOperation::Read(ABSENT),
+            6..9 => RegisterOperation::Write(new(&mut values, few)),
             9..12 => {
                 let new = new(&mut values, 4);
                 let expected = if unique {
                     written[usize::from(draw.other) % written.len()]
                 } else {
-                    Val(u32::from(draw.other) % 4)
+                    ValueId(u32::from(draw.other) % 4)
                 };
                 if expected == new {
                     continue;
                 }
-                What::Cas { expected, new }
+                RegisterOperation::Cas { expected, new }
             }
-            12 if shape != Shape::UniqueAppends => What::Differs(if unique {
+            12 if shape != Shape::UniqueAppends => RegisterOperation::Differs(if unique {
                 ABSENT
             } else {
-                Val(u32::from(draw.value) % 4)
+                ValueId(u32::from(draw.value) % 4)
             }),
-            13..16 if appends => What::Append(if unique {
+            13..16 if appends => RegisterOperation::Append(if unique {
                 new(&mut values, 1)
             } else {
-                Val(1 + u32::from(draw.value) % 3)
+                ValueId(1 + u32::from(draw.value) % 3)
             }),
-            _ => What::Read(ABSENT),
+            _ => RegisterOperation::Read(ABSENT),
         };
         let ret = u64::from(draw.call + draw.length);
         points.push((
@@ -135,7 +139,7 @@ pub fn small(drawn: &[Drawn], shape: Shape, mostly_correct: bool) -> Small {
             operations.len(),
         ));
         operations.push((
-            Timed {
+            TimedOperation {
                 call: u64::from(draw.call),
                 ret,
                 what,
@@ -154,11 +158,15 @@ pub fn small(drawn: &[Drawn], shape: Shape, mostly_correct: bool) -> Small {
         let any = if unique {
             written[usize::from(draw.value) % choices]
         } else {
-            Val(u32::from(draw.value) % few)
+            ValueId(u32::from(draw.value) % few)
         };
         let wrong = draw.wrong || !mostly_correct;
-        let unknown = draw.unknown && !matches!(operation.what, What::Read(_) | What::Differs(_));
-        if let What::Append(tail) = operation.what {
+        let unknown = draw.unknown
+            && !matches!(
+                operation.what,
+                RegisterOperation::Read(_) | RegisterOperation::Differs(_)
+            );
+        if let RegisterOperation::Append(tail) = operation.what {
             piece = Some(tail);
         }
         if unknown {
@@ -168,7 +176,7 @@ pub fn small(drawn: &[Drawn], shape: Shape, mostly_correct: bool) -> Small {
             }
         }
         match &mut operation.what {
-            What::Read(value) => {
+            RegisterOperation::Read(value) => {
                 *value = match piece {
                     _ if !wrong => state,
                     // Simulate a duplicate of the last append.
@@ -176,13 +184,13 @@ pub fn small(drawn: &[Drawn], shape: Shape, mostly_correct: bool) -> Small {
                     _ => any,
                 };
             }
-            What::Differs(value) => gone[at] = *value == state && !wrong,
-            What::Write(value) => state = *value,
-            What::Append(tail) => state = joined(&mut values, state, *tail),
-            What::Cas { expected, new } if *expected == state => state = *new,
-            What::Cas { .. } if unknown || wrong => {}
+            RegisterOperation::Differs(value) => gone[at] = *value == state && !wrong,
+            RegisterOperation::Write(value) => state = *value,
+            RegisterOperation::Append(tail) => state = joined(&mut values, state, *tail),
+            RegisterOperation::Cas { expected, new } if *expected == state => state = *new,
+            RegisterOperation::Cas { .. } if unknown || wrong => {}
             // A failed compare-and-set is a read of the current value.
-            What::Cas { .. } => operation.what = What::Read(state),
+            RegisterOperation::Cas { .. } => operation.what = RegisterOperation::Read(state),
         }
     }
     let operations = operations
@@ -191,19 +199,19 @@ pub fn small(drawn: &[Drawn], shape: Shape, mostly_correct: bool) -> Small {
         .filter(|(_, gone)| !gone)
         .map(|((operation, _), _)| operation)
         .collect();
-    Small { operations, values }
+    SmallHistory { operations, values }
 }
 
-pub fn joined(values: &mut Values, head: Val, tail: Val) -> Val {
+pub fn joined(values: &mut Values, head: ValueId, tail: ValueId) -> ValueId {
     let whole = [values.bytes(head), values.bytes(tail)].concat();
     values.text(&whole)
 }
 
 /// Returns whether the operations are linearizable, by trying every order on the raw timestamps.
 pub fn brute_force(
-    operations: &[Timed],
+    operations: &[TimedOperation],
     values: &mut Values,
-    state: Val,
+    state: ValueId,
     order: &mut Vec<usize>,
 ) -> bool {
     let open = |order: &[usize], at: usize| !order.contains(&at);
@@ -219,11 +227,11 @@ pub fn brute_force(
             continue;
         }
         let after = match next.what {
-            What::Read(value) if value == state => state,
-            What::Differs(value) if value != state => state,
-            What::Write(value) => value,
-            What::Append(tail) => joined(values, state, tail),
-            What::Cas { expected, new } if expected == state => new,
+            RegisterOperation::Read(value) if value == state => state,
+            RegisterOperation::Differs(value) if value != state => state,
+            RegisterOperation::Write(value) => value,
+            RegisterOperation::Append(tail) => joined(values, state, tail),
+            RegisterOperation::Cas { expected, new } if expected == state => new,
             _ => continue,
         };
         order.push(at);

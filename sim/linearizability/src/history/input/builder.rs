@@ -1,17 +1,17 @@
 //! Builds a history from parsed events, and chooses its conventions.
 
 use crate::history::data_type::DataType;
-use crate::history::input::convention::{Conventions, Wanted};
+use crate::history::input::convention::{ConventionOverrides, Conventions};
 use crate::history::input::edn::Edn;
 use crate::history::input::error::InputError;
 use crate::history::input::event::{Event, Parsed};
 use crate::history::input::loaded::LoadedHistory;
-use crate::history::input::outcome::Reading;
+use crate::history::input::outcome::Interpretation;
 use crate::history::input::pairing::Pairing;
 use crate::history::input::timeline::ProcessOrder;
 use crate::history::input::tuples::{Layout, TupleDetector};
 use crate::history::input::{drain, strings, transaction};
-use crate::history::recorded::{History, Outcome};
+use crate::history::recorded::{Outcome, RecordedHistory};
 use crate::history::values::ABSENT;
 
 /// Reading stops after this many errors.
@@ -127,7 +127,7 @@ impl HistoryBuilder {
     }
 
     /// The operations so far.
-    pub fn history(&self) -> &History {
+    pub fn history(&self) -> &RecordedHistory {
         &self.pairing.history
     }
 
@@ -135,7 +135,7 @@ impl HistoryBuilder {
     /// unknown outcome.
     pub fn finish(
         mut self,
-        wanted: &Wanted,
+        wanted: &ConventionOverrides,
         initial: Option<&Edn>,
     ) -> Result<LoadedHistory, InputError> {
         let Pairing {
@@ -174,7 +174,7 @@ impl HistoryBuilder {
                 *index = indices[*index];
             }
         }
-        let zero = Edn::Whole("0".into());
+        let zero = Edn::Integer("0".into());
         let start = initial.or((self.data_type == DataType::Counter).then_some(&zero));
         history.initial = start.map_or(ABSENT, |start| start.intern(&mut history.values));
         strings::check_appends(&history)?;
@@ -218,7 +218,10 @@ impl HistoryBuilder {
 }
 
 /// Replaces nil by the empty string, if the history mentions that string. Returns whether it does.
-fn equate_nil_with_empty(history: &mut History, ambiguous: &mut [(usize, Reading)]) -> bool {
+fn equate_nil_with_empty(
+    history: &mut RecordedHistory,
+    ambiguous: &mut [(usize, Interpretation)],
+) -> bool {
     let Some(empty) = strings::empty_string(history) else {
         return false;
     };
@@ -226,13 +229,13 @@ fn equate_nil_with_empty(history: &mut History, ambiguous: &mut [(usize, Reading
         history.initial = empty;
     }
     for operation in &mut history.operations {
-        operation.asked = strings::ask_without_nil(operation.asked, empty);
-        operation.outcome = strings::observe_without_nil(operation.asked, operation.outcome, empty);
+        operation.asked = strings::invocation_without_nil(operation.asked, empty);
+        operation.outcome = strings::outcome_without_nil(operation.asked, operation.outcome, empty);
     }
     for (index, reading) in ambiguous {
-        if let Reading::Nil(outcomes) | Reading::FailedCas(outcomes) = reading {
+        if let Interpretation::Nil(outcomes) | Interpretation::FailedCas(outcomes) = reading {
             let asked = history.operations[*index].asked;
-            *outcomes = outcomes.map(|outcome| strings::observe_without_nil(asked, outcome, empty));
+            *outcomes = outcomes.map(|outcome| strings::outcome_without_nil(asked, outcome, empty));
         }
     }
     true

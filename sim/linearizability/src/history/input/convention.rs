@@ -5,7 +5,7 @@
 //! only an error had no effect. A failed cas that saw its expected value is a violation under
 //! [`FailedCas::Mismatch`]; otherwise it failed for another reason.
 
-use crate::history::data_type::Model;
+use crate::history::data_type::BuiltinModel;
 
 /// The meaning of a failed cas that carries no `saw`, `mismatch` or error.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,7 +27,7 @@ pub enum Nil {
 
 /// Overrides of the default conventions.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Wanted {
+pub struct ConventionOverrides {
     /// The meaning of a failed cas, or `None` for the default.
     pub failed_cas: Option<FailedCas>,
     /// The meaning of a read of nil, or `None` for the default.
@@ -70,9 +70,9 @@ impl Conventions {
 
     /// Adapts the conventions to `model`: a dequeue of nil always means that the queue was empty.
     #[must_use]
-    pub fn of(self, model: Model) -> Self {
+    pub fn of(self, model: BuiltinModel) -> Self {
         match model {
-            Model::Queue => Self {
+            BuiltinModel::Queue => Self {
                 nil: Nil::Absent,
                 ..self
             },
@@ -82,7 +82,7 @@ impl Conventions {
 
     /// Returns the conventions with the overrides in `wanted` applied.
     #[must_use]
-    pub fn with(self, wanted: &Wanted) -> Self {
+    pub fn with(self, wanted: &ConventionOverrides) -> Self {
         Self {
             failed_cas: wanted.failed_cas.unwrap_or(self.failed_cas),
             nil: wanted.nil.unwrap_or(self.nil),

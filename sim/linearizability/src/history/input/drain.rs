@@ -5,11 +5,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::history::recorded::{Asked, History, Outcome, Recorded};
-use crate::history::values::{ABSENT, Val};
+use crate::history::recorded::{Invocation, Outcome, RecordedHistory, RecordedOperation};
+use crate::history::values::{ABSENT, ValueId};
 
 /// Expands the operations whose indices are in `drains`. Returns the new index of every operation.
-pub fn expand(history: &mut History, drains: &BTreeSet<usize>) -> Vec<usize> {
+pub fn expand(history: &mut RecordedHistory, drains: &BTreeSet<usize>) -> Vec<usize> {
     let left = left_in_queues(history, drains);
     // A crashed drain may have dequeued everything that is left. The earliest one can stand in for
     // all others, because it never ends.
@@ -30,7 +30,7 @@ pub fn expand(history: &mut History, drains: &BTreeSet<usize>) -> Vec<usize> {
         match operation.outcome {
             Outcome::Ok(list) if drains.contains(&at) => {
                 let items = history.values.members(list).unwrap_or_default();
-                let dequeue = |item: &Val| Recorded {
+                let dequeue = |item: &ValueId| RecordedOperation {
                     outcome: Outcome::Ok(*item),
                     ..operation
                 };
@@ -51,16 +51,16 @@ pub fn expand(history: &mut History, drains: &BTreeSet<usize>) -> Vec<usize> {
 }
 
 /// For each key, how many values may have been enqueued and were not seen to be dequeued.
-fn left_in_queues(history: &History, drains: &BTreeSet<usize>) -> Vec<usize> {
+fn left_in_queues(history: &RecordedHistory, drains: &BTreeSet<usize>) -> Vec<usize> {
     let mut balance = vec![[0; 2]; history.keys.len()];
     for (at, operation) in history.operations.iter().enumerate() {
         let [enqueued, dequeued] = &mut balance[operation.key as usize];
         match (operation.asked, operation.outcome) {
-            (Asked::Enqueue(_), Outcome::Ok(_) | Outcome::Unknown) => *enqueued += 1,
+            (Invocation::Enqueue(_), Outcome::Ok(_) | Outcome::Unknown) => *enqueued += 1,
             (_, Outcome::Ok(list)) if drains.contains(&at) => {
-                *dequeued += history.values.members(list).map_or(0, <[Val]>::len);
+                *dequeued += history.values.members(list).map_or(0, <[ValueId]>::len);
             }
-            (Asked::Dequeue, Outcome::Ok(value)) if value != ABSENT => *dequeued += 1,
+            (Invocation::Dequeue, Outcome::Ok(value)) if value != ABSENT => *dequeued += 1,
             _ => {}
         }
     }

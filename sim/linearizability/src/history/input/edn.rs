@@ -2,10 +2,10 @@
 //! namespaced maps and `#<Object>`. [`Edn`] also represents the values of the other formats.
 
 use crate::history::input::text::is_comment;
-use crate::history::values::{ABSENT, Form, Val, Values};
+use crate::history::values::{ABSENT, ValueId, ValueKind, Values};
 
 /// The maximum nesting depth of forms.
-const DEEPEST: usize = 64;
+const MAX_DEPTH: usize = 64;
 
 /// An EDN form.
 #[derive(Clone, PartialEq, Debug)]
@@ -17,7 +17,7 @@ pub enum Edn {
     /// A keyword, without its colon.
     Keyword(String),
     /// An integer, in canonical digits.
-    Whole(String),
+    Integer(String),
     /// A symbol, character or boolean as written, or a decimal number in its shortest form.
     Other(String),
     /// A vector or list.
@@ -60,27 +60,29 @@ impl Edn {
     /// The value of an integer that fits `T`.
     pub fn as_integer<T: std::str::FromStr>(&self) -> Option<T> {
         match self {
-            Edn::Whole(digits) => digits.parse().ok(),
+            Edn::Integer(digits) => digits.parse().ok(),
             _ => None,
         }
     }
 
     /// Interns the form as an opaque value.
-    pub fn intern(&self, values: &mut Values) -> Val {
+    pub fn intern(&self, values: &mut Values) -> ValueId {
         match self {
             Edn::Nil => ABSENT,
             Edn::Text(text) => values.text(text.as_bytes()),
-            Edn::Whole(text) | Edn::Other(text) => values.intern(Form::Other, text.as_bytes()),
-            other => values.intern(Form::Other, other.canonical().as_bytes()),
+            Edn::Integer(text) | Edn::Other(text) => {
+                values.intern(ValueKind::Other, text.as_bytes())
+            }
+            other => values.intern(ValueKind::Other, other.canonical().as_bytes()),
         }
     }
 
     /// Interns the form so that [`Values::members`] can look into its lists.
-    pub fn intern_list(&self, values: &mut Values) -> Val {
+    pub fn intern_list(&self, values: &mut Values) -> ValueId {
         let Edn::List(members) = self else {
             return self.intern(values);
         };
-        let members: Vec<Val> = members
+        let members: Vec<ValueId> = members
             .iter()
             .map(|member| member.intern_list(values))
             .collect();
@@ -114,7 +116,7 @@ impl Edn {
                 out.push(':');
                 out.push_str(name);
             }
-            Edn::Whole(text) | Edn::Other(text) => out.push_str(text),
+            Edn::Integer(text) | Edn::Other(text) => out.push_str(text),
             Edn::List(items) => {
                 out.push('[');
                 for (at, item) in items.iter().enumerate() {
@@ -273,8 +275,8 @@ impl<'t> Reader<'t> {
     }
 
     fn form(&mut self, depth: usize) -> Result<Edn, String> {
-        if depth > DEEPEST {
-            return Err(format!("forms are nested deeper than {DEEPEST}"));
+        if depth > MAX_DEPTH {
+            return Err(format!("forms are nested deeper than {MAX_DEPTH}"));
         }
         self.skip_blank(depth)?;
         match self.peek() {
@@ -464,7 +466,7 @@ impl<'t> Reader<'t> {
         }
         Ok(whole(word).map_or_else(
             || Edn::Other(decimal(word).unwrap_or_else(|| word.into())),
-            Edn::Whole,
+            Edn::Integer,
         ))
     }
 }
@@ -530,7 +532,7 @@ mod tests {
     #[test]
     fn basic_forms_are_parsed() {
         assert_eq!(one("nil"), Edn::Nil);
-        assert_eq!(one(" ; so\n #_ ignored -007N"), Edn::Whole("-7".into()));
+        assert_eq!(one(" ; so\n #_ ignored -007N"), Edn::Integer("-7".into()));
         assert_eq!(one("1.50"), one("15e-1"));
         assert_ne!(one("1.0"), one("1"));
         assert_eq!(
@@ -539,7 +541,7 @@ mod tests {
         );
         let op =
             one("#jepsen.history.Op{:process 3, :value #jepsen.independent.Tuple [:k [1 nil]]}");
-        assert_eq!(op.get("process"), Some(&Edn::Whole("3".into())));
+        assert_eq!(op.get("process"), Some(&Edn::Integer("3".into())));
         let mut text = String::new();
         op.get("value")
             .expect("the map has a value")
@@ -580,7 +582,7 @@ mod tests {
         assert_eq!(one("{:a 1 #_:b #_ [2 {}]}"), one("{:a 1}"));
         assert_eq!(
             one("[##Inf 3]"),
-            Edn::List(vec![Edn::Other("##Inf".into()), Edn::Whole("3".into())])
+            Edn::List(vec![Edn::Other("##Inf".into()), Edn::Integer("3".into())])
         );
         assert!(Reader::new(&"#_".repeat(100_000), 1).next().is_err());
     }

@@ -10,7 +10,7 @@ use crate::history::input::edn::Edn;
 use crate::history::input::function::Function;
 use crate::history::input::time::Timestamp;
 use crate::history::input::transaction;
-use crate::history::recorded::Place;
+use crate::history::recorded::LogPosition;
 
 /// Jepsen's `:type`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -56,7 +56,7 @@ impl ProcessId {
     /// The process that a field's value identifies.
     pub fn of(value: &Edn) -> Result<Self, String> {
         match value.untagged() {
-            Edn::Whole(name) | Edn::Keyword(name) => Ok(Self::named(name)),
+            Edn::Integer(name) | Edn::Keyword(name) => Ok(Self::named(name)),
             Edn::Text(name) => Ok(Self::named(name.strip_prefix(':').unwrap_or(name))),
             Edn::Other(symbol) if symbol.starts_with(char::is_alphabetic) => {
                 Ok(Self::named(symbol))
@@ -103,7 +103,7 @@ pub struct Event {
     pub key: Option<Edn>,
     pub value: Option<Edn>,
     pub time: Timestamp,
-    pub place: Option<Place>,
+    pub place: Option<LogPosition>,
     /// The value that a failed cas found.
     pub saw: Option<Edn>,
     /// Whether a failed cas found another value than it expected, if the event says so.

@@ -79,7 +79,7 @@ impl Function {
     }
 
     /// Whether the value of a completion is a result, rather than a copy of the argument.
-    pub fn answers(self) -> bool {
+    pub fn returns_result(self) -> bool {
         matches!(
             self,
             Self::Read | Self::Dequeue | Self::Contains | Self::Drain

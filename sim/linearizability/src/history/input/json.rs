@@ -17,7 +17,7 @@ use crate::history::input::edn::Edn;
 const FIELDS_MAX: usize = 1000;
 
 /// The maximum nesting depth of values.
-const DEEPEST: usize = 64;
+const MAX_DEPTH: usize = 64;
 
 /// The largest absolute exponent. The limit keeps a short number from expanding to gigabytes.
 const EXPONENT_MAX: usize = 1000;
@@ -31,8 +31,8 @@ pub fn value(text: &str) -> Result<Edn, String> {
 }
 
 fn nested(text: &str, depth: usize) -> Result<Edn, String> {
-    if depth > DEEPEST {
-        return Err(format!("values are nested deeper than {DEEPEST}"));
+    if depth > MAX_DEPTH {
+        return Err(format!("values are nested deeper than {MAX_DEPTH}"));
     }
     let wrong = |error: serde_json::Error| error.to_string();
     Ok(match text.as_bytes().first() {
@@ -60,7 +60,7 @@ fn nested(text: &str, depth: usize) -> Result<Edn, String> {
         }
         _ => match number(text)?.into_owned() {
             fraction if fraction.contains('.') => Edn::Other(fraction),
-            whole => Edn::Whole(whole),
+            whole => Edn::Integer(whole),
         },
     })
 }

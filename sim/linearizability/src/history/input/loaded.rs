@@ -2,14 +2,14 @@
 
 use crate::history::data_type::DataType;
 use crate::history::input::convention::{Conventions, FailedCas, Nil};
-use crate::history::input::outcome::Reading;
-use crate::history::recorded::{History, Outcome};
+use crate::history::input::outcome::Interpretation;
+use crate::history::recorded::{Outcome, RecordedHistory};
 
 /// A history and the conventions under which it was read.
 #[derive(Clone, Debug)]
 pub struct Input {
     /// The history.
-    pub history: History,
+    pub history: RecordedHistory,
     /// The conventions in effect.
     pub conventions: Conventions,
 }
@@ -19,7 +19,7 @@ pub struct Input {
 #[non_exhaustive]
 pub struct LoadedHistory {
     /// The operations, under [`LoadedHistory::conventions`].
-    pub history: History,
+    pub history: RecordedHistory,
     /// The data type that the operations are on.
     pub data_type: DataType,
     /// The conventions in effect.
@@ -29,7 +29,7 @@ pub struct LoadedHistory {
     /// How many operations succeeded, or were a cas that failed without an error. A history without
     /// any has no observation to check.
     pub answered: usize,
-    pub(super) ambiguous: Vec<(usize, Reading)>,
+    pub(super) ambiguous: Vec<(usize, Interpretation)>,
 }
 
 impl LoadedHistory {
@@ -39,11 +39,11 @@ impl LoadedHistory {
         let mut changed = 0;
         for &(index, reading) in &self.ambiguous {
             let outcome: Outcome = match (reading, conventions.nil, conventions.failed_cas) {
-                (Reading::Certain(outcome), ..)
-                | (Reading::Nil([outcome, _]), Nil::Absent, _)
-                | (Reading::Nil([_, outcome]), Nil::Unknown, _)
-                | (Reading::FailedCas([outcome, _]), _, FailedCas::Mismatch)
-                | (Reading::FailedCas([_, outcome]), _, FailedCas::NoEffect) => outcome,
+                (Interpretation::Certain(outcome), ..)
+                | (Interpretation::Nil([outcome, _]), Nil::Absent, _)
+                | (Interpretation::Nil([_, outcome]), Nil::Unknown, _)
+                | (Interpretation::FailedCas([outcome, _]), _, FailedCas::Mismatch)
+                | (Interpretation::FailedCas([_, outcome]), _, FailedCas::NoEffect) => outcome,
             };
             let previous = std::mem::replace(&mut self.history.operations[index].outcome, outcome);
             changed += usize::from(previous != outcome);

@@ -38,10 +38,10 @@ mod tuples;
 
 use std::io::BufRead;
 
-use crate::history::recorded::History;
+use crate::history::recorded::RecordedHistory;
 
-pub use crate::history::data_type::{DataType, Model};
-pub use convention::{Conventions, FailedCas, Nil, Wanted};
+pub use crate::history::data_type::{BuiltinModel, DataType};
+pub use convention::{ConventionOverrides, Conventions, FailedCas, Nil};
 pub use error::InputError;
 pub use format::Format;
 pub use loaded::{Input, LoadedHistory};
@@ -52,8 +52,12 @@ pub use reader::HistoryReader;
 ///
 /// # Errors
 /// Returns the malformed lines, or the first line that is inconsistent with earlier ones.
-pub fn read(input: impl BufRead, format: Format, model: Model) -> Result<History, InputError> {
-    read_as(input, format, model, &Wanted::default()).map(|input| input.history)
+pub fn read(
+    input: impl BufRead,
+    format: Format,
+    model: BuiltinModel,
+) -> Result<RecordedHistory, InputError> {
+    read_as(input, format, model, &ConventionOverrides::default()).map(|input| input.history)
 }
 
 /// Reads a history to its end, with the overrides in `wanted`. Use [`HistoryReader`] to get the
@@ -64,8 +68,8 @@ pub fn read(input: impl BufRead, format: Format, model: Model) -> Result<History
 pub fn read_as(
     input: impl BufRead,
     format: Format,
-    model: Model,
-    wanted: &Wanted,
+    model: BuiltinModel,
+    wanted: &ConventionOverrides,
 ) -> Result<Input, InputError> {
     let mut reader = HistoryReader::new(ReadOptions {
         format,

@@ -8,7 +8,7 @@ use crate::history::input::function::Function;
 use crate::history::input::json::{self, Object};
 use crate::history::input::time::Timestamp;
 use crate::history::input::transaction;
-use crate::history::recorded::Place;
+use crate::history::recorded::LogPosition;
 
 /// The field that holds the time of an event, unless the user names another.
 pub const TIME: &str = "time";
@@ -117,20 +117,22 @@ pub fn parse(
 }
 
 /// The log position. An `index` without a `slot` is Jepsen's event number and is ignored.
-fn place(map: &dyn Fields, function: Function) -> Result<Option<Place>, String> {
+fn place(map: &dyn Fields, function: Function) -> Result<Option<LogPosition>, String> {
     let Some(slot) = map.non_nil("slot")? else {
         return Ok(None);
     };
-    let slot = slot.as_integer().filter(|slot| *slot < Place::SLOT_END);
+    let slot = slot
+        .as_integer()
+        .filter(|slot| *slot < LogPosition::SLOT_END);
     let slot = slot.ok_or("the slot must be an integer from 0 to 2^48 - 1")?;
     Ok(Some(match map.non_nil("index")? {
-        None if function == Function::Read => Place::after(slot),
-        None => Place::new(slot, 0),
+        None if function == Function::Read => LogPosition::after(slot),
+        None => LogPosition::new(slot, 0),
         Some(index) => {
             let index = index
                 .as_integer()
                 .ok_or("the index must be an integer from 0 to 65535")?;
-            Place::new(slot, index)
+            LogPosition::new(slot, index)
         }
     }))
 }

@@ -1,7 +1,7 @@
 //! Settings for reading a history.
 
 use crate::history::data_type::DataType;
-use crate::history::input::convention::Wanted;
+use crate::history::input::convention::ConventionOverrides;
 use crate::history::input::format::Format;
 
 /// Where the time of an event in a JSON or EDN map comes from.
@@ -26,7 +26,7 @@ pub struct ReadOptions {
     /// The file format.
     pub format: Format,
     /// Overrides of the default conventions.
-    pub wanted: Wanted,
+    pub wanted: ConventionOverrides,
     /// Where times come from.
     pub time_field: TimeField,
 }
@@ -38,7 +38,7 @@ impl ReadOptions {
         Self {
             data_type,
             format: Format::Auto,
-            wanted: Wanted::default(),
+            wanted: ConventionOverrides::default(),
             time_field: TimeField::Default,
         }
     }

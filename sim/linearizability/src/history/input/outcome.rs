@@ -6,12 +6,12 @@ use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind};
 use crate::history::input::function::Function;
 use crate::history::input::transaction;
-use crate::history::recorded::{Asked, Outcome, Recorded};
-use crate::history::values::{ABSENT, Val, Values};
+use crate::history::recorded::{Invocation, Outcome, RecordedOperation};
+use crate::history::values::{ABSENT, ValueId, Values};
 
 /// The outcome of a completion, which may depend on a convention.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Reading {
+pub enum Interpretation {
     /// The outcome under every convention.
     Certain(Outcome),
     /// The outcomes under `--nil absent` and `--nil unknown`.
@@ -22,7 +22,11 @@ pub enum Reading {
 
 /// Interprets an invocation. A lock is a register that is nil or "taken", and a drain is a dequeue
 /// until `drain` expands it.
-pub fn asked(event: &Event, data_type: DataType, values: &mut Values) -> Result<Asked, String> {
+pub fn invocation_of(
+    event: &Event,
+    data_type: DataType,
+    values: &mut Values,
+) -> Result<Invocation, String> {
     let value = event.value.as_ref().filter(|value| **value != Edn::Nil);
     let mut intern = |value: &Edn| match data_type {
         DataType::Set | DataType::MultiRegister => value.intern_list(values),
@@ -31,47 +35,49 @@ pub fn asked(event: &Event, data_type: DataType, values: &mut Values) -> Result<
     let taken = || Edn::Text("taken".into());
     let fail = |message: &str| Err(message.into());
     Ok(match (event.function, value) {
-        (Function::Read, _) => Asked::Read,
-        (Function::Delete, _) => Asked::Delete,
-        (Function::Dequeue | Function::Drain, _) => Asked::Dequeue,
-        (Function::Acquire, _) => Asked::Cas {
+        (Function::Read, _) => Invocation::Read,
+        (Function::Delete, _) => Invocation::Delete,
+        (Function::Dequeue | Function::Drain, _) => Invocation::Dequeue,
+        (Function::Acquire, _) => Invocation::Cas {
             expected: ABSENT,
             new: intern(&taken()),
         },
-        (Function::Release, _) => Asked::Cas {
+        (Function::Release, _) => Invocation::Cas {
             expected: intern(&taken()),
             new: ABSENT,
         },
-        (Function::Write, _) => Asked::Write(intern(
+        (Function::Write, _) => Invocation::Write(intern(
             event
                 .value
                 .as_ref()
                 .ok_or("a write needs the value to write")?,
         )),
-        (Function::Cas, Some(Edn::List(pair))) if pair.len() == 2 => Asked::Cas {
+        (Function::Cas, Some(Edn::List(pair))) if pair.len() == 2 => Invocation::Cas {
             expected: intern(&pair[0]),
             new: intern(&pair[1]),
         },
         (Function::Cas, _) => return fail("the value of a cas must be [old, new]"),
-        (Function::Append, Some(text @ Edn::Text(_))) => Asked::Append(intern(text)),
+        (Function::Append, Some(text @ Edn::Text(_))) => Invocation::Append(intern(text)),
         (Function::Append, _) => return fail("the value of an append must be a string"),
-        (Function::Enqueue, Some(value)) => Asked::Enqueue(intern(value)),
+        (Function::Enqueue, Some(value)) => Invocation::Enqueue(intern(value)),
         (Function::Enqueue, None) => {
             return fail("an enqueue needs the value to put into the queue");
         }
         (Function::Increment | Function::Decrement, _) => {
-            Asked::Add(intern(&delta(event.function, value)?))
+            Invocation::Add(intern(&delta(event.function, value)?))
         }
         (Function::Add, _) if data_type == DataType::Counter => {
-            Asked::Add(intern(&delta(event.function, value)?))
+            Invocation::Add(intern(&delta(event.function, value)?))
         }
-        (Function::Add, Some(value)) => Asked::Add(intern(value)),
-        (Function::Remove, Some(value)) => Asked::Remove(intern(value)),
-        (Function::Contains, Some(value)) => Asked::Contains(intern(value)),
+        (Function::Add, Some(value)) => Invocation::Add(intern(value)),
+        (Function::Remove, Some(value)) => Invocation::Remove(intern(value)),
+        (Function::Contains, Some(value)) => Invocation::Contains(intern(value)),
         (Function::Add | Function::Remove | Function::Contains, None) => {
             return fail("an add, remove or contains needs a value");
         }
-        (Function::Txn, Some(value)) => Asked::Txn(transaction::called(intern(value), values)?),
+        (Function::Txn, Some(value)) => {
+            Invocation::Txn(transaction::called(intern(value), values)?)
+        }
         (Function::Txn, None) => return fail("a txn needs a list of reads and writes"),
     })
 }
@@ -88,7 +94,7 @@ fn delta(function: Function, value: Option<&Edn>) -> Result<Edn, String> {
         1
     };
     let delta = amount.and_then(|amount| amount.checked_mul(sign));
-    Ok(Edn::Whole(
+    Ok(Edn::Integer(
         delta
             .ok_or("the amount to add to a counter must be a 64-bit integer")?
             .to_string(),
@@ -98,87 +104,87 @@ fn delta(function: Function, value: Option<&Edn>) -> Result<Edn, String> {
 /// Interprets the completion of `operation`.
 pub fn completed(
     event: &Event,
-    operation: &Recorded,
+    operation: &RecordedOperation,
     data_type: DataType,
     values: &mut Values,
-) -> Result<Reading, String> {
+) -> Result<Interpretation, String> {
     match (event.kind, operation.asked) {
         (Kind::Ok, _) => succeeded(event, operation, data_type, values),
-        (Kind::Fail, Asked::Cas { expected, .. }) => Ok(failed_cas(event, expected, values)),
-        (Kind::Fail, _) => Ok(Reading::Certain(Outcome::Fail)),
-        (Kind::Info | Kind::Invoke, _) => Ok(Reading::Certain(Outcome::Unknown)),
+        (Kind::Fail, Invocation::Cas { expected, .. }) => Ok(failed_cas(event, expected, values)),
+        (Kind::Fail, _) => Ok(Interpretation::Certain(Outcome::Fail)),
+        (Kind::Info | Kind::Invoke, _) => Ok(Interpretation::Certain(Outcome::Unknown)),
     }
 }
 
-fn failed_cas(event: &Event, expected: Val, values: &mut Values) -> Reading {
+fn failed_cas(event: &Event, expected: ValueId, values: &mut Values) -> Interpretation {
     let [mismatch, no_effect] = match event.saw.as_ref().map(|saw| saw.intern(values)) {
         // A cas that saw its expected value cannot have been a mismatch.
         Some(saw) if saw == expected => [Outcome::Saw(values.impossible()), Outcome::Saw(saw)],
-        Some(saw) => return Reading::Certain(Outcome::Saw(saw)),
+        Some(saw) => return Interpretation::Certain(Outcome::Saw(saw)),
         None => [Outcome::Mismatch, Outcome::Fail],
     };
     match event.mismatch {
-        Some(true) => Reading::Certain(mismatch),
-        None if !event.has_error => Reading::FailedCas([mismatch, no_effect]),
-        _ => Reading::Certain(no_effect),
+        Some(true) => Interpretation::Certain(mismatch),
+        None if !event.has_error => Interpretation::FailedCas([mismatch, no_effect]),
+        _ => Interpretation::Certain(no_effect),
     }
 }
 
 fn succeeded(
     event: &Event,
-    operation: &Recorded,
+    operation: &RecordedOperation,
     data_type: DataType,
     values: &mut Values,
-) -> Result<Reading, String> {
+) -> Result<Interpretation, String> {
     let fail = |message: &str| Err(message.into());
     let result = match (operation.asked, event.value.as_ref()) {
-        (Asked::Read | Asked::Dequeue, None) => {
+        (Invocation::Read | Invocation::Dequeue, None) => {
             return fail("the ok of a read or dequeue needs the returned value, or null for none");
         }
-        (Asked::Dequeue, Some(value)) if event.function == Function::Drain => match value {
+        (Invocation::Dequeue, Some(value)) if event.function == Function::Drain => match value {
             Edn::List(items) if !items.contains(&Edn::Nil) => {
-                let items: Vec<Val> = items.iter().map(|item| item.intern(values)).collect();
+                let items: Vec<ValueId> = items.iter().map(|item| item.intern(values)).collect();
                 values.list(&items)
             }
             Edn::Nil => values.list(&[]),
             _ if value.name() == Some("exhausted") => values.list(&[]),
             _ => return fail("the ok of a drain needs the list of the values that it dequeued"),
         },
-        (Asked::Read | Asked::Dequeue, Some(Edn::Nil)) => {
-            return Ok(Reading::Nil([Outcome::Ok(ABSENT), Outcome::Fail]));
+        (Invocation::Read | Invocation::Dequeue, Some(Edn::Nil)) => {
+            return Ok(Interpretation::Nil([Outcome::Ok(ABSENT), Outcome::Fail]));
         }
-        (Asked::Read, Some(value)) if data_type == DataType::Set => match value {
+        (Invocation::Read, Some(value)) if data_type == DataType::Set => match value {
             Edn::List(_) => value.intern_list(values),
             Edn::Set(members) => Edn::List(members.clone()).intern_list(values),
             _ => return fail("the ok of a set's read needs a list of its members"),
         },
-        (Asked::Read, Some(value))
+        (Invocation::Read, Some(value))
             if data_type == DataType::Counter && value.as_integer::<i64>().is_none() =>
         {
             return fail("the ok of a counter's read needs a 64-bit integer");
         }
-        (Asked::Read | Asked::Dequeue, Some(value)) => value.intern(values),
-        (Asked::Contains(_), Some(value)) if value.as_bool().is_some() => value.intern(values),
-        (Asked::Contains(_), _) => return fail("the ok of contains needs true or false"),
+        (Invocation::Read | Invocation::Dequeue, Some(value)) => value.intern(values),
+        (Invocation::Contains(_), Some(value)) if value.as_bool().is_some() => value.intern(values),
+        (Invocation::Contains(_), _) => return fail("the ok of contains needs true or false"),
         // A completion need not repeat the value of its invocation.
         (_, None | Some(Edn::Nil)) => ABSENT,
-        (Asked::Txn(asked), Some(value)) => {
+        (Invocation::Txn(asked), Some(value)) => {
             let value = value.intern_list(values);
             let absent = transaction::returned(asked, value, Nil::Absent, values)?;
             let unknown = transaction::returned(asked, value, Nil::Unknown, values)?;
             if absent != unknown {
-                return Ok(Reading::Nil([absent, unknown].map(Outcome::Ok)));
+                return Ok(Interpretation::Nil([absent, unknown].map(Outcome::Ok)));
             }
             absent
         }
-        (asked, _) if self::asked(event, data_type, values) == Ok(asked) => ABSENT,
+        (asked, _) if invocation_of(event, data_type, values) == Ok(asked) => ABSENT,
         // `Pairing` notes that this result is ignored.
-        (Asked::Add(_), Some(result))
+        (Invocation::Add(_), Some(result))
             if data_type == DataType::Counter && result.as_integer::<i64>().is_some() =>
         {
             ABSENT
         }
-        (Asked::Add(_) | Asked::Remove(_), Some(changed))
+        (Invocation::Add(_) | Invocation::Remove(_), Some(changed))
             if data_type == DataType::Set && changed.as_bool().is_some() =>
         {
             changed.intern(values)
@@ -190,5 +196,5 @@ fn succeeded(
             ));
         }
     };
-    Ok(Reading::Certain(Outcome::Ok(result)))
+    Ok(Interpretation::Certain(Outcome::Ok(result)))
 }

@@ -5,20 +5,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::history::data_type::DataType;
 use crate::history::input::event::{Event, Kind, ProcessId};
 use crate::history::input::function::Function;
-use crate::history::input::outcome::{self, Reading};
+use crate::history::input::outcome::{self, Interpretation};
 use crate::history::input::timeline::{ProcessOrder, Timeline};
 use crate::history::input::tuples::{self, Layout};
-use crate::history::recorded::{History, NEVER, Outcome, Recorded};
-use crate::history::values::{ABSENT, Val};
+use crate::history::recorded::{NEVER, Outcome, RecordedHistory, RecordedOperation};
+use crate::history::values::{ABSENT, ValueId};
 
 /// A history under construction.
 pub struct Pairing {
     /// Outcomes that depend on a convention are provisional, and times are positions in the file.
-    pub history: History,
+    pub history: RecordedHistory,
     pub timeline: Timeline,
     pub order: ProcessOrder,
     /// The operations whose outcome depends on a convention.
-    pub ambiguous: Vec<(usize, Reading)>,
+    pub ambiguous: Vec<(usize, Interpretation)>,
     /// The operations that are drains.
     pub drains: BTreeSet<usize>,
     /// Whether a `get` or `put` has a key.
@@ -27,7 +27,7 @@ pub struct Pairing {
     pub ignored_result: Option<u32>,
     data_type: DataType,
     processes: BTreeMap<ProcessId, Process>,
-    keys: BTreeMap<Val, u32>,
+    keys: BTreeMap<ValueId, u32>,
 }
 
 #[derive(Default)]
@@ -47,7 +47,7 @@ impl Pairing {
     /// A history without operations.
     pub fn new(data_type: DataType) -> Self {
         Self {
-            history: History::default(),
+            history: RecordedHistory::default(),
             timeline: Timeline::default(),
             order: ProcessOrder::Sequential,
             ambiguous: Vec::new(),
@@ -141,12 +141,12 @@ impl Pairing {
         if index >= (1 << 31) - 1 {
             return Err("more than 2^31 operations".into());
         }
-        let operation = Recorded {
+        let operation = RecordedOperation {
             call: self.timeline.record(event, index)?,
             ret: NEVER,
             place: event.place,
             key: self.key(event, layout)?,
-            asked: outcome::asked(event, self.data_type, &mut self.history.values)?,
+            asked: outcome::invocation_of(event, self.data_type, &mut self.history.values)?,
             outcome: Outcome::Unknown,
             process: process.index,
             lines: [event.line, 0],
@@ -181,7 +181,7 @@ impl Pairing {
         if function != Function::Read && result.is_some() && result != process.amount {
             self.ignored_result.get_or_insert(event.line);
         }
-        let History {
+        let RecordedHistory {
             operations,
             values,
             keys,
@@ -198,8 +198,8 @@ impl Pairing {
         }
         let reading = outcome::completed(event, operation, self.data_type, values)?;
         operation.outcome = match reading {
-            Reading::Certain(outcome) => outcome,
-            Reading::Nil([outcome, _]) | Reading::FailedCas([_, outcome]) => {
+            Interpretation::Certain(outcome) => outcome,
+            Interpretation::Nil([outcome, _]) | Interpretation::FailedCas([_, outcome]) => {
                 self.ambiguous.push((index, reading));
                 outcome
             }

@@ -178,13 +178,13 @@ fn complete(
         }
     } else if event.function == Function::Contains {
         event.value = result.or(output.find_value(&["found", "exists", "ok"])?);
-    } else if event.function.answers() && flag(&["found", "exists"])? == Some(false) {
+    } else if event.function.returns_result() && flag(&["found", "exists"])? == Some(false) {
         event.value = Some(Edn::Nil);
     } else if succeeded == Some(false) && !is_ok_unused {
         // It may mean a timeout, a refusal or a missing key. An unknown outcome covers all three.
         event.kind = Kind::Info;
         return Ok(true);
-    } else if event.function.answers() || event.function == Function::Txn {
+    } else if event.function.returns_result() || event.function == Function::Txn {
         // `omitempty` drops the empty string, which a get of a missing key returns.
         event.value = result.or(event.get_or_put.then_some(Edn::Nil));
     } else if data_type == DataType::Counter {

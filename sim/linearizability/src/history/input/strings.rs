@@ -1,14 +1,14 @@
 //! Whole-history rules for string values: appends, and stores in which a missing key reads as "".
 
 use crate::history::input::error::InputError;
-use crate::history::recorded::{Asked, History, Outcome, Recorded};
-use crate::history::values::{ABSENT, Form, Val};
+use crate::history::recorded::{Invocation, Outcome, RecordedHistory, RecordedOperation};
+use crate::history::values::{ABSENT, ValueId, ValueKind};
 
 /// The values that an operation writes, expects or observes, each with its line.
-fn mentioned(operation: &Recorded) -> [(Val, u32); 3] {
+fn mentioned(operation: &RecordedOperation) -> [(ValueId, u32); 3] {
     let [first, second] = match operation.asked {
-        Asked::Write(value) | Asked::Append(value) => [value, ABSENT],
-        Asked::Cas { expected, new } => [expected, new],
+        Invocation::Write(value) | Invocation::Append(value) => [value, ABSENT],
+        Invocation::Cas { expected, new } => [expected, new],
         _ => [ABSENT; 2],
     };
     let seen = match operation.outcome {
@@ -20,10 +20,10 @@ fn mentioned(operation: &Recorded) -> [(Val, u32); 3] {
 }
 
 /// Checks that every key that is appended to holds only strings.
-pub fn check_appends(history: &History) -> Result<(), InputError> {
+pub fn check_appends(history: &RecordedHistory) -> Result<(), InputError> {
     let mut first_append = vec![None; history.keys.len()];
     for operation in &history.operations {
-        if matches!(operation.asked, Asked::Append(_)) {
+        if matches!(operation.asked, Invocation::Append(_)) {
             first_append[operation.key as usize].get_or_insert(operation.lines[0]);
         }
     }
@@ -31,14 +31,14 @@ pub fn check_appends(history: &History) -> Result<(), InputError> {
         let Some(first) = first_append[operation.key as usize] else {
             continue;
         };
-        if let Some((Form::Other, bytes)) = history.values.get(history.initial) {
+        if let Some((ValueKind::Other, bytes)) = history.values.get(history.initial) {
             return Err(InputError::Initial {
                 value: String::from_utf8_lossy(bytes).into_owned(),
                 message: "the history has appends, so the value must be a string".into(),
             });
         }
         for (value, line) in mentioned(operation) {
-            if matches!(history.values.get(value), Some((Form::Other, _))) {
+            if matches!(history.values.get(value), Some((ValueKind::Other, _))) {
                 let message =
                     format!("the value is not a string, but line {first} appends to this key");
                 return Err(InputError::at(line, message));
@@ -49,22 +49,22 @@ pub fn check_appends(history: &History) -> Result<(), InputError> {
 }
 
 /// The empty string, if any operation mentions it.
-pub fn empty_string(history: &History) -> Option<Val> {
+pub fn empty_string(history: &RecordedHistory) -> Option<ValueId> {
     let mut values = history
         .operations
         .iter()
         .flat_map(mentioned)
         .map(|(value, _)| value);
-    values.find(|value| matches!(history.values.get(*value), Some((Form::Text, []))))
+    values.find(|value| matches!(history.values.get(*value), Some((ValueKind::Text, []))))
 }
 
 /// Replaces nil by `empty` in the arguments of an operation.
-pub fn ask_without_nil(asked: Asked, empty: Val) -> Asked {
+pub fn invocation_without_nil(asked: Invocation, empty: ValueId) -> Invocation {
     let filled = |value| if value == ABSENT { empty } else { value };
     match asked {
-        Asked::Delete => Asked::Write(empty),
-        Asked::Write(value) => Asked::Write(filled(value)),
-        Asked::Cas { expected, new } => Asked::Cas {
+        Invocation::Delete => Invocation::Write(empty),
+        Invocation::Write(value) => Invocation::Write(filled(value)),
+        Invocation::Cas { expected, new } => Invocation::Cas {
             expected: filled(expected),
             new: filled(new),
         },
@@ -73,9 +73,9 @@ pub fn ask_without_nil(asked: Asked, empty: Val) -> Asked {
 }
 
 /// Replaces nil by `empty` in the result of an operation.
-pub fn observe_without_nil(asked: Asked, outcome: Outcome, empty: Val) -> Outcome {
+pub fn outcome_without_nil(asked: Invocation, outcome: Outcome, empty: ValueId) -> Outcome {
     match (asked, outcome) {
-        (Asked::Read, Outcome::Ok(ABSENT)) => Outcome::Ok(empty),
+        (Invocation::Read, Outcome::Ok(ABSENT)) => Outcome::Ok(empty),
         (_, Outcome::Saw(ABSENT)) => Outcome::Saw(empty),
         _ => outcome,
     }

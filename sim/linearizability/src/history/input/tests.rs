@@ -2,15 +2,21 @@
 
 use crate::checker::budget::Budget;
 use crate::checker::check::{Verdict, check};
-use crate::history::input::{FailedCas, Format, Model, Wanted, read, read_as};
-use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded};
+use crate::history::input::{BuiltinModel, ConventionOverrides, FailedCas, Format, read, read_as};
+use crate::history::recorded::{
+    Invocation, LogPosition, NEVER, Outcome, RecordedHistory, RecordedOperation,
+};
 use crate::history::values::ABSENT;
 
-fn parsed(text: &str, model: Model) -> Result<History, String> {
-    parsed_as(text, model, &Wanted::default())
+fn parsed(text: &str, model: BuiltinModel) -> Result<RecordedHistory, String> {
+    parsed_as(text, model, &ConventionOverrides::default())
 }
 
-fn parsed_as(text: &str, model: Model, wanted: &Wanted) -> Result<History, String> {
+fn parsed_as(
+    text: &str,
+    model: BuiltinModel,
+    wanted: &ConventionOverrides,
+) -> Result<RecordedHistory, String> {
     read_as(text.as_bytes(), Format::Auto, model, wanted)
         .map(|input| input.history)
         .map_err(|error| error.to_string())
@@ -18,14 +24,14 @@ fn parsed_as(text: &str, model: Model, wanted: &Wanted) -> Result<History, Strin
 
 #[test]
 fn sets_and_queues_begin_empty() {
-    let wanted = Wanted {
+    let wanted = ConventionOverrides {
         initial: Some("[1]".into()),
-        ..Wanted::default()
+        ..ConventionOverrides::default()
     };
     for (model, f, taken) in [
-        (Model::Set, "add", false),
-        (Model::Queue, "enqueue", false),
-        (Model::Register, "write", true),
+        (BuiltinModel::Set, "add", false),
+        (BuiltinModel::Queue, "enqueue", false),
+        (BuiltinModel::Register, "write", true),
     ] {
         let text = format!(r#"{{"process": 1, "type": "invoke", "f": "{f}", "value": 1}}"#);
         let input = read_as(text.as_bytes(), Format::Auto, model, &wanted);
@@ -40,12 +46,12 @@ fn set_value_is_unordered_and_differs_from_a_list() {
                     {:process 2, :type :invoke, :f :add, :value [1 2]}
                     {:process 3, :type :invoke, :f :read}
                     {:process 3, :type :ok, :f :read, :value #{#{2 1}}}";
-    let history = read(text.as_bytes(), Format::Jepsen, Model::Set).expect("a history");
+    let history = read(text.as_bytes(), Format::Jepsen, BuiltinModel::Set).expect("a history");
     let [one, same, list, whole] = &history.operations[..] else {
         panic!("{history:?}")
     };
     assert!(one.asked == same.asked && one.asked != list.asked);
-    let (Asked::Add(value), Outcome::Ok(all)) = (one.asked, whole.outcome) else {
+    let (Invocation::Add(value), Outcome::Ok(all)) = (one.asked, whole.outcome) else {
         panic!("{history:?}")
     };
     assert_eq!(history.values.members(all), Some(&[value][..]));
@@ -60,15 +66,15 @@ fn json_array_reads_like_json_lines() {
         r#"{"process": 1, "type": "ok", "f": "write", "value": 7, "index": 3}"#,
         r#"{"process": 2, "type": "ok", "f": "read", "value": 7, "index": 4}"#,
     ];
-    let apart = parsed(&lines.join("\n"), Model::Register).expect("lines");
+    let apart = parsed(&lines.join("\n"), BuiltinModel::Register).expect("lines");
     for (array, first) in [
         (format!("[{}]", lines.join(",\n")), 1),
         (format!("\u{feff} [\n{}\n]\n", lines.join(",\n")), 2),
     ] {
-        let history = read(array.as_bytes(), Format::Auto, Model::Register);
+        let history = read(array.as_bytes(), Format::Auto, BuiltinModel::Register);
         let history = history.expect("an array");
-        let shifted = |history: &History, by: u32| {
-            let lines = |operation: &Recorded| operation.lines.map(|line| line + by);
+        let shifted = |history: &RecordedHistory, by: u32| {
+            let lines = |operation: &RecordedOperation| operation.lines.map(|line| line + by);
             history.operations.iter().map(lines).collect::<Vec<_>>()
         };
         assert_eq!(shifted(&history, 0), shifted(&apart, first - 1));
@@ -78,7 +84,8 @@ fn json_array_reads_like_json_lines() {
         }
     }
     // Events on the same line keep their order.
-    let narrow = parsed(&format!("[{}]", lines.join(",")), Model::Register).expect("an array");
+    let narrow =
+        parsed(&format!("[{}]", lines.join(",")), BuiltinModel::Register).expect("an array");
     assert!(narrow.operations[0].call < narrow.operations[1].call);
     let errors = [
         ("[{\"process\": 1}]", "line 1: missing field"),
@@ -90,7 +97,7 @@ fn json_array_reads_like_json_lines() {
         ("[]", "no operation"),
     ];
     for (array, message) in errors {
-        let error = parsed(array, Model::Register).expect_err("the array is malformed");
+        let error = parsed(array, BuiltinModel::Register).expect_err("the array is malformed");
         assert!(error.contains(message), "{array}: {error}");
     }
 }
@@ -104,13 +111,13 @@ fn lines_become_operations() {
                {"process": 1, "type": "fail", "f": "cas", "key": "x", "saw": 7.0, "time": 12}
                {"process": 2, "type": "ok", "f": "read", "key": "x", "value": "7", "time": 13, "slot": 3, "more": {"a": []}}
                {"process": 3, "type": "invoke", "f": "delete", "key": "y", "time": 13}"#,
-            Model::KeyValue,
+            BuiltinModel::KeyValue,
         )
         .expect("a history");
     let [cas, read, delete] = history.operations[..] else {
         panic!("{history:?}")
     };
-    let Asked::Cas {
+    let Invocation::Cas {
         expected: ABSENT,
         new,
     } = cas.asked
@@ -128,7 +135,7 @@ fn lines_become_operations() {
         (history.values.json(seven), history.values.json(new)),
         ("7".into(), 7.into())
     );
-    assert_eq!(read.place, Some(Place::after(3)));
+    assert_eq!(read.place, Some(LogPosition::after(3)));
     assert_eq!(
         (delete.outcome, delete.ret, delete.key),
         (Outcome::Unknown, NEVER, 1)
@@ -155,12 +162,17 @@ fn explicit_fields_of_a_failed_cas_override_the_convention() {
             )
         })
         .collect::<String>();
-        let wanted = Wanted {
+        let wanted = ConventionOverrides {
             failed_cas,
-            ..Wanted::default()
+            ..ConventionOverrides::default()
         };
-        let input =
-            read_as(text.as_bytes(), Format::Auto, Model::Register, &wanted).expect("a history");
+        let input = read_as(
+            text.as_bytes(),
+            Format::Auto,
+            BuiltinModel::Register,
+            &wanted,
+        )
+        .expect("a history");
         let outcome = |at: usize| match input.history.operations[at].outcome {
             Outcome::Fail => "nothing",
             Outcome::Mismatch => "mismatch",
@@ -187,12 +199,17 @@ fn impossible_mismatch_is_a_violation_in_a_history_with_appends() {
                       {"process": 1, "type": "ok", "f": "append"}
                       {"process": 1, "type": "invoke", "f": "cas", "value": ["x", "y"]}
                       {"process": 1, "type": "fail", "f": "cas", "saw": "x"}"#;
-    let wanted = Wanted {
+    let wanted = ConventionOverrides {
         failed_cas: Some(FailedCas::Mismatch),
-        ..Wanted::default()
+        ..ConventionOverrides::default()
     };
-    let input =
-        read_as(text.as_bytes(), Format::Auto, Model::Register, &wanted).expect("a history");
+    let input = read_as(
+        text.as_bytes(),
+        Format::Auto,
+        BuiltinModel::Register,
+        &wanted,
+    )
+    .expect("a history");
     let verdict = check(&input.history, Budget::default()).verdict;
     assert_eq!(verdict, Verdict::NotLinearizable { key: 0 });
 }
@@ -200,14 +217,19 @@ fn impossible_mismatch_is_a_violation_in_a_history_with_appends() {
 #[test]
 fn initial_value_of_a_json_history_is_json() {
     let read = |initial: &str| {
-        let wanted = Wanted {
+        let wanted = ConventionOverrides {
             initial: Some(initial.into()),
-            ..Wanted::default()
+            ..ConventionOverrides::default()
         };
         let append = r#"{"process": 1, "type": "invoke", "f": "append", "value": "x"}"#;
-        read_as(append.as_bytes(), Format::Auto, Model::Register, &wanted)
-            .map(|input| input.history.values.json(input.history.initial))
-            .map_err(|error| error.to_string())
+        read_as(
+            append.as_bytes(),
+            Format::Auto,
+            BuiltinModel::Register,
+            &wanted,
+        )
+        .map(|input| input.history.values.json(input.history.initial))
+        .map_err(|error| error.to_string())
     };
     assert_eq!(read("\"a\"").expect("a string"), "a");
     assert_eq!(read("null").expect("absent"), serde_json::Value::Null);
@@ -226,7 +248,7 @@ fn a_set_is_read_as_a_list() {
             r#"{{"process": 1, "type": "invoke", "f": "read"}}
                    {{"process": 1, "type": "ok", "f": "read", "value": {answer}}}"#
         );
-        parsed(&text, Model::Set).map(|history| history.operations.len())
+        parsed(&text, BuiltinModel::Set).map(|history| history.operations.len())
     };
     for list in ["[]", "[5]", "null"] {
         assert_eq!(read(list), Ok(1), "{list}");
@@ -297,14 +319,14 @@ fn errors_name_their_line() {
         ),
         (vec![call, "{nonsense}"], 2, "column"),
     ] {
-        let error = parsed(&lines.join("\n"), Model::Register).expect_err(expected_text);
+        let error = parsed(&lines.join("\n"), BuiltinModel::Register).expect_err(expected_text);
         assert!(
             error.starts_with(&format!("line {line}: ")) && error.contains(expected_text),
             "{error} lacks {expected_text} in line {line}"
         );
     }
     assert!(
-        parsed("\n\n", Model::Register)
+        parsed("\n\n", BuiltinModel::Register)
             .expect_err("empty")
             .contains("no operation")
     );
@@ -319,7 +341,7 @@ fn log_lines_become_operations() {
                     - 4 :invoke :write 3\nINFO  jepsen.util - 4 :info :write :timed-out\nINFO  \
                     jepsen.util - 5 :invoke :read nil\nINFO  jepsen.util - 5 :fail :read \
                     :timed-out\n";
-    let history = parsed(text, Model::Register).expect("a history");
+    let history = parsed(text, BuiltinModel::Register).expect("a history");
     let outcomes: Vec<Outcome> = history
         .operations
         .iter()
@@ -339,7 +361,8 @@ fn log_lines_become_operations() {
         (history.operations[1].call, history.operations[1].ret),
         (4, 6)
     );
-    let error = parsed("INFO jepsen.util - 2 :ok :read 1", Model::Register).expect_err("no call");
+    let error =
+        parsed("INFO jepsen.util - 2 :ok :read 1", BuiltinModel::Register).expect_err("no call");
     assert!(
         error.starts_with("line 1: process 2 returns without a call"),
         "{error}"
@@ -351,14 +374,14 @@ fn keys_come_from_a_key_field_or_from_tuples() {
     let kv = "{:process 0, :type :invoke, :f :append, :key \"0\", :value \"x\"}\n{:process 0, \
                   :type :ok, :f :append, :key \"0\", :value \"x\"}\n{:process 0, :type :invoke, \
                   :f :get, :key \"0\", :value nil}";
-    let history = parsed(kv, Model::KeyValue).expect("a history");
-    assert!(matches!(history.operations[0].asked, Asked::Append(_)));
+    let history = parsed(kv, BuiltinModel::KeyValue).expect("a history");
+    assert!(matches!(history.operations[0].asked, Invocation::Append(_)));
 
     let edn = "[#jepsen.history.Op{:index 0, :time 5, :type :invoke, :process 0, :f :cas, \
                    :value [:k [1 2]]}\n{:type :info, :process :nemesis, :f :kill, :time \
                    6}\n{:time 7, :type :fail, :process 0, :f :cas, :value [:k [1 2]], :error \
                    :timeout}]";
-    let history = parsed(edn, Model::KeyValue).expect("a history");
+    let history = parsed(edn, BuiltinModel::KeyValue).expect("a history");
     assert_eq!(
         (
             history.operations.len(),
@@ -368,30 +391,35 @@ fn keys_come_from_a_key_field_or_from_tuples() {
         (1, Outcome::Fail, ABSENT)
     );
     assert_eq!(
-        parsed(edn, Model::Register).expect("tuples are seen").keys,
+        parsed(edn, BuiltinModel::Register)
+            .expect("tuples are seen")
+            .keys,
         history.keys
     );
     let pair = "{:process 0, :type :invoke, :f :write, :value [1 2]}";
     assert_eq!(
-        parsed(pair, Model::Register)
+        parsed(pair, BuiltinModel::Register)
             .expect("a register holds anything")
             .keys,
         [ABSENT]
     );
     assert!(
-        parsed(kv, Model::Register)
+        parsed(kv, BuiltinModel::Register)
             .expect_err("keys")
             .contains("--model kv")
     );
     assert!(
-        parsed("[{:process 0, :type :invoke, :f :read}", Model::Register)
-            .expect_err("open")
-            .contains("unterminated list")
+        parsed(
+            "[{:process 0, :type :invoke, :f :read}",
+            BuiltinModel::Register
+        )
+        .expect_err("open")
+        .contains("unterminated list")
     );
     let twice = "[{:process 0, :type :invoke, :f :read}]\n[{:process 0, :type :ok, :f :read, \
                      :value 1}]";
     assert!(
-        parsed(twice, Model::Register)
+        parsed(twice, BuiltinModel::Register)
             .expect_err("two lists")
             .starts_with("line 2: unexpected text after")
     );
@@ -401,11 +429,11 @@ fn keys_come_from_a_key_field_or_from_tuples() {
 fn maps_in_one_line_are_in_order() {
     let text = "[{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f \
                     :write :value nil} {:process 1 :type :invoke :f :read}]";
-    let history = parsed(text, Model::Register).expect("a history");
+    let history = parsed(text, BuiltinModel::Register).expect("a history");
     assert!(history.operations[0].ret == 2, "{history:?}");
     let text = "[{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f \
                     :write :value nil}\n{:process 1 :type :invoke :f :write :value 2}]";
-    let history = parsed(text, Model::Register).expect("a history");
+    let history = parsed(text, BuiltinModel::Register).expect("a history");
     assert_eq!(
         (history.operations[0].ret, history.operations[1].call),
         (2, 3)
@@ -415,17 +443,17 @@ fn maps_in_one_line_are_in_order() {
 #[test]
 fn initial_value_of_an_edn_history_is_edn() {
     let read = |initial: &str| {
-        let wanted = Wanted {
+        let wanted = ConventionOverrides {
             initial: Some(initial.into()),
-            ..Wanted::default()
+            ..ConventionOverrides::default()
         };
         let text = "{:process 0, :type :invoke, :f :write, :value :a}";
-        parsed_as(text, Model::Register, &wanted)
+        parsed_as(text, BuiltinModel::Register, &wanted)
     };
     let history = read(":a").expect("a history");
     assert_eq!(
         history.operations[0].asked,
-        Asked::Write(history.initial),
+        Invocation::Write(history.initial),
         "{history:?}"
     );
     assert_eq!(read("nil").expect("a history").initial, ABSENT);
@@ -443,10 +471,10 @@ fn nemesis_only_history_is_valid_and_empty() {
         "{:process :nemesis, :type :info, :f :kill, :value nil}",
         "INFO jepsen.util - :nemesis :info :start nil",
     ] {
-        let history = parsed(text, Model::Register).expect("a history");
+        let history = parsed(text, BuiltinModel::Register).expect("a history");
         assert!(history.operations.is_empty());
     }
-    assert!(parsed("", Model::Register).is_err());
+    assert!(parsed("", BuiltinModel::Register).is_err());
 }
 
 #[test]
@@ -455,20 +483,23 @@ fn a_line_that_was_cut_off_is_an_error() {
     assert!(
         parsed(
             &format!("{call}INFO jepsen.util - 0 :ok :read"),
-            Model::Register
+            BuiltinModel::Register
         )
         .expect_err("no value")
         .starts_with("line 2: ")
     );
     assert!(
-        parsed("INFO jepsen.util - 0 :invoke :write", Model::Register)
-            .expect_err("no value")
-            .starts_with("line 1: ")
+        parsed(
+            "INFO jepsen.util - 0 :invoke :write",
+            BuiltinModel::Register
+        )
+        .expect_err("no value")
+        .starts_with("line 1: ")
     );
     assert!(
         parsed(
             &format!("{call}WARN jepsen.core - all :ok so far"),
-            Model::Register
+            BuiltinModel::Register
         )
         .is_ok()
     );
@@ -479,7 +510,10 @@ fn completion_without_a_key_uses_the_key_of_its_invocation() {
     let text = "{:process 0, :type :invoke, :f :write, :value [:k 1]} {:process 0, :type \
                     :info, :f :write, :value nil}";
     assert_eq!(
-        parsed(text, Model::KeyValue).expect("a history").keys.len(),
+        parsed(text, BuiltinModel::KeyValue)
+            .expect("a history")
+            .keys
+            .len(),
         1
     );
 }

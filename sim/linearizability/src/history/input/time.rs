@@ -32,7 +32,7 @@ impl Timestamp {
     /// Parses a number, a number in a string, or an ISO 8601 date and time.
     pub fn parse(value: &Edn) -> Result<Self, String> {
         let parsed = match value.untagged() {
-            Edn::Whole(text) | Edn::Other(text) | Edn::Text(text) => number(text)
+            Edn::Integer(text) | Edn::Other(text) | Edn::Text(text) => number(text)
                 .map(Self::Number)
                 .or_else(|| date(text).map(Self::Date)),
             _ => None,

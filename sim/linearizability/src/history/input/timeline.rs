@@ -6,7 +6,7 @@
 use crate::history::input::error::InputError;
 use crate::history::input::event::{Event, Kind};
 use crate::history::input::time::{Scale, Timestamp};
-use crate::history::recorded::{History, NEVER};
+use crate::history::recorded::{NEVER, RecordedHistory};
 
 /// How the operations of one process relate to each other.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -72,7 +72,7 @@ impl Timeline {
     /// warning if the timestamps cannot be used.
     pub fn assign(
         &self,
-        history: &mut History,
+        history: &mut RecordedHistory,
         order: ProcessOrder,
     ) -> Result<Option<String>, InputError> {
         // Among other negative times, as `System.nanoTime` gives them, -1 is an ordinary time.

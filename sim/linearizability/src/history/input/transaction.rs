@@ -5,7 +5,7 @@
 
 use crate::history::input::convention::Nil;
 use crate::history::input::edn::Edn;
-use crate::history::values::{ABSENT, Val, Values};
+use crate::history::values::{ABSENT, ValueId, Values};
 
 const EXPECTED: &str =
     "the value of a txn must be a list of [read key value] and [write key value]";
@@ -28,14 +28,14 @@ pub fn is_read_write(value: &Edn) -> bool {
 }
 
 /// One read or write of a transaction, as parsed.
-struct Written {
+struct ParsedAccess {
     writes: bool,
-    key: Val,
-    value: Val,
+    key: ValueId,
+    value: ValueId,
 }
 
-fn parts(transaction: Val, values: &Values) -> Option<Vec<Written>> {
-    let part = |part: &Val| {
+fn parts(transaction: ValueId, values: &Values) -> Option<Vec<ParsedAccess>> {
+    let part = |part: &ValueId| {
         let (name, key, value) = match *values.members(*part)? {
             [name, key] => (name, key, ABSENT),
             [name, key, value] => (name, key, value),
@@ -46,14 +46,18 @@ fn parts(transaction: Val, values: &Values) -> Option<Vec<Written>> {
             b"write" | b":write" | b"w" | b":w" => true,
             _ => return None,
         };
-        Some(Written { writes, key, value })
+        Some(ParsedAccess { writes, key, value })
     };
     values.members(transaction)?.iter().map(part).collect()
 }
 
-fn kept(parts: &[Written], reads: impl Fn(&Written) -> bool, values: &mut Values) -> Val {
+fn intern_transaction(
+    parts: &[ParsedAccess],
+    reads: impl Fn(&ParsedAccess) -> bool,
+    values: &mut Values,
+) -> ValueId {
     let [read, write] = ["read", "write"].map(|name| values.text(name.as_bytes()));
-    let parts: Vec<Val> = parts
+    let parts: Vec<ValueId> = parts
         .iter()
         .map(|part| {
             if part.writes {
@@ -72,9 +76,9 @@ fn kept(parts: &[Written], reads: impl Fn(&Written) -> bool, values: &mut Values
 ///
 /// # Errors
 /// The value is not a list of reads and writes.
-pub fn called(transaction: Val, values: &mut Values) -> Result<Val, &'static str> {
+pub fn called(transaction: ValueId, values: &mut Values) -> Result<ValueId, &'static str> {
     let parts = parts(transaction, values).ok_or(EXPECTED)?;
-    Ok(kept(&parts, |_| false, values))
+    Ok(intern_transaction(&parts, |_| false, values))
 }
 
 /// Normalises the transaction of a completion, keeping the results of its reads.
@@ -82,15 +86,15 @@ pub fn called(transaction: Val, values: &mut Values) -> Result<Val, &'static str
 /// # Errors
 /// The value is not a list of reads and writes, or does not match the invocation `asked`.
 pub fn returned(
-    asked: Val,
-    transaction: Val,
+    asked: ValueId,
+    transaction: ValueId,
     nil: Nil,
     values: &mut Values,
-) -> Result<Val, &'static str> {
+) -> Result<ValueId, &'static str> {
     let parts = parts(transaction, values).ok_or(EXPECTED)?;
-    if kept(&parts, |_| false, values) != asked {
+    if intern_transaction(&parts, |_| false, values) != asked {
         return Err("the transaction differs from that of the invocation");
     }
-    let reads = |part: &Written| part.value != ABSENT || nil == Nil::Absent;
-    Ok(kept(&parts, reads, values))
+    let reads = |part: &ParsedAccess| part.value != ABSENT || nil == Nil::Absent;
+    Ok(intern_transaction(&parts, reads, values))
 }

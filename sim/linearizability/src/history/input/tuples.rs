@@ -98,7 +98,7 @@ impl TupleDetector {
 /// Whether this is an invocation such as `:invoke :read nil`, which fits both layouts.
 fn is_bare(event: &Event) -> bool {
     let is_empty = event.key.is_none() && matches!(event.value, None | Some(Edn::Nil));
-    is_empty && event.kind == Kind::Invoke && event.function.answers()
+    is_empty && event.kind == Kind::Invoke && event.function.returns_result()
 }
 
 /// The layout that an invocation proves, if any.
@@ -156,7 +156,7 @@ pub fn unpack(event: &mut Event) -> Result<(), String> {
         Some(Edn::List(items)) if items.len() == 3 && event.function == Function::Cas => {
             event.key = Some(items.remove(0));
         }
-        _ if event.kind == Kind::Ok && !event.function.answers() => {}
+        _ if event.kind == Kind::Ok && !event.function.returns_result() => {}
         _ => {
             return Err(
                 "the value is not a [key value] tuple, as those of other operations are".into(),

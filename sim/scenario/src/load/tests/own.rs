@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::test_names::names;
-use synod_adapter::settings::OwnSetting;
+use synod_adapter::settings::SubjectOption;
 
 use super::{HEAD, assert_contains};
 use crate::form::Repro;
@@ -14,7 +14,7 @@ use crate::plan::draw::draw;
 use crate::plan::pin::to_toml;
 use crate::problem::LoadError;
 
-const SNAPSHOT: OwnSetting = OwnSetting {
+const SNAPSHOT: SubjectOption = SubjectOption {
     name: "snapshot",
     values: &["full", "delta"],
     doc: "the contents of a snapshot",

@@ -4,7 +4,7 @@ use crate::test_names::names;
 use synod_adapter::ids::Node;
 
 use super::{assert_contains, assert_reports, load_valid, warnings};
-use crate::fault::{Fault, Who};
+use crate::fault::{Fault, ReplicaTarget};
 use crate::form::Repro;
 use crate::load::parse;
 use crate::plan::draw::draw;
@@ -16,7 +16,7 @@ fn body(steps: &str) -> String {
 }
 
 /// Returns the target of each `pause` step in the plan of `seed`.
-fn paused(text: &str, seed: u64) -> Vec<Who> {
+fn paused(text: &str, seed: u64) -> Vec<ReplicaTarget> {
     let plan = draw(&load_valid(text), seed);
     let target = |verb: &Verb| match verb {
         Verb::Inject {
@@ -41,10 +41,10 @@ fn plan_draws_random_selections_and_keeps_roles() {
     for seed in 0..20 {
         let targets = paused(&text, seed);
         let [
-            Who::Nodes(few),
-            Who::Nodes(most),
-            Who::Nodes(core),
-            Who::Follower,
+            ReplicaTarget::Nodes(few),
+            ReplicaTarget::Nodes(most),
+            ReplicaTarget::Nodes(core),
+            ReplicaTarget::Follower,
         ] = targets.as_slice()
         else {
             panic!("{targets:?}");
@@ -87,10 +87,10 @@ fn selections_round_trip_through_a_reproducer() {
     assert_eq!(draw(&again, 3).script, plan.script);
     assert!(matches!(
         &plan.script[3].verb,
-        Verb::Expect { what: Expectation::Ready(Who::Nodes(nodes)), .. } if nodes.len() == 3
+        Verb::Expect { what: Expectation::Ready(ReplicaTarget::Nodes(nodes)), .. } if nodes.len() == 3
     ));
     assert_eq!(Node(0).to_string(), "r1");
-    assert!(plan.goes_by_media());
+    assert!(plan.depends_on_storage());
 }
 
 #[test]

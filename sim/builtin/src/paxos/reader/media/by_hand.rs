@@ -9,13 +9,13 @@ pub fn name(name: &str) -> FileName {
 }
 
 /// Encodes an accept record.
-pub fn vote(slot: u64, ballot: (u64, u8), value: &[u8]) -> Vec<u8> {
-    let length = u32::try_from(VOTE_HEAD + value.len())
+pub fn accept_record(slot: u64, ballot: (u64, u8), value: &[u8]) -> Vec<u8> {
+    let length = u32::try_from(ACCEPT_HEADER_BYTES + value.len())
         .expect("the record is short")
         .to_le_bytes();
     [
         &length[..],
-        &[VOTE],
+        &[ACCEPT_RECORD],
         &slot.to_le_bytes(),
         &ballot.0.to_le_bytes(),
         &[ballot.1],
@@ -75,7 +75,7 @@ pub fn promise(ballot: (u64, u8)) -> Vec<(u32, Vec<u8>)> {
     vec![(0, sector)]
 }
 
-/// Borrows sectors in the form that [`MediaReader::synced`] takes.
+/// Borrows sectors in the form that [`StorageReader::synced`] takes.
 pub fn borrowed(sectors: &[(u32, Vec<u8>)]) -> Vec<(u32, &[u8])> {
     sectors
         .iter()

@@ -1,15 +1,19 @@
 //! Tests of the storage reader, on sectors that are built without the engine.
 
-use super::by_hand::{borrowed, group, name, promise, vote};
+use super::by_hand::{accept_record, borrowed, group, name, promise};
 use super::*;
 
-fn synced(media: &mut Media, file: &str, sectors: &[(u32, Vec<u8>)]) -> Vec<Durable> {
+fn synced(
+    media: &mut SynodStorageReader,
+    file: &str,
+    sectors: &[(u32, Vec<u8>)],
+) -> Vec<DurableRecord> {
     let mut found = Vec::new();
     media.synced(name(file), &borrowed(sectors), &mut found);
     found
 }
 
-fn named(media: &mut Media, names: &[&str]) -> Vec<Durable> {
+fn named(media: &mut SynodStorageReader, names: &[&str]) -> Vec<DurableRecord> {
     let mut found = Vec::new();
     media.named(
         &names.iter().map(|file| name(file)).collect::<Vec<_>>(),
@@ -18,8 +22,8 @@ fn named(media: &mut Media, names: &[&str]) -> Vec<Durable> {
     found
 }
 
-fn found(slot: u64, value: &[u8]) -> Durable {
-    Durable::Vote {
+fn found(slot: u64, value: &[u8]) -> DurableRecord {
+    DurableRecord::Vote {
         slot,
         ballot: (3, 1),
         value: value_hash(value),
@@ -28,15 +32,19 @@ fn found(slot: u64, value: &[u8]) -> Durable {
 
 #[test]
 fn a_synced_group_yields_its_accepts_and_learned_values() {
-    let mut media = Media::default();
+    let mut media = SynodStorageReader::default();
     named(&mut media, &["log-00000007"]);
     let learned = [&11u32.to_le_bytes()[..], &[2], &4u64.to_le_bytes(), b"xy"].concat();
-    let records = [vote(4, (3, 1), b"abc"), learned, vote(5, (3, 1), b"")];
+    let records = [
+        accept_record(4, (3, 1), b"abc"),
+        learned,
+        accept_record(5, (3, 1), b""),
+    ];
     assert_eq!(
         synced(&mut media, "log-00000007", &group(7, 1, 1, &records)),
         [
             found(4, b"abc"),
-            Durable::Learned {
+            DurableRecord::Learned {
                 slot: 4,
                 value: value_hash(b"xy"),
             },
@@ -48,10 +56,10 @@ fn a_synced_group_yields_its_accepts_and_learned_values() {
 
 #[test]
 fn a_group_of_several_sectors_counts_only_when_complete() {
-    let mut media = Media::default();
+    let mut media = SynodStorageReader::default();
     named(&mut media, &["log-00000001"]);
     let long = vec![9; 1200];
-    let sectors = group(1, 5, 2, &[vote(4, (3, 1), &long)]);
+    let sectors = group(1, 5, 2, &[accept_record(4, (3, 1), &long)]);
     assert_eq!(sectors.len(), 3);
     assert_eq!(
         synced(&mut media.clone(), "log-00000001", &sectors),
@@ -70,9 +78,9 @@ fn a_group_of_several_sectors_counts_only_when_complete() {
 
 #[test]
 fn a_corrupt_or_misdirected_sector_yields_no_accept() {
-    let mut media = Media::default();
+    let mut media = SynodStorageReader::default();
     named(&mut media, &["log-00000001", "log-00000002"]);
-    let sectors = group(1, 5, 2, &[vote(4, (3, 1), b"abc")]);
+    let sectors = group(1, 5, 2, &[accept_record(4, (3, 1), b"abc")]);
     for at in 0..SECTOR {
         let mut damaged = sectors.clone();
         damaged[0].1[at] ^= 0x10;
@@ -101,9 +109,9 @@ fn a_corrupt_or_misdirected_sector_yields_no_accept() {
 
 #[test]
 fn a_prepared_segment_counts_once_its_name_is_durable() {
-    let mut media = Media::default();
+    let mut media = SynodStorageReader::default();
     named(&mut media, &["log-00000001"]);
-    let sectors = group(2, 1, 3, &[vote(4, (3, 1), b"abc")]);
+    let sectors = group(2, 1, 3, &[accept_record(4, (3, 1), b"abc")]);
     assert_eq!(synced(&mut media, "tmp-00000002", &sectors), []);
     assert_eq!(named(&mut media, &["log-00000001", "tmp-00000002"]), []);
     let mut fork = media.fork();
@@ -122,14 +130,14 @@ fn a_prepared_segment_counts_once_its_name_is_durable() {
         "segment 3 was abandoned"
     );
     assert!(media.waiting.is_empty());
-    let late = group(3, 1, 4, &[vote(5, (3, 1), b"abc")]);
+    let late = group(3, 1, 4, &[accept_record(5, (3, 1), b"abc")]);
     assert_eq!(
         synced(&mut media, "log-00000003", &late),
         [],
         "the rename was never made durable"
     );
     assert_eq!(
-        synced(&mut Media::default(), "log-00000003", &late),
+        synced(&mut SynodStorageReader::default(), "log-00000003", &late),
         [found(5, b"abc")],
         "without a list of names, every name is durable"
     );
@@ -137,10 +145,10 @@ fn a_prepared_segment_counts_once_its_name_is_durable() {
 
 #[test]
 fn rewriting_the_header_of_a_prepared_segment_discards_its_records() {
-    let mut media = Media::default();
+    let mut media = SynodStorageReader::default();
     named(&mut media, &[]);
     let header = (0, vec![0; SECTOR]);
-    let mut sectors = group(2, 1, 3, &[vote(4, (3, 1), b"abc")]);
+    let mut sectors = group(2, 1, 3, &[accept_record(4, (3, 1), b"abc")]);
     sectors.insert(0, header.clone());
     assert_eq!(synced(&mut media, "tmp-00000002", &sectors), []);
     assert_eq!(synced(&mut media, "tmp-00000002", &[header]), []);
@@ -163,10 +171,10 @@ fn sealed(mut sector: Vec<u8>) -> Vec<u8> {
 
 #[test]
 fn a_group_that_is_void_when_it_reaches_the_disk_does_not_count() {
-    let mut media = Media::default();
+    let mut media = SynodStorageReader::default();
     named(&mut media, &["log-00000001"]);
     synced(&mut media, "tmp-00000002", &header(2, 0));
-    let late = group(1, 3, 3, &[vote(4, (3, 1), b"abc")]);
+    let late = group(1, 3, 3, &[accept_record(4, (3, 1), b"abc")]);
     assert_eq!(synced(&mut media.clone(), "log-00000001", &late).len(), 1);
     named(&mut media, &["log-00000001", "log-00000002"]);
     assert_eq!(synced(&mut media, "log-00000001", &late), []);
@@ -174,21 +182,21 @@ fn a_group_that_is_void_when_it_reaches_the_disk_does_not_count() {
 
 #[test]
 fn a_provisional_log_counts_only_once_its_snapshot_is_durable() {
-    let mut media = Media::default();
+    let mut media = SynodStorageReader::default();
     named(&mut media, &[]);
     synced(&mut media, "tmp-00000002", &header(9, 2));
     named(&mut media, &["log-00000002"]);
-    let salvaged = group(2, 1, 10, &[vote(4, (3, 1), b"abc")]);
+    let salvaged = group(2, 1, 10, &[accept_record(4, (3, 1), b"abc")]);
     assert_eq!(synced(&mut media, "log-00000002", &salvaged), []);
     // A snapshot with one byte of state takes two sectors, which two syncs cover here.
-    let save = |media: &mut Media| {
+    let save = |media: &mut SynodStorageReader| {
         let mut first = vec![0; SECTOR];
         first[4..9].copy_from_slice(b"SSN1\x01");
         synced(media, "new-00000003", &[(0, sealed(first))]);
         synced(media, "new-00000003", &group(1 << 63 | 3, 1, 1, &[vec![7]]));
         named(media, &["log-00000002", "snap-00000003"])
     };
-    let snapshot = Durable::Snapshot { below: 0 };
+    let snapshot = DurableRecord::Snapshot { below: 0 };
     assert_eq!(
         save(&mut media.clone()),
         [found(4, b"abc"), snapshot.clone()]
@@ -203,18 +211,18 @@ fn a_provisional_log_counts_only_once_its_snapshot_is_durable() {
 
 #[test]
 fn a_promise_counts_once_both_copies_are_synced() {
-    let mut media = Media::default();
+    let mut media = SynodStorageReader::default();
     let [a, b] = ["promise-a-00000001", "promise-b-00000001"];
     assert_eq!(synced(&mut media, a, &promise((1, 0))), []);
     assert_eq!(
         synced(&mut media, b, &promise((1, 0))),
-        [Durable::Promise((1, 0))]
+        [DurableRecord::Promise((1, 0))]
     );
     assert_eq!(named(&mut media, &[a, b]), []);
     assert_eq!(synced(&mut media, a, &promise((5, 2))), []);
     assert_eq!(
         synced(&mut media, b, &promise((5, 2))),
-        [Durable::Promise((5, 2))]
+        [DurableRecord::Promise((5, 2))]
     );
     let mut damaged = promise((6, 2));
     damaged[0].1[33] ^= 1;
@@ -225,13 +233,13 @@ fn a_promise_counts_once_both_copies_are_synced() {
     );
     assert_eq!(
         synced(&mut media, b, &promise((6, 2))),
-        [Durable::Promise((6, 2))]
+        [DurableRecord::Promise((6, 2))]
     );
 }
 
 #[test]
 fn a_new_pair_counts_when_the_old_one_is_durably_removed() {
-    let mut media = Media::default();
+    let mut media = SynodStorageReader::default();
     let [a, b, a2, b2] = [
         "promise-a-00000001",
         "promise-b-00000001",
@@ -242,17 +250,20 @@ fn a_new_pair_counts_when_the_old_one_is_durably_removed() {
     synced(&mut media, a, &promise((1, 0)));
     assert_eq!(
         synced(&mut media, b, &promise((1, 0))),
-        [Durable::Promise((1, 0))]
+        [DurableRecord::Promise((1, 0))]
     );
     assert_eq!(synced(&mut media, a2, &promise((7, 1))), []);
     assert_eq!(synced(&mut media, b2, &promise((7, 1))), []);
     assert_eq!(named(&mut media, &[a, b, a2, b2]), []);
-    assert_eq!(named(&mut media, &[a2, b2]), [Durable::Promise((7, 1))]);
+    assert_eq!(
+        named(&mut media, &[a2, b2]),
+        [DurableRecord::Promise((7, 1))]
+    );
 }
 
 #[test]
 fn a_promise_copy_whose_name_was_lost_does_not_count_for_a_later_file_of_that_name() {
-    let mut media = Media::default();
+    let mut media = SynodStorageReader::default();
     let [a, b, a2, b2] = [
         "promise-a-00000001",
         "promise-b-00000001",
@@ -264,7 +275,7 @@ fn a_promise_copy_whose_name_was_lost_does_not_count_for_a_later_file_of_that_na
     assert_eq!(synced(&mut media, a2, &promise((6, 1))), []);
     assert_eq!(
         synced(&mut media, b, &promise((7, 1))),
-        [Durable::Promise((7, 1))]
+        [DurableRecord::Promise((7, 1))]
     );
     assert_eq!(
         named(&mut media, &[a, b]),
@@ -281,7 +292,7 @@ fn a_promise_copy_whose_name_was_lost_does_not_count_for_a_later_file_of_that_na
 
 #[test]
 fn without_a_list_of_names_the_highest_complete_pair_counts() {
-    let mut media = Media::default();
+    let mut media = SynodStorageReader::default();
     for (file, ballot) in [
         ("promise-a-00000001", (1, 0)),
         ("promise-b-00000001", (1, 0)),
@@ -291,7 +302,7 @@ fn without_a_list_of_names_the_highest_complete_pair_counts() {
     }
     assert_eq!(
         synced(&mut media, "promise-b-00000002", &promise((7, 1))),
-        [Durable::Promise((7, 1))]
+        [DurableRecord::Promise((7, 1))]
     );
     assert_eq!(
         synced(&mut media, "promise-a-00000003", &promise((7, 1))),
@@ -302,12 +313,12 @@ fn without_a_list_of_names_the_highest_complete_pair_counts() {
 
 #[test]
 fn a_reused_segment_number_counts_after_a_directory_sync_but_not_after_a_power_loss() {
-    let (mut media, names) = (Media::default(), ["log-00000002"]);
+    let (mut media, names) = (SynodStorageReader::default(), ["log-00000002"]);
     named(&mut media, &names);
     synced(
         &mut media,
         "tmp-00000002",
-        &group(2, 1, 1, &[vote(4, (3, 1), b"a")]),
+        &group(2, 1, 1, &[accept_record(4, (3, 1), b"a")]),
     );
     assert_eq!(named(&mut media.clone(), &names), [found(4, b"a")]);
     media.power_lost();
@@ -316,14 +327,14 @@ fn a_reused_segment_number_counts_after_a_directory_sync_but_not_after_a_power_l
 
 #[test]
 fn a_late_group_stays_void_after_the_segment_that_voided_it_is_compacted() {
-    let mut media = Media::default();
+    let mut media = SynodStorageReader::default();
     named(&mut media, &["log-00000001"]);
     // A header of zeros cuts at group 0.
     let mut header = vec![0; SECTOR];
     let sum = crc32_iscsi(&header[4..]);
     header[..4].copy_from_slice(&sum.to_le_bytes());
     synced(&mut media, "tmp-00000002", &[(0, header)]);
-    let late = group(1, 1, 1, &[vote(4, (3, 1), b"a")]);
+    let late = group(1, 1, 1, &[accept_record(4, (3, 1), b"a")]);
     assert_eq!(synced(&mut media.clone(), "log-00000001", &late).len(), 1);
     named(&mut media, &["log-00000001", "log-00000002"]);
     named(&mut media, &["log-00000001", "log-00000003"]);

@@ -1,12 +1,15 @@
 //! Tests of bit rot, misdirected writes, latent sector errors and disk loss.
 
-use synod_scenario::fault::Spots;
+use synod_scenario::fault::SectorSelection;
 
 use super::*;
 
 #[test]
 fn corruption_affects_only_synced_data_and_is_visible_at_once() {
-    for kind in Damage::ROT.into_iter().chain([Damage::Misdirected]) {
+    for kind in CorruptionKind::ROT
+        .into_iter()
+        .chain([CorruptionKind::Misdirected])
+    {
         let mut disk = disk(&[("log-1", "ab"), ("promise", "c")]);
         disk.all([
             write("log-1", 1, "x"),
@@ -15,15 +18,15 @@ fn corruption_affects_only_synced_data_and_is_visible_at_once() {
             sync("log-2"),
         ]);
         let before = disk.clone();
-        let hits = disk.rot(
-            &Rot {
-                spots: &Spots::anywhere(9).of("log"),
+        let hits = disk.corrupt(
+            &CorruptionRequest {
+                spots: &SectorSelection::anywhere(9).in_files("log"),
                 kinds: &[kind],
             },
-            &mut Seeded::new(1),
+            &mut SeededSource::new(1),
             NO_FAULT,
         );
-        let expected = usize::from(kind != Damage::Misdirected);
+        let expected = usize::from(kind != CorruptionKind::Misdirected);
         assert_eq!(
             hits.len(),
             expected,
@@ -31,7 +34,7 @@ fn corruption_affects_only_synced_data_and_is_visible_at_once() {
         );
         let Some(hit) = hits.first() else { continue };
         assert_eq!((hit.file, hit.sector, hit.damage), (name("log-1"), 0, kind));
-        assert_eq!(disk.flaws(), [hit.flaw]);
+        assert_eq!(disk.corruptions(), [hit.flaw]);
         let [seen, media] = [
             disk.peek(name("log-1")).expect("the file exists"),
             disk.durable_image()
@@ -43,13 +46,13 @@ fn corruption_affects_only_synced_data_and_is_visible_at_once() {
             media[..SECTOR],
             before.durable_image()[&name("log-1")][..SECTOR]
         );
-        assert_eq!(before.flaws(), []);
-        let again = disk.rot(
-            &Rot {
-                spots: &Spots::anywhere(9).of("log"),
+        assert_eq!(before.corruptions(), []);
+        let again = disk.corrupt(
+            &CorruptionRequest {
+                spots: &SectorSelection::anywhere(9).in_files("log"),
                 kinds: &[kind],
             },
-            &mut Seeded::new(2),
+            &mut SeededSource::new(2),
             NO_FAULT,
         );
         assert!(again.is_empty(), "a second corruption could undo the first");
@@ -58,14 +61,14 @@ fn corruption_affects_only_synced_data_and_is_visible_at_once() {
 
 #[test]
 fn each_kind_of_corruption_changes_the_expected_bytes() {
-    let differing = |kind: Damage| {
+    let differing = |kind: CorruptionKind| {
         let mut disk = disk(&[("f", "ab")]);
-        let hits = disk.rot(
-            &Rot {
-                spots: &Spots::anywhere(1),
+        let hits = disk.corrupt(
+            &CorruptionRequest {
+                spots: &SectorSelection::anywhere(1),
                 kinds: &[kind],
             },
-            &mut Seeded::new(5),
+            &mut SeededSource::new(5),
             NO_FAULT,
         );
         assert_eq!(hits.len(), 1, "{kind:?}");
@@ -81,10 +84,10 @@ fn each_kind_of_corruption_changes_the_expected_bytes() {
         let bytes = old.iter().zip(&new).filter(|(old, new)| old != new).count();
         (bits, bytes, new)
     };
-    assert_eq!(differing(Damage::Bit).0, 1);
-    assert_eq!(differing(Damage::Byte).1, 1);
-    assert!(differing(Damage::Noise).1 > 400);
-    let misdirected = differing(Damage::Misdirected).2;
+    assert_eq!(differing(CorruptionKind::Bit).0, 1);
+    assert_eq!(differing(CorruptionKind::Byte).1, 1);
+    assert!(differing(CorruptionKind::Noise).1 > 400);
+    let misdirected = differing(CorruptionKind::Misdirected).2;
     assert_eq!(misdirected[..SECTOR], misdirected[SECTOR..]);
 }
 
@@ -92,7 +95,11 @@ fn each_kind_of_corruption_changes_the_expected_bytes() {
 #[test]
 fn corruption_stays_within_the_file_length() {
     for seed in 0..32 {
-        for kind in [Damage::Bit, Damage::Byte, Damage::Noise] {
+        for kind in [
+            CorruptionKind::Bit,
+            CorruptionKind::Byte,
+            CorruptionKind::Noise,
+        ] {
             let mut disk = disk(&[]);
             disk.all([
                 DiskOp::Create(name("f")),
@@ -104,12 +111,12 @@ fn corruption_stays_within_the_file_length() {
                 sync("f"),
                 DiskOp::SyncDir,
             ]);
-            let hits = disk.rot(
-                &Rot {
-                    spots: &Spots::anywhere(1),
+            let hits = disk.corrupt(
+                &CorruptionRequest {
+                    spots: &SectorSelection::anywhere(1),
                     kinds: &[kind],
                 },
-                &mut Seeded::new(seed),
+                &mut SeededSource::new(seed),
                 NO_FAULT,
             );
             assert_eq!(hits.len(), 1, "{kind:?}");
@@ -124,18 +131,22 @@ fn corruption_stays_within_the_file_length() {
 fn last_written_sector_gets_noise_instead_of_zeros() {
     for seed in 0..32 {
         let mut disk = disk(&[("f", "ab")]);
-        let hits = disk.rot(
-            &Rot {
-                spots: &Spots::anywhere(1),
-                kinds: &[Damage::Zeroed],
+        let hits = disk.corrupt(
+            &CorruptionRequest {
+                spots: &SectorSelection::anywhere(1),
+                kinds: &[CorruptionKind::Zeroed],
             },
-            &mut Seeded::new(seed),
+            &mut SeededSource::new(seed),
             NO_FAULT,
         );
         let first = hits[0].sector == 0;
         assert_eq!(
             hits[0].damage,
-            if first { Damage::Zeroed } else { Damage::Noise }
+            if first {
+                CorruptionKind::Zeroed
+            } else {
+                CorruptionKind::Noise
+            }
         );
         assert_eq!(
             disk.peek(name("f")).expect("the file exists")[..SECTOR]
@@ -149,12 +160,12 @@ fn last_written_sector_gets_noise_instead_of_zeros() {
 #[test]
 fn most_recently_persisted_sectors_are_never_zeroed() {
     let zero = |disk: &mut Disk, seed| {
-        let rot = Rot {
-            spots: &Spots::anywhere(1),
-            kinds: &[Damage::Zeroed],
+        let rot = CorruptionRequest {
+            spots: &SectorSelection::anywhere(1),
+            kinds: &[CorruptionKind::Zeroed],
         };
-        let hits = disk.rot(&rot, &mut Seeded::new(seed), NO_FAULT);
-        (hits[0].sector, hits[0].damage == Damage::Zeroed)
+        let hits = disk.corrupt(&rot, &mut SeededSource::new(seed), NO_FAULT);
+        (hits[0].sector, hits[0].damage == CorruptionKind::Zeroed)
     };
     let mut seen = [0; 6];
     for seed in 0..64 {
@@ -166,7 +177,11 @@ fn most_recently_persisted_sectors_are_never_zeroed() {
         let (sector, zeroed) = zero(&mut synced, seed);
         assert_eq!(zeroed, sector < 4, "{sector} is synced");
         seen[sector as usize] += 1;
-        disk.lose_power(Keep::Everything, &mut ScriptedChoices::default(), NO_FAULT);
+        disk.lose_power(
+            UnsyncedSurvival::Everything,
+            &mut ScriptedChoices::default(),
+            NO_FAULT,
+        );
         let (sector, zeroed) = zero(&mut disk, seed);
         assert_eq!(zeroed, sector < 2, "{sector} survives");
     }
@@ -176,22 +191,30 @@ fn most_recently_persisted_sectors_are_never_zeroed() {
 #[test]
 fn corruption_ends_when_the_whole_sector_is_rewritten_and_synced() {
     let mut disk = disk(&[("f", "a")]);
-    disk.rot(
-        &Rot {
-            spots: &Spots::anywhere(1),
-            kinds: &[Damage::Bit],
+    disk.corrupt(
+        &CorruptionRequest {
+            spots: &SectorSelection::anywhere(1),
+            kinds: &[CorruptionKind::Bit],
         },
-        &mut Seeded::new(1),
+        &mut SeededSource::new(1),
         NO_FAULT,
     );
     let rotten = disk.clone();
     disk.all([write("f", 0, "b")]);
-    assert_eq!(disk.flaws().len(), 1, "corruption persists until the fsync");
+    assert_eq!(
+        disk.corruptions().len(),
+        1,
+        "corruption persists until the fsync"
+    );
     let mut reverted = disk.clone();
-    reverted.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
-    assert_eq!(reverted.flaws().len(), 1);
+    reverted.lose_power(
+        UnsyncedSurvival::Nothing,
+        &mut ScriptedChoices::default(),
+        NO_FAULT,
+    );
+    assert_eq!(reverted.corruptions().len(), 1);
     disk.all([sync("f")]);
-    assert_eq!(disk.flaws(), []);
+    assert_eq!(disk.corruptions(), []);
 
     let mut patched = rotten.clone();
     patched.all([
@@ -203,7 +226,7 @@ fn corruption_ends_when_the_whole_sector_is_rewritten_and_synced() {
         sync("f"),
     ]);
     assert_eq!(
-        patched.flaws().len(),
+        patched.corruptions().len(),
         1,
         "a partial overwrite keeps the corruption"
     );
@@ -211,21 +234,21 @@ fn corruption_ends_when_the_whole_sector_is_rewritten_and_synced() {
     let mut removed = rotten.clone();
     removed.all([DiskOp::Remove(name("f"))]);
     assert_eq!(
-        removed.flaws().len(),
+        removed.corruptions().len(),
         1,
         "an unsynced removal can be undone"
     );
     removed.all([DiskOp::SyncDir]);
-    assert_eq!(removed.flaws(), []);
+    assert_eq!(removed.corruptions(), []);
 }
 
 #[test]
 fn unreadable_sector_fails_reads_until_it_is_fully_overwritten() {
     let mut disk = disk(&[("f", "a")]);
-    let hits = disk.rot(
-        &Rot {
-            spots: &Spots::anywhere(3).of("f"),
-            kinds: &[Damage::Unreadable],
+    let hits = disk.corrupt(
+        &CorruptionRequest {
+            spots: &SectorSelection::anywhere(3).in_files("f"),
+            kinds: &[CorruptionKind::Unreadable],
         },
         &mut ScriptedChoices::default(),
         NO_FAULT,
@@ -250,7 +273,11 @@ fn unreadable_sector_fails_reads_until_it_is_fully_overwritten() {
     assert_eq!(disk.visible(), files(&[]), "the file is unreadable");
     disk.all([write("f", 0, "xy")]);
     assert_eq!(disk.run(read("f", 0, 600)).map(|_| ()), Ok(()));
-    disk.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
+    disk.lose_power(
+        UnsyncedSurvival::Nothing,
+        &mut ScriptedChoices::default(),
+        NO_FAULT,
+    );
     assert_eq!(
         disk.run(read("f", 0, 1)),
         Err(DiskError::Io),
@@ -272,7 +299,7 @@ fn misdirected_write_corrupts_two_sectors_at_the_next_fsync() {
     );
     let hidden = disk(&first);
     assert_eq!(
-        (hidden.visible(), hidden.flaws().len()),
+        (hidden.visible(), hidden.corruptions().len()),
         (files(&[("log", "abcx"), ("promise", "p")]), 0),
         "the page cache still hides the fault"
     );
@@ -282,16 +309,16 @@ fn misdirected_write_corrupts_two_sectors_at_the_next_fsync() {
         disk.all([write("log", 4, "y")]);
         let ticket = disk.submit(sync("log"));
         let hits = disk
-            .complete(ticket, Fate::Ok, script, NO_FAULT)
+            .complete(ticket, DeviceOutcome::Ok, script, NO_FAULT)
             .misdirected;
         let [missed, overwritten] = hits[..] else {
             panic!("expected two corrupted sectors: {hits:?}")
         };
         assert_eq!(
             (missed.file, missed.sector, missed.damage),
-            (name("log"), 3, Damage::Unwritten)
+            (name("log"), 3, CorruptionKind::Unwritten)
         );
-        assert_eq!(overwritten.damage, Damage::Misdirected);
+        assert_eq!(overwritten.damage, CorruptionKind::Misdirected);
         let mut expected = disk.peek(name("log")).expect("the file exists");
         assert_eq!(
             expected[3 * SECTOR],
@@ -302,25 +329,34 @@ fn misdirected_write_corrupts_two_sectors_at_the_next_fsync() {
             expected = disk.peek(name("promise")).expect("the file exists");
         }
         assert_eq!(expected[overwritten.sector as usize * SECTOR], b'x');
-        assert_eq!(disk.flaws(), [missed.flaw, overwritten.flaw]);
+        assert_eq!(disk.corruptions(), [missed.flaw, overwritten.flaw]);
         disk.all([
             write("log", 5, "z"),
             sync("log"),
             write("log", 6, "z"),
             sync("log"),
         ]);
-        assert_eq!(disk.flaws().len(), 2, "the fault misdirects only one write");
+        assert_eq!(
+            disk.corruptions().len(),
+            2,
+            "the fault misdirects only one write"
+        );
     });
 
     // The loss is undetectable if the sector held older data, or could be a torn tail.
     for (sector, damage) in [
-        (3, Damage::Unwritten),
-        (1, Damage::Outdated),
-        (9, Damage::Outdated),
+        (3, CorruptionKind::Unwritten),
+        (1, CorruptionKind::Outdated),
+        (9, CorruptionKind::Outdated),
     ] {
         let mut disk = disk(&[write("log", sector, "x"), sync("log"), write("log", 4, "y")]);
         let ticket = disk.submit(sync("log"));
-        let hits = disk.complete(ticket, Fate::Ok, &mut ScriptedChoices::default(), NO_FAULT);
+        let hits = disk.complete(
+            ticket,
+            DeviceOutcome::Ok,
+            &mut ScriptedChoices::default(),
+            NO_FAULT,
+        );
         assert_eq!(hits.misdirected[0].damage, damage, "{sector}");
     }
 
@@ -330,14 +366,18 @@ fn misdirected_write_corrupts_two_sectors_at_the_next_fsync() {
     for next in [&again[..], &other[..]] {
         let mut disk = hidden.clone();
         disk.all(next.iter().cloned());
-        assert_eq!(disk.flaws(), []);
+        assert_eq!(disk.corruptions(), []);
     }
     let mut dead = hidden.clone();
     dead.kill(&mut ScriptedChoices::default(), NO_FAULT);
     dead.all(second.iter().cloned());
-    assert_eq!(dead.flaws(), []);
+    assert_eq!(dead.corruptions(), []);
     let mut unpowered = hidden.clone();
-    unpowered.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
+    unpowered.lose_power(
+        UnsyncedSurvival::Nothing,
+        &mut ScriptedChoices::default(),
+        NO_FAULT,
+    );
     assert_eq!(
         unpowered.visible(),
         files(&[("log", "abcx"), ("promise", "p")])
@@ -345,7 +385,7 @@ fn misdirected_write_corrupts_two_sectors_at_the_next_fsync() {
     let mut ended = hidden;
     ended.set_misdirecting(None);
     ended.all(second.iter().cloned());
-    assert_eq!(ended.flaws(), []);
+    assert_eq!(ended.corruptions(), []);
 }
 
 #[test]
@@ -355,7 +395,11 @@ fn lost_disk_is_empty_and_usable() {
     disk.submit(sync("log"));
     assert!(disk.lose_everything());
     assert_eq!(
-        (disk.visible(), disk.durable_names().count(), disk.used()),
+        (
+            disk.visible(),
+            disk.durable_names().count(),
+            disk.used_bytes()
+        ),
         (files(&[]), 0, 0)
     );
     assert!(!disk.lose_everything(), "there was nothing left to lose");
@@ -378,15 +422,15 @@ fn tail_is_the_last_four_written_sectors_of_the_last_file() {
         },
         sync("log-2"),
     ]);
-    let spots = Spots {
+    let spots = SectorSelection {
         tail: true,
-        ..Spots::anywhere(9).of("log")
+        ..SectorSelection::anywhere(9).in_files("log")
     };
-    let rot = Rot {
+    let rot = CorruptionRequest {
         spots: &spots,
-        kinds: &[Damage::Bit],
+        kinds: &[CorruptionKind::Bit],
     };
-    let hits = disk.rot(&rot, &mut Seeded::new(1), NO_FAULT);
+    let hits = disk.corrupt(&rot, &mut SeededSource::new(1), NO_FAULT);
     let mut hit: Vec<u32> = hits.iter().map(|hit| hit.sector).collect();
     hit.sort_unstable();
     assert_eq!(hit, [3, 4, 5, 6]);
@@ -398,12 +442,12 @@ fn unused_sectors_are_occasionally_corrupted() {
     let mut unused = 0;
     for seed in 0..200 {
         let mut disk = disk(&[("f", "ab..")]);
-        let rot = Rot {
-            spots: &Spots::anywhere(1),
-            kinds: &[Damage::Bit, Damage::Unreadable],
+        let rot = CorruptionRequest {
+            spots: &SectorSelection::anywhere(1),
+            kinds: &[CorruptionKind::Bit, CorruptionKind::Unreadable],
         };
-        let hits = disk.rot(&rot, &mut Seeded::new(seed), NO_FAULT);
-        assert_eq!(disk.flaws(), [hits[0].flaw]);
+        let hits = disk.corrupt(&rot, &mut SeededSource::new(seed), NO_FAULT);
+        assert_eq!(disk.corruptions(), [hits[0].flaw]);
         unused += u32::from(hits[0].sector > 1);
     }
     assert!((3..40).contains(&unused), "{unused} of 200");

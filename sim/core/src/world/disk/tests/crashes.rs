@@ -37,7 +37,7 @@ fn kill_applies_any_subset_of_an_in_flight_write() {
             ..KillReport::default()
         }
     );
-    assert!(disk.under_way.is_empty());
+    assert!(disk.in_flight.is_empty());
     assert_eq!(disk.visible(), files(&[("f", "ac")]));
     assert_eq!(disk.durable(), files(&[("f", "ab")]));
 }
@@ -53,10 +53,14 @@ fn detached_write_outlives_kills_but_not_a_power_loss() {
         assert_eq!(disk.visible(), files(&[("f", "ab")]));
     }
     let mut unpowered = disk.clone();
-    unpowered.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
-    unpowered.land(ticket);
+    unpowered.lose_power(
+        UnsyncedSurvival::Nothing,
+        &mut ScriptedChoices::default(),
+        NO_FAULT,
+    );
+    unpowered.apply_detached_write(ticket);
     assert_eq!(unpowered.visible(), files(&[("f", "ab")]));
-    disk.land(ticket);
+    disk.apply_detached_write(ticket);
     assert_eq!(disk.visible(), files(&[("f", "acd")]));
     assert_eq!(disk.durable(), files(&[("f", "ab")]));
 }
@@ -91,7 +95,7 @@ fn a_power_loss_keeps_any_subset_of_unsynced_sectors() {
     let every = ["abc", "abz", "ayc", "ayz", "xbc", "xbz", "xyc", "xyz"];
     assert_eq!(Disk::contents(disk.after_power_loss(), "f"), every);
     let report = disk.lose_power(
-        Keep::Any,
+        UnsyncedSurvival::Any,
         &mut ScriptedChoices {
             answers: vec![3, 0, 1, 1],
             ..ScriptedChoices::default()
@@ -102,7 +106,7 @@ fn a_power_loss_keeps_any_subset_of_unsynced_sectors() {
         (report.lost_sectors, report.kept_sectors, report.torn_writes),
         (1, 2, 1)
     );
-    assert_eq!(Lost(&report.sectors).to_string(), "0 of f");
+    assert_eq!(DisplayLost(&report.sectors).to_string(), "0 of f");
     let [survived] = &report.survived[..] else {
         panic!("one file was written")
     };
@@ -136,7 +140,11 @@ fn power_loss_can_keep_every_change() {
         DiskOp::Create(name("f")),
     ]);
     disk.submit(write("g", 2, "d"));
-    let report = disk.lose_power(Keep::Everything, &mut ScriptedChoices::default(), NO_FAULT);
+    let report = disk.lose_power(
+        UnsyncedSurvival::Everything,
+        &mut ScriptedChoices::default(),
+        NO_FAULT,
+    );
     assert_eq!(disk.visible(), files(&[("f", ""), ("g", "bcd")]));
     assert_eq!(
         (report.lost_sectors, report.lost_lengths, report.lost_names),
@@ -148,11 +156,17 @@ fn power_loss_can_keep_every_change() {
 fn sector_rewritten_with_equal_content_is_not_counted() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([write("f", 0, "a")]);
-    let report = disk
-        .clone()
-        .lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
+    let report = disk.clone().lose_power(
+        UnsyncedSurvival::Nothing,
+        &mut ScriptedChoices::default(),
+        NO_FAULT,
+    );
     assert_eq!(report.lost_sectors, 0);
-    let report = disk.lose_power(Keep::Everything, &mut ScriptedChoices::default(), NO_FAULT);
+    let report = disk.lose_power(
+        UnsyncedSurvival::Everything,
+        &mut ScriptedChoices::default(),
+        NO_FAULT,
+    );
     assert_eq!((report.kept_sectors, report.survived.len()), (0, 0));
 }
 
@@ -164,7 +178,11 @@ fn power_loss_keeps_the_old_or_the_new_length() {
         Disk::contents(disk.after_power_loss(), "f"),
         ["a", "a..", "a.c", "ab.", "abc"]
     );
-    let report = disk.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
+    let report = disk.lose_power(
+        UnsyncedSurvival::Nothing,
+        &mut ScriptedChoices::default(),
+        NO_FAULT,
+    );
     assert_eq!((report.lost_lengths, report.lost_sectors), (1, 2));
 }
 
@@ -214,7 +232,7 @@ fn data_beyond_the_surviving_length_is_lost() {
     let mut disk = Disk::formatted(&[(name("f"), vec![b'a'; 700])], CAPACITY);
     disk.all([write("f", 1, "b")]);
     disk.lose_power(
-        Keep::Any,
+        UnsyncedSurvival::Any,
         &mut ScriptedChoices {
             answers: vec![2, 0, 1],
             ..ScriptedChoices::default()
@@ -242,7 +260,7 @@ fn durably_truncated_data_never_comes_back() {
         truncate("f", 2 * SECTOR_BYTES),
     ]);
     disk.lose_power(
-        Keep::Any,
+        UnsyncedSurvival::Any,
         &mut ScriptedChoices {
             answers: vec![2, 1, 0],
             ..ScriptedChoices::default()

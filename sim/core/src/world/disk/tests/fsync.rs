@@ -8,9 +8,9 @@ fn fsync_covers_writes_completed_before_submission() {
     disk.all([write("f", 0, "b")]);
     let late = disk.submit(write("f", 1, "c"));
     let ticket = disk.submit(sync("f"));
-    disk.end(late, Fate::Ok);
+    disk.end(late, DeviceOutcome::Ok);
     disk.all([write("f", 2, "d")]);
-    assert_eq!(disk.end(ticket, Fate::Ok).result, Ok(DiskOk::Done));
+    assert_eq!(disk.end(ticket, DeviceOutcome::Ok).result, Ok(DiskOk::Done));
     assert_eq!(disk.durable(), files(&[("f", "b")]));
     assert_eq!(disk.visible(), files(&[("f", "bcd")]));
 }
@@ -22,7 +22,7 @@ fn fsync_persists_the_old_version_of_a_concurrently_written_sector() {
     let ticket = disk.submit(sync("f"));
     disk.all([write("f", 0, "c")]);
     let synced = disk
-        .end(ticket, Fate::Ok)
+        .end(ticket, DeviceOutcome::Ok)
         .synced
         .expect("the fsync succeeded");
     assert_eq!(synced.sectors()[..], [(0, &*sectors("b"))]);
@@ -37,7 +37,7 @@ fn fsync_persists_the_old_content_of_a_concurrently_truncated_file() {
     disk.all([write("f", 0, "bc")]);
     let ticket = disk.submit(sync("f"));
     disk.all([truncate("f", 0)]);
-    disk.end(ticket, Fate::Ok);
+    disk.end(ticket, DeviceOutcome::Ok);
     assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["", "bc"]);
     disk.all([sync("f")]);
     assert_eq!(Disk::contents(disk.after_power_loss(), "f"), [""]);
@@ -51,8 +51,8 @@ fn write_during_the_fsync_of_a_truncation_is_durable_after_its_own_fsync() {
     disk.all([write("f", 1, "c")]);
     let second = disk.submit(sync("f"));
     disk.all([truncate("f", 0)]);
-    disk.end(first, Fate::Ok);
-    disk.end(second, Fate::Ok);
+    disk.end(first, DeviceOutcome::Ok);
+    disk.end(second, DeviceOutcome::Ok);
     assert_eq!(disk.durable(), files(&[("f", ".c")]));
 }
 
@@ -87,7 +87,11 @@ fn failed_fsync_leaves_data_visible_but_not_durable() {
         files(&[("f", "xy")]),
         "a kill does not reveal the loss"
     );
-    let report = disk.lose_power(Keep::Everything, &mut ScriptedChoices::default(), NO_FAULT);
+    let report = disk.lose_power(
+        UnsyncedSurvival::Everything,
+        &mut ScriptedChoices::default(),
+        NO_FAULT,
+    );
     assert_eq!((report.lost_sectors, report.torn_writes), (1, 0));
     assert_eq!(disk.visible(), files(&[("f", "ay")]));
 }
@@ -210,14 +214,14 @@ fn concurrent_fsyncs_do_not_undo_each_other() {
     let mut other = disk.clone();
     for (one, two) in [(first, second), (second, first)] {
         disk = other.clone();
-        disk.end(one, Fate::Ok);
-        disk.end(two, Fate::Ok);
+        disk.end(one, DeviceOutcome::Ok);
+        disk.end(two, DeviceOutcome::Ok);
         assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["c"]);
     }
     let third = other.submit(sync("f"));
     other.end(second, IO);
-    other.end(third, Fate::Ok);
-    other.end(first, Fate::Ok);
+    other.end(third, DeviceOutcome::Ok);
+    other.end(first, DeviceOutcome::Ok);
     assert_eq!(
         Disk::contents(other.after_power_loss(), "f"),
         ["bb"],
@@ -236,7 +240,7 @@ fn fsync_reports_its_changes_under_the_current_name() {
     let ticket = disk.submit(sync("tmp"));
     disk.all([rename("tmp", "log")]);
     let synced = disk
-        .end(ticket, Fate::Ok)
+        .end(ticket, DeviceOutcome::Ok)
         .synced
         .expect("the fsync succeeded");
     assert_eq!((synced.file, synced.length()), (name("log"), Some(1536)));
@@ -246,7 +250,7 @@ fn fsync_reports_its_changes_under_the_current_name() {
     );
     let ticket = disk.submit(sync("log"));
     let synced = disk
-        .end(ticket, Fate::Ok)
+        .end(ticket, DeviceOutcome::Ok)
         .synced
         .expect("the fsync succeeded");
     assert_eq!((synced.sectors().len(), synced.length()), (0, None));
@@ -281,12 +285,12 @@ fn listed_survivors_reproduce_every_outcome_of_a_failure() {
     ] {
         let mut disk = unsynced.clone();
         let ticket = disk.submit(op);
-        let ends = |kept: Option<&[Loose]>| {
+        let ends = |kept: Option<&[UnsyncedItem]>| {
             let mut images = BTreeSet::new();
             for_all_decisions(|script| {
                 let mut disk = disk.clone();
                 if let Some(kept) = kept {
-                    disk.fails_keeping(ticket, kept);
+                    disk.set_applied_on_failure(ticket, kept);
                 }
                 disk.complete(ticket, IO, script, NO_FAULT);
                 images.insert((image(disk.durable_image()), disk.visible()));
@@ -294,7 +298,7 @@ fn listed_survivors_reproduce_every_outcome_of_a_failure() {
             images
         };
         let (drawn, nothing) = (ends(None), ends(Some(&[])));
-        let items = disk.breakable(ticket);
+        let items = disk.parts_applicable_on_failure(ticket);
         let named: BTreeSet<_> = subsets(&items).flat_map(|kept| ends(Some(&kept))).collect();
         assert_eq!(named, drawn);
         assert!(

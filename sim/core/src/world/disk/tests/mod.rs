@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use synod_adapter::ids::FaultNumber;
-use synod_scenario::choices::loose::Loose;
-use synod_scenario::choices::{FaultAt, Seeded};
+use synod_scenario::choices::loose::UnsyncedItem;
+use synod_scenario::choices::{FaultSite, SeededSource};
 
 use super::*;
 
@@ -24,8 +24,8 @@ struct ScriptedChoices {
     ranges: Vec<u64>,
 }
 
-impl Choices for ScriptedChoices {
-    fn draw(&mut self, _: Label, range: u64) -> u64 {
+impl DecisionSource for ScriptedChoices {
+    fn draw(&mut self, _: StreamKey, range: u64) -> u64 {
         self.ranges.push(range);
         let answer = self
             .answers
@@ -39,11 +39,11 @@ impl Choices for ScriptedChoices {
         answer
     }
 
-    fn fork(&self) -> Box<dyn Choices> {
+    fn fork(&self) -> Box<dyn DecisionSource> {
         Box::new(self.clone())
     }
 
-    fn branch(&self, _: u64) -> Box<dyn Choices> {
+    fn branch(&self, _: u64) -> Box<dyn DecisionSource> {
         Box::new(self.clone())
     }
 }
@@ -69,7 +69,7 @@ fn for_all_decisions(mut run: impl FnMut(&mut ScriptedChoices)) {
     }
 }
 
-fn subsets(items: &[Loose]) -> impl Iterator<Item = Vec<Loose>> {
+fn subsets(items: &[UnsyncedItem]) -> impl Iterator<Item = Vec<UnsyncedItem>> {
     (0..1_u32 << items.len()).map(|set| {
         let all = items.iter().enumerate();
         let kept = all.filter(|(at, _)| set >> at & 1 == 1);
@@ -155,8 +155,8 @@ fn sync(file: &str) -> DiskOp {
 }
 
 const CAPACITY: u64 = 1 << 20;
-const NO_FAULT: FaultAt = FaultAt::nobody(0);
-const IO: Fate = Fate::Fail(DiskError::Io);
+const NO_FAULT: FaultSite = FaultSite::no_fault(0);
+const IO: DeviceOutcome = DeviceOutcome::Fail(DiskError::Io);
 
 fn disk(files: &[(&str, &str)]) -> Disk {
     let files: Vec<_> = files
@@ -167,13 +167,13 @@ fn disk(files: &[(&str, &str)]) -> Disk {
 }
 
 impl Disk {
-    fn end(&mut self, ticket: Ticket, fate: Fate) -> Completion {
+    fn end(&mut self, ticket: Ticket, fate: DeviceOutcome) -> Completion {
         self.complete(ticket, fate, &mut ScriptedChoices::default(), NO_FAULT)
     }
 
     fn run(&mut self, op: DiskOp) -> Result<DiskOk, DiskError> {
         let ticket = self.submit(op);
-        self.end(ticket, Fate::Ok).result
+        self.end(ticket, DeviceOutcome::Ok).result
     }
 
     fn all(&mut self, ops: impl IntoIterator<Item = DiskOp>) {
@@ -189,7 +189,11 @@ impl Disk {
     /// Returns the state after a power loss that keeps no unsynced change.
     fn durable(&self) -> Image {
         let mut disk = self.clone();
-        disk.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
+        disk.lose_power(
+            UnsyncedSurvival::Nothing,
+            &mut ScriptedChoices::default(),
+            NO_FAULT,
+        );
         assert_eq!(disk.visible(), image(self.durable_image()));
         disk.visible()
     }
@@ -199,7 +203,7 @@ impl Disk {
         let mut outcomes = BTreeSet::new();
         for_all_decisions(|script| {
             let mut disk = self.clone();
-            disk.lose_power(Keep::Any, script, NO_FAULT);
+            disk.lose_power(UnsyncedSurvival::Any, script, NO_FAULT);
             assert_eq!(
                 disk.visible(),
                 image(disk.durable_image()),
@@ -207,11 +211,11 @@ impl Disk {
             );
             outcomes.insert(disk.visible());
         });
-        let lose_power = |disk: &mut Self, kept: &[Loose], script: &mut ScriptedChoices| {
-            disk.lose_power(Kept::Those(kept), script, NO_FAULT);
+        let lose_power = |disk: &mut Self, kept: &[UnsyncedItem], script: &mut ScriptedChoices| {
+            disk.lose_power(Survivors::Those(kept), script, NO_FAULT);
         };
         assert_eq!(
-            self.after_each_subset(&self.loose(), lose_power),
+            self.after_each_subset(&self.unsynced_changes(), lose_power),
             outcomes,
             "listed survivors must give the same states as random survivors"
         );
@@ -221,8 +225,8 @@ impl Disk {
     /// Returns the states that `crash` leaves for each subset of `items` as the survivors.
     fn after_each_subset(
         &self,
-        items: &[Loose],
-        crash: impl Fn(&mut Self, &[Loose], &mut ScriptedChoices),
+        items: &[UnsyncedItem],
+        crash: impl Fn(&mut Self, &[UnsyncedItem], &mut ScriptedChoices),
     ) -> BTreeSet<Image> {
         let mut outcomes = BTreeSet::new();
         for kept in subsets(items) {
@@ -243,11 +247,11 @@ impl Disk {
             disk.kill(script, NO_FAULT);
             outcomes.insert(disk.visible());
         });
-        let kill = |disk: &mut Self, kept: &[Loose], script: &mut ScriptedChoices| {
-            disk.kill_keeping(Kept::Those(kept), script, NO_FAULT);
+        let kill = |disk: &mut Self, kept: &[UnsyncedItem], script: &mut ScriptedChoices| {
+            disk.kill_keeping(Survivors::Those(kept), script, NO_FAULT);
         };
         assert_eq!(
-            self.after_each_subset(&self.landing(), kill),
+            self.after_each_subset(&self.in_flight_changes(), kill),
             outcomes,
             "listed survivors must give the same states as random survivors"
         );

@@ -17,8 +17,8 @@ fn directory_fsync_covers_operations_completed_before_submission() {
     disk.all([DiskOp::Create(name("a"))]);
     let late = disk.submit(DiskOp::Create(name("b")));
     let ticket = disk.submit(DiskOp::SyncDir);
-    disk.end(late, Fate::Ok);
-    assert_eq!(disk.end(ticket, Fate::Ok).result, Ok(DiskOk::Done));
+    disk.end(late, DeviceOutcome::Ok);
+    assert_eq!(disk.end(ticket, DeviceOutcome::Ok).result, Ok(DiskOk::Done));
     assert_eq!(disk.durable(), files(&[("a", "")]));
 }
 
@@ -42,9 +42,11 @@ fn each_rename_is_atomic() {
         disk.after_power_loss(),
         BTreeSet::from([before, after.clone()])
     );
-    let report = disk
-        .clone()
-        .lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
+    let report = disk.clone().lose_power(
+        UnsyncedSurvival::Nothing,
+        &mut ScriptedChoices::default(),
+        NO_FAULT,
+    );
     assert_eq!(
         (report.lost_names, report.returned_names),
         (1, 2),
@@ -82,9 +84,13 @@ fn a_removed_file_may_come_back() {
         BTreeSet::from([files(&[]), files(&[("f", "a")])])
     );
     let mut back = disk.clone();
-    let report = back.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
+    let report = back.lose_power(
+        UnsyncedSurvival::Nothing,
+        &mut ScriptedChoices::default(),
+        NO_FAULT,
+    );
     assert_eq!((report.lost_names, report.returned_names), (1, 1));
-    assert_eq!(back.used(), 2 * SECTOR_BYTES);
+    assert_eq!(back.used_bytes(), 2 * SECTOR_BYTES);
     disk.all([DiskOp::SyncDir]);
     assert_eq!(disk.after_power_loss(), BTreeSet::from([files(&[])]));
     assert!(
@@ -116,6 +122,10 @@ fn a_file_that_was_not_removed_is_never_without_a_name() {
 fn name_lost_in_a_power_loss_is_not_found() {
     let mut disk = disk(&[]);
     disk.all([DiskOp::Create(name("f")), write("f", 0, "a")]);
-    disk.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
+    disk.lose_power(
+        UnsyncedSurvival::Nothing,
+        &mut ScriptedChoices::default(),
+        NO_FAULT,
+    );
     assert_eq!(disk.run(write("f", 0, "b")), Err(DiskError::NotFound));
 }

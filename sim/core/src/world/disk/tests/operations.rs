@@ -34,7 +34,8 @@ fn failed_operations_can_have_no_effect() {
     }
     let ticket = disk.submit(write("f", 0, "x"));
     assert_eq!(
-        disk.end(ticket, Fate::Fail(DiskError::NoSpace)).result,
+        disk.end(ticket, DeviceOutcome::Fail(DiskError::NoSpace))
+            .result,
         Err(DiskError::NoSpace)
     );
     assert_eq!(disk.visible(), files(&[("f", "ab")]));
@@ -73,7 +74,7 @@ fn write_refused_for_space_applies_a_prefix() {
         disk.all([DiskOp::Create(name("f")), truncate("f", 4 * SECTOR_BYTES)]);
         disk.set_full(true);
         let ticket = disk.submit(write("f", 1, "xyz"));
-        let completion = disk.complete(ticket, Fate::Ok, script, NO_FAULT);
+        let completion = disk.complete(ticket, DeviceOutcome::Ok, script, NO_FAULT);
         assert_eq!(completion.result, Err(DiskError::NoSpace));
         seen.insert(disk.visible()["f"].clone());
     });
@@ -88,15 +89,18 @@ fn free_space_is_checked_at_completion() {
     let mut disk = disk(&[("f", "ab")]);
     let ticket = disk.submit(write("f", 2, "c"));
     disk.set_full(true);
-    assert_eq!(disk.end(ticket, Fate::Ok).result, Err(DiskError::NoSpace));
+    assert_eq!(
+        disk.end(ticket, DeviceOutcome::Ok).result,
+        Err(DiskError::NoSpace)
+    );
 }
 
 #[test]
 fn names_and_written_sectors_count_against_the_capacity() {
     let mut disk = Disk::formatted(&[(name("f"), vec![1; 600])], 6 * SECTOR_BYTES);
-    assert_eq!(disk.used(), 3 * SECTOR_BYTES);
+    assert_eq!(disk.used_bytes(), 3 * SECTOR_BYTES);
     disk.all([DiskOp::Create(name("g")), truncate("g", 4 * SECTOR_BYTES)]);
-    assert_eq!(disk.used(), 4 * SECTOR_BYTES);
+    assert_eq!(disk.used_bytes(), 4 * SECTOR_BYTES);
     assert_eq!(disk.run(write("g", 0, "xyz")), Err(DiskError::NoSpace));
     assert_eq!(disk.run(truncate("g", u64::MAX)), Err(DiskError::NoSpace));
     assert_eq!(
@@ -127,9 +131,9 @@ fn names_and_written_sectors_count_against_the_capacity() {
 #[test]
 fn with_preallocation_a_full_disk_refuses_growth_but_not_writes() {
     let mut disk = disk(&[]);
-    disk.set_reserving(true);
+    disk.set_preallocation(true);
     disk.all([DiskOp::Create(name("f")), truncate("f", 3 * SECTOR_BYTES)]);
-    assert_eq!(disk.used(), 4 * SECTOR_BYTES);
+    assert_eq!(disk.used_bytes(), 4 * SECTOR_BYTES);
     disk.set_full(true);
     let longer = truncate("f", 4 * SECTOR_BYTES);
     assert_eq!(disk.run(longer), Err(DiskError::NoSpace));
@@ -162,10 +166,10 @@ fn file_name_is_resolved_at_submission() {
         disk.submit(write("f", 1, "c")),
     );
     disk.all([rename("f", "g"), DiskOp::Create(name("f"))]);
-    disk.end(one, Fate::Ok);
+    disk.end(one, DeviceOutcome::Ok);
     assert_eq!(disk.visible(), files(&[("f", ""), ("g", "b")]));
     disk.all([DiskOp::Remove(name("g")), DiskOp::SyncDir]);
-    assert_eq!(disk.end(two, Fate::Ok).result, Ok(DiskOk::Done));
+    assert_eq!(disk.end(two, DeviceOutcome::Ok).result, Ok(DiskOk::Done));
     assert_eq!(disk.visible(), files(&[("f", "")]));
 }
 

@@ -5,8 +5,8 @@ use super::*;
 /// Returns a disk with atomic blocks of two sectors.
 fn in_pairs(files: &[(&str, &str)]) -> Disk {
     let mut disk = disk(files);
-    disk.write_in_blocks_of(4096);
-    disk.keep(Disks {
+    disk.set_block_bytes(4096);
+    disk.set_guarantees(Disks {
         atomic: 1024,
         ..Disks::ANY
     });
@@ -49,7 +49,7 @@ fn failed_write_or_fsync_never_tears_an_atomic_block() {
 #[test]
 fn journaled_name_operations_survive_in_order() {
     let mut disk = disk(&[("old", "a")]);
-    disk.keep(Disks {
+    disk.set_guarantees(Disks {
         journaled: true,
         ..Disks::ANY
     });
@@ -84,13 +84,13 @@ fn journaled_name_operations_survive_in_order() {
 #[test]
 fn journaled_fsync_covers_name_operations_completed_before_submission() {
     let mut disk = disk(&[("tmp", "a")]);
-    disk.keep(Disks {
+    disk.set_guarantees(Disks {
         journaled: true,
         ..Disks::ANY
     });
     let ticket = disk.submit(sync("tmp"));
     disk.all([rename("tmp", "log")]);
-    disk.end(ticket, Fate::Ok);
+    disk.end(ticket, DeviceOutcome::Ok);
     assert_eq!(disk.durable(), files(&[("tmp", "a")]));
     let ticket = disk.submit(sync("log"));
     disk.end(ticket, IO);
