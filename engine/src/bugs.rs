@@ -13,11 +13,14 @@
 //!   otherwise it returns `false` or nothing.
 
 #[macro_use]
-mod card;
+mod description;
 mod catalog;
 
-pub use card::BugDescription;
 pub use catalog::Bug;
+pub use description::BugDescription;
+
+#[doc(hidden)]
+pub use crate::released::in_bugs::*;
 
 /// Returns from the enclosing function if a hook reports that its bug has taken over.
 macro_rules! return_if {

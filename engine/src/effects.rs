@@ -7,6 +7,9 @@ use crate::message::{Message, Reply};
 use crate::record::Record;
 use crate::snapshot::{Snapshot, SnapshotChunk};
 
+#[doc(hidden)]
+pub use crate::released::in_effects::*;
+
 /// The destination of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Destination {

@@ -6,6 +6,9 @@
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
+#[doc(hidden)]
+pub use crate::released::in_ids::*;
+
 /// A member of the cluster. Ids are consecutive from 0, so that a set of them fits in a
 /// [`NodeSet`]. They are displayed from 1: `NodeId(0)` is `r1`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]

@@ -6,16 +6,19 @@
 //! A key has at most 65,535 bytes. An operation that does not decode, or an append that would make
 //! a value longer than [`VALUE_MAX`], returns [`OperationResult::Malformed`] and changes nothing.
 
+mod chunked_map;
 mod entry;
-mod parts;
 
 use std::hash::{Hash, Hasher};
 
+use chunked_map::ChunkedMap;
 use entry::{Entry, hash};
-use parts::ChunkedMap;
 
 use crate::ids::CommandPosition;
 use crate::state_machine::StateMachine;
+
+#[doc(hidden)]
+pub use crate::released::in_key_value::*;
 
 /// The maximum length in bytes to which an append can grow a value: 16 MiB.
 pub const VALUE_MAX: usize = 16 << 20;

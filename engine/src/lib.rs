@@ -120,7 +120,6 @@ pub mod codec;
 pub mod command;
 pub mod config;
 pub mod contract;
-pub mod dice;
 pub mod effects;
 pub mod fact;
 mod hash;
@@ -135,10 +134,16 @@ pub mod probe;
 pub mod quorum;
 pub mod record;
 pub mod recovered;
+#[doc(hidden)]
+pub mod released;
 pub mod replica;
+pub mod rng;
 pub mod roles;
 pub mod slots;
 pub mod snapshot;
 pub mod sorted;
 pub mod state_machine;
 pub mod time;
+
+#[doc(hidden)]
+pub use crate::released::in_root::*;

@@ -563,6 +563,9 @@ fn values_fit_log(message: &Message) -> bool {
 }
 
 mod halting;
+
+#[doc(hidden)]
+pub use crate::released::in_node::*;
 mod injected;
 #[cfg(test)]
 mod tests;

@@ -5,6 +5,9 @@ use std::sync::Arc;
 
 use crate::ids::Slot;
 
+#[doc(hidden)]
+pub use crate::released::in_slots::*;
+
 /// The number of items in a chunk. Clones share all chunks, and a write to a shared chunk copies
 /// it.
 const CHUNK: usize = 64;

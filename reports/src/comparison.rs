@@ -6,9 +6,9 @@ use std::fmt::{self, Display, Formatter};
 
 use serde::Serialize;
 
+use crate::latency::LatencyHistogram;
 use crate::record::{Costs, RunRecord, ServiceMetrics, Verdict};
 use crate::table::{count, grouped, rounded};
-use crate::waits::LatencyHistogram;
 
 /// A run whose verdict or client-visible results differ between the two sides.
 #[derive(Clone, PartialEq, Debug, Serialize)]

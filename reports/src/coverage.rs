@@ -12,6 +12,9 @@ use crate::counts::entry;
 use crate::fault_entry::FaultEntry;
 use crate::record::{Deliveries, RunRecord};
 
+#[doc(hidden)]
+pub use crate::released::in_coverage::*;
+
 /// The maximum number of distinct states that are tracked exactly. Beyond it, states are sampled.
 const STATES_MAX: usize = 1 << 20;
 

@@ -13,6 +13,9 @@ use crate::summary::{Failure, ScenarioTotals, Summary};
 use crate::table::count;
 use crate::text::vacuity;
 
+#[doc(hidden)]
+pub use crate::released::in_junit::*;
+
 /// The parts of a command that replays a failure from the sweep's working directory.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ReplayCommand {

@@ -4,6 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::record::Verdict;
 
+#[doc(hidden)]
+pub use crate::released::in_known::*;
+
 /// A known failure.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

@@ -31,22 +31,22 @@
 //! | purpose | modules |
 //! |---|---|
 //! | one run | [`record`], [`line`](mod@line), and [`page`] for the HTML report |
-//! | aggregation | [`tally`], [`summary`], [`coverage`], [`waits`], [`pace`] |
+//! | aggregation | [`tally`], [`summary`], [`coverage`], [`latency`], [`typical_latency`] |
 //! | rendering a summary | [`text`], [`markdown`], [`junit`], [`github`] |
-//! | handling failures | [`fingerprint`](mod@fingerprint), [`known`], [`triage`], [`precedes`] |
-//! | detection of injected bugs | [`hunt`], [`ablation`], [`certificate`] |
-//! | comparison and benchmarks | [`difference`], [`track`], [`figure`] |
+//! | handling failures | [`fingerprint`](mod@fingerprint), [`known`], [`triage`], [`correlation`] |
+//! | detection of injected bugs | [`hunt`], [`ablation`], [`ablation_tables`] |
+//! | comparison and benchmarks | [`comparison`], [`track`], [`measurement`] |
 //! | JSON Schemas of the files | [`schema`] |
 //! | statistics and formatting | [`interval`], [`table`], [`escape`] |
 
 pub mod ablation;
-pub mod certificate;
+pub mod ablation_tables;
+pub mod comparison;
+pub mod correlation;
 mod counts;
 pub mod coverage;
-pub mod difference;
 pub mod escape;
 mod fault_entry;
-pub mod figure;
 pub mod fingerprint;
 mod gaps;
 pub mod github;
@@ -54,13 +54,15 @@ pub mod hunt;
 pub mod interval;
 pub mod junit;
 pub mod known;
+pub mod latency;
 pub mod line;
 pub mod markdown;
 mod markdown_escape;
-pub mod pace;
+pub mod measurement;
 pub mod page;
-pub mod precedes;
 pub mod record;
+#[doc(hidden)]
+pub mod released;
 pub mod schema;
 pub mod summary;
 pub mod table;
@@ -68,9 +70,12 @@ pub mod tally;
 pub mod text;
 pub mod track;
 pub mod triage;
-pub mod waits;
+pub mod typical_latency;
 
 pub use fault_entry::FaultEntry;
+
+#[doc(hidden)]
+pub use crate::released::in_root::*;
 
 /// The path of this file in panic locations. The simulator uses it to recognise its own panics.
 #[doc(hidden)]

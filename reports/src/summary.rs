@@ -7,9 +7,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::coverage::Coverage;
 use crate::known::KnownFailure;
-use crate::pace::TypicalLatency;
+use crate::latency::LatencyPercentiles;
 use crate::record::{Costs, Deliveries, Operations, Verdict};
-use crate::waits::LatencyPercentiles;
+use crate::typical_latency::TypicalLatency;
+
+#[doc(hidden)]
+pub use crate::released::in_summary::*;
 
 /// The version of `summary.json`, `run.json` and `results.jsonl`.
 pub const FORMAT: u32 = 1;

@@ -14,15 +14,18 @@ use crate::fault_entry::FaultEntry;
 use crate::fingerprint::fingerprint;
 use crate::interval::upper95;
 use crate::known::KnownFailure;
+use crate::latency::LatencyHistogram;
 use crate::line::ResultLine;
-use crate::pace::TypicalLatency;
 use crate::record::{Costs, Deliveries, Operations, RunRecord, Verdict};
 use crate::summary::{
     CHECK_ACTIVITY_ONE_IN, CheckActivity, Determinism, FORMAT, Failure, FailureRateBound,
     ResourceUsage, ScenarioRequirements, ScenarioTotals, Summary, VACUITY_RUNS_MIN, Vacuity,
     Verdicts, WithoutFailure,
 };
-use crate::waits::LatencyHistogram;
+use crate::typical_latency::TypicalLatency;
+
+#[doc(hidden)]
+pub use crate::released::in_tally::*;
 
 /// The check name reported when a scenario's expected failure is too rare.
 pub const EXPECTED_FAILURE: &str = "expected-failure";

@@ -7,10 +7,10 @@ use std::time::Duration;
 use crate::coverage::Coverage;
 use crate::fault_entry::FaultEntry;
 use crate::interval::upper95;
+use crate::latency::LatencyPercentiles;
 use crate::record::{Deliveries, Verdict};
 use crate::summary::{CHECK_ACTIVITY_ONE_IN, Summary, SweepOutcome, Vacuity};
 use crate::table::{bytes, count, duration, grouped, rounded};
-use crate::waits::LatencyPercentiles;
 
 /// Renders a sweep's result and failures in a few lines. `title` describes the sweep, such as "the
 /// default suite, seeds 0..2000".

@@ -6,10 +6,13 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::pace::TypicalLatency;
 use crate::record::Costs;
 use crate::summary::Summary;
 use crate::table::rounded;
+use crate::typical_latency::TypicalLatency;
+
+#[doc(hidden)]
+pub use crate::released::in_track::*;
 
 /// The results of one sweep at one commit.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -3,13 +3,16 @@
 
 use serde::Serialize;
 
+use crate::correlation::FailureCorrelations;
 use crate::fingerprint::without_fork;
 use crate::markdown_escape::{
     code_span, fenced_block, indented_block, markdown_text, one_line, shortened,
 };
-use crate::precedes::FailureCorrelations;
 use crate::summary::Failure;
 use crate::table::count;
+
+#[doc(hidden)]
+pub use crate::released::in_triage::*;
 
 /// The most characters of the failure's message in a title.
 const TITLE_MAX: usize = 90;

@@ -2,21 +2,21 @@
 
 pub use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 
-pub use synod_adapter::contract::{Clocks, Disks, Links};
+pub use synod_adapter::assumptions::{Clocks, Disks, Links};
 pub use synod_adapter::fact::Fact;
 pub use synod_adapter::ids::{Client, Node};
-pub use synod_adapter::kit::answered::{DedupStatus, ReplyCache};
-pub use synod_adapter::kit::cell::{BlobEvent, DurableBlob};
-pub use synod_adapter::kit::dialect::{self, PlainCodec, Request};
+pub use synod_adapter::kit::client_codec::{self as dialect, PlainCodec, Request};
+pub use synod_adapter::kit::durable_blob::{BlobEvent, DurableBlob};
 pub use synod_adapter::kit::frame;
 pub use synod_adapter::kit::host::{Host, MessageLabel, SendPolicy};
 pub use synod_adapter::kit::ids::IdMapping;
-pub use synod_adapter::kit::in_order::OrderedOutputs;
 pub use synod_adapter::kit::key_value::KeyValue;
-pub use synod_adapter::kit::machine::{Proposal, ReplicatedState};
+pub use synod_adapter::kit::log_replica::{BootInfo, LogReplica, ReplicatedLog};
+pub use synod_adapter::kit::log_subject::LogSubject;
 pub use synod_adapter::kit::memory_log::MemoryLog;
-pub use synod_adapter::kit::served::LogSubject;
-pub use synod_adapter::kit::service::{BootInfo, LogReplica, ReplicatedLog};
+pub use synod_adapter::kit::ordered_outputs::OrderedOutputs;
+pub use synod_adapter::kit::replicated_state::{Proposal, ReplicatedState};
+pub use synod_adapter::kit::reply_cache::{DedupStatus, ReplyCache};
 pub use synod_adapter::kit::voters::VOTERS;
 pub use synod_adapter::process::{
     BugInfo, Claim, ClientCodec, ClientReply, FactLevel, Input, MessageInfo, Now, Output, Process,

@@ -120,15 +120,15 @@ pub mod trace {
 
 #[doc(hidden)]
 pub mod in_prelude {
-    pub use synod_adapter::kit::answered::{DedupStatus as Before, ReplyCache as Answered};
-    pub use synod_adapter::kit::cell::{BlobEvent as Told, DurableBlob as Cell};
-    pub use synod_adapter::kit::dialect::PlainCodec as Plain;
+    pub use synod_adapter::kit::client_codec::PlainCodec as Plain;
+    pub use synod_adapter::kit::durable_blob::{BlobEvent as Told, DurableBlob as Cell};
     pub use synod_adapter::kit::host::{MessageLabel as Label, SendPolicy as Leaves};
     pub use synod_adapter::kit::ids::IdMapping as Ids;
-    pub use synod_adapter::kit::in_order::OrderedOutputs as InOrder;
-    pub use synod_adapter::kit::machine::ReplicatedState as Machine;
-    pub use synod_adapter::kit::served::LogSubject as Served;
-    pub use synod_adapter::kit::service::{BootInfo as Start, LogReplica as Service};
+    pub use synod_adapter::kit::log_replica::{BootInfo as Start, LogReplica as Service};
+    pub use synod_adapter::kit::log_subject::LogSubject as Served;
+    pub use synod_adapter::kit::ordered_outputs::OrderedOutputs as InOrder;
+    pub use synod_adapter::kit::replicated_state::ReplicatedState as Machine;
+    pub use synod_adapter::kit::reply_cache::{DedupStatus as Before, ReplyCache as Answered};
     pub use synod_adapter::process::{
         BugInfo as Card, ClientCodec as Dialect, ClientReply as Answer, FactLevel as Facts,
         MessageInfo as Description, StorageReader as MediaReader,

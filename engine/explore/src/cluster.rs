@@ -19,8 +19,8 @@ use synod_engine::replica::Replica;
 use synod_engine::roles::elector::ElectionState;
 use synod_engine::time::{Mono, Now, Wall};
 
-use crate::ledger::{AcceptRecord, ReferenceModel, digest};
-use crate::sort::{CATCH_UP_REPLY, is_low_priority, message_kind, supersedes};
+use crate::message_kind::{CATCH_UP_REPLY, is_low_priority, message_kind, supersedes};
+use crate::reference_model::{AcceptRecord, ReferenceModel, digest};
 
 /// The configuration of a [`Cluster`].
 #[derive(Clone, PartialEq, Eq, Debug)]

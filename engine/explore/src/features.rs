@@ -9,7 +9,7 @@ use std::cmp::Ordering;
 use synod_engine::ids::NodeId;
 
 use crate::cluster::{Cluster, ObservedReplica};
-use crate::sort::{CATCH_UP, category, message_kind};
+use crate::message_kind::{CATCH_UP, category, message_kind};
 
 /// A coverage feature of a state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -9,18 +9,18 @@
 //! There are two searches:
 //!
 //! - [`search`] is randomised and coverage-guided. It steps a [`cluster`], measures novelty with
-//!   [`features`], and weights its actions with [`mood`]. [`shrink`] minimises a failing schedule.
+//!   [`features`], and weights its actions with [`weights`]. [`shrink`] minimises a failing schedule.
 //! - [`worlds`] is a bounded model checker that visits every reachable state.
 //!
-//! Both check agreement, proposals and message contents against the reference model in [`ledger`].
+//! Both check agreement, proposals and message contents against the reference model in [`reference_model`].
 //! Both are deterministic, and every schedule that they report can be replayed.
 
-mod broken;
 pub mod cluster;
 pub mod features;
-pub mod ledger;
-pub mod mood;
+pub mod message_kind;
+mod panics;
+pub mod reference_model;
 pub mod search;
 pub mod shrink;
-pub mod sort;
+pub mod weights;
 pub mod worlds;

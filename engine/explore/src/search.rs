@@ -2,7 +2,7 @@
 //!
 //! The search archives one state for each rarely seen [feature](crate::features). An *episode*
 //! picks a random feature class, picks one of the least visited states of that class, and takes 8
-//! to 67 steps from it with freshly drawn [weights](crate::mood). This is Go-Explore (Ecoffet et
+//! to 67 steps from it with freshly drawn [weights](crate::weights). This is Go-Explore (Ecoffet et
 //! al., Nature 2021), with local features as its cells.
 
 use std::collections::BTreeMap;
@@ -12,10 +12,10 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
 use synod_engine::ids::NodeId;
 
-use crate::broken::catch_violation;
 use crate::cluster::{Action, Cluster, ClusterConfig};
 use crate::features::{FEATURE_BUCKETS, Feature, features};
-use crate::mood::{ActionWeights, SearchRng};
+use crate::panics::catch_violation;
+use crate::weights::{ActionWeights, SearchRng};
 
 /// How a search chooses the states from which it resumes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -7,8 +7,8 @@ use synod_engine::ids::NodeId;
 use synod_engine::message::Message;
 
 use crate::cluster::{Action, Cluster, ClusterConfig, InFlightMessage};
+use crate::message_kind::message_kind;
 use crate::search::{Counterexample, checked_step};
-use crate::sort::message_kind;
 
 /// An action that identifies its message independently of unrelated messages in flight. It keeps
 /// its meaning when other actions are removed from the schedule.

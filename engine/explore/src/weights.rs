@@ -6,7 +6,7 @@ use rand_chacha::rand_core::Rng;
 use synod_engine::ids::NodeId;
 
 use crate::cluster::{Action, Cluster};
-use crate::sort::{MESSAGE_KINDS, message_kind};
+use crate::message_kind::{MESSAGE_KINDS, message_kind};
 
 /// The random number generator of a search.
 #[derive(Clone, Debug)]

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synod_engine::bugs::Bug;
 use synod_explore::worlds::bounds::{Bounds, CheckDepth, Reductions, SearchConfig, World};
-use synod_explore::worlds::way::replay;
+use synod_explore::worlds::trace::replay;
 use synod_explore::worlds::{
     CommittedValues, Counterexample, Counts, SearchEnd, reachable_commits, search,
 };

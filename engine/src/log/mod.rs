@@ -243,19 +243,19 @@
 //! failed write or fsync leaves behind. When more than 8 segments were started by a boot or a
 //! failure, each further one makes a snapshot due.
 
-mod archive;
 mod backoff;
-pub(crate) mod cold;
 pub(crate) mod disk;
-mod fetched;
 pub(crate) mod identity;
+mod partial_snapshot;
 pub(crate) mod promise;
 pub(crate) mod recovery;
 mod replay;
 mod reserve;
 pub(crate) mod scrub;
+pub(crate) mod scrub_target;
 pub(crate) mod sector;
 pub(crate) mod segment;
+mod snapshot_files;
 pub(crate) mod store;
 mod writer;
 

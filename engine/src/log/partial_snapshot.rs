@@ -8,11 +8,11 @@ use synod_port::files::{DiskOk, DiskOp, FileName, OpId};
 
 use crate::config::SECTOR;
 use crate::ids::Slot;
-use crate::log::archive::write;
 use crate::log::disk::{Disk, DiskResult, Progress, Script};
 use crate::log::identity::Identity;
 use crate::log::sector::{self, MAX_GROUP_SECTORS, PAYLOAD_BYTES, Sector, u64_at};
 use crate::log::segment::numbered_name;
+use crate::log::snapshot_files::write;
 use crate::snapshot::{SnapshotChunk, SnapshotId};
 
 pub(crate) const PREFIX: &str = "part-";

@@ -10,15 +10,15 @@ use crate::config::SECTOR;
 use crate::contract;
 use crate::ids::Slot;
 use crate::io::{Halt, Unsupported};
-use crate::log::archive::{self, SnapshotFile};
 use crate::log::backoff::Backoff;
 use crate::log::disk::{Disk, DiskResult, Progress, Script};
-use crate::log::fetched;
 use crate::log::identity::Identity;
+use crate::log::partial_snapshot;
 use crate::log::promise::{PromiseCopy, generation_in};
 use crate::log::replay::{REPAIR_GROUP_GAP, Replayed, undecodable_record};
 use crate::log::reserve;
 use crate::log::segment::{SegmentHeader, log_name, number_in, numbered_name};
+use crate::log::snapshot_files::{self, SnapshotFile};
 use crate::probe::Probe;
 use crate::time::{Mono, Now};
 
@@ -323,7 +323,7 @@ impl Recovery {
                     length,
                 },
                 ReadTarget::Snapshot(number, offset) => DiskOp::Read {
-                    file: numbered_name(archive::PREFIX, number),
+                    file: numbered_name(snapshot_files::PREFIX, number),
                     offset,
                     length: READ_BYTES,
                 },
@@ -396,7 +396,7 @@ impl Recovery {
                     Some(Err(_)) => return Err(Halt::Foreign),
                     None => self
                         .corrupt_snapshots
-                        .push(numbered_name(archive::PREFIX, number)),
+                        .push(numbered_name(snapshot_files::PREFIX, number)),
                 }
                 Ok(())
             }
@@ -417,17 +417,17 @@ impl Recovery {
 
     fn on_listed(&mut self, file: FileName, disk: &mut Disk<'_>) {
         if let Some(number) =
-            number_in(file, "tmp-").or_else(|| number_in(file, archive::TEMPORARY_PREFIX))
+            number_in(file, "tmp-").or_else(|| number_in(file, snapshot_files::TEMPORARY_PREFIX))
         {
             self.number = self.number.max(number + 1);
             disk.remove(file);
-        } else if let Some(number) = number_in(file, fetched::PREFIX) {
+        } else if let Some(number) = number_in(file, partial_snapshot::PREFIX) {
             self.number = self.number.max(number + 1);
-            keep_newest(&mut self.part, fetched::PREFIX, number, disk);
+            keep_newest(&mut self.part, partial_snapshot::PREFIX, number, disk);
         } else if let Some(number) = number_in(file, reserve::PREFIX) {
             self.number = self.number.max(number + 1);
             keep_newest(&mut self.reserve, reserve::PREFIX, number, disk);
-        } else if let Some(number) = number_in(file, archive::PREFIX) {
+        } else if let Some(number) = number_in(file, snapshot_files::PREFIX) {
             self.number = self.number.max(number + 1);
             self.newest_snapshot = self.newest_snapshot.max(number);
             self.waiting
@@ -471,5 +471,5 @@ const fn bytes_of(sectors: u32) -> u32 {
     sectors * SECTOR as u32
 }
 
+mod evaluate;
 mod injected;
-mod verdict;

@@ -17,10 +17,10 @@ use crate::codec::record;
 use crate::config::SECTOR;
 use crate::ids::Slot;
 use crate::io::{Halt, Unsupported};
-use crate::log::archive::LogPosition;
 use crate::log::identity::Identity;
 use crate::log::sector::{Sector, SectorHeader, is_zero};
 use crate::log::segment::{NO_CUT, SegmentHeader};
+use crate::log::snapshot_files::LogPosition;
 use crate::probe::Probe;
 use crate::record::Record;
 

@@ -11,11 +11,11 @@ use synod_port::files::{DiskError, DiskOk, DiskOp, OpId};
 
 use crate::config::SECTOR;
 use crate::contract;
-use crate::log::archive;
-use crate::log::cold::{ExpectedContent, ScrubTarget};
 use crate::log::disk::{Disk, DiskResult};
 use crate::log::promise::PromiseCopy;
+use crate::log::scrub_target::{ExpectedContent, ScrubTarget};
 use crate::log::sector::{self, Sector, u64_at};
+use crate::log::snapshot_files;
 use crate::probe::Probe;
 use crate::time::{Mono, Span};
 
@@ -156,7 +156,7 @@ impl ScrubCursor {
         let (number, place, groups) = match &cold.content {
             ExpectedContent::Segment(number, groups) => (*number, *number, groups),
             ExpectedContent::Snapshot(number, groups) => {
-                (*number, archive::POSITION_TAG | number, groups)
+                (*number, snapshot_files::POSITION_TAG | number, groups)
             }
             ExpectedContent::Promise(writes) => {
                 let copy = PromiseCopy::read(cold.file, bytes).and_then(Result::ok);

@@ -17,11 +17,10 @@ use crate::contract;
 use crate::effects::LogRewrite;
 use crate::ids::{Ballot, Incarnation, Lsn, Slot};
 use crate::io::{Halt, Unsupported};
-use crate::log::archive::SnapshotFiles;
 use crate::log::backoff::{Backoff, MAX_DELAY};
 use crate::log::disk::{Disk, DiskResult};
-use crate::log::fetched::{self, PartialSnapshot};
 use crate::log::identity::Identity;
+use crate::log::partial_snapshot::{self, PartialSnapshot};
 use crate::log::promise::{
     CopyId, DurablePromise, PromiseCopy, PromiseWriter, SyncedEnd, copy_name,
 };
@@ -29,6 +28,7 @@ use crate::log::recovery::{RecoveredFiles, Recovery};
 use crate::log::reserve::Reserve;
 use crate::log::scrub::Scrubber;
 use crate::log::segment::{GroupAlignment, number_in, numbered_name, segment_sectors};
+use crate::log::snapshot_files::SnapshotFiles;
 use crate::log::writer::{LogWriter, WriterStart};
 use crate::probe::Probe;
 use crate::record::Record;
@@ -194,7 +194,7 @@ impl Store {
             } => {
                 if result == Err(DiskError::NoSpace) {
                     if let Some(part) = part.take() {
-                        disk.remove(numbered_name(fetched::PREFIX, part));
+                        disk.remove(numbered_name(partial_snapshot::PREFIX, part));
                     }
                     // Recovery has just succeeded without these files.
                     if open.repair.is_none() {
@@ -616,9 +616,9 @@ mod tests {
     use super::*;
     use crate::ids::{ClusterId, NodeId};
     use crate::io::{Output, Outputs};
-    use crate::log::archive::{LogPosition, SnapshotFile};
     use crate::log::disk::DiskState;
     use crate::log::fake_disk::FakeDisk;
+    use crate::log::snapshot_files::{LogPosition, SnapshotFile};
     use crate::probe::FullProbe;
     use crate::time::Wall;
 

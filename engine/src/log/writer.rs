@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use synod_port::files::{Bytes, DiskOp, FileName, OpId};
 
-use self::making::{Replacement, SegmentPreparation};
+use self::prepare::{Replacement, SegmentPreparation};
 use self::space::SegmentSize;
 use crate::bugs::Bug;
 use crate::codec::record;
@@ -20,7 +20,6 @@ use crate::config::SECTOR;
 use crate::contract;
 use crate::effects::LogRewrite;
 use crate::ids::{Lsn, Slot};
-use crate::log::archive::LogPosition;
 use crate::log::backoff::Backoff;
 use crate::log::disk::{Disk, DiskResult, Progress};
 use crate::log::identity::Identity;
@@ -28,6 +27,7 @@ use crate::log::promise::SyncedEnd;
 use crate::log::replay::SegmentSummary;
 use crate::log::sector::{self, MAX_GROUP_SECTORS};
 use crate::log::segment::{GroupAlignment, log_name};
+use crate::log::snapshot_files::LogPosition;
 use crate::probe::Probe;
 use crate::record::Record;
 use crate::time::{Mono, Now};
@@ -512,7 +512,7 @@ impl LogWriter {
 }
 
 mod injected;
-mod lemmas;
-mod making;
-mod scrubbed;
+mod invariants;
+mod prepare;
+mod scrubbing;
 mod space;

@@ -19,9 +19,9 @@ use crate::node::{DropCounts, Node};
 use crate::probe::{BugInjector, FullProbe, Probe};
 use crate::time::{Mono, Now, Wall};
 
-mod forgetting;
+mod compaction;
 mod halting;
-mod repairing;
+mod repair;
 mod scrubbing;
 
 const CLUSTER: ClusterId = ClusterId(9);

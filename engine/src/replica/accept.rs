@@ -2,7 +2,7 @@
 //! are durable.
 
 use super::Replica;
-use super::credible::MAX_SLOT_DISTANCE;
+use super::validate::MAX_SLOT_DISTANCE;
 use crate::bugs::{Bug, return_if};
 use crate::command::Value;
 use crate::contract;

@@ -1,7 +1,7 @@
 //! Learning chosen values and applying them in slot order.
 
 use super::Replica;
-use super::desk::RequestKey;
+use super::pending_requests::RequestKey;
 use crate::bugs::Bug;
 use crate::codec::command::{self, commands};
 use crate::command::{Command, Value};

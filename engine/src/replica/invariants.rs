@@ -2,7 +2,7 @@
 //! input, so an inconsistency is detected before it affects a client.
 
 use super::Replica;
-use super::desk::PendingRead;
+use super::pending_requests::PendingRead;
 use crate::codec::command::commands;
 use crate::contract;
 use crate::contract::OrNothing;

@@ -11,34 +11,33 @@
 //! and the *applied index* is the first slot that is not applied. Calls of `flip` and of `bug_*`
 //! methods are the hooks of [injected bugs](crate::bugs).
 
+mod accept;
 mod admission;
 mod catch_up;
 mod commit;
-mod credible;
-mod desk;
-mod forget;
+mod compaction;
 mod heartbeat;
 mod injected;
-mod lemmas;
-mod lost;
+mod invariants;
+mod log_cleaning;
 mod low_space;
-mod overruled;
+mod pending_requests;
 mod phase1;
 mod propose;
 mod recover;
 mod repair;
-mod rewrite;
+mod repair_state;
 mod serve;
 mod snapshots;
+mod superseded;
 #[cfg(test)]
 mod tests;
-mod vote;
+mod validate;
 
 use crate::bugs::Bug;
 use crate::command::Value;
 use crate::config::Config;
 use crate::contract;
-use crate::dice::TimeoutRng;
 use crate::effects::{Destination, Effects};
 use crate::ids::{Ballot, ClientAddr, Incarnation, Lsn, NodeId, Slot};
 use crate::io::Unsupported;
@@ -47,20 +46,21 @@ use crate::outbox::{Ack, Outbox};
 use crate::probe::Probe;
 use crate::quorum::Quorum;
 use crate::recovered::Recovered;
+use crate::rng::TimeoutRng;
 use crate::roles::acceptor::Acceptor;
+use crate::roles::chosen_log::ChosenLog;
 use crate::roles::elector::{ElectionAction, ElectionState, Elector};
 use crate::roles::executor::Executor;
-use crate::roles::executor::saved::FrozenState;
+use crate::roles::executor::snapshot_format::FrozenState;
 use crate::roles::learner::Learner;
-use crate::roles::librarian::ChosenLog;
 use crate::roles::proposer::{Phase, PromisePage, Proposer};
 use crate::state_machine::StateMachine;
 use crate::time::{Mono, Now, earlier};
 use admission::SessionAdmission;
-use desk::{PendingCommands, PendingReads};
-use lost::RepairState;
-use overruled::SupersededAccepts;
+use pending_requests::{PendingCommands, PendingReads};
+use repair_state::RepairState;
 use snapshots::Snapshots;
+use superseded::SupersededAccepts;
 
 /// A leader resigns if its disk completes nothing for this many maximum election timeouts while its
 /// followers commit without it.

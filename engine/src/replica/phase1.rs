@@ -1,7 +1,7 @@
 //! Elections and phase 1: pre-vote, prepare, promise, and becoming or ceasing to be the leader.
 
-use super::credible::end_page_within_span;
-use super::desk::RequestKey;
+use super::pending_requests::RequestKey;
+use super::validate::end_page_within_span;
 use super::{HUNG_DISK_TIMEOUTS, Replica};
 use crate::bugs::{Bug, return_if};
 use crate::contract;

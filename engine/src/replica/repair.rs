@@ -18,7 +18,7 @@
 //! *Protocol-Aware Recovery for Consensus-Based Storage*, FAST '18.
 
 use super::Replica;
-use super::lost::RepairState;
+use super::repair_state::RepairState;
 use crate::bugs::Bug;
 use crate::contract;
 use crate::contract::OrNothing;

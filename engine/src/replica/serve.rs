@@ -3,7 +3,7 @@
 use synod_port::files::Bytes;
 
 use super::Replica;
-use super::desk::{PendingRead, RequestKey};
+use super::pending_requests::{PendingRead, RequestKey};
 use crate::bugs::Bug;
 use crate::contract;
 use crate::effects::Effects;

@@ -1,7 +1,7 @@
 //! Unit tests of the replica. Most assertions have a test that violates them on purpose.
 
-use super::desk::{PendingRead, RequestKey};
-use super::lost::RepairState;
+use super::pending_requests::{PendingRead, RequestKey};
+use super::repair_state::RepairState;
 use super::serve::MAX_READ_BYTES_PER_STEP;
 use super::*;
 use crate::bugs::Bug;
@@ -19,7 +19,7 @@ use crate::snapshot::Snapshot;
 use crate::time::{Span, Wall};
 
 mod bugs;
-mod lemmas;
+mod invariants;
 mod repairs;
 mod rewrites;
 mod snapshots;
@@ -153,7 +153,7 @@ fn accepts_after_a_missing_slot_are_scanned_once() {
 
 #[test]
 fn recent_slot_from_a_lagging_peer_is_valid() {
-    let newest = Slot(2 * credible::MAX_SLOT_DISTANCE);
+    let newest = Slot(2 * validate::MAX_SLOT_DISTANCE);
     let (mut behind, mut fx) = replica(None);
     behind
         .learner

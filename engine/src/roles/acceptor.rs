@@ -13,6 +13,9 @@ use crate::ids::{Ballot, Lsn, Slot};
 use crate::probe::Probe;
 use crate::sorted::SortedDeque;
 
+#[doc(hidden)]
+pub use crate::released::in_roles_acceptor::*;
+
 /// A value that this acceptor has accepted in a slot.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct AcceptedValue {

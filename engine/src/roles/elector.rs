@@ -13,11 +13,14 @@ use std::fmt::{self, Display, Formatter};
 use crate::bugs::Bug;
 use crate::contract;
 use crate::contract::OrNothing;
-use crate::dice::TimeoutRng;
 use crate::ids::{Ballot, NodeId, NodeSet};
 use crate::probe::Probe;
 use crate::quorum::Quorum;
+use crate::rng::TimeoutRng;
 use crate::time::{Mono, Span};
+
+#[doc(hidden)]
+pub use crate::released::in_roles_elector::*;
 
 /// The most times that the maximum election timeout is doubled after failed campaigns.
 const MAX_BACKOFF_DOUBLINGS: u32 = 3;

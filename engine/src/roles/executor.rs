@@ -4,10 +4,13 @@
 //! Sessions are replicated state. The executed requests, their replies and the evictions all follow
 //! from the log alone (RIFL, SOSP '15; Raft thesis 6.3).
 
-mod idle;
+mod cached_result;
 mod injected;
-mod kept;
-pub mod saved;
+mod lru;
+
+#[doc(hidden)]
+pub use crate::released::in_roles_executor::*;
+pub mod snapshot_format;
 #[cfg(test)]
 mod tests;
 
@@ -27,12 +30,12 @@ use crate::probe::Probe;
 use crate::sorted::SortedDeque;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
-use idle::SessionLru;
+use cached_result::{CachedResult, LastResult};
 use injected::{
     ExecutorBugState, bug_dedup_in_leader_memory, bug_no_dedup_at_apply,
     bug_unknown_session_is_gone,
 };
-use kept::{CachedResult, LastResult};
+use lru::SessionLru;
 
 /// The most unacknowledged replies that a session caches. A further request is not executed, and
 /// gets `SessionGone`.

@@ -2,8 +2,11 @@
 //! them.
 
 pub mod acceptor;
+pub mod chosen_log;
 pub mod elector;
 pub mod executor;
 pub mod learner;
-pub mod librarian;
 pub mod proposer;
+
+#[doc(hidden)]
+pub use crate::released::in_roles::*;

@@ -2,9 +2,12 @@
 //! commands and pipelines them over a window of slots.
 
 mod injected;
-mod phase;
 mod queue;
-mod recovery;
+mod state;
+
+#[doc(hidden)]
+pub use crate::released::in_roles_proposer::*;
+mod phase1;
 #[cfg(test)]
 mod tests;
 mod window;
@@ -17,7 +20,7 @@ use crate::ids::{Incarnation, NodeId};
 use crate::probe::Probe;
 use crate::time::{Mono, Span, earlier};
 use injected::ProposerBugState;
-pub use phase::{
+pub use state::{
     MAX_WINDOW_SPAN, Phase, Phase1State, Phase2State, PromisePage, PromiseProgress, Proposal,
     QueuedCommand,
 };

@@ -45,7 +45,7 @@ pub fn html(page: &Page) -> String {
     let nonce = format!("{:032x}", xxh3_128(data.as_bytes()));
     let focus = serde_json::to_string(&Focus::of(page)).expect("a focus is plain data");
     let mut title = format!("{}: {}", page.title, page.verdict);
-    crate::page::narrow::clip(&mut title, 200);
+    crate::page::size_limit::clip(&mut title, 200);
     MARKUP
         .split("{{")
         .enumerate()

@@ -1,6 +1,6 @@
 //! The HTML report of one run or one recorded history.
 //!
-//! [`model`] holds the report's data, [`narrow`] limits its size, [`html`] renders it as one
+//! [`model`] holds the report's data, [`size_limit`] limits its size, [`html`] renders it as one
 //! self-contained file, and [`perfetto`] renders the same data for a trace viewer.
 
 mod diagnosis;
@@ -8,5 +8,8 @@ mod focus;
 pub mod html;
 mod in_flight;
 pub mod model;
-pub mod narrow;
 pub mod perfetto;
+pub mod size_limit;
+
+#[doc(hidden)]
+pub use crate::released::in_page::*;

@@ -5,7 +5,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::waits::LatencyPercentiles;
+use crate::latency::LatencyPercentiles;
+
+#[doc(hidden)]
+pub use crate::released::in_page_model::*;
 
 /// The position of an event in a run.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]

@@ -1,6 +1,6 @@
 //! Collects and validates the fault model that an engine declares.
 
-use crate::contract::{Clocks, Disks, Links};
+use crate::assumptions::{Clocks, Disks, Links};
 use crate::process::{Setup, Subject};
 
 /// An engine's assumptions about its environment.

@@ -74,10 +74,10 @@
 //!
 //! `synod new-harness NAME` generates a package with a complete [`Subject`] and [`Process`].
 
+pub mod assumptions;
 pub mod catalog;
-pub mod contract;
-pub mod declared;
 pub mod fact;
+pub mod fault_model;
 pub mod ids;
 pub mod kit;
 pub mod process;
@@ -87,19 +87,25 @@ pub mod settings;
 pub mod time;
 
 #[doc(inline)]
-pub use crate::{
-    contract::{Clocks, Disks, Links},
-    fact::Fact,
-    ids::{Client, Node},
-    kit::host::{Host, MessageLabel, SendPolicy},
-    kit::served::LogSubject,
-    kit::service::{BootInfo, ReplicatedLog},
-    process::{
-        BugInfo, ClientCodec, ClientReply, FactLevel, Input, Now, Output, Process, Reader, Refusal,
-        Session, Setup, StorageReader, Subject,
-    },
-    settings::{EngineSettings, SubjectOption},
-    time::Span,
+pub use crate::assumptions::{Clocks, Disks, Links};
+#[doc(inline)]
+pub use crate::fact::Fact;
+#[doc(inline)]
+pub use crate::ids::{Client, Node};
+#[doc(inline)]
+pub use crate::kit::host::{Host, MessageLabel, SendPolicy};
+#[doc(inline)]
+pub use crate::kit::log_replica::{BootInfo, ReplicatedLog};
+#[doc(inline)]
+pub use crate::kit::log_subject::LogSubject;
+#[doc(inline)]
+pub use crate::process::{
+    BugInfo, ClientCodec, ClientReply, FactLevel, Input, Now, Output, Process, Reader, Refusal,
+    Session, Setup, StorageReader, Subject,
 };
+#[doc(inline)]
+pub use crate::settings::{EngineSettings, SubjectOption};
+#[doc(inline)]
+pub use crate::time::Span;
 pub use synod_linearizability::history::operation::{Action, Call, Return};
 pub use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};

@@ -13,7 +13,7 @@ use std::ops::RangeInclusive;
 use synod_linearizability::history::operation::{Action, Call, Return};
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 
-use crate::contract::{Clocks, Disks, Links, majorities};
+use crate::assumptions::{Clocks, Disks, Links, majorities};
 use crate::fact::Fact;
 use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
@@ -474,7 +474,7 @@ pub struct Session(pub u64);
 /// The client side of an engine's protocol: a stateless codec for requests and replies.
 ///
 /// Simulated clients call it, and handle timeouts, retries and redirects themselves. An engine
-/// without a client protocol can use [`Plain`](crate::kit::dialect::Plain).
+/// without a client protocol can use [`Plain`](crate::kit::client_codec::Plain).
 pub trait ClientCodec: Sync {
     /// Encodes a request to open a session, or returns `None` if the engine has no sessions.
     ///

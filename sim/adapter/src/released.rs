@@ -25,25 +25,25 @@ pub mod subject {
         pub use crate::catalog::{all, default_subject, external as guests, find, register};
     }
     pub mod contract {
-        pub use crate::contract::{Clocks, Disks, Links, majorities};
+        pub use crate::assumptions::{Clocks, Disks, Links, majorities};
     }
     pub mod declared {
-        pub use crate::declared::{FaultModel as Contract, invalid_declaration as impossible};
+        pub use crate::fault_model::{FaultModel as Contract, invalid_declaration as impossible};
     }
     pub mod kit {
         pub mod answered {
-            pub use crate::kit::answered::{DedupStatus as Before, ReplyCache as Answered};
+            pub use crate::kit::reply_cache::{DedupStatus as Before, ReplyCache as Answered};
         }
         pub mod bugs {
             pub use crate::kit::bugs::BUGS;
         }
         pub mod cell {
-            pub use crate::kit::cell::{
+            pub use crate::kit::durable_blob::{
                 BlobEvent as Told, DurableBlob as Cell, FILE_PREFIXES as FILES,
             };
         }
         pub mod dialect {
-            pub use crate::kit::dialect::{
+            pub use crate::kit::client_codec::{
                 PlainCodec as Plain, Request, read_call, read_return, reply, request, write_call,
                 write_return,
             };
@@ -62,13 +62,13 @@ pub mod subject {
             pub use crate::kit::ids::IdMapping as Ids;
         }
         pub mod in_order {
-            pub use crate::kit::in_order::OrderedOutputs as InOrder;
+            pub use crate::kit::ordered_outputs::OrderedOutputs as InOrder;
         }
         pub mod key_value {
             pub use crate::kit::key_value::KeyValue;
         }
         pub mod machine {
-            pub use crate::kit::machine::{
+            pub use crate::kit::replicated_state::{
                 ApplyResult as Came, Proposal, ReplicatedState as Machine,
             };
         }
@@ -76,10 +76,10 @@ pub mod subject {
             pub use crate::kit::memory_log::MemoryLog;
         }
         pub mod served {
-            pub use crate::kit::served::LogSubject as Served;
+            pub use crate::kit::log_subject::LogSubject as Served;
         }
         pub mod service {
-            pub use crate::kit::service::{
+            pub use crate::kit::log_replica::{
                 BootInfo as Start, LogReplica as Service, ReplicatedLog,
             };
         }
@@ -133,7 +133,7 @@ impl crate::process::Setup {
     }
 }
 
-impl crate::kit::answered::ReplyCache {
+impl crate::kit::reply_cache::ReplyCache {
     #[doc(hidden)]
     #[inline]
     pub fn before(
@@ -141,7 +141,7 @@ impl crate::kit::answered::ReplyCache {
         client: u64,
         sequence: u64,
         answered_below: u64,
-    ) -> crate::kit::answered::DedupStatus {
+    ) -> crate::kit::reply_cache::DedupStatus {
         Self::lookup(self, client, sequence, answered_below)
     }
 
@@ -170,7 +170,7 @@ impl crate::process::BugInfo {
     }
 }
 
-impl crate::kit::cell::DurableBlob {
+impl crate::kit::durable_blob::DurableBlob {
     #[doc(hidden)]
     #[inline]
     pub fn add(&mut self, bytes: &[u8]) {
@@ -204,7 +204,7 @@ impl crate::kit::host::Host {
     }
 }
 
-impl crate::kit::in_order::OrderedOutputs {
+impl crate::kit::ordered_outputs::OrderedOutputs {
     #[doc(hidden)]
     #[inline]
     pub fn ended(

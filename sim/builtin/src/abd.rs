@@ -18,8 +18,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use synod_adapter::ids::{Client, Node};
-use synod_adapter::kit::cell::{self, BlobEvent, DurableBlob};
-use synod_adapter::kit::dialect::{PlainCodec, Request, reply, request};
+use synod_adapter::kit::client_codec::{PlainCodec, Request, reply, request};
+use synod_adapter::kit::durable_blob::{self, BlobEvent, DurableBlob};
 use synod_adapter::kit::frame::{Packed, pack, strip_checksum, unpack, with_checksum};
 use synod_adapter::process::{
     ClientCodec, ClientReply, Input, Now, Output, Process, Refusal, Session, Setup, Subject,
@@ -37,7 +37,7 @@ impl Subject for Abd {
     }
 
     fn files(&self) -> &'static [&'static str] {
-        &cell::FILE_PREFIXES
+        &durable_blob::FILE_PREFIXES
     }
 
     fn format(&self, _: &Setup, _: Node) -> Vec<(FileName, Vec<u8>)> {

@@ -14,9 +14,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use synod_adapter::ids::{Client, Node};
-use synod_adapter::kit::dialect::{PlainCodec, Request, reply, request};
-use synod_adapter::kit::in_order::OrderedOutputs;
+use synod_adapter::kit::client_codec::{PlainCodec, Request, reply, request};
 use synod_adapter::kit::key_value::KeyValue;
+use synod_adapter::kit::ordered_outputs::OrderedOutputs;
 use synod_adapter::process::{
     ClientCodec, ClientReply, Input, Now, Output, Process, Refusal, Session, Setup, Subject,
 };

@@ -13,10 +13,10 @@ pub mod subject {
     pub mod synod {
         pub use crate::paxos::Synod;
         pub mod bug_cards {
-            pub use crate::paxos::bug_cards::all;
+            pub use crate::paxos::bug_info::all;
         }
         pub mod dialect {
-            pub use crate::paxos::dialect::KeyValueCodec as KeyValueDialect;
+            pub use crate::paxos::client_codec::KeyValueCodec as KeyValueDialect;
         }
         pub mod reader {
             pub use crate::paxos::reader::SynodReader;

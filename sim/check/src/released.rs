@@ -8,7 +8,7 @@ pub mod check {
         pub use crate::checkers::agreement::AgreementChecker as Agreement;
     }
     pub mod answers {
-        pub use crate::checkers::answers::ReplyConsistencyChecker as Answers;
+        pub use crate::checkers::reply_consistency::ReplyConsistencyChecker as Answers;
     }
     pub mod appends {
         pub use crate::checkers::appends::AppendChecker as Appends;
@@ -23,7 +23,7 @@ pub mod check {
         pub use crate::checkers::checker::Checker;
     }
     pub mod chunked {
-        pub use crate::checkers::chunked::{
+        pub use crate::checkers::cow_vec::{
             CowVec as Chunked, INDEX_BOUND as BOUND, SessionTable as BySession,
         };
     }
@@ -37,13 +37,15 @@ pub mod check {
         pub use crate::checkers::exactly_once::ExactlyOnceChecker as ExactlyOnce;
     }
     pub mod ghost {
-        pub use crate::checkers::ghost::{NAME, ReferenceModel as Ghost, SUBSCRIPTIONS as HEARS};
+        pub use crate::checkers::reference_model::{
+            NAME, ReferenceModel as Ghost, SUBSCRIPTIONS as HEARS,
+        };
     }
     pub mod grants {
-        pub use crate::checkers::grants::{PromiseChunk as Page, SentPromises as Grants};
+        pub use crate::checkers::sent_promises::{PromiseChunk as Page, SentPromises as Grants};
     }
     pub mod jury {
-        pub use crate::checkers::jury::{
+        pub use crate::checkers::filter::{
             CLOSING_AUDIT, CONTRACT, CheckFilter as Jury, EXPECTATION, FENCING_AUDIT, FILE_LEAK,
             LAST_QUORUM_AUDIT, RECOVERY_TIME, RUN_LEVEL_CHECKS as OF_THE_RUN, UNEXPLAINED_HALT,
         };
@@ -64,7 +66,7 @@ pub mod check {
         pub use crate::checkers::proposals::ProposalChecker as Proposals;
     }
     pub mod roster {
-        pub use crate::checkers::roster::Violation;
+        pub use crate::checkers::registry::Violation;
     }
     pub mod session_order {
         pub use crate::checkers::session_order::SessionOrderChecker as SessionOrder;
@@ -97,7 +99,7 @@ pub mod sweep {
 }
 pub mod trace {
     pub mod about {
-        pub use crate::trace::about::{LineTags as About, NOTE};
+        pub use crate::trace::tags::{LineTags as About, NOTE};
     }
     pub mod event {
         pub use crate::trace::event::{
@@ -105,7 +107,7 @@ pub mod trace {
         };
     }
     pub mod logged {
-        pub use crate::trace::logged::{
+        pub use crate::trace::log_capture::{
             LogCapture as Logged, set_capture as keep, take_captured as take,
         };
     }
@@ -116,19 +118,21 @@ pub mod trace {
         pub use crate::trace::observer::Observer;
     }
     pub mod portrait {
-        pub use crate::trace::portrait::{ReplicaSummaries as Portraits, STATE_FIELDS as ASPECTS};
+        pub use crate::trace::replica_summary::{
+            ReplicaSummaries as Portraits, STATE_FIELDS as ASPECTS,
+        };
     }
     pub mod recorder {
-        pub use crate::trace::recorder::HistoryRecorder as Recorder;
+        pub use crate::trace::history_recorder::HistoryRecorder as Recorder;
     }
     pub mod shown {
-        pub use crate::trace::shown::Pretty as Shown;
+        pub use crate::trace::pretty::Pretty as Shown;
     }
     pub mod spacetime {
         pub use crate::trace::spacetime::{Row, RowKind as What, SpacetimeRecorder as Spacetime};
     }
     pub mod tale {
-        pub use crate::trace::tale::{
+        pub use crate::trace::event_log::{
             EventLogRecorder as Teller, Line, LogDepth as Depth, ReplicaState as State, text_of,
         };
     }
@@ -142,13 +146,13 @@ pub mod verdict {
         pub use crate::verdict::auditor::Auditor;
     }
     pub mod court {
-        pub use crate::verdict::court::RunChecker as Court;
+        pub use crate::verdict::run_checker::RunChecker as Court;
     }
     pub mod histories {
-        pub use crate::verdict::histories::LINEARIZABILITY;
+        pub use crate::verdict::linearizability::LINEARIZABILITY;
     }
     pub mod undecided {
-        pub use crate::verdict::undecided::InconclusiveReason as Undecided;
+        pub use crate::verdict::inconclusive::InconclusiveReason as Undecided;
     }
 }
 
@@ -164,7 +168,7 @@ impl crate::checkers::appends::AppendChecker {
     }
 }
 
-impl<T: Clone + Default> crate::checkers::chunked::CowVec<T> {
+impl<T: Clone + Default> crate::checkers::cow_vec::CowVec<T> {
     #[doc(hidden)]
     #[inline]
     pub fn forget_below(&mut self, index: u64) {
@@ -172,10 +176,10 @@ impl<T: Clone + Default> crate::checkers::chunked::CowVec<T> {
     }
 }
 
-impl crate::checkers::ghost::ReferenceModel {
+impl crate::checkers::reference_model::ReferenceModel {
     #[doc(hidden)]
     #[inline]
-    pub const fn grants(&self) -> &crate::checkers::grants::SentPromises {
+    pub const fn grants(&self) -> &crate::checkers::sent_promises::SentPromises {
         Self::sent_promises(self)
     }
 
@@ -195,7 +199,7 @@ impl crate::checkers::ghost::ReferenceModel {
     }
 }
 
-impl crate::checkers::grants::SentPromises {
+impl crate::checkers::sent_promises::SentPromises {
     #[doc(hidden)]
     #[inline]
     pub fn heard(
@@ -208,7 +212,7 @@ impl crate::checkers::grants::SentPromises {
     }
 }
 
-impl crate::checkers::jury::CheckFilter {
+impl crate::checkers::filter::CheckFilter {
     #[doc(hidden)]
     #[inline]
     pub fn nobody() -> Self {
@@ -339,7 +343,7 @@ impl crate::trace::names::OperationNames {
     }
 }
 
-impl crate::trace::portrait::ReplicaSummaries {
+impl crate::trace::replica_summary::ReplicaSummaries {
     #[doc(hidden)]
     #[inline]
     pub fn aspects(&self, node: synod_adapter::ids::Node) -> [String; 7] {
@@ -374,7 +378,7 @@ impl crate::trace::spacetime::SpacetimeRecorder {
 
     #[doc(hidden)]
     #[inline]
-    pub const fn before(&self) -> &crate::trace::portrait::ReplicaSummaries {
+    pub const fn before(&self) -> &crate::trace::replica_summary::ReplicaSummaries {
         Self::initial_states(self)
     }
 }

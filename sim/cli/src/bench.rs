@@ -6,15 +6,15 @@ use std::num::NonZero;
 
 use clap::Args;
 use synod_adapter::time::Span;
-use synod_core::glossary::names;
-use synod_reports::figure::{self, Measurement};
+use synod_core::known_names::names;
+use synod_reports::measurement::{self, Measurement};
 use synod_scenario::library::Library;
-use synod_sweep::bench::alone::{self, BenchmarkSizes};
-use synod_sweep::bench::mix;
+use synod_sweep::bench::default_suite;
+use synod_sweep::bench::single_thread::{self, BenchmarkSizes};
 use synod_sweep::pool::Executor;
+use synod_sweep::scenario_source;
 use synod_sweep::seeds::{Seeds, SeedsArgument};
 use synod_sweep::settings::Settings;
-use synod_sweep::shelf;
 
 use crate::exit;
 use crate::options::{Format, GlobalOptions, WorkerOptions, json_document};
@@ -61,7 +61,7 @@ pub fn run(arguments: &BenchArgs, global: &GlobalOptions) -> u8 {
     match figures(arguments, global) {
         Ok(found) => {
             match arguments.format {
-                Format::Human => print(&figure::text(&found)),
+                Format::Human => print(&measurement::text(&found)),
                 Format::Json => print(&json_document(&found, Format::Json)),
                 Format::Jsonl => found
                     .iter()
@@ -93,17 +93,18 @@ fn figures(arguments: &BenchArgs, global: &GlobalOptions) -> Result<Vec<Measurem
     };
 
     let bar = terminal::progress(global, Some(times * (2 * (seeds.end - seeds.start) + 1)));
-    let mut found = alone::measure_all(times, &work, &mut |_| bar.inc(1))?;
+    let mut found = single_thread::measure_all(times, &work, &mut |_| bar.inc(1))?;
     let options = WorkerOptions {
         jobs: None,
         hang_after: std::time::Duration::from_secs(600),
         in_process: false,
     };
     let mut open = || -> Result<Executor<'static>, String> {
-        options.executor(Box::leak(shelf::open(&Settings::default())?))
+        options.executor(Box::leak(scenario_source::open(&Settings::default())?))
     };
     found.extend(
-        mix::measure(times, &seeds, &mut open, &mut || bar.inc(1)).map_err(|broken| broken.0)?,
+        default_suite::measure(times, &seeds, &mut open, &mut || bar.inc(1))
+            .map_err(|broken| broken.0)?,
     );
     bar.finish_and_clear();
     Ok(found)

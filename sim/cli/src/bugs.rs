@@ -3,8 +3,8 @@
 use clap::{Args, Subcommand};
 use synod_adapter::catalog::default_subject;
 use synod_reports::table;
-use synod_sweep::bug_card::{bugs, unknown_bug_message};
-use synod_sweep::shelf::check_subject;
+use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
+use synod_sweep::scenario_source::check_subject;
 
 use crate::exit;
 use crate::options::{Format, json_document};

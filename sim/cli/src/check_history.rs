@@ -7,11 +7,11 @@ use std::time::Instant;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, ArgMatches, Args, ValueEnum};
 use serde_json::{Map, Value};
-use synod_linearizability::checker::answer::{Explanation, json, text};
 use synod_linearizability::checker::budget::{Budget, Exhausted};
-use synod_linearizability::checker::chain::Method;
 use synod_linearizability::checker::check::{Report, Verdict};
+use synod_linearizability::checker::explanation::{Explanation, json, text};
 use synod_linearizability::checker::models::check_data_type;
+use synod_linearizability::checker::pipeline::Method;
 use synod_linearizability::checker::sensitivity::convention_warnings;
 use synod_linearizability::history::input::{
     BuiltinModel, ConventionOverrides, Conventions, DataType, FailedCas, Format, Nil, ReadOptions,

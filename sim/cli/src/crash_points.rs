@@ -10,16 +10,16 @@ use synod_core::run::crash_points::{
     crash_points,
 };
 use synod_core::run::final_verdict::required_failure;
-use synod_core::world::watch::IoWindow;
+use synod_core::world::io_windows::IoWindow;
 use synod_reports::table::{self, count, grouped};
-use synod_scenario::choices::strike::CrashKind;
-use synod_sweep::cost::own_cpu_time;
-use synod_sweep::file::write_atomically;
-use synod_sweep::folder::REPRO_FILE;
+use synod_scenario::choices::crash_point::CrashKind;
+use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::job::{repro_metadata, run_spec};
 use synod_sweep::outputs::OutputGuard;
+use synod_sweep::resource_usage::own_cpu_time;
+use synod_sweep::result_folder::REPRO_FILE;
+use synod_sweep::scenario_source;
 use synod_sweep::settings::{CheckScope, Settings, Target};
-use synod_sweep::shelf;
 use synod_sweep::source::PlanSource;
 
 use crate::exit;
@@ -192,13 +192,13 @@ fn check_output(settings: &Settings, out: &Path) -> Result<(), String> {
     let entries = std::fs::read_dir(out).into_iter().flatten().flatten();
     let repros = entries.map(|entry| Path::new(&entry.file_name()).join(REPRO_FILE));
     let repros = repros.filter(|repro| out.join(repro).exists());
-    OutputGuard::new(shelf::input_files(settings)).folder("--out", out, repros)
+    OutputGuard::new(scenario_source::input_files(settings)).folder("--out", out, repros)
 }
 
 type Planned = (Box<dyn PlanSource>, RunSpec, CheckScope);
 
 fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, String> {
-    let selection = shelf::select(settings)?;
+    let selection = scenario_source::select(settings)?;
     warn_about_scenarios(settings);
     let [name] = selection.names.as_slice() else {
         return Err(format!(
@@ -206,7 +206,7 @@ fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, 
             arguments.scenario
         ));
     };
-    let mut source = shelf::open(settings)?;
+    let mut source = scenario_source::open(settings)?;
     let drawn = source.plan(&Target::Scenario(name.clone(), arguments.seed))?;
     let (spec, judges) = run_spec(settings, drawn);
     if let Some(check) = required_failure(&spec.plan, &spec.jury, spec.checks) {

@@ -6,25 +6,25 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
 use clap::Args;
-use synod_check::trace::tale::{Line, LogDepth};
-use synod_reports::difference::Comparison;
+use synod_check::trace::event_log::{Line, LogDepth};
+use synod_reports::comparison::Comparison;
 use synod_reports::record::{RunRecord, Verdict};
-use synod_sweep::bug_card::{bugs, unknown_bug_message};
-use synod_sweep::folder;
+use synod_sweep::batch::BatchRunner;
+use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
 use synod_sweep::pool::Executor;
+use synod_sweep::result_folder;
 use synod_sweep::results::results;
+use synod_sweep::scenario_source;
 use synod_sweep::seeds::SeedsArgument;
 use synod_sweep::settings::{Artifacts, CheckScope, Settings, Target};
-use synod_sweep::shelf;
-use synod_sweep::trials::BatchRunner;
 
 use crate::exit;
-use crate::look;
+use crate::inspect;
 use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions, json_document};
 use crate::replay::replay_run;
+use crate::run_selector::{RunSelector, flags_for};
 use crate::scenario_warnings::warn_about_scenarios;
 use crate::terminal::{self, CommandError, fail, invocation, print, print_stderr};
-use crate::which::{RunSelector, flags_for};
 
 /// Arguments of `diff`.
 #[derive(Args, Clone, Debug)]
@@ -90,7 +90,7 @@ impl Side {
             Some((subject, bug)) => (subject, Some(bug)),
             None => (text, None),
         };
-        shelf::check_subject(subject)
+        scenario_source::check_subject(subject)
             .map_err(|message| format!("{message}; `{text}` is not a folder either"))?;
         if let Some(bug) = bug
             && !bugs(subject).iter().any(|card| card.name == bug)
@@ -177,7 +177,7 @@ fn runs(arguments: &DiffArgs, global: &GlobalOptions) -> Result<[Vec<RunRecord>;
 }
 
 fn read(path: &Path) -> Result<Vec<RunRecord>, String> {
-    let info = folder::read_info(path)?;
+    let info = result_folder::read_info(path)?;
     let records = results(path, &info)?.map(|line| line.map(|(_, line)| line.record));
     let records: Vec<RunRecord> = records.collect::<Result<_, _>>()?;
     // A run that hung or crashed has no client observations in any build.
@@ -210,7 +210,7 @@ fn run_selected(
         },
     };
     // Report scenario errors here, before they make a worker fail.
-    let selection = shelf::select(&settings)?;
+    let selection = scenario_source::select(&settings)?;
     warn_about_scenarios(&settings);
     let names = if arguments.scenarios.is_empty() {
         Vec::new()
@@ -236,7 +236,7 @@ fn repeat_runs(
     options: &RunOptions,
     others: &[RunRecord],
 ) -> Result<Vec<RunRecord>, CommandError> {
-    let applicable = shelf::select(&options.settings(arguments.scenarios.clone()))?.names;
+    let applicable = scenario_source::select(&options.settings(arguments.scenarios.clone()))?.names;
     let applicable: BTreeSet<&str> = applicable.iter().map(String::as_str).collect();
     let both = || {
         others
@@ -271,7 +271,7 @@ fn execute(
     let bar = terminal::progress(global, Some(targets.len() as u64));
     let mut place = |settings: &Settings| -> Result<Executor<'static>, String> {
         // With `--in-process`, the source must live until the command ends.
-        let source = shelf::open(settings)?;
+        let source = scenario_source::open(settings)?;
         arguments.work.executor(Box::leak(source))
     };
     let mut trials = BatchRunner {
@@ -309,7 +309,7 @@ fn divergence(arguments: &DiffArgs, scenario: &str, seed: u64) -> Result<String,
                     "To see where they diverge, run `{} replay {}{} -v` with each build",
                     invocation(),
                     which.to_arguments(&RunOptions::default()),
-                    flags_for(&folder::read_info(&path)?.settings)
+                    flags_for(&result_folder::read_info(&path)?.settings)
                 ));
                 return Ok(String::new());
             }
@@ -328,7 +328,8 @@ fn divergence(arguments: &DiffArgs, scenario: &str, seed: u64) -> Result<String,
     };
     // Ignore the times of the events.
     let same = |a: &Line, b: &Line| a.text == b.text;
-    let text = look::describe_divergence((name_a, log_a), (name_b, log_b), is_client_event, same);
+    let text =
+        inspect::describe_divergence((name_a, log_a), (name_b, log_b), is_client_event, same);
     Ok(format!("\nClient events in {scenario} seed {seed}:{text}"))
 }
 

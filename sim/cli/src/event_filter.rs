@@ -5,8 +5,8 @@ use std::fmt::{self, Display, Formatter};
 
 use clap::Args;
 use synod_adapter::time::Instant;
+use synod_check::trace::event_log::Line;
 use synod_check::trace::line_kind::LineKind;
-use synod_check::trace::tale::Line;
 use synod_scenario::units::{Time, parse};
 
 use crate::units;
@@ -226,8 +226,8 @@ fn kinds(line: &Line) -> impl Iterator<Item = &str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_check::trace::about::LineTags;
-    use synod_check::trace::tale::LogDepth;
+    use synod_check::trace::event_log::LogDepth;
+    use synod_check::trace::tags::LineTags;
 
     #[test]
     fn line_must_match_every_filter() {

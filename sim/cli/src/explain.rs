@@ -7,25 +7,25 @@ use std::sync::atomic::Ordering;
 
 use clap::Args;
 use serde_json::json;
-use synod_check::checkers::jury::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
-use synod_check::trace::tale::{Line, LogDepth};
+use synod_check::checkers::filter::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
+use synod_check::trace::event_log::{Line, LogDepth};
 use synod_core::run::{Recording, RunSpec, run as run_once};
 use synod_reports::record::RunRecord;
-use synod_sweep::explain::bake_in::{RerunCheckpoint, failure_rate_by_checkpoint, jumps};
 use synod_sweep::explain::blame::{Blame, blame};
 use synod_sweep::explain::causes::{EntryEffect, RerunCounts, failure_rate, test_entries};
-use synod_sweep::explain::neighbour::{Divergence, closest_passing_run};
+use synod_sweep::explain::checkpoints::{RerunCheckpoint, failure_rate_by_checkpoint, jumps};
+use synod_sweep::explain::divergence::{Divergence, closest_passing_run};
 use synod_sweep::explain::provenance;
-use synod_sweep::shrink::case::{TrialRunner, WorkDone};
 use synod_sweep::shrink::search::round_trip_and_run;
-use synod_sweep::smaller::trial_runner_for;
+use synod_sweep::shrink::trial_runner::{TrialRunner, WorkDone};
+use synod_sweep::shrink_job::trial_runner_for;
 
-use crate::card::filter_for_message;
 use crate::exit;
+use crate::failure_summary::filter_for_message;
 use crate::options::{Format, GlobalOptions, RunOptions, jobs, json_document};
+use crate::run_selector::{FailingRun, RunSelector};
 use crate::terminal::{self, fail, invocation, print, print_stderr};
 use crate::units;
-use crate::which::{FailingRun, RunSelector};
 
 /// The maximum number of jumps in the failure rate that are reported.
 const JUMPS_MAX: usize = 3;

@@ -22,13 +22,13 @@ mod suspects;
 #[cfg(test)]
 mod tests;
 
-use synod_check::checkers::jury::EXPECTATION;
-use synod_check::trace::tale::Line;
+use synod_check::checkers::filter::EXPECTATION;
+use synod_check::trace::event_log::Line;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::model::Scenario;
 use synod_sweep::job::JobReport;
 
-use crate::narrow::EventFilter;
+use crate::event_filter::EventFilter;
 use counterexample::Counterexample;
 use lines::LineExt;
 pub(crate) use scenario::scenario_of;

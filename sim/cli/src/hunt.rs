@@ -7,18 +7,18 @@ use std::time::Duration;
 use clap::Args;
 use serde::Serialize;
 use synod_adapter::catalog::default_subject;
-use synod_check::checkers::jury::CheckFilter;
-use synod_check::trace::logged::LOG_TARGET;
+use synod_check::checkers::filter::CheckFilter;
+use synod_check::trace::log_capture::LOG_TARGET;
 use synod_reports::hunt::{self, HuntRow, HuntedBug};
-use synod_reports::{certificate, table};
+use synod_reports::{ablation_tables, table};
 use synod_scenario::choices::Strategy;
-use synod_sweep::bug_card::{bugs, unknown_bug_message};
 use synod_sweep::hunt::{HuntOptions, HuntResult, hunt_within};
-use synod_sweep::known;
+use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
+use synod_sweep::known_failures;
 use synod_sweep::pool::Executor;
+use synod_sweep::scenario_source;
 use synod_sweep::seeds::Seeds;
 use synod_sweep::settings::{CheckScope, Settings};
-use synod_sweep::shelf;
 
 use crate::options::{Format, GlobalOptions, WorkerOptions, json_document};
 use crate::scenario_warnings::warn_about_scenarios;
@@ -173,7 +173,7 @@ pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> u8 {
         ..Settings::default()
     };
     warn_about_scenarios(&base);
-    let scenarios = shelf::select(&base).and_then(|selection| {
+    let scenarios = scenario_source::select(&base).and_then(|selection| {
         if arguments.scenario.is_empty() {
             Ok(Vec::new())
         } else {
@@ -184,7 +184,12 @@ pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> u8 {
         Ok(scenarios) => scenarios,
         Err(message) => return fail(exit::USAGE, &message),
     };
-    let (known, expired) = match arguments.known.as_deref().map(known::read).transpose() {
+    let (known, expired) = match arguments
+        .known
+        .as_deref()
+        .map(known_failures::read)
+        .transpose()
+    {
         Ok(read) => read.unwrap_or_default(),
         Err(message) => return fail(exit::USAGE, &message),
     };
@@ -212,7 +217,7 @@ pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> u8 {
         let bar = terminal::progress(global, Some(seeds.end - seeds.start));
         let mut open = |settings: &Settings| -> Result<Executor<'static>, String> {
             // With `--in-process`, the source must live until the command ends.
-            let source = shelf::open(settings)?;
+            let source = scenario_source::open(settings)?;
             arguments.work.executor(Box::leak(source))
         };
         let counted = hunt_within(&plan, arguments.cpu_limit, &halt, &mut open, &mut |count| {
@@ -257,13 +262,13 @@ pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> u8 {
         Format::Human if arguments.markdown => {
             print(&hunt::markdown(&rows));
             if arguments.ablate {
-                print(&format!("\n{}", certificate::markdown(&rows)));
+                print(&format!("\n{}", ablation_tables::markdown(&rows)));
             }
         }
         Format::Human => {
             print(&hunt::text(&rows));
             if arguments.ablate {
-                print(&format!("\n{}", certificate::text(&rows)));
+                print(&format!("\n{}", ablation_tables::text(&rows)));
             }
         }
         Format::Json => print(&json_document(&json_rows, Format::Json)),

@@ -1,12 +1,12 @@
 //! The options of `replay` that show replica states at one point of a run, or compare two runs.
 
 use clap::Args;
-use synod_check::trace::portrait::STATE_FIELDS;
-use synod_check::trace::tale::{Line, ReplicaState};
+use synod_check::trace::event_log::{Line, ReplicaState};
+use synod_check::trace::replica_summary::STATE_FIELDS;
 use synod_reports::table::count;
 
-use crate::narrow::{EventFilter, RunPoint, parse_run_point};
-use crate::which::RunSelector;
+use crate::event_filter::{EventFilter, RunPoint, parse_run_point};
+use crate::run_selector::RunSelector;
 
 /// The number of lines shown from each run after they diverge.
 const LINES: usize = 10;
@@ -210,8 +210,8 @@ fn changed(was: Option<&ReplicaState>, is: &ReplicaState) -> String {
 mod tests {
     use super::*;
     use synod_adapter::time::Instant;
-    use synod_check::trace::about::LineTags;
-    use synod_check::trace::tale::LogDepth;
+    use synod_check::trace::event_log::LogDepth;
+    use synod_check::trace::tags::LineTags;
 
     fn line(number: u64, text: &str, state: Option<(&str, &str, &str)>) -> Line {
         let state = state.map(|(node, life, chosen)| ReplicaState {

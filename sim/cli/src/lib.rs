@@ -24,8 +24,8 @@
 //! | measure the harness | [`bugs`], [`hunt`], [`mod@bench`] |
 //! | check a recorded history | [`check_history`] |
 //! | run scenarios from `cargo test` | [`testing`] |
-//! | shared arguments | [`options`], [`profile`], [`units`], [`which`] |
-//! | shared output | [`terminal`], [`summary`], [`card`], [`exit`] |
+//! | shared arguments | [`options`], [`profile`], [`units`], [`run_selector`] |
+//! | shared output | [`terminal`], [`summary`], [`failure_summary`], [`exit`] |
 //!
 //! # Conventions
 //!
@@ -51,24 +51,25 @@ use synod_sweep::build::{self, BuildInfo};
 
 pub mod bench;
 pub mod bugs;
-pub mod card;
 pub mod check_history;
 pub mod crash_points;
 pub mod diff;
 mod environment;
+mod event_filter;
 pub mod exit;
 pub mod explain;
+pub mod failure_summary;
 mod history_source;
 pub mod hunt;
-pub mod look;
+pub mod inspect;
 pub mod merge;
-mod narrow;
 pub mod new_harness;
 pub mod options;
 pub mod profile;
 #[doc(hidden)]
 pub mod released;
 pub mod replay;
+pub mod run_selector;
 pub mod scenario;
 mod scenario_warnings;
 pub mod schema;
@@ -82,7 +83,6 @@ mod track;
 pub mod triage;
 pub mod try_scenario;
 pub mod units;
-pub mod which;
 
 use options::GlobalOptions;
 

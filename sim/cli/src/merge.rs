@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 use synod_reports::junit::SweepPart;
-use synod_sweep::folder::JUNIT_FILE;
 use synod_sweep::merge::{Error, ShardSet};
+use synod_sweep::result_folder::JUNIT_FILE;
 
 use crate::exit;
 use crate::options::{Format, GlobalOptions};

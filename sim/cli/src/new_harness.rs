@@ -232,7 +232,7 @@ fn write(path: &Path, text: &str) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_core::glossary::names;
+    use synod_core::known_names::names;
     use synod_scenario::load::load_file;
 
     fn arguments(name: &str, output: PathBuf) -> NewHarnessArgs {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::builder::FalseyValueParser;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
-use synod_check::checkers::jury::CheckFilter;
+use synod_check::checkers::filter::CheckFilter;
 use synod_scenario::choices::Strategy;
 use synod_sweep::pool::Executor;
 use synod_sweep::settings::{BEYOND_CONTRACT, CheckScope, Settings};

@@ -12,7 +12,7 @@ pub mod cli {
         pub use crate::bugs::{BugsArgs, run};
     }
     pub mod card {
-        pub use crate::card::{failure_summary_of as card, filter_for_message as focus};
+        pub use crate::failure_summary::{failure_summary_of as card, filter_for_message as focus};
     }
     pub mod check_history {
         pub use crate::check_history::{
@@ -38,7 +38,7 @@ pub mod cli {
         pub use crate::hunt::{HuntArgs, run};
     }
     pub mod look {
-        pub use crate::look::{InspectOptions as Look, describe_divergence as parting};
+        pub use crate::inspect::{InspectOptions as Look, describe_divergence as parting};
     }
     pub mod merge {
         pub use crate::merge::{MergeArgs, run};
@@ -98,7 +98,7 @@ pub mod cli {
         pub use crate::units::{duration, percent, workers};
     }
     pub mod which {
-        pub use crate::which::{
+        pub use crate::run_selector::{
             FailingRun as Failing, RunSelector as Which, ambiguous_scenario_message as several,
             flags_for as options_of,
         };
@@ -116,7 +116,7 @@ impl crate::options::WorkerOptions {
     }
 }
 
-impl crate::which::RunSelector {
+impl crate::run_selector::RunSelector {
     #[doc(hidden)]
     #[inline]
     pub fn named(&self, options: &crate::options::RunOptions) -> String {
@@ -145,7 +145,7 @@ impl crate::which::RunSelector {
         &self,
         options: &crate::options::RunOptions,
         action: &str,
-    ) -> Result<crate::which::FailingRun, u8> {
+    ) -> Result<crate::run_selector::FailingRun, u8> {
         Self::run_to_failure(self, options, action)
     }
 }
@@ -158,7 +158,7 @@ impl crate::terminal::CommandError {
     }
 }
 
-impl crate::look::InspectOptions {
+impl crate::inspect::InspectOptions {
     #[doc(hidden)]
     #[inline]
     pub const fn is_of_story(&self) -> bool {
@@ -173,7 +173,10 @@ impl crate::look::InspectOptions {
 
     #[doc(hidden)]
     #[inline]
-    pub fn other(&self, which: &crate::which::RunSelector) -> Option<crate::which::RunSelector> {
+    pub fn other(
+        &self,
+        which: &crate::run_selector::RunSelector,
+    ) -> Option<crate::run_selector::RunSelector> {
         Self::diff_target(self, which)
     }
 }

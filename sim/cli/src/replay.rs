@@ -6,28 +6,28 @@ use std::sync::Arc;
 
 use clap::Args;
 use serde::Serialize;
-use synod_check::checkers::jury::CheckFilter;
-use synod_check::trace::tale::{Line, LogDepth, text_of};
+use synod_check::checkers::filter::CheckFilter;
+use synod_check::trace::event_log::{Line, LogDepth, text_of};
 use synod_check::verdict::OUT_OF_MEMORY;
 use synod_reports::record::{NO_DIGEST, RunRecord, Verdict};
 use synod_reports::table::{duration, grouped};
-use synod_scenario::plan::length;
+use synod_scenario::plan::run_length;
+use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::build;
-use synod_sweep::file::write_atomically;
-use synod_sweep::folder::{HTML_REPORT_FILE, REPRO_FILE};
 use synod_sweep::job::JobReport;
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::pool::{HarnessError, WorkerPool};
+use synod_sweep::result_folder::{HTML_REPORT_FILE, REPRO_FILE};
 use synod_sweep::settings::{Artifacts, Job};
 use synod_sweep::source::ReproMetadata;
 
-use crate::card::{failure_summary, scenario_of};
+use crate::event_filter::EventFilter;
 use crate::exit;
-use crate::look::{self, InspectOptions};
-use crate::narrow::EventFilter;
+use crate::failure_summary::{failure_summary, scenario_of};
+use crate::inspect::{self, InspectOptions};
 use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions, json_document};
+use crate::run_selector::RunSelector;
 use crate::terminal::{self, CommandError, fail, invocation, print, print_stderr, warn};
-use crate::which::RunSelector;
 
 /// Arguments of `replay`.
 #[derive(Args, Clone, Debug)]
@@ -203,7 +203,7 @@ fn event_log_output(
             (&other.named[..], &other.report.tale[..]),
         );
         let compares = |line: &Line| wants(line) && (narrow.is_set() || !line.is_note());
-        seen.push_str(&look::describe_divergence(one, two, compares, Line::eq));
+        seen.push_str(&inspect::describe_divergence(one, two, compares, Line::eq));
     } else if verbose > 0 || narrow.is_set() && !look.has_state() || look.has_break() {
         let lines = tale.iter().filter(|line| wants(line));
         seen.extend(lines.map(|line| format!("{line}\n")));
@@ -247,7 +247,7 @@ fn execute(
 ) -> Result<ReplayedRun, CommandError> {
     let (mut settings, mut source, target) = which.resolve(options)?;
     settings.shows_printed = shows_printed;
-    settings.length = length::length(&source.plan(&target)?.plan.end);
+    settings.length = run_length::length(&source.plan(&target)?.plan.end);
     let mut place = work.executor(source.as_mut()).map_err(HarnessError)?;
     // An in-process run never polls for interrupts, so keep the default Ctrl-C handler.
     let halt = if work.in_process {

@@ -9,13 +9,13 @@ use synod_check::verdict::{CRASH, HANG, OUT_OF_MEMORY};
 use synod_core::run::{RunSpec, run};
 use synod_reports::record::{NO_DIGEST, RunRecord};
 use synod_scenario::library::split_cell;
-use synod_scenario::plan::length;
-use synod_sweep::folder::REPRO_FILE;
+use synod_scenario::plan::run_length;
 use synod_sweep::job::{repro_metadata, run_spec};
-use synod_sweep::memory;
+use synod_sweep::memory_limit;
+use synod_sweep::result_folder::REPRO_FILE;
+use synod_sweep::scenario_source;
 use synod_sweep::settings::{Settings, Target};
-use synod_sweep::shelf;
-use synod_sweep::shrink::case::TargetFailure;
+use synod_sweep::shrink::trial_runner::TargetFailure;
 use synod_sweep::source::{PlanSource, ReproMetadata, Selection};
 
 use crate::exit;
@@ -58,7 +58,7 @@ impl RunSelector {
 
     /// Returns the files that the run is loaded from.
     pub(super) fn input_files(&self, options: &RunOptions) -> Vec<PathBuf> {
-        shelf::input_files(&options.settings(vec![self.target.clone()]))
+        scenario_source::input_files(&options.settings(vec![self.target.clone()]))
     }
 
     /// Resolves the arguments to the run's settings, the source of its plan, and the run itself.
@@ -85,13 +85,13 @@ impl RunSelector {
                 });
             }
             let settings = options.settings(Vec::new());
-            let source = shelf::open(&settings)?;
+            let source = scenario_source::open(&settings)?;
             warn_about_scenarios(&options.settings(vec![argument.clone()]));
             return Ok((settings, source, Target::Repro(argument.clone())));
         };
         let settings = options.settings(vec![argument.clone()]);
-        let source = shelf::open(&settings)?;
-        let name = single_scenario(argument, seed, &shelf::select(&settings)?)?;
+        let source = scenario_source::open(&settings)?;
+        let name = single_scenario(argument, seed, &scenario_source::select(&settings)?)?;
         warn_about_scenarios(&settings);
         Ok((settings, source, Target::Scenario(name, seed)))
     }
@@ -123,9 +123,11 @@ impl RunSelector {
             return Err(fail(exit::USAGE, &message));
         }
         // These runs execute in this process, one per core, without a worker's memory limit.
-        let bytes_per_run =
-            length::memory_limit(memory::ADDRESS_SPACE_BYTES, length::length(&drawn.plan.end));
-        memory::limit(bytes_per_run.saturating_mul(1 + jobs(None) as u64));
+        let bytes_per_run = run_length::memory_limit(
+            memory_limit::ADDRESS_SPACE_BYTES,
+            run_length::length(&drawn.plan.end),
+        );
+        memory_limit::limit(bytes_per_run.saturating_mul(1 + jobs(None) as u64));
         let recorded_check = check.map(str::to_owned);
         let (mut spec, judges) = run_spec(&settings, drawn);
         let outcome = run(&spec);

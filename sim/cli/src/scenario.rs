@@ -6,24 +6,24 @@ use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use synod_core::glossary::names;
+use synod_core::known_names::names;
 use synod_reports::table::count;
 use synod_scenario::form::Repro;
 use synod_scenario::library::{FOLDER, Library, resolve_with_warnings};
 use synod_scenario::load::{Loaded, load_file};
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw;
-use synod_scenario::plan::pin::to_toml;
+use synod_scenario::plan::reproducer::to_toml;
 use synod_scenario::problem::LoadError;
 use synod_scenario::schema;
-use synod_sweep::job_log::escape_workflow_commands;
+use synod_sweep::github_log::escape_workflow_commands;
 
 use crate::exit::{PASSED, USAGE};
 use crate::options::GlobalOptions;
+use crate::run_selector::ambiguous_scenario_message;
 use crate::terminal::{self, invocation, print_stderr, shell_quote};
 use crate::try_scenario::{self, TryArgs};
 use crate::units;
-use crate::which::ambiguous_scenario_message;
 
 /// The subcommands of `synod scenario`.
 #[derive(Clone, Debug, Subcommand)]

@@ -1,7 +1,7 @@
 //! Prints the scenario warnings of a command that runs scenarios.
 
+use synod_sweep::scenario_source;
 use synod_sweep::settings::Settings;
-use synod_sweep::shelf;
 
 use crate::terminal::{invocation, warn};
 
@@ -10,7 +10,7 @@ const SHOWN_MAX: usize = 10;
 
 /// Prints the warnings of the scenarios that `settings` select to standard error.
 pub(super) fn warn_about_scenarios(settings: &Settings) {
-    let warnings = shelf::warnings(settings);
+    let warnings = scenario_source::warnings(settings);
     warnings.iter().take(SHOWN_MAX).for_each(|line| warn(line));
     if warnings.len() > SHOWN_MAX {
         warn(&format!(

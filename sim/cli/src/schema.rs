@@ -1,7 +1,7 @@
 //! `synod schema`: prints the JSON Schemas of result files and scenario files.
 
 use clap::{Args, ValueEnum};
-use synod_core::glossary::names;
+use synod_core::known_names::names;
 use synod_reports::schema::{EVENTS, RESULTS, SUMMARY};
 use synod_scenario::schema;
 

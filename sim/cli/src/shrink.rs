@@ -7,18 +7,18 @@ use clap::Args;
 use serde_json::json;
 use synod_reports::table::{count, grouped};
 use synod_scenario::plan::Plan;
-use synod_sweep::cost::own_cpu_time;
-use synod_sweep::file::write_atomically;
+use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::outputs::OutputGuard;
+use synod_sweep::resource_usage::own_cpu_time;
 use synod_sweep::shrink::edits::entry_count;
 use synod_sweep::shrink::search::{Shrunk, shrink};
-use synod_sweep::smaller::trial_runner_for;
+use synod_sweep::shrink_job::trial_runner_for;
 
 use crate::exit;
 use crate::options::{Format, GlobalOptions, RunOptions, jobs};
+use crate::run_selector::{FailingRun, RunSelector};
 use crate::terminal::{self, fail, invocation, print, print_stderr, shell_quote};
 use crate::units;
-use crate::which::{FailingRun, RunSelector};
 
 /// Arguments of `shrink`.
 #[derive(Args, Clone, Debug)]

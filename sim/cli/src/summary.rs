@@ -13,14 +13,14 @@ use synod_reports::table::count;
 use synod_reports::tally::EXPECTED_FAILURE;
 use synod_reports::{github, markdown, text};
 use synod_scenario::library::split_cell;
-use synod_sweep::file::write_atomically;
-use synod_sweep::folder::{HTML_REPORT_FILE, RunInfo, SHRUNK_FILE, failure_folder};
+use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::outputs::OutputGuard;
-use synod_sweep::shrinking::ShrinkOutcome;
+use synod_sweep::result_folder::{HTML_REPORT_FILE, RunInfo, SHRUNK_FILE, failure_folder};
+use synod_sweep::shrink_failures::ShrinkOutcome;
 
 use crate::options::GlobalOptions;
+use crate::run_selector::flags_for;
 use crate::terminal::{invocation, print, print_stderr, shell_quote, workflow_command};
-use crate::which::flags_for;
 
 /// The number of never-combined fault pairs that `-v` lists. `summary.md` lists all of them.
 const PAIRS_SHOWN: usize = 12;
@@ -200,8 +200,8 @@ pub(super) fn report_to_github(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_sweep::fake::{Behaviour, info, sweep_into};
     use synod_sweep::seeds::Seeds;
+    use synod_sweep::test_support::{Behaviour, info, sweep_into};
 
     #[test]
     fn replay_arguments_include_the_options_of_the_sweep() {

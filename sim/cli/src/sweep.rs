@@ -10,7 +10,7 @@ use std::time::Duration;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args};
 use indicatif::ProgressBar;
-use synod_check::trace::logged::LOG_TARGET;
+use synod_check::trace::log_capture::LOG_TARGET;
 use synod_check::verdict::PANIC;
 use synod_core::run;
 use synod_reports::junit::SweepPart;
@@ -18,16 +18,16 @@ use synod_reports::line::ResultLine;
 use synod_reports::summary::{Failure, ResourceUsage, Summary};
 use synod_sweep::build;
 use synod_sweep::coordinator::{self, ExecutionOptions, ProgressListener, SweepResult};
-use synod_sweep::folder::{self, JUNIT_FILE, ResultFolder, RunInfo};
-use synod_sweep::known;
-use synod_sweep::old;
+use synod_sweep::known_failures;
 use synod_sweep::outputs::{OutputGuard, resolve};
 use synod_sweep::pool::WorkerPool;
+use synod_sweep::result_folder::{self, JUNIT_FILE, ResultFolder, RunInfo};
 use synod_sweep::results::results;
-use synod_sweep::roster::RunIndex;
+use synod_sweep::retention;
+use synod_sweep::run_index::RunIndex;
+use synod_sweep::scenario_source;
 use synod_sweep::seeds::{Seeds, SeedsArgument, Shard};
-use synod_sweep::shelf;
-use synod_sweep::shrinking::shrink_failures;
+use synod_sweep::shrink_failures::shrink_failures;
 
 use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions};
 use crate::profile::Profile;
@@ -226,12 +226,12 @@ struct PreparedSweep {
 fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, String> {
     let profile = arguments.profile;
     let resolve_latest = |given: &String| {
-        old::resolve_latest(Path::new(RESULTS_ROOT), given).unwrap_or_else(|| given.clone())
+        retention::resolve_latest(Path::new(RESULTS_ROOT), given).unwrap_or_else(|| given.clone())
     };
     let scenarios = arguments.scenarios.iter().map(resolve_latest).collect();
     let mut settings = arguments.run.settings(scenarios);
     settings.verify_ppm = arguments.verify_determinism.unwrap_or(profile.verify_ppm());
-    let selection = shelf::select(&settings)?;
+    let selection = scenario_source::select(&settings)?;
     warn_about_scenarios(&settings);
     let seeds = match arguments.seeds {
         Some(given) => given.resolve(entropy()),
@@ -267,10 +267,16 @@ fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, String> {
     info.time = arguments.time.or(profile.time());
     info.shrink = arguments.shrink.unwrap_or(profile.shrink()) * 1_000_000;
     if let Some(file) = &arguments.known {
-        let (known, expired) = known::read(file)?;
+        let (known, expired) = known_failures::read(file)?;
         let checks: Vec<_> = run::checks().chain([PANIC]).collect();
-        let scenarios = known::misspelt_scenarios(&known, &info.scenarios);
-        for warning in [expired, scenarios, known::misspelt_checks(&known, &checks)].concat() {
+        let scenarios = known_failures::misspelt_scenarios(&known, &info.scenarios);
+        for warning in [
+            expired,
+            scenarios,
+            known_failures::misspelt_checks(&known, &checks),
+        ]
+        .concat()
+        {
             warn(&warning);
         }
         info.known = known;
@@ -278,7 +284,7 @@ fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, String> {
     let path = arguments
         .out
         .clone()
-        .unwrap_or_else(|| Path::new(RESULTS_ROOT).join(old::run_id()));
+        .unwrap_or_else(|| Path::new(RESULTS_ROOT).join(retention::run_id()));
     Ok(PreparedSweep {
         time: info.time,
         info,
@@ -289,7 +295,7 @@ fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, String> {
 }
 
 fn resume(path: &Path) -> Result<PreparedSweep, String> {
-    let info = folder::read_info(path)?;
+    let info = result_folder::read_info(path)?;
     if info.build != build::identity() {
         return Err(format!(
             "cannot resume {}: it was started by build {} (commit {}), and this is build {}; \
@@ -300,13 +306,13 @@ fn resume(path: &Path) -> Result<PreparedSweep, String> {
             build::identity(),
         ));
     }
-    shelf::check_unchanged(&info.settings)
+    scenario_source::check_unchanged(&info.settings)
         .map_err(|message| format!("{}: {message}", path.display()))?;
     let known = results(path, &info)?.map(|line| line.map(|(index, _)| index));
     let known: BTreeSet<u64> = known.collect::<Result<_, _>>().map_err(|message| {
         format!("{message}; delete that line to repeat its run, or start a new sweep")
     })?;
-    let cost = folder::read_spent(path)?.extrapolated_to(known.len() as u64);
+    let cost = result_folder::read_spent(path)?.extrapolated_to(known.len() as u64);
     // Resolve the `latest` link now, because another sweep may redirect it meanwhile.
     let path = path
         .canonicalize()
@@ -333,10 +339,10 @@ fn entropy() -> u64 {
 
 /// Checks every path that the sweep will write, so that none fails after an hour of work.
 fn check_outputs(arguments: &SweepArgs, info: &RunInfo, path: &Path) -> Result<(), String> {
-    let scenarios = shelf::input_files(&info.settings);
+    let scenarios = scenario_source::input_files(&info.settings);
     let mut guard = OutputGuard::new(scenarios.into_iter().chain(arguments.known.clone()));
     let option = arguments.resume.as_ref().map_or("--out", |_| "--resume");
-    folder::check_output(&mut guard, option, path)?;
+    result_folder::check_output(&mut guard, option, path)?;
     // The folder's own JUnit file gets the same content.
     let is_extra = |file: &&PathBuf| resolve(file) != resolve(&path.join(JUNIT_FILE));
     if let Some(file) = arguments.junit.as_ref().filter(is_extra) {
@@ -365,7 +371,7 @@ fn sweep(
         );
     }
     check_outputs(arguments, &info, &path)?;
-    let mut source = shelf::open(&info.settings)?;
+    let mut source = scenario_source::open(&info.settings)?;
     let mut place = arguments.work.executor(source.as_mut())?;
     let before = || results(&path, &info);
     let (before, opened) = match arguments.resume {
@@ -374,13 +380,13 @@ fn sweep(
     };
     let mut folder = opened.map_err(|error| format!("{}: {error}", path.display()))?;
     if arguments.out.is_none() && arguments.resume.is_none() {
-        folder::link_latest(&path);
+        result_folder::link_latest(&path);
         let runs = Path::new(RESULTS_ROOT);
         // Delete nothing if an input, such as a reproducer, is in an old result folder.
         let keep = info
             .scenario_overlapping(runs)
             .map_or(arguments.keep_runs, |_| 0);
-        for removed in old::prune(runs, keep) {
+        for removed in retention::prune(runs, keep) {
             let removed = removed.display();
             tracing::info!(target: LOG_TARGET, "removed {removed}, the results of an old sweep");
         }

@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use synod_check::trace::logged::LOG_TARGET;
-use synod_check::trace::logged::LogCapture;
-use synod_sweep::job_log::escape_workflow_commands;
+use synod_check::trace::log_capture::LOG_TARGET;
+use synod_check::trace::log_capture::LogCapture;
+use synod_sweep::github_log::escape_workflow_commands;
 use synod_sweep::pool::HarnessError;
 use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::layer::SubscriberExt;

@@ -7,13 +7,13 @@ use std::path::Path;
 use synod_adapter::catalog;
 use synod_adapter::process::Subject;
 use synod_sweep::job::{JobReport, execute};
+use synod_sweep::scenario_source;
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
-use synod_sweep::shelf;
 
-use crate::card::failure_summary_of;
 use crate::exit;
+use crate::failure_summary::failure_summary_of;
+use crate::run_selector::flags_for;
 use crate::terminal::shell_quote;
-use crate::which::flags_for;
 
 /// The engine of a test: a reference to a [`Subject`], or the name of a built-in engine.
 pub trait Tested {
@@ -54,7 +54,7 @@ pub fn passes(folder: &str, scenario: &str, seeds: Range<u64>, mut settings: Set
     if let Err(message) = run_seeds(&name, seeds, &settings) {
         panic!(
             "{}",
-            synod_sweep::job_log::escape_workflow_commands(&message)
+            synod_sweep::github_log::escape_workflow_commands(&message)
         );
     }
 }
@@ -63,9 +63,9 @@ fn run_seeds(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), S
     if seeds.is_empty() {
         return Err(format!("the seed range {seeds:?} is empty"));
     }
-    let mut source = shelf::open(settings)?;
-    let selection = shelf::select(settings)?;
-    for warning in shelf::warnings(settings) {
+    let mut source = scenario_source::open(settings)?;
+    let selection = scenario_source::select(settings)?;
+    for warning in scenario_source::warnings(settings) {
         eprintln!("warning: {warning}");
     }
     let reproducers = selection.once.into_iter().map(|(name, _)| name);

@@ -4,9 +4,9 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
-use synod_check::trace::tale::{LogDepth, text_of};
+use synod_check::trace::event_log::{LogDepth, text_of};
 use synod_reports::page::perfetto::perfetto;
-use synod_sweep::file::write_atomically;
+use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::job::JobReport;
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::page::run::REPORT_ROWS_MAX;
@@ -15,8 +15,8 @@ use synod_sweep::settings::Artifacts;
 use crate::exit;
 use crate::options::{GlobalOptions, RunOptions, WorkerOptions};
 use crate::replay::{ReplayedRun, exit_status, replay_run};
+use crate::run_selector::RunSelector;
 use crate::terminal::{fail, print, print_stderr};
-use crate::which::RunSelector;
 
 /// The maximum number of messages and other events in a Perfetto trace.
 const PERFETTO_ROWS: usize = 200_000;

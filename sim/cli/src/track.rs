@@ -9,13 +9,13 @@ use synod_adapter::catalog;
 use synod_adapter::process::Subject;
 use synod_reports::summary::Summary;
 use synod_reports::track::TrackEntry;
+use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::build;
-use synod_sweep::file::write_atomically;
-use synod_sweep::folder::RunInfo;
 use synod_sweep::outputs::OutputGuard;
+use synod_sweep::result_folder::RunInfo;
 
+use crate::run_selector::flags_for;
 use crate::units;
-use crate::which::flags_for;
 
 /// The options of `sweep` for tracking costs across commits.
 #[derive(Args, Clone, Debug)]
@@ -135,14 +135,14 @@ fn record(file: &Path, mark: TrackEntry, bound_ppm: u32) -> Result<Vec<String>, 
 mod tests {
     use super::*;
     use std::collections::BTreeMap;
-    use synod_reports::pace::TypicalLatency;
     use synod_reports::record::Costs;
+    use synod_reports::typical_latency::TypicalLatency;
 
     use synod_builtin::abd::Abd;
-    use synod_check::checkers::jury::CheckFilter;
-    use synod_sweep::fake::info;
+    use synod_check::checkers::filter::CheckFilter;
     use synod_sweep::seeds::Seeds;
     use synod_sweep::settings::CheckScope;
+    use synod_sweep::test_support::info;
 
     #[test]
     fn sweep_key_names_the_scenarios() {

@@ -4,18 +4,18 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use synod_reports::precedes::CorrelationTally;
+use synod_reports::correlation::CorrelationTally;
 use synod_reports::summary::{Failure, ResourceUsage};
 use synod_reports::tally::Tally;
 use synod_reports::triage::{Issue, SweepDescription, issue};
-use synod_sweep::folder::{self, SHRUNK_FILE, failure_folder, read_info};
 use synod_sweep::outputs::OutputGuard;
+use synod_sweep::result_folder::{self, SHRUNK_FILE, failure_folder, read_info};
 use synod_sweep::results::results;
 
 use crate::exit;
 use crate::options::{Format, json_document};
+use crate::run_selector::flags_for;
 use crate::terminal::{fail, print, shell_quote};
-use crate::which::flags_for;
 
 /// Arguments of `triage`.
 #[derive(Args, Clone, Debug)]
@@ -49,7 +49,7 @@ pub fn run(arguments: &TriageArgs) -> u8 {
         Ok(issues) => issues,
         Err(message) => return fail(exit::USAGE, &message),
     };
-    let mut guard = OutputGuard::new(folder::files(&arguments.folder));
+    let mut guard = OutputGuard::new(result_folder::files(&arguments.folder));
     if let Some(out) = &arguments.out
         && let Err(message) = guard.folder("--out", out, issues.iter().map(file_name))
     {
@@ -133,8 +133,8 @@ mod tests {
     use synod_reports::summary::ScenarioRequirements;
 
     use super::*;
-    use synod_sweep::fake::{Behaviour, info, read_results, sweep_into};
     use synod_sweep::seeds::Seeds;
+    use synod_sweep::test_support::{Behaviour, info, read_results, sweep_into};
 
     #[test]
     fn each_distinct_failure_gets_a_report() {

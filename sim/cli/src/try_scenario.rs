@@ -7,21 +7,21 @@ use clap::Args;
 use synod_adapter::catalog;
 use synod_reports::FaultEntry;
 use synod_reports::table::{self, count, grouped};
-use synod_sweep::bug_card::{bugs, unknown_bug_message};
+use synod_sweep::batch::BatchRunner;
+use synod_sweep::evaluation::{Evaluation, EvaluationOptions, evaluate};
+use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
 use synod_sweep::pool::{Executor, HarnessError};
+use synod_sweep::scenario_source;
 use synod_sweep::seeds::{Seeds, SeedsArgument};
 use synod_sweep::settings::{Settings, Target};
-use synod_sweep::shelf;
 use synod_sweep::source::{self, Selection};
-use synod_sweep::trials::BatchRunner;
-use synod_sweep::tryout::{Evaluation, EvaluationOptions, evaluate};
 
 use crate::exit;
 use crate::options::{Format, GlobalOptions, WorkerOptions, json_document, length_multiplier};
+use crate::run_selector::ambiguous_scenario_message;
 use crate::scenario_warnings::warn_about_scenarios;
 use crate::terminal::{self, fail, invocation, print, shell_quote, warn};
 use crate::units;
-use crate::which::ambiguous_scenario_message;
 
 /// The value of `--bugs` that selects every bug.
 const ALL: &str = "all";
@@ -116,7 +116,7 @@ pub fn run(arguments: &TryArgs, global: &GlobalOptions) -> u8 {
     let halt = terminal::interrupt_flag();
     let mut place = |settings: &Settings| -> Result<Executor<'static>, String> {
         // With `--in-process`, the source must live until the command ends.
-        let source = shelf::open(settings)?;
+        let source = scenario_source::open(settings)?;
         arguments.work.executor(Box::leak(source))
     };
     let mut trials = BatchRunner {
@@ -155,10 +155,10 @@ fn plan(arguments: &TryArgs) -> Result<EvaluationOptions, String> {
         subject: arguments.subject.clone(),
         ..Settings::default()
     };
-    let selection = shelf::select(&settings)?;
+    let selection = scenario_source::select(&settings)?;
     warn_about_scenarios(&settings);
     let scenario = single_scenario(&arguments.scenario, &selection)?;
-    let subject = shelf::subject_name(&settings, &scenario)?;
+    let subject = scenario_source::subject_name(&settings, &scenario)?;
     let milestones = selection
         .demands
         .get(&scenario)
@@ -173,7 +173,7 @@ fn plan(arguments: &TryArgs) -> Result<EvaluationOptions, String> {
     };
     let out_of_reach = match catalog::find(subject) {
         Some(subject) => {
-            let mut source = shelf::open(&settings)?;
+            let mut source = scenario_source::open(&settings)?;
             let plans = (seeds.start..seeds.end).take(SAMPLED_PLANS).map(|seed| {
                 let target = Target::Scenario(scenario.clone(), seed);
                 Ok(source.plan(&target)?.plan)

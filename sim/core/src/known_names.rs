@@ -3,7 +3,7 @@
 use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::process::Subject;
 use synod_check::verdict::HARNESS;
-use synod_check::verdict::undecided::InconclusiveReason;
+use synod_check::verdict::inconclusive::InconclusiveReason;
 use synod_check::verdict::{CRASH, HANG, OUT_OF_MEMORY};
 use synod_check::verdict::{DETERMINISM, PORT};
 use synod_reports::record::Verdict;
@@ -11,7 +11,7 @@ use synod_reports::tally::EXPECTED_FAILURE;
 use synod_scenario::names::{Names, SubjectNames};
 
 use crate::run::checks;
-use crate::world::tally::Milestone;
+use crate::world::counters::Milestone;
 
 /// Values of a record's `check` field that do not name a check. The list omits inconclusive
 /// reasons, and verdicts whose name doubles as the check name.

@@ -23,7 +23,7 @@
 //!     hold = "500ms"
 //!     kill = "leader"
 //! "#;
-//! let scenario = parse("kill-leader", text, &[], &synod_core::glossary::names()).unwrap();
+//! let scenario = parse("kill-leader", text, &[], &synod_core::known_names::names()).unwrap();
 //! let seed = 7;
 //! let spec = RunSpec::new(draw(&scenario, seed));
 //!
@@ -57,13 +57,13 @@
 //! The check named `closing-audit` is step 4 above, and runs in the original world.
 //! [`run::crash_points`] also uses copies, to crash a replica after each of its outputs in turn.
 
-pub mod blame;
-pub mod glossary;
+pub mod known_names;
+pub mod panic_origin;
 pub mod ping;
 #[doc(hidden)]
 pub mod released;
 pub mod run;
-pub mod vigil;
+pub mod watchdog;
 pub mod world;
 
 #[cfg(test)]

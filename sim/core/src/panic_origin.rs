@@ -37,7 +37,7 @@ mod tests {
         for own in [
             "sim/core/src/world/network.rs:7",
             "sim/check/src/checkers/suite.rs:7",
-            "sim/linearizability/src/checker/search.rs:7",
+            "sim/linearizability/src/checker/breadth_first.rs:7",
             "sim/scenario/src/plan/draw.rs:7",
             "reports/src/record.rs:7",
         ] {
@@ -48,7 +48,7 @@ mod tests {
             "src/main.rs:7",
             "engine/src/roles/acceptor.rs:7",
             "sim/builtin/src/primary_copy.rs:7",
-            "sim/adapter/src/kit/service.rs:7",
+            "sim/adapter/src/kit/log_replica.rs:7",
         ] {
             assert!(!is_harness_location(other), "{other}");
         }

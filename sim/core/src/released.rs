@@ -3,10 +3,10 @@
 //! Released programs use these paths, so an entry is never removed. A renamed item is listed with `as`.
 
 pub mod glossary {
-    pub use crate::glossary::names;
+    pub use crate::known_names::names;
 }
 pub mod panics {
-    pub use crate::blame::is_harness_location as is_own;
+    pub use crate::panic_origin::is_harness_location as is_own;
 }
 pub mod run {
     pub use crate::run::{
@@ -27,22 +27,22 @@ pub mod subject {
     }
 }
 pub mod vigil {
-    pub use crate::vigil::{
+    pub use crate::watchdog::{
         STEP_LOG_PREFIX as STEP_OF, Step, StepGuard as Vigil, begin_step as begins,
         current_step as now, set_step_logging as tell_steps,
     };
 }
 pub mod world {
     pub mod agenda {
-        pub use crate::world::agenda::EventQueue as Agenda;
+        pub use crate::world::event_queue::EventQueue as Agenda;
     }
     pub mod audit {
-        pub use crate::world::audit::{
+        pub use crate::world::quorum_audit::{
             QuorumReadResult as Answered, describe_survivors as nobody_but, format_nodes as listed,
         };
     }
     pub mod bookmark {
-        pub use crate::world::bookmark::{
+        pub use crate::world::script_cursor::{
             ExpectationFilter as Expecting, is_client_visible as is_shown,
         };
     }
@@ -57,26 +57,26 @@ pub mod world {
         };
     }
     pub mod ledger {
-        pub use crate::world::ledger::{
+        pub use crate::world::injected_faults::{
             CorruptSector as Damaged, InjectedFaultLog as Ledger, RequiredAvailability as Owed,
         };
     }
     pub mod leftover {
-        pub use crate::world::leftover::LeakedFiles as Leftovers;
+        pub use crate::world::leaked_files::LeakedFiles as Leftovers;
     }
     pub mod pinging {
-        pub use crate::world::pinging::{PingResult as Pinged, ping};
+        pub use crate::world::ping_benchmark::{PingResult as Pinged, ping};
     }
     pub mod pledge {
-        pub use crate::world::pledge::{
+        pub use crate::world::fencing_audit::{
             FencingFault as Trial, FencingMessage as Word, FencingSample as Pledge,
         };
     }
     pub mod tally {
-        pub use crate::world::tally::{Effect, Milestone};
+        pub use crate::world::counters::{Effect, Milestone};
     }
     pub mod watch {
-        pub use crate::world::watch::{
+        pub use crate::world::io_windows::{
             FileClass as Class, IoWindow as Window, IoWindowTracker as Watch,
             OutputSummary as Asked, StepSummary as Stepped,
         };
@@ -96,7 +96,7 @@ impl crate::world::disk::Disk {
 
     #[doc(hidden)]
     #[inline]
-    pub fn keep(&mut self, disks: synod_adapter::contract::Disks) {
+    pub fn keep(&mut self, disks: synod_adapter::assumptions::Disks) {
         Self::set_guarantees(self, disks)
     }
 
@@ -122,7 +122,7 @@ impl crate::world::disk::Disk {
 impl crate::world::disk::Disk {
     #[doc(hidden)]
     #[inline]
-    pub fn landing(&self) -> Vec<synod_scenario::choices::loose::UnsyncedItem> {
+    pub fn landing(&self) -> Vec<synod_scenario::choices::unsynced::UnsyncedItem> {
         Self::in_flight_changes(self)
     }
 
@@ -131,7 +131,7 @@ impl crate::world::disk::Disk {
     pub fn breakable(
         &self,
         ticket: crate::world::disk::Ticket,
-    ) -> Vec<synod_scenario::choices::loose::UnsyncedItem> {
+    ) -> Vec<synod_scenario::choices::unsynced::UnsyncedItem> {
         Self::parts_applicable_on_failure(self, ticket)
     }
 
@@ -140,14 +140,14 @@ impl crate::world::disk::Disk {
     pub fn fails_keeping(
         &mut self,
         ticket: crate::world::disk::Ticket,
-        kept: &[synod_scenario::choices::loose::UnsyncedItem],
+        kept: &[synod_scenario::choices::unsynced::UnsyncedItem],
     ) {
         Self::set_applied_on_failure(self, ticket, kept)
     }
 
     #[doc(hidden)]
     #[inline]
-    pub fn loose(&self) -> Vec<synod_scenario::choices::loose::UnsyncedItem> {
+    pub fn loose(&self) -> Vec<synod_scenario::choices::unsynced::UnsyncedItem> {
         Self::unsynced_changes(self)
     }
 }
@@ -179,7 +179,7 @@ impl crate::world::clock::Clock {
     }
 }
 
-impl crate::world::ledger::InjectedFaultLog {
+impl crate::world::injected_faults::InjectedFaultLog {
     #[doc(hidden)]
     #[inline]
     pub fn has_suffered(&self, node: synod_adapter::ids::Node) -> bool {
@@ -191,7 +191,7 @@ impl crate::world::ledger::InjectedFaultLog {
     pub fn owed(
         &self,
         quorum: &[synod_adapter::ids::Node],
-    ) -> crate::world::ledger::RequiredAvailability {
+    ) -> crate::world::injected_faults::RequiredAvailability {
         Self::required_availability(self, quorum)
     }
 
@@ -225,7 +225,7 @@ impl crate::world::ledger::InjectedFaultLog {
     }
 }
 
-impl crate::world::pledge::FencingFault {
+impl crate::world::fencing_audit::FencingFault {
     #[doc(hidden)]
     #[inline]
     pub const fn words(self) -> &'static str {
@@ -233,7 +233,7 @@ impl crate::world::pledge::FencingFault {
     }
 }
 
-impl crate::world::pledge::FencingSample {
+impl crate::world::fencing_audit::FencingSample {
     #[doc(hidden)]
     #[inline]
     pub fn words(&self) -> String {
@@ -242,7 +242,7 @@ impl crate::world::pledge::FencingSample {
 
     #[doc(hidden)]
     #[inline]
-    pub fn story(&self, fault: crate::world::pledge::FencingFault) -> String {
+    pub fn story(&self, fault: crate::world::fencing_audit::FencingFault) -> String {
         Self::fork_description(self, fault)
     }
 }
@@ -295,14 +295,14 @@ impl<O: synod_check::trace::observer::Observer> crate::world::world::World<O> {
     pub fn open_to(
         &self,
         node: synod_adapter::ids::Node,
-        crash: synod_scenario::choices::strike::CrashKind,
-    ) -> Vec<synod_scenario::choices::loose::UnsyncedItem> {
+        crash: synod_scenario::choices::crash_point::CrashKind,
+    ) -> Vec<synod_scenario::choices::unsynced::UnsyncedItem> {
         Self::data_at_risk(self, node, crash)
     }
 
     #[doc(hidden)]
     #[inline]
-    pub fn cut_short(&mut self, crash_point: &synod_scenario::choices::strike::CrashPoint) {
+    pub fn cut_short(&mut self, crash_point: &synod_scenario::choices::crash_point::CrashPoint) {
         Self::arm_crash_point(self, crash_point)
     }
 
@@ -326,7 +326,7 @@ impl<O: synod_check::trace::observer::Observer> crate::world::world::World<O> {
     #[inline]
     pub fn beyond_bridge(
         &self,
-        sample: &crate::world::pledge::FencingSample,
+        sample: &crate::world::fencing_audit::FencingSample,
     ) -> Vec<synod_adapter::ids::Node> {
         Self::old_leader_quorum(self, sample)
     }
@@ -335,8 +335,8 @@ impl<O: synod_check::trace::observer::Observer> crate::world::world::World<O> {
     #[inline]
     pub fn all_but_candidate_restart(
         &mut self,
-        sample: &crate::world::pledge::FencingSample,
-        fault: crate::world::pledge::FencingFault,
+        sample: &crate::world::fencing_audit::FencingSample,
+        fault: crate::world::fencing_audit::FencingFault,
     ) {
         Self::restart_unisolated(self, sample, fault)
     }
@@ -361,7 +361,10 @@ impl<O: synod_check::trace::observer::Observer> crate::world::world::World<O> {
 
     #[doc(hidden)]
     #[inline]
-    pub const fn judge_expectations(&mut self, which: crate::world::bookmark::ExpectationFilter) {
+    pub const fn judge_expectations(
+        &mut self,
+        which: crate::world::script_cursor::ExpectationFilter,
+    ) {
         Self::select_expectations(self, which)
     }
 
@@ -403,13 +406,13 @@ impl<O: synod_check::trace::observer::Observer> crate::world::world::World<O> {
 
     #[doc(hidden)]
     #[inline]
-    pub fn leftovers(&mut self) -> crate::world::leftover::LeakedFiles {
+    pub fn leftovers(&mut self) -> crate::world::leaked_files::LeakedFiles {
         Self::leaked_files(self)
     }
 
     #[doc(hidden)]
     #[inline]
-    pub const fn ledger(&self) -> &crate::world::ledger::InjectedFaultLog {
+    pub const fn ledger(&self) -> &crate::world::injected_faults::InjectedFaultLog {
         Self::injected_faults(self)
     }
 
@@ -436,7 +439,7 @@ impl<O: synod_check::trace::observer::Observer> crate::world::world::World<O> {
     pub fn owed(
         &self,
         quorum: &[synod_adapter::ids::Node],
-    ) -> crate::world::ledger::RequiredAvailability {
+    ) -> crate::world::injected_faults::RequiredAvailability {
         Self::required_availability(self, quorum)
     }
 
@@ -463,13 +466,13 @@ impl<O: synod_check::trace::observer::Observer> crate::world::world::World<O> {
     pub fn read_everything(
         &mut self,
         timeout: synod_adapter::time::Span,
-    ) -> crate::world::audit::QuorumReadResult {
+    ) -> crate::world::quorum_audit::QuorumReadResult {
         Self::read_all_keys(self, timeout)
     }
 
     #[doc(hidden)]
     #[inline]
-    pub const fn take_pledge(&mut self) -> Option<crate::world::pledge::FencingSample> {
+    pub const fn take_pledge(&mut self) -> Option<crate::world::fencing_audit::FencingSample> {
         Self::take_fencing_sample(self)
     }
 
@@ -477,8 +480,8 @@ impl<O: synod_check::trace::observer::Observer> crate::world::world::World<O> {
     #[inline]
     pub fn for_pledge(
         &self,
-        sample: &crate::world::pledge::FencingSample,
-        fault: crate::world::pledge::FencingFault,
+        sample: &crate::world::fencing_audit::FencingSample,
+        fault: crate::world::fencing_audit::FencingFault,
     ) -> Option<Self> {
         Self::fencing_fork(self, sample, fault)
     }
@@ -487,21 +490,21 @@ impl<O: synod_check::trace::observer::Observer> crate::world::world::World<O> {
     #[inline]
     pub fn put_through(
         &mut self,
-        sample: &crate::world::pledge::FencingSample,
-        fault: crate::world::pledge::FencingFault,
+        sample: &crate::world::fencing_audit::FencingSample,
+        fault: crate::world::fencing_audit::FencingFault,
     ) {
         Self::apply_fencing_fault(self, sample, fault)
     }
 
     #[doc(hidden)]
     #[inline]
-    pub fn blow_falls(&mut self, crash_point: &synod_scenario::choices::strike::CrashPoint) {
+    pub fn blow_falls(&mut self, crash_point: &synod_scenario::choices::crash_point::CrashPoint) {
         Self::inject_crash_point(self, crash_point)
     }
 
     #[doc(hidden)]
     #[inline]
-    pub const fn take_last_word(&mut self) -> Option<crate::world::pledge::FencingSample> {
+    pub const fn take_last_word(&mut self) -> Option<crate::world::fencing_audit::FencingSample> {
         Self::take_last_output(self)
     }
 
@@ -525,7 +528,7 @@ impl<O: synod_check::trace::observer::Observer> crate::world::world::World<O> {
 
     #[doc(hidden)]
     #[inline]
-    pub fn succeed(&mut self, sample: &crate::world::pledge::FencingSample) -> bool {
+    pub fn succeed(&mut self, sample: &crate::world::fencing_audit::FencingSample) -> bool {
         Self::hand_over_to_candidate(self, sample)
     }
 }

@@ -1,62 +1,62 @@
 //! Executes one plan and returns its verdict. The [crate documentation](crate) lists the phases.
 //!
-//! A run is a value (`course::Run`): it can be copied before any event and continued under other
+//! A run is a value (`state::Run`): it can be copied before any event and continued under other
 //! random decisions. Its digest and counters are fixed before any phase whose length depends on
 //! instrumentation, so they are the same at every [`ProbeLevel`].
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::world::bookmark::ExpectationFilter;
-use crate::world::tally::Milestone;
+use crate::world::counters::Milestone;
+use crate::world::script_cursor::ExpectationFilter;
 use crate::world::world::World;
+use synod_adapter::assumptions::missing_for_quorum;
 use synod_adapter::catalog::{self, default_subject};
-use synod_adapter::contract::missing_for_quorum;
-use synod_adapter::declared::invalid_declaration;
+use synod_adapter::fault_model::invalid_declaration;
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::process::{CLUSTER_ID, FactLevel, ProbeLevel, Setup, Subject};
 use synod_adapter::time::Instant;
-use synod_check::checkers::answers::ReplyConsistencyChecker;
 use synod_check::checkers::before_durable::SendAfterSyncChecker;
 use synod_check::checkers::checker::Checker;
 use synod_check::checkers::convergence::ConvergenceChecker;
-use synod_check::checkers::jury::{
+use synod_check::checkers::filter::{
     CLOSING_AUDIT, CONTRACT, CheckFilter, EXPECTATION, FENCING_AUDIT, FILE_LEAK, LAST_QUORUM_AUDIT,
     RECOVERY_TIME, RUN_LEVEL_CHECKS, UNEXPLAINED_HALT,
 };
 use synod_check::checkers::prefix::PrefixChecker;
 use synod_check::checkers::proposals::ProposalChecker;
+use synod_check::checkers::reply_consistency::ReplyConsistencyChecker;
 pub use synod_check::checkers::suite::Checks;
 use synod_check::checkers::suite::Suite;
 use synod_check::panics::catch_panic;
-use synod_check::trace::logged;
-use synod_check::trace::recorder::HistoryRecorder;
+use synod_check::trace::event_log::{EventLogRecorder, Line};
+use synod_check::trace::history_recorder::HistoryRecorder;
+use synod_check::trace::log_capture;
 use synod_check::trace::spacetime::SpacetimeRecorder;
-use synod_check::trace::tale::{EventLogRecorder, Line};
-use synod_check::verdict::court::RunChecker;
-use synod_check::verdict::undecided::InconclusiveReason;
+use synod_check::verdict::inconclusive::InconclusiveReason;
+use synod_check::verdict::run_checker::RunChecker;
 use synod_check::verdict::{Failure, PORT, TestOracle};
 use synod_reports::fingerprint::BEYOND_CONTRACT;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::choices::overrides::Override;
-use synod_scenario::choices::priorities::PctScheduler;
+use synod_scenario::choices::pct::PctScheduler;
 use synod_scenario::choices::{Branch, DecisionSource, SeededSource, Strategy};
 use synod_scenario::fault::NonCoreFault;
 use synod_scenario::plan::Plan;
 
-mod branches;
-mod chaos;
-mod closing;
-mod course;
+mod branch_search;
 pub mod crash_points;
 mod determinism_check;
+mod fault_phase;
 mod fencing;
+mod final_checks;
 pub mod final_verdict;
 mod recovery;
+mod state;
 
-pub use course::ACCOUNTED_BYTES_MAX;
-use course::{Run, StatsSnapshot};
 use final_verdict::Cause;
+pub use state::ACCOUNTED_BYTES_MAX;
+use state::{Run, StatsSnapshot};
 
 /// Returns the source of random decisions for the plan's strategy and seed.
 fn decision_source(plan: &Plan) -> Box<dyn DecisionSource> {
@@ -262,7 +262,7 @@ fn run_branching(
     effects: &mut BTreeMap<FaultNumber, u64>,
 ) -> RunOutcome {
     let mut trunk = Run::start(spec, subject, new_checker());
-    let searched = branches::search(&mut trunk);
+    let searched = branch_search::search(&mut trunk);
     *effects = trunk.world.effects_by_fault();
     if let Some(branches) = searched.failed {
         let mut replay = spec.clone();
@@ -345,7 +345,7 @@ impl<J: TestOracle> Run<J> {
             Recording::Page => (false, true),
             Recording::Everything => (true, true),
         };
-        logged::set_capture(event_log || html);
+        log_capture::set_capture(event_log || html);
         let teller = event_log.then(|| EventLogRecorder::new(Some(subject)));
         let spacetime = html.then(|| SpacetimeRecorder::new(subject, plan.cluster.replicas));
         let recorder =

@@ -5,7 +5,7 @@
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
-use synod_linearizability::checker::answer::explain;
+use synod_linearizability::checker::explanation::explain;
 use synod_linearizability::checker::budget::Budget;
 use synod_linearizability::checker::check::{Verdict, check};
 use synod_linearizability::history::input::{Format, Model, read};

@@ -6,10 +6,10 @@
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
-use synod_core::glossary::names;
+use synod_core::known_names::names;
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
-use synod_scenario::plan::pin::to_toml;
+use synod_scenario::plan::reproducer::to_toml;
 use synod_sim as _;
 
 fuzz_target!(|text: &str| {

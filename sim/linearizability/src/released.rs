@@ -6,15 +6,15 @@
 pub mod check {
     pub mod linearizability {
         pub mod aftermath {
-            pub use crate::checker::aftermath::FinalReadChecker as Aftermath;
+            pub use crate::checker::final_reads::FinalReadChecker as Aftermath;
         }
         pub mod answer {
-            pub use crate::checker::answer::{Explanation, explain, explain_on};
+            pub use crate::checker::explanation::{Explanation, explain, explain_on};
             pub mod json {
-                pub use crate::checker::answer::json::{explain, operation};
+                pub use crate::checker::explanation::json::{explain, operation};
             }
             pub mod text {
-                pub use crate::checker::answer::text::{
+                pub use crate::checker::explanation::text::{
                     action, contradiction, explanation, operation_line as line,
                     order_violation as refuted, summary as said, value,
                 };
@@ -24,7 +24,7 @@ pub mod check {
             pub use crate::checker::budget::{Budget, Exhausted};
         }
         pub mod chain {
-            pub use crate::checker::chain::{
+            pub use crate::checker::pipeline::{
                 Method, PartitionReport as Judged, PartitionVerdict as Answer,
                 check_partition as judge,
             };
@@ -38,7 +38,7 @@ pub mod check {
             pub use crate::checker::contradiction::Contradiction;
         }
         pub mod depth {
-            pub use crate::checker::depth::depth_first;
+            pub use crate::checker::depth_first::depth_first;
         }
         pub mod generate {
             pub use crate::checker::generate::{HistoryShape as Shape, generate};
@@ -64,10 +64,10 @@ pub mod check {
             };
         }
         pub mod pending {
-            pub use crate::checker::pending::{BenchmarkHistory as Known, all};
+            pub use crate::checker::benchmark_histories::{BenchmarkHistory as Known, all};
         }
         pub mod plain {
-            pub use crate::checker::plain::reference_search as plain;
+            pub use crate::checker::reference_search::reference_search as plain;
         }
         pub mod portfolio {
             pub use crate::checker::portfolio::{
@@ -87,7 +87,7 @@ pub mod check {
             };
         }
         pub mod search {
-            pub use crate::checker::search::{Remember, SearchResult as Ending, search};
+            pub use crate::checker::breadth_first::{Remember, SearchResult as Ending, search};
         }
         pub mod witness {
             pub use crate::checker::witness::{OrderViolation as Refuted, log_order, replay};
@@ -136,7 +136,7 @@ pub mod history {
     }
 }
 
-impl crate::checker::aftermath::FinalReadChecker {
+impl crate::checker::final_reads::FinalReadChecker {
     #[doc(hidden)]
     #[inline]
     pub fn of(online: &crate::checker::online::OnlineChecker) -> Self {
@@ -151,7 +151,7 @@ impl crate::checker::aftermath::FinalReadChecker {
         value: Option<&crate::history::operation::Text>,
         place: Option<crate::history::recorded::LogPosition>,
         budget: crate::checker::budget::Budget,
-    ) -> crate::checker::chain::PartitionVerdict {
+    ) -> crate::checker::pipeline::PartitionVerdict {
         Self::check_read(self, key, value, place, budget)
     }
 }

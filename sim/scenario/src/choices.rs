@@ -13,10 +13,10 @@
 //! functions on that path are `#[inline]`, so that the calling crate compiles them at its own
 //! optimisation level.
 
-pub mod loose;
+pub mod crash_point;
 pub mod overrides;
-pub mod priorities;
-pub mod strike;
+pub mod pct;
+pub mod unsynced;
 
 use std::collections::BTreeMap;
 
@@ -36,7 +36,7 @@ use synod_adapter::time::Span;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[repr(u8)]
 pub enum Topic {
-    /// A value of the plan. `a` is the [`Place`](crate::plan::dice::Place).
+    /// A value of the plan. `a` is the [`Place`](crate::plan::rng::Place).
     Plan,
     /// The delay of a message on the link from `a` to `b`.
     Latency,
@@ -116,7 +116,7 @@ pub enum Topic {
     /// Whether the fencing audit samples a promise or an accept, and with which fault. `a` is the
     /// sender and `b` the receiver.
     Fence,
-    /// The priorities of the [`PctScheduler`](priorities::PctScheduler) scheduler, and the points at
+    /// The priorities of the [`PctScheduler`](pct::PctScheduler) scheduler, and the points at
     /// which they change.
     Priority,
     /// How long it takes to open a session between the replicas `a` and `b`.
@@ -134,7 +134,7 @@ pub enum Topic {
     UnusedRot,
     /// How much of a write reaches the file when the disk is full. `a` is the node.
     FullPart,
-    /// Names the timer of node `a` in the [`PctScheduler`](priorities::PctScheduler) scheduler. Nothing
+    /// Names the timer of node `a` in the [`PctScheduler`](pct::PctScheduler) scheduler. Nothing
     /// is drawn from this stream.
     Timer,
 }

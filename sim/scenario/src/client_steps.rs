@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use synod_linearizability::history::operation::{Action, Call, Text};
 
-use crate::asking::{ExpectForm, InvokeForm, LagForm};
+use crate::client_step_form::{ExpectForm, InvokeForm, LagForm};
 use crate::model::{Condition, Expect, Invoke};
 use crate::select::{CLIENTS_MAX, ReplicaSelection, client};
 use crate::steps::{Extent, StepConverter};

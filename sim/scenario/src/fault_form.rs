@@ -10,7 +10,7 @@ use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
 use crate::fault::{CrashTiming, DiskTriggerOp, PartitionShape, Trigger, UnsyncedSurvival};
-use crate::kinds::MessageKinds;
+use crate::message_kinds::MessageKinds;
 use crate::select::{Clients, ReplicaSelection, Replicas, SideMember};
 use crate::units::{Count, Drift, Offset, Rate, Time};
 use crate::value::{Choice, Keyword, Ranged};

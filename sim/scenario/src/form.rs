@@ -8,15 +8,15 @@ use toml::Spanned;
 
 use crate::choices::Branch;
 use crate::choices::Strategy;
-use crate::choices::strike::CrashPoint;
+use crate::choices::crash_point::CrashPoint;
 use crate::fault::{FaultBudget, NonCoreFault};
 use crate::fault_form::form;
 use crate::overrides::OverrideForm;
-use crate::own::SubjectForm;
 use crate::select::Clients;
+use crate::step_form::{NemesisFaultForm, StepForm};
+use crate::subject_form::SubjectForm;
 use crate::units::{Count, Drift, Offset, Pace, Rate, Size, Time};
 use crate::value::{Choice, DistributionForm, PerReplica, Ranged, TimeBounds};
-use crate::verbs::{NemesisFaultForm, StepForm};
 
 /// An optional value with its span in the source.
 pub type Maybe<T> = Option<Spanned<T>>;

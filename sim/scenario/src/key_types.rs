@@ -16,8 +16,8 @@ macro_rules! keys {
         $(#[doc = $doc:literal])+
         $name:literal: $kind:expr $(, $option:ident($($argument:expr),*))*;
     )*) => {{
-        const KEYS: &[$crate::vocabulary::Key] = &[$(
-            $crate::vocabulary::Key::new($name, $kind, concat!($($doc, "\n"),+))
+        const KEYS: &[$crate::key_types::Key] = &[$(
+            $crate::key_types::Key::new($name, $kind, concat!($($doc, "\n"),+))
                 $(.$option($($argument),*))*
         ),*];
         KEYS
@@ -27,8 +27,8 @@ macro_rules! keys {
 /// Concatenates several `&[Key]` at compile time.
 macro_rules! concat_keys {
     ($($part:expr),+ $(,)?) => {{
-        const PARTS: &[&[$crate::vocabulary::Key]] = &[$($part),+];
-        &const { $crate::vocabulary::flatten::<{ $crate::vocabulary::total_len(PARTS) }>(PARTS) }
+        const PARTS: &[&[$crate::key_types::Key]] = &[$($part),+];
+        &const { $crate::key_types::flatten::<{ $crate::key_types::total_len(PARTS) }>(PARTS) }
     }};
 }
 
@@ -36,7 +36,7 @@ macro_rules! concat_keys {
 macro_rules! keywords {
     ($type:ty) => {
         &const {
-            $crate::vocabulary::keyword_array::<
+            $crate::key_types::keyword_array::<
                 $type,
                 { <$type as $crate::value::Keyword>::WORDS.len() },
             >()

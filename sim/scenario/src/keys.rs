@@ -22,8 +22,8 @@ pub(crate) mod tests;
 pub use self::events::STEP;
 pub use self::faults::SHAPES;
 use crate::choices::Strategy;
+use crate::key_types::{Table, UnitInfo, ValueKind, keys, keywords};
 use crate::units::{Count, Rate, Size, Time, Unit};
-use crate::vocabulary::{Table, UnitInfo, ValueKind, keys, keywords};
 
 const fn quantity<U: Unit>() -> ValueKind {
     ValueKind::Quantity(const { &UnitInfo::of::<U>() })

@@ -19,7 +19,7 @@
 //!     kill = "leader"
 //! "#;
 //! // The names of the checks, milestones and engines that a scenario may refer to.
-//! let names = synod_core::glossary::names();
+//! let names = synod_core::known_names::names();
 //! let scenario = load::parse("leader-crash", text, &[], &names)?;
 //!
 //! let plan = draw(&scenario, 7);
@@ -30,40 +30,40 @@
 //!
 //! [`keys`] declares the format. [`load`] runs these stages on a file:
 //!
-//! 1. [`layers`] merges the files that it extends, and `[matrix]` and `--set` are applied.
-//! 2. [`spelling`] validates each key and value against the key table.
+//! 1. [`extends`] merges the files that it extends, and `[matrix]` and `--set` are applied.
+//! 2. [`validate_keys`] validates each key and value against the key table.
 //! 3. Serde reads the raw tables of [`form`].
 //! 4. Lints warn about settings that have no effect.
 //! 5. [`check`] validates the constraints between keys and builds the [`model::Scenario`].
 //!
-//! [`library`] finds scenarios by name, and [`mix`] assigns one to each seed. [`plan`] draws the
+//! [`library`] finds scenarios by name, and [`default_suite`] assigns one to each seed. [`plan`] draws the
 //! values of a run, and [`choices`] supplies the random decisions during the run.
 
-pub mod aim_form;
-mod asked;
-pub mod asking;
+mod assignment;
 pub mod check;
 pub mod choices;
+pub mod client_step_form;
+mod client_steps;
 mod constants;
 mod content_hash;
-mod deaths;
+pub mod default_suite;
 mod deserializer;
 pub mod embedded;
+pub mod extends;
 pub mod fault;
 pub mod fault_form;
 pub mod form;
+pub mod key_types;
 pub mod keys;
-pub mod kinds;
-pub mod layers;
 pub mod library;
 mod lint;
 pub mod load;
 mod matrix;
-pub mod mix;
+pub mod message_fault_form;
+pub mod message_kinds;
 pub mod model;
 pub mod names;
 pub mod overrides;
-pub mod own;
 pub mod plan;
 pub mod problem;
 mod prune;
@@ -71,13 +71,13 @@ mod prune;
 pub mod released;
 pub mod schema;
 pub mod select;
-mod setting;
-pub mod spelling;
+pub mod step_form;
 pub mod steps;
+pub mod subject_form;
+mod triggers;
 pub mod units;
+pub mod validate_keys;
 pub mod value;
-pub mod verbs;
-pub mod vocabulary;
 mod workload;
 
 /// The path of this file as panic locations spell it. The simulator uses it to recognise its own

@@ -383,7 +383,7 @@ mod tests {
         let error = found(&format!("{file}@cluster.replicas=7")).unwrap_err();
         assert!(error.to_string().contains(both[1]), "{error}");
         let library = Library::open(Some(at.path()), &names()).unwrap();
-        let mix = super::super::mix::DefaultSuite::of(&library, &[]).unwrap();
+        let mix = super::super::default_suite::DefaultSuite::of(&library, &[]).unwrap();
         assert_eq!(mix.scenarios().len(), 2);
     }
 

@@ -10,18 +10,18 @@ use std::sync::Arc;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use crate::assignment::{Assignment, SetArgument};
 use crate::check;
 use crate::content_hash::content_hash;
 use crate::deserializer::deserialize;
+use crate::extends::{self, FileSource, expand_subject, merge_documents, read_chain};
 use crate::form::FileForm;
-use crate::layers::{self, FileSource, expand_subject, merge_documents, read_chain};
 use crate::matrix::{self, Cell};
 use crate::model::Scenario;
 use crate::names::Names;
 use crate::problem::{LoadError, Problem, Source, Warning, sort_by_position};
 use crate::prune;
-use crate::setting::{Assignment, SetArgument};
-use crate::spelling;
+use crate::validate_keys;
 
 /// A scenario with its file and its warnings.
 #[derive(Clone, Debug)]
@@ -57,7 +57,7 @@ pub fn load_with_warnings(
     names: &Names,
 ) -> Result<Vec<Loaded>, LoadError> {
     let shown = path.display().to_string();
-    let text = layers::read_text(path)
+    let text = extends::read_text(path)
         .map_err(|error| LoadError::unreadable(&shown, error.title, error.help))?;
     let mut found = read(
         (&shown, FileSource::Disk),
@@ -236,7 +236,7 @@ fn read_cell<'i>(
     for setting in settings {
         problems.extend(setting.apply(document.get_mut()).err());
     }
-    let (errors, unmatched) = spelling::check_with_warnings(document.get_ref(), names, source);
+    let (errors, unmatched) = validate_keys::check_with_warnings(document.get_ref(), names, source);
     problems.extend(errors);
     warnings.extend(unmatched);
     if problems.is_empty() {

@@ -8,9 +8,9 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::layers::NOT_INHERITED;
+use crate::assignment::Assignment;
+use crate::extends::NOT_INHERITED;
 use crate::problem::Problem;
-use crate::setting::Assignment;
 
 /// The name of the section.
 pub const KEY: &str = "matrix";

@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use crate::fault::ReleaseEvent;
 use crate::fault_form::{all, always, default_delay, form};
-use crate::kinds::MessageKinds;
+use crate::message_kinds::MessageKinds;
 use crate::select::ReplicaSelection;
 use crate::units::{Count, Rate, Time};
 use crate::value::{Choice, Ranged};

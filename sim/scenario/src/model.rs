@@ -2,20 +2,20 @@
 
 use synod_adapter::ids::{Client, FaultNumber, Node};
 
-use crate::asking::{AllowedOutcome, SlotRange};
 use crate::choices::Strategy;
 use crate::choices::overrides::Override;
+use crate::client_step_form::{AllowedOutcome, SlotRange};
 use crate::constants::DEFAULT_REPLICAS;
 use crate::fault::FaultBudget;
 use crate::form::{
     ChecksForm, ClockForm, ClusterForm, DiskForm, EndForm, EngineForm, HealForm, Maybe,
     NetworkForm, Repro, WorkloadForm,
 };
-use crate::own::SubjectSettings;
 use crate::select::ReplicaSelection;
+use crate::step_form::{FaultForm, HealScopeForm};
+use crate::subject_form::SubjectSettings;
 use crate::units::{Count, Time};
 use crate::value::{Choice, Ranged};
-use crate::verbs::{FaultForm, HealScopeForm};
 
 /// A validated scenario. [`draw`](crate::plan::draw::draw) turns it and a seed into a plan.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -3,15 +3,15 @@
 
 mod tests;
 
-use crate::asking::AllowedOutcome;
+use crate::client_step_form::AllowedOutcome;
 use crate::fault_form::ClientShare;
+use crate::key_types::{Bounds, Key, Table, UnitInfo, ValueKind, keywords};
 use crate::keys::faults::WHEN;
 use crate::keys::{DISTRIBUTION, FILE, STEP};
 use crate::names::{NameCategory, Names};
 use crate::select::PARTITION_ROLES;
+use crate::step_form::FAULT_KEYS;
 use crate::units::{Count, Size, Time, Unit};
-use crate::verbs::FAULT_KEYS;
-use crate::vocabulary::{Bounds, Key, Table, UnitInfo, ValueKind, keywords};
 
 const INTRODUCTION: &str = include_str!("reference/introduction.md");
 

@@ -9,7 +9,7 @@ pub mod choices {
         PPM_CERTAIN as CERTAIN, SeededSource as Seeded, Strategy, StreamKey as Label, Topic,
     };
     pub mod loose {
-        pub use crate::choices::loose::{UnsyncedItem as Loose, UnsyncedPart as Part};
+        pub use crate::choices::unsynced::{UnsyncedItem as Loose, UnsyncedPart as Part};
     }
     pub mod overrides {
         pub use crate::choices::overrides::{
@@ -18,10 +18,10 @@ pub mod choices {
         };
     }
     pub mod priorities {
-        pub use crate::choices::priorities::PctScheduler as Priorities;
+        pub use crate::choices::pct::PctScheduler as Priorities;
     }
     pub mod strike {
-        pub use crate::choices::strike::{CrashKind as Blow, CrashPoint as Strike};
+        pub use crate::choices::crash_point::{CrashKind as Blow, CrashPoint as Strike};
     }
 }
 pub mod plan {
@@ -34,7 +34,7 @@ pub mod plan {
         pub use crate::plan::budget::Budget;
     }
     pub mod dice {
-        pub use crate::plan::dice::{PlanKey as Place, PlanRng as Dice, PlanStream as Die};
+        pub use crate::plan::rng::{PlanKey as Place, PlanRng as Dice, PlanStream as Die};
     }
     pub mod draw {
         pub use crate::plan::draw::draw;
@@ -43,10 +43,10 @@ pub mod plan {
         pub use crate::plan::faults::Targets;
     }
     pub mod length {
-        pub use crate::plan::length::{length, memory_limit as memory, time_limit as time};
+        pub use crate::plan::run_length::{length, memory_limit as memory, time_limit as time};
     }
     pub mod pin {
-        pub use crate::plan::pin::{fingerprint, to_toml, to_toml_titled};
+        pub use crate::plan::reproducer::{fingerprint, to_toml, to_toml_titled};
     }
     pub mod timeline {
         pub use crate::plan::timeline::draw;
@@ -54,12 +54,13 @@ pub mod plan {
 }
 pub mod scenario {
     pub mod aim_form {
-        pub use crate::aim_form::{
-            AimedRateForm, DelayForm, DuplicateForm, HoldBackForm, MessageFilterForm as AimForm,
+        pub use crate::message_fault_form::{
+            DelayForm, DuplicateForm, HoldBackForm, MessageFilterForm as AimForm,
+            MessageRateForm as AimedRateForm,
         };
     }
     pub mod asking {
-        pub use crate::asking::{
+        pub use crate::client_step_form::{
             AllowedOutcome as Ending, AllowedOutcomes as Endings, ExpectForm, InvokeForm, LagForm,
             SlotRange as Slots, ValueForm,
         };
@@ -90,10 +91,10 @@ pub mod scenario {
         };
     }
     pub mod kinds {
-        pub use crate::kinds::{ANY, MessageKinds as Kinds, includes_kind as include};
+        pub use crate::message_kinds::{ANY, MessageKinds as Kinds, includes_kind as include};
     }
     pub mod layers {
-        pub use crate::layers::{
+        pub use crate::extends::{
             BYTES_MAX, DEPTH_MAX, FileSource as Shelf, NOT_INHERITED as OWN,
             expand_subject as write_out, merge_documents as lay, read_chain as layers,
             read_text as text,
@@ -108,7 +109,7 @@ pub mod scenario {
         pub use crate::load::{load_all, load_file, name_of, parse, parse_all};
     }
     pub mod mix {
-        pub use crate::mix::{DefaultSuite as Mix, EXCLUDED_FOLDERS as LEFT_OUT};
+        pub use crate::default_suite::{DefaultSuite as Mix, EXCLUDED_FOLDERS as LEFT_OUT};
     }
     pub mod model {
         pub use crate::model::{
@@ -126,7 +127,7 @@ pub mod scenario {
         };
     }
     pub mod own {
-        pub use crate::own::{SubjectForm, SubjectSettings as Own};
+        pub use crate::subject_form::{SubjectForm, SubjectSettings as Own};
     }
     pub mod problem {
         pub use crate::problem::{LoadError, Problem, Source};
@@ -141,7 +142,7 @@ pub mod scenario {
         };
     }
     pub mod spelling {
-        pub use crate::spelling::check;
+        pub use crate::validate_keys::check;
     }
     pub mod steps {
         pub use crate::steps::{Extent, StepConverter as Cast};
@@ -159,10 +160,12 @@ pub mod scenario {
         };
     }
     pub mod verbs {
-        pub use crate::verbs::{FaultForm, HealScopeForm as HealWhat, NemesisFaultForm, StepForm};
+        pub use crate::step_form::{
+            FaultForm, HealScopeForm as HealWhat, NemesisFaultForm, StepForm,
+        };
     }
     pub mod vocabulary {
-        pub use crate::vocabulary::{Bounds, Key, Table, UnitInfo as Measure, ValueKind as Kind};
+        pub use crate::key_types::{Bounds, Key, Table, UnitInfo as Measure, ValueKind as Kind};
 
         use toml::Spanned;
         use toml::de::{DeValue, ValueDeserializer};
@@ -265,7 +268,7 @@ impl crate::plan::Expectation {
     }
 }
 
-impl crate::plan::dice::PlanRng {
+impl crate::plan::rng::PlanRng {
     #[doc(hidden)]
     #[inline]
     pub const fn of_swarm(self, swarm: bool) -> Self {
@@ -282,7 +285,7 @@ impl crate::plan::dice::PlanRng {
     #[inline]
     pub fn leaves_out(
         &mut self,
-        place: crate::plan::dice::PlanKey,
+        place: crate::plan::rng::PlanKey,
         ordinal: usize,
         quarters: i64,
     ) -> bool {
@@ -293,14 +296,14 @@ impl crate::plan::dice::PlanRng {
     #[inline]
     pub fn at(
         &mut self,
-        place: crate::plan::dice::PlanKey,
+        place: crate::plan::rng::PlanKey,
         ordinal: usize,
-    ) -> crate::plan::dice::PlanStream<'_> {
+    ) -> crate::plan::rng::PlanStream<'_> {
         Self::stream(self, place, ordinal)
     }
 }
 
-impl crate::plan::dice::PlanStream<'_> {
+impl crate::plan::rng::PlanStream<'_> {
     #[doc(hidden)]
     #[inline]
     pub fn one<'t, T>(&mut self, options: &'t [T]) -> Option<&'t T> {
@@ -334,7 +337,7 @@ impl crate::plan::faults::Targets<'_> {
     }
 }
 
-impl crate::asking::SlotRange {
+impl crate::client_step_form::SlotRange {
     #[doc(hidden)]
     #[inline]
     pub fn shown((low, high): (u64, Option<u64>)) -> String {
@@ -503,10 +506,10 @@ impl crate::problem::Source {
     }
 }
 
-impl crate::verbs::FaultForm {
+impl crate::step_form::FaultForm {
     #[doc(hidden)]
     #[inline]
-    pub const fn aim(&self) -> Option<crate::aim_form::MessageFilterForm<'_>> {
+    pub const fn aim(&self) -> Option<crate::message_fault_form::MessageFilterForm<'_>> {
         Self::message_filter(self)
     }
 
@@ -523,7 +526,7 @@ impl crate::verbs::FaultForm {
     }
 }
 
-impl crate::vocabulary::Table {
+impl crate::key_types::Table {
     #[doc(hidden)]
     #[inline]
     pub fn meant(&self, name: &str) -> Option<&'static str> {
@@ -531,7 +534,7 @@ impl crate::vocabulary::Table {
     }
 }
 
-impl crate::vocabulary::ValueKind {
+impl crate::key_types::ValueKind {
     #[doc(hidden)]
     #[inline]
     pub const fn is_picked(self) -> bool {

@@ -4,14 +4,14 @@
 use serde_json::{Value, json};
 use synod_adapter::ids::REPLICAS_MAX;
 
-use crate::asking::AllowedOutcome;
+use crate::client_step_form::AllowedOutcome;
 use crate::fault_form::ClientShare;
+use crate::key_types::{Bounds, Key, Table, UnitInfo, ValueKind, keywords};
 use crate::keys::{DISTRIBUTION, FILE};
-use crate::kinds::ANY;
+use crate::message_kinds::ANY;
 use crate::names::{NameCategory, Names};
 use crate::select::{PARTITION_ROLES, ROLES};
 use crate::units::Time;
-use crate::vocabulary::{Bounds, Key, Table, UnitInfo, ValueKind, keywords};
 
 /// Returns the schema. `scenarios/schema/scenario-v1.json` is a committed copy.
 #[must_use]

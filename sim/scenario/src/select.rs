@@ -8,9 +8,9 @@ use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor}
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::ids::{Client, Node};
 
+use crate::key_types::keywords;
 use crate::units::{Count, Diagnostic};
 use crate::value::{Keyword, Picks, Ranged, suggest};
-use crate::vocabulary::keywords;
 
 /// The maximum number of clients.
 pub const CLIENTS_MAX: u16 = 64;

@@ -9,19 +9,21 @@ use serde::Deserialize;
 use serde::de::{Deserializer, Error};
 use toml::Spanned;
 
-use crate::aim_form::{DelayForm, DuplicateForm, HoldBackForm, MessageFilterForm, MessageRateForm};
-use crate::asking::{ExpectForm, InvokeForm};
+use crate::client_step_form::{ExpectForm, InvokeForm};
 use crate::fault_form::{
     BitRotForm, ClockDriftForm, ClockJumpForm, ClogForm, FailureForm, KillForm, PartitionValue,
     PauseForm, PowerLossForm, ShortForm, SlowForm, SlowLinkForm, TargetForm,
 };
+use crate::key_types::{Key, ValueKind};
 use crate::keys::SHAPES;
 use crate::keys::faults as tables;
-use crate::kinds::MessageKinds;
+use crate::message_fault_form::{
+    DelayForm, DuplicateForm, HoldBackForm, MessageFilterForm, MessageRateForm,
+};
+use crate::message_kinds::MessageKinds;
 use crate::select::{ReplicaSelection, SideMember};
 use crate::units::Time;
 use crate::value::{Keyword, Ranged};
-use crate::vocabulary::{Key, ValueKind};
 
 macro_rules! fault_verbs {
     ($(

@@ -14,8 +14,8 @@ use crate::keys::STEP;
 use crate::model::{Nemesis, NemesisFault, Step, Verb, When};
 use crate::problem::{Problem, Source};
 use crate::select::{ALL, Clients, ReplicaSelection, Replicas, SideMember, client};
+use crate::step_form::{FaultForm, NemesisFaultForm, StepForm};
 use crate::value::{Ranged, name};
-use crate::verbs::{FaultForm, NemesisFaultForm, StepForm};
 
 /// Converts raw steps to the scenario model and collects their errors.
 pub struct StepConverter<'a> {

@@ -14,7 +14,7 @@ pub fn names() -> Names {
 
 /// Copies the names field by field, because `synod-core` links the non-test build of this crate.
 fn copy_from_core() -> Names {
-    let names = synod_core::glossary::names();
+    let names = synod_core::known_names::names();
     let subjects = names.subjects.into_iter().map(|subject| SubjectNames {
         name: subject.name,
         messages: subject.messages,

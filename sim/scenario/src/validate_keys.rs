@@ -9,13 +9,14 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::asking::{AllowedOutcomes, SlotRange};
-use crate::choices::loose::UnsyncedItem;
+use crate::choices::unsynced::UnsyncedItem;
+use crate::client_step_form::{AllowedOutcomes, SlotRange};
 use crate::deserializer::{deserialize, integer};
 use crate::fault_form::ClientAssignment;
 use crate::form::Core;
+use crate::key_types::{Key, Table, ValueKind};
 use crate::keys::{DISTRIBUTION, FILE, PICK, TIME};
-use crate::kinds::{ANY, MessageKinds};
+use crate::message_kinds::{ANY, MessageKinds};
 use crate::names::{NameCategory, Names};
 use crate::overrides::EndpointName;
 use crate::problem::{Problem, Source, sort_by_position};
@@ -23,7 +24,6 @@ use crate::select::{
     CLIENTS_MAX, Clients, Replica, ReplicaSelection, Replicas, SideMember, client,
 };
 use crate::value::{Choice, DistributionForm, did_you_mean, suggest};
-use crate::vocabulary::{Key, Table, ValueKind};
 
 /// Returns the errors in the individual keys and values of a document, in source order.
 #[must_use]

@@ -4,14 +4,14 @@
 
 use std::collections::BTreeSet;
 
-use synod_check::checkers::jury::CheckFilter;
+use synod_check::checkers::filter::CheckFilter;
 use synod_core::run::is_check_enabled;
 use synod_reports::ablation::{Ablation, AblationCounts};
 use synod_reports::line::ResultLine;
 
+use crate::batch::{BatchRunner, Detection, failed_a_check, lacks_fault_kind};
 use crate::pool::HarnessError;
 use crate::settings::{Settings, Target};
-use crate::trials::{BatchRunner, Detection, failed_a_check, lacks_fault_kind};
 
 /// The maximum number of detections that are studied per bug.
 const MAX_DETECTIONS: usize = 10;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use synod_adapter::contract::{majorities, missing_for_quorum};
-use synod_adapter::declared::FaultModel;
+use synod_adapter::assumptions::{majorities, missing_for_quorum};
+use synod_adapter::fault_model::FaultModel;
 use synod_adapter::process::Subject;
 use synod_core::run::RunSpec;
 use synod_scenario::fault::ReplicaTarget;
@@ -11,7 +11,7 @@ use synod_scenario::model::{Scenario, Step, Verb};
 use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::{self, Plan};
 
-use crate::bug_card::{bugs, unknown_bug_message};
+use crate::injectable_bugs::{bugs, unknown_bug_message};
 use crate::source::fault_has_target;
 
 /// Returns the names of the scenarios to skip because they were written for another engine than
@@ -194,7 +194,7 @@ mod tests {
     use synod_adapter::process::{ClientCodec, Process, Setup};
     use synod_builtin::abd::Abd;
     use synod_builtin::paxos::Synod;
-    use synod_core::glossary::names;
+    use synod_core::known_names::names;
     use synod_scenario::library::Library;
     use synod_scenario::value::Choice;
 

@@ -9,8 +9,8 @@ use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 use synod_reports::tally::failure_of;
 
-use crate::order::ReorderBuffer;
 use crate::pool::{Executor, HarnessError, WorkerPool};
+use crate::reorder::ReorderBuffer;
 use crate::settings::{Artifacts, Job, Settings, Target};
 
 /// Executes batches of runs on a worker pool, and returns their results in order.

@@ -15,16 +15,16 @@ use synod_reports::line::ResultLine;
 use synod_reports::summary::{Failure, ResourceUsage, Summary};
 use synod_reports::tally::Tally;
 
-use crate::cost::{cpu_time_with_children, own_peak_rss};
-use crate::folder::{ResultFolder, RunInfo};
 use crate::job::JobReport;
-use crate::order::ReorderBuffer;
+use crate::measured_cost::{MeasuredCost, SAVE_INTERVAL};
 use crate::pool::{Executor, HarnessError, WorkerPool};
-use crate::repeats::{self, FailureReruns, RerunQueue};
+use crate::reorder::ReorderBuffer;
+use crate::reruns::{self, FailureReruns, RerunQueue};
+use crate::resource_usage::{cpu_time_with_children, own_peak_rss};
+use crate::result_folder::{ResultFolder, RunInfo};
 use crate::results::IndexedResult;
-use crate::roster::RunIndex;
+use crate::run_index::RunIndex;
 use crate::settings::{Artifacts, Job};
-use crate::spent::{MeasuredCost, SAVE_INTERVAL};
 
 /// The execution options of a sweep. They do not change the result of any run that finishes.
 pub struct ExecutionOptions<'a> {
@@ -101,7 +101,7 @@ pub fn sweep(
     let mut reached_max_fail = recorder.drain(&mut order, &mut repeats).is_break();
     let mut places = (0..roster.size()).filter(|place| !known.contains(place));
     let mut next = || {
-        repeats::next(&waiting).or_else(|| {
+        reruns::next(&waiting).or_else(|| {
             places.next().map(|place| Job {
                 number: place,
                 target: roster.target(place),
@@ -162,7 +162,7 @@ pub fn sweep(
         };
         // Finish the recording re-runs that were still outstanding.
         while repeats.request_unfinished(&recorder.tally) {
-            let mut next = || repeats::next(&waiting);
+            let mut next = || reruns::next(&waiting);
             let worked = again.work(place_of_work, &mut next, &mut |report| {
                 recorder.save_rerun(&mut repeats, &report);
                 ControlFlow::Continue(())
@@ -296,12 +296,12 @@ mod tests {
     use synod_reports::summary::SweepOutcome;
 
     use super::*;
-    use crate::fake::{
-        Behaviour, NullListener, ScriptedSource, execution_options, info, read_results, sweep_into,
-    };
-    use crate::lost;
+    use crate::lost_run;
     use crate::merge::merge;
     use crate::seeds::Seeds;
+    use crate::test_support::{
+        Behaviour, NullListener, ScriptedSource, execution_options, info, read_results, sweep_into,
+    };
 
     fn run(
         info: &RunInfo,
@@ -479,7 +479,7 @@ mod tests {
     fn interrupted_sweep_keeps_finished_results() {
         let info = info(&[], Seeds { start: 0, end: 30 }, None, None);
         let interrupted = AtomicBool::new(true);
-        let known = vec![lost::line(
+        let known = vec![lost_run::line(
             "x",
             7,
             synod_check::verdict::CRASH,

@@ -15,10 +15,10 @@ use synod_reports::FaultEntry;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 
+use crate::batch::{BatchRunner, failed_a_check, lacks_fault_kind};
 use crate::pool::HarnessError;
 use crate::seeds::Seeds;
 use crate::settings::{Settings, Target};
-use crate::trials::{BatchRunner, failed_a_check, lacks_fault_kind};
 
 /// The options of a scenario evaluation.
 #[derive(Clone, Debug)]
@@ -320,8 +320,8 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::fake::{Behaviour, ScriptedSource};
     use crate::pool::Executor;
+    use crate::test_support::{Behaviour, ScriptedSource};
     use synod_scenario::choices::Strategy;
 
     fn of(behaviour: Behaviour, bugs: &[&str], until: Option<Instant>) -> Evaluation {

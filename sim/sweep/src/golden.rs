@@ -5,8 +5,8 @@
 use synod_reports::record::Verdict;
 
 use crate::job::execute;
+use crate::scenario_source;
 use crate::settings::{Artifacts, Job, Settings, Target};
-use crate::shelf;
 
 /// The path of the digest file, relative to the workspace root.
 pub const PATH: &str = "sim/tests/golden-digests.txt";
@@ -23,7 +23,7 @@ const HEADING: &str =
 /// Fails if a scenario does not load, or if a run is neither passed nor excused.
 pub fn digests() -> Result<String, String> {
     let settings = Settings::default();
-    let mut source = shelf::open(&settings)?;
+    let mut source = scenario_source::open(&settings)?;
     let mut text = HEADING.to_owned();
     for seed in 0..SEEDS {
         let item = Job {

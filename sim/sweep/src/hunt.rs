@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use synod_check::checkers::jury::CheckFilter;
+use synod_check::checkers::filter::CheckFilter;
 use synod_core::run::final_verdict::Cause;
 use synod_reports::hunt::{DetectionCounts, HuntCounters};
 use synod_reports::known::KnownFailure;
@@ -12,11 +12,11 @@ use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 
 use crate::ablation::ablate;
-use crate::cost::cpu_time_with_children;
+use crate::batch::{BatchRunner, Detection, failed_a_check};
 use crate::pool::{Executor, HarnessError};
+use crate::resource_usage::cpu_time_with_children;
 use crate::seeds::Seeds;
 use crate::settings::{CheckScope, Settings, Target};
-use crate::trials::{BatchRunner, Detection, failed_a_check};
 
 /// The number of detections that are confirmed per batch. At most this many are also re-run with
 /// black-box checks and passed to the ablation study.
@@ -290,8 +290,8 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::fake::{Behaviour, ScriptedSource};
-    use crate::lost;
+    use crate::lost_run;
+    use crate::test_support::{Behaviour, ScriptedSource};
     use synod_check::verdict::HARNESS;
     use synod_reports::ablation::AblationCounts;
     use synod_reports::fingerprint::fingerprint;
@@ -435,7 +435,7 @@ mod tests {
         for check in [synod_check::verdict::HANG, synod_check::verdict::CRASH] {
             assert!(!add(
                 &mut count,
-                &lost::line("a", 1, check, String::new()),
+                &lost_run::line("a", 1, check, String::new()),
                 0
             ));
         }
@@ -446,7 +446,7 @@ mod tests {
     #[test]
     fn harness_panic_is_not_a_detection() {
         let mut count = HuntCounters::default();
-        let mut line = lost::line("a", 1, HARNESS, String::new());
+        let mut line = lost_run::line("a", 1, HARNESS, String::new());
         line.record.verdict = Verdict::Panic;
         assert!(!add(&mut count, &line, 0));
         assert_eq!((count.detections, count.unsound), (0, 1));

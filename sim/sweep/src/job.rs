@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use synod_adapter::catalog::{self, default_subject};
-use synod_check::trace::tale::Line;
+use synod_check::trace::event_log::Line;
 use synod_core::run::final_verdict::{self, Rerun};
 use synod_core::run::{Recording, RunSpec};
 use synod_reports::line::ResultLine;
@@ -15,13 +15,13 @@ use synod_scenario::value::name;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::build;
-use crate::cost::own_cpu_time;
 use crate::entry_counts;
-use crate::lost;
+use crate::lost_run;
 use crate::page::run as page;
+use crate::resource_usage::own_cpu_time;
 use crate::settings::{Artifacts, CheckScope, Job, Settings};
-use crate::shrink::case::TargetFailure;
-use crate::smaller::{ShrinkResult, shrink_run};
+use crate::shrink::trial_runner::TargetFailure;
+use crate::shrink_job::{ShrinkResult, shrink_run};
 use crate::source::{
     LoadedPlan, PlanSource, ReproMetadata, planned_fault_kinds, remove_fault_kind,
 };
@@ -122,7 +122,7 @@ pub fn execute(
     let mut report = if let Artifacts::Plan(check) = &item.keep {
         JobReport::new(
             item.number,
-            lost::line(&spec.plan.scenario, spec.plan.seed, check, String::new()),
+            lost_run::line(&spec.plan.scenario, spec.plan.seed, check, String::new()),
         )
     } else {
         let rerun = if record == Recording::Nothing

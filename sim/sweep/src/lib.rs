@@ -1,7 +1,7 @@
 //! Runs many simulations in worker processes, stores their results, and analyses their failures.
 //!
 //! A *sweep* runs a set of scenarios over a range of seeds. Apart from timings, its result folder
-//! depends only on the build and the [`RunInfo`](folder::RunInfo): the number of workers, sharding,
+//! depends only on the build and the [`RunInfo`](result_folder::RunInfo): the number of workers, sharding,
 //! and interruptions do not change a byte of it.
 //!
 //! This runs two seeds of one scenario in the current process:
@@ -17,7 +17,7 @@
 //!     scenarios: vec![file.to_owned()],
 //!     ..Settings::default()
 //! };
-//! let mut source = shelf::open(&settings)?;
+//! let mut source = scenario_source::open(&settings)?;
 //! for seed in 0..2 {
 //!     let target = Target::Scenario("smoke/healthy-3".to_owned(), seed);
 //!     let item = Item { number: seed, target, keep: Keep::Line };
@@ -29,14 +29,14 @@
 //!
 //! # How a sweep runs
 //!
-//! 1. [`shelf`] resolves the [`settings`] to scenarios, and [`roster`] numbers the runs.
+//! 1. [`scenario_source`] resolves the [`settings`] to scenarios, and [`run_index`] numbers the runs.
 //! 2. The [`coordinator`] hands the runs to a [`pool`] of [`worker`] processes. The pool replaces a
-//!    worker that crashes, hangs or exceeds its [`memory`] limit.
+//!    worker that crashes, hangs or exceeds its [`memory_limit`] limit.
 //! 3. A worker executes each [`job`]. [`synod_core::run::final_verdict`] decides the verdict.
-//! 4. The coordinator puts the results back in [`order`], and appends them to the result
-//!    [`folder`].
-//! 5. The first run of each distinct failure is re-run with recording on ([`repeats`]), and may be
-//!    shrunk ([`shrinking`]).
+//! 4. The coordinator puts the results back in [`reorder`], and appends them to the result
+//!    [`result_folder`].
+//! 5. The first run of each distinct failure is re-run with recording on ([`reruns`]), and may be
+//!    shrunk ([`shrink_failures`]).
 //!
 //! # Other commands
 //!
@@ -47,7 +47,7 @@
 //! | [`explain`] | finds the faults and events that caused a failure |
 //! | [`page`] | builds the data of the HTML report |
 //! | [`hunt`] | measures how often an injected bug is detected |
-//! | [`tryout`] | measures what a scenario exercises |
+//! | [`evaluation`] | measures what a scenario exercises |
 //! | [`bench`](mod@bench) | measures the simulator's speed |
 //!
 //! Unlike the simulator core, this crate uses clocks, threads and environment variables. None of
@@ -60,48 +60,48 @@
 )]
 
 pub mod ablation;
-pub mod applying;
+pub mod applicability;
+pub mod atomic_file;
+pub mod batch;
 pub mod bench;
-pub mod bug_card;
 pub mod build;
-pub mod child;
 pub mod coordinator;
-pub mod cost;
 mod entry_counts;
+pub mod evaluation;
 pub mod explain;
-#[doc(hidden)]
-pub mod fake;
-pub mod file;
-pub mod folder;
+pub mod github_log;
 pub mod golden;
 pub mod hunt;
+pub mod injectable_bugs;
 pub mod job;
-pub mod job_log;
-pub mod known;
-pub mod lost;
-pub mod memory;
+pub mod known_failures;
+pub mod lost_run;
+mod measured_cost;
+pub mod memory_limit;
 pub mod merge;
-pub mod old;
-pub mod order;
 pub mod outputs;
 pub mod page;
 pub mod pool;
 #[doc(hidden)]
 pub mod released;
-pub mod repeats;
+pub mod reorder;
+pub mod reruns;
+pub mod resource_usage;
+pub mod result_folder;
 pub mod results;
-pub mod roster;
+pub mod retention;
+pub mod run_index;
+pub mod scenario_source;
 pub mod seeds;
 pub mod settings;
-pub mod shelf;
 pub mod shrink;
-pub mod shrinking;
-pub mod smaller;
+pub mod shrink_failures;
+pub mod shrink_job;
 pub mod source;
-mod spent;
-pub mod trials;
-pub mod tryout;
+#[doc(hidden)]
+pub mod test_support;
 pub mod worker;
+pub mod worker_process;
 
 #[cfg(test)]
 use synod_builtin as _;

@@ -10,7 +10,7 @@ use std::{fs, io};
 use serde::{Deserialize, Serialize};
 use synod_reports::summary::ResourceUsage;
 
-use crate::file::write_atomically;
+use crate::atomic_file::write_atomically;
 
 /// The file's name in a result folder.
 pub(super) const FILE: &str = "cost.json";

@@ -12,15 +12,15 @@ use synod_reports::fingerprint::fingerprint;
 use synod_reports::summary::{ResourceUsage, Summary};
 use synod_reports::tally::{Tally, check_and_message};
 
-use crate::folder::{
+use crate::measured_cost::MeasuredCost;
+use crate::outputs::OutputGuard;
+use crate::result_folder::{
     self, REPRO_FILE, ResultFolder, RunInfo, failure_folder, is_folder_conflict, read_info,
     read_summary, repro_path,
 };
-use crate::outputs::OutputGuard;
 use crate::results::{IndexedResult, MergedResults, results};
-use crate::roster::RunIndex;
-use crate::shrinking::remove_surplus_shrunk_files;
-use crate::spent::MeasuredCost;
+use crate::run_index::RunIndex;
+use crate::shrink_failures::remove_surplus_shrunk_files;
 
 /// Why a merge failed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -64,7 +64,7 @@ impl ShardFolder {
         Ok(Self {
             path: path.to_owned(),
             runs: count_runs(path, &info, summary.as_ref())?,
-            spent: folder::read_spent(path)?,
+            spent: result_folder::read_spent(path)?,
             // A shard without a summary was killed.
             interrupted: summary.is_none_or(|summary| summary.interrupted),
             info,
@@ -120,12 +120,17 @@ impl ShardSet {
 
     /// Returns a guard that protects the files of all given folders.
     pub fn output_guard(&self) -> OutputGuard {
-        OutputGuard::new(self.given.iter().flat_map(|path| folder::files(path)))
+        OutputGuard::new(
+            self.given
+                .iter()
+                .flat_map(|path| result_folder::files(path)),
+        )
     }
 
     /// Writes the merged folder. Without all shards it is marked as interrupted.
     pub fn merge_into(&self, out: &Path) -> Result<(RunInfo, Summary), Error> {
-        folder::check_output(&mut self.output_guard(), "--out", out).map_err(Error::Input)?;
+        result_folder::check_output(&mut self.output_guard(), "--out", out)
+            .map_err(Error::Input)?;
         let mut spent = MeasuredCost::default();
         self.shards.iter().for_each(|it| spent.add_shard(&it.spent));
         let cost = spent.extrapolated_to(self.shards.iter().map(|it| it.runs).sum());
@@ -296,11 +301,11 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::fake::{Behaviour, info, sweep_into};
-    use crate::folder::{SHRUNK_FILE, lock_folder};
-    use crate::lost;
+    use crate::lost_run;
+    use crate::result_folder::{SHRUNK_FILE, lock_folder};
     use crate::seeds::{Seeds, Shard};
-    use crate::shrinking::SHRUNK_FAILURES_MAX;
+    use crate::shrink_failures::SHRUNK_FAILURES_MAX;
+    use crate::test_support::{Behaviour, info, sweep_into};
 
     fn run(path: &Path, shard: Option<Shard>) {
         sweep_into(
@@ -396,7 +401,7 @@ mod tests {
         let place = tempfile::tempdir().expect("a temporary folder is available");
         let lost = |seed: u64| {
             let word = "x".repeat(1 + usize::try_from(seed).expect("the number is small"));
-            lost::line(
+            lost_run::line(
                 "a",
                 seed,
                 synod_check::verdict::CRASH,

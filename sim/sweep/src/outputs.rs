@@ -9,7 +9,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{self, ErrorKind};
 use std::path::{Component, Path, PathBuf};
 
-use crate::file::staging_path;
+use crate::atomic_file::staging_path;
 
 /// The maximum number of dangling symbolic links that are followed in one path.
 const LINKS_MAX: usize = 40;

@@ -15,14 +15,14 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use synod_core::run::final_verdict::Cause;
-use synod_scenario::plan::length;
+use synod_scenario::plan::run_length;
 
-use crate::child::{LossReason, Received, WorkerProcess};
 use crate::job::{JobReport, execute};
-use crate::lost;
+use crate::lost_run;
 use crate::settings::{Job, Settings, Target};
 use crate::source::PlanSource;
 use crate::worker::WorkerMessage;
+use crate::worker_process::{LossReason, Received, WorkerProcess};
 
 /// The number of jobs that are sent to a worker at once.
 const BATCH_SIZE: usize = 8;
@@ -81,7 +81,7 @@ impl WorkerPool<'_> {
     }
 
     fn hang_after(&self) -> Duration {
-        length::time_limit(self.hang_after, self.settings.length)
+        run_length::time_limit(self.hang_after, self.settings.length)
     }
 
     fn is_draining(&self) -> bool {
@@ -308,7 +308,7 @@ impl Supervisor<'_> {
         };
         self.send(Ok(JobReport::new(
             item.number,
-            lost::line(&scenario, seed, death.check, death.words),
+            lost_run::line(&scenario, seed, death.check, death.words),
         )));
     }
 }

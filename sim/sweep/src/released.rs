@@ -8,7 +8,7 @@ pub mod build {
 }
 pub mod explain {
     pub mod bake_in {
-        pub use crate::explain::bake_in::{
+        pub use crate::explain::checkpoints::{
             RERUNS as FUTURES, RerunCheckpoint as Moment, branched,
             failure_rate_by_checkpoint as bake_in, first_branch_point as first_moment,
             jumps as leaps,
@@ -24,7 +24,7 @@ pub mod explain {
         };
     }
     pub mod neighbour {
-        pub use crate::explain::neighbour::{
+        pub use crate::explain::divergence::{
             Divergence as Parting, closest_passing_run as nearest,
         };
     }
@@ -34,7 +34,7 @@ pub mod explain {
 }
 pub mod page {
     pub mod explained {
-        pub use crate::page::explained::{explanation, fate, key};
+        pub use crate::page::counterexample::{explanation, fate, key};
     }
     pub mod history {
         pub use crate::page::history::of_history;
@@ -57,12 +57,12 @@ pub mod shrink {
         pub use crate::shrink::amounts::{Amount, AmountUnit as Kind};
     }
     pub mod brief {
-        pub use crate::shrink::brief::{
+        pub use crate::shrink::repro_file::{
             ReproFile as Brief, ReproWriter as Scribe, SettingPath as Place,
         };
     }
     pub mod case {
-        pub use crate::shrink::case::{
+        pub use crate::shrink::trial_runner::{
             Candidate, ExpectationContext as Ground, Hit, TargetFailure as Goal,
             TrialRunner as Case, WorkDone as Spent,
         };
@@ -89,34 +89,34 @@ pub mod shrink {
 }
 pub mod subject {
     pub mod bug_card {
-        pub use crate::bug_card::{bugs, unknown_bug_message as unknown};
+        pub use crate::injectable_bugs::{bugs, unknown_bug_message as unknown};
     }
 }
 pub mod sweep {
     pub mod applying {
-        pub use crate::applying::{
+        pub use crate::applicability::{
             scenarios_for_other_engines as of_others, why_inapplicable as lacking,
         };
     }
     pub mod bench {
         pub mod alone {
-            pub use crate::bench::alone::{
+            pub use crate::bench::single_thread::{
                 BenchmarkSizes as Work, IdleChecking as Watched, full_run_message_rate as runs,
                 idle_speed as idle, kernel_message_rate as kernel, measure_all as figures,
                 seconds_per_copy as copying, timed as seconds_of,
             };
         }
         pub mod mix {
-            pub use crate::bench::mix::{fault_kind_shares as kinds, measure};
+            pub use crate::bench::default_suite::{fault_kind_shares as kinds, measure};
         }
     }
     pub mod calendar {
-        pub use crate::known::today as date;
-        pub use crate::old::{is_run_id, run_id};
+        pub use crate::known_failures::today as date;
+        pub use crate::retention::{is_run_id, run_id};
         pub use crate::seeds::days_since_epoch as days;
     }
     pub mod child {
-        pub use crate::child::{
+        pub use crate::worker_process::{
             LossReason as Death, RETAIN_MEMORY_ENV as KEEPS_MEMORY, Received as Heard,
             WorkerProcess as Child,
         };
@@ -128,16 +128,16 @@ pub mod sweep {
         };
     }
     pub mod cost {
-        pub use crate::cost::{
+        pub use crate::resource_usage::{
             cpu_time_with_children as cpu_of_all, own_cpu_time as cpu_of_this,
             own_peak_rss as peak_rss_of_this, process_cpu_time as cpu_of,
         };
     }
     pub mod file {
-        pub use crate::file::write_atomically as put;
+        pub use crate::atomic_file::write_atomically as put;
     }
     pub mod folder {
-        pub use crate::folder::{
+        pub use crate::result_folder::{
             HTML_REPORT_FILE as PAGE, JUNIT_FILE as JUNIT, REPRO_FILE as REPRO,
             RESULTS_FILE as RESULTS, RESUMED_RESULTS_FILE as BESIDE, RUN_INFO_FILE as RUN,
             ResultFolder as Folder, RunInfo, SHRUNK_FILE as SHRUNK, failure_folder as of_failure,
@@ -157,13 +157,13 @@ pub mod sweep {
         };
     }
     pub mod known {
-        pub use crate::known::{misspelt_checks, misspelt_scenarios as misspelt, read};
+        pub use crate::known_failures::{misspelt_checks, misspelt_scenarios as misspelt, read};
     }
     pub mod lost {
-        pub use crate::lost::{HUNG_STEP_PREFIX as ENDLESS, line};
+        pub use crate::lost_run::{HUNG_STEP_PREFIX as ENDLESS, line};
     }
     pub mod memory {
-        pub use crate::memory::{
+        pub use crate::memory_limit::{
             ADDRESS_SPACE_BYTES as ADDRESS_SPACE, is_allocation_failure as is_refusal, limit,
         };
     }
@@ -171,16 +171,16 @@ pub mod sweep {
         pub use crate::merge::{Error, merge};
     }
     pub mod old {
-        pub use crate::old::{prune, resolve_latest as past_latest};
+        pub use crate::retention::{prune, resolve_latest as past_latest};
     }
     pub mod order {
-        pub use crate::order::ReorderBuffer as Reorder;
+        pub use crate::reorder::ReorderBuffer as Reorder;
     }
     pub mod pool {
         pub use crate::pool::{Executor as Place, HarnessError as Broken, WorkerPool as Pool};
     }
     pub mod repeats {
-        pub use crate::repeats::{FailureReruns as Repeats, RerunQueue as Waiting, next};
+        pub use crate::reruns::{FailureReruns as Repeats, RerunQueue as Waiting, next};
     }
     pub mod results {
         pub use crate::results::{
@@ -188,7 +188,7 @@ pub mod sweep {
         };
     }
     pub mod roster {
-        pub use crate::roster::RunIndex as Roster;
+        pub use crate::run_index::RunIndex as Roster;
     }
     pub mod seeds {
         pub use crate::seeds::{Seeds, SeedsArgument, Shard};
@@ -199,19 +199,19 @@ pub mod sweep {
         };
     }
     pub mod shelf {
-        pub use crate::shelf::{
+        pub use crate::scenario_source::{
             check_library, check_subject, check_unchanged, open, repro_section as repro_of, select,
             subject_name,
         };
     }
     pub mod shrinking {
-        pub use crate::shrinking::{
+        pub use crate::shrink_failures::{
             SHRUNK_FAILURES_MAX as MOST, ShrinkOutcome as Became,
             remove_surplus_shrunk_files as keep_first, shrink_failures,
         };
     }
     pub mod smaller {
-        pub use crate::smaller::{
+        pub use crate::shrink_job::{
             ShrinkResult as Smaller, shrink_run as smaller, trial_runner_for as case_of,
         };
     }
@@ -225,13 +225,13 @@ pub mod sweep {
         pub use synod_core::run::final_verdict::required_failure as expected;
     }
     pub mod trials {
-        pub use crate::trials::{
+        pub use crate::batch::{
             BatchRunner as Trials, Detection, failed_a_check as fails,
             lacks_fault_kind as is_without,
         };
     }
     pub mod tryout {
-        pub use crate::tryout::{
+        pub use crate::evaluation::{
             DetectedBug as Caught, Evaluation as Tryout, EvaluationOptions as Plan,
             FailedRun as Failed, FaultEffect as Felt, MissedBug as Missed, evaluate as tryout,
         };
@@ -278,7 +278,7 @@ impl crate::shrink::amounts::Amount {
     }
 }
 
-impl crate::shrink::brief::ReproWriter {
+impl crate::shrink::repro_file::ReproWriter {
     #[doc(hidden)]
     #[inline]
     pub fn of(self, record: &synod_reports::record::RunRecord) -> Self {
@@ -293,12 +293,12 @@ impl crate::shrink::brief::ReproWriter {
 
     #[doc(hidden)]
     #[inline]
-    pub fn brief(&self, plan: &synod_scenario::plan::Plan) -> crate::shrink::brief::ReproFile {
+    pub fn brief(&self, plan: &synod_scenario::plan::Plan) -> crate::shrink::repro_file::ReproFile {
         Self::minimal_file(self, plan)
     }
 }
 
-impl crate::shrink::brief::ReproFile {
+impl crate::shrink::repro_file::ReproFile {
     #[doc(hidden)]
     #[inline]
     pub fn decisions(&self) -> usize {
@@ -312,7 +312,7 @@ impl crate::shrink::brief::ReproFile {
     }
 }
 
-impl crate::shrink::case::TrialRunner<'_> {
+impl crate::shrink::trial_runner::TrialRunner<'_> {
     #[doc(hidden)]
     #[inline]
     pub fn is_over(&self) -> bool {
@@ -359,8 +359,8 @@ impl crate::shrink::case::TrialRunner<'_> {
     #[inline]
     pub fn first(
         &mut self,
-        candidates: &[crate::shrink::case::Candidate],
-    ) -> Option<crate::shrink::case::Hit> {
+        candidates: &[crate::shrink::trial_runner::Candidate],
+    ) -> Option<crate::shrink::trial_runner::Hit> {
         Self::first_failing(self, candidates)
     }
 
@@ -377,7 +377,7 @@ impl crate::shrink::case::TrialRunner<'_> {
     #[inline]
     pub fn anew(
         &mut self,
-        candidate: &crate::shrink::case::Candidate,
+        candidate: &crate::shrink::trial_runner::Candidate,
     ) -> Option<(synod_scenario::plan::Plan, synod_reports::record::RunRecord)> {
         Self::run_uncached(self, candidate)
     }
@@ -391,7 +391,7 @@ impl crate::shrink::search::ShrinkSearch<'_> {
     }
 }
 
-impl crate::child::WorkerProcess {
+impl crate::worker_process::WorkerProcess {
     #[doc(hidden)]
     #[inline]
     pub fn hand<'i>(&mut self, items: impl Iterator<Item = &'i crate::settings::Job>) {
@@ -400,7 +400,7 @@ impl crate::child::WorkerProcess {
 
     #[doc(hidden)]
     #[inline]
-    pub fn hear(&self) -> crate::child::Received {
+    pub fn hear(&self) -> crate::worker_process::Received {
         Self::receive(self)
     }
 
@@ -412,13 +412,13 @@ impl crate::child::WorkerProcess {
 
     #[doc(hidden)]
     #[inline]
-    pub fn last_words(&mut self) -> crate::child::LossReason {
+    pub fn last_words(&mut self) -> crate::worker_process::LossReason {
         Self::reap(self)
     }
 
     #[doc(hidden)]
     #[inline]
-    pub fn overdue(&self, most: std::time::Duration) -> Option<crate::child::LossReason> {
+    pub fn overdue(&self, most: std::time::Duration) -> Option<crate::worker_process::LossReason> {
         Self::check_time_limit(self, most)
     }
 
@@ -429,7 +429,7 @@ impl crate::child::WorkerProcess {
     }
 }
 
-impl crate::folder::ResultFolder {
+impl crate::result_folder::ResultFolder {
     #[doc(hidden)]
     #[inline]
     pub fn of_failure(&self, fingerprint: &str) -> std::path::PathBuf {
@@ -456,7 +456,7 @@ impl crate::folder::ResultFolder {
     }
 }
 
-impl crate::folder::RunInfo {
+impl crate::result_folder::RunInfo {
     #[doc(hidden)]
     #[inline]
     pub fn given_in(&self, folder: &std::path::Path) -> Option<&str> {
@@ -464,7 +464,7 @@ impl crate::folder::RunInfo {
     }
 }
 
-impl<'a, T> crate::order::ReorderBuffer<'a, T> {
+impl<'a, T> crate::reorder::ReorderBuffer<'a, T> {
     #[doc(hidden)]
     #[inline]
     pub fn knowing(known: impl Iterator<Item = (u64, T)> + 'a) -> Self {
@@ -478,7 +478,7 @@ impl<'a, T> crate::order::ReorderBuffer<'a, T> {
     }
 }
 
-impl<'a> crate::repeats::FailureReruns<'a> {
+impl<'a> crate::reruns::FailureReruns<'a> {
     #[doc(hidden)]
     #[inline]
     pub fn ask(&mut self, tally: &synod_reports::tally::Tally) {
@@ -502,14 +502,14 @@ impl<'a> crate::repeats::FailureReruns<'a> {
     pub fn take(
         &mut self,
         tally: &synod_reports::tally::Tally,
-        folder: &crate::folder::ResultFolder,
+        folder: &crate::result_folder::ResultFolder,
         report: &crate::job::JobReport,
     ) -> std::io::Result<()> {
         Self::save(self, tally, folder, report)
     }
 }
 
-impl<'a> crate::roster::RunIndex<'a> {
+impl<'a> crate::run_index::RunIndex<'a> {
     #[doc(hidden)]
     #[inline]
     pub fn number(self, place: u64) -> u64 {
@@ -561,7 +561,7 @@ impl crate::source::Selection {
     }
 }
 
-impl crate::trials::BatchRunner<'_, '_> {
+impl crate::batch::BatchRunner<'_, '_> {
     #[doc(hidden)]
     #[inline]
     pub fn make(
@@ -588,7 +588,7 @@ impl crate::trials::BatchRunner<'_, '_> {
     }
 }
 
-impl crate::tryout::Evaluation {
+impl crate::evaluation::Evaluation {
     #[doc(hidden)]
     #[inline]
     pub fn unfelt(&self) -> Vec<&str> {

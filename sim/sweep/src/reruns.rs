@@ -11,9 +11,9 @@ use synod_reports::record::Verdict;
 use synod_reports::summary::Failure;
 use synod_reports::tally::Tally;
 
-use crate::folder::{ResultFolder, repro_path};
 use crate::job::JobReport;
-use crate::roster::RunIndex;
+use crate::result_folder::{ResultFolder, repro_path};
+use crate::run_index::RunIndex;
 use crate::settings::{Artifacts, Job};
 
 /// The queue of pending re-runs, shared with the pool's threads.
@@ -163,9 +163,9 @@ mod tests {
     use synod_reports::record::RunRecord;
 
     use super::*;
-    use crate::fake::info;
-    use crate::lost;
+    use crate::lost_run;
     use crate::seeds::Seeds;
+    use crate::test_support::info;
 
     #[test]
     fn plan_is_saved_if_recording_kills_the_worker() {
@@ -182,7 +182,7 @@ mod tests {
         let asked = || next(&waiting).expect("a re-run is queued").keep;
         repeats.request_new(&tally);
         assert_eq!(asked(), Artifacts::Everything);
-        let died = lost::line("a", 0, synod_check::verdict::OUT_OF_MEMORY, String::new());
+        let died = lost_run::line("a", 0, synod_check::verdict::OUT_OF_MEMORY, String::new());
         let mut report = JobReport::new(FIRST_JOB_NUMBER, died);
         repeats
             .save(&tally, &folder, &report)

@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use synod_adapter::catalog::{self, default_subject};
 use synod_check::checkers::suite::Suite;
-use synod_check::trace::tale::{LogDepth, text_of};
+use synod_check::trace::event_log::{LogDepth, text_of};
 use synod_core::run::is_check_enabled;
 use synod_reports::known::KnownFailure;
 use synod_reports::line::ResultLine;
@@ -24,14 +24,14 @@ use synod_reports::table::count;
 use synod_reports::tally::Tally;
 use synod_scenario::library::split_cell;
 
+use crate::atomic_file::write_atomically;
 use crate::build;
-use crate::file::write_atomically;
 use crate::job::JobReport;
+use crate::measured_cost::{self, MeasuredCost};
 use crate::outputs::OutputGuard;
 use crate::seeds::{Seeds, Shard};
 use crate::settings::{CheckScope, Settings};
 use crate::source::Selection;
-use crate::spent::{self, MeasuredCost};
 
 /// The content of `run.json`: exactly the inputs that determine a sweep's results.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -279,7 +279,7 @@ impl ResultFolder {
             }
             remove_summaries(path)?;
             ignore_not_found(fs::remove_file(path.join(RESUMED_RESULTS_FILE)))?;
-            ignore_not_found(fs::remove_file(path.join(spent::FILE)))?;
+            ignore_not_found(fs::remove_file(path.join(measured_cost::FILE)))?;
             ignore_not_found(fs::remove_dir_all(failures))?;
         } else if let Some(file) = overwritten_files().find(|name| is_nonempty(&path.join(name))) {
             let message = format!(
@@ -439,7 +439,7 @@ impl ResultFolder {
     pub fn finish(&mut self, summary: &Summary, title: &str) -> io::Result<()> {
         self.commit_results()?;
         write_atomically(&self.path.join("summary.json"), summary.to_json())?;
-        ignore_not_found(fs::remove_file(self.path.join(spent::FILE)))?;
+        ignore_not_found(fs::remove_file(self.path.join(measured_cost::FILE)))?;
         write_atomically(
             &self.path.join("summary.md"),
             synod_reports::markdown::summary(summary, title),
@@ -491,7 +491,9 @@ const SUMMARIES: [&str; 3] = ["summary.json", "summary.md", JUNIT_FILE];
 
 /// Returns the names of the files that a new sweep overwrites.
 fn overwritten_files() -> impl Iterator<Item = &'static str> {
-    SUMMARIES.into_iter().chain([RESULTS_FILE, spent::FILE])
+    SUMMARIES
+        .into_iter()
+        .chain([RESULTS_FILE, measured_cost::FILE])
 }
 
 /// Returns the paths of the files that a result folder may hold, apart from `failures/`.

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use synod_reports::line::ResultLine;
 
-use crate::folder::{RESULTS_FILE, RESUMED_RESULTS_FILE, RunInfo};
-use crate::roster::RunIndex;
+use crate::result_folder::{RESULTS_FILE, RESUMED_RESULTS_FILE, RunInfo};
+use crate::run_index::RunIndex;
 
 /// A result line with its run's index, or an error message.
 pub type IndexedResult = Result<(u64, ResultLine), String>;
@@ -119,12 +119,12 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::fake::info;
-    use crate::lost;
+    use crate::lost_run;
     use crate::seeds::Seeds;
+    use crate::test_support::info;
 
     fn line(name: &str, seed: u64) -> ResultLine {
-        lost::line(name, seed, synod_check::verdict::CRASH, String::new())
+        lost_run::line(name, seed, synod_check::verdict::CRASH, String::new())
     }
 
     /// Reads a folder with `old` in `results.jsonl` and `new` in the file of a resumed sweep.

@@ -8,7 +8,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::folder::{RUN_INFO_FILE, lock_folder};
+use crate::result_folder::{RUN_INFO_FILE, lock_folder};
 
 /// Returns a name for a new result folder: `YYYYMMDD-HHMMSS-PID`, in UTC. The process id separates
 /// sweeps that start in the same second.
@@ -105,9 +105,9 @@ fn remove(folder: &Path) -> io::Result<()> {
 #[cfg(all(test, unix))]
 mod tests {
     use super::*;
-    use crate::fake::{Behaviour, info, sweep_into};
-    use crate::folder::{ResultFolder, link_latest};
+    use crate::result_folder::{ResultFolder, link_latest};
     use crate::seeds::Seeds;
+    use crate::test_support::{Behaviour, info, sweep_into};
 
     /// Creates one result folder per day, and points `latest` at the last.
     fn create_sweeps(runs: &Path, days: u32) -> Vec<PathBuf> {

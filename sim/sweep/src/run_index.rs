@@ -5,7 +5,7 @@
 
 use synod_reports::line::ResultLine;
 
-use crate::folder::RunInfo;
+use crate::result_folder::RunInfo;
 use crate::settings::Target;
 
 /// Maps between the runs of a sweep or shard and their indexes, which count from 0 without gaps.
@@ -119,7 +119,7 @@ impl<'a> RunIndex<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::lost;
+    use crate::lost_run;
     use crate::seeds::{Seeds, Shard};
     use crate::settings::Settings;
     use crate::source::Selection;
@@ -172,7 +172,7 @@ mod tests {
                         Target::Repro(path) => panic!("{path}"),
                     };
                     assert_eq!(
-                        RunIndex::of(&info).index_of(&lost::line(
+                        RunIndex::of(&info).index_of(&lost_run::line(
                             &scenario,
                             seed,
                             "",
@@ -190,7 +190,7 @@ mod tests {
         let info = info(&["a"], &[("r", 900)], None);
         for (scenario, seed) in [("a", 4), ("a", 12), ("b", 5), ("r", 901)] {
             assert_eq!(
-                RunIndex::of(&info).index_of(&lost::line(scenario, seed, "", String::new())),
+                RunIndex::of(&info).index_of(&lost_run::line(scenario, seed, "", String::new())),
                 None,
                 "{scenario} {seed}"
             );

@@ -6,24 +6,24 @@ use std::path::{Path, PathBuf};
 use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::process::Subject;
-use synod_check::checkers::jury::CheckFilter;
-use synod_core::glossary::names;
+use synod_check::checkers::filter::CheckFilter;
+use synod_core::known_names::names;
 use synod_core::run::{RunOutcome, RunSpec, checks, run_with_effect_counts};
 use synod_reports::record::NO_DIGEST;
+use synod_scenario::default_suite::DefaultSuite;
 use synod_scenario::embedded;
+use synod_scenario::extends;
 use synod_scenario::form::Repro;
-use synod_scenario::layers;
 use synod_scenario::library::{Library, resolve_with_paths, resolve_with_warnings, split_cell};
 use synod_scenario::load::{Loaded, load_all};
-use synod_scenario::mix::DefaultSuite;
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::{draw, entry_draws};
-use synod_scenario::plan::pin;
+use synod_scenario::plan::reproducer;
 use synod_scenario::plan::{EntryDraw, Plan};
 use synod_scenario::problem::LoadError;
 
-use crate::applying::{scenarios_for_other_engines, why_inapplicable};
-use crate::bug_card::{bugs, unknown_bug_message};
+use crate::applicability::{scenarios_for_other_engines, why_inapplicable};
+use crate::injectable_bugs::{bugs, unknown_bug_message};
 use crate::settings::{CheckScope, Settings, Target};
 use crate::source::{LoadedPlan, PlanSource, ReproMetadata, Selection, sweep_requirements};
 
@@ -104,7 +104,7 @@ pub fn input_files(settings: &Settings) -> Vec<PathBuf> {
         let found = resolve_with_paths(argument, &settings.set, &names()).unwrap_or_default();
         files.extend(found.into_iter().map(|(file, _)| file));
     }
-    files.iter().flat_map(|file| layers::files(file)).collect()
+    files.iter().flat_map(|file| extends::files(file)).collect()
 }
 
 /// Returns the warnings of the selected scenarios, one line each, without duplicates. A scenario
@@ -377,7 +377,7 @@ impl PlanSource for ScenarioSource {
         let repro = scenario.repro.as_ref();
         let is_edited = |repro: &Repro| {
             let recorded = repro.plan.as_ref();
-            recorded.is_some_and(|recorded| *recorded != pin::fingerprint(&plan, repro))
+            recorded.is_some_and(|recorded| *recorded != reproducer::fingerprint(&plan, repro))
         };
         let edited = repro.is_some_and(is_edited);
         // In a sweep, a reproducer is listed under its own name. In a replay, it takes the name of
@@ -417,7 +417,7 @@ impl PlanSource for ScenarioSource {
     }
 
     fn pin(&self, plan: &Plan, origin: &ReproMetadata) -> String {
-        pin::to_toml(plan, &repro_section(plan, origin))
+        reproducer::to_toml(plan, &repro_section(plan, origin))
     }
 
     fn run_counting(

@@ -9,13 +9,13 @@ use std::{fs, io};
 use synod_reports::record::Verdict;
 use synod_reports::summary::Failure;
 
-use crate::file::write_atomically;
-use crate::folder::{ResultFolder, RunInfo, SHRUNK_FILE, ignore_not_found};
+use crate::atomic_file::write_atomically;
 use crate::job::JobReport;
 use crate::pool::{Executor, HarnessError, WorkerPool};
-use crate::roster::RunIndex;
+use crate::result_folder::{ResultFolder, RunInfo, SHRUNK_FILE, ignore_not_found};
+use crate::run_index::RunIndex;
 use crate::settings::{Artifacts, Job};
-use crate::smaller::ShrinkResult;
+use crate::shrink_job::ShrinkResult;
 
 /// The maximum number of failures that a sweep shrinks.
 pub const SHRUNK_FAILURES_MAX: usize = 5;

@@ -4,10 +4,10 @@ use serde::{Deserialize, Serialize};
 use synod_core::run::RunSpec;
 use synod_scenario::form::Repro;
 
-use crate::shelf::repro_section;
-use crate::shrink::brief::ReproWriter;
-use crate::shrink::case::{TargetFailure, TrialRunner, WorkDone};
+use crate::scenario_source::repro_section;
+use crate::shrink::repro_file::ReproWriter;
 use crate::shrink::search::{Shrunk, shrink};
+use crate::shrink::trial_runner::{TargetFailure, TrialRunner, WorkDone};
 use crate::source::ReproMetadata;
 
 /// The result of a shrink job.

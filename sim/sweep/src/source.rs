@@ -4,18 +4,18 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use synod_adapter::contract::Links;
-use synod_adapter::declared::FaultModel;
+use synod_adapter::assumptions::Links;
+use synod_adapter::fault_model::FaultModel;
 use synod_adapter::ids::FaultNumber;
-use synod_adapter::kit::cell;
+use synod_adapter::kit::durable_blob;
 use synod_adapter::process::Subject;
 use synod_adapter::time::Span;
-use synod_check::checkers::jury::CheckFilter;
-use synod_core::glossary::library_subject;
+use synod_check::checkers::filter::CheckFilter;
+use synod_core::known_names::library_subject;
 use synod_core::run::final_verdict::required_failure;
 use synod_core::run::{Checks, RunOutcome, RunSpec};
-use synod_core::world::bookmark::is_client_visible;
-use synod_core::world::tally::{Effect, Milestone};
+use synod_core::world::counters::{Effect, Milestone};
+use synod_core::world::script_cursor::is_client_visible;
 use synod_reports::summary::ScenarioRequirements;
 use synod_scenario::choices::{PPM_CERTAIN, Strategy};
 use synod_scenario::fault::{Fault, ReplicaTarget, Trigger};
@@ -249,7 +249,7 @@ pub(super) fn fault_can_affect(
         let is_noop = match fault {
             // The fault takes effect at the file's next fsync, and the kit's durable blob syncs
             // each file only once.
-            Fault::MisdirectedWrite(_) => files == Some(&cell::FILE_PREFIXES),
+            Fault::MisdirectedWrite(_) => files == Some(&durable_blob::FILE_PREFIXES),
             Fault::ClockJump { .. } => ignores_wall_clock || assumed.clocks.wall == Some(Span(0)),
             Fault::ClockDrift { .. } => assumed.clocks.drift == Some(0),
             _ => false,

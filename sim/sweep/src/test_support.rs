@@ -11,11 +11,11 @@ use synod_adapter::ids::FaultNumber;
 use synod_adapter::process::ProbeLevel;
 use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::{Instant, Span};
-use synod_check::checkers::jury::CheckFilter;
-use synod_check::trace::about::LineTags;
-use synod_check::trace::tale::{Line, LogDepth};
+use synod_check::checkers::filter::CheckFilter;
+use synod_check::trace::event_log::{Line, LogDepth};
+use synod_check::trace::tags::LineTags;
 use synod_core::run::{Recording, RunOutcome, RunSpec};
-use synod_core::world::tally::Milestone;
+use synod_core::world::counters::Milestone;
 use synod_reports::line::ResultLine;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::summary::ResourceUsage;
@@ -27,10 +27,10 @@ use synod_scenario::plan::{
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::coordinator::{ExecutionOptions, ProgressListener, SweepResult, sweep};
-use crate::folder::{ResultFolder, RunInfo, read_info};
 use crate::pool::Executor;
+use crate::result_folder::{ResultFolder, RunInfo, read_info};
 use crate::results::results;
-use crate::roster::RunIndex;
+use crate::run_index::RunIndex;
 use crate::seeds::{Seeds, Shard};
 use crate::settings::{Settings, Target};
 use crate::source::{LoadedPlan, PlanSource, ReproMetadata, Selection};

@@ -16,15 +16,15 @@ use std::io::{BufRead, BufReader, Write};
 use std::sync::mpsc;
 use std::time::Duration;
 
-use synod_core::vigil;
-use synod_scenario::plan::length;
+use synod_core::watchdog;
+use synod_scenario::plan::run_length;
 
-use crate::cost::{own_cpu_time, own_peak_rss};
 use crate::job::execute;
-use crate::lost::HUNG_STEP_PREFIX;
-use crate::memory;
+use crate::lost_run::HUNG_STEP_PREFIX;
+use crate::memory_limit;
+use crate::resource_usage::{own_cpu_time, own_peak_rss};
+use crate::scenario_source;
 use crate::settings::{Job, Settings, Target};
-use crate::shelf;
 use crate::source::PlanSource;
 
 /// The prefix of a worker's protocol lines.
@@ -80,7 +80,7 @@ pub const LOG_STEPS_ENV: &str = "SYNOD_WORKER_AFTER_A_DEATH";
 /// Executes jobs until standard input closes. Returns the exit status.
 #[must_use]
 pub fn work() -> u8 {
-    work_from(memory::ADDRESS_SPACE_BYTES, shelf::open)
+    work_from(memory_limit::ADDRESS_SPACE_BYTES, scenario_source::open)
 }
 
 /// As [`work`], with the source that `open` returns. `address_space` is the memory limit in bytes
@@ -108,7 +108,7 @@ pub fn work_from(
     let opened = serde_json::from_str::<Settings>(&first)
         .map_err(|error| error.to_string())
         .and_then(|settings| {
-            memory::limit(length::memory_limit(address_space, settings.length));
+            memory_limit::limit(run_length::memory_limit(address_space, settings.length));
             Ok((open(&settings)?, settings))
         });
     let (mut source, settings) = match opened {
@@ -119,7 +119,7 @@ pub fn work_from(
         }
     };
     let mut jobs = 0_u32;
-    vigil::set_step_logging(std::env::var_os(LOG_STEPS_ENV).is_some());
+    watchdog::set_step_logging(std::env::var_os(LOG_STEPS_ENV).is_some());
     while let Ok(line) = lines.recv() {
         let item: Job = match serde_json::from_str(&line) {
             Ok(item) => item,
@@ -140,7 +140,7 @@ pub fn work_from(
         let done = execute(source.as_mut(), &settings, &item, &mut |scenario| {
             send("start", &format!("{} {seed} {scenario}", item.number))
         });
-        vigil::set_step_logging(false);
+        watchdog::set_step_logging(false);
         match done {
             Ok(mut report) => {
                 if jobs.is_multiple_of(16) {
@@ -160,12 +160,12 @@ const STEP_MAX: Duration = Duration::from_secs(10);
 
 /// Exits the process, with a message on standard error, if a replica step exceeds [`STEP_MAX`].
 fn watch_for_hung_step() {
-    let mut watched: Option<(vigil::Step, Duration)> = None;
+    let mut watched: Option<(watchdog::Step, Duration)> = None;
     while let Some(used) = own_cpu_time() {
-        watched = match (vigil::current_step(), watched) {
+        watched = match (watchdog::current_step(), watched) {
             (Some(step), Some((before, since))) if step.number == before.number => {
                 if used.saturating_sub(since) >= STEP_MAX {
-                    let vigil::Step { node, event, .. } = step;
+                    let watchdog::Step { node, event, .. } = step;
                     eprintln!(
                         "\n{HUNG_STEP_PREFIX}a step of {node} did not return: it hung at event #{event}"
                     );
@@ -199,7 +199,7 @@ fn send(word: &str, rest: &str) {
 mod tests {
     use super::*;
     use crate::job::JobReport;
-    use crate::lost;
+    use crate::lost_run;
 
     #[test]
     fn protocol_lines_are_parsed_and_other_output_is_ignored() {
@@ -213,7 +213,7 @@ mod tests {
         assert_eq!(WorkerMessage::parse("start 3 9 safety/a b"), None);
         let report = JobReport::new(
             3,
-            lost::line("a", 9, synod_check::verdict::CRASH, "gone".to_owned()),
+            lost_run::line("a", 9, synod_check::verdict::CRASH, "gone".to_owned()),
         );
         assert_eq!(
             marked(&format!("done {}", json(&report))),

@@ -9,12 +9,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use synod_core::run::final_verdict::Cause;
-use synod_core::vigil::STEP_LOG_PREFIX;
+use synod_core::watchdog::STEP_LOG_PREFIX;
 
-use crate::cost::process_cpu_time;
-use crate::job_log::escape_workflow_commands;
-use crate::lost::HUNG_STEP_PREFIX;
-use crate::memory::is_allocation_failure;
+use crate::github_log::escape_workflow_commands;
+use crate::lost_run::HUNG_STEP_PREFIX;
+use crate::memory_limit::is_allocation_failure;
+use crate::resource_usage::process_cpu_time;
 use crate::settings::{Job, Settings};
 use crate::worker::{LOG_STEPS_ENV, WorkerMessage};
 

@@ -3,9 +3,9 @@
 
 use synod_adapter::process::ProbeLevel;
 use synod_builtin::paxos::Synod;
-use synod_check::checkers::jury::CheckFilter;
-use synod_check::verdict::court::RunChecker;
-use synod_core::glossary::names;
+use synod_check::checkers::filter::CheckFilter;
+use synod_check::verdict::run_checker::RunChecker;
+use synod_core::known_names::names;
 use synod_core::run::{Checks, RunSpec, run_with_checker};
 use synod_core::world::clock::EPOCH;
 use synod_reports::record::Verdict;
@@ -13,8 +13,8 @@ use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 use synod_sim::prelude::*;
 use synod_sweep::job::{JobReport, execute};
+use synod_sweep::scenario_source;
 use synod_sweep::settings::{Artifacts, CheckScope, Job, Settings, Target};
-use synod_sweep::shelf;
 
 /// Returns the full report of the first run, among 400 seeds starting at `from`, that fails
 /// `check`.
@@ -24,7 +24,7 @@ fn first_failure(scenario: &str, from: u64, check: &str, settings: &Settings) ->
         scenarios: vec![scenario.to_owned()],
         ..settings.clone()
     };
-    let mut source = shelf::open(settings).expect("the scenario library loads");
+    let mut source = scenario_source::open(settings).expect("the scenario library loads");
     let mut run = |seed, keep| {
         let item = Job {
             number: 0,

@@ -1,17 +1,17 @@
 //! How the clock bounds that an engine assumes affect which faults and scenarios apply to it.
 
-use synod_adapter::contract::Clocks;
+use synod_adapter::assumptions::Clocks;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{ClientCodec, Process, Setup, Subject};
 use synod_adapter::time::Span;
 use synod_builtin::paxos::Synod;
-use synod_core::glossary::names;
+use synod_core::known_names::names;
 use synod_core::ping::Ping;
 use synod_port::files::FileName;
 use synod_scenario::fault::{Fault, ReplicaTarget};
 use synod_scenario::library::Library;
 use synod_scenario::plan::samples;
-use synod_sweep::applying::why_inapplicable;
+use synod_sweep::applicability::why_inapplicable;
 use synod_sweep::source::planned_fault_kinds;
 use toml::Spanned;
 

@@ -177,7 +177,7 @@ fn reference_pages_list_every_command_check_and_milestone() {
         assert!(page.contains(&format!("`{check}`")), "{check} is missing");
     }
     let page = read("sim/docs/reference/glossary.md");
-    for name in synod_core::glossary::names().milestones {
+    for name in synod_core::known_names::names().milestones {
         assert!(page.contains(&format!("`{name}`")), "{name} is missing");
     }
 }
@@ -265,7 +265,7 @@ fn published_failures_name_existing_scenarios_checks_and_bugs() {
     let page = read("sim/docs/bugs-of-others.md");
     let verdicts = Verdict::ALL.map(Verdict::name);
     let checks: Vec<&str> = synod_core::run::checks().chain(verdicts).collect();
-    let bugs = synod_sweep::bug_card::bugs("synod");
+    let bugs = synod_sweep::injectable_bugs::bugs("synod");
     let (mut scenario_count, mut bug_count) = (0, 0);
     let rows = page.lines().filter(|line| line.starts_with("| "));
     for name in rows.flat_map(code_spans) {
@@ -290,7 +290,7 @@ fn engine_readme_names_existing_scenarios_assertions_and_bugs() {
     let features = page.split("\n## ").next().unwrap_or_default();
     let files = files_below(&root().join("engine/src"));
     let sources: String = files.iter().map(read).collect();
-    let bugs = synod_sweep::bug_card::bugs("synod");
+    let bugs = synod_sweep::injectable_bugs::bugs("synod");
     let mut counts = [0; 3];
     for row in features.lines().filter(|line| line.starts_with("| ")) {
         for (cell, count) in row.split('|').skip(2).zip(&mut counts) {

@@ -11,9 +11,9 @@ use std::fs;
 use std::path::Path;
 
 use proptest::prelude::*;
-use synod_linearizability::checker::answer::{explain, text};
 use synod_linearizability::checker::budget::Budget;
 use synod_linearizability::checker::check::{Verdict, check};
+use synod_linearizability::checker::explanation::{explain, text};
 use synod_linearizability::checker::models::check_data_type;
 use synod_linearizability::history::input::{
     BuiltinModel, DataType, Format, HistoryReader, ReadOptions, read,

@@ -4,7 +4,7 @@
 use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::test_runner::TestRunner;
-use synod_core::glossary::names;
+use synod_core::known_names::names;
 use synod_core::run::{RunSpec, run};
 use synod_reports::record::Verdict;
 use synod_scenario::embedded;
@@ -13,7 +13,7 @@ use synod_scenario::load::parse;
 use synod_scenario::names::Names;
 use synod_scenario::plan::Plan;
 use synod_scenario::plan::draw::draw;
-use synod_scenario::plan::pin::to_toml;
+use synod_scenario::plan::reproducer::to_toml;
 
 use crate::mutation::{mutate, mutation};
 

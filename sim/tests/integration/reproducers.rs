@@ -8,8 +8,8 @@
 use std::path::PathBuf;
 
 use synod_sweep::job::execute;
+use synod_sweep::scenario_source;
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
-use synod_sweep::shelf;
 
 fn files() -> Vec<PathBuf> {
     let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/reproducers");
@@ -24,7 +24,7 @@ fn files() -> Vec<PathBuf> {
 #[test]
 fn reproducers_from_earlier_builds_fail_the_same_check() {
     let settings = Settings::default();
-    let mut source = shelf::open(&settings).expect("the scenario library loads");
+    let mut source = scenario_source::open(&settings).expect("the scenario library loads");
     let mut mismatches = Vec::new();
     let files = files();
     for file in &files {

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use criterion::{BatchSize, Criterion, criterion_group, criterion_main};
 use synod_adapter::time::Instant;
-use synod_core::world::agenda::EventQueue;
 use synod_core::world::disk::{DeviceOutcome, Disk};
-use synod_core::world::pinging::ping;
+use synod_core::world::event_queue::EventQueue;
+use synod_core::world::ping_benchmark::ping;
 use synod_engine::codec::message::{decode, encode};
 use synod_engine::command::Value;
 use synod_engine::ids::{Ballot, ClusterId, Incarnation, NodeId, Slot};

@@ -7,13 +7,13 @@
 use std::path::Path;
 use std::process::Command;
 
-use synod_reports::figure::Measurement;
-use synod_sweep::bench::{alone, mix};
+use synod_reports::measurement::Measurement;
+use synod_sweep::bench::{default_suite, single_thread};
 use synod_sweep::build;
-use synod_sweep::child::RETAIN_MEMORY_ENV;
 use synod_sweep::pool::Executor;
+use synod_sweep::scenario_source;
 use synod_sweep::settings::Settings;
-use synod_sweep::shelf;
+use synod_sweep::worker_process::RETAIN_MEMORY_ENV;
 
 use xtask::{pgo, subjects};
 
@@ -145,7 +145,7 @@ fn measure(
     let any = |names: &[&str]| names.iter().any(|name| name.contains(&arguments.only));
     let (mut figures, mut notes) = (Vec::new(), Vec::new());
     if any(&goals::SINGLE_THREAD) {
-        figures.extend(alone::measure_all(
+        figures.extend(single_thread::measure_all(
             times,
             &workload::single_thread(size)?,
             &mut |what| eprintln!("{what}"),
@@ -158,7 +158,7 @@ fn measure(
         figures.push(engine::boot(times, size.log_commands));
     }
     if any(&goals::SUITE) {
-        let selection = shelf::select(&Settings::default())?;
+        let selection = scenario_source::select(&Settings::default())?;
         eprintln!(
             "{} seeds of the default suite ({} scenarios), with one worker and with two",
             size.suite.end - size.suite.start,
@@ -172,10 +172,12 @@ fn measure(
             ))
         };
         figures.extend(
-            mix::measure(times, &size.suite, &mut open, &mut || ()).map_err(|broken| broken.0)?,
+            default_suite::measure(times, &size.suite, &mut open, &mut || ())
+                .map_err(|broken| broken.0)?,
         );
         if let Some(seeds) = &size.rates {
-            let kinds = mix::fault_kind_shares(seeds, &mut open).map_err(|broken| broken.0)?;
+            let kinds =
+                default_suite::fault_kind_shares(seeds, &mut open).map_err(|broken| broken.0)?;
             let (figure, below) = workload::rates(&kinds);
             figures.push(figure);
             notes.extend(below);

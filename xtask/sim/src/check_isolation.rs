@@ -4,11 +4,11 @@
 
 use std::time::Instant;
 
-use synod_check::checkers::jury::CheckFilter;
+use synod_check::checkers::filter::CheckFilter;
 use synod_reports::table;
 use synod_sweep::job::execute;
+use synod_sweep::scenario_source;
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
-use synod_sweep::shelf;
 
 /// The first seed. No other sweep of this project uses this range.
 const FIRST_SEED: u64 = 6_000_000;
@@ -78,7 +78,7 @@ fn runs_to_detect(check: &str, bug: &str, max_runs: u64) -> Result<Option<u64>, 
         only: CheckFilter::only([check]),
         ..Settings::default()
     };
-    let mut source = shelf::open(&settings)?;
+    let mut source = scenario_source::open(&settings)?;
     for number in 0..max_runs {
         let item = Job {
             number,
@@ -98,7 +98,7 @@ fn runs_to_detect(check: &str, bug: &str, max_runs: u64) -> Result<Option<u64>, 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_sweep::bug_card::bugs;
+    use synod_sweep::injectable_bugs::bugs;
 
     #[test]
     fn every_check_has_one_row_with_an_existing_bug() {

@@ -9,7 +9,7 @@ use synod_explore::search::{Counterexample, Search, Strategy};
 use synod_explore::shrink::{replay, shrink};
 use synod_reports::interval::median_time;
 use synod_reports::table::rounded;
-use synod_sweep::cost::own_cpu_time;
+use synod_sweep::resource_usage::own_cpu_time;
 
 use crate::diskless_bugs;
 

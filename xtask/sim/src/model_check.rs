@@ -6,7 +6,7 @@ use synod_check::panics::catch_panic;
 use synod_engine::bugs::Bug;
 use synod_explore::worlds::bounds::{Bounds, CheckDepth, Reductions, SearchConfig, WORLDS, World};
 use synod_explore::worlds::{Counts, SearchEnd, search};
-use synod_sweep::cost::own_cpu_time;
+use synod_sweep::resource_usage::own_cpu_time;
 
 use crate::diskless_bugs;
 

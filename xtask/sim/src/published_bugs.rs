@@ -3,10 +3,10 @@
 
 use std::fs;
 
-use synod_sweep::bug_card::bugs;
+use synod_sweep::injectable_bugs::bugs;
 use synod_sweep::job::execute;
+use synod_sweep::scenario_source;
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
-use synod_sweep::shelf;
 
 const PAGE: &str = "sim/docs/bugs-of-others.md";
 const SEEDS: u64 = 40;
@@ -75,7 +75,7 @@ fn is_detected(scenario: &str, bug: &str, checks: &[String]) -> Result<bool, Str
         bug: Some(bug.to_owned()),
         ..Settings::default()
     };
-    let mut source = shelf::open(&settings)?;
+    let mut source = scenario_source::open(&settings)?;
     for number in 0..SEEDS {
         let item = Job {
             number,

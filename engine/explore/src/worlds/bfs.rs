@@ -6,10 +6,10 @@ use synod_engine::ids::NodeId;
 
 use super::bounds::SearchConfig;
 use super::cell::{ActionCounts, Input};
-use super::judge::check_step;
+use super::checks::check_step;
 use super::tables::{Step, Tables};
+use super::trace::TraceStep;
 use super::visited::Visited;
-use super::way::TraceStep;
 
 /// The committed `(slot, value digest)` pairs of each replica, indexed by node.
 pub type CommittedValues = Vec<Vec<(u64, u64)>>;

@@ -29,7 +29,7 @@ use synod_engine::time::{Mono, Now, Span, Wall};
 use xxhash_rust::xxh3::Xxh3Default;
 
 use super::bounds::{Bounds, CheckDepth, SearchConfig};
-use crate::ledger::{AcceptRecord, digest};
+use crate::reference_model::{AcceptRecord, digest};
 
 /// The time of an ordinary step.
 const NOW: Now = now(Mono(0));

@@ -13,7 +13,7 @@ use synod_engine::message::Message;
 
 use super::bounds::CheckDepth;
 use super::tables::{CellEntry, StepOutputs, Tables};
-use crate::ledger::{ReferenceModel, digest};
+use crate::reference_model::{ReferenceModel, digest};
 
 /// Checks the outputs, with id `outputs`, of `node`'s last step. `cells` holds each node's cell id.
 ///

@@ -50,23 +50,23 @@
 //! then found with that reduction disabled. A test checks that disabling any one reduction does not
 //! change the reachable combinations of committed values.
 
+mod bfs;
 pub mod bounds;
-mod breadth;
 mod cell;
-mod index;
-mod judge;
+mod checks;
 mod tables;
+pub mod trace;
 mod visited;
-pub mod way;
+mod word_map;
 
 use std::collections::BTreeSet;
 
-pub use breadth::{CommittedValues, Counterexample, Counts, SearchEnd};
+pub use bfs::{CommittedValues, Counterexample, Counts, SearchEnd};
 pub use cell::Input;
 pub use tables::SentMessage;
 
+use bfs::BreadthFirstSearch;
 use bounds::SearchConfig;
-use breadth::BreadthFirstSearch;
 
 /// Searches the world of `plan`. Calls `keep_going` periodically, and stops if it returns `false`.
 pub fn search(

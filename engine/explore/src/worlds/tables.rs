@@ -13,8 +13,8 @@ use xxhash_rust::xxh3::Xxh3Default;
 
 use super::bounds::SearchConfig;
 use super::cell::{ActionCounts, Input, RawOutputs, ReplicaCell};
-use super::index::WordMap;
-use crate::broken::catch_violation;
+use super::word_map::WordMap;
+use crate::panics::catch_violation;
 
 /// A sent message. It can be delivered at any later time, any number of times.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -6,7 +6,7 @@ use synod_engine::ids::NodeId;
 
 use super::bounds::SearchConfig;
 use super::cell::{ActionCounts, Input};
-use super::judge::check_step;
+use super::checks::check_step;
 use super::tables::{SentMessage, Step, Tables};
 
 /// One step of a counterexample.

@@ -1,6 +1,6 @@
 //! The set of visited states, which is also the queue of the breadth-first search.
 
-use super::index::mix;
+use super::word_map::mix;
 
 /// The visited states in visiting order, each with its parent. A state takes `4 * N + 4` bytes,
 /// plus 5 to 11 bytes in the hash index.

@@ -7,11 +7,11 @@ use crate::bugs::Bug;
 use crate::fact::Fact;
 use crate::ids::Slot;
 use crate::io::Halt;
-use crate::log::archive::{self, LogPosition, SnapshotFile};
 use crate::log::promise::PromiseCopy;
 use crate::log::replay::salvage::salvage;
 use crate::log::replay::{Replayed, SegmentSummary, highest_group, replay};
 use crate::log::segment::{NO_CUT, SegmentHeader, log_name, numbered_name};
+use crate::log::snapshot_files::{self, LogPosition, SnapshotFile};
 use crate::probe::Probe;
 use crate::record::Record;
 
@@ -70,7 +70,7 @@ impl Recovery {
                     return Err(Halt::Unreadable);
                 }
                 self.corrupt_snapshots
-                    .push(numbered_name(archive::PREFIX, *number));
+                    .push(numbered_name(snapshot_files::PREFIX, *number));
             }
         }
         Ok(())
@@ -86,7 +86,7 @@ impl Recovery {
         let logs = self.segments.keys().copied().chain(self.unread_segments());
         let snapshots = self.snapshots.keys();
         let mut ruins: Vec<_> = logs.map(log_name).collect();
-        ruins.extend(snapshots.map(|number| numbered_name(archive::PREFIX, *number)));
+        ruins.extend(snapshots.map(|number| numbered_name(snapshot_files::PREFIX, *number)));
         ruins.extend(&self.corrupt_snapshots);
         let newest = self.snapshots.values().next_back();
         let base = newest.map(|newest| newest.base);
@@ -176,7 +176,9 @@ impl Recovery {
             .partition(|filed| Some(filed.number) == newest || self.has_log(filed.base));
         // A power loss can undo the removal of a snapshot, and the disk may have no room for an
         // extra one.
-        let older = snapshots.len().saturating_sub(archive::RETAINED_SNAPSHOTS);
+        let older = snapshots
+            .len()
+            .saturating_sub(snapshot_files::RETAINED_SNAPSHOTS);
         useless.extend(snapshots.drain(..older));
         let segments = self.segments.split_off(&base.segment);
         let segments: Vec<_> = segments.into_iter().collect();
@@ -192,7 +194,7 @@ impl Recovery {
             return Err(Halt::SnapshotLost);
         }
         // Earlier segments that the older snapshot needs stay until that snapshot is removed.
-        let needed = archive::needed_from(snapshots.iter().map(|filed| filed.base));
+        let needed = snapshot_files::needed_from(snapshots.iter().map(|filed| filed.base));
         let older = self.segments.split_off(&needed.segment);
         let (maybe_needed, unneeded): (Vec<_>, Vec<_>) = self
             .unread_segments()
@@ -211,7 +213,7 @@ impl Recovery {
         // repeats the cuts of such segments, so they can be removed, unless a snapshot names them.
         // A snapshot that seems corrupt may name any segment, and may be readable at the next boot.
         let has_all_snapshots = self.corrupt_snapshots.is_empty();
-        let newest = newest.map(|newest| numbered_name(archive::PREFIX, newest));
+        let newest = newest.map(|newest| numbered_name(snapshot_files::PREFIX, newest));
         if newest.is_some_and(|newest| self.corrupt_snapshots.iter().any(|ruined| *ruined > newest))
         {
             probe.fact(|| Fact::FellBack);
@@ -235,11 +237,11 @@ impl Recovery {
         litter.extend(self.segments.keys().map(|segment| log_name(*segment)));
         let useless = useless.iter().map(|filed| filed.number);
         let mut ruins = std::mem::take(&mut self.corrupt_snapshots);
-        ruins.extend(useless.map(|number| numbered_name(archive::PREFIX, number)));
+        ruins.extend(useless.map(|number| numbered_name(snapshot_files::PREFIX, number)));
         // An unreadable segment stays, because without it an older snapshot would seem to have a
         // complete log.
         ruins.extend(unneeded.into_iter().map(log_name));
-        if snapshots.len() >= archive::RETAINED_SNAPSHOTS {
+        if snapshots.len() >= snapshot_files::RETAINED_SNAPSHOTS {
             litter.append(&mut ruins);
         }
         Ok(RecoveredFiles {

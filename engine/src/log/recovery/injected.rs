@@ -7,10 +7,10 @@ use super::Recovery;
 use crate::bugs::Bug;
 use crate::config::SECTOR;
 use crate::ids::{Ballot, Incarnation};
-use crate::log::archive::LogPosition;
 use crate::log::promise::{PromiseCopy, SyncedEnd};
 use crate::log::sector::Sector;
 use crate::log::segment::SegmentHeader;
+use crate::log::snapshot_files::LogPosition;
 use crate::probe::Probe;
 
 /// Returns the zero promise when no copy is intact. [`Bug::CorruptPromiseIsFreshStart`] always does

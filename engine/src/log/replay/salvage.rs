@@ -15,10 +15,10 @@ use crate::bugs::Bug;
 use crate::codec::record;
 use crate::config::SECTOR;
 use crate::ids::Slot;
-use crate::log::archive::LogPosition;
 use crate::log::identity::Identity;
 use crate::log::sector::{Sector, u64_at};
 use crate::log::segment::SegmentHeader;
+use crate::log::snapshot_files::LogPosition;
 use crate::probe::Probe;
 use crate::record::Record;
 

@@ -21,8 +21,8 @@ use super::StoreEvent;
 use super::open::OpenStore;
 use super::space_state::{Compaction, FullCompaction, SpaceLevel};
 use crate::ids::Slot;
-use crate::log::archive::LogPosition;
 use crate::log::disk::Disk;
+use crate::log::snapshot_files::LogPosition;
 use crate::probe::Probe;
 
 /// A node keeps no reserve while its newest snapshot and the log after it are smaller than this.

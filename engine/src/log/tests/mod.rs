@@ -1,7 +1,7 @@
 //! Tests of the whole store on a fake disk.
 
 mod bugs;
-mod damage;
+mod corruption;
 mod durability;
 mod host;
 mod salvage;

@@ -11,7 +11,7 @@ use crate::config::SECTOR;
 use crate::ids::{Ballot, NodeId, Slot};
 use crate::log::fake_disk::{FakeDisk, TestRng};
 use crate::log::store;
-use crate::log::tests::damage::last_used;
+use crate::log::tests::corruption::last_used;
 use crate::log::tests::host::{Host, config, recover};
 use crate::probe::FullProbe;
 use crate::record::Record;

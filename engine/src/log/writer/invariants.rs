@@ -57,7 +57,7 @@ impl LogWriter {
 #[cfg(test)]
 mod tests {
     use super::super::WritePosition;
-    use super::super::making::tests::start;
+    use super::super::prepare::tests::start;
     use super::*;
     use crate::log::disk::{Disk, DiskState};
     use crate::probe::FullProbe;

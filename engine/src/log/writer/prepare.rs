@@ -234,7 +234,7 @@ pub(super) mod tests {
     use crate::probe::FullProbe;
 
     /// Returns an initial state whose cut is not at the watermark.
-    pub(in super::super) fn start() -> WriterStart {
+    pub(in crate::log::writer) fn start() -> WriterStart {
         WriterStart {
             identity: Identity::EXAMPLE,
             sectors: 8,

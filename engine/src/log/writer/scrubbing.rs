@@ -4,9 +4,9 @@ use synod_port::files::FileName;
 
 use super::LogWriter;
 use crate::ids::Slot;
-use crate::log::cold::{ExpectedContent, ScrubTarget};
 use crate::log::disk::Disk;
 use crate::log::replay::SegmentSummary;
+use crate::log::scrub_target::{ExpectedContent, ScrubTarget};
 use crate::log::segment::log_name;
 use crate::probe::Probe;
 

@@ -4,9 +4,9 @@
 use super::{LogWriter, WritePosition};
 use crate::config::SECTOR;
 use crate::ids::Slot;
-use crate::log::archive::LogPosition;
 use crate::log::disk::Disk;
 use crate::log::sector::PAYLOAD_BYTES;
+use crate::log::snapshot_files::LogPosition;
 use crate::probe::Probe;
 
 /// The size policy for new segments. On some hosts a segment takes all its space at once.

@@ -7,7 +7,7 @@ use crate::ids::{CommandPosition, NodeId, Slot};
 use crate::message::{Outcome, Reply};
 use crate::probe::Probe;
 use crate::replica::Replica;
-use crate::replica::desk::{PendingRead, PendingReads, RequestKey};
+use crate::replica::pending_requests::{PendingRead, PendingReads, RequestKey};
 use crate::roles::executor::CommandOutcome;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;

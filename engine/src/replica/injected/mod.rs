@@ -8,9 +8,9 @@ mod storage;
 
 use super::Replica;
 use crate::bugs::Bug;
-use crate::dice::TimeoutRng;
 use crate::ids::Slot;
 use crate::probe::Probe;
+use crate::rng::TimeoutRng;
 use crate::state_machine::StateMachine;
 use crate::time::Span;
 

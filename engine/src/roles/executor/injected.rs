@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::saved::FrozenState;
+use super::snapshot_format::FrozenState;
 use super::{CachedReply, CommandOutcome, Executor, Registration, Session, SessionRequest};
 use crate::bugs::Bug;
 use crate::ids::{CommandPosition, Sequence, SessionId, Slot};

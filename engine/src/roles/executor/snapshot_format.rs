@@ -14,12 +14,12 @@
 
 use std::collections::BTreeMap;
 
-use super::idle::SessionLru;
+use super::cached_result::{CachedResult, LastResult};
 use super::injected::{
     ExecutorBugState, bug_fuzzy_snapshot, bug_snapshot_forgets_who_asked,
     bug_snapshot_omits_sessions,
 };
-use super::kept::{CachedResult, LastResult};
+use super::lru::SessionLru;
 use super::{CachedReply, Executor, Session};
 use crate::codec::Malformed;
 use crate::codec::wire::{Reader, put_bytes, put_count, put_slot, put_u8, put_u64};

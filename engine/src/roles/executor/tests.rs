@@ -4,10 +4,10 @@ use std::collections::VecDeque;
 
 use super::*;
 use crate::codec::wire::Reader;
-use crate::dice::TimeoutRng;
 use crate::ids::{ClientAddr, Incarnation, NodeId, Origin};
 use crate::key_value::{KeyValue, Operation, OperationResult};
 use crate::probe::FullProbe;
+use crate::rng::TimeoutRng;
 use crate::time::Span;
 
 const fn register(client: u64) -> Command<'static> {
@@ -380,7 +380,7 @@ fn sessions_are_saved_in_order_of_their_ids() {
     let saved = fixture.executor.save(&mut ());
     let mut from = Reader::new(&saved.state[8 + 4..]);
     let mut next = || {
-        saved::read_session(&mut from)
+        snapshot_format::read_session(&mut from)
             .expect("the snapshot is valid")
             .0
     };

@@ -12,7 +12,7 @@ use super::injected::{
     RecoveryBugState, bug_overtaken_candidate_proposes_anew, bug_phase1_ranks_by_ballot_alone,
     bug_prepare_is_not_resent, bug_recovered_end_off_by_one,
 };
-use super::phase::{Phase, Phase1State, Phase2State, PromiseCursor, PromisePage, PromiseProgress};
+use super::state::{Phase, Phase1State, Phase2State, PromiseCursor, PromisePage, PromiseProgress};
 use crate::bugs::{Bug, return_if};
 use crate::command::Value;
 use crate::contract;

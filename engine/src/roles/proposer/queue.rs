@@ -2,7 +2,7 @@
 //! when it is full by count or by bytes, or when its first command has waited for `batch_delay`.
 
 use super::Proposer;
-use super::phase::{Phase, QueuedCommand};
+use super::state::{Phase, QueuedCommand};
 use crate::command::Value;
 use crate::contract;
 use crate::ids::{Origin, Slot};

@@ -1,7 +1,7 @@
 //! Phase 2: the window of proposals in flight, and their retransmission.
 
 use super::Proposer;
-use super::phase::{Phase, Proposal};
+use super::state::{Phase, Proposal};
 use crate::bugs::Bug;
 use crate::command::Value;
 use crate::contract;

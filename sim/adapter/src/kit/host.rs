@@ -8,9 +8,9 @@ use synod_linearizability::history::operation::{Return, Text};
 use crate::fact::{Fact, value_hash};
 use crate::ids::{Client, Node};
 use crate::kit::bugs::APPLIES_TWICE;
-use crate::kit::dialect::reply;
+use crate::kit::client_codec::reply;
 use crate::kit::frame::{CHECKSUM_BYTES, Packed, pack, unpack, with_checksum};
-use crate::kit::machine::{ApplyResult, Proposal, ReplicatedState};
+use crate::kit::replicated_state::{ApplyResult, Proposal, ReplicatedState};
 use crate::process::{BugInfo, ClientReply, Output, Session};
 
 /// Metadata of a message, for the event log, targeted faults and leader detection. The receiving

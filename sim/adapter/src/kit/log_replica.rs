@@ -3,7 +3,7 @@
 //!
 //! The adapter implements [`ReplicatedLog`]. [`LogReplica`] handles client requests, retries, reads
 //! and the disk, and holds outputs back until they are safe to send.
-//! [`LogSubject`](crate::kit::served::LogSubject) is the resulting [`Subject`](crate::Subject).
+//! [`LogSubject`](crate::kit::log_subject::LogSubject) is the resulting [`Subject`](crate::Subject).
 
 use std::ops::RangeInclusive;
 
@@ -11,16 +11,16 @@ use synod_linearizability::history::operation::{Action, Call};
 use synod_port::files::FileName;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::contract::{Clocks, Links, majorities};
+use crate::assumptions::{Clocks, Links, majorities};
 use crate::fact::Fact;
 use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
 use crate::kit::bugs::{MESSAGES_BEFORE_SYNC, READS_ASK_NOBODY};
-use crate::kit::cell::{BlobEvent, DurableBlob};
-use crate::kit::dialect::{Request, reply, request};
+use crate::kit::client_codec::{Request, reply, request};
+use crate::kit::durable_blob::{BlobEvent, DurableBlob};
 use crate::kit::frame::strip_checksum;
 use crate::kit::host::{Host, PendingRead, SendPolicy, decode_label};
-use crate::kit::machine::Proposal;
+use crate::kit::replicated_state::Proposal;
 use crate::kit::voters;
 use crate::process::{BugInfo, ClientReply, Input, Now, Output, Process, Refusal, Setup};
 use crate::settings::SubjectOption;
@@ -458,7 +458,7 @@ impl<L: ReplicatedLog> Process for LogReplica<L> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kit::dialect::PlainCodec;
+    use crate::kit::client_codec::PlainCodec;
     use crate::kit::host::SendPolicy;
     use crate::process::{ClientCodec, Session};
     use synod_linearizability::history::operation::Return;

@@ -5,14 +5,14 @@ use std::ops::RangeInclusive;
 
 use synod_port::files::FileName;
 
-use crate::contract::{Clocks, Links};
+use crate::assumptions::{Clocks, Links};
 use crate::ids::Node;
 use crate::kit::bugs::BUGS;
-use crate::kit::cell;
-use crate::kit::dialect::PlainCodec;
+use crate::kit::client_codec::PlainCodec;
+use crate::kit::durable_blob;
 use crate::kit::frame::strip_checksum;
 use crate::kit::host::decode_label;
-use crate::kit::service::{LogReplica, ReplicatedLog};
+use crate::kit::log_replica::{LogReplica, ReplicatedLog};
 use crate::kit::voters;
 use crate::process::{
     BugInfo, Claim, ClientCodec, FactLevel, MessageInfo, Process, Reader, Setup, Subject,
@@ -50,7 +50,7 @@ impl<L: ReplicatedLog> Subject for LogSubject<L> {
     }
 
     fn files(&self) -> &'static [&'static str] {
-        &cell::FILE_PREFIXES
+        &durable_blob::FILE_PREFIXES
     }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {

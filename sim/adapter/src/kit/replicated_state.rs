@@ -10,10 +10,10 @@ use std::collections::BTreeSet;
 use synod_linearizability::history::operation::{Call, Return, Text};
 
 use crate::ids::Client;
-use crate::kit::answered::{DedupStatus, ReplyCache};
-use crate::kit::dialect::{read_call, write_call};
+use crate::kit::client_codec::{read_call, write_call};
 use crate::kit::frame::{Packed, pack, unpack};
 use crate::kit::key_value::KeyValue;
+use crate::kit::reply_cache::{DedupStatus, ReplyCache};
 
 /// A client request as a log entry.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use synod_linearizability::history::operation::Return;
 
-use crate::kit::dialect::{read_return, write_return};
+use crate::kit::client_codec::{read_return, write_return};
 use crate::kit::frame::{Packed, pack, unpack};
 
 /// The status of a request in the reply cache.

@@ -1,8 +1,8 @@
 //! The adapter for Synod's multi-Paxos engine. No other part of the simulator depends on the
 //! engine.
 
-pub mod bug_cards;
-pub mod dialect;
+pub mod bug_info;
+pub mod client_codec;
 mod probe;
 pub mod reader;
 
@@ -58,11 +58,11 @@ impl Subject for Synod {
     }
 
     fn bugs(&self) -> Vec<BugInfo> {
-        bug_cards::all()
+        bug_info::all()
     }
 
     fn dialect(&self) -> &'static dyn ClientCodec {
-        &dialect::KeyValueCodec
+        &client_codec::KeyValueCodec
     }
 
     /// Recovery tries a failing read 12 times before it gives up.

@@ -6,8 +6,8 @@ use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::chunked::CowVec;
-use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::cow_vec::CowVec;
+use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, Signal, SignalMask};
 
 /// The first value that was committed in a slot, and the replica that reported it.

@@ -12,7 +12,7 @@ use synod_adapter::fact::Fact;
 use synod_adapter::process::DurableRecord;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask, replica_entry};
 
 /// The latest ballots of one replica.

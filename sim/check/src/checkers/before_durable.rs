@@ -9,7 +9,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::Claim;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask};
 
 /// Checks that promises and accepts are durable before a message announces them.

@@ -6,7 +6,7 @@
 
 use synod_adapter::ids::Node;
 
-use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, Signal, SignalMask};
 
 /// Checks one property of a run, one [`Signal`] at a time.

@@ -9,7 +9,7 @@
 use synod_adapter::process::Acknowledgement;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, Signal, SignalMask};
 
 /// Checks that a reply depends only on slots that a majority has on disk.

@@ -12,8 +12,8 @@ use synod_adapter::process::Acknowledgement;
 
 use crate::checkers::appends::AppendChecker;
 use crate::checkers::checker::Checker;
-use crate::checkers::chunked::SessionTable;
-use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::cow_vec::SessionTable;
+use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, Signal, SignalMask};
 
 /// The first log position that was reported for a request, and the source of that report.

@@ -16,7 +16,7 @@ use synod_adapter::fact::value_hash;
 use synod_linearizability::history::operation::{Action, Return};
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, READ_INDEX, Signal, SignalMask, operation_at};
 use crate::trace::event::Outcome;
 

@@ -18,24 +18,24 @@
 //! and an index in that slot's batch, written `slot.index`.
 
 pub mod agreement;
-pub mod answers;
 pub mod appends;
 pub mod ballots;
 pub mod before_durable;
 pub mod checker;
-pub mod chunked;
 pub mod convergence;
+pub mod cow_vec;
 pub mod durability;
 pub mod exactly_once;
-pub mod ghost;
-pub mod grants;
-pub mod jury;
+pub mod filter;
 pub mod log_order;
 pub mod prefix;
 pub mod progress;
 pub mod promises;
 pub mod proposals;
-pub mod roster;
+pub mod reference_model;
+pub mod registry;
+pub mod reply_consistency;
+pub mod sent_promises;
 pub mod session_order;
 pub mod signal;
 pub mod stability;

@@ -12,10 +12,10 @@ use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::chunked::CowVec;
-use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::cow_vec::CowVec;
+use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, Signal, SignalMask, replica_entry};
-use crate::trace::shown::Pretty;
+use crate::trace::pretty::Pretty;
 
 /// The progress of one replica in its current boot.
 #[derive(Clone, Copy, Default, Debug)]

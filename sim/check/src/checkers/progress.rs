@@ -6,7 +6,7 @@
 //! **Needs:** nothing (black-box).
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, Signal, SignalMask};
 use crate::trace::event::Outcome;
 

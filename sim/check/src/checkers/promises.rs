@@ -27,7 +27,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::{Claim, DurableRecord, Promise, PromiseEntry};
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask, replica_entry};
 
 /// Checks that promises are truthful and are kept.

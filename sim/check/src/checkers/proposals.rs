@@ -18,7 +18,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::{Claim, PromiseEntry};
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask};
 
 /// The precedence of a report in phase 1. A chosen value outranks every accept, and accepts rank by

@@ -25,8 +25,8 @@ use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Claim, DurableRecord};
 
-use crate::checkers::chunked::CowVec;
-use crate::checkers::grants::SentPromises;
+use crate::checkers::cow_vec::CowVec;
+use crate::checkers::sent_promises::SentPromises;
 use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask, replica_entry};
 use crate::checkers::tallies::{Tallies, Tally, TallyError};
 

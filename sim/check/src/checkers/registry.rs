@@ -33,12 +33,12 @@ macro_rules! checkers {
         }
 
         impl Checkers {
-            const NAMES: &'static [&'static str] = &[ghost::NAME, $(<$checker>::NAME,)+];
+            const NAMES: &'static [&'static str] = &[reference_model::NAME, $(<$checker>::NAME,)+];
 
             /// The inputs of which each check needs at least one. The reference model needs a disk
             /// reader, because instrumentation events alone never prove that a value is chosen.
             const NEEDS: &'static [(&'static str, SignalMask)] =
-                &[(ghost::NAME, SignalMask::MEDIA), $((<$checker>::NAME, <$checker>::NEEDS),)+];
+                &[(reference_model::NAME, SignalMask::MEDIA), $((<$checker>::NAME, <$checker>::NEEDS),)+];
 
             fn new(replicas: u8) -> Self {
                 Self { $($field: <$checker>::new(replicas),)+ }

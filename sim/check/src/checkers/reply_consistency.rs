@@ -15,8 +15,8 @@ use synod_linearizability::history::operation::Return;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::chunked::SessionTable;
-use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::cow_vec::SessionTable;
+use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, Signal, SignalMask};
 use crate::trace::event::Outcome;
 

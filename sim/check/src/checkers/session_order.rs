@@ -15,8 +15,8 @@ use synod_adapter::fact::Fact;
 use synod_adapter::process::Acknowledgement;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::chunked::SessionTable;
-use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::cow_vec::SessionTable;
+use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{
     Finding, READ_INDEX, Signal, SignalMask, operation_at, replica_entry,
 };

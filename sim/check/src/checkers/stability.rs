@@ -13,7 +13,7 @@
 use synod_adapter::fact::Fact;
 
 use crate::checkers::checker::Checker;
-use crate::checkers::ghost::ReferenceModel;
+use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask};
 
 /// The number of consecutive periods with a rising ballot at which the check fails.

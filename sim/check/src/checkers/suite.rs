@@ -10,21 +10,21 @@ use synod_adapter::ids::{Endpoint, Node};
 use synod_adapter::process::{Claim, DurableRecord, Reader, StorageReader, Subject};
 
 use crate::checkers::agreement::AgreementChecker;
-use crate::checkers::answers::ReplyConsistencyChecker;
 use crate::checkers::ballots::BallotChecker;
 use crate::checkers::before_durable::SendAfterSyncChecker;
 use crate::checkers::checker::Checker;
 use crate::checkers::convergence::ConvergenceChecker;
 use crate::checkers::durability::DurabilityChecker;
 use crate::checkers::exactly_once::ExactlyOnceChecker;
-use crate::checkers::ghost::{self, ReferenceModel};
-use crate::checkers::jury::{CheckFilter, FENCING_AUDIT, LAST_QUORUM_AUDIT};
+use crate::checkers::filter::{CheckFilter, FENCING_AUDIT, LAST_QUORUM_AUDIT};
 use crate::checkers::log_order::LogOrderChecker;
 use crate::checkers::prefix::PrefixChecker;
 use crate::checkers::progress::ProgressChecker;
 use crate::checkers::promises::PromiseChecker;
 use crate::checkers::proposals::ProposalChecker;
-use crate::checkers::roster::{MODEL_BIT, Violation, checkers, to_violation};
+use crate::checkers::reference_model::{self, ReferenceModel};
+use crate::checkers::registry::{MODEL_BIT, Violation, checkers, to_violation};
+use crate::checkers::reply_consistency::ReplyConsistencyChecker;
 use crate::checkers::session_order::SessionOrderChecker;
 use crate::checkers::signal::{Signal, SignalMask};
 use crate::checkers::stability::StabilityChecker;
@@ -133,7 +133,7 @@ impl Suite {
             };
         let (needs, uses_model) = Checkers::needs(hearing);
         let model_needs = if uses_model {
-            ghost::SUBSCRIPTIONS
+            reference_model::SUBSCRIPTIONS
         } else {
             SignalMask::default()
         };
@@ -228,8 +228,8 @@ impl Suite {
     /// Returns the number of comparisons that each enabled check has made.
     pub fn counts(&self) -> impl Iterator<Item = (&'static str, u64)> + use<> {
         let judging = self.enabled;
-        let all =
-            std::iter::once((ghost::NAME, self.model.checked())).chain(self.checkers.counts());
+        let all = std::iter::once((reference_model::NAME, self.model.checked()))
+            .chain(self.checkers.counts());
         all.enumerate()
             .filter(move |(at, _)| judging >> at & 1 == 1)
             .map(|(_, count)| count)
@@ -255,10 +255,10 @@ impl Suite {
     #[inline]
     fn check_signal(&mut self, signal: &Signal<'_>) -> Result<(), Violation> {
         let kind = signal.kind();
-        if self.uses_model && ghost::SUBSCRIPTIONS.intersects(kind) {
+        if self.uses_model && reference_model::SUBSCRIPTIONS.intersects(kind) {
             let finding = self.model.step(signal);
             if self.enabled & MODEL_BIT != 0 {
-                to_violation(ghost::NAME, finding)?;
+                to_violation(reference_model::NAME, finding)?;
             }
         }
         self.checkers

@@ -15,12 +15,12 @@ use synod_adapter::time::Instant;
 use synod_linearizability::history::operation::Call;
 use synod_port::files::DiskError;
 
-use crate::trace::about::{LineTags, NOTE};
 use crate::trace::event::{Event, Outcome, Stamp};
 use crate::trace::names::{OperationNames, completion, describe_call};
 use crate::trace::observer::Observer;
-use crate::trace::portrait::ReplicaSummaries;
-use crate::trace::shown::{Pretty, unnamed_value};
+use crate::trace::pretty::{Pretty, unnamed_value};
+use crate::trace::replica_summary::ReplicaSummaries;
+use crate::trace::tags::{LineTags, NOTE};
 
 /// The verbosity level from which a line is shown.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -56,7 +56,7 @@ pub struct Line {
 pub struct ReplicaState {
     /// The replica's name, such as `r1`.
     pub node: String,
-    /// The values, in the order of [`STATE_FIELDS`](crate::trace::portrait::STATE_FIELDS).
+    /// The values, in the order of [`STATE_FIELDS`](crate::trace::replica_summary::STATE_FIELDS).
     pub aspects: [String; 7],
 }
 

@@ -2,12 +2,12 @@
 //!
 //! [`Line`] and its tags are a released format and cannot gain fields. This module derives a
 //! [`LineKind`] from the tags, and decodes from the text only the details that the tags lack. It is
-//! the one place that may depend on the wording of [`EventLogRecorder`](crate::trace::tale::EventLogRecorder).
+//! the one place that may depend on the wording of [`EventLogRecorder`](crate::trace::event_log::EventLogRecorder).
 
-use crate::trace::about::NOTE;
 use crate::trace::event::MessageFate;
-use crate::trace::shown::Pretty;
-use crate::trace::tale::Line;
+use crate::trace::event_log::Line;
+use crate::trace::pretty::Pretty;
+use crate::trace::tags::NOTE;
 
 /// The type of event that a [`Line`] describes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -142,8 +142,8 @@ mod tests {
 
     use super::*;
     use crate::trace::event::{Event, Outcome, Stamp};
+    use crate::trace::event_log::EventLogRecorder;
     use crate::trace::observer::Observer;
-    use crate::trace::tale::EventLogRecorder;
 
     const CLIENT: Client = Client(0);
     const NODE: Node = Node(0);
@@ -283,7 +283,7 @@ mod tests {
         };
         let synced = Event::Synced {
             node,
-            file: synod_builtin::paxos::reader::media::by_hand::name("log-00000001"),
+            file: synod_builtin::paxos::reader::media::test_files::name("log-00000001"),
             sectors: &[],
         };
         for (event, kind) in [

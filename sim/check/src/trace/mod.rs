@@ -2,18 +2,18 @@
 //!
 //! | observer | output |
 //! |---|---|
-//! | [`EventLogRecorder`](tale::EventLogRecorder) | the human-readable event log |
-//! | [`HistoryRecorder`](recorder::HistoryRecorder) | the client history, as JSON lines |
+//! | [`EventLogRecorder`](event_log::EventLogRecorder) | the human-readable event log |
+//! | [`HistoryRecorder`](history_recorder::HistoryRecorder) | the client history, as JSON lines |
 //! | [`SpacetimeRecorder`](spacetime::SpacetimeRecorder) | the data for the HTML report's diagram |
 
-pub mod about;
 pub mod event;
+pub mod event_log;
+pub mod history_recorder;
 pub mod line_kind;
-pub mod logged;
+pub mod log_capture;
 pub mod names;
 pub mod observer;
-pub mod portrait;
-pub mod recorder;
-pub mod shown;
+pub mod pretty;
+pub mod replica_summary;
 pub mod spacetime;
-pub mod tale;
+pub mod tags;

@@ -10,7 +10,7 @@ use synod_adapter::process::{
 use synod_linearizability::history::operation::{Action, Call, FILLER, Return, Text};
 
 use crate::trace::event::{Event, Outcome};
-use crate::trace::shown::{Pretty, unnamed_value};
+use crate::trace::pretty::{Pretty, unnamed_value};
 
 /// The number of bytes after which a key or value is truncated.
 const SHOWN_MAX: usize = 24;

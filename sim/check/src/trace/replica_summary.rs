@@ -6,7 +6,7 @@ use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::Node;
 
 use crate::trace::event::Event;
-use crate::trace::shown::Pretty;
+use crate::trace::pretty::Pretty;
 
 /// The role of a replica that is not a follower.
 #[derive(Clone, Copy, Debug)]

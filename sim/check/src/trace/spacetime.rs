@@ -17,7 +17,7 @@ use synod_port::files::DiskError;
 
 use crate::trace::event::{Event, MessageFate, Stamp};
 use crate::trace::observer::Observer;
-use crate::trace::portrait::ReplicaSummaries;
+use crate::trace::replica_summary::ReplicaSummaries;
 
 /// The number of rows in a full chunk.
 const CHUNK_ROWS: usize = 4_096;

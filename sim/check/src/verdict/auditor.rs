@@ -9,17 +9,17 @@ use std::ops::ControlFlow;
 use std::rc::Rc;
 
 use synod_adapter::ids::Node;
-use synod_linearizability::checker::aftermath::FinalReadChecker;
-use synod_linearizability::checker::chain::PartitionVerdict;
 use synod_linearizability::checker::contradiction::Contradiction;
+use synod_linearizability::checker::final_reads::FinalReadChecker;
+use synod_linearizability::checker::pipeline::PartitionVerdict;
 use synod_linearizability::history::operation::{Action, Return, Text};
 use synod_linearizability::history::recorded::LogPosition;
 
-use crate::checkers::roster::Violation;
+use crate::checkers::registry::Violation;
 use crate::checkers::suite::Suite;
 use crate::trace::event::{Event, InFlightReply, Outcome, Stamp};
 use crate::trace::observer::Observer;
-use crate::verdict::histories::{BUDGET, budget_exceeded, not_linearizable};
+use crate::verdict::linearizability::{BUDGET, budget_exceeded, not_linearizable};
 use crate::verdict::{FinalCheck, TestOracle};
 
 /// Checks one fork of an audit. Clone it for each further fork.
@@ -133,7 +133,7 @@ impl TestOracle for Auditor {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checkers::jury::CheckFilter;
+    use crate::checkers::filter::CheckFilter;
     use crate::checkers::suite::{Checks, SuiteConfig};
     use synod_linearizability::checker::online::OnlineChecker;
 

@@ -9,7 +9,7 @@ use synod_reports::record::{Cells, Deliveries};
 
 use crate::trace::event::Event;
 use crate::verdict::Phase;
-use crate::verdict::standings::AbstractClusterState;
+use crate::verdict::abstract_state::AbstractClusterState;
 
 /// Counts deliveries by phase, message type and the receiver's role.
 #[derive(Clone)]

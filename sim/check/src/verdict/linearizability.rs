@@ -2,7 +2,7 @@
 
 use synod_linearizability::checker::budget::{Budget, Exhausted};
 
-use crate::checkers::roster::Violation;
+use crate::checkers::registry::Violation;
 use crate::verdict::FinalCheck;
 
 /// The name under which linearizability is reported.

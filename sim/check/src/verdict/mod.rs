@@ -1,12 +1,12 @@
 //! The test oracle of a run, and the classification of failures.
 
+mod abstract_state;
 pub mod auditor;
-pub mod court;
 mod deliveries;
-pub mod histories;
-mod standings;
-mod states;
-pub mod undecided;
+pub mod inconclusive;
+pub mod linearizability;
+pub mod run_checker;
+mod visited_states;
 
 use std::collections::BTreeMap;
 
@@ -14,11 +14,11 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::MISUSE_PREFIX;
 use synod_reports::record::{Cells, Deliveries, Verdict};
 
-use crate::checkers::roster::Violation;
+use crate::checkers::registry::Violation;
 use crate::panics::CaughtPanic;
 use crate::trace::event::InFlightReply;
 use crate::trace::observer::Observer;
-use crate::verdict::undecided::InconclusiveReason;
+use crate::verdict::inconclusive::InconclusiveReason;
 
 /// The check name for a run that exceeded its memory limit.
 pub const OUT_OF_MEMORY: &str = "out-of-memory";

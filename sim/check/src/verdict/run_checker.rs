@@ -7,21 +7,21 @@ use std::ops::ControlFlow;
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::Reader;
-use synod_linearizability::checker::aftermath::FinalReadChecker;
 use synod_linearizability::checker::check::{Report, Verdict};
+use synod_linearizability::checker::final_reads::FinalReadChecker;
 use synod_linearizability::checker::online::OnlineChecker;
 use synod_linearizability::history::recorded::LogPosition;
 
-use crate::checkers::jury::CheckFilter;
-use crate::checkers::roster::Violation;
+use crate::checkers::filter::CheckFilter;
+use crate::checkers::registry::Violation;
 use crate::checkers::suite::{Checks, Suite, SuiteConfig};
 use crate::trace::event::{Event, InFlightReply, Outcome, Stamp};
 use crate::trace::observer::Observer;
+use crate::verdict::abstract_state::AbstractClusterState;
 use crate::verdict::auditor::Auditor;
 use crate::verdict::deliveries::DeliveryCounter;
-use crate::verdict::histories::{BUDGET, LINEARIZABILITY, budget_exceeded, not_linearizable};
-use crate::verdict::standings::AbstractClusterState;
-use crate::verdict::states::VisitedStates;
+use crate::verdict::linearizability::{BUDGET, LINEARIZABILITY, budget_exceeded, not_linearizable};
+use crate::verdict::visited_states::VisitedStates;
 use crate::verdict::{FinalCheck, Phase, RunCoverage, TestOracle};
 
 /// Runs all enabled checkers and the linearizability check on a run, and measures its coverage.

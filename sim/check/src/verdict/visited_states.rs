@@ -6,7 +6,7 @@
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::standings::AbstractClusterState;
+use super::abstract_state::AbstractClusterState;
 
 /// The maximum number of distinct states per run. Later ones are ignored.
 const STATES_MAX: usize = 256;

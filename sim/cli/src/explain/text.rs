@@ -4,12 +4,12 @@
 //! has every result.
 
 use synod_reports::table::{count, grouped};
-use synod_sweep::explain::bake_in::{RERUNS, RerunCheckpoint, jumps};
 use synod_sweep::explain::causes::{EntryEffect, RerunCounts};
+use synod_sweep::explain::checkpoints::{RERUNS, RerunCheckpoint, jumps};
 use synod_sweep::explain::provenance;
 
 use super::{Explanation, JUMPS_MAX, events_between, is_audit_failure};
-use crate::card::section;
+use crate::failure_summary::section;
 
 /// The maximum number of events that are shown for a slot.
 const LINES_PER_SLOT: usize = 24;

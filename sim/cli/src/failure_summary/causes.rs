@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use synod_adapter::fact::BallotPair;
 use synod_adapter::time::Span;
 use synod_check::trace::event::MessageFate;
+use synod_check::trace::event_log::Line;
 use synod_check::trace::line_kind::LineKind;
-use synod_check::trace::tale::Line;
 
 use super::lines::{LineExt, last, positions};
 use super::operation::Operation;

@@ -1,8 +1,8 @@
 //! Locates a linearizability violation in the event log.
 
 use synod_check::trace::line_kind::LineKind;
-use synod_check::verdict::histories::LINEARIZABILITY;
-use synod_linearizability::checker::answer::text::summary;
+use synod_check::verdict::linearizability::LINEARIZABILITY;
+use synod_linearizability::checker::explanation::text::summary;
 use synod_linearizability::history::recorded::RecordedOperation;
 use synod_sweep::job::JobReport;
 use synod_sweep::page::run::{find_counterexample, parse_history};

@@ -6,9 +6,9 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use synod_check::trace::event_log::Line;
 use synod_check::trace::line_kind::LineKind;
-use synod_check::trace::tale::Line;
-use synod_core::world::tally::Effect;
+use synod_core::world::counters::Effect;
 use synod_reports::table::grouped;
 
 use super::lines::LineExt;
@@ -163,8 +163,8 @@ fn route_and_kind(line: &Line) -> String {
 
 #[cfg(test)]
 mod tests {
-    use crate::card::failure_summary_of;
-    use crate::card::tests::{first_failure, rows_of};
+    use crate::failure_summary::failure_summary_of;
+    use crate::failure_summary::tests::{first_failure, rows_of};
 
     /// Returns the summary of a script whose last step fails, seconds after `steps`.
     fn summary_of(steps: &str) -> String {

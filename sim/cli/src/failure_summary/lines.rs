@@ -4,9 +4,9 @@
 //! tested against the logs of real runs.
 
 use synod_check::trace::event::MessageFate;
+use synod_check::trace::event_log::{Line, LogDepth};
 use synod_check::trace::line_kind::LineKind;
-use synod_check::trace::tale::{Line, LogDepth};
-use synod_core::world::tally::Effect;
+use synod_core::world::counters::Effect;
 
 /// The `--kind` values of the steps by which a replica rebuilds its state.
 const RECOVERY_KINDS: [&str; 7] = [

@@ -1,7 +1,7 @@
 //! Finds the events of one client operation in the event log.
 
+use synod_check::trace::event_log::Line;
 use synod_check::trace::line_kind::LineKind;
-use synod_check::trace::tale::Line;
 
 use super::lines::{LineExt, positions};
 

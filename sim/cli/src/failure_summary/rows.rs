@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use synod_check::trace::tale::Line;
+use synod_check::trace::event_log::Line;
 use synod_reports::table::grouped;
 
 use super::lines::{LineExt, is_replica};

@@ -1,6 +1,6 @@
 //! Finds and formats the `title` and `why` of a failed run's scenario.
 
-use synod_core::glossary::names;
+use synod_core::known_names::names;
 use synod_scenario::library::{Library, resolve, split_cell};
 use synod_scenario::model::Scenario;
 

@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use synod_adapter::time::Instant;
+use synod_check::trace::event_log::Line;
 use synod_check::trace::line_kind::LineKind;
-use synod_check::trace::tale::Line;
 use synod_reports::table::grouped;
 
 use super::lines::{LineExt, is_replica};

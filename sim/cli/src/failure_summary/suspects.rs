@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use synod_adapter::fact::BallotPair;
+use synod_check::trace::event_log::Line;
 use synod_check::trace::line_kind::LineKind;
-use synod_check::trace::shown::Pretty;
-use synod_check::trace::tale::Line;
+use synod_check::trace::pretty::Pretty;
 
 use super::lines::{LineExt, is_replica};
 use super::operation::Operation;
-use crate::narrow::EventFilter;
+use crate::event_filter::EventFilter;
 
 /// The maximum number of slots that are followed through the event log.
 const SLOTS_MAX: usize = 2;

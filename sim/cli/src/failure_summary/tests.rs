@@ -1,12 +1,12 @@
 //! Tests that the failure summaries of real runs contain the events that explain them.
 
 use synod_adapter::time::Instant;
-use synod_check::trace::about::LineTags;
-use synod_check::trace::tale::LogDepth;
+use synod_check::trace::event_log::LogDepth;
+use synod_check::trace::tags::LineTags;
 use synod_reports::line::ResultLine;
 use synod_sweep::job::execute;
+use synod_sweep::scenario_source;
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
-use synod_sweep::shelf;
 
 use super::*;
 
@@ -17,8 +17,8 @@ pub(super) fn first_failure(scenario: &str, bug: Option<&str>) -> JobReport {
         bug: bug.map(str::to_owned),
         ..Settings::default()
     };
-    let selection = shelf::select(&settings).expect("the scenario loads");
-    let mut source = shelf::open(&settings).expect("the scenario loads");
+    let selection = scenario_source::select(&settings).expect("the scenario loads");
+    let mut source = scenario_source::open(&settings).expect("the scenario loads");
     let mut run = |seed, keep| {
         let item = Job {
             number: 0,

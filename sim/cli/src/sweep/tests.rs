@@ -3,7 +3,7 @@
 use std::fs::File;
 
 use clap::Parser as _;
-use synod_sweep::folder::{HTML_REPORT_FILE, SHRUNK_FILE};
+use synod_sweep::result_folder::{HTML_REPORT_FILE, SHRUNK_FILE};
 use synod_sweep::settings::CheckScope;
 
 use super::*;
@@ -106,7 +106,7 @@ fn known_failure_does_not_fail_the_sweep_until_it_expires() {
     };
     assert_eq!(status(&[]), exit::FAILED);
     let summary = || {
-        let summary = folder::read_summary(Path::new(&out)).expect("the file is readable");
+        let summary = result_folder::read_summary(Path::new(&out)).expect("the file is readable");
         summary.expect("the file exists")
     };
     assert_eq!(summary().runs, 1, "--max-fail 1 stops the sweep");
@@ -150,7 +150,8 @@ fn reproducer_comes_from_the_first_run_that_is_not_a_known_failure() {
         crate::main(words.split_whitespace().chain(more).map(Into::into)),
         exit::FAILED
     );
-    let summary = folder::read_summary(Path::new(&path("out"))).expect("the file is readable");
+    let summary =
+        result_folder::read_summary(Path::new(&path("out"))).expect("the file is readable");
     let summary = summary.expect("the file exists");
     assert_eq!((summary.failures.len(), summary.known_runs()), (1, 1));
     let repro = summary.failures[0]

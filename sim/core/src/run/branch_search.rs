@@ -17,14 +17,14 @@ use std::collections::BTreeMap;
 
 use synod_adapter::time::Span;
 use synod_check::panics::catch_panic;
-use synod_check::verdict::court::RunChecker;
+use synod_check::verdict::run_checker::RunChecker;
 use synod_check::verdict::{RunCoverage, TestOracle};
 use synod_reports::record::Verdict;
 use synod_scenario::choices::Branch;
 use synod_scenario::plan::Plan;
 
-use super::course::{Phase, Run};
-use crate::world::tally::Milestone;
+use super::state::{Phase, Run};
+use crate::world::counters::Milestone;
 
 /// The event budget of all branches together, as a multiple of the trunk's events.
 const EVENT_BUDGET_FACTOR: u64 = 7;
@@ -229,7 +229,7 @@ mod tests {
     use crate::run::{Checks, RunSpec, run};
     use crate::world::testing;
     use synod_builtin::paxos::Synod;
-    use synod_check::checkers::jury::CheckFilter;
+    use synod_check::checkers::filter::CheckFilter;
     use synod_scenario::choices::Strategy;
 
     fn spec(seed: u64, strategy: Strategy, bug: Option<&str>) -> RunSpec {

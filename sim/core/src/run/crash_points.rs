@@ -24,20 +24,20 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::Subject;
 use synod_check::panics::catch_panic;
 use synod_check::verdict::Failure;
-use synod_check::verdict::court::RunChecker;
-use synod_scenario::choices::loose::UnsyncedItem;
-use synod_scenario::choices::strike::{CrashKind, CrashPoint};
+use synod_check::verdict::run_checker::RunChecker;
+use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
+use synod_scenario::choices::unsynced::UnsyncedItem;
 
-use super::course::{Phase, Run};
+use super::state::{Phase, Run};
 use super::{RunOutcome, RunSpec, run_with_checker};
-use crate::world::watch::{FileClass, IoWindow, OutputSummary, StepSummary};
+use crate::world::io_windows::{FileClass, IoWindow, OutputSummary, StepSummary};
 
-mod boundary;
-mod survey;
+mod report;
+mod selection;
 
-pub use boundary::ALL_SUBSETS_UP_TO;
-use boundary::{CrashPointFilter, subsets};
-pub use survey::{CrashCounts, CrashFailure, CrashSearchReport, WindowCoverage};
+pub use report::{CrashCounts, CrashFailure, CrashSearchReport, WindowCoverage};
+pub use selection::ALL_SUBSETS_UP_TO;
+use selection::{CrashPointFilter, subsets};
 
 /// The limits of a crash-point search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

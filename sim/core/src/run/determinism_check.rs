@@ -2,12 +2,12 @@
 
 use serde_json::{Map, Value};
 use synod_adapter::process::ProbeLevel;
-use synod_check::checkers::jury::CONTRACT;
-use synod_check::trace::tale::Line;
+use synod_check::checkers::filter::CONTRACT;
+use synod_check::trace::event_log::Line;
 use synod_reports::record::Verdict;
 
 use super::{Checks, Recording, RunOutcome, RunSpec, checks};
-use crate::world::tally::Milestone;
+use crate::world::counters::Milestone;
 
 /// The checks that learn of a log repair only through instrumentation events. Without those events
 /// they would report the accepts that a repair discards as lost.

@@ -2,18 +2,18 @@
 
 use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
-use synod_check::checkers::jury::LAST_QUORUM_AUDIT;
-use synod_check::checkers::roster::Violation;
+use synod_check::checkers::filter::LAST_QUORUM_AUDIT;
+use synod_check::checkers::registry::Violation;
 use synod_check::panics::catch_panic;
 use synod_check::trace::observer::Observer;
-use synod_check::verdict::undecided::InconclusiveReason;
+use synod_check::verdict::inconclusive::InconclusiveReason;
 use synod_check::verdict::{Failure, FinalCheck, TestOracle};
 use synod_reports::fingerprint::with_note;
 use synod_reports::record::Verdict;
 
-use super::course::{Run, StepResult, check_fork};
-use crate::world::audit::{QuorumReadResult, describe_survivors, format_nodes};
-use crate::world::ledger::RequiredAvailability;
+use super::state::{Run, StepResult, check_fork};
+use crate::world::injected_faults::RequiredAvailability;
+use crate::world::quorum_audit::{QuorumReadResult, describe_survivors, format_nodes};
 use crate::world::world::World;
 
 /// The time that an audited quorum has to answer, in maximum election timeouts.

@@ -4,14 +4,14 @@
 //! injects one [`Trial`], and must lose no acknowledged write.
 
 use synod_adapter::time::Span;
-use synod_check::checkers::jury::FENCING_AUDIT;
-use synod_check::checkers::roster::Violation;
+use synod_check::checkers::filter::FENCING_AUDIT;
+use synod_check::checkers::registry::Violation;
 use synod_check::trace::observer::Observer;
 use synod_check::verdict::{Failure, FinalCheck, TestOracle};
 use synod_reports::record::Verdict;
 
-use super::course::{Run, StepResult, check_fork};
-use crate::world::pledge::{FencingFault, FencingSample};
+use super::state::{Run, StepResult, check_fork};
+use crate::world::fencing_audit::{FencingFault, FencingSample};
 use crate::world::world::World;
 
 /// The timeout of each round of client requests in a fork, in maximum election timeouts.
@@ -123,7 +123,7 @@ mod tests {
     use crate::world::testing;
     use synod_adapter::ids::Node;
     use synod_adapter::process::ProbeLevel;
-    use synod_check::checkers::jury::{CheckFilter, LAST_QUORUM_AUDIT};
+    use synod_check::checkers::filter::{CheckFilter, LAST_QUORUM_AUDIT};
     use synod_check::checkers::suite::Checks;
     use synod_scenario::fault::{Fault, Partition, PartitionShape, ReplicaTarget, SectorSelection};
     use synod_scenario::plan::{Distribution, HealScope, Plan, Verb, When};

@@ -3,13 +3,13 @@
 use synod_adapter::ids::Node;
 use synod_adapter::time::{Instant, Span};
 use synod_check::checkers::checker::Checker;
-use synod_check::checkers::jury::{CLOSING_AUDIT, FILE_LEAK};
+use synod_check::checkers::filter::{CLOSING_AUDIT, FILE_LEAK};
 use synod_check::checkers::progress::ProgressChecker;
 use synod_check::verdict::{self, Failure, FinalCheck, TestOracle};
 use synod_reports::record::Verdict;
 
-use super::course::{Phase, Run, StepResult};
-use crate::world::leftover::LeakedFiles;
+use super::state::{Phase, Run, StepResult};
+use crate::world::leaked_files::LeakedFiles;
 
 /// The length of one idle period, in maximum election timeouts. A candidate that backs off, or
 /// waits for promises from slow disks, campaigns again within this time.

@@ -14,7 +14,7 @@
 //!
 //! No other module changes a verdict after a run has ended.
 
-use synod_check::checkers::jury::{CheckFilter, EXPECTATION};
+use synod_check::checkers::filter::{CheckFilter, EXPECTATION};
 use synod_check::panics::catch_panic;
 use synod_check::verdict::{CRASH, DETERMINISM, HANG, HARNESS, OUT_OF_MEMORY, PANIC};
 use synod_reports::fingerprint::split_site;
@@ -24,7 +24,7 @@ use synod_scenario::choices::PPM_CERTAIN;
 use synod_scenario::plan::{Plan, Step, Verb};
 
 use super::{Checks, RunOutcome, RunSpec, determinism_check};
-use crate::blame::is_harness_location;
+use crate::panic_origin::is_harness_location;
 
 /// The cause of a failure that does not come from a checker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

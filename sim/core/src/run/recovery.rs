@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use synod_adapter::time::{Instant, Span};
 use synod_check::checkers::checker::Checker;
-use synod_check::checkers::jury::{CheckFilter, RECOVERY_TIME};
+use synod_check::checkers::filter::{CheckFilter, RECOVERY_TIME};
 use synod_check::checkers::progress::ProgressChecker;
 use synod_check::verdict::{self, Failure, TestOracle};
 use synod_reports::record::Verdict;
 use synod_scenario::choices::Branch;
 use synod_scenario::plan::Plan;
 
-use super::course::{Phase, Run, StepResult, WriteRound};
 use super::decision_source;
+use super::state::{Phase, Run, StepResult, WriteRound};
 use crate::world::world::World;
 
 /// The number of consecutive writes that each workload client performs after the heal.

@@ -7,31 +7,31 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use synod_adapter::contract::{majorities, missing_for_quorum};
+use synod_adapter::assumptions::{majorities, missing_for_quorum};
 use synod_adapter::ids::Node;
 use synod_adapter::time::Instant;
 use synod_check::checkers::checker::Checker;
-use synod_check::checkers::jury::{CheckFilter, UNEXPLAINED_HALT};
+use synod_check::checkers::filter::{CheckFilter, UNEXPLAINED_HALT};
 use synod_check::checkers::progress::ProgressChecker;
 use synod_check::panics::{CaughtPanic, catch_panic};
+use synod_check::trace::event_log::EventLogRecorder;
+use synod_check::trace::history_recorder::HistoryRecorder;
 use synod_check::trace::observer::Observer;
-use synod_check::trace::recorder::HistoryRecorder;
 use synod_check::trace::spacetime::SpacetimeRecorder;
-use synod_check::trace::tale::EventLogRecorder;
-use synod_check::verdict::undecided::InconclusiveReason;
+use synod_check::verdict::inconclusive::InconclusiveReason;
 use synod_check::verdict::{Failure, FinalCheck, OUT_OF_MEMORY, TestOracle};
 use synod_reports::fingerprint::with_note;
 use synod_reports::record::{Operations, ServiceMetrics, Verdict};
 use synod_scenario::choices::Branch;
-use synod_scenario::choices::strike::{CrashKind, CrashPoint};
+use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
 use synod_scenario::fault::FaultBudget;
-use synod_scenario::plan::{Plan, length};
+use synod_scenario::plan::{Plan, run_length};
 
 use crate::world::world::{UnexplainedHalt, World};
 
 /// The memory limit of the simulated world, about 100 times a typical run's use.
 ///
-/// A run that exceeds the limit gets the verdict `lost`. [Longer](synod_scenario::plan::length)
+/// A run that exceeds the limit gets the verdict `lost`. [Longer](synod_scenario::plan::run_length)
 /// runs have a higher limit. Observers are not counted, so the verdict does not depend on them.
 pub const ACCOUNTED_BYTES_MAX: u64 = 256 << 20;
 /// The number of events between two checks of the memory limit.
@@ -431,7 +431,8 @@ impl<J: TestOracle> Run<J> {
 
     /// Fails if the world exceeds its memory limit.
     pub(super) fn check_memory(&self) -> StepResult {
-        let limit = length::memory_limit(ACCOUNTED_BYTES_MAX, length::length(&self.plan.end));
+        let limit =
+            run_length::memory_limit(ACCOUNTED_BYTES_MAX, run_length::length(&self.plan.end));
         if self.world.accounted_bytes() <= limit {
             return Ok(());
         }

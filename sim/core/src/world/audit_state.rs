@@ -1,13 +1,13 @@
 //! The choice of the points at which a run is audited.
 
-use synod_adapter::contract::Links;
+use synod_adapter::assumptions::Links;
 use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::{Claim, Reader};
 use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 use synod_scenario::plan::Plan;
 
-use super::pledge::{FencingFault, FencingMessage, FencingSample};
+use super::fencing_audit::{FencingFault, FencingMessage, FencingSample};
 
 /// Under [`AuditSampling::Random`], one in this many eligible promises is audited.
 const PROMISE_ONE_IN: u64 = 12;

@@ -6,7 +6,7 @@
 //!
 //! All arithmetic is on integers, and [`Clock::true_time`] is the exact inverse of [`Clock::now`].
 
-use synod_adapter::contract::Clocks;
+use synod_adapter::assumptions::Clocks;
 use synod_adapter::process::Now;
 use synod_adapter::time::{Instant, Span};
 use synod_scenario::plan;

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use synod_adapter::declared::FaultModel;
+use synod_adapter::fault_model::FaultModel;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{ProbeLevel, Setup, Subject};
 use synod_adapter::time::Span;
 use synod_scenario::fault::{Fault, Partition};
 use synod_scenario::plan::{Plan, Verb};
 
-use super::audit;
+use super::quorum_audit;
 
 /// The plan, the system under test and its settings. Cheap to clone.
 #[derive(Clone)]
@@ -26,7 +26,7 @@ pub(super) struct RunConfig {
 impl RunConfig {
     pub fn new(plan: Arc<Plan>, subject: &'static dyn Subject, setup: Setup) -> Self {
         Self {
-            audit_plan: Arc::new(audit::plan(&plan)),
+            audit_plan: Arc::new(quorum_audit::plan(&plan)),
             plan,
             subject,
             restart_setup: setup.after_restart().map(Arc::new),

@@ -7,17 +7,17 @@ use std::ops::ControlFlow;
 use synod_adapter::ids::{Endpoint, Node};
 use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::{Event, MessageFate, Stamp};
-use synod_check::trace::logged;
+use synod_check::trace::log_capture;
 use synod_check::trace::observer::Observer;
 use synod_scenario::choices::{DecisionSource, PPM_CERTAIN, StreamKey};
 use synod_scenario::plan::{Distribution, Plan};
 
-use super::agenda::EventQueue;
+use super::counters::{Effect, Milestone, RunCounters};
 use super::digest::{Digest, DigestTag};
-use super::due::{Packet, Port, ScheduledEvent};
+use super::event_queue::EventQueue;
 use super::fault_counts::{FaultCounts, Site};
 use super::overrides::Overrides;
-use super::tally::{Effect, Milestone, RunCounters};
+use super::scheduled_event::{Packet, Port, ScheduledEvent};
 
 /// [`Observer`] without its `Clone` bound, so that it can be a trait object.
 pub(super) trait DynObserver {
@@ -141,7 +141,7 @@ impl Context<'_> {
     /// not depend on recording.
     #[inline]
     pub fn emit_engine_logs(&mut self, node: Node) {
-        for text in logged::take_captured() {
+        for text in log_capture::take_captured() {
             let event = Event::Noted { node, text: &text };
             let _ = self.observer.observe(self.stamp(), &event);
         }

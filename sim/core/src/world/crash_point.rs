@@ -3,10 +3,10 @@
 use synod_adapter::ids::Node;
 use synod_adapter::process::Output;
 use synod_port::files::OpId;
-use synod_scenario::choices::strike::{CrashKind, CrashPoint};
+use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
 
-use super::pledge::FencingSample;
-use super::watch::IoWindowTracker;
+use super::fencing_audit::FencingSample;
+use super::io_windows::IoWindowTracker;
 
 /// A crash point that waits for the next step of a replica.
 #[derive(Clone, Copy, Debug)]

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 
 use synod_adapter::ids::{FaultNumber, Node};
 
-use super::due::Port;
-use super::tally::Effect;
+use super::counters::Effect;
+use super::scheduled_event::Port;
 
 /// The place where an effect occurs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

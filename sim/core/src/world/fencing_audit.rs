@@ -13,7 +13,7 @@
 //! A fork assumes only an asynchronous network, disks that keep synced data, and kinds of fault
 //! that the plan contains. Every fork is therefore a run that could have happened.
 
-use synod_adapter::contract::Links;
+use synod_adapter::assumptions::Links;
 use synod_adapter::ids::Node;
 use synod_port::files::Bytes;
 use synod_scenario::fault::{Fault, MessageFault};

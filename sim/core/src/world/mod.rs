@@ -30,34 +30,34 @@
 //! - Instrumentation events never decide which replica a fault hits or when a script step
 //!   completes, so the digest is the same with and without instrumentation.
 
-pub mod agenda;
-pub mod audit;
 mod audit_state;
-pub mod bookmark;
 mod clients;
 pub mod clock;
 mod config;
 mod context;
+pub mod counters;
 mod crash_point;
 mod digest;
 pub mod disk;
-mod due;
+pub mod event_queue;
 mod fault_counts;
+pub mod fencing_audit;
+pub mod injected_faults;
 mod instrumentation;
-pub mod ledger;
-pub mod leftover;
+pub mod io_windows;
+pub mod leaked_files;
 mod machine;
 mod nemesis;
 mod network;
 mod overrides;
-pub mod pinging;
-pub mod pledge;
+pub mod ping_benchmark;
+pub mod quorum_audit;
+mod scheduled_event;
+pub mod script_cursor;
 mod script_messages;
 mod simulation;
 mod storage_checks;
-pub mod tally;
 mod trackers;
-pub mod watch;
 #[expect(
     clippy::module_inception,
     reason = "the file is named after its main type"

@@ -3,7 +3,7 @@
 use synod_adapter::ids::Node;
 use synod_adapter::process::{FactLevel, Subject};
 use synod_adapter::time::{Instant, Span};
-use synod_check::checkers::jury::EXPECTATION;
+use synod_check::checkers::filter::EXPECTATION;
 use synod_check::trace::event::Outcome;
 use synod_check::verdict::Failure;
 use synod_linearizability::history::operation::{Return, Text};
@@ -12,7 +12,7 @@ use synod_scenario::plan::{Expectation, ExpectedOutcome, Plan, Verb, When};
 
 use super::clients::client::{Finished, Purpose};
 use super::context::Context;
-use super::due::ScheduledEvent;
+use super::scheduled_event::ScheduledEvent;
 use super::script_messages;
 
 /// The pause between two reads of a key whose value a step expects.

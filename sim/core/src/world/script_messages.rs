@@ -7,11 +7,11 @@ use synod_adapter::ids::{Client, Node};
 use synod_adapter::time::Span;
 use synod_check::trace::event::Outcome;
 use synod_linearizability::history::operation::{Return, Text};
-use synod_scenario::asking::SlotRange;
+use synod_scenario::client_step_form::SlotRange;
 use synod_scenario::fault::ReplicaTarget;
 use synod_scenario::plan::Expectation;
 
-use super::audit::format_nodes;
+use super::quorum_audit::format_nodes;
 
 /// The state that was found when an expectation failed.
 pub(super) enum Observed<'a> {

@@ -6,8 +6,8 @@ use synod_adapter::time::Instant;
 
 use super::config::RunConfig;
 use super::disk::Disk;
-use super::ledger::InjectedFaultLog;
-use super::leftover::LeakedFiles;
+use super::injected_faults::InjectedFaultLog;
+use super::leaked_files::LeakedFiles;
 use super::machine::Machine;
 
 /// A halt, or a report of corruption, that no injected fault explains.

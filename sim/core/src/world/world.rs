@@ -14,22 +14,22 @@ use synod_check::trace::observer::Observer;
 use synod_check::verdict::Failure;
 use synod_reports::record::{Operations, ServiceMetrics};
 use synod_scenario::choices::DecisionSource;
-use synod_scenario::choices::loose::UnsyncedItem;
+use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
 use synod_scenario::choices::overrides::Override;
-use synod_scenario::choices::strike::{CrashKind, CrashPoint};
+use synod_scenario::choices::unsynced::UnsyncedItem;
 use synod_scenario::plan::Plan;
 
-use super::audit::QuorumReadResult;
-use super::bookmark::ExpectationFilter;
 use super::clients::client::Purpose;
 use super::config::RunConfig;
-use super::ledger::{InjectedFaultLog, RequiredAvailability};
-use super::leftover::LeakedFiles;
-use super::pledge::{FencingFault, FencingSample};
+use super::counters::{Effect, Milestone};
+use super::fencing_audit::{FencingFault, FencingSample};
+use super::injected_faults::{InjectedFaultLog, RequiredAvailability};
+use super::io_windows::IoWindowTracker;
+use super::leaked_files::LeakedFiles;
+use super::quorum_audit::QuorumReadResult;
+use super::script_cursor::ExpectationFilter;
 use super::simulation::{DynSimulation, Simulation};
 pub use super::storage_checks::UnexplainedHalt;
-use super::tally::{Effect, Milestone};
-use super::watch::IoWindowTracker;
 
 /// A simulated cluster: replicas with their disks and clocks, clients, the network and the faults.
 ///
@@ -503,7 +503,7 @@ impl<O: Observer> World<O> {
     }
 }
 
-/// The [last-quorum audit](super::audit).
+/// The [last-quorum audit](super::quorum_audit).
 impl<O: Observer> World<O> {
     /// Makes audits far more frequent, and aims them at suspicious points.
     ///
@@ -583,7 +583,7 @@ impl<O: Observer> World<O> {
     }
 }
 
-/// The [fencing audit](super::pledge).
+/// The [fencing audit](super::fencing_audit).
 impl<O: Observer> World<O> {
     /// Returns the message that was picked for the fencing audit since the last call.
     pub const fn take_fencing_sample(&mut self) -> Option<FencingSample> {

@@ -22,13 +22,13 @@
 use std::collections::BTreeMap;
 
 use crate::checker::budget::{Budget, Exhausted};
+use crate::checker::indeterminate_sets::IndeterminateSets;
 use crate::checker::machine::{DynMachine, Machine};
 use crate::checker::mask::Mask;
+use crate::checker::memory_accounting::{ChunkedList, vec_bytes};
+use crate::checker::order_tree::OrderTree;
 use crate::checker::partition::{NO_RETURN, Step};
-use crate::checker::path::OrderTree;
-use crate::checker::room::{ChunkedList, vec_bytes};
 use crate::checker::sort::sort_by_packed_key;
-use crate::checker::used::IndeterminateSets;
 use crate::history::spec::Effect;
 use crate::history::table::{IndexTable, mix};
 

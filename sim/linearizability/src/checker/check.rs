@@ -1,11 +1,11 @@
 //! Checks a history of registers key by key, smallest key first, and stops at the first violation.
 
 use crate::checker::budget::{Budget, Exhausted};
-use crate::checker::chain::{Method, PartitionReport, PartitionVerdict, check_partition};
 use crate::checker::contradiction::Contradiction;
 use crate::checker::partition::{Partition, TimedOperation, ValueRenumbering};
+use crate::checker::pipeline::{Method, PartitionReport, PartitionVerdict, check_partition};
+use crate::checker::program_order::program_order_constraints;
 use crate::checker::sort::sort_by_packed_key;
-use crate::checker::turns::program_order_constraints;
 use crate::checker::witness::OrderViolation;
 use crate::history::recorded::{NEVER, Outcome, RecordedHistory};
 

@@ -1,6 +1,6 @@
 //! The memoised depth-first search (Wing and Gong, 1993; Lowe, 2017).
 //!
-//! It uses the configurations and pruning rules of the [breadth-first search](super::search), but
+//! It uses the configurations and pruning rules of the [breadth-first search](super::breadth_first), but
 //! follows one order until it succeeds or gets stuck. It is fast on a linearizable history with
 //! many pending operations, where most orders succeed. On a non-linearizable history it must try
 //! every order, and it needs more memory, because it keeps every configuration that it has visited.
@@ -8,16 +8,16 @@
 //! It first tries the candidates that make the next returning operation legal. Within each group it
 //! tries completed operations by earliest return, then indeterminate operations.
 
-use crate::checker::budget::{Budget, Exhausted};
-use crate::checker::machine::{DynMachine, Machine};
-use crate::checker::mask::{Mask, next_common};
-use crate::checker::partition::{NO_RETURN, Step};
-use crate::checker::path::OrderTree;
-use crate::checker::room::{ChunkedList, vec_bytes};
-use crate::checker::search::{
+use crate::checker::breadth_first::{
     Configuration, Remember, SearchInput, SearchResult, comparison_steps, max_pending,
 };
-use crate::checker::used::IndeterminateSets;
+use crate::checker::budget::{Budget, Exhausted};
+use crate::checker::indeterminate_sets::IndeterminateSets;
+use crate::checker::machine::{DynMachine, Machine};
+use crate::checker::mask::{Mask, next_common};
+use crate::checker::memory_accounting::{ChunkedList, vec_bytes};
+use crate::checker::order_tree::OrderTree;
+use crate::checker::partition::{NO_RETURN, Step};
 use crate::history::spec::Effect;
 use crate::history::table::{IndexTable, mix};
 

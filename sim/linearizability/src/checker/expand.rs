@@ -4,10 +4,12 @@
 //! A configuration is *unobserved* if no operation has seen the effect of its latest optional step.
 //! A blind write is not tried from there, because the same result is reachable without that step.
 
+use crate::checker::breadth_first::{
+    BreadthFirstSearch, Configuration, Progress, comparison_steps,
+};
 use crate::checker::budget::Exhausted;
 use crate::checker::machine::Machine;
 use crate::checker::mask::{Mask, next_common};
-use crate::checker::search::{BreadthFirstSearch, Configuration, Progress, comparison_steps};
 use crate::history::spec::Effect;
 
 /// A pending operation that may be linearized next.
@@ -240,10 +242,10 @@ mod tests {
     use std::cell::Cell;
 
     use super::*;
+    use crate::checker::breadth_first::{Remember, SearchInput, SearchResult};
     use crate::checker::budget::Budget;
     use crate::checker::partition::{Partition, TimedOperation, ValueRenumbering};
     use crate::checker::register::RegisterMachine;
-    use crate::checker::search::{Remember, SearchInput, SearchResult};
     use crate::history::recorded::{NEVER, RegisterOperation};
     use crate::history::values::{ABSENT, ValueId, Values};
 

@@ -7,10 +7,10 @@
 use std::collections::BTreeMap;
 
 use crate::checker::budget::Budget;
-use crate::checker::chain::{PartitionVerdict, check_partition};
 use crate::checker::check::KeyIndex;
 use crate::checker::online::OnlineChecker;
 use crate::checker::partition::{Partition, TimedOperation, ValueRenumbering};
+use crate::checker::pipeline::{PartitionVerdict, check_partition};
 use crate::history::operation::Text;
 use crate::history::recorded::{LogPosition, RecordedHistory, RegisterOperation};
 use crate::history::values::{ABSENT, ValueId};

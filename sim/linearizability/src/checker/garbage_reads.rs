@@ -116,9 +116,9 @@ pub fn find_garbage_read(
 
 #[cfg(test)]
 mod tests {
-    use crate::checker::answer::text;
     use crate::checker::budget::Budget;
     use crate::checker::check::Verdict;
+    use crate::checker::explanation::text;
     use crate::checker::models::check_model;
     use crate::history::input::{BuiltinModel, Format, read};
 

@@ -1,7 +1,7 @@
 //! Interned sets of indeterminate operations that a configuration has linearized. Most
 //! configurations have the empty set and many share a set, so each set is stored once.
 
-use crate::checker::room::vec_bytes;
+use crate::checker::memory_accounting::vec_bytes;
 use crate::history::table::{IndexTable, mix};
 
 /// The interned sets of one search. Id 0 is the empty set.

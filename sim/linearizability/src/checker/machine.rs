@@ -6,7 +6,7 @@
 
 use std::hash::{Hash, Hasher};
 
-use crate::checker::room::ChunkedList;
+use crate::checker::memory_accounting::ChunkedList;
 use crate::history::spec::{Effect, SequentialSpec};
 use crate::history::table::{DeterministicHasher, IndexTable};
 

@@ -18,52 +18,52 @@
 //! | job | modules |
 //! |---|---|
 //! | check a whole history | [`models`] (any built-in model), [`check`] (registers) |
-//! | order the events of one key | [`partition`], `turns` (program order at equal timestamps) |
-//! | try the register algorithms, cheapest first | [`chain`] |
+//! | order the events of one key | [`partition`], `program_order` (program order at equal timestamps) |
+//! | try the register algorithms, cheapest first | [`pipeline`] |
 //! | replay the log order, in linear time | [`witness`], [`repair`] |
 //! | decide unique writes, in O(n log n) | [`zones`], [`restriction`] |
-//! | fast paths for other models | `unmade`, `set_order`, `queue_order`, `counter` |
-//! | decide any history | [`search`] (breadth first), [`depth`], [`portfolio`] (both), [`budget`] |
+//! | fast paths for other models | `garbage_reads`, `set_order`, `queue_order`, `counter` |
+//! | decide any history | [`breadth_first`] (breadth first), [`depth_first`], [`portfolio`] (both), [`budget`] |
 //! | state machines for the searches | [`machine`], [`register`] |
-//! | explain a violation | [`answer`], [`contradiction`] |
+//! | explain a violation | [`explanation`], [`contradiction`] |
 //! | warn when a verdict depends on a convention | [`sensitivity`] |
-//! | record a history during a simulation | [`online`], [`aftermath`] (final reads) |
-//! | test and benchmark | [`plain`] (reference search), [`generate`], [`pending`] |
+//! | record a history during a simulation | [`online`], [`final_reads`] (final reads) |
+//! | test and benchmark | [`reference_search`] (reference search), [`generate`], [`benchmark_histories`] |
 
-pub mod aftermath;
-pub mod answer;
+mod append_order;
+pub mod benchmark_histories;
+pub mod breadth_first;
 pub mod budget;
-pub mod chain;
-mod chains;
 pub mod check;
 pub mod contradiction;
 mod counter;
-pub mod depth;
-mod explore;
+pub mod depth_first;
+mod expand;
+pub mod explanation;
+pub mod final_reads;
+mod garbage_reads;
 pub mod generate;
+mod indeterminate_sets;
 pub mod machine;
 pub mod mask;
+mod memory_accounting;
 pub mod models;
 pub mod online;
+mod order_tree;
 pub mod partition;
-mod path;
-pub mod pending;
-pub mod plain;
+pub mod pipeline;
 pub mod portfolio;
+mod program_order;
 mod queue_order;
+pub mod reference_search;
 pub mod register;
 pub mod repair;
 pub mod restriction;
-mod room;
-pub mod search;
 #[cfg(feature = "readers")]
 pub mod sensitivity;
 mod set_order;
 mod sort;
 #[cfg(test)]
 pub(crate) mod tests;
-mod turns;
-mod unmade;
-mod used;
 pub mod witness;
 pub mod zones;

@@ -5,19 +5,19 @@
 //! per group that transactions connect. The check first looks for results that no operation can
 //! have produced. It then decides each part with the model's fast path, or else with both searches.
 
-use crate::checker::answer::{
-    Explanation, FailurePoint, bisect_shortest_prefix, explain, find_failure_point,
-};
+use crate::checker::breadth_first::{Remember, SearchResult, search};
 use crate::checker::budget::Budget;
-use crate::checker::chain::{Method, PartitionReport, PartitionVerdict, check_by_search};
 use crate::checker::check::{KeyIndex, Report, Verdict, check, check_keys_in_rounds};
 use crate::checker::contradiction::Contradiction;
 use crate::checker::counter::{Counter, CounterMachine, CounterOperation};
+use crate::checker::explanation::{
+    Explanation, FailurePoint, bisect_shortest_prefix, explain, find_failure_point,
+};
+use crate::checker::garbage_reads::{ValueUse, find_garbage_read};
 use crate::checker::machine::{DynMachine, Interner, Machine, SpecMachine};
 use crate::checker::partition::{Partition, TimedOperation, ValueRenumbering};
-use crate::checker::search::{Remember, SearchResult, search};
-use crate::checker::turns::{ProgramOrderMachine, program_order_constraints};
-use crate::checker::unmade::{ValueUse, find_garbage_read};
+use crate::checker::pipeline::{Method, PartitionReport, PartitionVerdict, check_by_search};
+use crate::checker::program_order::{ProgramOrderMachine, program_order_constraints};
 use crate::checker::{queue_order, set_order};
 use crate::history::data_type::{BuiltinModel, DataType};
 use crate::history::multi_register::{Access, MultiRegister, accesses};

@@ -1,8 +1,8 @@
 //! Records how a search reached each configuration, so that it can return a linearization.
 
 use crate::checker::machine::Machine;
+use crate::checker::memory_accounting::vec_bytes;
 use crate::checker::partition::Step;
-use crate::checker::room::vec_bytes;
 use crate::history::spec::Effect;
 
 /// The tree of partial linearizations that a search has explored. Node 0 is the empty order.

@@ -1,15 +1,15 @@
 //! Checks one register by trying the algorithms from cheapest to most expensive.
 
+use crate::checker::breadth_first::SearchResult;
 use crate::checker::budget::{Budget, Exhausted};
 use crate::checker::contradiction::Contradiction;
 use crate::checker::machine::Machine;
 use crate::checker::partition::{LogPositions, NO_RETURN, Partition, Step};
 use crate::checker::portfolio::{SearchKind, search_portfolio};
+use crate::checker::program_order::ProgramOrderMachine;
 use crate::checker::register::RegisterMachine;
 use crate::checker::repair::repair;
 use crate::checker::restriction::{confirm_by_search, refute_unique_writes};
-use crate::checker::search::SearchResult;
-use crate::checker::turns::ProgramOrderMachine;
 use crate::checker::witness::{OrderViolation, log_order, replay};
 use crate::checker::zones::{Zones, zones};
 

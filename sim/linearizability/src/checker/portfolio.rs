@@ -5,14 +5,14 @@
 //! cost is a small multiple of that of the faster search. Slices are counted in steps, so the
 //! result is deterministic.
 
+use crate::checker::breadth_first::{
+    BreadthFirstSearch, Remember, SearchInput, SearchResult, max_pending,
+};
 use crate::checker::budget::Budget;
-use crate::checker::depth::DepthFirstSearch;
+use crate::checker::depth_first::DepthFirstSearch;
 use crate::checker::machine::{DynMachine, Machine};
 use crate::checker::mask::Mask;
 use crate::checker::partition::Step;
-use crate::checker::search::{
-    BreadthFirstSearch, Remember, SearchInput, SearchResult, max_pending,
-};
 
 /// The search that produced a result.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -158,9 +158,9 @@ mod tests {
     use proptest::test_runner::TestRunner;
 
     use super::*;
-    use crate::checker::answer::explain;
     use crate::checker::budget::Budget;
     use crate::checker::check::{Verdict, check};
+    use crate::checker::explanation::explain;
     use crate::checker::models::check_model;
     use crate::checker::tests::registers::recorded;
     use crate::checker::tests::small_registers::{

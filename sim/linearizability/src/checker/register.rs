@@ -8,8 +8,8 @@
 //! state that is a prefix of no such value is dead.
 
 use crate::checker::machine::Machine;
+use crate::checker::memory_accounting::vec_bytes;
 use crate::checker::partition::{NO_RETURN, Partition, Step};
-use crate::checker::room::vec_bytes;
 use crate::history::recorded::RegisterOperation;
 use crate::history::spec::Effect;
 use crate::history::table::{IndexTable, mix};

@@ -9,13 +9,13 @@
 //! This has two uses: confirming a zone contradiction with an independent search, and applying
 //! zones to a history in which only some values are written once.
 
+use crate::checker::breadth_first::SearchResult;
 use crate::checker::budget::Budget;
 use crate::checker::contradiction::Contradiction;
-use crate::checker::depth::depth_first;
+use crate::checker::depth_first::depth_first;
 use crate::checker::machine::DynMachine;
 use crate::checker::partition::{NO_RETURN, Partition, ProgramOrder, Step};
 use crate::checker::register::RegisterMachine;
-use crate::checker::search::SearchResult;
 use crate::checker::zones::{Zones, zones};
 use crate::history::recorded::RegisterOperation;
 use crate::history::values::{ABSENT, ValueId};

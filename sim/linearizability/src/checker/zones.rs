@@ -18,7 +18,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use crate::checker::chains::AppendParser;
+use crate::checker::append_order::AppendParser;
 use crate::checker::contradiction::Contradiction;
 use crate::checker::partition::{NO_RETURN, Partition};
 use crate::checker::sort::sort_by_packed_key;

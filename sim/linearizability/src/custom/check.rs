@@ -5,15 +5,15 @@
 
 use std::collections::BTreeMap;
 
+use crate::checker::breadth_first::SearchResult;
 use crate::checker::budget::Budget;
-use crate::checker::chain::{PartitionReport, PartitionVerdict};
 use crate::checker::check::{KeyIndex, Verdict, check_keys_in_rounds};
 use crate::checker::machine::{DynMachine, Machine, SpecMachine};
 use crate::checker::partition::{Partition, Step, TimedOperation, ValueRenumbering};
+use crate::checker::pipeline::{PartitionReport, PartitionVerdict};
 use crate::checker::portfolio::{
     PortfolioResult, SearchKind, search_portfolio, search_portfolio_with_order,
 };
-use crate::checker::search::SearchResult;
 use crate::checker::witness::replay;
 use crate::custom::history::{History, OperationId, Status};
 use crate::custom::model::Model;

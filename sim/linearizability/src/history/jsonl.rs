@@ -154,7 +154,7 @@ mod tests {
             write(&history, &mut text).expect("writing to a Vec cannot fail");
             let back = read(&text[..], Format::Auto, BuiltinModel::KeyValue).expect("a history");
             let shown = |history: &RecordedHistory| -> Vec<String> {
-                let json = crate::checker::answer::json::operation;
+                let json = crate::checker::explanation::json::operation;
                 let mut stripped = history.clone();
                 stripped
                     .operations

@@ -7,7 +7,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::choices::loose::UnsyncedItem;
+use crate::choices::unsynced::UnsyncedItem;
 
 /// A fault that is injected at an exact point in a step, with its outcome on the disk.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

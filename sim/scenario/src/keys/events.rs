@@ -5,8 +5,8 @@ use synod_linearizability::history::operation::Action;
 use super::faults::TARGET;
 use super::{COUNT, MS, TIME, TIME_MAX};
 use crate::fault::FaultBudget;
-use crate::verbs::{FAULT_KEYS, HealScopeForm};
-use crate::vocabulary::{Key, Table, ValueKind, concat_keys, keys, keywords};
+use crate::key_types::{Key, Table, ValueKind, concat_keys, keys, keywords};
+use crate::step_form::{FAULT_KEYS, HealScopeForm};
 use crate::workload::OPERATIONS_MAX;
 
 /// A `[[step]]` entry.

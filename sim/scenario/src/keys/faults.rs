@@ -4,9 +4,9 @@ use super::{COUNT, RATE, TIME, quantity};
 use crate::fault::{
     CrashTiming, DiskTriggerOp, PartitionShape, ReleaseEvent, Trigger, UnsyncedSurvival,
 };
+use crate::key_types::{Key, Table, ValueKind, concat_keys, keys, keywords};
 use crate::names::NameCategory;
 use crate::units::{Drift, Offset};
-use crate::vocabulary::{Key, Table, ValueKind, concat_keys, keys, keywords};
 
 /// The names of the partition shapes.
 pub const SHAPES: &[&str] = keywords!(PartitionShape);

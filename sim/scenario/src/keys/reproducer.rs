@@ -3,10 +3,10 @@
 use synod_adapter::ids::REPLICAS_MAX;
 
 use super::TIME;
+use crate::choices::crash_point::CrashKind;
 use crate::choices::overrides::DiskOpKind;
-use crate::choices::strike::CrashKind;
+use crate::key_types::{Table, ValueKind, keys, keywords};
 use crate::names::NameCategory;
-use crate::vocabulary::{Table, ValueKind, keys, keywords};
 
 const U32_MAX: i128 = u32::MAX as i128;
 const U64_MAX: i128 = u64::MAX as i128;

@@ -4,10 +4,10 @@ use synod_adapter::ids::REPLICAS_MAX;
 
 use super::{COUNT, HOUR, MS, RATE, SECOND, SIZE, TIME, TIME_MAX, quantity};
 use crate::fault::NonCoreFault;
+use crate::key_types::{Table, UnitInfo, ValueKind, keys, keywords};
 use crate::names::NameCategory;
 use crate::select::CLIENTS_MAX;
 use crate::units::{Drift, Offset, Pace};
-use crate::vocabulary::{Table, UnitInfo, ValueKind, keys, keywords};
 use crate::workload::OPERATIONS_MAX;
 
 const _: () = assert!(REPLICAS_MAX == 9, "the help of `replicas` states the limit");

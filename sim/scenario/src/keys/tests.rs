@@ -6,20 +6,20 @@ use toml::Value;
 use toml::de::DeValue;
 
 use super::{DISTRIBUTION, FILE, STEP};
-use crate::asking::AllowedOutcome;
+use crate::client_step_form::AllowedOutcome;
 use crate::deserializer::deserialize;
 use crate::fault_form::ClientShare;
 use crate::form::FileForm;
+use crate::key_types::{Key, Table, ValueKind, keywords};
 use crate::load::{Loaded, parse_with_warnings};
 use crate::names::NameCategory;
 use crate::plan::draw::draw;
 use crate::plan::{Plan, Verb};
 use crate::problem::{LoadError, Problem, Source};
 use crate::select::{PARTITION_ROLES, ROLES};
+use crate::step_form::FAULT_KEYS;
 use crate::test_names::names;
-use crate::verbs::FAULT_KEYS;
-use crate::vocabulary::{Key, Table, ValueKind, keywords};
-use crate::{matrix, spelling};
+use crate::{matrix, validate_keys};
 
 /// The keys that lead from the top level to a table, each with the table that contains it.
 #[derive(Clone, Default)]
@@ -196,7 +196,7 @@ fn serde_structs_and_validation_accept_the_declared_values() {
                 let text = path.file(&with(table, key.name, &sample));
                 let file = DeValue::parse(&text).unwrap();
                 let document = file.get_ref().as_table().unwrap();
-                let errors = spelling::check(document, &names, &Source::default());
+                let errors = validate_keys::check(document, &names, &Source::default());
                 assert_eq!(errors, [], "{text}");
                 assert_eq!(deserialize::<FileForm>(&file).err(), None, "{text}");
             }

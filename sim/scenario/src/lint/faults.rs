@@ -11,9 +11,9 @@ use crate::form::{FileForm, Maybe};
 use crate::model::is_unlimited;
 use crate::problem::{Problem, Source};
 use crate::select::{ReplicaSelection, SideMember};
+use crate::step_form::FaultForm;
 use crate::units::{Count, Time, Unit};
 use crate::value::{Choice, Ranged, name};
-use crate::verbs::FaultForm;
 use crate::workload;
 
 /// A fault of a step or of the nemesis, with its span in the source.

@@ -5,8 +5,8 @@ use toml::Spanned;
 use super::faults::written;
 use crate::form::FileForm;
 use crate::problem::{Problem, Source};
+use crate::step_form::{FaultForm, StepForm};
 use crate::units::{Time, show};
-use crate::verbs::{FaultForm, StepForm};
 
 pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem>) {
     times(file, warnings);

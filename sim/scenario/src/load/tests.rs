@@ -1,13 +1,13 @@
 //! Tests of loading whole files: the resulting scenarios, errors and warnings.
 
-mod cuts;
 mod extending;
+mod faults;
 mod length;
 mod matrix;
 mod names;
 mod overrides;
-mod own;
 mod selectors;
+mod subject;
 mod values;
 
 use crate::test_names::names;

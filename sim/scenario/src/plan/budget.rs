@@ -12,7 +12,7 @@ use synod_adapter::ids::Node;
 use crate::fault::FaultBudget;
 use crate::form::Core;
 use crate::model::Scenario;
-use crate::plan::dice::{PlanKey, PlanRng};
+use crate::plan::rng::{PlanKey, PlanRng};
 use crate::select::ReplicaSelection;
 
 /// The replicas that may lose data, and the replicas that are healed.

@@ -7,23 +7,23 @@ use synod_adapter::time::{Instant, Span};
 use synod_linearizability::history::operation::Text;
 use toml::Spanned;
 
-use crate::asking::AllowedOutcome;
 use crate::check::{ELECTION, EVENTS, HEARTBEAT, SEGMENT_UNIT};
 use crate::choices::PPM_CERTAIN;
+use crate::client_step_form::AllowedOutcome;
 use crate::fault::NonCoreFault;
 use crate::form::{Maybe, MixForm, WorkloadForm};
 use crate::model::{Condition, Expect, Scenario, Verb as ScenarioVerb, When as ScenarioWhen};
 use crate::plan::budget::Budget;
-use crate::plan::dice::{PlanKey, PlanRng, PlanStream};
 use crate::plan::entries::{self, EntryDraw};
 use crate::plan::faults::Targets;
+use crate::plan::rng::{PlanKey, PlanRng, PlanStream};
 use crate::plan::{
     Checks, Clock, Cluster, Disk, Distribution, Expectation, ExpectedOutcome, Heal, HealScope,
     Network, OperationMix, Plan, RunLimits, Step, TimedFault, Verb, When, Workload, timeline,
 };
+use crate::step_form::HealScopeForm;
 use crate::units::{Count, Size, Unit};
 use crate::value::{Choice, DistributionForm, PerReplica, Ranged};
-use crate::verbs::HealScopeForm;
 
 /// Returns the plan of a scenario for this seed. The result is the same on every machine.
 #[must_use]

@@ -7,18 +7,18 @@
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::ids::{Client, Node};
 
-use crate::aim_form::MessageFilterForm;
 use crate::fault::{
     CrashTiming, DiskTriggerOp, Fault, LinkFault, MessageFault, MessageFilter, Partition,
     PartitionShape, ReplicaTarget, SectorSelection, Side, Trigger,
 };
 use crate::fault_form::{BitRotForm, ClientAssignment, ClientShare, PartitionForm, WhenForm};
-use crate::kinds::MessageKinds;
-use crate::plan::dice::PlanStream;
+use crate::message_fault_form::MessageFilterForm;
+use crate::message_kinds::MessageKinds;
+use crate::plan::rng::PlanStream;
 use crate::select::{ReplicaSelection, SideMember};
+use crate::step_form::FaultForm;
 use crate::units::Count;
 use crate::value::{Choice, Ranged};
-use crate::verbs::FaultForm;
 
 /// The replicas and clients that a fault can target.
 pub struct Targets<'a> {

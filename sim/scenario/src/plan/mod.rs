@@ -9,14 +9,14 @@
 //! client or the background network faults therefore changes no other random decision.
 
 pub mod budget;
-pub mod dice;
 pub mod draw;
 mod entries;
 pub mod faults;
-pub mod length;
-pub mod pin;
-mod pin_steps;
-mod pin_text;
+pub mod reproducer;
+mod reproducer_steps;
+mod reproducer_values;
+pub mod rng;
+pub mod run_length;
 #[doc(hidden)]
 pub mod samples;
 #[cfg(test)]
@@ -28,8 +28,8 @@ use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::{Instant, Span};
 use synod_linearizability::history::operation::Call;
 
+use crate::choices::crash_point::CrashPoint;
 use crate::choices::overrides::Override;
-use crate::choices::strike::CrashPoint;
 use crate::choices::{Branch, Strategy};
 use crate::fault::{Fault, FaultBudget, NonCoreFault, ReplicaTarget, Trigger};
 

@@ -10,14 +10,14 @@ use synod_adapter::settings::EngineSettings;
 
 use crate::choices::Branch;
 use crate::choices::Strategy;
+use crate::choices::crash_point::CrashPoint;
 use crate::choices::overrides::{
     DiskOpSelector, DiskOverride, MessageOverride, MessageSelector, Override,
 };
-use crate::choices::strike::CrashPoint;
 use crate::fault::{FaultBudget, NonCoreFault};
 use crate::form::Repro;
-use crate::plan::pin_steps::{format_fault, script_step};
-use crate::plan::pin_text::{
+use crate::plan::reproducer_steps::{format_fault, script_step};
+use crate::plan::reproducer_values::{
     distribution, join, nodes, quoted, span, time, unit, unquoted_span, word,
 };
 use crate::plan::{Plan, TimedFault};

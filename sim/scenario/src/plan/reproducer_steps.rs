@@ -4,13 +4,13 @@ use std::fmt::Write;
 
 use synod_linearizability::history::operation::{Action, Call};
 
-use crate::asking::SlotRange;
+use crate::client_step_form::SlotRange;
 use crate::fault::{
     CrashTiming, Fault, LinkFault, MessageFault, MessageFilter, Partition, ReplicaTarget, Side,
     Trigger,
 };
-use crate::kinds::ANY;
-use crate::plan::pin_text::{join, nodes, quoted, span, text, time, unit, word};
+use crate::message_kinds::ANY;
+use crate::plan::reproducer_values::{join, nodes, quoted, span, text, time, unit, word};
 use crate::plan::{Expectation, ExpectedOutcome, HealScope, Step, Verb, When};
 use crate::units::{Drift, Offset, Rate};
 

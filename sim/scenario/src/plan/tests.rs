@@ -11,20 +11,20 @@ use synod_port::files::FileName;
 use toml::Spanned;
 
 use crate::choices::Branch;
-use crate::choices::loose::{UnsyncedItem, UnsyncedPart};
+use crate::choices::crash_point::{CrashKind, CrashPoint};
 use crate::choices::overrides::{
     DiskOpKind, DiskOpSelector, DiskOverride, MessageOverride, MessageSelector, Override,
 };
-use crate::choices::strike::{CrashKind, CrashPoint};
+use crate::choices::unsynced::{UnsyncedItem, UnsyncedPart};
+use crate::default_suite::DefaultSuite;
 use crate::embedded;
 use crate::fault::{Fault, FaultBudget, ReplicaTarget};
 use crate::form::Repro;
 use crate::library::Library;
 use crate::load::parse;
-use crate::mix::DefaultSuite;
 use crate::model::Scenario;
 use crate::plan::draw::draw;
-use crate::plan::pin::{fingerprint, to_toml};
+use crate::plan::reproducer::{fingerprint, to_toml};
 use crate::plan::{Distribution, Heal, Plan};
 
 fn library() -> Vec<Scenario> {

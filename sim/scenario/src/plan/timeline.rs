@@ -8,11 +8,11 @@
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::time::{Instant, Span};
 
-use crate::kinds::MessageKinds;
+use crate::message_kinds::MessageKinds;
 use crate::model::{Nemesis, NemesisFault};
 use crate::plan::TimedFault;
-use crate::plan::dice::{PlanKey, PlanRng};
 use crate::plan::faults::Targets;
+use crate::plan::rng::{PlanKey, PlanRng};
 
 /// Draws the faults up to the heal, numbered from `above + 1`. A fault that the corruption budget
 /// or the cluster size rules out leaves a gap in the schedule.

@@ -5,12 +5,12 @@ use std::ops::{ControlFlow, Range};
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
-use synod_core::world::tally::{Effect, Milestone};
-use synod_reports::figure::Measurement;
+use synod_core::world::counters::{Effect, Milestone};
+use synod_reports::measurement::Measurement;
 use synod_reports::record::RunRecord;
 
-use crate::cost::cpu_time_with_children;
 use crate::pool::{Executor, HarnessError, WorkerPool};
+use crate::resource_usage::cpu_time_with_children;
 use crate::settings::{Artifacts, Job, Settings, Target};
 
 /// A run counts towards the seed rate only if it has at least this many client operations and a
@@ -212,7 +212,7 @@ const fn float(count: u64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fake::{Behaviour, ScriptedSource};
+    use crate::test_support::{Behaviour, ScriptedSource};
 
     #[test]
     fn every_figure_has_one_sample_per_round() {

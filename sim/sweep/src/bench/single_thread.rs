@@ -9,23 +9,23 @@ use synod_adapter::catalog::default_subject;
 use synod_adapter::process::{CLUSTER_ID, ProbeLevel, Setup, Subject};
 use synod_adapter::settings::EngineSettings;
 use synod_adapter::time::{self, Span};
-use synod_check::checkers::jury::CheckFilter;
+use synod_check::checkers::filter::CheckFilter;
 use synod_check::checkers::suite::Checks;
+use synod_check::trace::event_log::EventLogRecorder;
+use synod_check::trace::history_recorder::HistoryRecorder;
 use synod_check::trace::observer::Observer;
-use synod_check::trace::recorder::HistoryRecorder;
-use synod_check::trace::tale::EventLogRecorder;
-use synod_check::verdict::court::RunChecker;
+use synod_check::verdict::run_checker::RunChecker;
 use synod_core::run::{RunSpec, run};
-use synod_core::world::pinging;
+use synod_core::world::ping_benchmark;
 use synod_core::world::world::World;
-use synod_reports::figure::Measurement;
+use synod_reports::measurement::Measurement;
 use synod_reports::record::Verdict;
 use synod_scenario::choices::SeededSource;
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::{Clock, Cluster, Disk, Distribution, Network, Plan};
 
-use crate::cost::own_cpu_time;
+use crate::resource_usage::own_cpu_time;
 
 /// The size of each benchmark.
 #[derive(Clone, Debug)]
@@ -116,7 +116,7 @@ pub fn timed<T>(work: impl FnOnce() -> T) -> (T, f64) {
 /// each other until `messages` have been delivered.
 #[must_use]
 pub fn kernel_message_rate(seed: u64, messages: u64) -> f64 {
-    let (pinged, seconds) = timed(|| pinging::ping(seed, messages));
+    let (pinged, seconds) = timed(|| ping_benchmark::ping(seed, messages));
     float(pinged.delivered) / seconds
 }
 
@@ -176,7 +176,7 @@ pub fn idle_speed(seed: u64, span: Span, watched: IdleChecking) -> f64 {
 
 /// Returns a fault-free plan with the message latencies of the ping benchmark.
 fn idle_plan(seed: u64) -> Plan {
-    let pinging = pinging::plan(seed);
+    let pinging = ping_benchmark::plan(seed);
     let knobs = EngineSettings {
         heartbeat: Span::from_millis(50),
         ..EngineSettings::default()
@@ -284,7 +284,7 @@ mod tests {
     use synod_scenario::library::Library;
 
     fn faulty_scenario() -> Scenario {
-        Library::open(None, &synod_core::glossary::names())
+        Library::open(None, &synod_core::known_names::names())
             .expect("the built-in library opens")
             .get("safety/weather-5")
             .expect("the scenario loads")

@@ -3,7 +3,7 @@
 
 use serde::Serialize;
 use synod_adapter::process::ProbeLevel;
-use synod_check::checkers::jury::{LAST_QUORUM_AUDIT, RECOVERY_TIME};
+use synod_check::checkers::filter::{LAST_QUORUM_AUDIT, RECOVERY_TIME};
 use synod_check::checkers::suite::Checks;
 use synod_check::verdict::DETERMINISM;
 use synod_check::verdict::HARNESS;

@@ -8,9 +8,9 @@ use synod_adapter::ids::Node;
 use synod_reports::record::RunRecord;
 use synod_scenario::plan::Plan;
 
-use crate::explain::bake_in::{RERUNS, branched, first_branch_point};
-use crate::shrink::brief::ReproFile;
-use crate::shrink::case::TrialRunner;
+use crate::explain::checkpoints::{RERUNS, branched, first_branch_point};
+use crate::shrink::repro_file::ReproFile;
+use crate::shrink::trial_runner::TrialRunner;
 
 /// The outcome of several re-runs of a plan with new random decisions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
@@ -160,9 +160,9 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::shrink::brief::ReproWriter;
-    use crate::shrink::case::{TargetFailure, WorkDone};
-    use synod_core::glossary::names;
+    use crate::shrink::repro_file::ReproWriter;
+    use crate::shrink::trial_runner::{TargetFailure, WorkDone};
+    use synod_core::known_names::names;
     use synod_core::run::{RunSpec, run};
     use synod_scenario::form::Repro;
     use synod_scenario::load::parse;

@@ -10,7 +10,7 @@ use synod_reports::record::Verdict;
 use synod_scenario::choices::Branch;
 use synod_scenario::plan::Plan;
 
-use crate::shrink::case::TrialRunner;
+use crate::shrink::trial_runner::TrialRunner;
 
 /// The number of re-runs from each checkpoint.
 pub const RERUNS: u64 = 20;

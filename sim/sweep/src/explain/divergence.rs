@@ -1,13 +1,13 @@
 //! Finds the passing run that diverges latest from a failing run, and the point of divergence.
 
 use serde::Serialize;
-use synod_check::trace::tale::Line;
+use synod_check::trace::event_log::Line;
 use synod_core::run::{Recording, RunSpec, run};
 use synod_reports::record::Verdict;
 use synod_scenario::plan::Plan;
 
-use crate::explain::bake_in::{RerunCheckpoint, branched};
 use crate::explain::causes::EntryEffect;
+use crate::explain::checkpoints::{RerunCheckpoint, branched};
 
 /// The number of lines kept from each run after they diverge.
 const LINES: usize = 4;
@@ -90,8 +90,8 @@ impl Divergence {
 mod tests {
     use super::*;
     use synod_adapter::time::Instant;
-    use synod_check::trace::about::{LineTags, NOTE};
-    use synod_check::trace::tale::LogDepth;
+    use synod_check::trace::event_log::LogDepth;
+    use synod_check::trace::tags::{LineTags, NOTE};
 
     fn line(number: u64, kind: &str, text: &str) -> Line {
         Line {

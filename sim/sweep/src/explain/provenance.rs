@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use synod_adapter::fact::BallotPair;
-use synod_check::trace::tale::{Line, LogDepth};
+use synod_check::trace::event_log::{Line, LogDepth};
 
 /// Returns the highest slots, at most `most` and in ascending order, that hold operations on `key`.
 #[must_use]
@@ -45,7 +45,7 @@ pub fn of_slot(tale: &[Line], slot: u64) -> Vec<&Line> {
 mod tests {
     use super::*;
     use synod_adapter::time::Instant;
-    use synod_check::trace::about::LineTags;
+    use synod_check::trace::tags::LineTags;
 
     fn line(number: u64, depth: LogDepth, slot: Option<u64>, ballot: Option<BallotPair>) -> Line {
         Line {

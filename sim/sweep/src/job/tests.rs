@@ -1,15 +1,15 @@
 //! Tests of job execution, the determinism check and the final verdict.
 
-use synod_check::checkers::jury::CheckFilter;
+use synod_check::checkers::filter::CheckFilter;
 use synod_check::verdict::DETERMINISM;
 use synod_core::run::final_verdict::{Cause, run_to_final_verdict};
 use synod_reports::record::Verdict;
 use synod_scenario::choices::Strategy;
 
 use super::*;
-use crate::fake::{Behaviour, ScriptedSource};
+use crate::scenario_source;
 use crate::settings::Target;
-use crate::shelf;
+use crate::test_support::{Behaviour, ScriptedSource};
 
 fn line(behaviour: Behaviour, settings: &Settings, seed: u64) -> ResultLine {
     let item = Job {
@@ -121,7 +121,7 @@ fn rerun_without_instrumentation_tolerates_a_repair() {
             verify_ppm: 1_000_000,
             ..Settings::default()
         };
-        let mut source = shelf::open(&settings).expect("the scenario loads");
+        let mut source = scenario_source::open(&settings).expect("the scenario loads");
         let line = execute(source.as_mut(), &settings, &item, &mut |_| ());
         let line = line.expect("the scenario has a plan").line;
         assert_eq!((line.twice, line.record.message), (true, None));
@@ -220,7 +220,7 @@ fn library_and_sweep_report_the_same_final_verdict() {
             target: Target::Scenario(scenario.to_owned(), 0),
             keep: Artifacts::Line,
         };
-        let mut source = shelf::open(&settings).expect("the scenario loads");
+        let mut source = scenario_source::open(&settings).expect("the scenario loads");
         let (spec, _) = run_spec(
             &settings,
             source.plan(&item.target).expect("the scenario has a plan"),

@@ -9,7 +9,7 @@ use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{ClientCodec, Input, Now, Output, Process, Setup, Subject};
 use synod_builtin::primary_copy::PrimaryCopy;
-use synod_check::checkers::jury::CheckFilter;
+use synod_check::checkers::filter::CheckFilter;
 use synod_core::run::{RunOutcome, RunSpec, run_with_checker};
 use synod_port::files::FileName;
 use synod_reports::fingerprint::normalise;

@@ -1,6 +1,6 @@
 //! Converts operations and counterexamples into the types of the HTML report.
 
-use synod_linearizability::checker::answer::{self, text};
+use synod_linearizability::checker::explanation::{self, text};
 use synod_linearizability::history::recorded::{Outcome, RecordedHistory, RecordedOperation};
 use synod_linearizability::history::values::ABSENT;
 use synod_reports::page::model::{Explanation, OperationOutcome};
@@ -10,7 +10,7 @@ const ORDER_MAX: usize = 2_000;
 
 /// Converts the linearizability checker's counterexample.
 #[must_use]
-pub fn explanation(history: &RecordedHistory, why: &answer::Explanation) -> Explanation {
+pub fn explanation(history: &RecordedHistory, why: &explanation::Explanation) -> Explanation {
     let left_out = why.linearized.len().saturating_sub(ORDER_MAX);
     let found = why.contradiction.as_ref();
     Explanation {

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use synod_linearizability::checker::answer::{self, text};
+use synod_linearizability::checker::explanation::{self, text};
 use synod_linearizability::history::recorded::{NEVER, RecordedHistory};
 use synod_reports::page::model::{EventPosition, Lane, LaneKind, Operation, Page, Window};
 
-use crate::page::{explained, transition};
+use crate::page::{counterexample, transition};
 
 /// The maximum number of processes shown.
 const LANES_MAX: usize = 400;
@@ -20,7 +20,7 @@ pub fn of_history(
     title: &str,
     verdict: &str,
     history: &RecordedHistory,
-    why: Option<&answer::Explanation>,
+    why: Option<&explanation::Explanation>,
 ) -> Page {
     let chosen = near(history, why);
     let processes = processes(history, &chosen);
@@ -73,7 +73,7 @@ pub fn of_history(
         },
         operations_left_out: left_out as u64,
         operations,
-        explanation: why.map(|why| explained::explanation(history, why)),
+        explanation: why.map(|why| counterexample::explanation(history, why)),
         ..Page::default()
     };
     if let Some(why) = why {
@@ -84,7 +84,7 @@ pub fn of_history(
 
 /// Returns the indices of the operations to show, in call order: those in the counterexample, and
 /// then those nearest to the failing operation.
-fn near(history: &RecordedHistory, why: Option<&answer::Explanation>) -> Vec<u32> {
+fn near(history: &RecordedHistory, why: Option<&explanation::Explanation>) -> Vec<u32> {
     let all = 0..u32::try_from(history.operations.len()).unwrap_or(u32::MAX);
     let mut chosen: BTreeSet<u32> = BTreeSet::new();
     let Some(why) = why else {
@@ -127,11 +127,11 @@ fn operation(history: &RecordedHistory, number: u32, lane: u16) -> Operation {
         id: number,
         lane,
         process: process_number(history, recorded.process),
-        key: explained::key(history, recorded),
+        key: counterexample::key(history, recorded),
         text: text::action(history, recorded),
         call: at(recorded.call),
         ret: (recorded.ret != NEVER).then(|| at(recorded.ret)),
-        fate: explained::fate(recorded),
+        fate: counterexample::fate(recorded),
         slot: recorded.place.map(|place| place.slot()),
     }
 }
@@ -144,8 +144,8 @@ const fn at(time: u64) -> EventPosition {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_linearizability::checker::answer::explain;
     use synod_linearizability::checker::budget::Budget;
+    use synod_linearizability::checker::explanation::explain;
     use synod_linearizability::history::input::{BuiltinModel, Format, read};
     use synod_reports::page::model::OperationOutcome;
 

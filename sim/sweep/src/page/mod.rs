@@ -1,6 +1,6 @@
 //! Builds the data of an HTML report from a recorded run or from a history file.
 
-pub mod explained;
+pub mod counterexample;
 pub mod history;
 pub mod rows;
 pub mod run;

@@ -6,8 +6,8 @@ use std::iter;
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::{Endpoint, Node};
 use synod_check::trace::event::Stamp;
-use synod_check::trace::portrait::ReplicaSummaries;
-use synod_check::trace::shown::Pretty;
+use synod_check::trace::pretty::Pretty;
+use synod_check::trace::replica_summary::ReplicaSummaries;
 use synod_check::trace::spacetime::{Row, RowKind};
 use synod_reports::page::model::{EventPosition, Message, ReportEvent, StateChange};
 

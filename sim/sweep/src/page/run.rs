@@ -3,26 +3,26 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use synod_adapter::ids::{Client, Endpoint, Node};
-use synod_check::checkers::jury::RECOVERY_TIME;
+use synod_check::checkers::filter::RECOVERY_TIME;
 use synod_check::trace::event::Stamp;
-use synod_check::trace::portrait::STATE_FIELDS;
+use synod_check::trace::replica_summary::STATE_FIELDS;
 use synod_check::trace::spacetime::{Row, RowKind, SpacetimeRecorder};
-use synod_linearizability::checker::answer::{Explanation, explain_on, text};
 use synod_linearizability::checker::budget::Budget;
+use synod_linearizability::checker::explanation::{Explanation, explain_on, text};
 use synod_linearizability::checker::models::check_model;
 use synod_linearizability::history::input::{BuiltinModel, Format, read};
 use synod_linearizability::history::recorded::{RecordedHistory, RecordedOperation};
+use synod_reports::latency::{LatencyHistogram, LatencyPercentiles};
 use synod_reports::page::model::{
     EventPosition, Lane, LaneKind, Operation, OperationOutcome, Page, Window,
 };
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::table::{duration, grouped};
-use synod_reports::waits::{LatencyHistogram, LatencyPercentiles};
 
 use crate::build;
 use crate::page::rows::{RowCollector, at, state};
 use crate::page::spans::spans;
-use crate::page::{explained, stall, transition};
+use crate::page::{counterexample, stall, transition};
 
 /// The number of messages and other events that fit into an HTML report.
 pub const REPORT_ROWS_MAX: usize = 24_000;
@@ -84,7 +84,7 @@ pub fn of_run(
     add_window(&mut page, seen, &clients, rows_max);
     add_operations(&mut page, operations, seen, &clients);
     if let (Some(history), Some(why)) = (&history, &why) {
-        page.explanation = Some(explained::explanation(history, why));
+        page.explanation = Some(counterexample::explanation(history, why));
         transition::add_to(&mut page, history, why);
         note_non_linearizable(&mut page, history, why);
     }
@@ -109,7 +109,7 @@ pub fn find_counterexample(message: &str, history: &RecordedHistory) -> Option<E
 /// explain this one.
 fn key_in(message: &str, history: &RecordedHistory) -> Option<u32> {
     let is_named = |operation: &&RecordedOperation| {
-        explained::key(history, operation)
+        counterexample::key(history, operation)
             .is_some_and(|key| message.contains(&format!(" key {key} ")))
     };
     let mut operations = history.operations.iter();
@@ -252,13 +252,15 @@ fn operation(
         id,
         lane: client.0,
         process: i64::from(process),
-        key: recorded.and_then(|(history, it)| explained::key(history, it)),
+        key: recorded.and_then(|(history, it)| counterexample::key(history, it)),
         text: recorded
             .map(|(history, it)| text::action(history, it))
             .unwrap_or_default(),
         call: at(call),
         ret: None,
-        fate: recorded.map_or(OperationOutcome::Unknown, |(_, it)| explained::fate(it)),
+        fate: recorded.map_or(OperationOutcome::Unknown, |(_, it)| {
+            counterexample::fate(it)
+        }),
         slot: recorded.and_then(|(_, it)| Some(it.place?.slot())),
     }
 }
@@ -453,7 +455,7 @@ mod tests {
                 .map(usize::from)
                 .and_then(|lane| states.get_mut(lane));
             if let Some(state) = lane {
-                synod_reports::page::narrow::apply(state, &one.changes);
+                synod_reports::page::size_limit::apply(state, &one.changes);
             }
         }
         assert_eq!(part.states, states);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::Node;
-use synod_check::trace::shown::Pretty;
+use synod_check::trace::pretty::Pretty;
 use synod_check::trace::spacetime::{Row, RowKind};
 use synod_reports::page::model::{EventPosition, Span, SpanKind};
 

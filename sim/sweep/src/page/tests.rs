@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
-use synod_check::trace::tale::Line;
-use synod_core::glossary::names;
+use synod_check::trace::event_log::Line;
+use synod_core::known_names::names;
 use synod_core::run::{Recording, RunOutcome, RunSpec, run};
 use synod_reports::page::model::Page;
 use synod_reports::page::perfetto::perfetto;

@@ -3,14 +3,14 @@
 //! The longest partial linearization leaves the model in some state, and the next operation's
 //! result is impossible in that state. The state's value is computed for registers only.
 
-use synod_linearizability::checker::answer::{Explanation, text};
+use synod_linearizability::checker::explanation::{Explanation, text};
 use synod_linearizability::history::recorded::{
     Invocation, Outcome, RecordedHistory, RecordedOperation,
 };
 use synod_linearizability::history::values::{ABSENT, ValueId};
 use synod_reports::page::model::Page;
 
-use crate::page::explained;
+use crate::page::counterexample;
 
 /// The maximum number of characters shown of one value.
 const VALUE_CHARS_MAX: usize = 48;
@@ -119,7 +119,7 @@ impl<'a> Register<'a> {
 
     /// Formats the state of the key that `operation` uses, and on a second line its origin.
     fn describe(&self, operation: &RecordedOperation) -> String {
-        let key = explained::key(self.history, operation);
+        let key = counterexample::key(self.history, operation);
         let origin = self.last_update.map_or_else(
             || "the initial value".to_owned(),
             |update| format!("after {}", describe(self.history, update)),

@@ -1,10 +1,10 @@
 //! Tests of creating and resuming a result folder.
 
 use super::*;
-use crate::fake::{info, read_results};
-use crate::lost;
+use crate::lost_run;
 use crate::results::results;
 use crate::seeds::Seeds;
+use crate::test_support::{info, read_results};
 
 #[cfg(unix)]
 #[test]
@@ -14,7 +14,7 @@ fn folder_never_mixes_results_of_two_sweeps() {
     let [old, new] =
         ["old", "new"].map(|name| info(&[name], Seeds { start: 0, end: 9 }, None, None));
     let mut first = ResultFolder::create(path, &old).expect("the write succeeds");
-    let line = lost::line("old", 0, synod_check::verdict::CRASH, String::new());
+    let line = lost_run::line("old", 0, synod_check::verdict::CRASH, String::new());
     first
         .add(&line)
         .and_then(|()| first.flush())
@@ -41,7 +41,7 @@ fn folder_never_mixes_results_of_two_sweeps() {
 fn tracking_key_keeps_its_released_wording() {
     let mut info = info(&[], Seeds { start: 0, end: 9 }, None, None);
     info.settings.bug = Some("b".to_owned());
-    info.settings.only = synod_check::checkers::jury::CheckFilter::only(["answers"]);
+    info.settings.only = synod_check::checkers::filter::CheckFilter::only(["answers"]);
     info.settings.judges = Some(CheckScope::Client);
     assert_eq!(
         info.tracking_key(),
@@ -112,7 +112,7 @@ fn resumed_sweep_survives_a_crash_at_any_point() {
     let place = tempfile::tempdir().expect("a temporary folder is available");
     let path = place.path();
     let all: Vec<ResultLine> = (0..6)
-        .map(|seed| lost::line("a", seed, synod_check::verdict::CRASH, String::new()))
+        .map(|seed| lost_run::line("a", seed, synod_check::verdict::CRASH, String::new()))
         .collect();
     let text = |lines: &[ResultLine]| -> String {
         lines.iter().map(|line| line.to_json() + "\n").collect()

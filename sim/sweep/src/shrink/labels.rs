@@ -5,7 +5,7 @@
 //! is removed before labelling.
 
 use crate::shrink::amounts::{Amount, AmountUnit};
-use crate::shrink::brief::ReproFile;
+use crate::shrink::repro_file::ReproFile;
 use crate::shrink::search::ShrinkSearch;
 
 /// The label of a line without which the failure does not occur.

@@ -145,9 +145,9 @@ fn union_of_kinds(some: &[String], more: &[String]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shrink::brief::ReproWriter;
-    use crate::shrink::case::{TargetFailure, TrialRunner, WorkDone};
-    use synod_core::glossary::names;
+    use crate::shrink::repro_file::ReproWriter;
+    use crate::shrink::trial_runner::{TargetFailure, TrialRunner, WorkDone};
+    use synod_core::known_names::names;
     use synod_core::run::{RunSpec, run};
     use synod_scenario::embedded;
     use synod_scenario::form::Repro;

@@ -1,11 +1,11 @@
 //! Reduces a failing run to a short reproducer that fails the same check.
 //!
 //! - [`search`] applies the passes below until none of them makes progress.
-//! - [`case`] defines the failure to preserve, and runs candidate plans.
-//! - [`brief`] writes a plan as minimal TOML and reads it back, so that only plans that can be
+//! - [`trial_runner`] defines the failure to preserve, and runs candidate plans.
+//! - [`repro_file`] writes a plan as minimal TOML and reads it back, so that only plans that can be
 //!   written are tried.
 //! - [`edits`] and [`faults`] derive smaller plans, and [`amounts`] derives rounder numbers.
-//! - `instead` replaces several faults by one, and `dice` tries smaller plans under other seeds.
+//! - `merge_faults` replaces several faults by one, and `reseed` tries smaller plans under other seeds.
 //! - [`decisions`] replaces background faults by the few random decisions that matter.
 //! - [`labels`] marks each remaining line as needed or not.
 //!
@@ -13,14 +13,14 @@
 //! of threads, and the wall clock can only stop the search early.
 
 pub mod amounts;
-pub mod brief;
-pub mod case;
 pub mod decisions;
-mod dice;
 pub mod edits;
 pub mod faults;
-mod instead;
 pub mod labels;
+mod merge_faults;
+pub mod repro_file;
+mod reseed;
 pub mod search;
 #[cfg(test)]
 mod tests;
+pub mod trial_runner;

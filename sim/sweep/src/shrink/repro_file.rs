@@ -6,14 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use synod_core::glossary::names;
+use synod_core::known_names::names;
 use synod_reports::record::RunRecord;
 use synod_scenario::form::Repro;
 use synod_scenario::load::parse;
 use synod_scenario::names::{NameCategory, Names};
 use synod_scenario::plan::Plan;
 use synod_scenario::plan::draw::draw;
-use synod_scenario::plan::pin::{to_toml, to_toml_titled};
+use synod_scenario::plan::reproducer::{to_toml, to_toml_titled};
 
 /// Converts between plans and minimal reproducer files.
 pub struct ReproWriter {

@@ -7,15 +7,15 @@
 use std::collections::BTreeMap;
 
 use synod_adapter::time::Instant;
-use synod_check::checkers::jury::RECOVERY_TIME;
-use synod_check::trace::logged::LOG_TARGET;
+use synod_check::checkers::filter::RECOVERY_TIME;
+use synod_check::trace::log_capture::LOG_TARGET;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::choices::Strategy;
 use synod_scenario::plan::{Checks, Plan};
 
 use crate::shrink::amounts::Amount;
-use crate::shrink::brief::{ReproFile, SettingPath};
-use crate::shrink::case::{Candidate, TargetFailure, TrialRunner, WorkDone};
+use crate::shrink::repro_file::{ReproFile, SettingPath};
+use crate::shrink::trial_runner::{Candidate, TargetFailure, TrialRunner, WorkDone};
 use crate::shrink::{edits, faults};
 
 /// The maximum number of characters of the failure message in a title.

@@ -3,22 +3,22 @@
 use std::collections::BTreeSet;
 
 use synod_adapter::time::{Instant, Span};
-use synod_core::glossary::names;
+use synod_core::known_names::names;
 use synod_core::run::{RunSpec, decisions, run};
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::embedded;
 use synod_scenario::form::Repro;
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
-use synod_scenario::plan::pin::to_toml;
+use synod_scenario::plan::reproducer::to_toml;
 use synod_scenario::plan::{Plan, Verb};
 
-use crate::shrink::brief::{ReproFile, ReproWriter};
-use crate::shrink::case::{Candidate, TargetFailure, TrialRunner, WorkDone};
 use crate::shrink::decisions::deviations;
 use crate::shrink::edits;
 use crate::shrink::labels::NEEDED;
+use crate::shrink::repro_file::{ReproFile, ReproWriter};
 use crate::shrink::search::{Shrunk, shrink};
+use crate::shrink::trial_runner::{Candidate, TargetFailure, TrialRunner, WorkDone};
 
 /// With [`BUG`], a request that is retried at a new leader is executed twice. That needs a leader
 /// change, and almost nothing else in this scenario.

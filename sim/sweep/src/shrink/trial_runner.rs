@@ -12,8 +12,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use synod_adapter::catalog;
-use synod_check::checkers::jury::EXPECTATION;
-use synod_check::checkers::jury::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
+use synod_check::checkers::filter::EXPECTATION;
+use synod_check::checkers::filter::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
 use synod_check::panics::catch_panic;
 use synod_core::run::{RunSpec, run};
 use synod_reports::fingerprint::split_site;
@@ -21,7 +21,7 @@ use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::plan::{Plan, Verb};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::shrink::brief::{ReproFile, ReproWriter};
+use crate::shrink::repro_file::{ReproFile, ReproWriter};
 
 /// The number of candidates that are run between two checks of the budget.
 const CHUNK: usize = 32;

@@ -1,8 +1,8 @@
 //! Benchmarks of the engine alone: three replicas in one thread, without the simulator.
 
 use synod_bench::{Counts, Workload, bytes, typed};
-use synod_reports::figure::Measurement;
-use synod_sweep::bench::alone::timed;
+use synod_reports::measurement::Measurement;
+use synod_sweep::bench::single_thread::timed;
 
 use super::goals::{BOOT, COMMANDS};
 

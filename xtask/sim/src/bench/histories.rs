@@ -7,18 +7,18 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde::{Deserialize, Serialize};
+use synod_linearizability::checker::breadth_first::{Remember, SearchResult, search};
 use synod_linearizability::checker::budget::Budget;
 use synod_linearizability::checker::check::{KeyIndex, Verdict, check};
 use synod_linearizability::checker::generate::{HistoryShape, generate};
 use synod_linearizability::checker::partition::ValueRenumbering;
 use synod_linearizability::checker::register::RegisterMachine;
-use synod_linearizability::checker::search::{Remember, SearchResult, search};
 use synod_linearizability::history::input::{BuiltinModel, Format, read};
 use synod_linearizability::history::recorded::RecordedHistory;
-use synod_reports::figure::Measurement;
-use synod_sweep::bench::alone::timed;
-use synod_sweep::child::RETAIN_MEMORY_ENV;
-use synod_sweep::cost::own_peak_rss;
+use synod_reports::measurement::Measurement;
+use synod_sweep::bench::single_thread::timed;
+use synod_sweep::resource_usage::own_peak_rss;
+use synod_sweep::worker_process::RETAIN_MEMORY_ENV;
 
 /// The algorithm that must decide a generated history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

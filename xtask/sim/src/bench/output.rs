@@ -1,7 +1,7 @@
 //! Prints the figures as a text table, a Markdown table or JSON.
 
 use serde::Serialize;
-use synod_reports::figure::Measurement;
+use synod_reports::measurement::Measurement;
 use synod_reports::table::{self, rounded};
 
 use super::goals::{self, Better, Goal, Standing};

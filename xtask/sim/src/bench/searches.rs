@@ -4,17 +4,17 @@
 use std::fs;
 use std::path::Path;
 
+use synod_linearizability::checker::benchmark_histories::{BenchmarkHistory, all};
+use synod_linearizability::checker::breadth_first::{Remember, SearchResult, search};
 use synod_linearizability::checker::budget::Budget;
 use synod_linearizability::checker::check::{KeyIndex, Verdict, check};
-use synod_linearizability::checker::depth::depth_first;
+use synod_linearizability::checker::depth_first::depth_first;
 use synod_linearizability::checker::partition::{Partition, ValueRenumbering};
-use synod_linearizability::checker::pending::{BenchmarkHistory, all};
-use synod_linearizability::checker::plain::reference_search;
+use synod_linearizability::checker::reference_search::reference_search;
 use synod_linearizability::checker::register::RegisterMachine;
-use synod_linearizability::checker::search::{Remember, SearchResult, search};
 use synod_linearizability::history::jsonl;
 use synod_linearizability::history::recorded::RecordedHistory;
-use synod_sweep::bench::alone::timed;
+use synod_sweep::bench::single_thread::timed;
 
 /// Prints the timings for each history whose name contains `only`, and returns an error for a wrong
 /// verdict. Given a `folder`, writes the histories there as `good-NAME.jsonl` or `bad-NAME.jsonl`.

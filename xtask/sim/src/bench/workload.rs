@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use synod_adapter::time::Span;
-use synod_core::glossary::names;
-use synod_reports::figure::Measurement;
+use synod_core::known_names::names;
+use synod_reports::measurement::Measurement;
 use synod_scenario::load::parse;
-use synod_sweep::bench::alone::BenchmarkSizes;
+use synod_sweep::bench::single_thread::BenchmarkSizes;
 
 /// The scenario of the five-replica figure. The figure for copying a run also uses it.
 const FIVE_REPLICAS: &str = include_str!("five-replicas.toml");
@@ -175,9 +175,9 @@ mod tests {
 
     #[test]
     fn every_fault_kind_has_a_minimum_rate_and_a_lower_rate_is_reported() {
+        use synod_adapter::assumptions::Links;
         use synod_adapter::catalog::{default_subject, find};
-        use synod_adapter::contract::Links;
-        use synod_core::world::tally::Effect;
+        use synod_core::world::counters::Effect;
         // Overrides are scripted and never drawn. The default engine does not read the wall clock,
         // and its links have no connections that could break.
         let subject = find(default_subject()).unwrap();

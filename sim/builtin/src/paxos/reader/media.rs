@@ -347,7 +347,7 @@ fn decode_promise(sector: &[u8]) -> Option<(u64, u8)> {
 }
 
 #[doc(hidden)]
-pub mod by_hand;
+pub mod test_files;
 
 #[cfg(test)]
 mod tests;

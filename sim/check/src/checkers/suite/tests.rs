@@ -5,7 +5,7 @@ use std::sync::Arc;
 use synod_adapter::fact::{Fact, value_hash};
 use synod_adapter::ids::Client;
 use synod_builtin::paxos::reader::SynodReader;
-use synod_builtin::paxos::reader::media::by_hand;
+use synod_builtin::paxos::reader::media::test_files;
 use synod_linearizability::history::operation::{Action, Call, Return};
 use synod_port::files::FileName;
 
@@ -60,8 +60,8 @@ fn sync(suite: &mut Suite, node: u8, file: &str, sectors: &[(u32, Vec<u8>)]) -> 
         suite,
         &Event::Synced {
             node: Node(node),
-            file: by_hand::name(file),
-            sectors: &by_hand::borrowed(sectors),
+            file: test_files::name(file),
+            sectors: &test_files::borrowed(sectors),
         },
     )
 }
@@ -71,7 +71,7 @@ const FILES: [&str; 3] = ["log-00000001", "promise-a-00000001", "promise-b-00000
 /// Returns a suite in which every replica has durably promised 1.r1, and r1 is the leader.
 fn led(only: Option<&str>) -> Suite {
     let mut suite = suite(Checks::All, only);
-    let names: Vec<FileName> = FILES.iter().map(|name| by_hand::name(name)).collect();
+    let names: Vec<FileName> = FILES.iter().map(|name| test_files::name(name)).collect();
     for node in 0..3 {
         assert!(
             on(
@@ -94,7 +94,7 @@ fn led(only: Option<&str>) -> Suite {
             .is_continue()
         );
         for file in &FILES[1..] {
-            assert!(sync(&mut suite, node, file, &by_hand::promise((1, 0))).is_continue());
+            assert!(sync(&mut suite, node, file, &test_files::promise((1, 0))).is_continue());
         }
         assert!(on(&mut suite, &Event::Ready(Node(node))).is_continue());
     }
@@ -141,7 +141,7 @@ fn correct_commit_of_one_slot_passes() {
     for node in 1..3 {
         assert!(send(&mut suite, 0, peer(node), &accept(b"value")).is_continue());
     }
-    let group = by_hand::group(1, 1, 1, &[by_hand::accept_record(0, (1, 0), b"value")]);
+    let group = test_files::group(1, 1, 1, &[test_files::accept_record(0, (1, 0), b"value")]);
     for node in 0..2 {
         assert!(sync(&mut suite, node, FILES[0], &group).is_continue());
         assert!(send(&mut suite, node, Endpoint::Node(Node(2)), &accepted()).is_continue());
@@ -374,7 +374,7 @@ fn cloned_suite_is_independent() {
     let mut suite = led(None);
     let mut fork = suite.clone();
     assert!(send(&mut fork, 1, Endpoint::Node(Node(0)), &accepted()).is_break());
-    let group = by_hand::group(1, 1, 1, &[by_hand::accept_record(0, (1, 0), b"value")]);
+    let group = test_files::group(1, 1, 1, &[test_files::accept_record(0, (1, 0), b"value")]);
     assert!(sync(&mut suite, 1, FILES[0], &group).is_continue());
     assert!(send(&mut suite, 1, Endpoint::Node(Node(0)), &accepted()).is_continue());
     assert!(suite.accounted_bytes() > fork.accounted_bytes());

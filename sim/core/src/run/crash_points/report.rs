@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synod_reports::fingerprint::fingerprint;
 use synod_reports::record::RunRecord;
-use synod_scenario::choices::strike::{CrashKind, CrashPoint};
+use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
 
-use crate::world::watch::IoWindow;
+use crate::world::io_windows::IoWindow;
 
 /// The number of injected crashes of each kind, in the order of [`CrashKind::ALL`].
 pub type CrashCounts = [u64; CrashKind::ALL.len()];

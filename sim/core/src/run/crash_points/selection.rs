@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use synod_adapter::ids::Node;
-use synod_scenario::choices::loose::UnsyncedItem;
+use synod_scenario::choices::unsynced::UnsyncedItem;
 
-use crate::world::watch::{OutputSummary, StepSummary};
+use crate::world::io_windows::{OutputSummary, StepSummary};
 
 /// The largest number of unsynced items for which every subset of survivors is tried.
 pub const ALL_SUBSETS_UP_TO: usize = 4;
@@ -79,7 +79,7 @@ mod tests {
     use synod_port::files::FileName;
 
     use super::*;
-    use synod_scenario::choices::loose::UnsyncedPart;
+    use synod_scenario::choices::unsynced::UnsyncedPart;
 
     fn sectors(count: u32) -> Vec<UnsyncedItem> {
         let item = |sector| UnsyncedItem {

@@ -3,7 +3,7 @@
 use synod_adapter::process::ProbeLevel;
 use synod_adapter::time::{Instant, Span};
 use synod_builtin::paxos::Synod;
-use synod_check::checkers::jury::{CheckFilter, FENCING_AUDIT, LAST_QUORUM_AUDIT};
+use synod_check::checkers::filter::{CheckFilter, FENCING_AUDIT, LAST_QUORUM_AUDIT};
 use synod_reports::record::Verdict;
 use synod_scenario::fault::PartitionShape;
 use synod_scenario::plan::{Distribution, Plan};

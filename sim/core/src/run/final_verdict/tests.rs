@@ -22,7 +22,7 @@ fn record(verdict: Verdict, check: Option<&str>) -> RunRecord {
 
 #[test]
 fn every_cause_is_a_check_name_that_a_reproducer_may_use() {
-    let endings = crate::glossary::names().endings;
+    let endings = crate::known_names::names().endings;
     for &cause in Cause::ALL {
         assert_eq!(Cause::from_check_name(cause.check_name()), Some(cause));
         // `panic` is accepted as the name of a verdict class.

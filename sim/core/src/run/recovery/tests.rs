@@ -12,7 +12,7 @@ use synod_scenario::choices::Strategy;
 use synod_scenario::fault::{Fault, ReplicaTarget};
 use synod_scenario::plan::{OperationMix, Plan};
 
-use crate::run::course::{Phase, Run};
+use crate::run::state::{Phase, Run};
 use crate::run::{RunSpec, run_with_checker};
 use crate::world::testing;
 

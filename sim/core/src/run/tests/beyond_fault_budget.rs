@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
-use synod_adapter::kit::cell::DurableBlob;
+use synod_adapter::kit::durable_blob::DurableBlob;
 use synod_adapter::kit::frame::strip_checksum;
 use synod_adapter::process::{ClientCodec, Input, Now, Output, Process};
 use synod_builtin::abd::Abd;

@@ -9,7 +9,7 @@ use synod_port::files::FileName;
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
-use crate::glossary::names;
+use crate::known_names::names;
 use crate::run::*;
 
 /// Returns a scenario in which r3 leads, and reaches only r1 after the heal. By then, `laggard` has

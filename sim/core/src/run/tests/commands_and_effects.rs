@@ -6,7 +6,7 @@ use synod_reports::record::Verdict;
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::{draw, entry_draws};
 
-use crate::glossary::names;
+use crate::known_names::names;
 use crate::run::{RunSpec, run_with_effect_counts};
 
 /// Runs a scenario, which must pass. `;` in `body` stands for a line break. Returns the number of

@@ -59,7 +59,7 @@ fn audit_tests_the_declared_quorums() {
     static USUAL: Declared = Declared {
         slower: 1,
         patience: 1,
-        quorums: synod_adapter::contract::majorities,
+        quorums: synod_adapter::assumptions::majorities,
     };
     static ALL: Declared = Declared {
         quorums: all_replicas,
@@ -144,7 +144,7 @@ fn timeout_multiplier_lets_a_slow_engine_pass() {
     static SLOW: Declared = Declared {
         slower: 100,
         patience: 1,
-        quorums: synod_adapter::contract::majorities,
+        quorums: synod_adapter::assumptions::majorities,
     };
     static PATIENT: Declared = Declared {
         patience: 10,

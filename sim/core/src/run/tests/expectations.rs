@@ -4,7 +4,7 @@ use synod_builtin::abd::Abd;
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
-use crate::glossary::names;
+use crate::known_names::names;
 use crate::run::*;
 
 const HEAD: &str = r#"

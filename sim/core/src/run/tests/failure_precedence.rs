@@ -1,12 +1,12 @@
 //! Tests that the client history is checked however the run ends, including late replies.
 
-use synod_check::verdict::histories::LINEARIZABILITY;
+use synod_check::verdict::linearizability::LINEARIZABILITY;
 use synod_linearizability::checker::models::check_model;
 use synod_linearizability::history::input::{BuiltinModel, Format, read};
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
-use crate::glossary::names;
+use crate::known_names::names;
 use crate::run::*;
 
 /// A deposed primary answers a read after the client has already got an answer from another

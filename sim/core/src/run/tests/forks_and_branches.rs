@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use synod_builtin::paxos::Synod;
 use synod_scenario::choices::Branch;
 
-use crate::run::course::Phase;
+use crate::run::state::Phase;
 use crate::run::*;
 use crate::world::testing;
 

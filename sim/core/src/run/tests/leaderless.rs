@@ -4,7 +4,7 @@ use synod_builtin::abd::Abd;
 use synod_scenario::library::Library;
 use synod_scenario::plan::draw::draw;
 
-use crate::glossary::names;
+use crate::known_names::names;
 use crate::run::*;
 
 fn passes(name: &str, seed: u64) {

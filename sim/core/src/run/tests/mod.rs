@@ -10,7 +10,7 @@ use synod_adapter::process::{ClientCodec, Input, Now, Output, Process};
 use synod_adapter::time::{Instant, Span};
 use synod_builtin::paxos::Synod;
 use synod_builtin::primary_copy::PrimaryCopy;
-use synod_check::checkers::roster::Violation;
+use synod_check::checkers::registry::Violation;
 use synod_check::trace::event::{Event, InFlightReply, Outcome, Stamp};
 use synod_check::trace::observer::Observer;
 use synod_check::verdict::FinalCheck;
@@ -27,10 +27,10 @@ use synod_scenario::plan::{
 };
 
 use super::*;
-use crate::glossary::names;
+use crate::known_names::names;
 use crate::ping::Ping;
-use crate::world::audit::describe_survivors;
 use crate::world::clock::EPOCH;
+use crate::world::quorum_audit::describe_survivors;
 use crate::world::testing;
 
 mod audits;

@@ -23,7 +23,7 @@ use synod_scenario::fault::{Fault, LinkFault, ReplicaTarget};
 use synod_scenario::plan::{Distribution, Network};
 
 use crate::run::*;
-use crate::world::tally::Effect;
+use crate::world::counters::Effect;
 use crate::world::testing;
 
 /// Records the name of every message, by link and in send order.

@@ -1,11 +1,11 @@
 //! Tests of script steps and faults that depend on the slots that each replica holds durably.
 
 use synod_builtin::abd::Abd;
-use synod_check::trace::tale::{LogDepth, text_of};
+use synod_check::trace::event_log::{LogDepth, text_of};
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
-use crate::glossary::names;
+use crate::known_names::names;
 use crate::run::*;
 
 const HEAD: &str = r#"

@@ -1,10 +1,10 @@
 //! Tests that script steps run in their written order, including steps with `at` or `hold`.
 
-use synod_check::trace::tale::{LogDepth, text_of};
+use synod_check::trace::event_log::{LogDepth, text_of};
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
-use crate::glossary::names;
+use crate::known_names::names;
 use crate::run::*;
 
 const AT_AND_HOLD: &str = r#"

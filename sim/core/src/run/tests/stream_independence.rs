@@ -14,17 +14,17 @@ use synod_adapter::ids::{Client, FaultNumber};
 use synod_adapter::process::ProbeLevel;
 use synod_adapter::time::{Instant, Span};
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
+use synod_scenario::default_suite::DefaultSuite;
 use synod_scenario::embedded;
 use synod_scenario::form::Repro;
 use synod_scenario::library::Library;
 use synod_scenario::load::parse;
-use synod_scenario::mix::DefaultSuite;
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw;
-use synod_scenario::plan::pin::to_toml;
+use synod_scenario::plan::reproducer::to_toml;
 use synod_scenario::plan::{Clock, Distribution, Plan, TimedFault, Verb};
 
-use crate::glossary::names;
+use crate::known_names::names;
 use crate::run::RunSpec;
 use crate::world::world::World;
 

@@ -20,7 +20,7 @@ use synod_scenario::plan::Distribution;
 use synod_scenario::value::Keyword;
 
 use crate::run::*;
-use crate::world::tally::Effect;
+use crate::world::counters::Effect;
 use crate::world::testing;
 
 const LATENCY: Span = Span::from_millis(1);

@@ -8,9 +8,9 @@ use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 use super::client::{BACKOFF, Purpose, SessionState};
 use super::{Clients, RetryOrder};
 use crate::world::context::Context;
+use crate::world::counters::Milestone;
 use crate::world::digest::DigestTag;
 use crate::world::network::{Network, Sent};
-use crate::world::tally::Milestone;
 
 impl Clients {
     /// Sends a registration if `client` needs a session and no earlier registration is pending.

@@ -7,8 +7,8 @@ use super::Clients;
 use super::client::{Finished, Purpose, Request, SessionState};
 use super::generator::draw_think_time;
 use crate::world::context::Context;
+use crate::world::counters::Milestone;
 use crate::world::digest::DigestTag;
-use crate::world::tally::Milestone;
 
 impl Clients {
     /// Ends the requests of `client` that have timed out. Their outcome is unknown.

@@ -25,8 +25,8 @@ use self::service::ServiceStats;
 use self::workload::Keys;
 use super::config::RunConfig;
 use super::context::Context;
-use super::due::ScheduledEvent;
 use super::network::Network;
+use super::scheduled_event::ScheduledEvent;
 
 /// How a client picks the replica for a retry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -10,8 +10,8 @@ use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 use super::Clients;
 use super::client::{BACKOFF, OnRefusal, Purpose, SessionState};
 use crate::world::context::Context;
+use crate::world::counters::Milestone;
 use crate::world::network::Network;
-use crate::world::tally::Milestone;
 
 /// History processes above this number stand for repeated replies to reads. No run allocates this
 /// many ordinary processes.

@@ -6,9 +6,9 @@ use synod_port::files::FileName;
 use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 
 use super::Disk;
-use super::block::{CorruptionId, CorruptionMark, SECTOR, Sector, SectorData, ZEROS, bytes_of};
-use super::damage::{CorruptedSector, CorruptionKind, CorruptionRequest};
+use super::corruption::{CorruptedSector, CorruptionKind, CorruptionRequest};
 use super::directory::FileId;
+use super::sector::{CorruptionId, CorruptionMark, SECTOR, Sector, SectorData, ZEROS, bytes_of};
 
 /// The number of non-zero sectors that form the tail of a file.
 const TAIL_SECTORS: usize = 4;

@@ -5,7 +5,7 @@ use std::fmt::{self, Formatter};
 use synod_port::files::FileName;
 use synod_scenario::fault::SectorSelection;
 
-use super::block::CorruptionId;
+use super::sector::CorruptionId;
 
 /// A request to corrupt sectors.
 #[derive(Clone, Copy, Debug)]

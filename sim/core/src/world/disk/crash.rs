@@ -1,14 +1,14 @@
 //! The effects of a process kill, a power loss and a disk loss.
 
 use synod_port::files::{DiskOp, FileName};
-use synod_scenario::choices::loose::{UnsyncedItem, UnsyncedPart};
+use synod_scenario::choices::unsynced::{UnsyncedItem, UnsyncedPart};
 use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 use synod_scenario::fault::UnsyncedSurvival;
 
-use super::block::{SECTOR_BYTES, sectors_in};
 use super::directory::{Directory, FileId};
 use super::file::File;
 use super::report::{DurableChanges, KillReport, PowerReport, Ticket};
+use super::sector::{SECTOR_BYTES, sectors_in};
 use super::survival::{Survival, Survivors};
 use super::{Disk, InFlightOp, SyncTarget};
 

@@ -2,7 +2,7 @@
 //! (creations, renames and removals) that separate them.
 
 use synod_port::files::FileName;
-use synod_scenario::choices::loose::{UnsyncedItem, UnsyncedPart};
+use synod_scenario::choices::unsynced::{UnsyncedItem, UnsyncedPart};
 use synod_scenario::choices::{DecisionSource, StreamKey};
 
 use super::survival::{Survival, Survivors};

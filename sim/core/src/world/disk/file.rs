@@ -22,16 +22,16 @@ use std::sync::Arc;
 
 use smallvec::SmallVec;
 use synod_port::files::{Bytes, FileName};
-use synod_scenario::choices::loose::UnsyncedPart;
+use synod_scenario::choices::unsynced::UnsyncedPart;
 use synod_scenario::choices::{DecisionSource, StreamKey};
 
-use super::block::{
+use super::report::PowerReport;
+use super::sector::{
     SECTOR, SECTOR_BYTES, Sector, ZEROS, bytes_of, patched, sector_from_bytes, sectors_in,
     unreadable,
 };
-use super::cover::{SectorVersion, SyncSet, Version};
-use super::report::PowerReport;
 use super::survival::{Survival, Survivors};
+use super::sync_set::{SectorVersion, SyncSet, Version};
 
 /// A sector whose visible content may not be durable.
 #[derive(Clone, Debug)]

@@ -12,10 +12,10 @@ use synod_adapter::ids::FaultNumber;
 use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 
 use super::Disk;
-use super::block::{CorruptionId, CorruptionMark, Sector, SectorData, ZEROS, bytes_of};
-use super::cover::{SyncSet, Version};
-use super::damage::{CorruptedSector, CorruptionKind};
+use super::corruption::{CorruptedSector, CorruptionKind};
 use super::directory::FileId;
+use super::sector::{CorruptionId, CorruptionMark, Sector, SectorData, ZEROS, bytes_of};
+use super::sync_set::{SyncSet, Version};
 
 /// The progress of a misdirected-write fault.
 #[derive(Clone, Debug, Default)]

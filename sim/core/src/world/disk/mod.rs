@@ -23,38 +23,38 @@
 //!
 //! Cloning a disk is cheap, because files and sectors are copy-on-write.
 
-mod block;
-mod cover;
-mod damage;
+mod bit_rot;
+mod corruption;
+mod crash;
 mod directory;
 mod file;
 mod misdirect;
-mod power;
 mod report;
-mod rot;
+mod sector;
 mod survival;
+mod sync_set;
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-pub use block::{CorruptionId, SECTOR};
-pub use damage::{CorruptedSector, CorruptionKind, CorruptionRequest};
+pub use corruption::{CorruptedSector, CorruptionKind, CorruptionRequest};
 pub use report::{
     Completion, DeviceOutcome, DisplayLost, DurableChanges, KillReport, PowerReport, Ticket,
 };
+pub use sector::{CorruptionId, SECTOR};
 pub use survival::Survivors;
 
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
 
-use self::block::{SECTOR_BYTES, sectors_in};
-use self::cover::{SyncSet, Version};
+use self::crash::name_change;
 use self::directory::{Directory, FileId, NameChange};
 use self::file::File;
 use self::misdirect::Misdirection;
-use self::power::name_change;
+use self::sector::{SECTOR_BYTES, sectors_in};
 use self::survival::Survival;
-use synod_adapter::contract::Disks;
-use synod_scenario::choices::loose::{UnsyncedItem, UnsyncedPart};
+use self::sync_set::{SyncSet, Version};
+use synod_adapter::assumptions::Disks;
+use synod_scenario::choices::unsynced::{UnsyncedItem, UnsyncedPart};
 use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 use synod_scenario::fault::UnsyncedSurvival;
 

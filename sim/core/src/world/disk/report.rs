@@ -5,11 +5,11 @@ use std::fmt::{self, Display, Formatter};
 
 use smallvec::SmallVec;
 use synod_port::files::{DiskError, DiskOk, FileName};
-use synod_scenario::choices::loose::{UnsyncedItem, UnsyncedPart};
+use synod_scenario::choices::unsynced::{UnsyncedItem, UnsyncedPart};
 
-use super::block::bytes_of;
-use super::cover::SyncSet;
-use super::damage::CorruptedSector;
+use super::corruption::CorruptedSector;
+use super::sector::bytes_of;
+use super::sync_set::SyncSet;
 
 /// Identifies an in-flight operation on one disk.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

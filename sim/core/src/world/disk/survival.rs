@@ -1,7 +1,7 @@
 //! Decides which unsynced changes survive a fault.
 
 use synod_port::files::FileName;
-use synod_scenario::choices::loose::{UnsyncedItem, UnsyncedPart};
+use synod_scenario::choices::unsynced::{UnsyncedItem, UnsyncedPart};
 use synod_scenario::choices::{DecisionSource, StreamKey};
 use synod_scenario::fault::UnsyncedSurvival;
 

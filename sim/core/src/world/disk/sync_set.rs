@@ -3,9 +3,9 @@
 use std::num::NonZeroU64;
 
 use smallvec::SmallVec;
-use synod_scenario::choices::loose::UnsyncedPart;
+use synod_scenario::choices::unsynced::UnsyncedPart;
 
-use super::block::{SECTOR_BYTES, Sector, sectors_in};
+use super::sector::{SECTOR_BYTES, Sector, sectors_in};
 
 /// A version number. Each change to a file's content gets the disk's next number.
 pub(super) type Version = NonZeroU64;

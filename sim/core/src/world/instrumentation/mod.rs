@@ -9,7 +9,7 @@ use synod_adapter::process::Subject;
 use self::accepted_slots::AcceptedSlots;
 use super::config::RunConfig;
 use super::context::Context;
-use super::tally::Milestone;
+use super::counters::Milestone;
 
 /// The use that a run makes of instrumentation events.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

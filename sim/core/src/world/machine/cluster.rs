@@ -2,7 +2,7 @@
 
 use std::ops::{Index, IndexMut};
 
-use synod_adapter::contract::Clocks;
+use synod_adapter::assumptions::Clocks;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Output, Process};
 use synod_adapter::time::Instant;

@@ -7,8 +7,8 @@ use synod_scenario::choices::{DecisionTarget, FaultSite, StreamKey, Topic};
 
 use crate::world::context::Context;
 use crate::world::disk::{DeviceOutcome, Ticket};
-use crate::world::due::{OpKind, PendingDiskOp};
-use crate::world::leftover::RETRIED_WITHIN;
+use crate::world::leaked_files::RETRIED_WITHIN;
+use crate::world::scheduled_event::{OpKind, PendingDiskOp};
 
 /// The combined effect of all active faults on one disk.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -5,7 +5,7 @@ use synod_adapter::process::Now;
 use synod_adapter::time::Span;
 use synod_port::files::{DiskError, DiskOk, OpId};
 
-use crate::world::due::Packet;
+use crate::world::scheduled_event::Packet;
 
 /// The inbox length at which further messages are dropped, as by a full socket buffer.
 pub(crate) const INBOX_MAX: usize = 4096;

@@ -19,8 +19,8 @@ pub(super) use self::input::{
 };
 use super::clock::Clock;
 use super::context::Context;
+use super::counters::Effect;
 use super::disk::Disk;
-use super::tally::Effect;
 
 /// The state of a replica's process.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -4,9 +4,9 @@ use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 use synod_scenario::fault::{Fault, LinkFault};
 
-use crate::world::due::Port;
+use crate::world::counters::Effect;
 use crate::world::fault_counts::{FaultCounts, Lifetime, Site};
-use crate::world::tally::Effect;
+use crate::world::scheduled_event::Port;
 
 /// A fault in effect. Its roles were resolved to replicas and links when it started.
 #[derive(Clone, Debug)]

@@ -8,8 +8,8 @@ use synod_scenario::units::{Drift, Offset, Rate, Time, Unit, show_decimal};
 use synod_scenario::value::name;
 
 use super::ActiveFault;
-use crate::world::due::Port;
 use crate::world::network::partition::between;
+use crate::world::scheduled_event::Port;
 
 impl ActiveFault {
     /// What a person is told of it, among so many replicas.

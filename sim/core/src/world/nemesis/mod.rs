@@ -12,8 +12,8 @@ use synod_scenario::fault::{Fault, LinkFault};
 use synod_scenario::plan::HealScope;
 
 pub(super) use self::active::ActiveFault;
-use super::due::Port;
 use super::machine::{DiskFaults, FailureRate, LateWrites};
+use super::scheduled_event::Port;
 
 // Reserved fault numbers. Random streams are keyed by fault number, so each cause of a crash or a
 // restart that is not a fault of the plan needs a number too.

@@ -1,14 +1,14 @@
 //! The receiving side of the network.
 
-use synod_adapter::contract::Links;
+use synod_adapter::assumptions::Links;
 use synod_adapter::time::Span;
 use synod_check::trace::event::{Event, MessageFate};
 
 use super::{BlockedPacket, Network};
 use crate::world::context::Context;
+use crate::world::counters::Effect;
 use crate::world::digest::{Digest, DigestTag};
-use crate::world::due::{Cause, Packet};
-use crate::world::tally::Effect;
+use crate::world::scheduled_event::{Cause, Packet};
 
 impl Network {
     /// Returns whether `packet`, which has reached the end of its link, may leave the link now.

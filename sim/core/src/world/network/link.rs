@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use synod_adapter::time::{Instant, Span};
 
-use crate::world::due::Packet;
+use crate::world::scheduled_event::Packet;
 
 /// The state of one direction of a link. Its size counts against the run's memory limit.
 #[derive(Clone, Debug, Default)]

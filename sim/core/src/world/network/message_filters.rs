@@ -13,11 +13,11 @@ use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::MessageFate;
 use synod_scenario::choices::{DecisionTarget, FaultSite, StreamKey, Topic};
 use synod_scenario::fault::{MessageFault, MessageFilter, ReleaseEvent};
-use synod_scenario::kinds::includes_kind;
+use synod_scenario::message_kinds::includes_kind;
 
 use crate::world::context::{Context, fraction_of};
-use crate::world::due::{Packet, Port, ScheduledEvent};
-use crate::world::tally::Effect;
+use crate::world::counters::Effect;
+use crate::world::scheduled_event::{Packet, Port, ScheduledEvent};
 
 /// An active fault that targets messages.
 #[derive(Clone, Debug)]

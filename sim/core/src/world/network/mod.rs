@@ -27,7 +27,7 @@ pub(super) mod partition;
 mod send;
 mod transit;
 
-use synod_adapter::contract::Links;
+use synod_adapter::assumptions::Links;
 use synod_adapter::ids::Node;
 use synod_adapter::process::Reader;
 use synod_adapter::time::{Instant, Span};
@@ -41,8 +41,8 @@ use self::message_filters::MessageFilters;
 pub(super) use self::send::Sent;
 use super::config::RunConfig;
 use super::context::Context;
-use super::due::{Packet, Port, ScheduledEvent};
-use super::tally::Effect;
+use super::counters::Effect;
+use super::scheduled_event::{Packet, Port, ScheduledEvent};
 
 /// A message that waits on a clogged link, or on a cut session link.
 #[derive(Clone)]

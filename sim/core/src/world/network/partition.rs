@@ -4,7 +4,7 @@
 use synod_adapter::ids::{Client, Node};
 use synod_scenario::fault::PartitionShape;
 
-use crate::world::due::Port;
+use crate::world::scheduled_event::Port;
 
 /// The replicas and clients that a partition divides.
 #[derive(Clone, Copy, Debug)]

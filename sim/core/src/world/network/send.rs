@@ -1,6 +1,6 @@
 //! The sending side of the network.
 
-use synod_adapter::contract::Links;
+use synod_adapter::assumptions::Links;
 use synod_adapter::time::Span;
 use synod_check::trace::event::{Event, MessageFate};
 use synod_port::files::Bytes;
@@ -11,9 +11,9 @@ use super::message_filters::Hold;
 use super::transit::Transit;
 use super::{BlockedPacket, Network};
 use crate::world::context::Context;
+use crate::world::counters::Effect;
 use crate::world::digest::{Digest, DigestTag};
-use crate::world::due::{Packet, Port, ScheduledEvent};
-use crate::world::tally::Effect;
+use crate::world::scheduled_event::{Packet, Port, ScheduledEvent};
 
 /// The result of [`Network::send`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

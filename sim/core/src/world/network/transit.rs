@@ -8,8 +8,8 @@ use synod_scenario::plan;
 use super::link::Link;
 use super::message_filters::{FilterEffects, Hold};
 use crate::world::context::{Context, fraction_of};
-use crate::world::due::{Cause, Packet};
-use crate::world::tally::Effect;
+use crate::world::counters::Effect;
+use crate::world::scheduled_event::{Cause, Packet};
 
 /// A second copy of a message.
 #[derive(Clone, Copy)]

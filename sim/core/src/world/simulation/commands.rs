@@ -8,8 +8,8 @@ use synod_adapter::process::Input;
 use synod_adapter::time::Span;
 
 use super::DynSimulation;
-use crate::world::due::ScheduledEvent;
 use crate::world::machine::{Command, QueuedInput};
+use crate::world::scheduled_event::ScheduledEvent;
 
 impl DynSimulation<'_> {
     pub(super) fn send_command(&mut self, node: Node, command: Command) {

@@ -1,7 +1,7 @@
 //! Opening and closing sessions between replicas, for engines that assume connections like TCP.
 //!
 //! A session opens one round trip after both replicas are ready and can reach each other. It closes
-//! as described for [`Links::Sessions`](synod_adapter::contract::Links::Sessions). Each side
+//! as described for [`Links::Sessions`](synod_adapter::assumptions::Links::Sessions). Each side
 //! detects the close independently: half of the time after one network latency (a reset), and
 //! otherwise after a random time up to the maximum election timeout. The first side to detect it
 //! reconnects.
@@ -17,11 +17,11 @@ use synod_check::trace::event::Event;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 
 use super::DynSimulation;
+use crate::world::counters::Effect;
 use crate::world::digest::DigestTag;
-use crate::world::due::{ScheduledEvent, SessionTimer};
 use crate::world::machine::{QueuedInput, SessionChange, SessionNotice, State};
 use crate::world::network::connections::{Pair, SessionView};
-use crate::world::tally::Effect;
+use crate::world::scheduled_event::{ScheduledEvent, SessionTimer};
 
 impl DynSimulation<'_> {
     /// Starts a handshake with each peer of `node`, which has just become ready.

@@ -4,9 +4,9 @@ use synod_adapter::ids::{FaultNumber, Node};
 use synod_scenario::choices::FaultSite;
 
 use super::DynSimulation;
+use crate::world::counters::Effect;
 use crate::world::digest::{Digest, DigestTag};
 use crate::world::disk::{CorruptedSector, CorruptionRequest};
-use crate::world::tally::Effect;
 
 impl DynSimulation<'_> {
     /// Corrupts sectors on the disk of `node`, and counts each of them as `effect`.

@@ -5,17 +5,17 @@
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::Output;
-use synod_scenario::choices::loose::UnsyncedItem;
-use synod_scenario::choices::strike::{CrashKind, CrashPoint};
+use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
+use synod_scenario::choices::unsynced::UnsyncedItem;
 use synod_scenario::fault::UnsyncedSurvival;
 
 use super::DynSimulation;
 use crate::world::crash_point::victim;
 use crate::world::disk::Survivors;
-use crate::world::due::ScheduledEvent;
+use crate::world::fencing_audit::{FencingFault, FencingSample};
 use crate::world::machine::CrashMode;
 use crate::world::nemesis::CRASH_POINT_FAULT;
-use crate::world::pledge::{FencingFault, FencingSample};
+use crate::world::scheduled_event::ScheduledEvent;
 
 impl DynSimulation<'_> {
     /// Returns the last of `outputs` as a sample for the fencing audit, if it is eligible.

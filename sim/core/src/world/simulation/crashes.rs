@@ -10,11 +10,11 @@ use synod_scenario::choices::{DecisionTarget, FaultSite, StreamKey, Topic};
 use synod_scenario::fault::CrashTiming;
 
 use super::DynSimulation;
+use crate::world::counters::Effect;
 use crate::world::digest::DigestTag;
 use crate::world::disk::{DisplayLost, PowerReport, Survivors};
-use crate::world::due::ScheduledEvent;
 use crate::world::machine::{CrashMode, CrashTrigger, PendingCrash, RecoveryCrashes, State};
-use crate::world::tally::Effect;
+use crate::world::scheduled_event::ScheduledEvent;
 
 /// A pending crash whose trigger has fired in the current step.
 #[derive(Clone, Copy)]

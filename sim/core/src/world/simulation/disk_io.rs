@@ -9,11 +9,11 @@ use synod_scenario::choices::overrides::DiskOverride;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 
 use super::DynSimulation;
+use crate::world::counters::Effect;
 use crate::world::digest::{Digest, DigestTag};
 use crate::world::disk::{DeviceOutcome, DurableChanges};
-use crate::world::due::{OpKind, PendingDiskOp, ScheduledEvent};
 use crate::world::machine::{QueuedInput, State};
-use crate::world::tally::Effect;
+use crate::world::scheduled_event::{OpKind, PendingDiskOp, ScheduledEvent};
 
 impl DynSimulation<'_> {
     /// Submits an operation to the disk of `node`, and schedules its completion.

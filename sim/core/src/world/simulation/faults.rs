@@ -6,12 +6,12 @@ use synod_check::trace::event::Event;
 use synod_scenario::fault::{Fault, FaultBudget};
 
 use super::DynSimulation;
+use crate::world::counters::Effect;
 use crate::world::digest::{Digest, DigestTag};
 use crate::world::disk::{CorruptionKind, CorruptionRequest};
-use crate::world::due::{Port, ScheduledEvent};
 use crate::world::machine::{Command, CrashMode, State};
 use crate::world::nemesis::{ActiveFault, affects_disk_operations, is_instantaneous};
-use crate::world::tally::Effect;
+use crate::world::scheduled_event::{Port, ScheduledEvent};
 
 impl DynSimulation<'_> {
     /// Starts the fault at `index` of `Plan::nemesis`, unless the fault phase is over.

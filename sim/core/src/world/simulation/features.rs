@@ -6,8 +6,8 @@
 use synod_adapter::time::Span;
 
 use super::DynSimulation;
-use crate::world::due::{Packet, ScheduledEvent};
 use crate::world::machine::State;
+use crate::world::scheduled_event::{Packet, ScheduledEvent};
 use crate::world::trackers::leaders::RelativeRole;
 
 /// The largest lag, in slots, that counts as small.

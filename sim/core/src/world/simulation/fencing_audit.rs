@@ -1,4 +1,4 @@
-//! Sampling for the fencing audit, and its forks. [`crate::world::pledge`] describes the audit.
+//! Sampling for the fencing audit, and its forks. [`crate::world::fencing_audit`] describes the audit.
 
 use std::cmp::Reverse;
 
@@ -15,12 +15,12 @@ use synod_scenario::plan::HealScope;
 
 use super::DynSimulation;
 use crate::world::audit_state::FencingCandidate;
+use crate::world::counters::Effect;
 use crate::world::disk::{CorruptionKind, CorruptionRequest};
-use crate::world::ledger::RequiredAvailability;
+use crate::world::fencing_audit::{FencingFault, FencingMessage, FencingSample};
+use crate::world::injected_faults::RequiredAvailability;
 use crate::world::machine::CrashMode;
 use crate::world::nemesis::{FENCING_FAULT, RunPhase};
-use crate::world::pledge::{FencingFault, FencingMessage, FencingSample};
-use crate::world::tally::Effect;
 
 impl DynSimulation<'_> {
     /// Inspects a message between replicas, and may pick it for the fencing audit.

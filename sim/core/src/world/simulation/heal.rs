@@ -5,9 +5,9 @@ use synod_scenario::fault::NonCoreFault;
 use synod_scenario::plan::HealScope;
 
 use super::DynSimulation;
-use crate::world::due::Port;
 use crate::world::machine::CrashMode;
 use crate::world::nemesis::{HEAL_RESTART, RunPhase};
+use crate::world::scheduled_event::Port;
 
 /// The cap on each background network fault rate after the fault phase, in parts per million.
 const HEALED_FAULT_RATE_PPM: u32 = 1000;

@@ -9,10 +9,10 @@ use synod_adapter::process::Input;
 use synod_adapter::time::Span;
 
 use super::DynSimulation;
+use crate::world::counters::Effect;
 use crate::world::digest::DigestTag;
-use crate::world::due::{Packet, ScheduledEvent};
 use crate::world::machine::{INBOX_MAX, QueuedInput, SlowStep, State};
-use crate::world::tally::Effect;
+use crate::world::scheduled_event::{Packet, ScheduledEvent};
 
 impl DynSimulation<'_> {
     /// Delivers, queues or drops a message for `node`, depending on the state of its process.

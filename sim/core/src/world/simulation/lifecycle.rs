@@ -7,12 +7,12 @@ use synod_check::trace::event::Event;
 use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 
 use super::DynSimulation;
-use crate::vigil;
+use crate::watchdog;
+use crate::world::counters::Milestone;
 use crate::world::digest::DigestTag;
-use crate::world::due::ScheduledEvent;
 use crate::world::machine::State;
 use crate::world::nemesis::{HEAL_RESTART, SCRIPT_RESTART};
-use crate::world::tally::Milestone;
+use crate::world::scheduled_event::ScheduledEvent;
 
 /// A crash during recovery occurs after fewer disk operations than this, or when the recovery ends.
 const RECOVERY_OPERATIONS: u64 = 40;
@@ -45,7 +45,7 @@ impl DynSimulation<'_> {
         machine.downed_by.clear();
         machine.clock.boot(self.ctx.now);
         let setup = self.config.setup_for_boot(machine.boot);
-        let watchdog = vigil::begin_step(node.0, self.ctx.next_trace_number);
+        let watchdog = watchdog::begin_step(node.0, self.ctx.next_trace_number);
         machine.process = Some(self.config.subject.make(setup, node));
         drop(watchdog);
 

@@ -30,21 +30,21 @@ use synod_adapter::time::Instant;
 use synod_scenario::choices::DecisionSource;
 
 use super::audit_state::AuditState;
-use super::bookmark::ScriptCursor;
 use super::clients::Clients;
 use super::clients::checks::ClientChecks;
 use super::clients::client::Purpose;
 use super::clients::workload::Keys;
 use super::config::RunConfig;
 use super::context::{DynObserver, SimContext};
+use super::counters::Milestone;
 use super::crash_point::CrashPointState;
-use super::due::{Packet, ScheduledEvent};
 use super::instrumentation::Instrumentation;
 use super::machine::Machines;
 use super::nemesis::Nemesis;
 use super::network::Network;
+use super::scheduled_event::{Packet, ScheduledEvent};
+use super::script_cursor::ScriptCursor;
 use super::storage_checks::StorageChecks;
-use super::tally::Milestone;
 use super::trackers::Trackers;
 
 /// The whole state of a simulated cluster, with an observer of type `O`.

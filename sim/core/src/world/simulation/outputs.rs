@@ -9,9 +9,9 @@ use synod_scenario::fault::ReleaseEvent;
 
 use super::DynSimulation;
 use crate::world::clients::Acknowledgement;
+use crate::world::counters::Milestone;
 use crate::world::digest::DigestTag;
 use crate::world::network::Sent;
-use crate::world::tally::Milestone;
 use crate::world::trackers::leaders::LeaderUpdate;
 
 /// The reason that the remaining outputs of a step are discarded.

@@ -6,9 +6,9 @@ use synod_adapter::ids::Node;
 use synod_scenario::fault::NonCoreFault;
 
 use super::DynSimulation;
-use crate::world::due::{Packet, ScheduledEvent};
-use crate::world::leftover::LeakedFiles;
+use crate::world::leaked_files::LeakedFiles;
 use crate::world::machine::{QueuedInput, State};
+use crate::world::scheduled_event::{Packet, ScheduledEvent};
 
 /// The bytes that each scheduled event counts against the run's memory limit.
 const BYTES_PER_EVENT: u64 = 64;

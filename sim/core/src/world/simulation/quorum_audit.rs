@@ -1,16 +1,16 @@
-//! The forks of the last-quorum audit, which [`crate::world::audit`] describes.
+//! The forks of the last-quorum audit, which [`crate::world::quorum_audit`] describes.
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::Acknowledgement;
 use synod_adapter::time::Span;
 
 use super::{DynSimulation, Simulation};
-use crate::world::audit::{QuorumReadResult, describe_survivors};
 use crate::world::audit_state::AuditSampling;
 use crate::world::disk::PowerReport;
-use crate::world::due::ScheduledEvent;
 use crate::world::machine::State;
 use crate::world::nemesis::RunPhase;
+use crate::world::quorum_audit::{QuorumReadResult, describe_survivors};
+use crate::world::scheduled_event::ScheduledEvent;
 
 impl DynSimulation<'_> {
     /// Switches to [`AuditSampling::Targeted`]. The contents of the disks then decide where to

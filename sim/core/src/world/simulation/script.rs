@@ -12,10 +12,10 @@ use synod_scenario::fault::{CrashTiming, Fault};
 use synod_scenario::plan::{Expectation, ExpectedOutcome, Verb};
 
 use super::DynSimulation;
-use crate::world::bookmark::{Phase, Running, is_client_visible};
 use crate::world::clients::client::{OnRefusal, Purpose, RequestParameters};
-use crate::world::due::ScheduledEvent;
 use crate::world::machine::{PendingCrash, State};
+use crate::world::scheduled_event::ScheduledEvent;
+use crate::world::script_cursor::{Phase, Running, is_client_visible};
 use crate::world::script_messages::{self, Observed};
 
 /// The longest time that the script waits for a crash that is to occur inside a step.

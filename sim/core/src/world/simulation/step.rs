@@ -6,11 +6,11 @@ use synod_check::trace::event::Event;
 
 use super::DynSimulation;
 use super::outputs::Interruption;
-use crate::vigil;
+use crate::watchdog;
+use crate::world::counters::Effect;
 use crate::world::digest::DigestTag;
-use crate::world::due::ScheduledEvent;
 use crate::world::machine::{QueuedInput, State, Wakeup};
-use crate::world::tally::Effect;
+use crate::world::scheduled_event::ScheduledEvent;
 
 impl DynSimulation<'_> {
     /// Passes `input` to the process of `node`, if there is one, and executes its outputs.
@@ -57,7 +57,7 @@ impl DynSimulation<'_> {
             return;
         };
 
-        let watchdog = vigil::begin_step(node.0, self.ctx.next_trace_number);
+        let watchdog = watchdog::begin_step(node.0, self.ctx.next_trace_number);
         let old_deadline = command.map(|_| process.deadline());
         process.step(now, input, outputs);
         // With a busy disk, a moved deadline may be the only visible reaction to a command.
@@ -94,7 +94,7 @@ impl DynSimulation<'_> {
     pub(super) fn set_timer(&mut self, node: Node) {
         let machine = &mut self.machines[node];
         let Some(deadline) = machine.process.as_ref().and_then(|process| {
-            let _watchdog = vigil::begin_step(node.0, self.ctx.next_trace_number);
+            let _watchdog = watchdog::begin_step(node.0, self.ctx.next_trace_number);
             process.deadline()
         }) else {
             return;

@@ -4,8 +4,8 @@ use synod_adapter::ids::{Client, Node};
 use synod_scenario::fault::{Partition, PartitionShape, ReplicaTarget, Side};
 
 use super::DynSimulation;
-use crate::world::due::Port;
 use crate::world::network::partition::{self, Parties};
+use crate::world::scheduled_event::Port;
 
 impl DynSimulation<'_> {
     /// Returns the replicas that `target` denotes now.

@@ -4,7 +4,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::{ClientReply, Output};
 use synod_port::files::{DiskOp, FileName};
 use synod_scenario::fault::{DiskTriggerOp, Fault, Trigger};
-use synod_scenario::kinds::includes_kind;
+use synod_scenario::message_kinds::includes_kind;
 
 use super::DynSimulation;
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use synod_adapter::contract::Clocks;
+use synod_adapter::assumptions::Clocks;
 use synod_adapter::process::{ClientCodec, Input, Now, Output, Process, Setup, Subject};
 use synod_port::files::FileName;
 use synod_scenario::plan::Clock;

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use synod_adapter::contract::Disks;
+use synod_adapter::assumptions::Disks;
 use synod_adapter::process::{ClientCodec, Input, Now, Output, Process, Setup, Subject};
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 

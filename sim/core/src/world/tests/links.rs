@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use proptest::prelude::*;
-use synod_adapter::contract::Links;
+use synod_adapter::assumptions::Links;
 use synod_adapter::ids::{Endpoint, FaultNumber, Node};
 use synod_adapter::process::{
     ClientCodec, Input, Now, Output, ProbeLevel, Process, Setup, Subject,
@@ -22,7 +22,7 @@ use synod_scenario::plan::{Plan, TimedFault};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::ping::NullCodec;
-use crate::world::tally::Effect;
+use crate::world::counters::Effect;
 use crate::world::testing::{self, cut, storm};
 use crate::world::world::World;
 

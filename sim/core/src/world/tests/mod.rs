@@ -11,7 +11,7 @@ use synod_scenario::fault::{
 };
 use synod_scenario::plan::{Distribution, Plan};
 
-use super::tally::{Effect, Milestone};
+use super::counters::{Effect, Milestone};
 use super::testing::{self, world};
 use super::world::World;
 

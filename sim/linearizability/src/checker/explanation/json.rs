@@ -2,8 +2,8 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::checker::answer::{Explanation, text};
 use crate::checker::contradiction::Contradiction;
+use crate::checker::explanation::{Explanation, text};
 use crate::history::recorded::{Invocation, Outcome, RecordedHistory};
 use crate::history::values::ABSENT;
 

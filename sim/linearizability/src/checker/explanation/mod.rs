@@ -7,16 +7,16 @@
 pub mod json;
 pub mod text;
 
+use crate::checker::breadth_first::{Remember, SearchResult, search};
 use crate::checker::budget::{Budget, Exhausted};
 use crate::checker::check::KeyIndex;
 use crate::checker::contradiction::Contradiction;
-use crate::checker::depth::depth_first;
+use crate::checker::depth_first::depth_first;
 use crate::checker::machine::Machine;
 use crate::checker::partition::{NO_RETURN, Partition, ValueRenumbering};
+use crate::checker::program_order::ProgramOrderMachine;
 use crate::checker::register::RegisterMachine;
 use crate::checker::restriction::{refute_unique_writes, written_once};
-use crate::checker::search::{Remember, SearchResult, search};
-use crate::checker::turns::ProgramOrderMachine;
 use crate::checker::zones::{Zones, zones};
 use crate::history::recorded::RecordedHistory;
 

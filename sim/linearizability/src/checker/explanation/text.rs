@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
-use crate::checker::answer::Explanation;
 use crate::checker::contradiction::Contradiction;
+use crate::checker::explanation::Explanation;
 use crate::checker::witness::OrderViolation;
 use crate::history::recorded::{Invocation, Outcome, RecordedHistory, RecordedOperation};
 use crate::history::values::{ABSENT, ValueId, ValueKind};

@@ -6,22 +6,22 @@ use std::cell::RefCell;
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
 
+use crate::checker::breadth_first::{Remember, SearchResult, search};
 use crate::checker::budget::Budget;
-use crate::checker::chain::{Method, PartitionVerdict, check_partition};
 use crate::checker::check::Verdict;
-use crate::checker::depth::depth_first;
+use crate::checker::depth_first::depth_first;
 use crate::checker::machine::SpecMachine;
 use crate::checker::online::OnlineChecker;
 use crate::checker::online::tests::replayed;
 use crate::checker::partition::{
     LogPositions, NO_RETURN, Partition, TimedOperation, ValueRenumbering,
 };
-use crate::checker::plain::reference_search;
+use crate::checker::pipeline::{Method, PartitionVerdict, check_partition};
 use crate::checker::portfolio::search_portfolio;
+use crate::checker::reference_search::reference_search;
 use crate::checker::register::RegisterMachine;
 use crate::checker::repair::repair;
 use crate::checker::restriction::{confirm_by_search, refute_unique_writes};
-use crate::checker::search::{Remember, SearchResult, search};
 use crate::checker::tests::exact_machine::ExactMachine;
 use crate::checker::tests::small_registers::{
     RandomOperation, Shape, SmallHistory, brute_force, fast_config, random_operations,

@@ -3,7 +3,7 @@
 use crate::test_names::names;
 
 use super::{HEAD, assert_contains};
-use crate::layers::DEPTH_MAX;
+use crate::extends::DEPTH_MAX;
 use crate::load::{load_all, load_file, parse};
 use crate::model::Scenario;
 use crate::plan::draw::draw;

@@ -8,7 +8,7 @@ use crate::fault::{Fault, ReplicaTarget};
 use crate::form::Repro;
 use crate::load::parse;
 use crate::plan::draw::draw;
-use crate::plan::pin::to_toml;
+use crate::plan::reproducer::to_toml;
 use crate::plan::{Expectation, Verb};
 
 fn body(steps: &str) -> String {

@@ -11,7 +11,7 @@ use crate::load::{parse, parse_all};
 use crate::model::Scenario;
 use crate::names::{Names, SubjectNames};
 use crate::plan::draw::draw;
-use crate::plan::pin::to_toml;
+use crate::plan::reproducer::to_toml;
 use crate::problem::LoadError;
 
 const SNAPSHOT: SubjectOption = SubjectOption {

@@ -1,6 +1,6 @@
 //! Tests of the storage reader, on sectors that are built without the engine.
 
-use super::by_hand::{accept_record, borrowed, group, name, promise};
+use super::test_files::{accept_record, borrowed, group, name, promise};
 use super::*;
 
 fn synced(

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use synod_adapter::ids::FaultNumber;
-use synod_scenario::choices::loose::UnsyncedItem;
+use synod_scenario::choices::unsynced::UnsyncedItem;
 use synod_scenario::choices::{FaultSite, SeededSource};
 
 use super::*;
