@@ -58,7 +58,7 @@
 //! [`run::crash_points`] also uses copies, to crash a replica after each of its outputs in turn.
 
 pub mod known_names;
-pub mod panic_origin;
+mod panic_origin;
 pub mod ping;
 #[doc(hidden)]
 pub mod released;

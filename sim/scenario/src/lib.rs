@@ -40,7 +40,7 @@
 //! values of a run, and [`choices`] supplies the random decisions during the run.
 
 mod assignment;
-pub mod check;
+mod check;
 pub mod choices;
 pub mod client_step_form;
 mod client_steps;
@@ -51,32 +51,32 @@ mod deserializer;
 pub mod embedded;
 pub mod extends;
 pub mod fault;
-pub mod fault_form;
+mod fault_form;
 pub mod form;
-pub mod key_types;
-pub mod keys;
+mod key_types;
+mod keys;
 pub mod library;
 mod lint;
 pub mod load;
 mod matrix;
-pub mod message_fault_form;
+mod message_fault_form;
 pub mod message_kinds;
 pub mod model;
 pub mod names;
-pub mod overrides;
+mod overrides;
 pub mod plan;
 pub mod problem;
 mod prune;
 #[doc(hidden)]
 pub mod released;
 pub mod schema;
-pub mod select;
-pub mod step_form;
-pub mod steps;
-pub mod subject_form;
+mod select;
+mod step_form;
+mod steps;
+mod subject_form;
 mod triggers;
 pub mod units;
-pub mod validate_keys;
+mod validate_keys;
 pub mod value;
 mod workload;
 

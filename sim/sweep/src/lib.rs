@@ -59,7 +59,7 @@
     reason = "a sweep runs outside the simulation: it reads the clock, starts threads and processes"
 )]
 
-pub mod ablation;
+mod ablation;
 pub mod applicability;
 pub mod atomic_file;
 pub mod batch;
@@ -75,7 +75,7 @@ pub mod hunt;
 pub mod injectable_bugs;
 pub mod job;
 pub mod known_failures;
-pub mod lost_run;
+mod lost_run;
 mod measured_cost;
 pub mod memory_limit;
 pub mod merge;
@@ -84,8 +84,8 @@ pub mod page;
 pub mod pool;
 #[doc(hidden)]
 pub mod released;
-pub mod reorder;
-pub mod reruns;
+mod reorder;
+mod reruns;
 pub mod resource_usage;
 pub mod result_folder;
 pub mod results;

@@ -1,8 +1,8 @@
 //! The adapter for Synod's multi-Paxos engine. No other part of the simulator depends on the
 //! engine.
 
-pub mod bug_info;
-pub mod client_codec;
+pub(crate) mod bug_info;
+pub(crate) mod client_codec;
 mod probe;
 pub mod reader;
 

@@ -17,30 +17,30 @@
 //! An *accept* is Paxos phase 2b, which some identifiers call a vote. A *log position* is a slot
 //! and an index in that slot's batch, written `slot.index`.
 
-pub mod agreement;
-pub mod appends;
-pub mod ballots;
+pub(crate) mod agreement;
+pub(crate) mod appends;
+pub(crate) mod ballots;
 pub mod before_durable;
 pub mod checker;
 pub mod convergence;
-pub mod cow_vec;
-pub mod durability;
-pub mod exactly_once;
+pub(crate) mod cow_vec;
+pub(crate) mod durability;
+pub(crate) mod exactly_once;
 pub mod filter;
-pub mod log_order;
+pub(crate) mod log_order;
 pub mod prefix;
 pub mod progress;
-pub mod promises;
+pub(crate) mod promises;
 pub mod proposals;
-pub mod reference_model;
+pub(crate) mod reference_model;
 pub mod registry;
 pub mod reply_consistency;
-pub mod sent_promises;
-pub mod session_order;
-pub mod signal;
-pub mod stability;
+pub(crate) mod sent_promises;
+pub(crate) mod session_order;
+pub(crate) mod signal;
+pub(crate) mod stability;
 pub mod suite;
-pub mod tallies;
+pub(crate) mod tallies;
 
 #[cfg(test)]
 mod tests;

@@ -11,7 +11,7 @@ pub mod event_log;
 pub mod history_recorder;
 pub mod line_kind;
 pub mod log_capture;
-pub mod names;
+pub(crate) mod names;
 pub mod observer;
 pub mod pretty;
 pub mod replica_summary;

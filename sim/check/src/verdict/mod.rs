@@ -1,7 +1,7 @@
 //! The test oracle of a run, and the classification of failures.
 
 mod abstract_state;
-pub mod auditor;
+pub(crate) mod auditor;
 mod deliveries;
 pub mod inconclusive;
 pub mod linearizability;

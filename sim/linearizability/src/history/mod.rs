@@ -1,15 +1,15 @@
 //! Recorded histories, their file formats, and the sequential specifications of the built-in
 //! models.
 
-pub mod data_type;
+pub(crate) mod data_type;
 #[cfg(feature = "readers")]
 pub mod input;
 pub mod jsonl;
-pub mod multi_register;
+pub(crate) mod multi_register;
 pub mod operation;
-pub mod queue;
+pub(crate) mod queue;
 pub mod recorded;
-pub mod set;
-pub mod spec;
-pub mod table;
+pub(crate) mod set;
+pub(crate) mod spec;
+pub(crate) mod table;
 pub mod values;

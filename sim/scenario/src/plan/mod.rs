@@ -8,20 +8,20 @@
 //! A fault's decisions are keyed by its number, which is part of the plan. Removing a fault, a
 //! client or the background network faults therefore changes no other random decision.
 
-pub mod budget;
+pub(crate) mod budget;
 pub mod draw;
 mod entries;
-pub mod faults;
+pub(crate) mod faults;
 pub mod reproducer;
 mod reproducer_steps;
 mod reproducer_values;
-pub mod rng;
+pub(crate) mod rng;
 pub mod run_length;
 #[doc(hidden)]
 pub mod samples;
 #[cfg(test)]
 mod tests;
-pub mod timeline;
+pub(crate) mod timeline;
 
 use synod_adapter::ids::{Client, FaultNumber, Node};
 use synod_adapter::settings::EngineSettings;

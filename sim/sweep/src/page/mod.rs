@@ -1,10 +1,10 @@
 //! Builds the data of an HTML report from a recorded run or from a history file.
 
-pub mod counterexample;
+pub(crate) mod counterexample;
 pub mod history;
-pub mod rows;
+pub(crate) mod rows;
 pub mod run;
-pub mod spans;
+pub(crate) mod spans;
 mod stall;
 #[cfg(test)]
 mod tests;

@@ -12,13 +12,13 @@
 //! The result depends on the plan, the goal and the event budget. It does not depend on the number
 //! of threads, and the wall clock can only stop the search early.
 
-pub mod amounts;
-pub mod decisions;
+pub(crate) mod amounts;
+pub(crate) mod decisions;
 pub mod edits;
-pub mod faults;
-pub mod labels;
+pub(crate) mod faults;
+pub(crate) mod labels;
 mod merge_faults;
-pub mod repro_file;
+pub(crate) mod repro_file;
 mod reseed;
 pub mod search;
 #[cfg(test)]
