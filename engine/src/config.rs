@@ -29,7 +29,7 @@ pub struct Config {
     /// How long the first command of a batch may wait for more commands. Default 0.
     pub batch_delay: Span,
     /// The maximum number of commands that wait for a slot at the leader, and separately of reads
-    /// that wait for a confirmation round. Further requests are answered with `SlowStep`. At least 1;
+    /// that wait for a confirmation round. Further requests are answered with `Busy`. At least 1;
     /// default 1,024.
     pub queue: usize,
     /// The number of records, and of accepts that wait for a promise to be synced, at which the

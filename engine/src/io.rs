@@ -161,7 +161,7 @@ pub enum Halt {
 /// Intact data that this version cannot decode, most likely because a newer version wrote it.
 ///
 /// Skipping such data would make replicas diverge, and repairing it would destroy it. The node
-/// halts with [`Halt::UnknownFormat`] and leaves the data in place for a version that knows it.
+/// halts with [`Halt::Foreign`] and leaves the data in place for a version that knows it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Unsupported {

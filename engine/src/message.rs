@@ -202,7 +202,7 @@ pub enum RequestId {
 
 /// The result of a request.
 ///
-/// `NotLeader`, `SlowStep` and `TooLarge` mean that *this* attempt was not proposed. An earlier attempt
+/// `NotLeader`, `Busy` and `TooLarge` mean that *this* attempt was not proposed. An earlier attempt
 /// of the same request may still take effect.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Outcome {

@@ -225,7 +225,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
     }
 
     /// Returns the log record or committed command that this version cannot decode, if one caused
-    /// [`Halt::UnknownFormat`].
+    /// [`Halt::Foreign`].
     #[must_use]
     pub fn unsupported(&self) -> Option<Unsupported> {
         let command = self.replica.as_ref().and_then(Replica::unsupported);

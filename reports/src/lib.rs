@@ -10,7 +10,7 @@
 //!
 //! use synod_reports::line::ResultLine;
 //! use synod_reports::record::{RunRecord, Verdict};
-//! use synod_reports::summary::{Cost, Ending};
+//! use synod_reports::summary::{Cost, SweepOutcome};
 //! use synod_reports::tally::Tally;
 //!
 //! let mut tally = Tally::new();
@@ -21,7 +21,7 @@
 //!     tally.add(&ResultLine::new(record));
 //! }
 //! let summary = tally.finish(&BTreeMap::new(), Cost::default(), false);
-//! assert_eq!(summary.ending(), Ending::CommandError);
+//! assert_eq!(summary.ending(), SweepOutcome::Failed);
 //! assert_eq!((summary.failures.len(), summary.failures[0].count), (1, 2));
 //!
 //! let markdown = synod_reports::markdown::summary(&summary, "the example");

@@ -132,7 +132,7 @@ pub struct Cluster {
     requests: u64,
 }
 
-/// The maximum number of messages in flight. At the limit, the oldest message for which [`is_idle`]
+/// The maximum number of messages in flight. At the limit, the oldest message for which [`is_low_priority`]
 /// holds is dropped, or else the oldest message.
 const MAX_IN_FLIGHT: usize = 200;
 

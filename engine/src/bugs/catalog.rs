@@ -1,4 +1,4 @@
-//! The list of injected bugs. Each entry has the fields of a [`BugInfo`], in order.
+//! The list of injected bugs. Each entry has the fields of a [`BugDescription`], in order.
 
 use super::BugDescription;
 

@@ -1,6 +1,6 @@
 //! The description of an injected bug, and the macro that declares the bugs.
 
-/// Declares the `Bug` enum, with a [`BugInfo`] for each variant.
+/// Declares the `Bug` enum, with a [`BugDescription`] for each variant.
 macro_rules! bugs {
     ($(
         $variant:ident = $name:literal,

@@ -139,7 +139,7 @@ impl SegmentSummary {
 /// up to `known` were synced.
 ///
 /// # Errors
-/// [`Halt::LogDamaged`], [`Halt::UnknownFormat`] or [`Halt::Reconfigured`].
+/// [`Halt::LogDamaged`], [`Halt::Foreign`] or [`Halt::Reconfigured`].
 pub(crate) fn replay<P: Probe>(
     identity: Identity,
     segments: &[(u64, Bytes)],

@@ -265,7 +265,7 @@ impl Store {
             .or_else(|| open.manage_space(compaction, disk, probe))
     }
 
-    /// Receives the size of the replica's open slots, in answer to [`BlobEvent::MeasureOpenSlots`].
+    /// Receives the size of the replica's open slots, in answer to [`StoreEvent::MeasureOpenSlots`].
     pub(crate) fn on_open_bytes(&mut self, bytes: u64) {
         if let Phase::Ready(open) = &mut self.phase {
             open.plan_rewrite(bytes);

@@ -108,7 +108,7 @@ impl<P: Probe + Clone> Host<P> {
         panic!("the node did not become ready");
     }
 
-    /// Retries a request until the reply is neither `NotLeader` nor `SlowStep`.
+    /// Retries a request until the reply is neither `NotLeader` nor `Busy`.
     fn request(&mut self, request: &Request) -> Outcome {
         for _ in 0..100 {
             let bytes = request::encode_request(&mut Vec::new(), CLUSTER, request);

@@ -1,6 +1,6 @@
 //! A replica whose disk is nearly full stops the growth of its log until it has compacted it.
 //!
-//! A leader answers writes with `SlowStep`, and resigns if the shortage lasts. A follower ignores
+//! A leader answers writes with `Busy`, and resigns if the shortage lasts. A follower ignores
 //! accepts for new slots. It still catches up, but in memory only: a snapshot then makes those
 //! slots durable.
 
@@ -47,7 +47,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.take_snapshot(fx);
     }
 
-    /// The bytes that [`clean`](Self::clean) would write.
+    /// The bytes that [`clean`](Self::clean_log) would write.
     pub(crate) fn uncommitted_bytes(&self) -> u64 {
         let accepted = self
             .acceptor

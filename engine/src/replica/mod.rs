@@ -79,7 +79,7 @@ const MAX_BACKLOG_BYTES: usize = 1 << 28;
 /// A Multi-Paxos replica that works on typed messages and records instead of bytes and files.
 ///
 /// The hash covers the protocol state, so replicas with equal hashes behave alike. It excludes the
-/// state of the RNG ([`PlanRng`]), the duration of a disk stall, the age of unused sessions, and the
+/// state of the RNG ([`TimeoutRng`]), the duration of a disk stall, the age of unused sessions, and the
 /// amount of superseded accepts in the log.
 #[derive(Clone, Hash, Debug)]
 pub struct Replica<M, P> {
@@ -205,7 +205,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Handles a message from a peer. The message must pass [`is_credible`](Self::is_credible).
+    /// Handles a message from a peer. The message must pass [`is_valid_message`](Self::is_valid_message).
     pub fn on_message(&mut self, now: Now, from: NodeId, message: Message, fx: &mut Effects) {
         let now = now.mono;
         contract!(
@@ -394,7 +394,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// The committed command that this version cannot decode, after a halt with
-    /// [`Halt::UnknownFormat`](crate::io::Halt::UnknownFormat).
+    /// [`Halt::Foreign`](crate::io::Halt::Foreign).
     #[must_use]
     pub const fn unsupported(&self) -> Option<Unsupported> {
         self.unsupported

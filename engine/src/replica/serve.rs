@@ -15,7 +15,7 @@ use crate::roles::proposer::QueuedCommand;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
-/// The limit on the bytes of read results in a step. Once it is reached, further reads get `SlowStep`.
+/// The limit on the bytes of read results in a step. Once it is reached, further reads get `Busy`.
 pub(super) const MAX_READ_BYTES_PER_STEP: usize = 16 << 20;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {

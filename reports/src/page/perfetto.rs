@@ -3,7 +3,7 @@
 //!
 //! Perfetto's importer sets two rules. Flow ids must be integers. Slices on one track must not
 //! overlap, and a flow attaches to the slice that encloses its timestamp. A replica often has
-//! several events at one virtual instant, so [`Layout`] spreads those [`STEP_NS`] apart. The exact
+//! several events at one virtual instant, so `Layout` spreads those `STEP_NS` apart. The exact
 //! time of each event is in `args.time_ns`.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -82,9 +82,9 @@ pub enum Fact {
     /// file.
     FoundDamage(FileName),
     /// The replica's log is corrupt and may have lost accepts, so a repair begins. Until
-    /// [`Fact::LostAccepts`], the replica cannot vouch for the values that it accepted.
+    /// [`Fact::Repaired`], the replica cannot vouch for the values that it accepted.
     ///
-    /// If the replica crashes before [`Fact::LostAccepts`], the repair counts as complete only if a
+    /// If the replica crashes before [`Fact::Repaired`], the repair counts as complete only if a
     /// snapshot became durable during it.
     Repairs {
         /// Whether the log shows that all lost accepts were in chosen slots. If so, the replica's

@@ -474,7 +474,7 @@ pub struct Session(pub u64);
 /// The client side of an engine's protocol: a stateless codec for requests and replies.
 ///
 /// Simulated clients call it, and handle timeouts, retries and redirects themselves. An engine
-/// without a client protocol can use [`Plain`](crate::kit::client_codec::Plain).
+/// without a client protocol can use [`PlainCodec`](crate::kit::client_codec::PlainCodec).
 pub trait ClientCodec: Sync {
     /// Encodes a request to open a session, or returns `None` if the engine has no sessions.
     ///

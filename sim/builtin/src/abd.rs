@@ -2,7 +2,7 @@
 //! Shvartsman, 1997): linearizable get and put without a log or a leader.
 //!
 //! It serves as the example of a correct third-party engine, and uses only the public adapter API.
-//! `cargo xtask guest` also builds this file as a package outside the workspace.
+//! `cargo xtask harness-template` also builds this file as a package outside the workspace.
 //!
 //! An operation has two phases. It queries a majority for their tagged values, and then stores a
 //! value at a majority. A put stores its value under a tag above all that it saw. A get writes back

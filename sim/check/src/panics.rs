@@ -16,7 +16,7 @@ pub struct CaughtPanic {
 }
 
 thread_local! {
-    /// `Some` while this thread is inside `caught`. The inner value is the location of the last
+    /// `Some` while this thread is inside `catch_panic`. The inner value is the location of the last
     /// panic.
     static CATCHING: RefCell<Option<Option<String>>> = const { RefCell::new(None) };
 }

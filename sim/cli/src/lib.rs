@@ -18,19 +18,19 @@
 //!
 //! | Purpose | Modules |
 //! |---|---|
-//! | run many seeds | [`sweep`], [`merge`], [`triage`], [`diff`], [`crash_points`] |
-//! | debug one run | [`replay`], [`shrink`], [`explain`], [`trace`] |
-//! | write scenarios and adapters | [`scenario`], [`try_scenario`], [`new_harness`], [`schema`] |
-//! | measure the harness | [`bugs`], [`hunt`], [`mod@bench`] |
+//! | run many seeds | `sweep`, `merge`, `triage`, `diff`, `crash_points` |
+//! | debug one run | `replay`, `shrink`, `explain`, `trace` |
+//! | write scenarios and adapters | `scenario`, `try_scenario`, `new_harness`, `schema` |
+//! | measure the harness | `bugs`, `hunt`, [`mod@bench`] |
 //! | check a recorded history | [`check_history`] |
 //! | run scenarios from `cargo test` | [`testing`] |
-//! | shared arguments | [`options`], [`profile`], [`units`], [`run_selector`] |
-//! | shared output | [`terminal`], [`summary`], [`failure_summary`], [`exit`] |
+//! | shared arguments | `options`, `profile`, `units`, `run_selector` |
+//! | shared output | `terminal`, `summary`, `failure_summary`, [`exit`] |
 //!
 //! # Conventions
 //!
 //! - Results go to standard output. Progress, warnings and errors go to standard error. Print
-//!   through [`terminal`], which tolerates a closed pipe and escapes CI workflow commands.
+//!   through `terminal`, which tolerates a closed pipe and escapes CI workflow commands.
 //! - An error message says what is wrong, and what to do about it.
 //! - Commands check their output paths before they start long work.
 //! - Flags, exit statuses and JSON fields are a stable interface. Text for people is not.

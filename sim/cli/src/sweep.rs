@@ -95,7 +95,7 @@ pub struct SweepArgs {
     /// Execute this share of the runs twice, and check that the results are identical [default: 1%]
     #[arg(long, env = "SYNOD_VERIFY_DETERMINISM", value_name = "P%", value_parser = units::percent)]
     verify_determinism: Option<u32>,
-    /// The folder for the results [default: target/synod/<run-id>]
+    /// The folder for the results [default: target/synod/RUN_ID]
     #[arg(long, short, env = "SYNOD_OUT", value_name = "DIR")]
     out: Option<PathBuf>,
     /// Keep this many of the newest result folders in target/synod and delete the rest; 0 keeps

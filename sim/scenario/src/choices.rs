@@ -1,6 +1,6 @@
 //! The source of all nondeterminism in a run: every random decision goes through [`DecisionSource`].
 //!
-//! Each decision has a [`MessageLabel`], and is a function of the seed, the label, and the number of
+//! Each decision has a [`StreamKey`], and is a function of the seed, the label, and the number of
 //! earlier decisions with that label. [`SeededSource`] keeps one ChaCha8 stream per label, so skipping or
 //! delaying a decision changes no decision with another label. A decision consumes exactly one
 //! 64-bit word, without rejection sampling. The bias is below `range / 2^64`.
@@ -30,13 +30,13 @@ use synod_adapter::time::Span;
 ///
 /// Each kind has its own topic, because two kinds that shared a stream would shift each other's
 /// values. The discriminant selects the random stream, so reordering the variants changes every
-/// digest. `a` and `b` are the fields of the [`MessageLabel`].
+/// digest. `a` and `b` are the fields of the [`StreamKey`].
 ///
 /// The topics before `Target` are drawn often, and have few labels each.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[repr(u8)]
 pub enum Topic {
-    /// A value of the plan. `a` is the [`Place`](crate::plan::rng::Place).
+    /// A value of the plan. `a` is the [`PlanKey`](crate::plan::rng::PlanKey).
     Plan,
     /// The delay of a message on the link from `a` to `b`.
     Latency,
@@ -220,7 +220,7 @@ impl FaultSite {
     }
 }
 
-/// The entity that a decision concerns, named independently of its [`MessageLabel`].
+/// The entity that a decision concerns, named independently of its [`StreamKey`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum DecisionTarget {
     /// A message, as (sender, receiver, number on the link).

@@ -215,7 +215,7 @@ pub enum MessageFault {
 }
 
 /// The event that releases withheld messages. The end of the fault always releases them. Every
-/// variant except `RunLimits` and `Healed` corresponds to the milestone of the same name.
+/// variant except `End` and `Healed` corresponds to the milestone of the same name.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum ReleaseEvent {
     /// The fault ends, because its hold expires or a heal ends it.
@@ -490,7 +490,7 @@ impl Fault {
         }
     }
 
-    /// Returns the fault inside [`Fault::DedupStatus`], or else `self`.
+    /// Returns the fault inside [`Fault::Before`], or else `self`.
     #[must_use]
     pub const fn without_trigger(&self) -> &Self {
         match self {
@@ -499,7 +499,7 @@ impl Fault {
         }
     }
 
-    /// Returns the fault inside [`Fault::DedupStatus`], or else `self`, mutably.
+    /// Returns the fault inside [`Fault::Before`], or else `self`, mutably.
     #[must_use]
     pub const fn without_trigger_mut(&mut self) -> &mut Self {
         match self {

@@ -261,7 +261,7 @@ impl KeyValidator<'_> {
             ValueKind::Core => self.check_parses_as::<Core>(value),
             ValueKind::Endings => self.check_parses_as::<AllowedOutcomes>(value),
             ValueKind::Groups => self.check_parses_as::<Vec<Vec<SideMember>>>(value),
-            // `walk` checks the bounds of the key.
+            // `check_table` checks the bounds of the key.
             ValueKind::Quantity(measure) | ValueKind::PerReplica(measure) => {
                 self.problems.extend((measure.read)(value).err());
                 if measure.is_percentage() {

@@ -26,10 +26,10 @@ use crate::source::{
     LoadedPlan, PlanSource, ReproMetadata, planned_fault_kinds, remove_fault_kind,
 };
 
-/// The result of a job. [`Item::keep`] selects which artifacts are present.
+/// The result of a job. [`Job::keep`] selects which artifacts are present.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct JobReport {
-    /// The job's [`Item::number`].
+    /// The job's [`Job::number`].
     pub number: u64,
     /// The run's line in `results.jsonl`.
     pub line: ResultLine,

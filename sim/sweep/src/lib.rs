@@ -33,9 +33,9 @@
 //! 2. The [`coordinator`] hands the runs to a [`pool`] of [`worker`] processes. The pool replaces a
 //!    worker that crashes, hangs or exceeds its [`memory_limit`] limit.
 //! 3. A worker executes each [`job`]. [`synod_core::run::final_verdict`] decides the verdict.
-//! 4. The coordinator puts the results back in [`reorder`], and appends them to the result
+//! 4. The coordinator puts the results back in `reorder`, and appends them to the result
 //!    [`result_folder`].
-//! 5. The first run of each distinct failure is re-run with recording on ([`reruns`]), and may be
+//! 5. The first run of each distinct failure is re-run with recording on (`reruns`), and may be
 //!    shrunk ([`shrink_failures`]).
 //!
 //! # Other commands

@@ -80,7 +80,7 @@ pub struct ShardSet {
     whole: RunInfo,
     /// The reason for skipping each path that is damaged or is not a result folder.
     pub skipped: Vec<String>,
-    /// The first [`MISSING_MAX`] shards without readable results, as `K/N`.
+    /// The first `MISSING_MAX` shards without readable results, as `K/N`.
     pub missing: Vec<String>,
 }
 

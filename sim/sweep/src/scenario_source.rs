@@ -1,4 +1,4 @@
-//! Resolves a sweep's scenario arguments, and implements [`Source`] for the loaded scenarios.
+//! Resolves a sweep's scenario arguments, and implements [`PlanSource`] for the loaded scenarios.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! Test support: a [`Source`] whose runs return scripted results, and helpers that sweep over it.
+//! Test support: a [`PlanSource`] whose runs return scripted results, and helpers that sweep over it.
 //!
 //! The module is public only because the tests of `synod-cli` use it.
 

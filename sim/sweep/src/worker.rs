@@ -1,6 +1,6 @@
 //! The main loop of a worker process, and its protocol.
 //!
-//! Standard input carries the [`Settings`] as one line of JSON, then one line per [`Item`]. When it
+//! Standard input carries the [`Settings`] as one line of JSON, then one line per [`Job`]. When it
 //! closes, the worker exits immediately.
 //!
 //! On standard output, each protocol line starts with [`PROTOCOL_PREFIX`]. Other lines come from the system
@@ -9,7 +9,7 @@
 //! | Line | Meaning |
 //! |---|---|
 //! | `start NUMBER SEED SCENARIO` | a job is about to run |
-//! | `done JSON` | the job's [`Report`](crate::job::Report) |
+//! | `done JSON` | the job's [`JobReport`](crate::job::JobReport) |
 //! | `fail JSON` | a string that says why the job cannot be run |
 
 use std::io::{BufRead, BufReader, Write};

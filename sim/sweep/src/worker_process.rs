@@ -152,7 +152,7 @@ impl WorkerProcess {
             stderr_reader: Some(stderr_reader),
             shows_printed,
         };
-        // If the worker is already dead, the first call of `hear` detects that.
+        // If the worker is already dead, the first call of `receive` detects that.
         let _ = child.write(settings);
         Ok(child)
     }

@@ -97,8 +97,8 @@ fn last_quorum_audit_log_shows_the_isolated_quorum() {
         ..Settings::default()
     };
     let report = first_failure("safety/small-pages", 0, "last-quorum-audit", &settings);
-    let fork = fork(&report, "all lost their power");
-    let before_isolation = |line: &&&str| !line.contains("nobody but ");
+    let fork = fork(&report, "all replicas lost power");
+    let before_isolation = |line: &&&str| !line.contains("the only running replicas are ");
     assert!(
         fork.iter()
             .skip_while(before_isolation)
@@ -120,7 +120,8 @@ fn panic_in_a_last_quorum_audit_is_attributed_to_the_bug() {
     let message = record.message.expect("a failure has a message");
     assert!(message.starts_with("in a fork where "), "{message}");
     assert!(
-        message.contains(" is left: the leader's commit index "),
+        message.contains(" running replicas are ")
+            && message.contains(": the leader's commit index "),
         "{message}"
     );
     assert!(record.bug.is_some_and(|(_, triggered)| triggered > 0));
@@ -135,7 +136,7 @@ fn fencing_audit_finds_a_write_lost_in_a_leader_succession() {
         ..Settings::default()
     };
     let report = first_failure("storage/full-disk", 60, "fencing-audit", &settings);
-    fork(&report, " saw the leader before leave");
+    fork(&report, " outlived the previous leader");
 }
 
 /// The Paxos engine with one defect. `Ignores` and `Panics` apply after a restart, to requests for

@@ -46,7 +46,7 @@ fn result_folders_can_be_compared() {
     let again = run(here, "diff one synod --no-progress");
     assert_eq!(again.status, Some(0), "{}", again.stderr);
     assert!(
-        again.stdout.contains("another thing in 0 of "),
+        again.stdout.contains("results differ in 0 of "),
         "{}",
         again.stdout
     );

@@ -69,7 +69,7 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
     let mut tries = Vec::new();
     for try_seed in arguments.seed..arguments.seed + arguments.tries {
         let trace = arguments.trace && !tries.iter().any(|(_, found)| *found);
-        // The search catches failed assertions itself. `caught` keeps their panics from being
+        // The search catches failed assertions itself. `catch_panic` keeps their panics from being
         // printed.
         let tried = catch_panic(|| try_once(arguments, bug, try_seed, trace))
             .map_err(|panic| format!("the search itself panicked: {panic}"))?;

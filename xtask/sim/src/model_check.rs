@@ -78,7 +78,7 @@ pub struct Arguments {
     trace: bool,
 }
 
-/// The command-line name of a [`CheckScope`] value.
+/// The command-line name of a [`CheckDepth`] value.
 #[derive(Clone, Copy, ValueEnum)]
 enum CheckLevel {
     /// Only count states

@@ -4,7 +4,7 @@
 //! snapshot can be, and
 //! learns from a `NoSpace` error that space is low. Until the reserve is full again:
 //!
-//! 1. The replica takes no new commands ([`BlobEvent::Space`]).
+//! 1. The replica takes no new commands ([`StoreEvent::Space`]).
 //! 2. The reserve, a partly fetched snapshot, the older snapshot and the log before the newest one
 //!    are removed.
 //! 3. A snapshot is taken whenever it would free a segment. The log waits while a snapshot is

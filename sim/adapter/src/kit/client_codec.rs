@@ -22,7 +22,7 @@ pub struct PlainCodec {
 pub enum Request {
     /// Opens a session. Reply with [`ClientReply::Registered`] and this nonce.
     Open(u64),
-    /// Invokes an operation. Reply with [`ClientReply::Done`] or [`ClientReply::TallyError`].
+    /// Invokes an operation. Reply with [`ClientReply::Done`] or [`ClientReply::Refused`].
     ///
     /// The fields are:
     /// 1. The session. Without sessions it is 0, and the [`Client`] identifies the sender.

@@ -59,7 +59,7 @@ pub struct DurableBlob {
 /// The position of a file as [save number, append number]. Append number 0 is the save itself.
 type FilePosition = [u64; 2];
 
-/// The number of appends at which [`DurableBlob::is_long`] asks for a save.
+/// The number of appends at which [`DurableBlob::needs_rewrite`] asks for a save.
 const APPENDS_MAX: u64 = 32;
 
 impl DurableBlob {

@@ -27,12 +27,12 @@ use crate::settings::SubjectOption;
 
 /// A consensus engine that orders opaque commands. A [`LogReplica`] drives one instance per boot.
 ///
-/// The service calls [`boot_info`](Self::boot_info) once it has read the disk. When the replica is ready,
+/// The service calls [`start`](Self::start) once it has read the disk. When the replica is ready,
 /// each step has three parts:
 ///
 /// 1. The service passes the input to the engine: [`tick`](Self::tick),
 ///    [`on_message`](Self::on_message), [`propose`](Self::propose) or another `on_` method.
-/// 2. It calls [`finish_step`](Self::finish_step), where the engine sends messages and applies entries.
+/// 2. It calls [`settle`](Self::settle), where the engine sends messages and applies entries.
 /// 3. If no write is in progress, it calls [`store`](Self::store) and writes the result. A later
 ///    step calls [`on_stored`](Self::on_stored) when the write is durable.
 ///
@@ -128,7 +128,7 @@ pub trait ReplicatedLog: Sized + 'static {
     fn on_campaign(&mut self, _: &mut Host) {}
 
     /// Called when an operator asks for these replicas to be the voters and for the rest to be
-    /// learners. The engine may ignore a request that it cannot serve now. See [`requested_voters`].
+    /// learners. The engine may ignore a request that it cannot serve now. See [`voters`].
     fn on_voters(&mut self, _voters: &[Node]) {}
 
     /// Proposes a client command. Pass it to [`Host::apply`] unchanged once it is committed.

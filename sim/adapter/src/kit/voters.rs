@@ -6,7 +6,7 @@
 //!
 //! Only the full set of replicas is then certain to be a quorum, and [`LogSubject`] declares that.
 //!
-//! [`LogSubject`]: crate::kit::log_subject::Served
+//! [`LogSubject`]: crate::kit::log_subject::LogSubject
 
 use crate::ids::Node;
 use crate::process::Setup;

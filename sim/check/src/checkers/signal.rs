@@ -23,7 +23,7 @@ pub enum Signal<'a> {
     /// A replica finished recovery.
     Ready(Node),
     /// A replica lost power, whether or not its process was running. Unsynced records that survive
-    /// follow as [`DurableRecord`](Self::DurableRecord) signals, in any order.
+    /// follow as [`Durable`](Self::Durable) signals, in any order.
     PowerLost(Node),
     /// A replica reported an instrumentation event.
     Fact(Node, &'a Fact),
@@ -59,15 +59,15 @@ pub struct SignalMask(u16);
 impl SignalMask {
     /// `Boot`, `Ready` and `PowerLost`.
     pub const BOOTS: Self = Self(1);
-    /// `DurableRecord`.
+    /// `Durable`.
     pub const MEDIA: Self = Self(2);
     /// `Claim`.
     pub const CLAIMS: Self = Self(4);
-    /// `ReplySummary`.
+    /// `Heard`.
     pub const HEARD: Self = Self(2048);
-    /// `Acknowledgement`.
+    /// `Acknowledged`.
     pub const REPLIES: Self = Self(8);
-    /// `Invoked`, `OperationResult`, `ReplyCache`, `SessionGone` and `Learned`.
+    /// `Invoked`, `Returned`, `Answered`, `SessionGone` and `Learned`.
     pub const CLIENTS: Self = Self(16);
     /// Instrumentation events about recovery, repair, promises and leadership.
     pub const BALLOTS: Self = Self(32);

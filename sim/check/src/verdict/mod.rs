@@ -45,7 +45,7 @@ pub const DETERMINISM: &str = "determinism";
 /// The reason why a run did not pass.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Failure {
-    /// The class of the failure: `Safety`, `Liveness`, `Expectation`, `Panic`, `RepairState`, `Excused` or
+    /// The class of the failure: `Safety`, `Liveness`, `Expectation`, `Panic`, `Lost`, `Excused` or
     /// `Inconclusive`.
     pub class: Verdict,
     /// The check's name.

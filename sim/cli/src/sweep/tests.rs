@@ -208,7 +208,7 @@ fn sweep_shrinks_failures_unless_disabled() {
     assert_eq!(status(&[&sweep[..], &["--shrink", "2"]].concat()), 1);
     let page = std::fs::read_to_string(shrunk().with_file_name(HTML_REPORT_FILE))
         .expect("the HTML report exists");
-    assert!(page.contains("synod replay repro.toml  # in the folder of this page"));
+    assert!(page.contains("synod replay repro.toml  # run in the folder of this report"));
     let file = shrunk().display().to_string();
     let lines = std::fs::read_to_string(&file).expect("the file exists");
     assert!(lines.lines().count() < 40, "{lines}");

@@ -1,7 +1,7 @@
 //! The fencing audit: checks that a promise keeps older leaders from committing.
 //!
 //! The run forks at sampled promises, and under black-box checks also at sampled accepts. The fork
-//! injects one [`Trial`], and must lose no acknowledged write.
+//! injects one [`FencingFault`], and must lose no acknowledged write.
 
 use synod_adapter::time::Span;
 use synod_check::checkers::filter::FENCING_AUDIT;

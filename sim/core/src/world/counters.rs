@@ -209,7 +209,7 @@ pub(super) struct RunCounters {
     pub events: u64,
     /// The number of messages that replicas and clients received.
     pub delivered: u64,
-    /// The messages and fsyncs of replicas. `LogReplica` counts the acknowledged operations.
+    /// The messages and fsyncs of replicas. `ServiceStats` counts the acknowledged operations.
     pub costs: Costs,
     pub effects: [u64; Effect::ALL.len()],
     pub milestones: [u64; Milestone::ALL.len()],

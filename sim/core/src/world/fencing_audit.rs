@@ -30,7 +30,7 @@ pub enum FencingFault {
     /// Like `PowerLoss`, and the file that the acceptor synced last is corrupted, as are all copies
     /// of that file.
     Rot,
-    /// Like `CorruptionRequest`, but the copies stay intact.
+    /// Like `Rot`, but the copies stay intact.
     OneRots,
     /// The acceptor restarts with an empty disk.
     DiskLoss,

@@ -116,7 +116,7 @@ impl InjectedFaultLog {
     }
 
     /// Marks all corruption of `node` as gone unless it is in `flaws`, the sorted result of
-    /// [`Disk::corruptions`](crate::world::disk::Disk::corruptions). Only needed if [`ReferenceModel::has_damage`]
+    /// [`Disk::corruptions`](crate::world::disk::Disk::corruptions). Only needed if [`InjectedFaultLog::has_damage`]
     /// returns true.
     pub fn reconcile(&mut self, node: Node, flaws: &[CorruptionId]) {
         for damaged in &mut self.record(node).damaged {

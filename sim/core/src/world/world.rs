@@ -609,7 +609,7 @@ impl<O: Observer> World<O> {
         self.sim_mut().apply_fencing_fault(sample, fault);
     }
 
-    /// For [`Trial::Bridge`], returns the acceptor and the old leader's side of the partition.
+    /// For [`FencingFault::Bridge`], returns the acceptor and the old leader's side of the partition.
     ///
     /// They form a quorum. In a cluster of odd size, it shares only the acceptor with the quorum on
     /// the candidate's side.
@@ -618,7 +618,7 @@ impl<O: Observer> World<O> {
         self.sim().old_leader_quorum(sample)
     }
 
-    /// For [`Trial::Succession`], lets the old leader finish its open requests, and then stops all
+    /// For [`FencingFault::Succession`], lets the old leader finish its open requests, and then stops all
     /// replicas except a bare quorum. Returns false if the run has ended.
     ///
     /// The quorum consists of the candidate, the acceptor, and the running followers that lack the

@@ -162,7 +162,7 @@ pub(super) struct BreadthFirstSearch<'s, K, M> {
     position: usize,
     /// While the processing of a return is paused, the index of the next configuration to expand.
     returning: Option<usize>,
-    /// The pending operation at each window index, or [`OPEN`] if the index is free.
+    /// The pending operation at each window index, or [`NO_RETURN`] if the index is free.
     pub(super) window: Vec<u32>,
     pub(super) free: Vec<usize>,
     pub(super) readers: M,

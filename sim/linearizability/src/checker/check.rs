@@ -16,12 +16,12 @@ pub enum Verdict {
     Linearizable,
     /// This key is not linearizable.
     NotLinearizable {
-        /// An index into [`History::keys`].
+        /// An index into [`RecordedHistory::keys`].
         key: u32,
     },
     /// No violation was found, but the budget ran out on this key.
     Unknown {
-        /// An index into [`History::keys`].
+        /// An index into [`RecordedHistory::keys`].
         key: u32,
         /// The limit that was exceeded.
         reason: Exhausted,
@@ -71,9 +71,9 @@ impl Report {
 /// A key whose log order is not a linearization.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LogOrderViolation {
-    /// An index into [`History::keys`].
+    /// An index into [`RecordedHistory::keys`].
     pub key: u32,
-    /// The reason. Its operations are indices into [`History::operations`].
+    /// The reason. Its operations are indices into [`RecordedHistory::operations`].
     pub refuted: OrderViolation,
 }
 

@@ -38,7 +38,7 @@ pub enum Contradiction {
         /// The second update.
         other: u32,
     },
-    /// Two blocks of operations (see [`zones`](super::zones)) must each precede the other: one
+    /// Two blocks of operations (see `zones`) must each precede the other: one
     /// value must have been current from `from` to `to`, but another was current within that time.
     Torn {
         /// The first block's earliest operation to return, or `None` for the initial value.

@@ -44,7 +44,7 @@ pub(super) struct DepthFirstSearch<'s, M> {
     events: &'s [u32],
     /// The window index of each completed operation.
     window_indices: Vec<u32>,
-    /// The pending operation at each window index, or [`OPEN`] if the index is free.
+    /// The pending operation at each window index, or [`NO_RETURN`] if the index is free.
     window: Vec<u32>,
     /// The position of the first event that `window` does not reflect yet.
     position: usize,

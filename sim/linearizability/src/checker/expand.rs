@@ -109,7 +109,7 @@ impl<K: Machine, M: Mask> BreadthFirstSearch<'_, K, M> {
             if self.used.has(current.used, operation) {
                 continue;
             }
-            // Try the step first, because it is cheaper than `has_better`.
+            // Try the step first, because it is cheaper than `has_preferred_twin`.
             let next_state = self.machine.step(current.state, operation, self.now);
             if next_state.is_none()
                 || kind == Kind::Dependent && next_state == Some(current.state)

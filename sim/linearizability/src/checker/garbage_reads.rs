@@ -39,7 +39,7 @@ struct Producers {
 /// Returns the garbage read that returned first, if any. Its operation is an index into the
 /// history.
 ///
-/// `uses` appends the uses of an operation. Of an indeterminate operation, only [`ValueUse::Makes`]
+/// `uses` appends the uses of an operation. Of an indeterminate operation, only [`ValueUse::Stores`]
 /// counts.
 pub fn find_garbage_read(
     history: &RecordedHistory,

@@ -20,11 +20,11 @@
 //! | check a whole history | [`models`] (any built-in model), [`check`] (registers) |
 //! | order the events of one key | [`partition`], `program_order` (program order at equal timestamps) |
 //! | try the register algorithms, cheapest first | [`pipeline`] |
-//! | replay the log order, in linear time | [`witness`], [`repair`] |
-//! | decide unique writes, in O(n log n) | [`zones`], [`restriction`] |
+//! | replay the log order, in linear time | `witness`, `repair` |
+//! | decide unique writes, in O(n log n) | `zones`, `restriction` |
 //! | fast paths for other models | `garbage_reads`, `set_order`, `queue_order`, `counter` |
-//! | decide any history | [`breadth_first`] (breadth first), [`depth_first`], [`portfolio`] (both), [`budget`] |
-//! | state machines for the searches | [`machine`], [`register`] |
+//! | decide any history | [`breadth_first`] (breadth first), [`depth_first`], `portfolio` (both), [`budget`] |
+//! | state machines for the searches | `machine`, [`register`] |
 //! | explain a violation | [`explanation`], [`contradiction`] |
 //! | warn when a verdict depends on a convention | [`sensitivity`] |
 //! | record a history during a simulation | [`online`], [`final_reads`] (final reads) |

@@ -25,7 +25,7 @@ pub struct RegisterMachine<'a> {
     /// For each state, the position from which it is dead: one past the last return that observes
     /// the state or, with appends, an extension of it.
     dead_from: Vec<u32>,
-    /// Whether any operation is a [`RowKind::Differs`].
+    /// Whether any operation is a [`RegisterOperation::Differs`].
     differs: bool,
     prefixes: Option<PrefixStates<'a>>,
 }

@@ -3,7 +3,7 @@
 //!
 //! A compare-and-set connects its old and new value, and connected values are kept or dropped
 //! together. Removing the operations on dropped values from a linearization leaves a linearization:
-//! each remaining read keeps its writer, and only reads lie between the two. [`RowKind::Differs`]
+//! each remaining read keeps its writer, and only reads lie between the two. [`RegisterOperation::Differs`]
 //! operations are always dropped. A history with appends cannot be restricted.
 //!
 //! This has two uses: confirming a zone contradiction with an independent search, and applying

@@ -393,7 +393,7 @@ impl<'p, 'a> Builder<'p, 'a> {
         Ok(visited_count)
     }
 
-    /// Inserts each [`RowKind::Differs`] operation into `order` at a point where it is legal.
+    /// Inserts each [`RegisterOperation::Differs`] operation into `order` at a point where it is legal.
     fn place_differs(&self, order: &[u32], states: &[u32]) -> Result<Zones, Contradiction> {
         let steps = &self.partition.steps;
         let mut latest_call = Vec::with_capacity(order.len() + 1);

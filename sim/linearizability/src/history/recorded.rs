@@ -1,7 +1,7 @@
 //! A recorded history of a built-in model, stored compactly enough for millions of operations.
 //!
 //! Intervals are closed: an operation that returns at time t overlaps one that is called at t. The
-//! register checkers first reduce each operation and its outcome to a [`RowKind`].
+//! register checkers first reduce each operation and its outcome to a [`RegisterOperation`].
 
 use std::num::NonZeroU64;
 

@@ -7,7 +7,7 @@ use std::hash::Hash;
 
 /// A guarantee about an operation that lets a search skip equivalent orders.
 ///
-/// [`Effect::PartialSnapshot`] guarantees nothing and is always safe. A false guarantee can cause a wrong
+/// [`Effect::Partial`] guarantees nothing and is always safe. A false guarantee can cause a wrong
 /// verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Effect {

@@ -30,7 +30,7 @@ pub fn key(history: &RecordedHistory, operation: &RecordedOperation) -> Option<S
     (key != ABSENT).then(|| String::from_utf8_lossy(bytes).into_owned())
 }
 
-/// Returns an operation's outcome. A compare-and-set that found another value is [`MessageFate::Ok`].
+/// Returns an operation's outcome. A compare-and-set that found another value is [`OperationOutcome::Ok`].
 #[must_use]
 pub const fn fate(operation: &RecordedOperation) -> OperationOutcome {
     match operation.outcome {

@@ -2,12 +2,12 @@
 //!
 //! - [`search`] applies the passes below until none of them makes progress.
 //! - [`trial_runner`] defines the failure to preserve, and runs candidate plans.
-//! - [`repro_file`] writes a plan as minimal TOML and reads it back, so that only plans that can be
+//! - `repro_file` writes a plan as minimal TOML and reads it back, so that only plans that can be
 //!   written are tried.
-//! - [`edits`] and [`faults`] derive smaller plans, and [`amounts`] derives rounder numbers.
+//! - [`edits`] and `faults` derive smaller plans, and `amounts` derives rounder numbers.
 //! - `merge_faults` replaces several faults by one, and `reseed` tries smaller plans under other seeds.
-//! - [`decisions`] replaces background faults by the few random decisions that matter.
-//! - [`labels`] marks each remaining line as needed or not.
+//! - `decisions` replaces background faults by the few random decisions that matter.
+//! - `labels` marks each remaining line as needed or not.
 //!
 //! The result depends on the plan, the goal and the event budget. It does not depend on the number
 //! of threads, and the wall clock can only stop the search early.

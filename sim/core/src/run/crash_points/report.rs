@@ -11,7 +11,7 @@ use crate::world::io_windows::IoWindow;
 /// The number of injected crashes of each kind, in the order of [`CrashKind::ALL`].
 pub type CrashCounts = [u64; CrashKind::ALL.len()];
 
-/// The coverage of one [`Window`].
+/// The coverage of one [`IoWindow`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct WindowCoverage {
     /// The number of occurrences of the window in the base runs of all passes.

@@ -202,7 +202,7 @@ impl DynSimulation<'_> {
         order
     }
 
-    /// Corrupts the file that `node` synced last. [`Trial::CorruptionRequest`] also corrupts its copies, which
+    /// Corrupts the file that `node` synced last. [`FencingFault::Rot`] also corrupts its copies, which
     /// are taken to be the files whose names start with the same word.
     fn corrupt_last_synced_file(&mut self, node: Node, fault: FencingFault) {
         let Some(file) = self.machines[node].disk.last_synced() else {

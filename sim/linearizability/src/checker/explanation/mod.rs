@@ -20,10 +20,10 @@ use crate::checker::restriction::{refute_unique_writes, written_once};
 use crate::checker::zones::{Zones, zones};
 use crate::history::recorded::RecordedHistory;
 
-/// Why a key of a history is not linearizable. Operations are indices into [`History::operations`].
+/// Why a key of a history is not linearizable. Operations are indices into [`RecordedHistory::operations`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Explanation {
-    /// The key, as an index into [`History::keys`].
+    /// The key, as an index into [`RecordedHistory::keys`].
     pub key: u32,
     /// The operation that cannot be linearized. Its return ends a non-linearizable prefix.
     pub operation: u32,
