@@ -5,10 +5,10 @@
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
-use synod_linearizability::checker::explanation::explain;
 use synod_linearizability::checker::budget::Budget;
 use synod_linearizability::checker::check::{Verdict, check};
-use synod_linearizability::history::input::{Format, Model, read};
+use synod_linearizability::checker::explanation::explain;
+use synod_linearizability::history::input::{BuiltinModel, Format, read};
 use synod_reports::page::html::html;
 use synod_sweep::page::history::of_history;
 
@@ -17,7 +17,7 @@ fuzz_target!(|bytes: &[u8]| {
         steps: 50_000,
         bytes: 1 << 18,
     };
-    for model in [Model::Register, Model::KeyValue] {
+    for model in [BuiltinModel::Register, BuiltinModel::KeyValue] {
         let Ok(history) = read(bytes, Format::Jepsen, model) else {
             continue;
         };

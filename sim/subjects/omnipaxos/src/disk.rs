@@ -45,12 +45,12 @@ impl<const S: bool> Store<S> {
         log.take(whole, meta, |command| command.0.clone())
     }
 
-    pub fn is_new(&self) -> bool {
-        self.0.borrow().log.is_new()
+    pub fn is_dirty(&self) -> bool {
+        self.0.borrow().log.is_dirty()
     }
 
-    pub fn touch(&self) {
-        self.0.borrow_mut().log.touch();
+    pub fn mark_dirty(&self) {
+        self.0.borrow_mut().log.mark_dirty();
     }
 
     fn get<T>(&self, action: impl FnOnce(&Disk<S>) -> T) -> StorageResult<T> {
@@ -59,7 +59,7 @@ impl<const S: bool> Store<S> {
 
     fn set(&self, action: impl FnOnce(&mut Metadata)) -> StorageResult<()> {
         let mut disk = self.0.borrow_mut();
-        disk.log.touch();
+        disk.log.mark_dirty();
         action(&mut disk.meta);
         Ok(())
     }

@@ -25,8 +25,8 @@ impl<const SNAPSHOTS: bool> Entry for Command<SNAPSHOTS> {
     type Snapshot = StateSnapshot<SNAPSHOTS>;
 }
 
-/// A snapshot: a serialised `Machine`, and the commands to apply on top of it. A delta snapshot
-/// is built from entries alone, so it must keep the commands: the result of an append or a
+/// A snapshot: a serialised `ReplicatedState`, and the commands to apply on top of it. A delta
+/// snapshot is built from entries alone, so it must keep the commands: the result of an append or a
 /// compare-and-set depends on the earlier state.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct StateSnapshot<const SNAPSHOTS: bool> {
@@ -37,8 +37,8 @@ pub struct StateSnapshot<const SNAPSHOTS: bool> {
 
 impl<const SNAPSHOTS: bool> StateSnapshot<SNAPSHOTS> {
     /// Returns the state that a complete (not a delta) snapshot represents.
-    pub fn machine(&self) -> Machine {
-        let mut machine = Machine::read(&self.state).expect("the snapshot is intact");
+    pub fn machine(&self) -> ReplicatedState {
+        let mut machine = ReplicatedState::read(&self.state).expect("the snapshot is intact");
         for command in &self.since {
             machine.apply(&Proposal::read(&command.0).expect("a valid command"), false);
         }
@@ -49,7 +49,7 @@ impl<const SNAPSHOTS: bool> StateSnapshot<SNAPSHOTS> {
 impl<const SNAPSHOTS: bool> Snapshot<Command<SNAPSHOTS>> for StateSnapshot<SNAPSHOTS> {
     fn create(entries: &[Command<SNAPSHOTS>]) -> Self {
         Self {
-            state: Machine::default().bytes(),
+            state: ReplicatedState::default().bytes(),
             since: entries.to_vec(),
         }
     }
@@ -69,22 +69,22 @@ impl<const SNAPSHOTS: bool> Snapshot<Command<SNAPSHOTS>> for StateSnapshot<SNAPS
 const LEADER_SNAPSHOT_ENTRIES: usize = 24;
 const LOCAL_SNAPSHOT_ENTRIES: usize = 40;
 
-const SNAPSHOTS: OwnSetting = OwnSetting {
+const SNAPSHOTS: SubjectOption = SubjectOption {
     name: "snapshots",
     values: &["on", "off"],
     doc: "Whether the engine compacts its log into snapshots.",
 };
 
-const CONFIGURATIONS: OwnSetting = OwnSetting {
+const CONFIGURATIONS: SubjectOption = SubjectOption {
     name: "configurations",
     values: &["one", "many"],
     doc: "Whether replicas keep reconfiguring with stop signs. `many` disables snapshots.",
 };
 
-const PIDS: Ids = Ids { apart: 3 };
+const PIDS: IdMapping = IdMapping { apart: 3 };
 
 /// Labels a message. Kinds use the scenario library's names where possible, so its faults match.
-fn label<const S: bool>(message: &Message<Command<S>>) -> Label {
+fn label<const S: bool>(message: &Message<Command<S>>) -> MessageLabel {
     let (kind, ballot) = match message {
         Message::SequencePaxos(message) => match &message.msg {
             PaxosMsg::PrepareReq(_) => ("prepare-req", None),
@@ -105,7 +105,7 @@ fn label<const S: bool>(message: &Message<Command<S>>) -> Label {
     };
     // The initial ballot belongs to no replica.
     let ballot = ballot.and_then(|ballot| Some((ballot.n.into(), PIDS.node(ballot.pid)?)));
-    Label { kind, ballot }
+    MessageLabel { kind, ballot }
 }
 
 pub struct Log<const S: bool> {
@@ -117,7 +117,7 @@ pub struct Log<const S: bool> {
 }
 
 impl<const S: bool> Log<S> {
-    pub fn cluster(start: &Start, id: u32) -> ClusterConfig {
+    pub fn cluster(start: &BootInfo, id: u32) -> ClusterConfig {
         ClusterConfig {
             configuration_id: id,
             nodes: PIDS.all(&start.setup).collect(),
@@ -125,7 +125,7 @@ impl<const S: bool> Log<S> {
         }
     }
 
-    pub fn of(start: &Start, id: u32, first: u64, stored: &[u8]) -> Self {
+    pub fn of(start: &BootInfo, id: u32, first: u64, stored: &[u8]) -> Self {
         let knobs = &start.setup.knobs;
         let batched = knobs.batch_delay.0 > 0;
         let server = ServerConfig {
@@ -162,17 +162,20 @@ impl<const S: bool> ReplicatedLog for Log<S> {
     const REPLICAS: std::ops::RangeInclusive<u8> = 2..=9;
     /// The engine sends a heartbeat on every tick.
     const TICKS: u64 = 1;
-    const SETTINGS: &'static [OwnSetting] = &[SNAPSHOTS, CONFIGURATIONS];
+    const SETTINGS: &'static [SubjectOption] = &[SNAPSHOTS, CONFIGURATIONS];
 
     fn make(setup: &Setup, node: Node) -> Box<dyn Process> {
-        match (setup.own(CONFIGURATIONS.name), setup.own(SNAPSHOTS.name)) {
-            (Some("many"), _) => Box::new(Service::<ConfigurationChain>::new(setup, node)),
-            (_, Some("off")) => Box::new(Service::<Log<false>>::new(setup, node)),
-            _ => Box::new(Service::<Log<true>>::new(setup, node)),
+        match (
+            setup.option(CONFIGURATIONS.name),
+            setup.option(SNAPSHOTS.name),
+        ) {
+            (Some("many"), _) => Box::new(LogReplica::<ConfigurationChain>::new(setup, node)),
+            (_, Some("off")) => Box::new(LogReplica::<Log<false>>::new(setup, node)),
+            _ => Box::new(LogReplica::<Log<true>>::new(setup, node)),
         }
     }
 
-    fn start(start: &Start, stored: &[u8], _: &mut Host) -> Self {
+    fn start(start: &BootInfo, stored: &[u8], _: &mut Host) -> Self {
         Self::of(start, 1, 0, stored)
     }
 
@@ -204,11 +207,11 @@ impl<const S: bool> ReplicatedLog for Log<S> {
             usize::try_from(host.applied() - self.first).expect("a log index fits in usize");
         for entry in engine.read_decided_suffix(applied).unwrap_or_default() {
             match entry {
-                LogEntry::Decided(command) => host.apply(&command.0, Leaves::WhenStored),
+                LogEntry::Decided(command) => host.apply(&command.0, SendPolicy::WhenStored),
                 LogEntry::Snapshotted(image) => {
                     host.restore(image.trimmed_idx as u64, image.snapshot.machine());
                 }
-                LogEntry::StopSign(_, true) => host.apply(b"stop", Leaves::WhenStored),
+                LogEntry::StopSign(_, true) => host.apply(b"stop", SendPolicy::WhenStored),
                 other => panic!("unexpected entry in the decided suffix: {other:?}"),
             }
         }
@@ -223,7 +226,7 @@ impl<const S: bool> ReplicatedLog for Log<S> {
         for message in messages {
             let to = PIDS.node(message.get_receiver()).expect("a replica's id");
             let bytes = bincode::serialize(&(self.id, &message)).expect("serialising cannot fail");
-            host.send(to, label(&message), &bytes, Leaves::WhenStored);
+            host.send(to, label(&message), &bytes, SendPolicy::WhenStored);
         }
     }
 

@@ -6,6 +6,6 @@ mod reconfiguration;
 #[cfg(test)]
 mod tests;
 
-use synod_sim::prelude::Served;
+use synod_sim::prelude::LogSubject;
 
-synod_sim::main!(&Served::<log::Log<true>>::SUBJECT);
+synod_sim::main!(&LogSubject::<log::Log<true>>::SUBJECT);

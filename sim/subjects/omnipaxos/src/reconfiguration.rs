@@ -15,7 +15,7 @@ const ENTRIES_PER_CONFIGURATION: usize = 60;
 
 /// A sequence of engines, one per configuration, which together form one log.
 pub struct ConfigurationChain {
-    start: Start,
+    start: BootInfo,
     /// The engines, starting with the first configuration's. Never empty.
     logs: Vec<Log<false>>,
     /// The stored bytes of the configurations that have not been started since the last boot.
@@ -41,7 +41,7 @@ impl ReplicatedLog for ConfigurationChain {
     const LINKS: Links = Log::<false>::LINKS;
     const TICKS: u64 = Log::<false>::TICKS;
 
-    fn start(start: &Start, mut bytes: &[u8], _: &mut Host) -> Self {
+    fn start(start: &BootInfo, mut bytes: &[u8], _: &mut Host) -> Self {
         let mut stored = BTreeMap::<u64, Vec<u8>>::new();
         while let Some(part) = frame::unpack::<1, 1>(bytes) {
             let config_bytes = stored.entry(part.words[0]).or_default();
@@ -93,13 +93,13 @@ impl ReplicatedLog for ConfigurationChain {
     }
 
     fn store(&mut self, whole: bool) -> Option<Vec<u8>> {
-        if !self.logs.iter().any(|log| log.disk.is_new()) {
+        if !self.logs.iter().any(|log| log.disk.is_dirty()) {
             return None;
         }
         let mut bytes = Vec::new();
         for (id, log) in (1..).zip(&self.logs) {
             if whole {
-                log.disk.touch();
+                log.disk.mark_dirty();
             }
             if let Some(part) = log.disk.take(whole) {
                 frame::pack(&[id], &[&part], &mut bytes);

@@ -6,13 +6,13 @@ use omnipaxos::messages::sequence_paxos::PaxosMsg;
 use omnipaxos::util::LogEntry;
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 use synod_sim::prelude::*;
-use synod_sim::testing::{Judges, Settings};
+use synod_sim::testing::{CheckScope, Settings};
 use synod_sim::testing::{Tested, passes};
 
 use crate::disk::Store;
 use crate::log::{Command, Log};
 
-const OMNI: Served<Log<true>> = Served::SUBJECT;
+const OMNI: LogSubject<Log<true>> = LogSubject::SUBJECT;
 
 synod_sim::test!(
     healthy,
@@ -47,7 +47,7 @@ fn snapshots_lose_acknowledged_writes() {
     // Use only the black-box checks, because the others would fail first.
     let settings = Settings {
         subject: Some(Tested::name(&OMNI)),
-        judges: Some(Judges::Client),
+        judges: Some(CheckScope::Client),
         ..Settings::default()
     };
     let folder = env!("CARGO_MANIFEST_DIR");

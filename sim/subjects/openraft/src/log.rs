@@ -9,27 +9,26 @@ use std::sync::Arc;
 use futures::executor::LocalPool;
 use openraft::{AsyncRuntime, Config, Raft, Snapshot, SnapshotPolicy};
 use serde_bytes::ByteBuf;
-use synod_sim::adapter::kit::host::Outcome;
-use synod_sim::prelude::*;
+use synod_sim::{adapter::kit::host::CommandOutcome, prelude::*};
 
 use crate::network::{IDS, Message, Network, Request, Response};
 use crate::runtime::{Runtime, Simulated};
 use crate::store::{Applied, MachineOp, Store, StoreOptions, Types};
 
-const COMMITTED: OwnSetting = OwnSetting {
+const COMMITTED: SubjectOption = SubjectOption {
     name: "committed",
     values: &["saved", "forgotten"],
     doc: "Whether the store implements the optional `save_committed`.",
 };
 
-const SNAPSHOTS: OwnSetting = OwnSetting {
+const SNAPSHOTS: SubjectOption = SubjectOption {
     name: "snapshots",
     values: &["newest", "as-they-come"],
     doc: "Whether a snapshot that was still being built may replace a newer installed snapshot, \
           as in openraft-memstore 0.9.25.",
 };
 
-const INSTALLATION: OwnSetting = OwnSetting {
+const INSTALLATION: SubjectOption = SubjectOption {
     name: "installation",
     values: &["apart", "with-the-log"],
     doc: "Whether an installed snapshot becomes durable after the log purge that openraft issues \
@@ -44,7 +43,7 @@ pub struct Log {
     store: Store,
     network: Network,
     /// The results of `client_write` that have not been sent to clients yet.
-    written: Rc<RefCell<Vec<Outcome>>>,
+    written: Rc<RefCell<Vec<CommandOutcome>>>,
     /// The confirmed reads, as (read id, read index). The read index is exclusive.
     reads: Rc<RefCell<Vec<(u64, u64)>>>,
 }
@@ -85,9 +84,9 @@ fn run(runtime: &Rc<Runtime>, pool: &mut LocalPool, store: &Store, host: &mut Ho
                         // The requesting task may have ended.
                         drop(reply.send(commands.into_iter().map(execute).collect()));
                     }
-                    MachineOp::Restore(applied, state) => {
-                        let machine = Machine::read(&state).expect("the snapshot is intact");
-                        host.restore(applied, machine);
+                    MachineOp::Restore(applied, bytes) => {
+                        let state = ReplicatedState::read(&bytes).expect("the snapshot is intact");
+                        host.restore(applied, state);
                     }
                     MachineOp::Serialize(reply) => drop(reply.send(host.machine().bytes())),
                 }
@@ -114,13 +113,13 @@ impl ReplicatedLog for Log {
     const KINDS: &'static [&'static str] = &[
         "prepare", "accept", "heartbeat", "catch-up-reply", "promise", "accepted", "snapshot-taken",
     ];
-    const SETTINGS: &'static [OwnSetting] = &[COMMITTED, SNAPSHOTS, INSTALLATION, VOTERS];
+    const SETTINGS: &'static [SubjectOption] = &[COMMITTED, SNAPSHOTS, INSTALLATION, VOTERS];
 
     fn format(setup: &Setup) -> Vec<u8> {
         Store::format(IDS.all(setup).collect())
     }
 
-    fn start(start: &Start, stored: &[u8], host: &mut Host) -> Self {
+    fn start(start: &BootInfo, stored: &[u8], host: &mut Host) -> Self {
         let knobs = &start.setup.knobs;
         let milliseconds = |time: u64| (time / 1_000_000).max(1);
         let config = Config {
@@ -136,13 +135,14 @@ impl ReplicatedLog for Log {
         };
         let config = Arc::new(config.validate().expect("the configuration is valid"));
         let options = StoreOptions {
-            forgets_committed: start.setup.own(COMMITTED.name) == Some("forgotten"),
-            keeps_any_snapshot: start.setup.own(SNAPSHOTS.name) == Some("as-they-come"),
-            installs_apart: start.setup.own(INSTALLATION.name) != Some("with-the-log"),
+            forgets_committed: start.setup.option(COMMITTED.name) == Some("forgotten"),
+            keeps_any_snapshot: start.setup.option(SNAPSHOTS.name) == Some("as-they-come"),
+            installs_apart: start.setup.option(INSTALLATION.name) != Some("with-the-log"),
         };
         let (store, network) = (Store::read(stored, options), Network::new(start.entropy));
-        if let Some((applied, state)) = store.snapshot() {
-            host.restore(applied, Machine::read(&state).expect("an intact snapshot"));
+        if let Some((applied, bytes)) = store.snapshot() {
+            let state = ReplicatedState::read(&bytes).expect("an intact snapshot");
+            host.restore(applied, state);
         }
         let id = IDS.of(start.node);
         let mut pool = LocalPool::new();
@@ -225,13 +225,13 @@ impl ReplicatedLog for Log {
         }
         for (to, message) in self.network.out() {
             let bytes = bincode::serialize(&message).expect("serialising cannot fail");
-            host.send(to, message.label(), &bytes, Leaves::AtOnce);
+            host.send(to, message.label(), &bytes, SendPolicy::AtOnce);
         }
         for outcome in self.written.take() {
-            host.answer(&outcome, Leaves::AtOnce);
+            host.answer(&outcome, SendPolicy::AtOnce);
         }
         for (read, below) in self.reads.take() {
-            host.may_read(read, below, Leaves::AtOnce);
+            host.confirm_read(read, below, SendPolicy::AtOnce);
         }
     }
 

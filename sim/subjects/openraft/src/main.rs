@@ -5,9 +5,9 @@ mod network;
 mod runtime;
 mod store;
 
-use synod_sim::prelude::Served;
+use synod_sim::prelude::LogSubject;
 
-synod_sim::main!(&Served::<log::Log>::SUBJECT);
+synod_sim::main!(&LogSubject::<log::Log>::SUBJECT);
 
 #[cfg(test)]
 mod tests {
@@ -15,9 +15,9 @@ mod tests {
     use synod_sim::testing::{Tested, passes};
 
     use crate::log::Log;
-    use synod_sim::prelude::Served;
+    use synod_sim::prelude::LogSubject;
 
-    const OPENRAFT: Served<Log> = Served::SUBJECT;
+    const OPENRAFT: LogSubject<Log> = LogSubject::SUBJECT;
 
     synod_sim::test!(
         healthy,

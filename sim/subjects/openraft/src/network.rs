@@ -22,7 +22,7 @@ use tokio::sync::oneshot;
 
 use crate::store::Types;
 
-pub const IDS: Ids = Ids { apart: 10 };
+pub const IDS: IdMapping = IdMapping { apart: 10 };
 
 #[derive(Clone, Serialize, Deserialize)]
 pub enum Request {
@@ -46,7 +46,7 @@ pub struct Message {
 }
 
 impl Message {
-    pub fn label(&self) -> Label {
+    pub fn label(&self) -> MessageLabel {
         let (kind, vote) = match &self.body {
             Ok(Request::Vote(request)) => ("prepare", Some(&request.vote)),
             Ok(Request::Append(request)) if request.entries.is_empty() => {
@@ -62,7 +62,7 @@ impl Message {
             let leader = vote.leader_id;
             Some((leader.term, IDS.node(leader.node_id)?))
         });
-        Label { kind, ballot }
+        MessageLabel { kind, ballot }
     }
 }
 

@@ -1,5 +1,5 @@
 //! openraft's log storage and state machine, both held in memory. Writes complete when the kit has
-//! made them durable. State machine calls are queued for the kit, which owns the `Machine`.
+//! made them durable. State machine calls are queued for the kit, which owns the `ReplicatedState`.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -14,7 +14,7 @@ use openraft::{
 };
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
-use synod_sim::adapter::kit::host::Outcome;
+use synod_sim::adapter::kit::host::CommandOutcome;
 use synod_sim::prelude::*;
 use tokio::sync::oneshot;
 
@@ -33,7 +33,7 @@ openraft::declare_raft_types!(
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Applied {
     #[serde(skip)]
-    pub outcome: Option<Outcome>,
+    pub outcome: Option<CommandOutcome>,
 }
 
 type Meta = SnapshotMeta<u64, EmptyNode>;
@@ -151,7 +151,7 @@ impl Store {
 
     /// Waits until all changes so far are durable.
     async fn stored(&self) -> StorageResult<()> {
-        self.0.borrow_mut().log.touch();
+        self.0.borrow_mut().log.mark_dirty();
         let (sender, receiver) = oneshot::channel();
         self.0.borrow_mut().waiting.push(Waiting::Saved(sender));
         receiver.await.expect("a disk error halts the replica");

@@ -8,13 +8,13 @@ use raft::ReadOnlyOption::{LeaseBased, Safe};
 use raft::eraftpb::ConfChangeType::{AddLearnerNode, AddNode};
 use raft::eraftpb::{ConfChangeV2, ConfState, EntryType, Message, MessageType, Snapshot};
 use raft::{Config, RawNode, SnapshotStatus, StateRole};
-use synod_sim::prelude::Leaves::{AtOnce, WhenStored};
+use synod_sim::prelude::SendPolicy::{AtOnce, WhenStored};
 use synod_sim::prelude::*;
 
 use crate::bugs::*;
 use crate::store::{Store, decode, encode};
 
-const IDS: Ids = Ids { apart: 10 };
+const IDS: IdMapping = IdMapping { apart: 10 };
 
 /// The message kinds, indexed by `MessageType`. They use the scenario library's names where
 /// possible, so that its faults match: an append is `accept`, a vote request `prepare`, a pre-vote
@@ -28,7 +28,7 @@ const KINDS: [&str; 19] = [
 
 pub struct Raft {
     raft: RawNode<Store>,
-    start: Start,
+    start: BootInfo,
     /// The numbers of the latest `Ready`, and of the latest one that the write in flight covers.
     latest: u64,
     storing: Option<u64>,
@@ -40,7 +40,7 @@ pub struct Raft {
 
 fn restore(snapshot: &Snapshot, host: &mut Host) {
     if !snapshot.is_empty() {
-        let machine = Machine::read(&snapshot.data).expect("the snapshot is intact");
+        let machine = ReplicatedState::read(&snapshot.data).expect("the snapshot is intact");
         host.restore(snapshot.get_metadata().index, machine);
     }
 }
@@ -56,7 +56,8 @@ impl Raft {
         let mut ready = self.raft.ready();
         self.latest = ready.number();
         // A sole voter leads before its term is durable (reports/findings/raft-sole-voter.md).
-        let waits = self.raft.raft.prs().is_singleton() && !host.plants(&SOLE_VOTER_SENDS_AT_ONCE);
+        let waits =
+            self.raft.raft.prs().is_singleton() && !host.trigger_bug(&SOLE_VOTER_SENDS_AT_ONCE);
         let policy = if waits { WhenStored } else { AtOnce };
         self.send(ready.take_messages(), policy, host);
         restore(ready.snapshot(), host);
@@ -64,7 +65,7 @@ impl Raft {
         self.send(ready.take_persisted_messages(), WhenStored, host);
         for state in ready.take_read_states() {
             let number = state.request_ctx.try_into().expect("an 8-byte read id");
-            host.may_read(u64::from_le_bytes(number), state.index, AtOnce);
+            host.confirm_read(u64::from_le_bytes(number), state.index, AtOnce);
         }
         host.decided(self.raft.raft.raft_log.committed);
         for entry in ready.take_committed_entries() {
@@ -77,7 +78,7 @@ impl Raft {
                     .apply_conf_change(&change)
                     .expect("a valid change");
                 host.note(format!("{voters:?}"));
-                if !host.plants(&FIRST_VOTERS_AGAIN) {
+                if !host.trigger_bug(&FIRST_VOTERS_AGAIN) {
                     self.raft.mut_store().voters = voters;
                 }
             }
@@ -87,12 +88,12 @@ impl Raft {
         // Avoids stale reads (reports/findings/raft-demoted-leader-reads.md).
         let raft = &mut self.raft.raft;
         let is_demoted = raft.state == StateRole::Leader && !raft.promotable();
-        if is_demoted && raft.prs().is_singleton() && !host.plants(&DEMOTED_LEADER_READS) {
+        if is_demoted && raft.prs().is_singleton() && !host.trigger_bug(&DEMOTED_LEADER_READS) {
             raft.become_follower(raft.term, 0);
         }
     }
 
-    fn send(&mut self, messages: Vec<Message>, policy: Leaves, host: &mut Host) {
+    fn send(&mut self, messages: Vec<Message>, policy: SendPolicy, host: &mut Host) {
         for message in messages {
             if message.get_msg_type() == MessageType::MsgSnapshot {
                 self.snapshots.push((message.to, self.start.timeouts.1));
@@ -101,7 +102,7 @@ impl Raft {
             let kind = KINDS[message.get_msg_type() as usize];
             let has_ballot = ["accept", "heartbeat", "catch-up-reply", "prepare"].contains(&kind);
             let ballot = has_ballot.then_some((message.term, self.start.node));
-            host.send(to, Label { kind, ballot }, &encode(&message), policy);
+            host.send(to, MessageLabel { kind, ballot }, &encode(&message), policy);
         }
     }
 }
@@ -109,15 +110,15 @@ impl Raft {
 impl ReplicatedLog for Raft {
     const NAME: &'static str = "raft";
     const KINDS: &'static [&'static str] = &KINDS;
-    const BUGS: &'static [Card] = &BUGS;
-    const SETTINGS: &'static [OwnSetting] = &[VOTERS];
+    const BUGS: &'static [BugInfo] = &BUGS;
+    const SETTINGS: &'static [SubjectOption] = &[VOTERS];
     const CAMPAIGNS_WHEN_ASKED: bool = true;
 
-    fn start(start: &Start, stored: &[u8], host: &mut Host) -> Self {
+    fn start(start: &BootInfo, stored: &[u8], host: &mut Host) -> Self {
         let knobs = &start.setup.knobs;
         let store = Store::read(ConfState::from((IDS.all(&start.setup), [])), stored);
         restore(&store.last_snapshot(), host);
-        let by_lease = host.is_planted(&LEASE_READS);
+        let by_lease = host.is_injected(&LEASE_READS);
         let config = Config {
             id: IDS.of(start.node),
             heartbeat_tick: Self::TICKS as usize,
@@ -148,7 +149,7 @@ impl ReplicatedLog for Raft {
         // sent, and raft 0.7.0 panics if it campaigns while a snapshot is being persisted
         // (reports/findings/raft-campaign-during-snapshot.md).
         let waits = self.storing.is_some() && self.redirect().is_some();
-        if !waits || host.plants(&TICKS_WHILE_SAVING) {
+        if !waits || host.trigger_bug(&TICKS_WHILE_SAVING) {
             self.raft.tick();
         }
         // Datagrams have no delivery report, so a snapshot counts as failed after a timeout.
@@ -205,7 +206,7 @@ impl ReplicatedLog for Raft {
         if raft.leader_id == 0 || drops_reads {
             return Some(Err(Refusal::Retry(None)));
         }
-        host.plants(&LEASE_READS);
+        host.trigger_bug(&LEASE_READS);
         self.raft.read_index(read.to_le_bytes().into());
         Some(Ok(()))
     }
@@ -217,7 +218,7 @@ impl ReplicatedLog for Raft {
         }
         while self.raft.has_ready() {
             self.on_ready(host);
-            if self.storing.is_none() && !self.raft.store().log.is_new() {
+            if self.storing.is_none() && !self.raft.store().log.is_dirty() {
                 self.raft.on_persist_ready(self.latest);
             }
         }
@@ -240,8 +241,8 @@ impl ReplicatedLog for Raft {
 
     fn on_stored(&mut self) {
         // Any `Ready` taken during the write is also persisted if it had nothing to store.
-        let is_new = self.raft.store().log.is_new();
-        let stored = self.storing.take().filter(|_| is_new);
+        let is_dirty = self.raft.store().log.is_dirty();
+        let stored = self.storing.take().filter(|_| is_dirty);
         self.raft.on_persist_ready(stored.unwrap_or(self.latest));
     }
 }

@@ -4,9 +4,9 @@ mod bugs;
 mod log;
 mod store;
 
-use synod_sim::prelude::Served;
+use synod_sim::prelude::LogSubject;
 
-synod_sim::main!(&Served::<log::Raft>::SUBJECT);
+synod_sim::main!(&LogSubject::<log::Raft>::SUBJECT);
 
 #[cfg(test)]
 mod tests {
@@ -17,9 +17,9 @@ mod tests {
 
     use crate::bugs::*;
     use crate::log::Raft;
-    use synod_sim::prelude::Served;
+    use synod_sim::prelude::LogSubject;
 
-    const RAFT: Served<Raft> = Served::SUBJECT;
+    const RAFT: LogSubject<Raft> = LogSubject::SUBJECT;
     const SOLE_VOTER: &str = "regressions/sole-voter.toml";
     const DEMOTED_LEADER: &str = "regressions/demoted-leader.toml";
 

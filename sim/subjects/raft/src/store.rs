@@ -57,7 +57,7 @@ impl Store {
             self.hard = hard.clone();
         }
         if ready.must_sync() {
-            self.log.touch();
+            self.log.mark_dirty();
         }
     }
 
