@@ -27,6 +27,9 @@ const COSTS: &str = "target/costs.jsonl";
 const HUNTED_BUGS: &str =
     "accept-below-promise promise-before-fsync accepted-before-fsync torn-tail-not-truncated";
 
+/// The cargo arguments that lint every target of a workspace.
+const CLIPPY: &str = "clippy --quiet --locked --workspace --all-targets -- --deny warnings";
+
 /// The number of steps that run at once. Sweeps and builds use every core, so a second step is only
 /// needed to fill the time in which the first is single-threaded.
 const CONCURRENT_STEPS: usize = 2;
@@ -102,7 +105,7 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     let build = DevBuild::new()?;
     let mut concurrent = default_steps(root, &build)?;
     if arguments.full {
-        concurrent.extend(full_steps(root, &build)?);
+        concurrent.extend(full_steps(&build));
     }
     // These steps have wall-clock timeouts, so they get the machine to themselves.
     let mut exclusive = vec![
@@ -163,12 +166,12 @@ fn run_steps(steps: Vec<Step>, threads: usize) -> Vec<String> {
 
 fn default_steps(root: &Path, build: &DevBuild) -> Result<Vec<Step>, String> {
     let xtask_sim = |name| Step::new(name, Command::new(&build.xtask_sim), name);
-    let clippy = "clippy --quiet --workspace --all-targets -- --deny warnings";
     let hunt = format!("hunt --no-progress --until-found --runs 2000 {HUNTED_BUGS}");
     Ok(vec![
         rustfmt_step(root)?,
         Step::new("tidy", Command::new(&build.xtask), "tidy"),
-        Step::new("clippy", cargo::command(), clippy),
+        Step::new("clippy", cargo::command(), CLIPPY),
+        standalone_clippy_step(root)?,
         // No test or example uses these seeds.
         synod_step(
             build,
@@ -183,11 +186,13 @@ fn default_steps(root: &Path, build: &DevBuild) -> Result<Vec<Step>, String> {
     ])
 }
 
-fn full_steps(root: &Path, build: &DevBuild) -> Result<Vec<Step>, String> {
+fn full_steps(build: &DevBuild) -> Vec<Step> {
     let xtask = |name| Step::new(name, Command::new(&build.xtask), name);
     // Costs are compared only between sweeps of the same seeds.
     let costs = format!("sweep --seeds 300000..301000 --verify-determinism 5% --track {COSTS}");
-    let mut steps = vec![
+    let mut rustdoc = cargo::command();
+    rustdoc.env("RUSTDOCFLAGS", "--deny warnings");
+    vec![
         synod_step(build, "cost-sweep", &costs),
         synod_step(build, "crash-points", "crash-points"),
         synod_step(
@@ -198,17 +203,8 @@ fn full_steps(root: &Path, build: &DevBuild) -> Result<Vec<Step>, String> {
         xtask("compare-profiles"),
         xtask("harness-template"),
         xtask("check-install"),
-    ];
-    for package in standalone_packages(root)? {
-        let name = package.file_name().unwrap_or_default().to_string_lossy();
-        let mut cargo = cargo::command();
-        cargo
-            .current_dir(&package)
-            .env("CARGO_TARGET_DIR", root.join("target/subjects"));
-        let clippy = "clippy --quiet --all-targets -- --deny clippy::unwrap_used";
-        steps.push(Step::new(&format!("clippy-{name}"), cargo, clippy));
-    }
-    Ok(steps)
+        Step::new("rustdoc", rustdoc, "doc --quiet --workspace --no-deps"),
+    ]
 }
 
 /// Returns a step that runs `synod` with an output folder of its own.
@@ -229,6 +225,23 @@ fn rustfmt_step(root: &Path) -> Result<Step, String> {
     rustfmt.args(files_below(&root.join("sim/cli/template"), "rs")?);
     step.commands.push(rustfmt);
     Ok(step)
+}
+
+/// Returns a step that lints the packages that the workspace excludes.
+fn standalone_clippy_step(root: &Path) -> Result<Step, String> {
+    let clippy = |package| {
+        let mut cargo = with_arguments(cargo::command(), CLIPPY);
+        cargo
+            .current_dir(package)
+            .env("CARGO_TARGET_DIR", root.join("target/subjects"))
+            // Clippy links nothing, so libFuzzer's C++ sources need not be compiled.
+            .env("CUSTOM_LIBFUZZER_PATH", "unused/libfuzzer.a");
+        cargo
+    };
+    Ok(Step {
+        name: "clippy-standalone".to_owned(),
+        commands: standalone_packages(root)?.into_iter().map(clippy).collect(),
+    })
 }
 
 /// Returns the folders of the packages that the workspace excludes.
