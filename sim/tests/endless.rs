@@ -123,7 +123,7 @@ fn endless_step_is_reported_as_a_hang() {
     for part in [
         r#""verdict":"lost""#,
         r#""check":"hang""#,
-        "r2 takes a step that has no end: it came to #",
+        "a step of r2 did not return: it hung at event #",
     ] {
         assert!(stdout.contains(part), "`{part}` in: {stdout}");
     }

@@ -34,7 +34,8 @@
 //! use std::ops::RangeInclusive;
 //!
 //! use synod_adapter::kit::memory_log::MemoryLog;
-//! use synod_adapter::{Host, Leaves, Node, Refusal, ReplicatedLog, Served, Start, Subject};
+//! use synod_adapter::{BootInfo, Host, LogSubject, Node, Refusal, ReplicatedLog};
+//! use synod_adapter::{SendPolicy, Subject};
 //!
 //! struct Solo(MemoryLog<Vec<u8>>);
 //!
@@ -44,7 +45,7 @@
 //!     const REPLICAS: RangeInclusive<u8> = 1..=1;
 //!     const HAS_LEADER: bool = false;
 //!
-//!     fn start(_: &Start, stored: &[u8], _: &mut Host) -> Self {
+//!     fn start(_: &BootInfo, stored: &[u8], _: &mut Host) -> Self {
 //!         let (log, _) = MemoryLog::read(stored, <[u8]>::to_vec).expect("written by `store`");
 //!         Self(log)
 //!     }
@@ -58,7 +59,7 @@
 //!
 //!     fn settle(&mut self, host: &mut Host) {
 //!         for entry in self.0.get(host.applied(), self.0.end()).unwrap_or_default() {
-//!             host.apply(entry, Leaves::WhenStored);
+//!             host.apply(entry, SendPolicy::WhenStored);
 //!         }
 //!     }
 //!
@@ -68,7 +69,7 @@
 //! }
 //!
 //! // Pass this to `synod_sim::main!` to get the `synod` command for the engine.
-//! let subject: &dyn Subject = &Served::<Solo>::SUBJECT;
+//! let subject: &dyn Subject = &LogSubject::<Solo>::SUBJECT;
 //! assert_eq!(subject.name(), "solo");
 //! ```
 //!

@@ -149,7 +149,7 @@ mod tests {
         let found = issues(temp.path()).expect("the folder has sweep results");
         assert_eq!(found.len(), 1);
         assert!(found[0].body.contains("# small"), "{}", found[0].body);
-        assert!(found[0].body.contains("4 independent seeds of 1 scenario"));
+        assert!(found[0].body.contains("4 independent seeds in 1 scenario"));
         let out = temp.path().join("issues");
         write(&out, &found).expect("the file is writable");
         let file = out.join(format!("{}.md", failure.fingerprint));

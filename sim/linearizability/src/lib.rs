@@ -96,8 +96,8 @@
 //!
 //! ```
 //! use synod_linearizability::Budget;
-//! use synod_linearizability::checker::{answer::text, check::Verdict, models::check_model};
-//! use synod_linearizability::history::input::{Format, Model, read};
+//! use synod_linearizability::checker::{check::Verdict, explanation::text, models::check_model};
+//! use synod_linearizability::history::input::{BuiltinModel, Format, read};
 //!
 //! // For a file, pass `BufReader::new(File::open("history.edn")?)`.
 //! let edn = "
@@ -107,8 +107,8 @@
 //!     {:process 0, :type :ok,     :f :write, :value 2}
 //!     {:process 1, :type :invoke, :f :read,  :value nil}
 //!     {:process 1, :type :ok,     :f :read,  :value 1}";
-//! let history = read(edn.as_bytes(), Format::Auto, Model::Register)?;
-//! let (report, explanation) = check_model(&history, Model::Register, Budget::default());
+//! let history = read(edn.as_bytes(), Format::Auto, BuiltinModel::Register)?;
+//! let (report, explanation) = check_model(&history, BuiltinModel::Register, Budget::default());
 //! assert!(matches!(report.verdict, Verdict::NotLinearizable { .. }));
 //! if let Some(explanation) = explanation {
 //!     println!("{}", text::explanation(&history, &explanation));

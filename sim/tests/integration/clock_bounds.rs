@@ -76,5 +76,8 @@ fn beyond_contract_applies_to_an_engine_that_assumes_only_clock_bounds() {
     scenario.network.beyond_contract = Some(Spanned::new(0..0, true));
     assert_eq!(why_inapplicable(&BOUNDED, None, &scenario), None);
     let reason = why_inapplicable(&Synod, None, &scenario).unwrap_or_default();
-    assert!(reason.contains("`synod` relies on nothing"), "{reason}");
+    assert!(
+        reason.contains("`synod` declares no assumptions"),
+        "{reason}"
+    );
 }

@@ -8,7 +8,7 @@ fn identical_sides_match_and_an_injected_bug_diverges() {
     let here = here.path();
     let same = run(here, "diff synod synod --seeds 0..6 --no-progress");
     assert_eq!(same.status, Some(0), "{}", same.stderr);
-    let none = "clients see another thing in 0 of 6 runs, 0 in a million; 0 of them end otherwise";
+    let none = "results differ in 0 of 6 runs (0 per million); the outcome differs in 0";
     assert!(same.stdout.contains(none), "{}", same.stdout);
     let bug = run(
         here,
@@ -18,7 +18,7 @@ fn identical_sides_match_and_an_injected_bug_diverges() {
     for part in [
         "A is synod, B is synod+dedup-in-leader-memory",
         "pass -> safety",
-        "The farthest apart:\n  safety/weather-3 seed ",
+        "Largest differences:\n  safety/weather-3 seed ",
         "Client events in safety/weather-3 seed ",
         "The runs diverge after ",
     ] {
@@ -58,11 +58,8 @@ fn invalid_sides_are_rejected() {
     let here = here.path();
     std::fs::create_dir(here.join("empty")).expect("a folder can be created");
     for (words, part) in [
-        ("diff nobody synod", "there is no subject `nobody`"),
-        (
-            "diff synod synod+no-such-bug",
-            "no bug is called `no-such-bug`",
-        ),
+        ("diff nobody synod", "unknown subject `nobody`"),
+        ("diff synod synod+no-such-bug", "unknown bug `no-such-bug`"),
         ("diff empty synod", "empty"),
         (
             "diff empty empty --seeds 0..3",

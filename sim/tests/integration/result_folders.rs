@@ -474,6 +474,6 @@ fn merge_reports_what_the_readable_shards_found() {
     assert_rejected(
         &run(at, "merge bad1 good2 -o whole"),
         2,
-        &["not of the same sweep"],
+        &["not from the same sweep"],
     );
 }

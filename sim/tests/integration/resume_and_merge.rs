@@ -254,8 +254,18 @@ fn result_folder_of_another_version_is_read_or_rejected_in_one_line() {
     let version = |other: &'static str| {
         move |text: &str| text.replacen("\"format\": 1", &format!("\"format\": {other}"), 1)
     };
-    assert_rejected(root, "run.json", version("0"), &["format 0", "sweep anew"]);
-    assert_rejected(root, "run.json", version("2"), &["format 2", "sweep anew"]);
+    assert_rejected(
+        root,
+        "run.json",
+        version("0"),
+        &["format 0", "start a new sweep"],
+    );
+    assert_rejected(
+        root,
+        "run.json",
+        version("2"),
+        &["format 2", "start a new sweep"],
+    );
     // An older format has other fields. The error must name the version, not a missing field.
     let bare = |_: &str| "{\"format\": 0, \"seeds\": \"0..2\"}".to_owned();
     assert_rejected(root, "run.json", bare, &["format 0"]);

@@ -47,7 +47,7 @@ fn unknown_names_and_inapplicable_flags_are_rejected() {
         assert_rejected(
             &run(at, &format!("{words} --beyond-contract")),
             2,
-            &["to go beyond the contract, and `synod` relies on nothing"],
+            &["but `synod` declares no assumptions to violate"],
         );
     }
     assert_rejected(
@@ -58,7 +58,7 @@ fn unknown_names_and_inapplicable_flags_are_rejected() {
     assert_rejected(
         &run(at, "bugs list --subject foo"),
         2,
-        &["there is no subject `foo`; there is"],
+        &["unknown subject `foo`; available subjects:"],
     );
     let none = run(at, "bugs list --subject abd");
     assert_eq!((none.status, none.stdout.lines().count()), (Some(0), 1));
@@ -134,9 +134,21 @@ fn invalid_numbers_are_rejected() {
     let temp = folder();
     let at = temp.path();
     let sweep = |rest: &str| run(at, &format!("sweep smoke/healthy-3 {rest}"));
-    assert_rejected(&sweep("--seeds 7"), 2, &["say 7..8 for it alone"]);
-    assert_rejected(&sweep("--seeds random:0"), 2, &["from 1 on", "random:2000"]);
-    assert_rejected(&sweep("--seeds -3..5"), 2, &["`-3` is no seed", "0..2000"]);
+    assert_rejected(
+        &sweep("--seeds 7"),
+        2,
+        &["write 7..8 to run only that seed"],
+    );
+    assert_rejected(
+        &sweep("--seeds random:0"),
+        2,
+        &["not a positive number of seeds", "random:2000"],
+    );
+    assert_rejected(
+        &sweep("--seeds -3..5"),
+        2,
+        &["`-3` is not a seed", "0..2000"],
+    );
     assert_rejected(&sweep("--jobs 100000"), 2, &["the limit is"]);
     assert!(!at.join("target").exists(), "the sweep must not start");
 }
@@ -307,7 +319,10 @@ fn edited_reproducers_are_validated() {
     assert_rejected(
         &run(temp.path(), "replay several.toml"),
         2,
-        &["holds 2 runs", "`synod sweep several.toml` makes them all"],
+        &[
+            "defines 2 runs",
+            "run them all with `synod sweep several.toml`",
+        ],
     );
 }
 
@@ -428,7 +443,7 @@ fn unwritable_results_are_reported() {
     assert_rejected(
         &run(at, &format!("{sweep} --junit no/such/folder.xml")),
         2,
-        &["--junit no/such/folder.xml", "in a folder that is there"],
+        &["--junit no/such/folder.xml", "in an existing folder"],
     );
     assert!(!at.join("target").exists(), "the sweep must not start");
     // Writes to /dev/full fail as on a full disk.
@@ -489,7 +504,7 @@ fn new_scenario_passes_scenario_try() {
     assert_rejected(
         &run(at, "scenario try smoke/healthy-3 --bugs nope"),
         2,
-        &["no bug is called `nope`"],
+        &["unknown bug `nope`"],
     );
     // A fault that has no effect is reported.
     let idle = "[workload]\noperations = 40\n[heal]\nat = \"5s\"\n[[step]]\nat = \"4s\"\n\

@@ -169,7 +169,7 @@ fn work(jobs: usize, runs: &[&str]) -> Vec<(u64, String)> {
         "--ignored",
         "--exact",
         "--nocapture",
-        "memory::tests::worker",
+        "memory_limit::tests::worker",
         AS_A_WORKER,
     ];
     let mut place = Executor::Children(program, arguments.map(str::to_owned).to_vec());

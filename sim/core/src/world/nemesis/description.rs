@@ -12,7 +12,7 @@ use crate::world::network::partition::between;
 use crate::world::scheduled_event::Port;
 
 impl ActiveFault {
-    /// What a person is told of it, among so many replicas.
+    /// Describes the fault for the event log of a cluster with `replicas` replicas.
     pub const fn describe(&self, replicas: u16) -> FaultDescription<'_> {
         FaultDescription {
             fault: self,
@@ -21,7 +21,7 @@ impl ActiveFault {
     }
 }
 
-/// What a fault is, whom it strikes, and how hard. That is made only for those who read it.
+/// The kind, targets and strength of a fault. The text is formatted only if an observer reads it.
 pub(crate) struct FaultDescription<'a> {
     fault: &'a ActiveFault,
     replicas: u16,
@@ -97,7 +97,7 @@ fn of<U: Unit>(word: &str, amount: impl Into<i64>) -> String {
     format!(" {word} {}", show_decimal::<U>(amount.into()))
 }
 
-/// The sides of a partition, as in ` r1 | r2 r3`; where there are none, the links that are cut.
+/// Writes the sides of a partition, as in ` r1 | r2 r3`, or the cut links if it has no sides.
 fn sides(cuts: &[(Port, Port)], replicas: u16) -> String {
     let is_cut = |from: Port, to: Port| cuts.contains(&(from, to));
     let mut ports: Vec<Port> = cuts.iter().flat_map(|(from, to)| [*from, *to]).collect();
