@@ -192,6 +192,14 @@ impl EventLogRecorder {
     }
 }
 
+/// Formats a request's number and session as a suffix, which is empty if there are no sessions.
+fn request_id((session, sequence): (u64, u64)) -> String {
+    if session == 0 {
+        return String::new();
+    }
+    format!(" (request {sequence} of session {session})")
+}
+
 impl fmt::Debug for EventLogRecorder {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         f.debug_struct("Teller")
@@ -306,10 +314,11 @@ impl Observer for EventLogRecorder {
                     },
             } => {
                 let request = self.names.client_request(*session, *sequence);
+                let id = request_id((*session, *sequence));
                 self.push_line(
                     Story,
                     stamp,
-                    format_args!("{node} executes {request} at log position {slot}.{index}"),
+                    format_args!("{node} executes {request} at log position {slot}.{index}{id}"),
                 );
             }
             Event::Fact { node, fact } => {
@@ -325,13 +334,14 @@ impl Observer for EventLogRecorder {
                 process,
                 call,
                 client,
-                ..
+                request,
             } => self.push_line(
                 Story,
                 stamp,
                 format_args!(
-                    "{client} invokes {} as process {process}",
-                    describe_call(call)
+                    "{client} invokes {} as process {process}{}",
+                    describe_call(call),
+                    request_id(*request)
                 ),
             ),
             Event::Returned {

@@ -106,7 +106,8 @@ impl Line {
     }
 
     fn invocation(&self) -> Option<LineKind<'_>> {
-        let process = self.text.rsplit_once(" as process ")?.1.parse().ok()?;
+        let (_, rest) = self.text.rsplit_once(" as process ")?;
+        let process = rest.split(' ').next()?.parse().ok()?;
         Some(LineKind::Invocation { process })
     }
 
@@ -176,7 +177,10 @@ mod tests {
     fn client_lines_carry_their_process() {
         let (call, process, client) = (put(), 7, CLIENT);
         let line = line_of(&invoked(&call));
-        assert_eq!(line.text, "c1 invokes put(x, p0.1) as process 7");
+        assert_eq!(
+            line.text,
+            "c1 invokes put(x, p0.1) as process 7 (request 0 of session 1)"
+        );
         assert_eq!(line.kind(), LineKind::Invocation { process });
         assert!(line.mentions("p0.1") && !line.mentions("0.1"));
 

@@ -57,12 +57,14 @@ impl fmt::Display for Pretty<&Fact> {
                 } else {
                     ""
                 };
-                write!(
-                    f,
-                    "recovers with a promise of ballot {} and the slots below {chosen_below} \
-                     committed{tail}",
-                    Pretty(promised)
-                )
+                match promised {
+                    (0, _) => f.write_str("recovers with no promise")?,
+                    _ => write!(f, "recovers with a promise of ballot {}", Pretty(promised))?,
+                }
+                match chosen_below {
+                    0 => write!(f, " and no committed slots{tail}"),
+                    _ => write!(f, " and the slots below {chosen_below} committed{tail}"),
+                }
             }
             Fact::Promised(ballot) => write!(f, "promises ballot {}", Pretty(ballot)),
             Fact::Voted {
@@ -81,6 +83,7 @@ impl fmt::Display for Pretty<&Fact> {
             Fact::Chosen { slot, value } => {
                 write!(f, "commits slot {slot}: {}", unnamed_value(value))
             }
+            Fact::Decided { below: 0 } => f.write_str("has no committed slots"),
             Fact::Decided { below } => write!(f, "commits all slots below {below}"),
             Fact::Applied { slot, value, state } => write!(
                 f,

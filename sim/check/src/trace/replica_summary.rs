@@ -176,7 +176,9 @@ impl Display for ReplicaSummary {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         write!(f, "{}, boot {}", self.status.unwrap_or("down"), self.boot)?;
         if let Some(role) = self.role() {
-            write!(f, ", {role}")?;
+            let has_stopped = matches!(self.status, Some("down" | "halted"));
+            let tense = if has_stopped { "was " } else { "" };
+            write!(f, ", {tense}{role}")?;
         }
         if let Some(promised) = self.promised {
             write!(f, ", promised {}", Pretty(promised))?;
@@ -243,7 +245,7 @@ mod tests {
         assert_eq!(portraits.fields(node)[2], "follower");
         portraits.on(&Event::Fact { node, fact: &led });
         portraits.on(&Event::Killed(node));
-        assert!(portraits.lines()[1].starts_with("r2 down, boot 1, leader"));
+        assert!(portraits.lines()[1].starts_with("r2 down, boot 1, was leader"));
         portraits.on(&Event::Boot { node, boot: 2 });
         assert_eq!(portraits.lines()[1], "r2 recovering, boot 2");
     }

@@ -133,27 +133,48 @@ impl PowerReport {
     }
 }
 
-/// Displays lost sectors and name operations: `0 3-5 of log-00000001, create of log-00000002`.
+/// Displays lost sectors and name operations: `sectors 0, 3-5 of log-00000001; the creation and
+/// removal of tmp-00000002`.
 pub struct DisplayLost<'a>(pub &'a [UnsyncedItem]);
 
 impl Display for DisplayLost<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let is_sector = |item: &UnsyncedItem| {
+            matches!(
+                item.part,
+                UnsyncedPart::Sector(_) | UnsyncedPart::Landing(_)
+            )
+        };
         let follows = |one: &UnsyncedItem, next: &UnsyncedItem| match (one.part, next.part) {
             (UnsyncedPart::Sector(one), UnsyncedPart::Sector(next)) => one + 1 == next,
             _ => false,
         };
-        let mut before = "";
-        for of_file in self.0.chunk_by(|one, next| one.file == next.file) {
-            f.write_str(before)?;
-            for run in of_file.chunk_by(follows) {
-                write!(f, "{}", run[0].part)?;
+        let belong_together = |one: &UnsyncedItem, next: &UnsyncedItem| {
+            one.file == next.file && is_sector(one) == is_sector(next)
+        };
+        for (index, group) in self.0.chunk_by(belong_together).enumerate() {
+            if index > 0 {
+                f.write_str("; ")?;
+            }
+            let (mut before, separator) = match group {
+                [only] if is_sector(only) => ("sector ", ""),
+                [first, ..] if is_sector(first) => ("sectors ", ", "),
+                _ => ("the ", " and "),
+            };
+            for run in group.chunk_by(follows) {
+                f.write_str(before)?;
+                match run[0].part {
+                    UnsyncedPart::Create => f.write_str("creation")?,
+                    UnsyncedPart::Rename => f.write_str("renaming")?,
+                    UnsyncedPart::Remove => f.write_str("removal")?,
+                    part => write!(f, "{part}")?,
+                }
                 if let [_, .., last] = run {
                     write!(f, "-{}", last.part)?;
                 }
-                f.write_str(" ")?;
+                before = separator;
             }
-            write!(f, "of {}", of_file[0].file)?;
-            before = ", ";
+            write!(f, " of {}", group[0].file)?;
         }
         Ok(())
     }

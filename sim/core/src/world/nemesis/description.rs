@@ -3,7 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use synod_adapter::time::Span;
-use synod_scenario::fault::{Fault, LinkFault, MessageFault};
+use synod_scenario::fault::{Fault, LinkFault, MessageFault, Trigger};
 use synod_scenario::units::{Drift, Offset, Rate, Time, Unit, show_decimal};
 use synod_scenario::value::name;
 
@@ -43,11 +43,14 @@ impl Display for FaultDescription<'_> {
                 LinkFault::Slow(by) => (ends(), longer(*by)),
             },
             Fault::Messages { aim, fault } => {
-                let kinds = aim.kinds.iter().map(|kind| format!(" {kind}"));
+                let kinds = match aim.kinds.join(", ") {
+                    kinds if kinds.is_empty() => kinds,
+                    kinds => format!(" (messages: {kinds})"),
+                };
                 let nth = aim
                     .nth
                     .map_or_else(String::new, |nth| format!(" number {nth}"));
-                let what = kinds.collect::<String>() + &nth + &ends();
+                let what = kinds + &nth + &ends();
                 match fault {
                     MessageFault::Lose(ppm)
                     | MessageFault::Corrupt(ppm)
@@ -63,9 +66,14 @@ impl Display for FaultDescription<'_> {
             Fault::LateWrites { by, .. } => (whom(), format!(" by up to {by}")),
             Fault::ClockJump { by, .. } => (whom(), of::<Offset>("by", *by)),
             Fault::ClockDrift { ppm, .. } => (whom(), of::<Drift>("at", *ppm)),
-            Fault::PowerLoss { keep, .. } => (whom(), format!(" keeps {}", name(*keep))),
+            Fault::PowerLoss { keep, .. } => (whom(), format!(" (keep: {})", name(*keep))),
             Fault::BitRot { spots, .. } | Fault::SectorError { spots, .. } => {
-                (whom(), format!(" in {} sectors", spots.sectors))
+                let unit = if spots.sectors == 1 {
+                    "sector"
+                } else {
+                    "sectors"
+                };
+                (whom(), format!(" in {} {unit}", spots.sectors))
             }
             Fault::Suspend(_) => (whom(), " with its clocks".to_owned()),
             Fault::Kill { .. }
@@ -78,7 +86,27 @@ impl Display for FaultDescription<'_> {
             | Fault::DiskLoss(_)
             | Fault::Before(..) => (whom(), String::new()),
         };
-        write!(f, "{}{whom}{how}", it.fault.kind())
+        write!(f, "{}{whom}{how}", it.fault.kind())?;
+        match it.fault.trigger() {
+            Some(trigger) => write!(f, " (trigger: {})", describe_trigger(trigger)),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Describes the output that fires `trigger`.
+fn describe_trigger(trigger: &Trigger) -> String {
+    let files = |prefix: &str| match prefix {
+        "" => String::new(),
+        prefix => format!(" of {prefix}*"),
+    };
+    match trigger {
+        Trigger::Send(kinds) if kinds.is_empty() => "sending any message".to_owned(),
+        Trigger::Send(kinds) => format!("sending {}", kinds.join(" or ")),
+        Trigger::Sync(prefix) => format!("between a write and the fsync{}", files(prefix)),
+        Trigger::Disk(operation, prefix) => format!("disk {}{}", name(*operation), files(prefix)),
+        Trigger::CompletesQuorum => "completes-quorum".to_owned(),
+        Trigger::FirstAck => "first-ack after a change of leader".to_owned(),
     }
 }
 

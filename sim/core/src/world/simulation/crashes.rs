@@ -271,14 +271,25 @@ impl DynSimulation<'_> {
     /// Counts and traces the data that a power loss has destroyed.
     pub(super) fn count_lost_data(&mut self, node: Node, report: &PowerReport) {
         self.count_torn_writes(node, report.torn_writes + report.under_way.torn_writes);
-        let (sectors, names) = (DisplayLost(&report.sectors), DisplayLost(&report.names));
+        let sectors: &dyn Display = match report.sectors[..] {
+            [] => &"sectors of a removed file",
+            _ => &DisplayLost(&report.sectors),
+        };
+        let sectors = format_args!("the power loss discards unsynced {sectors}");
         self.count_losses(Effect::LostSectors, node, report.lost_sectors, &sectors);
+        let names: &dyn Display = match report.names[..] {
+            [] => &"an unsynced change to the directory",
+            _ => &DisplayLost(&report.names),
+        };
+        let names = format_args!("the power loss undoes {names}");
         let reverted_names = report.lost_names + report.returned_names;
         self.count_losses(Effect::LostNames, node, reverted_names, &names);
     }
 
     fn count_torn_writes(&mut self, node: Node, count: u32) {
-        self.count_losses(Effect::TornWrite, node, count, &count);
+        let unit = if count == 1 { "write" } else { "writes" };
+        let detail = format_args!("only part of {count} {unit} survives the crash");
+        self.count_losses(Effect::TornWrite, node, count, &detail);
     }
 
     /// Adds `count` to the counter of `effect`, with a single line in the event log.

@@ -64,7 +64,7 @@ impl DynSimulation<'_> {
         if let Some(active) = self.nemesis.active.last() {
             self.ctx.emit(&Event::Fault {
                 kind: match fault {
-                    Fault::Before(..) => "waits",
+                    _ if fault.trigger().is_some() => "waits",
                     _ if is_instantaneous => "happens",
                     _ => "begins",
                 },
@@ -175,11 +175,13 @@ impl DynSimulation<'_> {
         };
         self.ctx.fault_counts.close(number);
         self.ctx.mix_digest(DigestTag::Healed, number.0.into(), 0);
+        let is_still_armed = |node: &Node| {
+            let pending = &self.machines[*node].pending_crashes;
+            pending.iter().any(|crash| crash.fault == number)
+        };
+        let never_fired = ended.fault.trigger().is_some() && ended.nodes.iter().all(is_still_armed);
         self.ctx.emit(&Event::Fault {
-            kind: match ended.fault {
-                Fault::Before(..) => "never came",
-                _ => "ends",
-            },
+            kind: if never_fired { "never came" } else { "ends" },
             detail: format_args!("{}", ended.describe(self.ctx.replicas)),
         });
         if !ended.cuts.is_empty() {

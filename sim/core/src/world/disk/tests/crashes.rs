@@ -106,7 +106,7 @@ fn a_power_loss_keeps_any_subset_of_unsynced_sectors() {
         (report.lost_sectors, report.kept_sectors, report.torn_writes),
         (1, 2, 1)
     );
-    assert_eq!(DisplayLost(&report.sectors).to_string(), "0 of f");
+    assert_eq!(DisplayLost(&report.sectors).to_string(), "sector 0 of f");
     let [survived] = &report.survived[..] else {
         panic!("one file was written")
     };
