@@ -164,14 +164,14 @@ impl Library {
             })
         });
         let hint = if embedded::files().iter().any(|(own, _)| *own == name) {
-            format!("it is built in, but the folder {FOLDER}/ replaces the built-in library;  ")
+            format!("it is built in, but the folder {FOLDER}/ replaces the built-in library; ")
         } else {
             near.map_or(String::new(), |near| format!("did you mean `{near}`? "))
         };
-        let help = format!(
-            "{hint}`synod scenario list` shows all {} scenarios",
-            names.len()
-        );
+        let help = match names.len() {
+            1 => format!("{hint}`synod scenario list` shows the only scenario"),
+            count => format!("{hint}`synod scenario list` shows all {count} scenarios"),
+        };
         LoadError::new(
             Source::new(name, ""),
             vec![Problem::whole_file(

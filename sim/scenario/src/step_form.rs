@@ -152,6 +152,9 @@ fault_verbs! {
 
     /// Drops matching messages between replicas.
     ///
+    /// Dropping only `accept` does not keep a follower behind: it fetches the committed slots with
+    /// `catch-up`.
+    ///
     /// ```toml
     /// [[step]]
     /// at = "2s"
@@ -377,7 +380,7 @@ fault_verbs! {
     /// Silently corrupts synced sectors. Instantaneous.
     ///
     /// A replica can notice only when it reads the sector, for example in recovery or when
-    /// scrubbing.
+    /// scrubbing. The fault also works on a replica that is down.
     ///
     /// ```toml
     /// [[step]]

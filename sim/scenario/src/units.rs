@@ -308,8 +308,13 @@ impl Grammar {
         } else {
             format!("units: {}; ", units.join(", "))
         };
+        let problem = if suffix.is_empty() {
+            "missing"
+        } else {
+            "wrong"
+        };
         Diagnostic::new(
-            format!("wrong unit in `{text}`"),
+            format!("{problem} unit in `{text}`"),
             label,
             format!("{units}write {}", self.example),
         )

@@ -40,7 +40,8 @@ pub static WHEN: Table = Table::new(
         ///
         /// - `completes-quorum`: The accept acknowledgement that would complete a quorum for a
         ///   slot.
-        /// - `first-ack`: The first successful reply to a client after a change of leader.
+        /// - `first-ack`: The first successful reply to a client after a change of leader. It does
+        ///   not fire for the first leader of a run.
         "moment": ValueKind::Words(keywords!(Trigger));
     },
 );
