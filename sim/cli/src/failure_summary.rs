@@ -14,6 +14,7 @@ mod causes;
 mod counterexample;
 mod io_faults;
 mod lines;
+mod notes;
 mod operation;
 mod rows;
 mod scenario;
@@ -21,6 +22,8 @@ mod stall;
 mod suspects;
 #[cfg(test)]
 mod tests;
+
+use std::collections::BTreeMap;
 
 use synod_check::checkers::filter::EXPECTATION;
 use synod_check::trace::event_log::Line;
@@ -88,25 +91,56 @@ pub(crate) fn failure_summary(
     out.extend(scenario.map(scenario::describe));
     out.push_str(&section(
         &format!("Events that led to the failure{}", suspects.caption()),
-        rows::render(log, &causes),
+        rows::render(log, &causes, suspects.replica.as_deref()),
     ));
+    out.push_str(&section("Note", notes::on_events(log, &causes, &suspects)));
+    if record.check.as_deref() == Some(EXPECTATION) {
+        out.push_str(&section(
+            "Faults that did not happen, because their trigger never fired",
+            notes::unfired_triggers(log),
+        ));
+    }
     if is_stall {
         out.push_str(&stall::activity_section(log, &suspects));
     }
     out.push_str(&io_faults::sections(log, message, suspects.slot()));
-    out.push_str(&section(
-        if is_whole_log {
-            "Replicas at the failure"
-        } else {
-            "Replicas at the end of the run"
-        },
-        &report.replicas,
-    ));
+    out.push_str(&replicas_section(report, log));
     out.push_str(&section(
         "Next",
         next_commands(replay_command, &suspects.filter(), last, is_whole_log),
     ));
     out
+}
+
+/// Formats the state of each replica at the end of `log`, which is a prefix of the report's log.
+fn replicas_section(report: &JobReport, log: &[Line]) -> String {
+    const HEADING: &str = "Replicas at the failure";
+    if log.len() == report.tale.len() {
+        return section(HEADING, &report.replicas);
+    }
+    let states = log.iter().filter_map(|line| line.state.as_ref());
+    let states: BTreeMap<_, _> = states.map(|state| (&state.node, &state.aspects)).collect();
+    if states.is_empty() {
+        return section("Replicas at the end of the run", &report.replicas);
+    }
+    let rows = states.into_iter().map(|(node, fields)| {
+        let [status, boot, role, promised, accepted, committed, applied] = fields;
+        let has_stopped = status == "down" || status == "halted";
+        let details = [
+            (if has_stopped { "was " } else { "" }, role),
+            ("promised ", promised),
+            ("last accepted ", accepted),
+            ("last committed slot ", committed),
+            ("last applied slot ", applied),
+        ];
+        let details: String = details
+            .iter()
+            .filter(|(_, value)| !value.is_empty() && *value != "follower")
+            .map(|(label, value)| format!(", {label}{value}"))
+            .collect();
+        format!("{node} {status}, boot {boot}{details}")
+    });
+    section(HEADING, rows)
 }
 
 /// Returns whether the run failed at a deadline or at its end, so that its last event is arbitrary.

@@ -71,6 +71,15 @@ pub(super) fn select(log: &[Line], suspects: &Suspects) -> BTreeSet<usize> {
 
     // The circumstances of those events.
     selected.extend(corruptions(log, &selected));
+    selected.extend(duplications(log, &selected));
+    if let Some(session) = suspects.mentions.session {
+        selected.extend(session_requests(
+            log,
+            session,
+            suspects.mentions.request,
+            replica,
+        ));
+    }
     selected.extend(absences(log));
     let ballots = ballots(log, suspects, &selected);
     let fsyncs = fsyncs_after_accepts(log, suspects, &selected);
@@ -184,6 +193,38 @@ fn corruptions(log: &[Line], selected: &BTreeSet<usize>) -> Vec<usize> {
     let is_send = |position: &&usize| log[**position].is_send();
     let found = selected.iter().filter(is_send).filter_map(corruption_of);
     found.take(MINOR_ROWS).collect()
+}
+
+/// Returns the event that marks a selected delivery as a duplicate, which directly precedes it.
+fn duplications(log: &[Line], selected: &BTreeSet<usize>) -> Vec<usize> {
+    let duplication_of = |&delivery: &usize| {
+        let before = delivery.checked_sub(1)?;
+        let kind = log[before].kind();
+        (log[delivery].is_delivery()
+            && log[before].about.nodes == log[delivery].about.nodes
+            && matches!(kind, LineKind::MessageFault { fate, .. } if fate == MessageFate::Again))
+        .then_some(before)
+    };
+    last(MINOR_ROWS, selected.iter().filter_map(duplication_of))
+}
+
+/// Returns the last invocations in `session`, its last executions at `replica`, and the same events
+/// for its `request`.
+fn session_requests(log: &[Line], session: u64, request: Option<u64>, replica: &str) -> Vec<usize> {
+    let suffix = format!(" of session {session})");
+    let in_session = |line: &Line| line.text.ends_with(&suffix);
+    let is_invocation = |line: &Line| in_session(line) && line.invoked().is_some();
+    let is_execution = |line: &Line| in_session(line) && line.is_step_of(replica, &["executes"]);
+    let mut found = last(MINOR_ROWS, positions(log, 0, is_invocation));
+    found.extend(last(MINOR_ROWS, positions(log, 0, is_execution)));
+    if let Some(request) = request {
+        let suffix = format!("(request {request}{suffix}");
+        let of_request = |line: &Line| {
+            line.text.ends_with(&suffix) && (is_invocation(line) || is_execution(line))
+        };
+        found.extend(positions(log, 0, of_request).take(MINOR_ROWS));
+    }
+    found
 }
 
 /// Returns the crash, halt or pause of each replica that is not running at the end of `log`.

@@ -34,7 +34,7 @@ pub(super) fn trim(log: &[Line], mut positions: Vec<usize>, limit: usize) -> Vec
         entry.or_insert([position; 2])[1] = position;
     }
     positions.retain(|position| first_and_last[&log[*position].text[..]].contains(position));
-    let mut rows = group(log, positions);
+    let mut rows = group(log, positions, None);
     if rows.len() > limit {
         let head = limit / 3;
         rows.drain(head..rows.len() - (limit - head));
@@ -42,11 +42,16 @@ pub(super) fn trim(log: &[Line], mut positions: Vec<usize>, limit: usize) -> Vec
     rows.concat()
 }
 
-/// Formats the `selected` events in time order.
-pub(super) fn render(log: &[Line], selected: &BTreeSet<usize>) -> Vec<String> {
+/// Formats the `selected` events in time order. An event at `suspect` never joins the row of another
+/// replica.
+pub(super) fn render(
+    log: &[Line],
+    selected: &BTreeSet<usize>,
+    suspect: Option<&str>,
+) -> Vec<String> {
     let mut previous_showing: BTreeMap<&str, usize> = BTreeMap::new();
     let mut rendered = Vec::new();
-    for row in group(log, selected.iter().copied()) {
+    for row in group(log, selected.iter().copied(), suspect) {
         let (position, first) = (row[0], &log[row[0]]);
         let mut text = format!(
             "{} #{} {}",
@@ -74,7 +79,11 @@ pub(super) fn render(log: &[Line], selected: &BTreeSet<usize>) -> Vec<String> {
 }
 
 /// Groups ascending positions into rows.
-fn group(log: &[Line], positions: impl IntoIterator<Item = usize>) -> Vec<Vec<usize>> {
+fn group(
+    log: &[Line],
+    positions: impl IntoIterator<Item = usize>,
+    suspect: Option<&str>,
+) -> Vec<Vec<usize>> {
     let mut rows: Vec<Vec<usize>> = Vec::new();
     for position in positions {
         let line = &log[position];
@@ -84,7 +93,10 @@ fn group(log: &[Line], positions: impl IntoIterator<Item = usize>) -> Vec<Vec<us
         let accepts_line = |row: &&mut Vec<usize>| {
             let preposition = |at: usize| variant(&log[row[0]], &log[at]).map(|v| v.preposition);
             let fits = |other: &usize| preposition(*other) == preposition(position);
-            preposition(position).is_some()
+            let hides_suspect =
+                suspect.is_some() && line.actor() == suspect && log[row[0]].actor() != suspect;
+            !hides_suspect
+                && preposition(position).is_some()
                 && row[1..].iter().all(fits)
                 && row.iter().all(|&at| log[at].text != line.text)
         };

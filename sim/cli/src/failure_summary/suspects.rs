@@ -27,6 +27,10 @@ pub(super) struct Mentions {
     pub(super) slots: Vec<u64>,
     pub(super) ballots: Vec<BallotPair>,
     pub(super) key: Option<String>,
+    /// The id of a client session.
+    pub(super) session: Option<u64>,
+    /// The number of a request within its session.
+    pub(super) request: Option<u64>,
     /// Values that the workload wrote, such as `p2.117`.
     pub(super) values: Vec<String>,
     /// Event numbers, which are written as `#4711`.
@@ -56,6 +60,8 @@ impl Mentions {
                     let slot = word.split('.').next().and_then(|slot| slot.parse().ok());
                     add_new(&mut found.slots, slot);
                 }
+                Some("session") if found.session.is_none() => found.session = word.parse().ok(),
+                Some("request") if found.request.is_none() => found.request = word.parse().ok(),
                 Some("key") if found.key.is_none() => found.key = Some(word.to_owned()),
                 _ => {}
             }
@@ -146,6 +152,14 @@ impl Suspects {
             // The message gives nothing to follow, so follow what the replica was handling.
             slots.extend(last.and_then(|line| line.about.slots).map(|range| range.0));
             values.extend(slots.first().and_then(|slot| value_in(log, *slot)));
+        }
+        // A request fails in the slot that is being applied, which the message may not name.
+        let input = last.filter(|line| mentions.session.is_some() && line.is_delivery());
+        if let Some((slot, _)) = input.and_then(|line| line.about.slots)
+            && !slots.is_empty()
+            && !slots.contains(&slot)
+        {
+            slots.insert(0, slot);
         }
         for value in &values {
             let accepts = log
@@ -246,7 +260,9 @@ impl Suspects {
     /// Lists the suspects for a heading, as in ` (r1, slot 4, ballot 2.r1)`.
     pub(super) fn caption(&self) -> String {
         let ballots = self.mentions.ballots.iter();
+        let session = self.mentions.session.iter();
         let names: Vec<String> = (self.replica.iter().cloned())
+            .chain(session.map(|session| format!("session {session}")))
             .chain(self.mentions.key.iter().map(|key| format!("key {key}")))
             .chain(self.slots.iter().map(|slot| format!("slot {slot}")))
             .chain(ballots.map(|ballot| format!("ballot {}", Pretty(*ballot))))

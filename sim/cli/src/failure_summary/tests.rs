@@ -12,6 +12,11 @@ use super::*;
 
 /// Returns the first failing run of a scenario among 40 seeds, with its event log.
 pub(super) fn first_failure(scenario: &str, bug: Option<&str>) -> JobReport {
+    first_failure_from(0, scenario, bug)
+}
+
+/// As [`first_failure`], but skips the seeds below `first_seed`.
+fn first_failure_from(first_seed: u64, scenario: &str, bug: Option<&str>) -> JobReport {
     let settings = Settings {
         scenarios: vec![scenario.to_owned()],
         bug: bug.map(str::to_owned),
@@ -27,7 +32,8 @@ pub(super) fn first_failure(scenario: &str, bug: Option<&str>) -> JobReport {
         };
         execute(source.as_mut(), &settings, &item, &mut |_| ()).expect("the seed has a plan")
     };
-    let seed = (0..40).find(|seed| run(*seed, Artifacts::Line).line.record.verdict.is_failure());
+    let seed =
+        (first_seed..40).find(|seed| run(*seed, Artifacts::Line).line.record.verdict.is_failure());
     let seed = seed.unwrap_or_else(|| panic!("{scenario} does not fail with {bug:?}"));
     run(seed, Artifacts::Story)
 }
@@ -125,6 +131,59 @@ fn stall_shows_the_stuck_slot_and_that_nothing_is_retransmitted() {
     let activity = rows_of(&summary, "Everything that the replicas did").concat();
     assert!(activity.contains(": heartbeat("), "{summary}");
     assert!(!activity.contains(": accept("), "{summary}");
+}
+
+#[test]
+fn suspect_fsync_has_its_own_row_and_a_note() {
+    let expected = ["r2 accepts slot", "r2 persists", "r2 sends"];
+    let bug = "sync-covers-what-came-later";
+    let summary = assert_explains("storage/past-the-budget", bug, &expected);
+    assert!(summary.contains("before it was submitted"), "{summary}");
+}
+
+#[test]
+fn session_failure_shows_the_requests_and_the_slot_being_applied() {
+    let expected = [
+        "(request 0 of session",
+        "(request 1 of session",
+        "accepts slot 390",
+    ];
+    assert_explains(
+        "storage/past-the-budget",
+        "seq-skip-counts-as-dup",
+        &expected,
+    );
+}
+
+#[test]
+fn duplicate_delivery_is_marked() {
+    // Earlier seeds fail in an audit, whose first line names the duplicate.
+    let bug = Some("promise-counted-twice");
+    let report = first_failure_from(23, "safety/promises-held-back", bug);
+    let summary = failure_summary_of(&report, "synod replay x");
+    let events = rows_of(&summary, "Events that led to the failure").concat();
+    assert!(events.contains(") is duplicated"), "{summary}");
+}
+
+#[test]
+fn observed_value_of_a_failed_operation_has_a_note() {
+    let bug = "definite-fail-on-stepdown";
+    let summary = assert_explains("safety/small-pages", bug, &["fails without effect"]);
+    assert!(summary.contains("was reported as failed at #"), "{summary}");
+    let replicas = rows_of(&summary, "Replicas at the failure").concat();
+    assert!(replicas.contains("last applied slot"), "{summary}");
+}
+
+#[test]
+fn only_triggers_that_did_not_fire_are_listed() {
+    let log = log_of(&[
+        (&[], Some("waits"), "kill r1 (trigger: x) is armed"),
+        (&[], Some("waits"), "kill r2 (trigger: x) is armed"),
+        (&[], Some("waits"), "clog (trigger: x) is armed"),
+        (&["r2"], Some("died-at-moment"), "died-at-moment at r2"),
+        (&[], Some("begins"), "clog from r1 to r2 begins"),
+    ]);
+    assert_eq!(notes::unfired_triggers(&log), [log[0].to_string()]);
 }
 
 #[test]
@@ -229,7 +288,7 @@ fn broadcasts_share_a_row_and_retransmissions_are_counted() {
     let log = log_of(&[to_r2, to_r3, to_r2, to_r2, to_r2]);
     let kept = rows::trim(&log, (0..5).collect(), 10);
     assert_eq!(
-        rows::render(&log, &kept.into_iter().collect()),
+        rows::render(&log, &kept.into_iter().collect(), None),
         [
             "0.001000 #1 r1 sends to r2: ping (also to r3)",
             "0.005000 #5 r1 sends to r2: ping (4 times since #1)",
