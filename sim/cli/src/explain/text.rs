@@ -13,6 +13,8 @@ use crate::failure_summary::section;
 
 /// The maximum number of events that are shown for a slot.
 const LINES_PER_SLOT: usize = 24;
+/// The maximum number of unneeded entries that are named. More are only counted.
+const UNNEEDED_MAX: usize = 2;
 /// The width of the bar for a failure rate of 100%, in characters.
 const BAR_WIDTH: u64 = 25;
 
@@ -56,14 +58,14 @@ pub(super) fn render(explanation: &Explanation) -> String {
     out
 }
 
-/// Lists each entry whose removal changes the outcome, and counts the others.
+/// Lists each entry whose removal changes the outcome, and names or counts the others.
 fn needed_entries(causes: &[EntryEffect], baseline: Option<RerunCounts>) -> Vec<String> {
     if causes.is_empty() {
         return vec!["none: the plan has no faults or steps".to_owned()];
     }
     // If no re-run of the full plan fails, then re-runs without an entry prove nothing.
     let are_rates_meaningful = baseline.is_some_and(|share| share.failed > 0);
-    let (mut rows, mut unneeded, mut untested) = (Vec::new(), 0, 0);
+    let (mut rows, mut unneeded, mut untested) = (Vec::new(), Vec::new(), 0);
     for cause in causes {
         let effect = match (cause.fails_without, &cause.fails_instead, cause.futures) {
             (Some(false), _, Some(RerunCounts { failed, futures })) if are_rates_meaningful => {
@@ -75,7 +77,7 @@ fn needed_entries(causes: &[EntryEffect], baseline: Option<RerunCounts>) -> Vec<
             }
             (Some(true), ..) if cause.needs_its_time => "only its delay is needed".to_owned(),
             (Some(true), ..) => {
-                unneeded += 1;
+                unneeded.push(format!("not needed: {}", cause.what));
                 continue;
             }
             (None, ..) if cause.without.is_none() => "without it, the plan is invalid".to_owned(),
@@ -87,15 +89,17 @@ fn needed_entries(causes: &[EntryEffect], baseline: Option<RerunCounts>) -> Vec<
         rows.extend([cause.what.clone(), format!("  {effect}")]);
     }
     let total = causes.len();
-    if unneeded > 0 {
+    if unneeded.len() <= UNNEEDED_MAX {
+        rows.extend(unneeded);
+    } else {
         rows.push(format!(
-            "{unneeded} of {total} can each be removed and the run still fails; `shrink` removes \
-             what is not needed"
+            "{} other entries can each be removed and the run still fails; `shrink` removes them",
+            unneeded.len()
         ));
     }
     if untested > 0 {
         rows.push(format!(
-            "{untested} of {total} were not tested, because the budget ran out"
+            "not tested: {untested} of {total} entries, because the budget ran out"
         ));
     }
     rows
@@ -130,7 +134,8 @@ fn chance(explanation: &Explanation) -> Vec<String> {
         }
         let (from, to) = (before.percent(), after.percent());
         rows.push(format!(
-            "these events raise the rate from {from}% to {to}%:"
+            "the rate rises from {from}% to {to}% once the random decisions (such as timeouts and \
+             delays) made at these events are fixed:"
         ));
         rows.extend(events.iter().map(|line| format!("  {line}")));
     }
@@ -192,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_that_do_not_matter_are_only_counted() {
+    fn entries_that_do_not_matter_are_named_or_counted() {
         let causes = [
             cause("step: kill", Some(false)),
             cause("step: pause", Some(true)),
@@ -201,11 +206,16 @@ mod tests {
         ];
         let rows = needed_entries(&causes, None);
         assert_eq!(rows[..2], ["step: kill", "  without it, the run passes"]);
+        assert_eq!(
+            rows[2..4],
+            ["not needed: step: pause", "not needed: step: clog"]
+        );
+        assert!(rows[4].starts_with("not tested: 1 of 4"), "{rows:?}");
+        assert_eq!(rows.len(), 5);
+        let rows = needed_entries(&vec![cause("step: clog", Some(true)); 3], None);
         assert!(
-            rows[2].starts_with("2 of 4 can each be removed"),
+            matches!(&rows[..], [row] if row.starts_with("3 other entries")),
             "{rows:?}"
         );
-        assert!(rows[3].starts_with("1 of 4 were not tested"), "{rows:?}");
-        assert_eq!(rows.len(), 4);
     }
 }

@@ -1,5 +1,6 @@
 //! Selects the events that determined the value of a log slot: its accepts, commits, applications
-//! and replies, and the elections at the ballots of its accepts.
+//! and replies, and the elections at the ballots of its accepts and of any promise that an accept
+//! broke.
 
 use std::collections::BTreeSet;
 
@@ -28,7 +29,8 @@ pub fn of_slot(tale: &[Line], slot: u64) -> Vec<&Line> {
     let ballots: BTreeSet<BallotPair> = tale
         .iter()
         .filter(|line| is_of_slot(line))
-        .filter_map(|line| line.about.ballot)
+        .flat_map(|line| [line.about.ballot, broken_promise(tale, line)])
+        .flatten()
         .collect();
     let is_of_ballot = |line: &Line| {
         let ballot = line.about.ballot;
@@ -39,6 +41,19 @@ pub fn of_slot(tale: &[Line], slot: u64) -> Vec<&Line> {
     tale.iter()
         .filter(|line| is_of_slot(line) || is_of_ballot(line))
         .collect()
+}
+
+/// Returns the highest ballot that a replica promised before `accept`, if that is above the ballot
+/// of `accept`.
+fn broken_promise(tale: &[Line], accept: &Line) -> Option<BallotPair> {
+    let ballot = accept.about.ballot?;
+    tale.iter()
+        .take_while(|line| line.number < accept.number)
+        .filter(|line| line.about.nodes == accept.about.nodes)
+        .filter(|line| line.about.kind.as_deref() == Some("promises"))
+        .filter_map(|line| line.about.ballot)
+        .max()
+        .filter(|promised| *promised > ballot)
 }
 
 #[cfg(test)]
@@ -61,6 +76,14 @@ mod tests {
             state: None,
             text: String::new(),
         }
+    }
+
+    #[test]
+    fn slot_includes_the_promise_that_its_accept_broke() {
+        let mut promise = line(0, LogDepth::Story, None, Some((2, 0)));
+        promise.about.kind = Some("promises".to_owned());
+        let tale = [promise, line(1, LogDepth::Story, Some(7), Some((1, 1)))];
+        assert_eq!(of_slot(&tale, 7).len(), 2);
     }
 
     #[test]
