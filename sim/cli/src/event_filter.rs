@@ -23,7 +23,7 @@ pub struct EventFilter {
     /// Show only events that involve this replica or client, such as r2 or c1
     #[arg(long, env = "SYNOD_NODE", value_name = "NAME")]
     node: Option<String>,
-    /// Show only this kind of message, fault or replica action, such as accepted, pause or leads
+    /// Show only this kind of message, fault or replica action, such as accepted, pause or commits
     #[arg(long, env = "SYNOD_KIND", value_name = "KIND")]
     kind: Option<String>,
     /// Show only events from this time or event number on, such as 1500ms or #4711
@@ -214,13 +214,19 @@ impl EventFilter {
     }
 }
 
-/// Returns the `--kind` values that match `line`: its tag, and for a fault also the fault's name.
+/// Returns the `--kind` values that match `line`: its tag, the verb of its text if that differs,
+/// and for a fault also the fault's name.
 fn kinds(line: &Line) -> impl Iterator<Item = &str> {
-    let fault = match line.kind() {
+    let alias = match line.kind() {
         LineKind::Fault { name, .. } => Some(name),
+        LineKind::Accept => Some("accepts"),
+        LineKind::Commit => Some("commits"),
+        LineKind::Invocation { .. } => Some("invokes"),
+        LineKind::FileSync | LineKind::DirectorySync => Some("persists"),
+        LineKind::Note => Some("logs"),
         _ => None,
     };
-    line.about.kind.as_deref().into_iter().chain(fault)
+    line.about.kind.as_deref().into_iter().chain(alias)
 }
 
 #[cfg(test)]
@@ -307,6 +313,15 @@ mod tests {
             };
             assert_eq!(narrow.matches(&fault), wanted, "{kind}");
         }
+        let accept = Line {
+            about: LineTags {
+                nodes: vec!["r1".to_owned()],
+                kind: Some("votes".to_owned()),
+                ..LineTags::default()
+            },
+            ..line.clone()
+        };
+        assert_eq!(Vec::from_iter(kinds(&accept)), ["votes", "accepts"]);
         let unmet = |narrow: EventFilter| narrow.no_match_warning(std::slice::from_ref(&line));
         assert!(unmet(EventFilter::for_node("r3")).ends_with("no `r3`; it has r1, r2"));
         assert!(unmet(EventFilter::for_slot(7)).contains("all the filters"));

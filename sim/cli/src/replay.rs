@@ -17,7 +17,7 @@ use synod_sweep::build;
 use synod_sweep::job::JobReport;
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::pool::{HarnessError, WorkerPool};
-use synod_sweep::result_folder::{HTML_REPORT_FILE, REPRO_FILE};
+use synod_sweep::result_folder::{HTML_REPORT_FILE, REPRO_FILE, SHRUNK_FILE};
 use synod_sweep::settings::{Artifacts, Job};
 use synod_sweep::source::ReproMetadata;
 
@@ -147,7 +147,9 @@ pub fn run(arguments: &ReplayArgs, global: &GlobalOptions) -> u8 {
         return fail(exit::HARNESS, &message);
     }
     if record.verdict.is_failure() && record.verdict != Verdict::Lost {
-        print_stderr(&format!("Shrink with: {} shrink {named}", invocation()));
+        if !is_shrunk(&arguments.which.target) {
+            print_stderr(&format!("Shrink with: {} shrink {named}", invocation()));
+        }
         print_stderr(&match &arguments.out {
             Some(out) => format!("View: {}", out.join(HTML_REPORT_FILE).display()),
             None => format!(
@@ -400,7 +402,7 @@ fn header(
     if let Some(check) = origin.and_then(|origin| origin.check.as_ref())
         && record.check.as_ref() != Some(check)
     {
-        out.push_str(&format!("  the reproducer failed `{check}`\n"));
+        out.push_str(&format!("  the reproducer originally failed `{check}`\n"));
     }
     // Leave room on the screen for the failure summary, which follows.
     let brief = record.verdict.is_failure() && global.verbose == 0;
@@ -436,6 +438,13 @@ fn header(
         }
     }
     out
+}
+
+/// Returns whether `target` is a file that the shrinker wrote, judging by its name or its labels.
+fn is_shrunk(target: &str) -> bool {
+    let has_labels = |text: String| text.contains("  # needed") || text.contains("  # free");
+    Path::new(target).ends_with(SHRUNK_FILE)
+        || std::fs::read_to_string(target).is_ok_and(has_labels)
 }
 
 /// The files that `--out` writes.

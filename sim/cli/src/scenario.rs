@@ -159,12 +159,14 @@ fn check(paths: &[String], sets: &[String]) -> u8 {
         wrong += 1;
     }
     if wrong > 0 {
-        return print_error(&format!("{wrong} of {} wrong", results.len()));
+        let checked = count(results.len() as u64, "file");
+        return print_error(&format!("{checked} checked, {wrong} invalid"));
     }
-    let good: usize = results.iter().flatten().map(Vec::len).sum();
+    let valid: usize = results.iter().flatten().map(Vec::len).sum();
+    let valid = count(valid as u64, "valid scenario");
     match warnings as u64 {
-        0 => print(&format!("{good} good\n")),
-        some => print(&format!("{good} good, {}\n", count(some, "warning"))),
+        0 => print(&format!("{valid}\n")),
+        some => print(&format!("{valid}, {}\n", count(some, "warning"))),
     }
 }
 

@@ -173,14 +173,14 @@ fn size_of_plan(plan: &Plan) -> String {
 
 fn text(from: &Plan, shrunk: &Shrunk, seconds: f64) -> String {
     format!(
-        "{}\n{}: {}\nShrunk from {} to {}.\nThe file has {} lines of faults and overrides, {} \
-                 including settings. Tried {} runs with {} events in {seconds:.1} CPU seconds{}.\n",
+        "{}\n{}: {}\nShrunk from {} to {}.\nThe file has {} for faults, steps and \
+         overrides, {} including settings. Tried {} runs with {} events in {seconds:.1} CPU seconds{}.\n",
         shrunk.file,
         shrunk.record.check.as_deref().unwrap_or_default(),
         shrunk.record.message.as_deref().unwrap_or_default(),
         size_of_plan(from),
         size_of_plan(&shrunk.plan),
-        shrunk.decisions,
+        count(shrunk.decisions as u64, "line"),
         shrunk.lines,
         grouped(shrunk.spent.runs),
         grouped(shrunk.spent.events),

@@ -111,8 +111,8 @@ pub fn print_reproduce_commands(
         match shrunk {
             Some(Ok(smaller)) => {
                 print_stderr(&format!(
-                    "Shrunk to {} of faults: {} replay {}",
-                    count(smaller.decisions as u64, "line"),
+                    "Shrunk to {}: {} replay {}",
+                    describe_entries(&smaller.file),
                     invocation(),
                     shell_quote(&file.to_string_lossy())
                 ));
@@ -195,6 +195,29 @@ pub(super) fn report_to_github(
             file.write_all(github::step_summary(&text, file.metadata()?.len()).as_bytes())
         })
         .map_err(|error| format!("{page}: {error}"))
+}
+
+/// Counts the entries in the text of a reproducer, as in `2 steps and 1 override`.
+fn describe_entries(file: &str) -> String {
+    let headers = file.lines().filter(|line| line.starts_with("[["));
+    let noun_of = |header: &str| {
+        let mut nouns = ["step", "override"].into_iter();
+        nouns
+            .find(|noun| header[2..].starts_with(noun))
+            .unwrap_or("fault")
+    };
+    let nouns: Vec<&str> = headers.map(noun_of).collect();
+    let counts: Vec<String> = ["fault", "step", "override"]
+        .into_iter()
+        .filter_map(|noun| {
+            let number = nouns.iter().filter(|other| **other == noun).count() as u64;
+            (number > 0).then(|| count(number, noun))
+        })
+        .collect();
+    if counts.is_empty() {
+        return "settings only".to_owned();
+    }
+    counts.join(" and ")
 }
 
 #[cfg(test)]

@@ -318,8 +318,8 @@ fn text(all: &Evaluation, plan: &EvaluationOptions, verbose: bool) -> String {
         let heading = [
             "fault",
             "runs with fault",
-            "runs where it fired",
-            "times fired",
+            "runs with an effect",
+            "total effects",
             "runs it changed",
         ];
         out.push_str(&table::plain(&heading, &rows));
