@@ -287,7 +287,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         else {
             contract!(
                 replica.probe(),
-                PeersMakeSense,
+                PeerFrameIsWellFormed,
                 !frame.sound,
                 "a frame from {from} has a valid checksum, but is malformed or has an oversized value"
             );
@@ -298,7 +298,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         let credible = replica.is_valid_message(from, &message);
         contract!(
             replica.probe(),
-            PeersKeepToTheProtocol,
+            PeerMessageIsValid,
             credible,
             "{from} sent a frame with an impossible message: {message:?}"
         );
@@ -477,19 +477,19 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         replica.assert_deadlines_bounded(now);
         contract!(
             replica.probe(),
-            DamageIsMadeUpFor,
+            CorruptSnapshotIsReplaced,
             replica.awaits_snapshot() || replica.is_repairing() || !store.needs_snapshot(),
             "a snapshot is corrupt, but no replacement snapshot is pending"
         );
         contract!(
             replica.probe(),
-            WhatWaitsIsUnderWay,
+            WaitingReplyHasPendingWrite,
             replica.backlog() == 0 || !store.is_idle(),
             "a reply waits for a record or promise to become durable, but the store is idle"
         );
         contract!(
             replica.probe(),
-            ASnapshotThatIsWaitedForIsSaved,
+            AwaitedSnapshotIsWritten,
             !replica.is_saving() || store.is_saving_snapshot(),
             "the replica waits for a snapshot to become durable, but the store is not writing one"
         );

@@ -333,20 +333,20 @@ impl PromiseWriter {
         );
         contract!(
             probe,
-            APromiseIsTriedAgain,
+            FailedPromiseWriteIsRetried,
             !is_backing_off || self.backoff.until().is_some(),
             "a write of the promise failed, but no retry is scheduled"
         );
         contract!(
             probe,
-            FailedPairsGoFirst,
+            FailedPromiseFilesAreBounded,
             self.leftovers.len() <= 2,
             "{} promise files of failed attempts remain, more than one pair",
             self.leftovers.len()
         );
         contract!(
             probe,
-            TheLastSegmentIsMissed,
+            MissingLastSegmentIsDetectable,
             self.synced.group >= first_group,
             "the last segment starts at group {first_group}, but the promise records only group {}",
             self.synced.group
@@ -369,7 +369,7 @@ impl PromiseWriter {
         );
         contract!(
             probe,
-            ThePresentPairIsReplaced,
+            NewPromisePairReplacesCurrent,
             self.old == self.pair,
             "a new promise pair would replace {:?}, but the current pair is {:?}",
             self.old,
@@ -567,7 +567,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract ThePresentPairIsReplaced")]
+    #[should_panic(expected = "contract NewPromisePairReplacesCurrent")]
     fn pair_not_marked_for_replacement_fails_an_assertion() {
         keeper(|keeper, disk, probe| {
             keeper.on_durable(disk, probe);
@@ -575,7 +575,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract APromiseIsTriedAgain")]
+    #[should_panic(expected = "contract FailedPromiseWriteIsRetried")]
     fn failed_write_without_a_retry_fails_an_assertion() {
         keeper(|keeper, _, probe| {
             keeper.check_invariants(7, probe);
@@ -585,7 +585,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract FailedPairsGoFirst")]
+    #[should_panic(expected = "contract FailedPromiseFilesAreBounded")]
     fn two_leftover_pairs_fail_an_assertion() {
         keeper(|keeper, _, probe| {
             keeper.leftovers = [keeper.pair, keeper.pair].concat();
@@ -594,7 +594,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract TheLastSegmentIsMissed")]
+    #[should_panic(expected = "contract MissingLastSegmentIsDetectable")]
     fn segment_not_recorded_in_the_promise_fails_an_assertion() {
         keeper(|keeper, _, probe| keeper.check_invariants(8, probe));
     }

@@ -234,7 +234,7 @@ impl Recovery {
         self.submit(disk);
         contract!(
             probe,
-            WhatCannotBeReadIsTriedAgain,
+            FailedReadIsRetried,
             self.failed.is_empty() || self.backoff.until().is_some(),
             "{} reads failed during recovery, but no retry is scheduled",
             self.failed.len()

@@ -83,7 +83,7 @@ impl Scrubber {
     pub(crate) fn check_invariants<P: Probe>(&self, probe: &P) {
         contract!(
             probe,
-            ScrubbingGoesOn,
+            ScrubIsScheduled,
             self.interval.0 == 0 || self.next.is_some() || self.reading.is_some(),
             "scrubbing is enabled, but no read is running or scheduled"
         );

@@ -318,7 +318,7 @@ impl SnapshotFiles {
             .is_some_and(|work| work.script.is_none());
         contract!(
             probe,
-            ASnapshotIsTriedAgain,
+            FailedSnapshotWriteIsRetried,
             !idle || self.backoff.until().is_some(),
             "a write of a snapshot failed, but no retry is scheduled"
         );
@@ -471,7 +471,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract ASnapshotIsTriedAgain")]
+    #[should_panic(expected = "contract FailedSnapshotWriteIsRetried")]
     fn failed_snapshot_without_a_retry_fails_an_assertion() {
         let (mut ops, mut out, mut probe) =
             (DiskState::default(), Vec::new(), FullProbe::default());

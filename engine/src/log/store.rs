@@ -223,7 +223,7 @@ impl Store {
                 if probe.flip(Bug::ReadyBeforeLogReopens, is_ready, *is_promise_durable) {
                     contract!(
                         probe,
-                        NothingIsPendingOnceReady,
+                        ReadyNeedsDurableSegment,
                         open.writer.is_idle(),
                         "the node became ready before the first segment of this boot was durable"
                     );
@@ -331,7 +331,7 @@ impl Store {
         let alarms = self.deadlines();
         contract!(
             probe,
-            DisksAreTriedAgainSoon,
+            StorageRetryDelayIsBounded,
             alarms.iter().flatten().all(|alarm| *alarm <= last),
             "a storage timer is too far ahead: at {now:?} the storage deadlines are {alarms:?}"
         );
@@ -416,7 +416,7 @@ impl Store {
         open.snapshots.check_invariants(probe);
         contract!(
             probe,
-            WhatIsDamagedDoesNotCount,
+            CorruptSnapshotIsNotRetained,
             open.corrupt_files
                 .iter()
                 .all(|ruin| !open.snapshots.is_retained(*ruin)),
@@ -656,13 +656,13 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract DisksAreTriedAgainSoon")]
+    #[should_panic(expected = "contract StorageRetryDelayIsBounded")]
     fn distant_storage_timer_fails_an_assertion() {
         check_after(|open| open.scrubber.schedule(Mono(1 << 60)));
     }
 
     #[test]
-    #[should_panic(expected = "contract WhatIsDamagedDoesNotCount")]
+    #[should_panic(expected = "contract CorruptSnapshotIsNotRetained")]
     fn retaining_a_corrupt_snapshot_fails_an_assertion() {
         check_after(|open| {
             let filed = SnapshotFile {

@@ -288,7 +288,7 @@ fn promise_is_sent_only_once_durable() {
 }
 
 #[test]
-#[should_panic(expected = "contract WhatWaitsIsUnderWay")]
+#[should_panic(expected = "contract WaitingReplyHasPendingWrite")]
 fn promise_that_never_reaches_the_store_fails_an_assertion() {
     let mut host = Host::new(config(1, 3), FullProbe::new(None));
     host.boot();
@@ -391,7 +391,7 @@ fn oversized_value_is_dropped() {
 }
 
 #[test]
-#[should_panic(expected = "contract PeersMakeSense")]
+#[should_panic(expected = "contract PeerFrameIsWellFormed")]
 fn oversized_value_fails_an_assertion() {
     deliver_oversized_value(FullProbe::new(None));
 }
@@ -581,7 +581,7 @@ fn huge_round_is_dropped_so_that_later_ballots_still_decode() {
 }
 
 #[test]
-#[should_panic(expected = "contract PeersKeepToTheProtocol")]
+#[should_panic(expected = "contract PeerMessageIsValid")]
 fn message_with_another_nodes_ballot_fails_an_assertion() {
     let mut host = Host::new(config(1, 3), FullProbe::new(None));
     host.boot();

@@ -90,7 +90,7 @@ impl OpenStore {
         let oldest = self.snapshots.oldest();
         contract!(
             probe,
-            EachSnapshotHasItsLog,
+            LogCoversEverySnapshot,
             self.writer.log_start() <= oldest,
             "the log starts at {:?}, but the oldest snapshot needs it from {oldest:?} onwards",
             self.writer.log_start()

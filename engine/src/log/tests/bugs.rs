@@ -64,7 +64,7 @@ fn random_runs_detect_the_injected_storage_bugs() {
 }
 
 #[test]
-#[should_panic(expected = "contract EachSnapshotHasItsLog")]
+#[should_panic(expected = "contract LogCoversEverySnapshot")]
 fn compaction_before_the_snapshot_is_durable_fails_an_assertion() {
     let some = [
         Step::Append(1500),

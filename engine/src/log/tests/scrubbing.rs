@@ -83,7 +83,7 @@ fn missing_stale_or_unreadable_promise_copy_is_corrupt() {
 }
 
 #[test]
-#[should_panic(expected = "contract ScrubbingGoesOn")]
+#[should_panic(expected = "contract ScrubIsScheduled")]
 fn unscheduled_scrubber_fails_an_assertion() {
     Scrubber::new(Span(1), 1 << 16).check_invariants(&FullProbe::default());
 }

@@ -16,7 +16,7 @@ impl LogWriter {
         let is_busy = self.in_flight.is_some() || self.preparing.is_some();
         contract!(
             probe,
-            WhatIsToBeWrittenIsSeenTo,
+            QueuedRecordsMakeProgress,
             !has_work || is_busy || self.is_paused || self.backoff.until().is_some(),
             "the log has work and {} queued records, but no write, new segment or retry is pending",
             self.queue.len()
@@ -24,7 +24,7 @@ impl LogWriter {
         let last = self.segments.last().map(|extent| extent.start.segment);
         contract!(
             probe,
-            TheSpareComesNext,
+            SpareSegmentIsNewer,
             self.spare.is_none_or(|spare| Some(spare.segment) > last),
             "the spare segment is not newer than the active segment {}",
             OrNothing(last)
@@ -74,13 +74,13 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract WhatIsToBeWrittenIsSeenTo")]
+    #[should_panic(expected = "contract QueuedRecordsMakeProgress")]
     fn stalled_writer_fails_an_assertion() {
         check_after(|writer| writer.preparing = None);
     }
 
     #[test]
-    #[should_panic(expected = "contract TheSpareComesNext")]
+    #[should_panic(expected = "contract SpareSegmentIsNewer")]
     fn spare_older_than_the_active_segment_fails_an_assertion() {
         check_after(|writer| {
             writer.push_segment(5);

@@ -119,7 +119,7 @@ impl LogWriter {
     pub(super) fn prepare_segment<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
         contract!(
             probe,
-            OneSegmentIsMadeAtATime,
+            OneSegmentIsPreparedAtATime,
             self.preparing.is_none(),
             "segment {} was started while another segment was being prepared",
             self.number
@@ -188,7 +188,7 @@ impl LogWriter {
         let cut = (rescue.cut != NO_CUT).then_some(rescue.cut);
         contract!(
             probe,
-            EachFileCutsAtTheWatermark,
+            SegmentCutsAtLastSyncedGroup,
             cut == Some(self.synced),
             "the new segment cuts at group {}, but the last synced group is {}",
             OrNothing(cut),
@@ -250,7 +250,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract EachFileCutsAtTheWatermark")]
+    #[should_panic(expected = "contract SegmentCutsAtLastSyncedGroup")]
     fn cut_away_from_the_watermark_fails_an_assertion() {
         let (mut ops, mut out, mut probe) =
             (DiskState::default(), Vec::new(), FullProbe::default());
@@ -259,7 +259,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract OneSegmentIsMadeAtATime")]
+    #[should_panic(expected = "contract OneSegmentIsPreparedAtATime")]
     fn preparing_two_segments_at_once_fails_an_assertion() {
         let (mut ops, mut out, mut probe) =
             (DiskState::default(), Vec::new(), FullProbe::default());

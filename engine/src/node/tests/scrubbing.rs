@@ -142,7 +142,7 @@ fn boot_replaces_a_corrupt_snapshot() {
 }
 
 #[test]
-#[should_panic(expected = "contract DamageIsMadeUpFor")]
+#[should_panic(expected = "contract CorruptSnapshotIsReplaced")]
 fn corrupt_snapshot_without_a_replacement_fails_an_assertion() {
     let mut host = host();
     let session = host.register();
