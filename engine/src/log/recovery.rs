@@ -110,7 +110,7 @@ pub(crate) struct Recovery {
     newest_snapshot: u64,
     promises: Vec<FileName>,
     copies: Vec<PromiseCopy>,
-    /// Promise copies that could not be read.
+    /// The names of the promise files that recovery could not read.
     unreadable_promises: Vec<FileName>,
     part: Option<u64>,
     reserve: Option<u64>,

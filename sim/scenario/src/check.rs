@@ -53,7 +53,8 @@ pub(super) fn check_with_warnings(
     }
 }
 
-/// Returns the violated constraints of a file from which invalid entries have been removed.
+/// Checks the constraints between the keys of a scenario file whose invalid entries have been
+/// removed, and returns the violations.
 #[must_use]
 pub fn check_partly(name: &str, file: FileForm, source: &Source) -> Vec<Problem> {
     checked(name, file, source, Extent::Part).1

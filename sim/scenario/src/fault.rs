@@ -372,7 +372,7 @@ pub enum Fault {
     PowerLoss {
         /// The target replicas.
         who: ReplicaTarget,
-        /// The part of the unsynced data that survives.
+        /// The part of the unsynced data that survives the power loss.
         keep: UnsyncedSurvival,
         /// The point of the crash.
         boundary: CrashTiming,

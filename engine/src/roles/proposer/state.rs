@@ -147,6 +147,7 @@ pub struct Proposal {
     /// The latest heartbeat round when the accept was first sent.
     pub(super) round: u64,
     /// For each peer, the latest heartbeat round when the accept was last retransmitted to it.
+    /// If the peer acknowledges a later round but not the accept, the accept counts as lost.
     pub(super) retransmit_rounds: SortedDeque<NodeId, u64>,
 }
 

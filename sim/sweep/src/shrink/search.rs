@@ -108,8 +108,8 @@ pub fn round_trip_and_run(
     }
 }
 
-/// Removes the scenario's own requirements and its search strategy, which a reproducer does not
-/// need.
+/// Returns `plan` without its `[checks]` section and without the branching search. A reproducer
+/// is a single run, and needs neither.
 fn for_single_run(plan: &Plan) -> Plan {
     let mut plan = plan.clone();
     plan.checks = Checks::default();

@@ -26,7 +26,7 @@ const HEIGHT: u32 = 1400;
 /// A JavaScript expression for the report's data.
 pub(super) const DATA: &str = "JSON.parse(document.getElementById('data').textContent)";
 
-/// A report that is open in the browser.
+/// An HTML report that the browser check has opened in headless Chromium.
 pub struct Opened<'a> {
     /// The tab that shows the report.
     pub tab: &'a mut Tab,
