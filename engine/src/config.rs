@@ -13,9 +13,10 @@ use crate::time::Span;
 pub struct Config {
     /// The cluster's id. The node rejects frames and files that carry another id.
     pub cluster: ClusterId,
-    /// This node's id, below `nodes`.
+    /// This node's id. That of a founder is below `nodes`.
     pub node: NodeId,
-    /// The number of nodes in the cluster, 1 to 63. Their ids start at 0.
+    /// The number of nodes that founded the cluster, 1 to 63. Their ids start at 0. The number stays
+    /// the same when the [membership](crate::membership) changes, also on new members.
     pub nodes: u8,
     /// The maximum number of uncommitted slots that a leader keeps in flight. At least 1;
     /// default 32.
@@ -148,21 +149,32 @@ impl Config {
             .max(self.batch_delay)
     }
 
-    /// Returns the ids of the other nodes, in ascending order.
+    /// Returns the ids of the other founders, in ascending order.
     pub fn peers(&self) -> impl Iterator<Item = NodeId> + Clone + use<> {
         let me = self.node;
         (0..self.nodes).map(NodeId).filter(move |node| *node != me)
     }
 
-    /// Checks the settings against their limits.
+    /// Checks the settings of a founder against their limits.
     ///
     /// # Errors
     /// A description of the first violated limit.
     pub fn validate(&self) -> Result<(), &'static str> {
+        if (1..=63).contains(&self.nodes) && self.node.0 >= self.nodes {
+            return Err("`node` must be below `nodes`");
+        }
+        self.validate_for_any_member()
+    }
+
+    /// Like [`validate`](Self::validate), but allows the ids that only a new member can have.
+    ///
+    /// # Errors
+    /// A description of the first violated limit.
+    pub fn validate_for_any_member(&self) -> Result<(), &'static str> {
         let segment = self.segment_bytes as usize;
         match () {
             () if self.nodes == 0 || self.nodes > 63 => Err("`nodes` must be 1 to 63"),
-            () if self.node.0 >= self.nodes => Err("`node` must be below `nodes`"),
+            () if self.node.0 >= 63 => Err("`node` must be below 63"),
             () if self.window == 0 => Err("`window` must be at least 1"),
             () if self.batch_count == 0 || self.batch_count > 1 << 15 => {
                 Err("`batch_count` must be 1 to 32,768")

@@ -11,7 +11,7 @@ use crate::snapshot::{Snapshot, SnapshotChunk};
 pub use crate::released::in_effects::*;
 
 /// The destination of a message.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Destination {
     /// A single peer.
     One(NodeId),

@@ -6,11 +6,16 @@
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
+use crate::membership::Generation;
+
 #[doc(hidden)]
 pub use crate::released::in_ids::*;
 
-/// A member of the cluster. Ids are consecutive from 0, so that a set of them fits in a
-/// [`NodeSet`]. They are displayed from 1: `NodeId(0)` is `r1`.
+/// The address of a replica, below 63, so that a set of them fits in a [`NodeSet`]. The founders
+/// have consecutive ids from 0. Ids are displayed from 1: `NodeId(0)` is `r1`.
+///
+/// A new member may take over the address of a removed one. A
+/// [`MemberId`](crate::membership::MemberId) tells the two apart.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct NodeId(pub u8);
 
@@ -18,10 +23,93 @@ pub struct NodeId(pub u8);
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct ClusterId(pub u64);
 
-/// The number of times that a node has booted on its current disk. It is durable before the node
-/// sends anything.
+/// Identifies one boot of a node. It increases with each boot on the same disk, and is durable before
+/// the node sends anything.
+///
+/// | bits | content |
+/// |---|---|
+/// | 0..32 | the number of boots |
+/// | 32..61 | a random tag that the disk drew at its first boot; 0 if release 0.1.0 booted it first |
+/// | 61 | whether the disk was formatted for a new member, and not for a founder |
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Incarnation(pub u64);
+
+/// Tells the disks apart that have run at one address: the bits of an [`Incarnation`] from 32 on.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct DiskTag(pub u32);
+
+impl DiskTag {
+    /// The bit that marks the disk of a new member. The lower bits are random.
+    const NEW_MEMBER: u32 = 1 << 29;
+
+    /// Returns the random part of a tag, which is never 0.
+    pub(crate) const fn draw(random: u64) -> Self {
+        Self((random % (Self::NEW_MEMBER as u64 - 1)) as u32 + 1)
+    }
+}
+
+impl Incarnation {
+    /// The incarnation of a disk that was formatted for a new member, before its first boot.
+    pub const NEW_MEMBER: Self = Self((DiskTag::NEW_MEMBER as u64) << 32);
+
+    /// Returns the number of boots on this disk.
+    #[must_use]
+    pub const fn boots(self) -> u32 {
+        self.0 as u32
+    }
+
+    /// Returns the generation of the member that owns the disk.
+    #[must_use]
+    pub const fn generation(self) -> Generation {
+        match self.disk() {
+            DiskTag(tag) if tag & DiskTag::NEW_MEMBER != 0 => Generation(tag),
+            _ => Generation::FOUNDER,
+        }
+    }
+
+    pub(crate) const fn disk(self) -> DiskTag {
+        DiskTag((self.0 >> 32) as u32)
+    }
+
+    /// Returns the incarnation of the next boot. The first boot of a disk takes `tag`.
+    pub(crate) const fn next_boot(self, tag: Option<DiskTag>) -> Self {
+        match tag {
+            Some(DiskTag(tag)) if self.boots() == 0 => Self((self.0 | (tag as u64) << 32) + 1),
+            _ => Self(self.0 + 1),
+        }
+    }
+}
+
+/// The number of membership changes and version raises in the log so far.
+///
+/// Each ballot belongs to one era, whose voters form its quorums. All ballots of an era are above
+/// those of earlier eras.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+pub struct Era(pub u64);
+
+impl Era {
+    /// The era of a new cluster, and the only one that release 0.1.0 knows.
+    pub const FOUNDING: Self = Self(0);
+    /// The number of rounds in an era. Release 0.1.0 drops a ballot that is this far ahead.
+    pub const ROUNDS: u64 = 10_000_000_000;
+    /// The last era whose rounds fit in a message.
+    pub const MAX: Self = Self((1 << 62) / Self::ROUNDS - 1);
+
+    /// Returns the era after this one.
+    #[must_use]
+    pub const fn next(self) -> Self {
+        Self(self.0 + 1)
+    }
+
+    /// Returns a ballot that is below every ballot that a node can use in this era.
+    #[must_use]
+    pub const fn lowest_ballot(self) -> Ballot {
+        Ballot {
+            round: self.0 * Self::ROUNDS,
+            node: NodeId(0),
+        }
+    }
+}
 
 /// A Paxos ballot, ordered by round and then by node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
@@ -38,6 +126,13 @@ impl Ballot {
         round: 0,
         node: NodeId(0),
     };
+
+    /// Returns the era to which the ballot belongs.
+    #[must_use]
+    #[inline]
+    pub const fn era(self) -> Era {
+        Era(self.round / Era::ROUNDS)
+    }
 
     /// Returns the ballot of `node` in the round after `self`.
     #[must_use]
@@ -161,9 +256,28 @@ impl NodeSet {
 
     /// Returns the members in ascending order.
     pub fn iter(self) -> impl Iterator<Item = NodeId> {
-        (0..64u8)
-            .map(NodeId)
-            .filter(move |node| self.contains(*node))
+        self.ascending()
+    }
+
+    /// Returns the members in ascending order, as an iterator that can be cloned.
+    pub(crate) fn ascending(mut self) -> impl Iterator<Item = NodeId> + Clone {
+        std::iter::from_fn(move || {
+            let lowest = (!self.is_empty()).then(|| NodeId(self.0.trailing_zeros() as u8))?;
+            self.0 &= self.0 - 1;
+            Some(lowest)
+        })
+    }
+
+    /// Returns the nodes that are in either set.
+    #[must_use]
+    pub const fn union(self, other: Self) -> Self {
+        Self(self.0 | other.0)
+    }
+
+    /// Returns the set without `node`.
+    #[must_use]
+    pub const fn without(self, node: NodeId) -> Self {
+        Self(self.0 & !(1 << node.0))
     }
 }
 
@@ -211,5 +325,11 @@ impl fmt::Debug for Ballot {
 impl fmt::Display for Slot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.0)
+    }
+}
+
+impl fmt::Display for Era {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
     }
 }

@@ -103,7 +103,8 @@ pub enum Output {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Halt {
     /// Both copies of the promise are corrupt or missing. The node cannot know which ballots it has
-    /// promised, so it can never rejoin safely.
+    /// promised, so it can rejoin only as a [new member](crate::membership). This is also the halt
+    /// of a founder whose disk was formatted again, once a peer recognises that.
     #[error("both copies of the promise are corrupt or missing")]
     PromiseLost,
     /// A synced part of the log is corrupt or missing, so the node may have lost accepts.

@@ -103,12 +103,13 @@
 //!
 //! | purpose | modules |
 //! |---|---|
-//! | hosting a node | [`node`], [`io`], [`config`], [`time`], [`ids`] |
+//! | hosting a node | [`node`], [`io`], [`config`], [`options`], [`time`], [`ids`] |
+//! | changing members and versions | [`membership`] |
 //! | the replicated state | [`state_machine`], and [`key_value`] as a ready-made one |
 //! | writing a client | [`message`], [`codec`] |
 //! | the on-disk format and recovery | [`log`] |
-//! | the protocol | [`replica`], [`roles`] |
-//! | testing | [`probe`], [`fact`], [`bugs`] |
+//! | the protocol | [`replica`], [`roles`], [`control`] |
+//! | testing | [`probe`], [`fact`], [`event`], [`bugs`] |
 //!
 //! A node wraps a [`Replica`](replica::Replica), which handles typed messages and log records. The
 //! replica is composed of [`roles`], following the decomposition of IronRSL.
@@ -120,15 +121,19 @@ pub mod codec;
 pub mod command;
 pub mod config;
 pub mod contract;
+pub mod control;
 pub mod effects;
+pub mod event;
 pub mod fact;
 mod hash;
 pub mod ids;
 pub mod io;
 pub mod key_value;
 pub mod log;
+pub mod membership;
 pub mod message;
 pub mod node;
+pub mod options;
 pub mod outbox;
 pub mod probe;
 pub mod quorum;

@@ -1,22 +1,26 @@
 //! [`Node`], the type that a host runs: a [`Replica`] together with its wire format and its files.
 
-use synod_port::files::FileName;
+use synod_port::files::{Bytes, FileName};
 
 use crate::codec::frame::{self, Class, Header};
-use crate::codec::{message, request};
+use crate::codec::{control, message, request};
 use crate::command::Value;
 use crate::config::Config;
 use crate::contract;
+use crate::control::Control;
 use crate::effects::{Destination, Effects};
-use crate::ids::{ClientAddr, Incarnation, NodeId};
+use crate::ids::{ClientAddr, DiskTag, Incarnation, NodeId};
 use crate::io::{Halt, Input, Output, Sink, Unsupported};
 use crate::log::disk::{Disk, DiskState};
 use crate::log::segment::VALUE_MAX;
 use crate::log::store::{self, Store, StoreEvent};
+use crate::membership::MAX_NODES;
 use crate::message::Message;
+use crate::options::Options;
 use crate::probe::Probe;
 use crate::recovered::Recovered;
 use crate::replica::Replica;
+use crate::rng::TimeoutRng;
 use crate::state_machine::StateMachine;
 use crate::time::{Mono, Now, earlier};
 use halting::PendingHalt;
@@ -30,11 +34,18 @@ pub struct DropCounts {
     pub malformed: u64,
     /// Frames of another cluster or class, or whose sender is not the peer that the host named.
     pub misdirected: u64,
-    /// Frames from an earlier incarnation of a peer that has since restarted.
+    /// Frames from an earlier incarnation of a peer that has since restarted, or from a founder's
+    /// disk that was formatted again.
     pub stale: u64,
     /// Well-formed messages that no correct peer can send, such as a prepare with another node's
     /// ballot.
     pub incredible: u64,
+}
+
+/// The decoded body of a peer's frame.
+enum Body {
+    Message(Message),
+    Control(Control),
 }
 
 /// One replica for the duration of one boot, that is, from a process start to its exit.
@@ -56,6 +67,7 @@ pub struct DropCounts {
 #[derive(Clone, Debug)]
 pub struct Node<M: StateMachine, P: Probe> {
     config: Config,
+    options: Options,
     /// The state machine and the probe, until recovery has finished and the replica takes them.
     before_recovery: Option<(M, P)>,
     replica: Option<Replica<M, P>>,
@@ -68,8 +80,8 @@ pub struct Node<M: StateMachine, P: Probe> {
     corruption: Option<Halt>,
     entropy: [u8; 32],
     incarnation: Incarnation,
-    /// The highest incarnation received from each node in this boot.
-    peer_incarnations: Vec<Incarnation>,
+    /// The latest incarnation received from each node in this boot.
+    peer_incarnations: Vec<Option<Incarnation>>,
     ops: DiskState,
     drops: DropCounts,
     /// Empty between steps, as is `buffer`.
@@ -81,12 +93,36 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
     /// Creates a node that has not booted yet. `machine` must be the empty state; recovery restores
     /// the rest.
     ///
+    /// The node has the default [`Options`], except that it does not
+    /// [greet its peers](Options::greets_at_boot). Prefer [`with_options`](Self::with_options).
+    ///
     /// # Panics
     /// If [`Config::validate`] rejects `config`.
     #[must_use]
     pub fn new(config: Config, machine: M, probe: P) -> Self {
         assert_eq!(config.validate(), Ok(()), "the configuration is invalid");
+        Self::unvalidated(config, Options::for_released_hosts(), machine, probe)
+    }
+
+    /// Like [`new`](Self::new), with options. `config.node` may also be an id
+    /// that only a [new member](Self::format_new_member) can have.
+    ///
+    /// # Errors
+    /// A description of the first limit that `config` or `options` violates.
+    pub fn with_options(
+        config: Config,
+        options: Options,
+        machine: M,
+        probe: P,
+    ) -> Result<Self, &'static str> {
+        config.validate_for_any_member()?;
+        options.validate()?;
+        Ok(Self::unvalidated(config, options, machine, probe))
+    }
+
+    fn unvalidated(config: Config, options: Options, machine: M, probe: P) -> Self {
         Self {
+            options,
             before_recovery: Some((machine, probe)),
             replica: None,
             store: None,
@@ -95,7 +131,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             corruption: None,
             entropy: [0; 32],
             incarnation: Incarnation(0),
-            peer_incarnations: vec![Incarnation(0); usize::from(config.nodes)],
+            peer_incarnations: Vec::new(),
             ops: DiskState::default(),
             drops: DropCounts::default(),
             effects: Effects::default(),
@@ -104,10 +140,11 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         }
     }
 
-    /// Returns the name and content of each initial file of a new replica.
+    /// Returns the name and content of each initial file of a founder of the cluster.
     ///
     /// The host writes these files once, and syncs them and the directory before the first boot.
-    /// Formatting a replica again erases its promises and accepts, which can break safety.
+    /// Formatting a founder again erases its promises and accepts. Every peer that has heard from
+    /// the old disk refuses the new one. Use [`format_new_member`](Self::format_new_member) instead.
     #[must_use]
     pub fn format(config: &Config) -> Vec<(FileName, Vec<u8>)> {
         store::format(config)
@@ -127,13 +164,12 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         match input {
             Input::Boot { entropy } if self.store.is_none() => {
                 self.entropy = entropy;
-                self.store = Some(Store::boot(
-                    &self.config,
-                    &mut Disk::new(&mut self.ops, out),
-                ));
+                let store = Store::boot(&self.config, &mut Disk::new(&mut self.ops, out));
+                let tag = DiskTag::draw(TimeoutRng::new(entropy).word());
+                self.store = Some(store.with_tag(self.options.has_controls().then_some(tag)));
             }
             Input::Boot { .. } => (),
-            Input::Message { from, bytes } => self.on_message(now, from, bytes),
+            Input::Message { from, bytes } => self.on_message(now, from, bytes, out),
             Input::Request { from, bytes } => self.on_request(now, from, bytes),
             Input::Campaign => {
                 if let Some(replica) = &mut self.replica {
@@ -248,7 +284,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         size_of::<Self>() as u64 + self.store.as_ref().map_or(0, Store::accounted_bytes)
     }
 
-    fn on_message(&mut self, now: Now, from: NodeId, bytes: &[u8]) {
+    fn on_message(&mut self, now: Now, from: NodeId, bytes: &[u8], out: &mut impl Sink) {
         let Some(replica) = &mut self.replica else {
             self.drops.early += 1;
             return;
@@ -271,35 +307,50 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             || cluster != self.config.peer_cluster()
             || sender != from
             || from == self.config.node
-            || from.0 >= self.config.nodes
+            || from.0 >= MAX_NODES
         {
             self.drops.misdirected += 1;
             return;
         }
-        let heard = &mut self.peer_incarnations[usize::from(from.0)];
-        if incarnation < *heard {
-            self.drops.stale += 1;
+        if !self.admits_peer(from, incarnation) {
             return;
         }
-        let message = message::get(&frame).ok();
-        let Some(message) =
-            message.filter(|message| bytes.len() <= VALUE_MAX || values_fit_log(message))
-        else {
+        // Release 0.1.0 drops the control messages of a newer peer, and its later ballots.
+        let is_strict = self.options.has_controls();
+        let body = if frame.kind < control::FIRST_KIND {
+            let fits = |message: &Message| bytes.len() <= VALUE_MAX || values_fit_log(message);
+            message::get(&frame).ok().filter(fits).map(Body::Message)
+        } else {
+            control::get(&frame)
+                .ok()
+                .filter(|_| is_strict)
+                .map(Body::Control)
+        };
+        let Some(body) = body else {
             contract!(
-                replica.probe(),
+                self.probe(),
                 PeerFrameIsWellFormed,
-                !frame.sound,
+                !frame.sound || (!is_strict && frame.kind >= control::FIRST_KIND),
                 "a frame from {from} has a valid checksum, but is malformed or has an oversized value"
             );
             self.drops.malformed += 1;
             return;
         };
-        *heard = incarnation;
+        self.on_peer_frame(from, incarnation, out);
+        let Some(replica) = &mut self.replica else {
+            return;
+        };
+        let message = match body {
+            Body::Message(message) => message,
+            Body::Control(control) => {
+                return replica.on_control(now, from, control, &mut self.effects);
+            }
+        };
         let credible = replica.is_valid_message(from, &message);
         contract!(
             replica.probe(),
             PeerMessageIsValid,
-            credible,
+            credible || !is_strict,
             "{from} sent a frame with an impossible message: {message:?}"
         );
         if credible {
@@ -389,8 +440,8 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         self.incarnation = recovered.incarnation;
         self.corruption = recovered.lost;
         out.push(Output::Ready);
-        let config = self.config.clone();
-        let replica = Replica::unrecovered(config, self.entropy, &recovered, machine, probe, now);
+        let settings = (self.config.clone(), self.options.clone());
+        let replica = Replica::unrecovered(settings, self.entropy, &recovered, machine, probe, now);
         // Store the replica first, so that the probe stays reachable if replaying the log panics.
         let replica = self.replica.insert(replica);
         replica.recover(recovered, now.mono, &mut self.effects);
@@ -415,7 +466,13 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
                 }
                 return;
             }
-            if !self.effects.sends.is_empty() || !self.effects.replies.is_empty() {
+            if !self.effects.sends.is_empty()
+                || !self.effects.replies.is_empty()
+                || self
+                    .replica
+                    .as_ref()
+                    .is_some_and(Replica::has_controls_to_send)
+            {
                 self.send_frames(out);
             }
             if let Some((rewritten, store)) = self.effects.rewritten.take().zip(self.store.as_mut())
@@ -496,25 +553,32 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
     }
 
     fn send_frames(&mut self, out: &mut impl Sink) {
-        let Config {
-            cluster,
-            node,
-            nodes,
-            ..
-        } = self.config;
-        let peer_cluster = self.config.peer_cluster();
+        let Some(replica) = &mut self.replica else {
+            return;
+        };
+        let Config { cluster, node, .. } = self.config;
+        let (peer_cluster, peers) = (self.config.peer_cluster(), replica.peers());
         let (buffer, incarnation) = (&mut self.buffer, self.incarnation);
-        for (to, message) in self.effects.sends.drain(..) {
-            let bytes = message::encode(buffer, peer_cluster, node, incarnation, &message);
-            match to {
-                Destination::One(to) => out.push(Output::Send { to, bytes }),
-                Destination::Peers => {
-                    for to in (0..nodes).map(NodeId).filter(|to| *to != node) {
-                        let bytes = bytes.clone();
-                        out.push(Output::Send { to, bytes });
-                    }
+        let mut send = |to, bytes: Bytes| match to {
+            Destination::One(to) => out.push(Output::Send { to, bytes }),
+            Destination::Peers => {
+                for to in peers.iter() {
+                    let bytes = bytes.clone();
+                    out.push(Output::Send { to, bytes });
                 }
             }
+        };
+        for (to, message) in self.effects.sends.drain(..) {
+            send(
+                to,
+                message::encode(buffer, peer_cluster, node, incarnation, &message),
+            );
+        }
+        for (to, control) in replica.drain_controls() {
+            send(
+                to,
+                control::encode(buffer, peer_cluster, node, incarnation, &control),
+            );
         }
         for (to, reply) in self.effects.replies.drain(..) {
             out.push(Output::Reply {
@@ -567,5 +631,7 @@ mod halting;
 #[doc(hidden)]
 pub use crate::released::in_node::*;
 mod injected;
+mod operator;
+mod peer_identity;
 #[cfg(test)]
 mod tests;

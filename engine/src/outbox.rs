@@ -103,6 +103,11 @@ impl Outbox {
         self.appended
     }
 
+    /// The log sequence number of the last appended record.
+    pub(crate) const fn last_record(&self) -> Lsn {
+        self.appended
+    }
+
     /// The highest durable promise.
     #[must_use]
     pub const fn promise(&self) -> Ballot {

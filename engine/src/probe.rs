@@ -6,6 +6,7 @@
 use std::hash::{Hash, Hasher};
 
 use crate::bugs::Bug;
+use crate::event::Event;
 use crate::fact::Fact;
 
 #[doc(hidden)]
@@ -18,6 +19,12 @@ pub trait Probe {
 
     /// Reports an instrumentation event. A probe that ignores events does not call `fact`.
     fn fact(&mut self, fact: impl FnOnce() -> Fact);
+
+    /// Reports an instrumentation event of a newer kind. By default, `event` is not called.
+    #[inline(always)]
+    fn event(&mut self, event: impl FnOnce() -> Event) {
+        drop(event);
+    }
 
     /// Returns the outcome of a guard: `correct`, or `buggy` if `bug` is injected. For the injected
     /// bug, each call counts as reached, and as triggered if the two outcomes differ.
@@ -111,6 +118,7 @@ impl Probe for BugInjector {
 pub struct FullProbe<B = BugInjector> {
     bugs: B,
     facts: Vec<Fact>,
+    events: Vec<Event>,
     /// Whether assertions are skipped, so that a run continues past a violation.
     lenient: bool,
 }
@@ -142,6 +150,7 @@ impl<B> FullProbe<B> {
         Self {
             bugs,
             facts: Vec::new(),
+            events: Vec::new(),
             lenient: false,
         }
     }
@@ -153,9 +162,14 @@ impl<B> FullProbe<B> {
         self
     }
 
-    /// Removes and returns the collected events, oldest first.
+    /// Removes and returns the collected [`Fact`]s, oldest first.
     pub fn drain(&mut self) -> std::vec::Drain<'_, Fact> {
         self.facts.drain(..)
+    }
+
+    /// Removes and returns the collected [`Event`]s, oldest first.
+    pub fn take_events(&mut self) -> Vec<Event> {
+        std::mem::take(&mut self.events)
     }
 }
 
@@ -173,6 +187,11 @@ impl<B: Probe> Probe for FullProbe<B> {
     #[inline]
     fn fact(&mut self, fact: impl FnOnce() -> Fact) {
         self.facts.push(fact());
+    }
+
+    #[inline]
+    fn event(&mut self, event: impl FnOnce() -> Event) {
+        self.events.push(event());
     }
 
     #[inline]

@@ -16,9 +16,15 @@ impl Quorum {
     /// Returns majority quorums of the replicas `0..nodes`. `nodes` must be at most 63.
     #[must_use]
     pub fn majority(nodes: u8) -> Self {
+        Self::majority_of((0..nodes).map(NodeId).collect())
+    }
+
+    /// Returns majority quorums of `voters`.
+    #[must_use]
+    pub const fn majority_of(voters: NodeSet) -> Self {
         Self {
-            members: (0..nodes).map(NodeId).collect(),
-            size: usize::from(nodes) / 2 + 1,
+            members: voters,
+            size: voters.len() / 2 + 1,
         }
     }
 

@@ -32,7 +32,8 @@ impl TimeoutRng {
         Span(low.0 + u64::try_from(offset).expect("the offset is below 2^64"))
     }
 
-    const fn word(&mut self) -> u64 {
+    /// Returns a random number.
+    pub(crate) const fn word(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut word = self.0;
         word = (word ^ (word >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

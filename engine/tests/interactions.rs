@@ -7,6 +7,12 @@
 //! | command | effect |
 //! |---|---|
 //! | `cluster N [led] [NAME=VALUE]...` | Boots N nodes. With `led`, also elects a leader. |
+//! | `cluster N ... version=2` | Exchanges control messages too. By default, the nodes act like release 0.1.0. |
+//! | `format NODE` | Boots a node on a blank disk, as a new member. |
+//! | `reconfigure NODE [force] epoch=E voters=r1,r2 [learners=r3]` | Asks NODE for a membership change. |
+//! | `raise NODE` | Asks NODE to raise the cluster version. |
+//! | `members NODE...` | Shows the nodes' standing and membership. |
+//! | `quietly COMMAND` | Runs a command, and omits the messages from its output. |
 //! | `wait MS` | Advances the clock and fires the expired timers. |
 //! | `sync NODE...` | Makes the nodes' writes durable. |
 //! | `deliver` | Delivers the messages now in flight. |
@@ -23,12 +29,16 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use synod_engine::config::Config;
+use synod_engine::control::Control;
 use synod_engine::effects::{Destination, Effects};
+use synod_engine::event::Event;
 use synod_engine::ids::{
-    Ballot, ClientAddr, ClusterId, CommandPosition, Lsn, NodeId, Sequence, SessionId,
+    Ballot, ClientAddr, ClusterId, CommandPosition, Incarnation, Lsn, NodeId, Sequence, SessionId,
 };
 use synod_engine::io::Halt;
+use synod_engine::membership::{ClusterVersion, MemberId, MembershipChange};
 use synod_engine::message::{Message, Outcome, Reply, Request, RequestId};
+use synod_engine::options::Options;
 use synod_engine::probe::FullProbe;
 use synod_engine::record::Record;
 use synod_engine::recovered::Recovered;
@@ -68,8 +78,16 @@ impl StateMachine for Concat {
     }
 }
 
+/// A message of either kind.
+#[derive(Clone)]
+enum Frame {
+    Message(Message),
+    Control(Control),
+}
+
 struct Host {
     config: Config,
+    options: Options,
     replica: Option<Replica<Concat, FullProbe>>,
     fx: Effects,
     written: Vec<Record>,
@@ -83,7 +101,7 @@ struct Host {
 struct TestCluster {
     now: Mono,
     hosts: Vec<Host>,
-    wire: VecDeque<(NodeId, NodeId, Message)>,
+    wire: VecDeque<(NodeId, NodeId, Frame)>,
     out: String,
 }
 
@@ -112,6 +130,22 @@ impl TestCluster {
                 self.elect();
             }
             ["cluster", nodes, ref settings @ ..] => self.cluster(number(nodes), settings),
+            ["quietly", ref command @ ..] => {
+                let before = self.out.len();
+                self.run(&command.join(" "));
+                let output = self.out.split_off(before);
+                let lines = output.split_inclusive('\n');
+                self.out.extend(lines.filter(|line| !line.contains(" -> ")));
+            }
+            ["format", node] => self.format(index(node)),
+            ["reconfigure", node, ref arguments @ ..] => {
+                let change = self.change(arguments);
+                self.operate(node, |replica, now, fx| {
+                    replica.reconfigure(now, &change, fx)
+                });
+            }
+            ["raise", node] => self.operate(node, Replica::raise_version),
+            ["members", ref nodes @ ..] => nodes.iter().for_each(|node| self.show_members(node)),
             ["wait", ms] => {
                 self.now = self.now + Span::from_millis(ms.parse().expect("milliseconds"));
                 for node in 0..self.hosts.len() {
@@ -206,10 +240,12 @@ impl TestCluster {
             config.election_min = Span::from_millis(100 + 50 * u64::from(node));
             config.election_max = config.election_min;
             config.heartbeat = Span::from_millis(50);
+            let mut options = Options::first_version();
             for setting in settings {
                 let (name, value) = setting.split_once('=').expect("a setting such as window=1");
                 let value: u32 = value.parse().expect("a number");
                 match name {
+                    "version" => options.max_version = ClusterVersion(value as u16),
                     "window" => config.window = value.into(),
                     "queue" => config.queue = value as usize,
                     "sessions" => config.sessions = value,
@@ -218,16 +254,7 @@ impl TestCluster {
                     _ => panic!("no such setting: {name}"),
                 }
             }
-            let mut host = Host {
-                config,
-                replica: None,
-                fx: Effects::default(),
-                written: Vec::new(),
-                promised: None,
-                saving: None,
-                durable: Recovered::default(),
-                synced: 0,
-            };
+            let mut host = Host::new(config, options);
             host.boot(self.now());
             self.hosts.push(host);
         }
@@ -246,12 +273,95 @@ impl TestCluster {
         self.out += "\n";
     }
 
-    fn deliver(&mut self, from: NodeId, to: NodeId, message: Message) {
+    /// Boots a new member at the address `node`, which is in use or the next free one.
+    fn format(&mut self, node: usize) {
+        let Host {
+            config, options, ..
+        } = &self.hosts[0];
+        let timeout = Span::from_millis(100 + 50 * node as u64);
+        let config = Config {
+            node: NodeId(node as u8),
+            election_min: timeout,
+            election_max: timeout,
+            ..config.clone()
+        };
+        let mut host = Host::new(config, options.clone());
+        let earlier = self.hosts.get(node).map(|old| old.durable.incarnation);
+        let earlier = earlier.unwrap_or_default().max(Incarnation::NEW_MEMBER);
+        host.durable.incarnation = Incarnation(earlier.0 + (1 << 32));
+        host.boot(self.now());
+        match self.hosts.get_mut(node) {
+            Some(old) => *old = host,
+            None => self.hosts.push(host),
+        }
+    }
+
+    /// Parses the arguments of `reconfigure`.
+    fn change(&self, arguments: &[&str]) -> MembershipChange {
+        let member = |node: &str| MemberId {
+            node: NodeId(index(node) as u8),
+            generation: self.hosts[index(node)].durable.incarnation.generation(),
+        };
+        let mut change = MembershipChange::new(0, []);
+        for argument in arguments {
+            match argument.split_once('=') {
+                Some(("epoch", epoch)) => change.expected_epoch = number(epoch).into(),
+                Some(("voters", nodes)) => change.voters = nodes.split(',').map(member).collect(),
+                Some(("learners", nodes)) => {
+                    change.learners = nodes.split(',').map(member).collect()
+                }
+                None if *argument == "force" => change.force = true,
+                _ => panic!("no such argument: {argument}"),
+            }
+        }
+        change
+    }
+
+    /// Runs an operator's command at `node`, and outputs its result.
+    fn operate<T: std::fmt::Debug, E: std::fmt::Display>(
+        &mut self,
+        node: &str,
+        command: impl FnOnce(&mut Replica<Concat, FullProbe>, Now, &mut Effects) -> Result<T, E>,
+    ) {
+        let mut answer = String::new();
+        self.step(index(node), |replica, now, fx| {
+            answer = match command(replica, now, fx) {
+                Ok(progress) => format!("answers {progress:?}"),
+                Err(error) => format!("refuses: {error}"),
+            };
+        });
+        self.out += &format!("  {node} {answer}\n");
+    }
+
+    fn show_members(&mut self, node: &str) {
+        let replica = self.hosts[index(node)].replica.as_ref();
+        let replica = replica.expect("the node is running");
+        let membership = replica.membership();
+        let list = |members: &[MemberId]| {
+            let names: Vec<String> = members.iter().map(MemberId::to_string).collect();
+            names.join(", ")
+        };
+        self.out += &format!(
+            "  {} is {:?} in epoch {}, version {}: voters [{}], learners [{}]\n",
+            replica.member_id(),
+            replica.standing(),
+            membership.epoch,
+            membership.version,
+            list(&membership.voters),
+            list(&membership.learners),
+        );
+    }
+
+    fn deliver(&mut self, from: NodeId, to: NodeId, frame: Frame) {
         if self.hosts[usize::from(to.0)].replica.is_some() {
-            writeln!(self.out, "  {from} -> {to} {}", show(&message))
-                .expect("writing to a string cannot fail");
-            self.step(usize::from(to.0), |replica, now, fx| {
-                replica.on_message(now, from, message, fx)
+            let text = match &frame {
+                Frame::Message(message) => show(message),
+                Frame::Control(control) => show_control(control),
+            };
+            self.out += &format!("  {from} -> {to} {text}\n");
+            self.step(usize::from(to.0), |replica, now, fx| match frame {
+                Frame::Message(message) => replica.on_message(now, from, message, fx),
+                Frame::Control(control) => replica.on_control(now, from, control, fx),
             });
         }
     }
@@ -319,17 +429,29 @@ impl TestCluster {
                 .expect("writing to a string cannot fail");
             }
         }
+        for event in replica.probe_mut().take_events() {
+            self.out += &format!("  {me} {}\n", show_event(&event));
+        }
         host.saving = host.fx.snapshot.take().or(host.saving.take());
         for record in host.fx.records.drain(..) {
             host.written.push(record);
         }
         host.promised = host.fx.promise.take().or(host.promised);
-        for (to, message) in host.fx.sends.drain(..) {
+        let peers = replica.peers();
+        let messages = host
+            .fx
+            .sends
+            .drain(..)
+            .map(|(to, it)| (to, Frame::Message(it)));
+        let controls = replica
+            .drain_controls()
+            .map(|(to, it)| (to, Frame::Control(it)));
+        for (to, frame) in messages.chain(controls) {
             match to {
-                Destination::One(to) => self.wire.push_back((me, to, message)),
+                Destination::One(to) => self.wire.push_back((me, to, frame)),
                 Destination::Peers => self
                     .wire
-                    .extend(host.config.peers().map(|to| (me, to, message.clone()))),
+                    .extend(peers.iter().map(|to| (me, to, frame.clone()))),
             }
         }
         for (_, reply) in host.fx.replies.drain(..) {
@@ -340,14 +462,28 @@ impl TestCluster {
 }
 
 impl Host {
+    fn new(config: Config, options: Options) -> Self {
+        Self {
+            config,
+            options,
+            replica: None,
+            fx: Effects::default(),
+            written: Vec::new(),
+            promised: None,
+            saving: None,
+            durable: Recovered::default(),
+            synced: 0,
+        }
+    }
+
     fn boot(&mut self, now: Now) {
         self.written.clear();
         self.synced = 0;
         self.promised = None;
         self.saving = None;
         let probe = FullProbe::new(None);
-        let replica = Replica::new(
-            self.config.clone(),
+        let replica = Replica::with_options(
+            (self.config.clone(), self.options.clone()),
             [7; 32],
             self.durable.clone(),
             Concat::default(),
@@ -458,6 +594,33 @@ fn show(message: &Message) -> String {
                 values.len()
             )
         }
+    }
+}
+
+fn show_control(control: &Control) -> String {
+    match control {
+        Control::Hello(hello) => format!(
+            "hello{} era {} established {} chosen below {}{}",
+            if hello.wants_reply { "" } else { "-reply" },
+            hello.era,
+            hello.established,
+            hello.chosen_below,
+            hello.dismisses.map_or("", |_| " dismissed"),
+        ),
+        other => format!("{other:?}"),
+    }
+}
+
+fn show_event(event: &Event) -> String {
+    match event {
+        Event::MembershipAdopted(next) => format!("enters era {}", next.era()),
+        Event::ChangeProposed(next) => {
+            format!("proposes era {} from slot {}", next.era(), next.first_slot)
+        }
+        Event::StopRecovered(slot) => format!("recovers the stop in slot {slot}"),
+        Event::StopVoided(slot) => format!("voids the stop in slot {slot}"),
+        Event::Removed => "is removed".to_owned(),
+        other => format!("{other:?}"),
     }
 }
 

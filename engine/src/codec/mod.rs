@@ -9,12 +9,16 @@
 //! |---|---|
 //! | [`frame`] | the envelope of messages, requests and replies: checksum, version, cluster, sender |
 //! | [`message`] | messages between replicas |
+//! | [`control`] | further messages between replicas, which release 0.1.0 drops |
 //! | [`request`] | client requests and their replies |
 //! | [`command`] | the batch of commands in a slot's value |
+//! | [`membership`] | the membership, and the command that changes it |
 //! | [`record`] | log records |
 
 pub mod command;
+pub mod control;
 pub mod frame;
+pub mod membership;
 pub mod message;
 pub mod record;
 pub mod request;

@@ -11,7 +11,7 @@ use crate::log::sector::u64_at;
 pub(crate) struct Identity {
     pub cluster: ClusterId,
     pub node: NodeId,
-    /// The number of nodes in the cluster, which determines the quorums.
+    /// The number of founders, which determines the quorums until the membership changes.
     pub nodes: u8,
     /// The session limit, which determines evictions and so which logged commands execute.
     pub sessions: u32,
@@ -50,11 +50,6 @@ impl Identity {
             sessions: config.sessions,
             semantics_version: SEMANTICS_VERSION,
         }
-    }
-
-    /// Whether the other nodes form a quorum without this node.
-    pub(crate) const fn others_form_quorum(&self) -> bool {
-        self.nodes > 2
     }
 
     pub(crate) fn put(&self, sector: &mut [u8]) {

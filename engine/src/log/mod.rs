@@ -39,7 +39,7 @@
 //! | 56..64 | cluster id |
 //! | 64..68 | session limit |
 //! | 68 | node id |
-//! | 69 | number of nodes in the cluster |
+//! | 69 | number of founders of the cluster |
 //! | 70..72 | version of the log's semantics, that is, of the result of applying its commands |
 //!
 //! A boot halts if any of these differs from its own configuration or build.
@@ -122,13 +122,14 @@
 //! | 4..8 | magic `SPR2` |
 //! | 8..16 | `synced`: the highest log group known to be synced at the time of writing (0: none) |
 //! | 16..24 | generation |
-//! | 24..32 | incarnation |
+//! | 24..32 | [incarnation](crate::ids::Incarnation) |
 //! | 32..40 | ballot round |
 //! | 40..48 | number of writes in this generation |
 //! | 48 | ballot node |
 //! | 50 | 0 in copy A, 1 in copy B; only earlier versions read it |
 //! | 56..72 | identity |
 //! | 72..80 | the segment that holds group `synced` (0: unknown) |
+//! | 128..380 | for each founder, 1 + the high half of its incarnation (u32; 0: never heard from) |
 //!
 //! A promise is durable once A has been written and synced, and then B.
 //!
@@ -202,14 +203,14 @@
 //!
 //! - No snapshot is intact, and the log does not start at group 1.
 //! - An `Installed` record names a slot beyond the newest intact snapshot. The values that came
-//!   with the lost snapshot are in no log. This does not apply to clusters of one or two nodes,
-//!   where every node has accepted every chosen value.
+//!   with the lost snapshot are in no log. This does not apply to a *small cluster*, in which every
+//!   node has accepted every chosen value: one or two founders whose promises are in the founding era.
 //! - A file that recovery needs stays unreadable while the rest of the disk works. The node keeps
 //!   retrying the file until the repair ends.
 //!
 //! An intact record that does not decode is not corruption. The node halts and leaves it in place.
 //!
-//! After corruption, a node halts if the other nodes are not a quorum without it. Otherwise it
+//! After corruption, a node of a small cluster halts. Any other node
 //! starts a *repair* from its peers. If every lost record was for a slot that the log shows to be
 //! chosen, the node keeps the remaining records (*salvage*). If not, it keeps none. Its new log
 //! starts 2^32 groups after the old one, so no boot mistakes the two for one log.
@@ -245,6 +246,7 @@
 
 mod backoff;
 pub(crate) mod disk;
+mod founder_disks;
 pub(crate) mod identity;
 mod partial_snapshot;
 pub(crate) mod promise;

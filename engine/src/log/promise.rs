@@ -11,9 +11,10 @@ use synod_port::files::{DiskOp, FileName, OpId};
 use crate::bugs::Bug;
 use crate::config::SECTOR;
 use crate::contract;
-use crate::ids::{Ballot, Incarnation, NodeId};
+use crate::ids::{Ballot, DiskTag, Incarnation, NodeId};
 use crate::log::backoff::Backoff;
 use crate::log::disk::{Disk, DiskResult, Progress, Script};
+use crate::log::founder_disks::FounderDisks;
 use crate::log::identity::Identity;
 use crate::log::scrub_target::{ExpectedContent, ScrubTarget};
 use crate::log::sector::{self, u64_at};
@@ -44,6 +45,7 @@ pub(crate) struct PromiseCopy {
     pub writes: u64,
     /// The end of the synced log when the copy was written. A log that ends earlier is corrupt.
     pub synced: SyncedEnd,
+    pub founders: FounderDisks,
 }
 
 /// The end of the synced part of the log.
@@ -63,6 +65,7 @@ impl PromiseCopy {
         sector[8..16].copy_from_slice(&self.synced.group.to_le_bytes());
         sector[72..80].copy_from_slice(&self.synced.segment.to_le_bytes());
         self.identity.put(&mut sector);
+        self.founders.put(&mut sector);
         sector[16..24].copy_from_slice(&self.generation.to_le_bytes());
         sector[24..32].copy_from_slice(&self.incarnation.0.to_le_bytes());
         sector[32..40].copy_from_slice(&self.promised.round.to_le_bytes());
@@ -89,6 +92,7 @@ impl PromiseCopy {
         }
         let copy = Self {
             identity: Identity::read(bytes),
+            founders: FounderDisks::read(bytes),
             generation: u64_at(bytes, 16),
             incarnation: Incarnation(u64_at(bytes, 24)),
             promised: Ballot {
@@ -135,6 +139,8 @@ pub(crate) struct PromiseWriter {
     synced: SyncedEnd,
     /// The value of `synced` that is durable in every copy.
     recorded_end: SyncedEnd,
+    /// Whether `copy` has a founder's disk that no write has included yet.
+    has_new_founder: bool,
     state: WriterState,
     /// The files that stay valid until a new pair is durable, and are then removed.
     old: Vec<FileName>,
@@ -180,6 +186,7 @@ impl PromiseWriter {
             requested: None,
             synced: copy.synced,
             recorded_end: SyncedEnd::default(),
+            has_new_founder: false,
             state: WriterState::Idle,
             old,
             leftovers: litter,
@@ -226,6 +233,30 @@ impl PromiseWriter {
     ) {
         self.synced = synced;
         if matches!(self.state, WriterState::Idle) {
+            self.start_update(disk, probe);
+        }
+    }
+
+    /// Returns the disk by which this node knows the founder at `node`.
+    pub(crate) fn founder_disk(&self, node: NodeId) -> Option<DiskTag> {
+        self.copy.founders.get(node)
+    }
+
+    /// Records the disk of a founder, unless one is known. Before the first promise, the write of
+    /// that promise is early enough.
+    pub(crate) fn remember_founder<P: Probe>(
+        &mut self,
+        node: NodeId,
+        tag: DiskTag,
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) {
+        if self.founder_disk(node).is_some() {
+            return;
+        }
+        self.copy.founders.insert(node, tag);
+        self.has_new_founder = true;
+        if self.is_idle() && self.durable > Ballot::ZERO {
             self.start_update(disk, probe);
         }
     }
@@ -379,7 +410,7 @@ impl PromiseWriter {
         self.recorded_end = self.copy.synced;
         self.state = WriterState::Idle;
         self.requested = self.requested.filter(|ballot| *ballot > self.durable);
-        if self.requested.is_some() || self.copy.synced < self.synced {
+        if self.requested.is_some() || self.copy.synced < self.synced || self.has_new_founder {
             self.start_update(disk, probe);
         }
         Some(DurablePromise(self.durable))
@@ -393,6 +424,7 @@ impl PromiseWriter {
             .unwrap_or(Ballot::ZERO)
             .max(self.copy.promised);
         self.copy.writes += 1;
+        self.has_new_founder = false;
         self.copy.synced = self.synced;
     }
 
@@ -477,6 +509,7 @@ mod tests {
     use synod_port::files::DiskOk;
 
     const COPY: PromiseCopy = PromiseCopy {
+        founders: FounderDisks::NONE,
         identity: Identity::EXAMPLE,
         generation: 3,
         incarnation: Incarnation(4),

@@ -15,10 +15,11 @@ use crate::bugs::Bug;
 use crate::config::Config;
 use crate::contract;
 use crate::effects::LogRewrite;
-use crate::ids::{Ballot, Incarnation, Lsn, Slot};
+use crate::ids::{Ballot, DiskTag, Incarnation, Lsn, NodeId, Slot};
 use crate::io::{Halt, Unsupported};
 use crate::log::backoff::{Backoff, MAX_DELAY};
 use crate::log::disk::{Disk, DiskResult};
+use crate::log::founder_disks::FounderDisks;
 use crate::log::identity::Identity;
 use crate::log::partial_snapshot::{self, PartialSnapshot};
 use crate::log::promise::{
@@ -44,6 +45,8 @@ pub(crate) struct Store {
     alignment: GroupAlignment,
     scrub_interval: Span,
     scrub_bytes: u32,
+    /// The tag that the disk takes if this is its first boot. Release 0.1.0 has no tags.
+    tag: Option<DiskTag>,
     phase: Phase,
     /// The undecodable record that stopped recovery, if any.
     unsupported: Option<Unsupported>,
@@ -113,13 +116,19 @@ pub(crate) enum StoreEvent {
     Halt(Halt),
 }
 
-/// Returns the initial files of a new node: two copies of the zero promise.
+/// Returns the initial files of a founder.
 pub(crate) fn format(config: &Config) -> Vec<(FileName, Vec<u8>)> {
+    format_as(config, Incarnation(0))
+}
+
+/// Returns the initial files of a node: two copies of the zero promise.
+pub(crate) fn format_as(config: &Config, incarnation: Incarnation) -> Vec<(FileName, Vec<u8>)> {
     let identity = Identity::of(config);
     let copy = PromiseCopy {
         identity,
         generation: 0,
-        incarnation: Incarnation(0),
+        incarnation,
+        founders: FounderDisks::NONE,
         promised: Ballot::ZERO,
         writes: 1,
         synced: SyncedEnd::default(),
@@ -140,8 +149,36 @@ impl Store {
             alignment: GroupAlignment::of(config),
             scrub_interval: config.scrub_interval,
             scrub_bytes: config.scrub_bytes,
+            tag: None,
             phase: Phase::Reading(Recovery::start(identity, sectors, disk)),
             unsupported: None,
+        }
+    }
+
+    /// Sets the tag that the disk takes if this is its first boot. Without a tag, the store also
+    /// forgets the disks of the founders, as release 0.1.0 does.
+    pub(crate) fn with_tag(self, tag: Option<DiskTag>) -> Self {
+        Self { tag, ..self }
+    }
+
+    /// Returns the disk by which this node knows the founder at `node`.
+    pub(crate) fn founder_disk(&self, node: NodeId) -> Option<DiskTag> {
+        match &self.phase {
+            Phase::Ready(open) => open.promises.founder_disk(node),
+            _ => None,
+        }
+    }
+
+    /// Stores the disk of a founder, unless one is known. Ignored until recovery has finished.
+    pub(crate) fn remember_founder<P: Probe>(
+        &mut self,
+        node: NodeId,
+        tag: DiskTag,
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) {
+        if let Phase::Ready(open) = &mut self.phase {
+            open.promises.remember_founder(node, tag, disk, probe);
         }
     }
 
@@ -508,7 +545,7 @@ impl Store {
             reserve,
             number,
         } = found;
-        let incarnation = Incarnation(copy.incarnation.0 + 1);
+        let incarnation = copy.incarnation.next_boot(self.tag);
         let recovered = Recovered {
             incarnation,
             promised: copy.promised,
@@ -539,6 +576,7 @@ impl Store {
         let keeper = PromiseWriter::open(
             PromiseCopy {
                 incarnation: injected::incarnation_not_kept(incarnation, &copy, probe),
+                founders: self.tag.map_or(FounderDisks::NONE, |_| copy.founders),
                 synced: old_end.unwrap_or_else(|| writer.synced_end()),
                 ..copy
             },

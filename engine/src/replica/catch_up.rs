@@ -16,7 +16,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// flight.
     pub(super) fn request_catch_up(&mut self, now: Mono, fx: &mut Effects) {
         let from = self.learner.chosen_below();
-        let peers = self.config.peers();
+        if from >= self.chosen_log.target() {
+            return;
+        }
+        let peers = self.catch_up_sources().ascending();
         if !self.bug_leader_below_truncation_stays()
             && let Some(source) = self
                 .chosen_log
@@ -29,7 +32,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         contract!(
             self.probe,
             LaggingReplicaCatchesUp,
-            from >= target || self.chosen_log.source().is_some(),
+            self.chosen_log.source().is_some(),
             "the commit index is {from} and a peer reported {target}, but no catch-up request is \
              in flight"
         );

@@ -4,6 +4,7 @@ use super::Replica;
 use super::pending_requests::RequestKey;
 use crate::bugs::Bug;
 use crate::codec::command::{self, commands};
+use crate::codec::membership::decode_change;
 use crate::command::{Command, Value};
 use crate::contract;
 use crate::effects::Effects;
@@ -124,11 +125,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// repair and reads that waited for them.
     pub(super) fn apply_chosen(&mut self, now: Mono, fx: &mut Effects) {
         let before = self.learner.chosen_below();
+        self.follow_applied_era(now, fx);
         while let Some((slot, value)) = self.learner.release(&mut self.probe) {
             self.bug_pad_skipped_slots(slot);
             self.apply(now, slot, &value, fx);
             let is_due = self.count_for_snapshot(&value);
             self.chosen_log.push(slot, value, &mut self.probe);
+            self.follow_applied_era(now, fx);
             if is_due && !self.bug_leader_takes_no_snapshots() {
                 self.take_snapshot(fx);
             }
@@ -159,6 +162,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.take_replacement_snapshot(fx);
             self.fill_window(now, fx);
         }
+        self.activate_era(now, fx);
         self.start_repair_snapshot(fx);
         self.serve_reads(fx);
     }
@@ -166,7 +170,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Executes the commands of the value that is chosen in `slot`.
     pub(super) fn apply(&mut self, now: Mono, slot: Slot, value: &Value, fx: &mut Effects) {
         self.executor.begin_slot(slot, now, &mut self.probe);
-        if let Err(cause) = command::validate(value) {
+        let change = decode_change(value).filter(|next| next.version <= self.options.max_version);
+        if change.is_none()
+            && let Err(cause) = command::validate(value)
+        {
             self.unsupported
                 .get_or_insert(Unsupported::Command { slot, cause });
         }
@@ -175,6 +182,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if self.unsupported.is_some() {
             fx.halt = Some(Halt::Foreign);
             return;
+        }
+        if let Some(next) = change {
+            self.apply_change(slot, next);
         }
         self.bug_noop_consumes_reply(slot, value, fx);
         if !self.bug_hash_order_leaks(slot, value, fx) {

@@ -156,6 +156,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         self.retain_snapshot(saved.snapshot);
         self.end_repair();
+        self.activate_era(now, fx);
         self.take_replacement_snapshot(fx);
     }
 
@@ -202,7 +203,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Deserialises the state in a snapshot.
     pub(super) fn load_snapshot(&self, state: &[u8]) -> Result<Executor<M>, Malformed> {
-        Executor::load(state, self.config.sessions as usize, self.executor.salt())
+        let loaded = Executor::load(state, self.config.sessions as usize, self.executor.salt())?;
+        match loaded.membership() {
+            Some(it) if it.version > self.options.max_version => {
+                Err(Malformed::Unknown("cluster version"))
+            }
+            _ => Ok(loaded),
+        }
     }
 
     /// Sends the chunk at offset `at` of the snapshot of all slots below `below`. If that snapshot
@@ -283,7 +290,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return;
         }
         let name = SnapshotId { below, length, sum };
-        let peers = self.config.peers().count();
+        let peers = self.catch_up_sources().len();
         let download = &mut self.snapshots.download;
         let other = download.as_ref().filter(|known| known.name != name);
         let is_stalled = other.is_some_and(|known| known.is_stalled(peers));

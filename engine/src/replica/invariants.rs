@@ -33,6 +33,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.newly_chosen.len()
         );
         self.assert_roles_agree();
+        self.assert_era_invariants();
         self.assert_queues_bounded();
         self.assert_committed_slots_handled();
         self.assert_no_read_ready();

@@ -77,7 +77,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return false;
         };
         // Each new leader gets the full time, so that reads continue when every disk is full.
-        if self.elector.leads().is_none() || self.config.nodes == 1 {
+        if self.elector.leads().is_none() || self.members.is_sole_voter() {
             *since = now;
         }
         (now - *since).0 > limit

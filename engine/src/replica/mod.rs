@@ -16,35 +16,45 @@ mod admission;
 mod catch_up;
 mod commit;
 mod compaction;
+mod controls;
+mod eras;
+mod greeting;
 mod heartbeat;
 mod injected;
 mod invariants;
 mod log_cleaning;
 mod low_space;
+mod members;
 mod pending_requests;
 mod phase1;
 mod propose;
+mod reconfigure;
 mod recover;
 mod repair;
 mod repair_state;
 mod serve;
 mod snapshots;
+mod stop;
 mod superseded;
 #[cfg(test)]
 mod tests;
 mod validate;
 
+use std::sync::Arc;
+
 use crate::bugs::Bug;
 use crate::command::Value;
 use crate::config::Config;
 use crate::contract;
+use crate::control::Control;
 use crate::effects::{Destination, Effects};
 use crate::ids::{Ballot, ClientAddr, Incarnation, Lsn, NodeId, Slot};
 use crate::io::Unsupported;
+use crate::membership::{MemberId, Membership};
 use crate::message::{Message, Request};
+use crate::options::Options;
 use crate::outbox::{Ack, Outbox};
 use crate::probe::Probe;
-use crate::quorum::Quorum;
 use crate::recovered::Recovered;
 use crate::rng::TimeoutRng;
 use crate::roles::acceptor::Acceptor;
@@ -57,7 +67,11 @@ use crate::roles::proposer::{Phase, PromisePage, Proposer};
 use crate::state_machine::StateMachine;
 use crate::time::{Mono, Now, earlier};
 use admission::SessionAdmission;
+use eras::EraState;
+use greeting::Greetings;
+use members::Members;
 use pending_requests::{PendingCommands, PendingReads};
+use reconfigure::PendingChange;
 use repair_state::RepairState;
 use snapshots::Snapshots;
 use superseded::SupersededAccepts;
@@ -84,7 +98,16 @@ const MAX_BACKLOG_BYTES: usize = 1 << 28;
 #[derive(Clone, Hash, Debug)]
 pub struct Replica<M, P> {
     config: Config,
-    quorum: Quorum,
+    options: Options,
+    members: Members,
+    eras: EraState,
+    greetings: Greetings,
+    /// The operator's change that this replica admitted as leader and has not proposed yet.
+    pending_change: Option<PendingChange>,
+    /// The last change that this replica proposed or recovered as leader, with its ballot.
+    proposed_change: Option<(Ballot, Arc<Membership>)>,
+    /// The control messages to send.
+    controls: Vec<(Destination, Control)>,
     incarnation: Incarnation,
     probe: P,
     acceptor: Acceptor,
@@ -134,7 +157,7 @@ pub struct Replica<M, P> {
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Creates a replica from its recovered state, and applies the values that are known to be
-    /// chosen.
+    /// chosen. The replica has the [options of release 0.1.0](Options::first_version).
     #[must_use]
     pub fn new(
         config: Config,
@@ -145,7 +168,23 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         now: Now,
         fx: &mut Effects,
     ) -> Self {
-        let mut replica = Self::unrecovered(config, entropy, &recovered, machine, probe, now);
+        let settings = (config, Options::first_version());
+        Self::with_options(settings, entropy, recovered, machine, probe, now, fx)
+    }
+
+    /// Like [`new`](Self::new), with other options. After each step, the caller must also send the
+    /// [control messages](Self::drain_controls).
+    #[must_use]
+    pub fn with_options(
+        settings: (Config, Options),
+        entropy: [u8; 32],
+        recovered: Recovered,
+        machine: M,
+        probe: P,
+        now: Now,
+        fx: &mut Effects,
+    ) -> Self {
+        let mut replica = Self::unrecovered(settings, entropy, &recovered, machine, probe, now);
         replica.recover(recovered, now.mono, fx);
         replica
     }
@@ -153,7 +192,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Creates a replica with only the recovered promise and incarnation. The caller must then call
     /// [`recover`](Self::recover).
     pub(crate) fn unrecovered(
-        config: Config,
+        (config, options): (Config, Options),
         entropy: [u8; 32],
         recovered: &Recovered,
         machine: M,
@@ -163,10 +202,20 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let mut dice = TimeoutRng::new(entropy);
         let salt = injected::draw_salt(&mut dice);
         let (me, nodes) = (config.node, config.nodes);
-        let quorum = Quorum::majority(nodes);
-        let quorum = quorum.bug_half_is_a_quorum(&mut probe);
+        let member = MemberId {
+            node: me,
+            generation: recovered.incarnation.generation(),
+        };
+        let mut members = Members::new(member, Arc::new(Membership::founding(nodes)));
+        members.quorum = members.quorum.bug_half_is_a_quorum(&mut probe);
         Self {
-            quorum,
+            options,
+            members,
+            eras: EraState::default(),
+            greetings: Greetings::default(),
+            pending_change: None,
+            proposed_change: None,
+            controls: Vec::new(),
             acceptor: Acceptor::default(),
             proposer: Proposer::new(&config, recovered.incarnation),
             learner: Learner::new(Slot(0)),
@@ -216,6 +265,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
              {from}: {message:?} should have been dropped",
             self.highest_ballot
         );
+        if !self.admit(now, from, &message, fx) {
+            return;
+        }
         match message {
             Message::Canvass { ballot } => self.on_pre_vote(now, from, ballot, fx),
             Message::CanvassReply {
@@ -306,7 +358,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let waits = self.flip(Bug::SlowPromiseNotAwaited, waits, false);
         match self
             .elector
-            .on_deadline(now, next, waits, &self.quorum, &mut self.probe)
+            .on_deadline(now, next, waits, self.members.quorum(), &mut self.probe)
         {
             Some(ElectionAction::Canvass(_)) if self.repair.is_some() => {}
             Some(ElectionAction::Canvass(ballot)) => self.start_pre_vote(now, ballot, fx),
@@ -323,11 +375,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if self.elector.leads().is_some() && now >= self.heartbeat_at {
             self.heartbeat(now, fx);
         }
+        self.survey_members_if_due(now, fx);
+        self.greet_if_due(now);
         if let Phase::Recovering(recovery) = self.proposer.phase() {
             let ballot = recovery.ballot;
             for (peer, slot) in
                 self.proposer
-                    .overdue_prepares(now, self.config.peers(), &mut self.probe)
+                    .overdue_prepares(now, self.members.peers(), &mut self.probe)
             {
                 fx.sends.push((
                     Destination::One(peer),
@@ -350,6 +404,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         acks.clear();
         self.acks = acks;
         self.clean_log_if_due(fx);
+        self.activate_era(now.mono, fx);
     }
 
     /// Handles the news that the promise of `ballot` is durable.
@@ -366,7 +421,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return Some(Mono(0));
         }
         let heartbeat = self.elector.leads().map(|_| self.heartbeat_at);
-        let catch_up = self.chosen_log.deadline();
+        let heartbeat = earlier(heartbeat, self.survey_deadline());
+        let catch_up = earlier(self.chosen_log.deadline(), self.greetings.due);
         earlier(
             Some(self.elector.deadline()),
             earlier(heartbeat, earlier(self.proposer.deadline(), catch_up)),

@@ -20,10 +20,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Starts a pre-vote for `ballot`, after the election timeout has expired.
     pub(super) fn start_pre_vote(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         self.stop_proposing(fx);
+        if !self.may_start_pre_vote() {
+            return;
+        }
         fx.sends
             .push((Destination::Peers, Message::Canvass { ballot }));
         let alone = self
-            .quorum
+            .members
+            .quorum()
             .is_reached(NodeSet::from_iter([self.config.node]));
         if self.flip(Bug::DeafCandidateDeposesForever, alone, true) {
             self.campaign(now, ballot, fx);
@@ -93,16 +97,21 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.observe_ballot(promised);
         self.chosen_log.on_peer_commit_index(chosen_below, from);
         self.request_catch_up(now, fx);
-        if granted && self.elector.on_pre_vote_granted(from, ballot, &self.quorum) {
+        if granted
+            && self
+                .elector
+                .on_pre_vote_granted(from, ballot, self.members.quorum())
+        {
             self.campaign(now, ballot, fx);
         }
     }
 
     /// Notes a ballot that a peer has promised or asked for, so that the next campaign exceeds it.
     fn observe_ballot(&mut self, ballot: Ballot) {
+        // A ballot of a later era must not keep this replica from deciding how its own era ends.
         if self.flip(
             Bug::RefusalTeachesNoBallot,
-            ballot > self.highest_ballot,
+            ballot > self.highest_ballot && ballot.era() <= self.members.era(),
             false,
         ) {
             self.highest_ballot = ballot;
@@ -113,7 +122,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// that no ballot is used twice, even across a crash.
     pub(super) fn campaign(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         // A pre-vote grant can arrive late, from before the corruption was found.
-        if self.repair.is_some() {
+        if self.repair.is_some() || !self.may_campaign(ballot) {
             return;
         }
         let is_used = ballot <= self.acceptor.promised();
@@ -319,10 +328,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         page: PromisePage,
         fx: &mut Effects,
     ) {
-        match self
-            .proposer
-            .on_promise(now, from, ballot, page, &self.quorum, &mut self.probe)
-        {
+        match self.proposer.on_promise(
+            now,
+            from,
+            ballot,
+            page,
+            self.members.quorum(),
+            &mut self.probe,
+        ) {
             PromiseProgress::Nothing => {}
             PromiseProgress::More => self.request_promise_pages(now, fx),
             PromiseProgress::Complete => self.become_leader(now, ballot, fx),
@@ -355,10 +368,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// chosen.
     pub(super) fn become_leader(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         let chosen_end = self.learner.chosen_end();
-        let recovered = self
-            .proposer
-            .finish_phase1(chosen_end, &self.quorum, &mut self.probe);
+        let mut recovered =
+            self.proposer
+                .finish_phase1(chosen_end, self.members.quorum(), &mut self.probe);
         self.probe.fact(|| Fact::Led(ballot));
+        self.recover_stop(ballot, &mut recovered);
+        self.on_established(now, ballot.era(), fx);
         if let Some(last) = self.last_led.replace(ballot) {
             self.pending_commands.drop_admitted_before(last);
         }

@@ -25,6 +25,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             "the leader proposed at ballot {ballot} in slot {slot}, which it knows to be chosen"
         );
         self.assert_leader_holds_promise(ballot);
+        self.assert_not_behind_stop(slot);
         self.proposer
             .start(slot, value.clone(), now, &mut self.probe);
         let chosen_below = self.learner.chosen_below();
@@ -76,7 +77,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         if self
             .learner
-            .on_ack(voter, ballot, slot, &self.quorum, &mut self.probe)
+            .on_ack(voter, ballot, slot, self.members.quorum(), &mut self.probe)
             && let Some(value) = self.proposer.proposal(slot).cloned()
         {
             self.learner.choose(slot, value, &mut self.probe);
@@ -106,7 +107,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let chosen_below = self.learner.chosen_below();
         for (slot, value) in self.proposer.overdue(now, &mut self.probe) {
             let voters = self.learner.acked_by(slot);
-            let laggards = self.config.peers().filter(|peer| !voters.contains(*peer));
+            let laggards = self.members.peers().filter(|peer| !voters.contains(*peer));
             let laggards = self.bug_retransmit_to_first_laggard(laggards);
             for peer in laggards {
                 let is_lost = self.proposer.should_retransmit(slot, peer);

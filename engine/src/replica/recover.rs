@@ -5,7 +5,7 @@ use crate::bugs::Bug;
 use crate::command::Value;
 use crate::effects::Effects;
 use crate::fact::Fact;
-use crate::ids::{Ballot, Lsn, Slot};
+use crate::ids::{Ballot, Era, Lsn, Slot};
 use crate::io::Halt;
 use crate::probe::Probe;
 use crate::record::Record;
@@ -106,6 +106,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         while let Some((slot, value)) = learned.pop_first() {
             self.learner.choose(slot, value, &mut self.probe);
         }
+        self.restore_era(now, !repairs, fx);
         if repairs {
             self.begin_repair(lost_is_chosen.then_some(hint), fx);
         }
@@ -227,7 +228,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// snapshot, or their records never became durable. The record must precede any later commit
     /// index. Otherwise those accepts would pass for chosen if the snapshot were lost.
     fn log_snapshot_if_ahead(&mut self, start: Slot, logged: Slot, fx: &mut Effects) {
-        let alone = self.config.nodes == 1;
+        let alone = self.config.nodes == 1
+            && self.executor.era() == Era::FOUNDING
+            && self.members.is_voter();
         if logged < start && !alone && self.flip(Bug::StartsWithoutAWord, true, false) {
             self.outbox.append();
             fx.records.push(Record::Installed { slot: start });

@@ -43,7 +43,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             target: chosen.map(|below| (Ballot::ZERO, below)),
             last_copied_record: last.unwrap_or(Lsn(0)),
         });
-        if let Some((below, peer)) = chosen.zip(self.config.peers().next()) {
+        if let Some((below, peer)) = chosen.zip(self.catch_up_sources().iter().next()) {
             self.chosen_log.on_peer_commit_index(below, peer);
         }
     }

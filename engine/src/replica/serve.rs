@@ -201,7 +201,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         let is_new = self.reads.acks.insert(node);
         let (round, answers) = (current, self.reads.acks);
-        let is_quorum = self.quorum.is_reached(answers);
+        let is_quorum = self.members.quorum().is_reached(answers);
         let is_quorum = self.bug_read_confirmed_by_one_peer_twice(node, is_new, is_quorum);
         if !is_quorum {
             return;
@@ -209,7 +209,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         contract!(
             self.probe,
             ReadsAreConfirmedByAQuorum,
-            self.quorum.is_reached(answers),
+            self.members.quorum().is_reached(answers),
             "heartbeat round {round} was confirmed by {} replicas, which is not a quorum",
             answers.len()
         );

@@ -5,12 +5,13 @@
 //! message is dropped before any role sees it.
 
 use super::Replica;
-use crate::ids::{Ballot, NodeId, Slot};
+use crate::ids::{Ballot, Era, NodeId, Slot};
+use crate::membership::MAX_NODES;
 use crate::message::{Message, Vote};
 use crate::state_machine::StateMachine;
 
-/// The most rounds by which a received ballot may exceed the highest known ballot. A cluster cannot
-/// hold this many elections while a replica is down.
+/// The most rounds by which a received ballot may exceed the highest known ballot of its era. A
+/// cluster cannot hold this many elections while a replica is down.
 pub const MAX_ROUND_JUMP: u64 = 1 << 32;
 
 /// The most slots by which an accept or an out-of-order chosen value may be ahead. The distance is
@@ -39,8 +40,13 @@ impl<M: StateMachine, P> Replica<M, P> {
     pub fn is_valid_message(&self, from: NodeId, message: &Message) -> bool {
         let me = self.config.node;
         let known = |ballot: &Ballot| {
-            ballot.node.0 < self.config.nodes
-                && ballot.round <= self.highest_ballot.round.saturating_add(MAX_ROUND_JUMP)
+            let (nodes, base) = match ballot.era() {
+                Era::FOUNDING => (self.config.nodes, self.highest_ballot),
+                _ if !self.options.has_controls() => (self.config.nodes, self.highest_ballot),
+                // The replica's state has to reach a later era before it acts on the era's ballots.
+                era => (MAX_NODES, self.highest_ballot.max(era.lowest_ballot())),
+            };
+            ballot.node.0 < nodes && ballot.round <= base.round.saturating_add(MAX_ROUND_JUMP)
         };
         let near = |slot: Slot, chosen_below: Slot| {
             slot.since(chosen_below) <= MAX_SLOT_DISTANCE

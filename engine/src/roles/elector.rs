@@ -312,6 +312,15 @@ impl Elector {
         self.restart_timer(now, probe);
     }
 
+    /// Makes room to record the replies of `nodes`.
+    pub(crate) fn track(&mut self, nodes: NodeSet) {
+        let end = nodes
+            .iter()
+            .last()
+            .map_or(0, |last| usize::from(last.0) + 1);
+        self.answered_at.resize(end, Mono(0));
+    }
+
     /// Notes that a peer has replied to this leader.
     pub fn on_peer_reply(&mut self, from: NodeId, now: Mono) {
         if let Some(at) = self.answered_at.get_mut(usize::from(from.0)) {

@@ -24,7 +24,8 @@ use crate::command::Command;
 use crate::contract;
 use crate::fact::Fact;
 use crate::hash::Table;
-use crate::ids::{CommandPosition, Origin, Sequence, SessionId, Slot};
+use crate::ids::{CommandPosition, Era, Origin, Sequence, SessionId, Slot};
+use crate::membership::Membership;
 use crate::message::Outcome;
 use crate::probe::Probe;
 use crate::sorted::SortedDeque;
@@ -159,10 +160,12 @@ pub enum CommandOutcome {
     Gone,
 }
 
-/// The state machine and the client sessions, as of the applied index.
+/// The state machine, the client sessions and the membership, as of the applied index.
 #[derive(Clone, Hash, Debug)]
 pub struct Executor<M> {
     machine: M,
+    /// `None` while the cluster has its founding membership.
+    membership: Option<Arc<Membership>>,
     sessions: Table<SessionId, Session>,
     lru: SessionLru,
     /// The sessions without a command yet, by registration. A repeated registration gets the same
@@ -183,6 +186,7 @@ impl<M: StateMachine> Executor<M> {
     pub fn new(machine: M, sessions_max: usize, salt: u64) -> Self {
         Self {
             machine,
+            membership: None,
             sessions: Table::default(),
             lru: SessionLru::default(),
             unused: BTreeMap::new(),
@@ -199,6 +203,24 @@ impl<M: StateMachine> Executor<M> {
     #[must_use]
     pub const fn applied_below(&self) -> Slot {
         self.applied_below
+    }
+
+    /// The membership that the latest change installed, or `None` before the first change.
+    pub(crate) const fn membership(&self) -> Option<&Arc<Membership>> {
+        self.membership.as_ref()
+    }
+
+    /// The era of the applied state.
+    #[inline]
+    pub(crate) fn era(&self) -> Era {
+        self.membership
+            .as_ref()
+            .map_or(Era::FOUNDING, |it| it.era())
+    }
+
+    /// Applies a change of the membership.
+    pub(crate) fn set_membership(&mut self, membership: Arc<Membership>) {
+        self.membership = Some(membership);
     }
 
     /// Starts to apply `slot`, which must be the applied index.

@@ -2,14 +2,15 @@
 
 use std::collections::VecDeque;
 
-use synod_engine::codec::message;
 use synod_engine::codec::request::{decode_reply, encode_request};
+use synod_engine::codec::{control, message};
 use synod_engine::config::Config;
 use synod_engine::ids::{Ballot, ClientAddr, ClusterId, Incarnation, NodeId, Sequence, SessionId};
 use synod_engine::io::{Halt, Input, Output, Outputs};
 use synod_engine::key_value::{KeyValue, Operation, OperationResult};
 use synod_engine::message::{Message, Outcome, Request};
 use synod_engine::node::Node;
+use synod_engine::options::Options;
 use synod_engine::probe::FullProbe;
 use synod_engine::time::{Mono, Now, Span, Wall};
 use synod_port::files::Bytes;
@@ -32,6 +33,7 @@ pub fn config(node: u8) -> Config {
 #[derive(Clone)]
 pub struct Machine {
     pub config: Config,
+    pub options: Options,
     pub directory: Directory,
     /// The running process. `None` while the machine is down or after a halt.
     pub node: Option<Node<KeyValue, FullProbe>>,
@@ -69,6 +71,7 @@ impl Cluster {
     pub fn open(config: impl Fn(u8) -> Config, directory: impl Fn(u8) -> Directory) -> Self {
         let machine = |node| Machine {
             config: config(node),
+            options: Options::default(),
             directory: directory(node),
             node: None,
             halt: None,
@@ -91,8 +94,11 @@ impl Cluster {
         self.kill(index);
         let machine = &mut self.machines[index];
         let config = machine.config.clone();
-        let entropy = [config.node.0 + 1; 32];
-        machine.node = Some(Node::new(config, KeyValue::new(), FullProbe::new(None)));
+        let mut entropy = [config.node.0 + 1; 32];
+        entropy[..8].copy_from_slice(&self.now.0.to_le_bytes());
+        let (options, probe) = (machine.options.clone(), FullProbe::new(None));
+        let node = Node::with_options(config, options, KeyValue::new(), probe);
+        machine.node = Some(node.expect("the settings are valid"));
         machine.halt = None;
         self.step(index, Input::Boot { entropy });
     }
@@ -141,8 +147,13 @@ impl Cluster {
         let from = self.machines[index].config.node;
         match output {
             Output::Send { to, bytes } => {
-                let (_, message) = message::decode(&bytes).expect("nodes send valid frames");
-                if !(self.drops)(from, to, &message) {
+                let is_dropped = match message::decode(&bytes) {
+                    Ok((_, message)) => (self.drops)(from, to, &message),
+                    Err(_) => control::decode(&bytes)
+                        .map(|_| false)
+                        .expect("nodes send valid frames"),
+                };
+                if !is_dropped {
                     self.step(
                         to.0.into(),
                         Input::Message {

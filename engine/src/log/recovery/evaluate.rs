@@ -5,13 +5,15 @@ use synod_port::files::FileName;
 use super::{ROUNDS, ReadTarget, RecoveredFiles, Recovery, injected};
 use crate::bugs::Bug;
 use crate::fact::Fact;
-use crate::ids::Slot;
+use crate::ids::{Era, Slot};
 use crate::io::Halt;
+use crate::log::founder_disks::FounderDisks;
 use crate::log::promise::PromiseCopy;
 use crate::log::replay::salvage::salvage;
 use crate::log::replay::{Replayed, SegmentSummary, highest_group, replay};
 use crate::log::segment::{NO_CUT, SegmentHeader, log_name, numbered_name};
 use crate::log::snapshot_files::{self, LogPosition, SnapshotFile};
+use crate::membership::Generation;
 use crate::probe::Probe;
 use crate::record::Record;
 
@@ -27,7 +29,7 @@ impl Recovery {
             // An intact record of a newer version is not corruption, and a repair would destroy it.
             Err(_) if self.unsupported().is_some() => return Err(Halt::Foreign),
             Err(cause @ (Halt::LogDamaged { .. } | Halt::SnapshotLost)) => {
-                if self.identity.others_form_quorum() {
+                if self.others_may_form_quorum() {
                     files.start_repair(copy, cause, probe)
                 } else if self.unread.is_empty() {
                     return Err(cause);
@@ -189,7 +191,7 @@ impl Recovery {
             .last()
             .map_or(Slot(0), |newest| newest.snapshot.below);
         let lost = |record: &Record| matches!(record, Record::Installed { slot } if *slot > known);
-        let lost = self.identity.others_form_quorum() && log.records.iter().any(lost);
+        let lost = self.others_may_form_quorum() && log.records.iter().any(lost);
         if probe.flip(Bug::CorruptSnapshotMeansEmpty, lost, false) {
             return Err(Halt::SnapshotLost);
         }
@@ -261,6 +263,16 @@ impl Recovery {
         })
     }
 
+    /// Whether the other nodes form a quorum without this node, or may do so after a membership
+    /// change. One or two founders cannot make a change without each promising in a later era.
+    fn others_may_form_quorum(&self) -> bool {
+        let may_have_changed = |copy: &PromiseCopy| {
+            copy.promised.era() > Era::FOUNDING
+                || copy.incarnation.generation() != Generation::FOUNDER
+        };
+        self.identity.nodes > 2 || self.copies.iter().any(may_have_changed)
+    }
+
     fn unread_segments(&self) -> impl Iterator<Item = u64> {
         self.unread.iter().filter_map(|target| match target {
             ReadTarget::Segment(number, _) => Some(*number),
@@ -293,7 +305,7 @@ impl Recovery {
     ) -> Result<LogPosition, Halt> {
         let needed = snapshots.last().map_or(0, |newest| newest.base.segment);
         if let Some(segment) = self.unread_segments().find(|number| *number >= needed) {
-            let damaged = self.unreadable_means_corrupt() && self.identity.others_form_quorum();
+            let damaged = self.unreadable_means_corrupt() && self.others_may_form_quorum();
             return Err(if damaged {
                 Halt::LogDamaged { segment, sector: 0 }
             } else {
@@ -350,7 +362,9 @@ impl Recovery {
             .max()
             .unwrap_or_default();
         let synced = self.copies.iter().map(|copy| copy.synced).max();
+        let founders = self.copies.iter().map(|copy| copy.founders);
         Ok(PromiseCopy {
+            founders: founders.fold(FounderDisks::NONE, FounderDisks::merge),
             identity,
             generation,
             incarnation,

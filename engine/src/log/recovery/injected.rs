@@ -7,6 +7,7 @@ use super::Recovery;
 use crate::bugs::Bug;
 use crate::config::SECTOR;
 use crate::ids::{Ballot, Incarnation};
+use crate::log::founder_disks::FounderDisks;
 use crate::log::promise::{PromiseCopy, SyncedEnd};
 use crate::log::sector::Sector;
 use crate::log::segment::SegmentHeader;
@@ -28,6 +29,7 @@ pub(super) fn start_without_promise<P: Probe>(
         incarnation: Incarnation(recovery.generation),
         promised: Ballot::ZERO,
         writes: 0,
+        founders: FounderDisks::NONE,
         synced: SyncedEnd::default(),
     })
 }

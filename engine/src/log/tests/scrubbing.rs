@@ -66,6 +66,7 @@ fn scrub_promise_copy(result: &DiskResult) -> (u64, bool) {
 fn missing_stale_or_unreadable_promise_copy_is_corrupt() {
     let copy = |writes| {
         let copy = PromiseCopy {
+            founders: crate::log::founder_disks::FounderDisks::NONE,
             identity: Identity::of(&config()),
             generation: 3,
             incarnation: Incarnation(1),

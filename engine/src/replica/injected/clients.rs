@@ -100,7 +100,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         now: Mono,
         round: u64,
     ) -> u64 {
-        let has_lease = || self.elector.hears_quorum(now, &self.quorum);
+        let has_lease = || self.elector.hears_quorum(now, self.members.quorum());
         if self
             .probe
             .flip_with(Bug::ReadLeaseFromAckReceipt, false, has_lease)
@@ -130,7 +130,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     ) -> bool {
         let is_duplicate = !is_new && node != self.config.node;
         let counts_twice = self.flip(Bug::ReadConfirmedByOnePeerTwice, false, is_duplicate);
-        is_quorum || (counts_twice && self.reads.acks.len() + 1 >= self.quorum.size())
+        is_quorum || (counts_twice && self.reads.acks.len() + 1 >= self.members.quorum().size())
     }
 
     #[inline]

@@ -96,7 +96,7 @@ fn half_of_the_replicas_are_not_a_quorum() {
                 NodeId(voter),
                 BALLOT,
                 Slot(0),
-                &replica.quorum,
+                replica.members.quorum(),
                 &mut replica.probe,
             )
         };

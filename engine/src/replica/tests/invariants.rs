@@ -123,7 +123,7 @@ fn acknowledgement_without_a_proposal_fails_an_assertion() {
         let probe = &mut replica.probe;
         replica
             .learner
-            .on_ack(NodeId(1), BALLOT, Slot(0), &replica.quorum, probe);
+            .on_ack(NodeId(1), BALLOT, Slot(0), replica.members.quorum(), probe);
     });
 }
 

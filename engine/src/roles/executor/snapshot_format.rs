@@ -3,6 +3,8 @@
 //! The sessions are serialised at once. The state machine may be large, so a copy of it is
 //! serialised piece by piece while the executor continues.
 //!
+//! - From cluster version 2 on: the number 2^63 (u64), which release 0.1.0 rejects as an applied
+//!   index, and the [membership](crate::codec::membership).
 //! - The applied index (u64) and the number of sessions (u32).
 //! - For each session, in order of id: the id, the slot of its latest command, and the sequence
 //!   number below which replies are acknowledged (u64 each); whether it is unused (u8); if so, its
@@ -13,6 +15,7 @@
 //! - The state machine's bytes, up to the end.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::cached_result::{CachedResult, LastResult};
 use super::injected::{
@@ -21,8 +24,8 @@ use super::injected::{
 };
 use super::lru::SessionLru;
 use super::{CachedReply, Executor, Session};
-use crate::codec::Malformed;
 use crate::codec::wire::{Reader, put_bytes, put_count, put_slot, put_u8, put_u64};
+use crate::codec::{Malformed, membership};
 use crate::hash::Table;
 use crate::ids::{ClientAddr, CommandPosition, Incarnation, Origin, Sequence, SessionId, Slot};
 use crate::probe::Probe;
@@ -30,6 +33,8 @@ use crate::snapshot::Snapshot;
 use crate::sorted::SortedDeque;
 use crate::state_machine::StateMachine;
 
+/// The first number of a snapshot that holds a membership.
+const HAS_MEMBERSHIP: u64 = 1 << 63;
 /// The minimum size of a serialised session, in bytes.
 const MIN_SESSION_BYTES: usize = 3 * 8 + 1 + 4;
 /// The minimum size of a serialised reply, in bytes.
@@ -93,6 +98,10 @@ impl<M: StateMachine> Executor<M> {
     pub fn freeze<P: Probe>(&self, probe: &mut P) -> FrozenState<M> {
         let below = bug_fuzzy_snapshot(self.applied_below, probe);
         let mut out = Vec::new();
+        if let Some(current) = &self.membership {
+            put_u64(&mut out, HAS_MEMBERSHIP);
+            membership::put(&mut out, current);
+        }
         put_slot(&mut out, below);
         put_count(&mut out, self.sessions.len());
         for (id, session) in self.sessions.in_order() {
@@ -131,6 +140,12 @@ impl<M: StateMachine> Executor<M> {
     /// Returns [`Malformed`] if the bytes are not a valid snapshot.
     pub fn load(bytes: &[u8], sessions_max: usize, salt: u64) -> Result<Self, Malformed> {
         let mut from = Reader::new(bytes);
+        let membership = if bytes.starts_with(&HAS_MEMBERSHIP.to_le_bytes()) {
+            from.u64()?;
+            Some(Arc::new(membership::get(&mut from)?))
+        } else {
+            None
+        };
         let applied_below = from.slot()?;
         let count = from.count(MIN_SESSION_BYTES)?;
         let (mut sessions, mut unused) = (Table::default(), BTreeMap::new());
@@ -148,6 +163,7 @@ impl<M: StateMachine> Executor<M> {
                     .iter()
                     .map(|(id, session)| (session.last_used, *id)),
             ),
+            membership,
             sessions,
             unused,
             sessions_max,

@@ -159,10 +159,15 @@ impl Proposer {
                 Some(best) => {
                     injected.bug_recovered_value_keeps_old_ballot(best, &vote, quorum, probe);
                     let rank = (vote.chosen, vote.ballot);
+                    let highest = best.ballot.max(vote.ballot);
                     let higher = rank > (best.chosen, best.ballot);
                     let higher = bug_phase1_ranks_by_ballot_alone(best, &vote, higher, probe);
                     if probe.flip(Bug::Phase1PicksArbitraryValue, higher, false) {
                         *best = vote;
+                    }
+                    // An accept in a chosen slot can still make an earlier stop void.
+                    if best.chosen {
+                        best.ballot = highest;
                     }
                     let kept = (best.chosen, best.ballot);
                     contract!(

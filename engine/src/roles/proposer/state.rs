@@ -99,7 +99,8 @@ pub struct Phase1State {
     pub(super) began: Mono,
     /// The acceptors whose promise is complete.
     pub(super) complete: NodeSet,
-    /// For each slot, the reported chosen value, or else the accept with the highest ballot.
+    /// For each slot, the reported chosen value, or else the accept with the highest ballot. Either
+    /// has the highest reported ballot.
     pub(super) reported: BTreeMap<Slot, Vote>,
     /// The retransmission timeout of a prepare.
     pub(super) retransmit_timeout: Span,
@@ -158,10 +159,13 @@ pub struct Phase2State {
     pub ballot: Ballot,
     /// The end of the slots that were recovered in phase 1.
     pub recovered_end: Slot,
-    /// The values recovered in phase 1 that wait for room in the window.
+    /// The values that have a slot and wait for room in the window: those recovered in phase 1, and
+    /// a membership change.
     pub(super) recovered: VecDeque<(Slot, Value)>,
     /// The first slot without a proposal.
     pub(super) next: Slot,
+    /// Whether a stop ends the proposals, so that no slot from `next` on may be used.
+    pub(super) is_stopped: bool,
     pub(super) in_flight: SortedDeque<Slot, Proposal>,
     /// The retransmission timeout of a new accept.
     pub(super) retransmit_timeout: Span,
@@ -181,6 +185,7 @@ impl Phase2State {
             recovered_end: next,
             recovered: VecDeque::new(),
             next,
+            is_stopped: false,
             in_flight: SortedDeque::new(),
             retransmit_timeout: pace,
             resend_at: Mono(0),
@@ -213,6 +218,7 @@ impl Phase2State {
     pub(super) fn has_room_for(&self, slot: Slot, most: usize) -> bool {
         let first = self.in_flight.first();
         let is_near = first.is_none_or(|(first, _)| slot.since(first) < MAX_WINDOW_SPAN);
-        is_near && self.in_flight.len() < most
+        let is_behind_stop = self.is_stopped && slot >= self.next;
+        is_near && !is_behind_stop && self.in_flight.len() < most
     }
 }

@@ -18,6 +18,28 @@ impl Proposer {
         }
     }
 
+    /// Gives `value` the next free slot, and queues it until the window has room.
+    pub(crate) fn propose_alone(&mut self, value: Value) {
+        if let Phase::Leading(lead) = &mut self.phase {
+            lead.recovered.push_back((lead.next, value));
+            lead.next = lead.next.next();
+        }
+    }
+
+    /// Uses no further slot at this ballot.
+    pub(crate) const fn stop(&mut self) {
+        if let Phase::Leading(lead) = &mut self.phase {
+            lead.is_stopped = true;
+        }
+    }
+
+    /// Ends the slots that were recovered in phase 1 with the stop in `slot`.
+    pub(crate) const fn stop_recovery_at(&mut self, slot: Slot) {
+        if let Phase::Leading(lead) = &mut self.phase {
+            (lead.recovered_end, lead.is_stopped) = (slot.next(), true);
+        }
+    }
+
     /// Dequeues the next value recovered in phase 1, if the window has room.
     pub fn next_recovered(&mut self) -> Option<(Slot, Value)> {
         let places = self.window_size();

@@ -19,6 +19,7 @@ use synod_engine::ids::{Ballot, ClientAddr, ClusterId, NodeId};
 use synod_engine::io;
 use synod_engine::key_value::KeyValue;
 use synod_engine::node::Node as EngineNode;
+use synod_engine::options::Options;
 use synod_engine::probe::Probe;
 use synod_engine::time::{Mono, Now as EngineNow, Span, Wall};
 use synod_port::files::FileName;
@@ -160,8 +161,9 @@ struct EngineProcess<P: FactSource> {
 }
 
 fn new_process<P: FactSource>(config: Config, probe: P) -> Box<dyn Process> {
+    let node = EngineNode::with_options(config, Options::default(), KeyValue::default(), probe);
     Box::new(EngineProcess {
-        node: EngineNode::new(config, KeyValue::default(), probe),
+        node: node.expect("the scenario's engine settings are valid"),
         connections: Vec::new(),
     })
 }

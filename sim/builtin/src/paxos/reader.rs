@@ -54,6 +54,8 @@ mod kind {
     pub const CATCH_UP_REPLY: u8 = 11;
     pub const FETCH_SNAPSHOT: u8 = 13;
     pub const SNAPSHOT_PART: u8 = 14;
+    /// The first of the messages that release 0.1.0 does not know.
+    pub const FIRST_CONTROL: u8 = 15;
 }
 
 /// The tags of the replies that acknowledge a request.
@@ -64,7 +66,7 @@ mod reply {
 }
 
 /// The names of the peer messages, indexed by tag minus 1.
-const NAMES: [&str; 14] = [
+const NAMES: [&str; 16] = [
     "canvass",
     "canvass-reply",
     "prepare",
@@ -79,6 +81,8 @@ const NAMES: [&str; 14] = [
     "resign",
     "fetch-snapshot",
     "snapshot-part",
+    "hello",
+    "unknown-disk",
 ];
 
 /// The size of an encoded ballot in bytes.
@@ -141,7 +145,7 @@ impl Reader for SynodReader {
             kind::FETCH_SNAPSHOT,
             kind::SNAPSHOT_PART,
         ];
-        let ballot = if without_ballot.contains(&kind) {
+        let ballot = if without_ballot.contains(&kind) || kind >= kind::FIRST_CONTROL {
             None
         } else {
             Some(ballot_at(bytes, at::BODY)?)

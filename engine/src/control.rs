@@ -1,0 +1,46 @@
+//! Messages between replicas that release 0.1.0 does not know, and drops.
+//! [`codec::control`](crate::codec::control) encodes them.
+
+use std::ops::RangeInclusive;
+
+use crate::ids::{Era, Incarnation, Slot};
+use crate::membership::{ClusterVersion, Generation};
+
+/// A message between replicas, in addition to those of [`Message`](crate::message::Message).
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub enum Control {
+    /// The sender's identity, versions and era.
+    Hello(Hello),
+    /// The sender knows the receiver's founding member by another disk, so the receiver's disk was
+    /// formatted again and has lost its promises.
+    UnknownDisk {
+        /// The incarnation in the frame that the sender refused.
+        incarnation: Incarnation,
+    },
+}
+
+/// A replica's description of itself. It is sent to every current and previous member at boot and
+/// in each new era, until that member has answered from the same era.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub struct Hello {
+    /// The sender's generation.
+    pub generation: Generation,
+    /// The cluster versions that the sender supports.
+    pub versions: RangeInclusive<ClusterVersion>,
+    /// The era of the sender's applied state.
+    pub era: Era,
+    /// The latest era that the sender knows to have had a leader.
+    pub established: Era,
+    /// The sender's commit index.
+    pub chosen_below: Slot,
+    /// Whether the sender's log is intact and its disk has room for accepts.
+    pub is_healthy: bool,
+    /// Whether the sender knows that it was removed.
+    pub is_removed: bool,
+    /// The member at the receiver's address that was removed, and that the cluster no longer needs.
+    pub dismisses: Option<Generation>,
+    /// Whether the receiver should answer with its own description.
+    pub wants_reply: bool,
+}

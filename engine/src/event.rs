@@ -1,0 +1,24 @@
+//! Instrumentation events that were added after [`Fact`](crate::fact::Fact), which cannot grow.
+//! They never affect a message, a file or a decision.
+
+use std::sync::Arc;
+
+use crate::ids::Slot;
+use crate::membership::Membership;
+
+/// An instrumentation event, reported through [`Probe::event`](crate::probe::Probe::event).
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Event {
+    /// The replica adopted a membership other than the founding one: from a committed command, from
+    /// a snapshot, or from its files at boot.
+    MembershipAdopted(Arc<Membership>),
+    /// The leader proposed this membership in the slot before its first.
+    ChangeProposed(Arc<Membership>),
+    /// Phase 1 found a stop in this slot, and the new leader proposes it again.
+    StopRecovered(Slot),
+    /// Phase 1 found a void stop in this slot, and the new leader proposes a no-op instead.
+    StopVoided(Slot),
+    /// The replica learned that it was removed and that the cluster no longer needs it.
+    Removed,
+}

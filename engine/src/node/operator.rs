@@ -1,0 +1,100 @@
+//! The operator's interface to a node: membership and the cluster version.
+
+use synod_port::files::FileName;
+
+use super::Node;
+use crate::config::Config;
+use crate::effects::Effects;
+use crate::ids::Incarnation;
+use crate::io::Sink;
+use crate::log::store;
+use crate::membership::{
+    ChangeError, ChangeProgress, MemberId, Membership, MembershipChange, Standing,
+};
+use crate::probe::Probe;
+use crate::replica::Replica;
+use crate::state_machine::StateMachine;
+use crate::time::Now;
+
+impl<M: StateMachine, P: Probe> Node<M, P> {
+    /// Returns the initial files of a member that will join an existing cluster. The host writes
+    /// them like those of [`format`](Self::format).
+    ///
+    /// `config` is that of the founders, apart from `node`, which may be any id below 63 that no
+    /// running member uses. The member draws its [identity](Self::member_id) from the entropy of its
+    /// first boot, and does nothing until [`reconfigure`](Self::reconfigure) adds it.
+    #[must_use]
+    pub fn format_new_member(config: &Config) -> Vec<(FileName, Vec<u8>)> {
+        store::format_as(config, Incarnation::NEW_MEMBER)
+    }
+
+    /// Returns this node's identity, or `None` until recovery has finished.
+    #[must_use]
+    pub fn member_id(&self) -> Option<MemberId> {
+        self.replica.as_ref().map(Replica::member_id)
+    }
+
+    /// Returns the membership that this node has applied, or `None` until recovery has finished.
+    #[must_use]
+    pub fn membership(&self) -> Option<&Membership> {
+        self.replica.as_ref().map(Replica::membership)
+    }
+
+    /// Returns this node's relation to its cluster, or `None` until recovery has finished.
+    #[must_use]
+    pub fn standing(&self) -> Option<Standing> {
+        self.replica.as_ref().map(Replica::standing)
+    }
+
+    /// Changes the cluster's members to those of `change`, and appends the resulting outputs to
+    /// `out`.
+    ///
+    /// The call is idempotent. Repeat it at the leader until it returns
+    /// [`ChangeProgress::Complete`]. The leader first lets new voters catch up, and raises the
+    /// cluster version if that has not been done. A later call with another change replaces one that
+    /// is not proposed yet.
+    ///
+    /// # Errors
+    /// If the change is invalid, names another epoch, or would leave the cluster without a quorum,
+    /// or if this node is not the leader.
+    pub fn reconfigure(
+        &mut self,
+        now: Now,
+        change: &MembershipChange,
+        out: &mut impl Sink,
+    ) -> Result<ChangeProgress, ChangeError> {
+        self.operate(now, out, |replica, fx| replica.reconfigure(now, change, fx))
+            .unwrap_or(Err(ChangeError::NotReady))
+    }
+
+    /// Raises the cluster version to the latest, and appends the resulting outputs to `out`. After
+    /// that, no member can be rolled back to a build without this version.
+    ///
+    /// The call is idempotent. Repeat it at the leader until it returns
+    /// [`ChangeProgress::Complete`].
+    ///
+    /// # Errors
+    /// If a member is down or runs an older build, or if this node is not the leader.
+    pub fn raise_version(
+        &mut self,
+        now: Now,
+        out: &mut impl Sink,
+    ) -> Result<ChangeProgress, ChangeError> {
+        self.operate(now, out, |replica, fx| replica.raise_version(now, fx))
+            .unwrap_or(Err(ChangeError::NotReady))
+    }
+
+    /// Runs an operator's command as one step. Returns `None` if the node is not running.
+    pub(super) fn operate<T>(
+        &mut self,
+        now: Now,
+        out: &mut impl Sink,
+        command: impl FnOnce(&mut Replica<M, P>, &mut Effects) -> T,
+    ) -> Option<T> {
+        let is_running = !self.halted && self.halting.is_none();
+        let replica = self.replica.as_mut().filter(|_| is_running)?;
+        let result = command(replica, &mut self.effects);
+        self.flush(now, out);
+        Some(result)
+    }
+}

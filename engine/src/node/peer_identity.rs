@@ -1,0 +1,75 @@
+//! Checks the incarnation in a peer's frame: it must not be from an earlier boot, nor from a
+//! founder's disk that was formatted again.
+
+use super::Node;
+use crate::control::Control;
+use crate::effects::Destination;
+use crate::ids::{Incarnation, NodeId};
+use crate::io::Sink;
+use crate::membership::Generation;
+use crate::probe::Probe;
+use crate::state_machine::StateMachine;
+
+impl<M: StateMachine, P: Probe> Node<M, P> {
+    /// Whether the node takes frames with this incarnation from `peer`. Counts a refusal.
+    #[inline]
+    pub(super) fn admits_peer(&mut self, peer: NodeId, incarnation: Incarnation) -> bool {
+        self.latest_incarnation(peer) == Some(incarnation)
+            || self.admits_new_incarnation(peer, incarnation)
+    }
+
+    /// Notes the incarnation of a well-formed frame that the node has admitted.
+    #[inline]
+    pub(super) fn on_peer_frame(
+        &mut self,
+        peer: NodeId,
+        incarnation: Incarnation,
+        out: &mut impl Sink,
+    ) {
+        if self.latest_incarnation(peer) != Some(incarnation) {
+            self.on_new_incarnation(peer, incarnation, out);
+        }
+    }
+
+    #[inline]
+    fn latest_incarnation(&self, peer: NodeId) -> Option<Incarnation> {
+        *self.peer_incarnations.get(usize::from(peer.0))?
+    }
+
+    #[cold]
+    fn admits_new_incarnation(&mut self, peer: NodeId, incarnation: Incarnation) -> bool {
+        let is_founder = incarnation.generation() == Generation::FOUNDER;
+        if peer.0 >= self.config.nodes && (is_founder || !self.options.has_controls()) {
+            self.drops.misdirected += 1;
+            return false;
+        }
+        let latest = self.latest_incarnation(peer);
+        let is_earlier_boot = latest
+            .is_some_and(|latest| latest.disk() == incarnation.disk() && incarnation < latest);
+        let known = self.store.as_ref().and_then(|it| it.founder_disk(peer));
+        let is_other_disk = is_founder && known.is_some_and(|known| known != incarnation.disk());
+        if let Some(replica) = self.replica.as_mut().filter(|_| is_other_disk) {
+            replica.send_control(Destination::One(peer), Control::UnknownDisk { incarnation });
+        }
+        self.drops.stale += u64::from(is_earlier_boot || is_other_disk);
+        !is_earlier_boot && !is_other_disk
+    }
+
+    #[cold]
+    fn on_new_incarnation(&mut self, peer: NodeId, incarnation: Incarnation, out: &mut impl Sink) {
+        let index = usize::from(peer.0);
+        if index >= self.peer_incarnations.len() {
+            self.peer_incarnations.resize(index + 1, None);
+        }
+        self.peer_incarnations[index] = Some(incarnation);
+        if let Some(replica) = &mut self.replica {
+            replica.on_peer_restart(peer);
+        }
+        if incarnation.generation() == Generation::FOUNDER && self.options.has_controls() {
+            self.with_store(out, |store, disk, probe| {
+                store.remember_founder(peer, incarnation.disk(), disk, probe);
+                None
+            });
+        }
+    }
+}

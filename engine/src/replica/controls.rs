@@ -1,0 +1,48 @@
+//! Sending and receiving [`Control`] messages.
+
+use super::Replica;
+use crate::control::Control;
+use crate::effects::{Destination, Effects};
+use crate::ids::NodeId;
+use crate::io::Halt;
+use crate::membership::Generation;
+use crate::probe::Probe;
+use crate::state_machine::StateMachine;
+use crate::time::Now;
+
+impl<M: StateMachine, P: Probe> Replica<M, P> {
+    /// Handles a control message from a peer.
+    pub fn on_control(&mut self, now: Now, from: NodeId, control: Control, fx: &mut Effects) {
+        if !self.options.has_controls() {
+            return;
+        }
+        match control {
+            Control::Hello(hello) => self.on_hello(now.mono, from, hello, fx),
+            Control::UnknownDisk { incarnation } => {
+                let is_founder = self.member_id().generation == Generation::FOUNDER;
+                if is_founder && incarnation.disk() == self.incarnation.disk() {
+                    fx.halt = Some(Halt::PromiseLost);
+                }
+            }
+        }
+    }
+
+    /// Removes and returns the control messages to send, oldest first. The caller does this after
+    /// each step, unless the step halts the replica.
+    pub fn drain_controls(&mut self) -> impl Iterator<Item = (Destination, Control)> {
+        self.controls.drain(..)
+    }
+
+    /// Whether [`drain_controls`](Self::drain_controls) would return anything.
+    #[inline]
+    pub(crate) const fn has_controls_to_send(&self) -> bool {
+        !self.controls.is_empty()
+    }
+
+    /// Queues a control message, unless this replica behaves like release 0.1.0.
+    pub(crate) fn send_control(&mut self, to: Destination, control: Control) {
+        if self.options.has_controls() {
+            self.controls.push((to, control));
+        }
+    }
+}
