@@ -11,6 +11,11 @@ pub fn value_hash(bytes: &[u8]) -> u64 {
 /// A ballot as (round, node).
 pub type BallotPair = (u64, u8);
 
+/// The number of rounds in an *era*. An engine may number its rounds `era * ROUNDS_PER_ERA + round`,
+/// to order the ballots of successive configurations. Such a ballot is displayed as
+/// `era.round.replica`, such as `2.7.r1`. Nothing else depends on this number.
+pub const ROUNDS_PER_ERA: u64 = 10_000_000_000;
+
 /// An instrumentation event: a step that a replica reports about itself, for the checkers.
 ///
 /// The simulator collects these with [`Process::facts`](crate::Process::facts). An engine that

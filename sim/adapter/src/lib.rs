@@ -77,10 +77,12 @@
 
 pub mod assumptions;
 pub mod catalog;
+pub mod event;
 pub mod fact;
 pub mod fault_model;
 pub mod ids;
 pub mod kit;
+pub mod membership;
 pub mod process;
 #[doc(hidden)]
 pub mod released;

@@ -14,6 +14,7 @@ use synod_linearizability::history::operation::{Action, Call, Return};
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 
 use crate::assumptions::{Clocks, Disks, Links, majorities};
+use crate::event::Event;
 use crate::fact::Fact;
 use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
@@ -21,7 +22,7 @@ use crate::settings::EngineSettings;
 use crate::settings::SubjectOption;
 
 pub use reader::{
-    Acknowledgement, Claim, DurableRecord, MessageInfo, Promise, PromiseEntry, Reader,
+    Acknowledgement, Claim, DurableRecord, MessageInfo, Promise, PromiseEntry, Reader, Stop,
     StorageReader,
 };
 
@@ -171,6 +172,11 @@ pub trait Process {
     /// The simulator calls this after every step of a run that observes them. See
     /// [`Subject::tells_facts`].
     fn facts(&mut self, _into: &mut Vec<Fact>) {}
+
+    /// Moves the [`Event`]s since the last call to the given vector, oldest first.
+    ///
+    /// The simulator calls this right after each call of [`facts`](Self::facts).
+    fn events(&mut self, _into: &mut Vec<Event>) {}
 
     /// Returns how often, in this boot, the injected bug's code was reached and how often the bug
     /// changed the behaviour, in that order.

@@ -2,6 +2,7 @@
 
 use synod_port::files::FileName;
 
+use crate::membership::Configuration;
 use crate::process::MISUSE_PREFIX;
 
 /// A decoded summary of a message between replicas.
@@ -68,6 +69,28 @@ pub struct PromiseEntry {
     pub chosen: bool,
 }
 
+/// A log value that changes the membership, as in Stoppable Paxos (Lamport, Malkhi and Zhou,
+/// MSR-TR-2008-192).
+///
+/// A stop that is chosen in epoch `e`, and that names epoch `e + 1`, ends epoch `e`. The next epoch
+/// starts at the following slot. A stop that names any other epoch is an ordinary value.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Stop {
+    /// The [`value_hash`](crate::fact::value_hash) of the value.
+    pub value: u64,
+    /// The configuration of the next epoch.
+    pub next: Configuration,
+}
+
+impl Stop {
+    /// Creates the stop whose value has this hash.
+    #[must_use]
+    pub const fn new(value: u64, next: Configuration) -> Self {
+        Self { value, next }
+    }
+}
+
 /// The log position that a reply to a client acknowledges.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Acknowledgement {
@@ -107,6 +130,7 @@ pub enum Acknowledgement {
 /// | [`media`](Self::media) | the full reference model (`ghost`), which otherwise has only instrumentation events; `lag` expectations; the `last-holder` role |
 /// | [`claim`](Self::claim) and `media` | `before-durable`, `promises` and `proposals` |
 /// | [`acknowledged`](Self::acknowledged) | `exactly-once` by log position; with `media`, `durability` |
+/// | [`epoch`](Self::epoch), [`proposed_stop`](Self::proposed_stop), [`StorageReader::stops`] and [`StorageReader::generation`] | all of the above under membership changes. An engine that changes its membership and has `media` must implement them. |
 pub trait Reader: Sync {
     /// Decodes a message between replicas, or returns `None` if it is corrupt.
     ///
@@ -159,6 +183,19 @@ pub trait Reader: Sync {
         Claim::Nothing
     }
 
+    /// Returns the epoch to which a ballot belongs. A quorum of the ballot is a majority of that
+    /// epoch's voters. A higher ballot must never have a lower epoch.
+    fn epoch(&self, _ballot: (u64, u8)) -> u64 {
+        0
+    }
+
+    /// Decodes the value that a message proposes, if the value is a stop.
+    ///
+    /// Called for every [`Claim::Proposal`] in a run that can change its membership.
+    fn proposed_stop(&self, _bytes: &[u8]) -> Option<Stop> {
+        None
+    }
+
     /// Returns whether a message is a promise.
     ///
     /// Called for every delivered message. Override it if that can be done faster than
@@ -209,6 +246,16 @@ pub trait StorageReader {
     /// survived. A name that was removed and reused since the last directory fsync may then refer
     /// to either file.
     fn power_lost(&mut self) {}
+
+    /// Moves the stops that were decoded since the last call to the given vector. A stop must be
+    /// reported no later than a [`DurableRecord::Vote`] for it, and may be reported repeatedly.
+    fn stops(&mut self, _into: &mut Vec<Stop>) {}
+
+    /// Returns the [generation](crate::membership::Member::generation) of the member that owns the
+    /// disk. Called when a replica that is not a founder becomes ready.
+    fn generation(&self) -> Option<u64> {
+        None
+    }
 
     /// Returns an independent copy. Called when the run is forked.
     fn fork(&self) -> Box<dyn StorageReader>;

@@ -3,9 +3,11 @@
 
 pub(crate) mod bug_info;
 pub(crate) mod client_codec;
+mod events;
 mod probe;
 pub mod reader;
 
+use synod_adapter::event::Event;
 use synod_adapter::fact::{Fact, value_hash};
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::process::{
@@ -139,6 +141,8 @@ fn config(setup: &Setup, node: Node) -> Config {
 /// An engine probe from which the simulator can collect instrumentation events.
 trait FactSource: Probe + Clone + 'static {
     fn facts(&mut self, _: &mut Vec<Fact>) {}
+
+    fn events(&mut self, _: &mut Vec<Event>) {}
 }
 
 impl FactSource for () {}
@@ -148,6 +152,12 @@ impl FactSource for SimProbe {
         // Most steps produce no events.
         if !self.facts.is_empty() {
             into.extend(self.facts.drain(..).map(from_engine_fact));
+        }
+    }
+
+    fn events(&mut self, into: &mut Vec<Event>) {
+        if !self.events.is_empty() {
+            into.extend(self.events.drain(..).filter_map(events::from_engine_event));
         }
     }
 }
@@ -217,6 +227,10 @@ impl<P: FactSource> Process for EngineProcess<P> {
 
     fn facts(&mut self, into: &mut Vec<Fact>) {
         self.node.probe_mut().facts(into);
+    }
+
+    fn events(&mut self, into: &mut Vec<Event>) {
+        self.node.probe_mut().events(into);
     }
 
     fn bug(&self) -> (u64, u64) {

@@ -2,6 +2,7 @@
 
 use synod_adapter::process::ProbeLevel;
 use synod_engine::bugs::Bug;
+use synod_engine::event::Event;
 use synod_engine::fact::Fact;
 use synod_engine::probe::{BugCount, BugInjector, Probe};
 
@@ -12,6 +13,8 @@ pub(super) struct SimProbe {
     bugs: BugInjector,
     /// The instrumentation events that the simulator has not collected yet.
     pub facts: Vec<Fact>,
+    /// The same for the events that are not [`Fact`]s.
+    pub events: Vec<Event>,
 }
 
 impl SimProbe {
@@ -20,6 +23,7 @@ impl SimProbe {
             level,
             bugs: BugInjector::new(bug),
             facts: Vec::new(),
+            events: Vec::new(),
         }
     }
 }
@@ -34,6 +38,13 @@ impl Probe for SimProbe {
     fn fact(&mut self, fact: impl FnOnce() -> Fact) {
         if self.level.emits_facts() {
             self.facts.push(fact());
+        }
+    }
+
+    #[inline]
+    fn event(&mut self, event: impl FnOnce() -> Event) {
+        if self.level.emits_facts() {
+            self.events.push(event());
         }
     }
 

@@ -20,13 +20,14 @@
 
 mod headers;
 pub mod media;
+mod membership;
 mod sectors;
 mod snapshots;
 
 use crc_fast::crc32_iscsi;
 use synod_adapter::fact::value_hash;
 use synod_adapter::process::{
-    Acknowledgement, Claim, MessageInfo, Promise, PromiseEntry, Reader, StorageReader,
+    Acknowledgement, Claim, MessageInfo, Promise, PromiseEntry, Reader, Stop, StorageReader,
 };
 
 use crate::paxos::reader::media::SynodStorageReader;
@@ -87,6 +88,8 @@ const NAMES: [&str; 16] = [
 
 /// The size of an encoded ballot in bytes.
 const BALLOT: usize = 9;
+/// The offset of the value in an `accept`.
+const ACCEPT_VALUE: usize = at::BODY + BALLOT + 8 + 8 + 4;
 /// The size of the request id at the start of a reply's body: a tag (u8) and two u64.
 const REQUEST_ID: usize = 17;
 
@@ -179,6 +182,16 @@ impl Reader for SynodReader {
         }
     }
 
+    fn epoch(&self, (round, _): (u64, u8)) -> u64 {
+        membership::epoch_of_round(round)
+    }
+
+    fn proposed_stop(&self, bytes: &[u8]) -> Option<Stop> {
+        let is_accept =
+            bytes.get(at::KIND) == Some(&kind::ACCEPT) && bytes[at::CLASS] == CLASS_PEER;
+        membership::decode_stop(bytes.get(ACCEPT_VALUE..).filter(|_| is_accept)?)
+    }
+
     fn is_promise(&self, bytes: &[u8]) -> bool {
         bytes.get(at::KIND) == Some(&kind::PROMISE) && bytes[at::CLASS] == CLASS_PEER
     }
@@ -230,7 +243,7 @@ fn decode_accepted(bytes: &[u8]) -> Option<Claim> {
 fn decode_accept(bytes: &[u8]) -> Option<Claim> {
     const SLOT: usize = at::BODY + BALLOT;
     const LENGTH: usize = SLOT + 8 + 8;
-    let value = bytes.get(LENGTH + 4..)?;
+    let value = bytes.get(ACCEPT_VALUE..)?;
     (usize::try_from(u32_at(bytes, LENGTH)?) == Ok(value.len())).then_some(Claim::Proposal {
         ballot: ballot_at(bytes, at::BODY)?,
         slot: u64_at(bytes, SLOT)?,

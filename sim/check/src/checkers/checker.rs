@@ -8,6 +8,7 @@ use synod_adapter::ids::Node;
 
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, Signal, SignalMask};
+use crate::trace::notice::Notice;
 
 /// Checks one property of a run, one [`Signal`] at a time.
 pub trait Checker: Clone {
@@ -41,6 +42,15 @@ pub trait Checker: Clone {
     /// # Errors
     /// Returns the violation message.
     fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding;
+
+    /// Checks one notice, if [`HEARS`](Self::HEARS) contains its [kind](Notice::kind). The reference
+    /// model has already processed the notice.
+    ///
+    /// # Errors
+    /// Returns the violation message.
+    fn on_notice(&mut self, _model: &ReferenceModel, _notice: &Notice<'_>) -> Finding {
+        Ok(())
+    }
 
     /// Checks the state at the end of the run. `ready_core` lists the replicas that were healed,
     /// are ready, and had time to catch up.

@@ -24,6 +24,7 @@
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Claim, DurableRecord};
+use synod_adapter::time::Instant;
 
 use crate::checkers::cow_vec::CowVec;
 use crate::checkers::sent_promises::SentPromises;
@@ -96,6 +97,7 @@ pub struct ReferenceModel {
     has_disk_reader: bool,
     /// Whether the latest durable accept was already on that replica's disk.
     is_rewritten: bool,
+    now: Instant,
     checked: u64,
 }
 
@@ -126,8 +128,22 @@ impl ReferenceModel {
             leader_ballots: Vec::new(),
             has_disk_reader: media,
             is_rewritten: false,
+            now: Instant(0),
             checked: 0,
         }
+    }
+
+    /// Returns the true simulated time of the signal or notice that is being checked. It is current
+    /// even if no enabled check uses the rest of the model.
+    #[must_use]
+    pub const fn now(&self) -> Instant {
+        self.now
+    }
+
+    /// Sets the time that [`Self::now`] returns.
+    #[inline]
+    pub const fn set_now(&mut self, now: Instant) {
+        self.now = now;
     }
 
     /// Returns whether there is a disk reader, so that the model knows which values are chosen.

@@ -104,6 +104,26 @@ macro_rules! checkers {
                 Ok(())
             }
 
+            /// Like `hear`, for a notice.
+            fn on_notice(
+                &mut self,
+                (listening, enabled): (u32, u32),
+                model: &ReferenceModel,
+                notice: &Notice<'_>,
+            ) -> Result<(), Violation> {
+                let mut bit = MODEL_BIT;
+                $(
+                    bit <<= 1;
+                    if <$checker>::HEARS.intersects(notice.kind()) && listening & bit != 0
+                        && let Err(message) = self.$field.on_notice(model, notice)
+                        && enabled & bit != 0
+                    {
+                        return Err(Violation { check: <$checker>::NAME, message });
+                    }
+                )+
+                Ok(())
+            }
+
             fn close(
                 &mut self,
                 enabled: u32,

@@ -6,6 +6,7 @@ use synod_adapter::process::{Acknowledgement, Claim, DurableRecord, FactLevel, P
 use synod_linearizability::history::operation::Call;
 
 use crate::trace::event::Outcome;
+use crate::trace::pretty::Pretty;
 
 /// The result of a check: `Ok`, or one sentence that states the violation.
 ///
@@ -81,8 +82,11 @@ impl SignalMask {
     pub const EXECUTED: Self = Self(512);
     /// `Lull`.
     pub const LULLS: Self = Self(1024);
+    /// [`Notice`](crate::trace::notice::Notice)s, which a checker receives in
+    /// [`on_notice`](crate::checkers::checker::Checker::on_notice).
+    pub const NOTICES: Self = Self(4096);
     /// All kinds.
-    pub const ALL: Self = Self(4095);
+    pub const ALL: Self = Self(8191);
 
     /// The kinds that are checked when the adapter has no disk reader.
     pub const WITHOUT_MEDIA: Self =
@@ -93,7 +97,8 @@ impl SignalMask {
         .union(Self::VOTED)
         .union(Self::CHOSEN)
         .union(Self::APPLIED)
-        .union(Self::EXECUTED);
+        .union(Self::EXECUTED)
+        .union(Self::NOTICES);
 
     /// The kinds that show the behaviour of the system under test. The simulator causes the others.
     pub const SHOWN: Self = Self(Self::ALL.0 & !(Self::BOOTS.0 | Self::LULLS.0));
@@ -212,6 +217,12 @@ impl PackedBallot {
         }
     }
 
+    /// Returns the ballot as (round, replica).
+    #[must_use]
+    pub const fn pair(self) -> (u64, u8) {
+        (self.0 >> 8, self.owner().0)
+    }
+
     /// Returns the only replica that may lead at this ballot.
     #[must_use]
     pub const fn owner(self) -> Node {
@@ -220,9 +231,12 @@ impl PackedBallot {
 }
 
 impl std::fmt::Display for PackedBallot {
-    /// Writes `round.replica`, such as `7.r2`.
+    /// Writes the ballot as the event log does, such as `7.r2`.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}.r{}", self.0 >> 8, (self.0 & 0xff) + 1)
+        match self.pair() {
+            (round, u8::MAX) => write!(f, "{round}.r256"),
+            pair => Pretty(pair).fmt(f),
+        }
     }
 }
 

@@ -29,6 +29,7 @@ use crate::checkers::session_order::SessionOrderChecker;
 use crate::checkers::signal::{Signal, SignalMask};
 use crate::checkers::stability::StabilityChecker;
 use crate::trace::event::{Event, Stamp};
+use crate::trace::notice::Notice;
 use crate::trace::observer::Observer;
 
 /// The scope of checking, as selected by `--checks`.
@@ -265,6 +266,11 @@ impl Suite {
             .hear((self.listening, self.enabled), kind, &self.model, signal)
     }
 
+    fn check_notice(&mut self, notice: &Notice<'_>) -> Result<(), Violation> {
+        self.checkers
+            .on_notice((self.listening, self.enabled), &self.model, notice)
+    }
+
     /// Calls `decode` on the disk reader of `node`, and checks each durable record that it finds.
     fn read_disk(
         &mut self,
@@ -321,11 +327,23 @@ impl Suite {
 }
 
 impl Observer for Suite {
+    fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
+        if self.violation.is_none() && self.subscribed.intersects(notice.kind()) {
+            self.model.set_now(stamp.time);
+            self.violation = self.check_notice(notice).err();
+        }
+        match self.violation {
+            Some(_) => ControlFlow::Break(()),
+            None => ControlFlow::Continue(()),
+        }
+    }
+
     #[inline]
-    fn on(&mut self, _: Stamp, event: &Event<'_>) -> ControlFlow<()> {
+    fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
         if self.violation.is_some() {
             return ControlFlow::Break(());
         }
+        self.model.set_now(stamp.time);
         let signal = match *event {
             Event::Sent {
                 from: Endpoint::Node(node),

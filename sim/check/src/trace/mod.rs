@@ -12,6 +12,7 @@ pub mod history_recorder;
 pub mod line_kind;
 pub mod log_capture;
 pub(crate) mod names;
+pub mod notice;
 pub mod observer;
 pub mod pretty;
 pub mod replica_summary;

@@ -3,6 +3,7 @@
 use std::ops::ControlFlow;
 
 use crate::trace::event::{Event, Stamp};
+use crate::trace::notice::Notice;
 
 /// Receives every event of a run. An observer may end the run but must not influence it otherwise.
 pub trait Observer: Clone {
@@ -15,6 +16,13 @@ pub trait Observer: Clone {
     /// corruption changes them. An observer that wraps another one must forward this call.
     #[inline]
     fn before_delivery(&mut self, _sent: u64) {}
+
+    /// Like [`on`](Self::on), for a notice. Events and notices arrive in one order. An observer
+    /// that wraps another one must forward this call.
+    #[inline]
+    fn on_notice(&mut self, _stamp: Stamp, _notice: &Notice<'_>) -> ControlFlow<()> {
+        ControlFlow::Continue(())
+    }
 }
 
 /// Ignores all events.
@@ -41,6 +49,12 @@ impl<One: Observer, Two: Observer> Observer for (One, Two) {
         self.0.before_delivery(sent);
         self.1.before_delivery(sent);
     }
+
+    fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
+        let one = self.0.on_notice(stamp, notice);
+        self.1.on_notice(stamp, notice)?;
+        one
+    }
 }
 
 /// Passes every event to the observer, if there is one.
@@ -57,5 +71,11 @@ impl<Some: Observer> Observer for Option<Some> {
         if let Some(observer) = self {
             observer.before_delivery(sent);
         }
+    }
+
+    fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
+        self.as_mut().map_or(ControlFlow::Continue(()), |observer| {
+            observer.on_notice(stamp, notice)
+        })
     }
 }

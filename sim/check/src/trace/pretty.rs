@@ -2,14 +2,15 @@
 
 use std::fmt::{self, Formatter};
 
-use synod_adapter::fact::{BallotPair, Fact};
+use synod_adapter::fact::{BallotPair, Fact, ROUNDS_PER_ERA};
 
 use crate::trace::event::MessageFate;
 
 /// Wraps a value to display it as in the event log.
 ///
-/// A ballot is `round.replica`, and a hash is its upper 32 bits in hexadecimal. A [`MessageFate`] or a
-/// [`Fact`] is the predicate of a sentence about a message or a replica.
+/// A ballot is `round.replica`, or `era.round.replica` from [`ROUNDS_PER_ERA`] rounds on. A hash is
+/// its upper 32 bits in hexadecimal. A [`MessageFate`] or a [`Fact`] is the predicate of a sentence
+/// about a message or a replica.
 pub struct Pretty<T>(pub T);
 
 /// Formats a log value by its hash. At the end of a run, the event log replaces this text with the
@@ -20,7 +21,11 @@ pub(super) fn unnamed_value(hash: u64) -> String {
 
 impl fmt::Display for Pretty<BallotPair> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}", self.0.0, synod_adapter::ids::Node(self.0.1))
+        let (round, node) = (self.0.0, synod_adapter::ids::Node(self.0.1));
+        match round / ROUNDS_PER_ERA {
+            0 => write!(f, "{round}.{node}"),
+            era => write!(f, "{era}.{}.{node}", round % ROUNDS_PER_ERA),
+        }
     }
 }
 

@@ -16,6 +16,7 @@ use synod_adapter::process::{Claim, Subject};
 use synod_port::files::DiskError;
 
 use crate::trace::event::{Event, MessageFate, Stamp};
+use crate::trace::notice::Notice;
 use crate::trace::observer::Observer;
 use crate::trace::replica_summary::ReplicaSummaries;
 
@@ -79,7 +80,8 @@ pub enum RowKind {
     FaultEnds(Arc<str>),
     /// An instantaneous fault was injected.
     FaultHappens(Arc<str>),
-    /// A fault took effect at a replica, with the effect's name and an optional description.
+    /// A fault took effect at a replica, or the replica reported a [`Notice::Engine`]. Holds the
+    /// name of the effect or event, and an optional description.
     Effect(&'static str, Node, Option<Arc<str>>),
     /// A process of the history invoked an operation, on this client.
     Invoked(u32, Client),
@@ -419,6 +421,15 @@ impl Observer for SpacetimeRecorder {
             | Event::Lull => return ControlFlow::Continue(()),
         };
         self.push(stamp, what);
+        ControlFlow::Continue(())
+    }
+
+    fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
+        if let Notice::Engine { node, event } = notice {
+            self.last = stamp;
+            let text = Arc::from(event.to_string());
+            self.push(stamp, RowKind::Effect(event.kind(), *node, Some(text)));
+        }
         ControlFlow::Continue(())
     }
 

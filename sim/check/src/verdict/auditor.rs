@@ -18,6 +18,7 @@ use synod_linearizability::history::recorded::LogPosition;
 use crate::checkers::registry::Violation;
 use crate::checkers::suite::Suite;
 use crate::trace::event::{Event, InFlightReply, Outcome, Stamp};
+use crate::trace::notice::Notice;
 use crate::trace::observer::Observer;
 use crate::verdict::linearizability::{BUDGET, budget_exceeded, not_linearizable};
 use crate::verdict::{FinalCheck, TestOracle};
@@ -107,6 +108,10 @@ impl Observer for Auditor {
             _ => {}
         }
         self.suite.on(stamp, event)
+    }
+
+    fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
+        self.suite.on_notice(stamp, notice)
     }
 }
 

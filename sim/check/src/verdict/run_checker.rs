@@ -16,6 +16,7 @@ use crate::checkers::filter::CheckFilter;
 use crate::checkers::registry::Violation;
 use crate::checkers::suite::{Checks, Suite, SuiteConfig};
 use crate::trace::event::{Event, InFlightReply, Outcome, Stamp};
+use crate::trace::notice::Notice;
 use crate::trace::observer::Observer;
 use crate::verdict::abstract_state::AbstractClusterState;
 use crate::verdict::auditor::Auditor;
@@ -140,6 +141,10 @@ impl Observer for RunChecker {
             self.states.record(&self.cluster_state);
         }
         self.suite.on(stamp, event)
+    }
+
+    fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
+        self.suite.on_notice(stamp, notice)
     }
 }
 

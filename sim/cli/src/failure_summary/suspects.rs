@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use synod_adapter::fact::BallotPair;
+use synod_adapter::fact::{BallotPair, ROUNDS_PER_ERA};
 use synod_check::trace::event_log::Line;
 use synod_check::trace::line_kind::LineKind;
 use synod_check::trace::pretty::Pretty;
@@ -101,11 +101,13 @@ fn add_new<T: PartialEq>(list: &mut Vec<T>, item: Option<T>) {
     }
 }
 
-/// Parses a ballot such as `2.r1`.
+/// Parses a ballot such as `2.r1`, or `3.2.r1` in era 3.
 fn ballot(word: &str) -> Option<BallotPair> {
     let (round, owner) = word.split_once(".r")?;
     let owner = owner.parse::<u8>().ok()?.checked_sub(1)?;
-    Some((round.parse().ok()?, owner))
+    let (era, round) = round.split_once('.').unwrap_or(("0", round));
+    let first_round = era.parse::<u64>().ok()?.checked_mul(ROUNDS_PER_ERA)?;
+    Some((first_round.checked_add(round.parse().ok()?)?, owner))
 }
 
 /// Returns the workload value at the start of `word`, without any padding: `p2.117`.

@@ -8,6 +8,7 @@ use synod_adapter::ids::{Endpoint, Node};
 use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::{Event, MessageFate, Stamp};
 use synod_check::trace::log_capture;
+use synod_check::trace::notice::Notice;
 use synod_check::trace::observer::Observer;
 use synod_scenario::choices::{DecisionSource, PPM_CERTAIN, StreamKey};
 use synod_scenario::plan::{Distribution, Plan};
@@ -23,6 +24,7 @@ use super::scheduled_event::{Packet, Port, ScheduledEvent};
 pub(super) trait DynObserver {
     fn observe(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()>;
     fn announce_delivery(&mut self, sent: u64);
+    fn observe_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()>;
 }
 
 impl<O: Observer> DynObserver for O {
@@ -32,6 +34,10 @@ impl<O: Observer> DynObserver for O {
 
     fn announce_delivery(&mut self, sent: u64) {
         self.before_delivery(sent);
+    }
+
+    fn observe_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
+        self.on_notice(stamp, notice)
     }
 }
 
@@ -131,6 +137,15 @@ impl Context<'_> {
         let stamp = self.stamp();
         self.next_trace_number += 1;
         if self.observer.observe(stamp, event).is_break() {
+            self.stopped_by_observer = true;
+        }
+    }
+
+    /// Passes a notice to the observer.
+    pub fn notify(&mut self, notice: &Notice<'_>) {
+        let stamp = self.stamp();
+        self.next_trace_number += u64::from(notice.is_logged());
+        if self.observer.observe_notice(stamp, notice).is_break() {
             self.stopped_by_observer = true;
         }
     }

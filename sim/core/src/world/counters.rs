@@ -168,6 +168,14 @@ counted! {
         Repaired = "repaired",
         /// A repair restored a committed slot in which the replica had lost a durable accept.
         LostVoteRepaired = "lost-vote-repaired",
+        /// A new leader found an undecided membership change in phase 1, and proposed it again.
+        StopRecovered = "stop-recovered",
+        /// A new leader found a void membership change in phase 1, and replaced it by a no-op.
+        StopVoided = "stop-voided",
+        /// A replica took a changed membership from a snapshot: a peer's, or its own at boot.
+        ConfigurationFromSnapshot = "configuration-from-snapshot",
+        /// A removed member learned that the cluster no longer needs it.
+        MemberDismissed = "member-dismissed",
     }
 }
 
@@ -198,6 +206,10 @@ impl Milestone {
                 | Self::DamageFound
                 | Self::Repaired
                 | Self::LostVoteRepaired
+                | Self::StopRecovered
+                | Self::StopVoided
+                | Self::ConfigurationFromSnapshot
+                | Self::MemberDismissed
         )
     }
 }

@@ -15,14 +15,17 @@ use std::rc::Rc;
 
 use crc_fast::crc32_iscsi;
 use synod_adapter::fact::value_hash;
-use synod_adapter::process::{DurableRecord, StorageReader};
+use synod_adapter::process::{DurableRecord, Stop, StorageReader};
 use synod_port::files::FileName;
 
 use super::headers::Headers;
+use super::membership::{decode_stop, generation_of};
 use super::sectors::{SECTOR, at, has_valid_checksum, parse_decimal, u16_at, u64_at};
 use super::snapshots::Snapshots;
 
 const PROMISE_MAGIC: &[u8] = b"SPR2";
+/// The offset of the incarnation in a promise file.
+const PROMISE_INCARNATION: usize = 24;
 
 /// The tag of an accept record.
 const ACCEPT_RECORD: u8 = 1;
@@ -95,6 +98,10 @@ pub struct SynodStorageReader {
     promised: Option<(u64, u8)>,
     snapshots: Snapshots,
     headers: Headers,
+    /// The distinct stops that were decoded and not collected yet.
+    stops: Vec<Stop>,
+    /// The member's generation, from the intact promise copy that was synced last.
+    generation: Option<u64>,
 }
 
 impl StorageReader for SynodStorageReader {
@@ -127,6 +134,9 @@ impl StorageReader for SynodStorageReader {
                         has_durable_name: self.promise_files.contains(&file),
                         ballot: decode_promise(sector),
                     };
+                    if promise.ballot.is_some() {
+                        self.generation = Some(generation_of(u64_at(sector, PROMISE_INCARNATION)));
+                    }
                     match self
                         .promises
                         .iter_mut()
@@ -203,6 +213,14 @@ impl StorageReader for SynodStorageReader {
         }
     }
 
+    fn stops(&mut self, into: &mut Vec<Stop>) {
+        into.append(&mut self.stops);
+    }
+
+    fn generation(&self) -> Option<u64> {
+        self.generation
+    }
+
     fn fork(&self) -> Box<dyn StorageReader> {
         Box::new(self.clone())
     }
@@ -239,7 +257,7 @@ impl SynodStorageReader {
             return;
         }
         if count == 1 {
-            return decode_records(payload, found);
+            return decode_records(payload, found, &mut self.stops);
         }
         let partial = &mut self.partial;
         if part == 0 {
@@ -253,7 +271,7 @@ impl SynodStorageReader {
             partial.payload.extend_from_slice(payload);
             partial.next += 1;
             if partial.next == count {
-                decode_records(&partial.payload, found);
+                decode_records(&partial.payload, found, &mut self.stops);
                 *partial = PartialGroup::default();
             }
         }
@@ -312,8 +330,8 @@ impl SynodStorageReader {
 }
 
 /// Decodes the accepts and learned values in a group's payload. Each record has a u32 length
-/// prefix.
-fn decode_records(mut payload: &[u8], found: &mut Vec<DurableRecord>) {
+/// prefix. Accepted values that are stops are also added to `stops`.
+fn decode_records(mut payload: &[u8], found: &mut Vec<DurableRecord>, stops: &mut Vec<Stop>) {
     while let Some((length, rest)) = payload.split_first_chunk::<4>() {
         let length = usize::try_from(u32::from_le_bytes(*length)).unwrap_or(usize::MAX);
         let Some((record, rest)) = rest.split_at_checked(length) else {
@@ -323,6 +341,7 @@ fn decode_records(mut payload: &[u8], found: &mut Vec<DurableRecord>) {
         if let Some((head, value)) = record.split_first_chunk::<ACCEPT_HEADER_BYTES>()
             && head[0] == ACCEPT_RECORD
         {
+            stops.extend(decode_stop(value).filter(|stop| !stops.contains(stop)));
             found.push(DurableRecord::Vote {
                 slot: u64_at(head, 1),
                 ballot: (u64_at(head, 9), head[17]),

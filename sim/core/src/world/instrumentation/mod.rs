@@ -2,6 +2,7 @@
 
 mod accepted_slots;
 
+use synod_adapter::event::Event;
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 use synod_adapter::process::Subject;
@@ -43,6 +44,8 @@ pub(super) struct Instrumentation {
     pub campaigns: u64,
     /// Reused for the events of every step. Empty between steps.
     pub buffer: Vec<Fact>,
+    /// The same for the events that are not [`Fact`]s.
+    pub event_buffer: Vec<Event>,
 }
 
 impl Instrumentation {
@@ -57,6 +60,7 @@ impl Instrumentation {
             committed: 0,
             campaigns: 0,
             buffer: Vec::new(),
+            event_buffer: Vec::new(),
         }
     }
 
@@ -64,6 +68,12 @@ impl Instrumentation {
     #[inline]
     pub const fn is_enabled(&self) -> bool {
         !matches!(self.mode, Mode::Off)
+    }
+
+    /// Returns whether the last step has reported any event.
+    #[inline]
+    pub const fn has_buffered_events(&self) -> bool {
+        !self.buffer.is_empty() || !self.event_buffer.is_empty()
     }
 
     /// Returns whether checks may use the events.
@@ -94,6 +104,28 @@ impl Instrumentation {
 
     pub fn on_process_end(&mut self, node: Node) {
         self.replicas[usize::from(node.0)].repairing = false;
+    }
+
+    /// Counts the milestones that `event` shows. `facts` are those of the same step.
+    pub fn record_event(&mut self, ctx: &mut Context<'_>, facts: &[Fact], event: &Event) {
+        if !self.is_checked() {
+            return;
+        }
+        match event {
+            Event::ConfigurationAdopted {
+                configuration,
+                first_slot,
+            } if configuration.epoch > 0 => {
+                let covers = |fact: &Fact| matches!(fact, Fact::Installed { below, .. } if below >= first_slot);
+                if facts.iter().any(covers) {
+                    ctx.count_milestone(Milestone::ConfigurationFromSnapshot);
+                }
+            }
+            Event::StopRecovered { .. } => ctx.count_milestone(Milestone::StopRecovered),
+            Event::StopVoided { .. } => ctx.count_milestone(Milestone::StopVoided),
+            Event::Removed => ctx.count_milestone(Milestone::MemberDismissed),
+            _ => {}
+        }
     }
 
     /// Updates the reported state of `node`, and counts the milestones that `fact` shows.

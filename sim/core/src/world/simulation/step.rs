@@ -3,6 +3,7 @@
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Input, Output};
 use synod_check::trace::event::Event;
+use synod_check::trace::notice::Notice;
 
 use super::DynSimulation;
 use super::outputs::Interruption;
@@ -20,7 +21,7 @@ impl DynSimulation<'_> {
         }
         let mut outputs = std::mem::take(&mut self.machines.output_buffer);
         self.call_process(node, input, &mut outputs);
-        if !self.instrumentation.buffer.is_empty() {
+        if self.instrumentation.has_buffered_events() {
             self.process_instrumentation(node);
         }
         if self.crash_points.on_step(node, &mut outputs) {
@@ -71,6 +72,7 @@ impl DynSimulation<'_> {
         }
         if self.instrumentation.is_enabled() {
             process.facts(&mut self.instrumentation.buffer);
+            process.events(&mut self.instrumentation.event_buffer);
         }
     }
 
@@ -84,6 +86,11 @@ impl DynSimulation<'_> {
                 self.storage_checks.check_corruption_report(node, fact);
             }
             self.ctx.emit(&Event::Fact { node, fact });
+        }
+        for event in &std::mem::take(&mut self.instrumentation.event_buffer) {
+            self.instrumentation
+                .record_event(&mut self.ctx, &facts, event);
+            self.ctx.notify(&Notice::Engine { node, event });
         }
         facts.clear();
         self.instrumentation.buffer = facts;

@@ -1,0 +1,112 @@
+//! Instrumentation events beyond [`Fact`](crate::Fact), which cannot gain variants.
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::membership::{Configuration, Member};
+
+/// An instrumentation event that a replica reports through
+/// [`Process::events`](crate::Process::events).
+///
+/// The checkers receive the events of a step after all its [`Fact`](crate::Fact)s, and before its
+/// outputs. An event is displayed as the predicate of a sentence about the replica.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Event {
+    /// The replica adopted a configuration: from a committed command, from a snapshot, or from its
+    /// files at boot. Each boot starts in the founding configuration, which is not reported.
+    ///
+    /// A replica must report this in the step in which its applied state enters the configuration.
+    ConfigurationAdopted {
+        /// The configuration.
+        configuration: Configuration,
+        /// The first slot after the command that installed the configuration.
+        first_slot: u64,
+    },
+    /// The leader proposed a command that installs a configuration.
+    ConfigurationProposed {
+        /// The configuration.
+        configuration: Configuration,
+        /// The slot of the command.
+        slot: u64,
+    },
+    /// Phase 1 found an undecided [stop](crate::process::Stop), and the new leader proposes it again.
+    StopRecovered {
+        /// The slot of the stop.
+        slot: u64,
+    },
+    /// Phase 1 found a void [stop](crate::process::Stop), and the new leader proposes a no-op instead.
+    StopVoided {
+        /// The slot of the stop.
+        slot: u64,
+    },
+    /// The replica learned that it was removed, and that the cluster no longer needs it.
+    Removed,
+}
+
+impl Event {
+    /// Returns the name by which `--kind` selects the event in the event log.
+    #[must_use]
+    pub const fn kind(&self) -> &'static str {
+        match self {
+            Self::ConfigurationAdopted { .. } => "adopts-configuration",
+            Self::ConfigurationProposed { .. } => "proposes-configuration",
+            Self::StopRecovered { .. } => "recovers-stop",
+            Self::StopVoided { .. } => "voids-stop",
+            Self::Removed => "is-removed",
+        }
+    }
+
+    /// Returns the slot that the event concerns, if there is one.
+    #[must_use]
+    pub const fn slot(&self) -> Option<u64> {
+        match *self {
+            Self::ConfigurationAdopted { first_slot, .. } => first_slot.checked_sub(1),
+            Self::ConfigurationProposed { slot, .. }
+            | Self::StopRecovered { slot }
+            | Self::StopVoided { slot } => Some(slot),
+            Self::Removed => None,
+        }
+    }
+}
+
+impl Display for Event {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::ConfigurationAdopted {
+                configuration,
+                first_slot,
+            } => {
+                write!(f, "adopts, from slot {first_slot} on, ")?;
+                write_configuration(f, configuration)
+            }
+            Self::ConfigurationProposed {
+                configuration,
+                slot,
+            } => {
+                write!(f, "proposes in slot {slot} ")?;
+                write_configuration(f, configuration)
+            }
+            Self::StopRecovered { slot } => {
+                write!(f, "recovers the undecided stop in slot {slot}")
+            }
+            Self::StopVoided { slot } => {
+                write!(f, "replaces the void stop in slot {slot} by a no-op")
+            }
+            Self::Removed => f.write_str("learns that it is removed and no longer needed"),
+        }
+    }
+}
+
+fn write_configuration(f: &mut Formatter<'_>, configuration: &Configuration) -> fmt::Result {
+    let list = |members: &[Member]| {
+        let names: Vec<String> = members.iter().map(Member::to_string).collect();
+        names.join(", ")
+    };
+    let Configuration { epoch, version, .. } = configuration;
+    let voters = list(&configuration.voters);
+    write!(f, "epoch {epoch} at version {version}: voters {voters}")?;
+    match &configuration.learners[..] {
+        [] => Ok(()),
+        learners => write!(f, "; learners {}", list(learners)),
+    }
+}

@@ -1,0 +1,35 @@
+//! Converts the engine's instrumentation events to the simulator's.
+
+use synod_adapter::event::Event;
+use synod_adapter::ids::Node;
+use synod_adapter::membership::{Configuration, Member};
+use synod_engine::event::Event as EngineEvent;
+use synod_engine::membership::{MemberId, Membership};
+
+/// Converts an event, or returns `None` if the simulator has no use for it.
+pub(super) fn from_engine_event(event: EngineEvent) -> Option<Event> {
+    Some(match event {
+        EngineEvent::MembershipAdopted(membership) => Event::ConfigurationAdopted {
+            configuration: configuration(&membership),
+            first_slot: membership.first_slot.0,
+        },
+        EngineEvent::ChangeProposed(membership) => Event::ConfigurationProposed {
+            configuration: configuration(&membership),
+            slot: membership.first_slot.0.saturating_sub(1),
+        },
+        EngineEvent::StopRecovered(slot) => Event::StopRecovered { slot: slot.0 },
+        EngineEvent::StopVoided(slot) => Event::StopVoided { slot: slot.0 },
+        EngineEvent::Removed => Event::Removed,
+        _ => return None,
+    })
+}
+
+fn configuration(membership: &Membership) -> Configuration {
+    let member = |id: &MemberId| Member::new(Node(id.node.0), id.generation.0.into());
+    Configuration::new(
+        membership.epoch,
+        membership.version.0.into(),
+        membership.voters.iter().map(member).collect(),
+        membership.learners.iter().map(member).collect(),
+    )
+}

@@ -1,0 +1,54 @@
+//! Observations beyond [`Event`](super::event::Event), which cannot gain variants.
+
+use synod_adapter::event::Event as EngineEvent;
+use synod_adapter::ids::Node;
+
+use crate::checkers::signal::SignalMask;
+
+/// An observation that the simulator passes to
+/// [`Observer::on_notice`](super::observer::Observer::on_notice).
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum Notice<'a> {
+    /// A replica reported an instrumentation event.
+    Engine {
+        /// The replica.
+        node: Node,
+        /// The instrumentation event.
+        event: &'a EngineEvent,
+    },
+    /// The run can change its membership, and these replicas are the first voters. Every other
+    /// machine holds a new member. This precedes all events. Without it, all replicas are voters
+    /// for the whole run.
+    Founded(&'a [Node]),
+    /// The disk of a machine was erased and formatted.
+    Formatted {
+        /// The machine.
+        node: Node,
+        /// Whether the disk claims the identity of the machine's founder. Otherwise it holds a new
+        /// member.
+        is_founder: bool,
+    },
+    /// A replica has reported all instrumentation events of one step. Only a run that can change
+    /// its membership has this notice.
+    Reported(Node),
+}
+
+impl Notice<'_> {
+    /// Returns the kind by which checkers subscribe to this notice.
+    #[inline]
+    #[must_use]
+    pub const fn kind(&self) -> SignalMask {
+        SignalMask::NOTICES
+    }
+
+    /// Returns whether the notice has a line in the event log, and so uses up an event number.
+    #[inline]
+    #[must_use]
+    pub const fn is_logged(&self) -> bool {
+        !matches!(
+            self,
+            Self::Founded(_) | Self::Formatted { .. } | Self::Reported(_)
+        )
+    }
+}
