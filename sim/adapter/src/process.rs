@@ -18,6 +18,7 @@ use crate::event::Event;
 use crate::fact::Fact;
 use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
+use crate::membership::{Deployment, MemberStatus, OperatorCommand};
 use crate::settings::EngineSettings;
 use crate::settings::SubjectOption;
 
@@ -90,6 +91,9 @@ pub enum Input<'a> {
     /// An operator asks this replica to take a snapshot. Delivered only if
     /// [`Subject::snapshots_when_asked`] is true.
     Snapshot,
+    /// An operator asks this replica to change the cluster's members, version or leader. Delivered
+    /// only while the replica is ready, and only if the [`Subject`] declares that it takes the command.
+    Operator(&'a OperatorCommand),
     /// The monotonic clock has reached [`Process::deadline`].
     Deadline,
     /// A disk operation that was submitted in this boot has completed.
@@ -195,6 +199,16 @@ pub trait Process {
         None
     }
 
+    /// Returns the replica's identity and configuration, or `None` during its recovery.
+    ///
+    /// An engine that [reconfigures](Subject::reconfigures) or has several
+    /// [versions](Subject::versions) must implement this. The simulator calls it after every step
+    /// of a run that uses either. The result steers the run, so it must not depend on the
+    /// [`ProbeLevel`].
+    fn membership(&self) -> Option<MemberStatus> {
+        None
+    }
+
     /// Returns an estimate of the process's memory use in bytes.
     ///
     /// The simulator calls this periodically to enforce the run's memory limit.
@@ -260,7 +274,7 @@ pub struct BugInfo {
 pub struct Setup {
     /// The cluster id. An engine should reject messages and files of other clusters.
     pub cluster: u64,
-    /// The number of replicas.
+    /// The number of replicas, including spare machines.
     pub replicas: u8,
     /// The engine settings of this run.
     pub knobs: EngineSettings,
@@ -405,6 +419,80 @@ pub trait Subject: Sync {
     /// has changed since the last snapshot. The `snapshot` fault requires this.
     fn snapshots_when_asked(&self) -> bool {
         false
+    }
+
+    /// Returns whether the engine takes [`OperatorCommand::Reconfigure`]. Scenarios with spare
+    /// machines or membership changes require this.
+    fn reconfigures(&self) -> bool {
+        false
+    }
+
+    /// Returns whether a configuration may have learners.
+    fn has_learners(&self) -> bool {
+        false
+    }
+
+    /// Returns whether the engine takes [`OperatorCommand::TransferLeadership`]. The `transfer`
+    /// fault requires this.
+    fn transfers_leadership(&self) -> bool {
+        false
+    }
+
+    /// Returns whether a founder halts if its disk was formatted again, once a peer that knew the
+    /// old disk tells it so. The `reformat` fault requires this.
+    fn refuses_reformatted_disks(&self) -> bool {
+        false
+    }
+
+    /// Returns the software versions that [`make_deployed`](Self::make_deployed) can create.
+    ///
+    /// With more than one, the engine takes [`OperatorCommand::RaiseVersion`]. A replica's software
+    /// must work in a cluster of the same or any lower version.
+    fn versions(&self) -> RangeInclusive<u32> {
+        1..=1
+    }
+
+    /// Checks that a cluster can start with these voters, which are in ascending order.
+    ///
+    /// # Errors
+    /// Returns the engine's rule for initial voters, as a clause for an error message.
+    fn check_founders(&self, _founders: &[Node]) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// Returns the initial files of one of the [founders](Deployment::founders). The simulator
+    /// calls this in place of [`format`](Self::format), which is the default.
+    fn format_founder(
+        &self,
+        setup: &Setup,
+        node: Node,
+        _deployment: &Deployment,
+    ) -> Vec<(FileName, Vec<u8>)> {
+        self.format(setup, node)
+    }
+
+    /// Returns the initial files of a replica that waits to be added to the cluster: a spare, or
+    /// the replacement of a member. At its first boot, the replica must take a new identity from
+    /// the entropy of that boot.
+    fn format_new_member(
+        &self,
+        setup: &Setup,
+        node: Node,
+        _deployment: &Deployment,
+    ) -> Vec<(FileName, Vec<u8>)> {
+        self.format(setup, node)
+    }
+
+    /// Creates the process for one boot, with the founders and the software version of
+    /// `deployment`. The simulator calls this in place of [`make`](Self::make), which is the
+    /// default.
+    fn make_deployed(
+        &self,
+        setup: &Setup,
+        node: Node,
+        _deployment: &Deployment,
+    ) -> Box<dyn Process> {
+        self.make(setup, node)
     }
 
     /// Returns which instrumentation events [`Process::facts`] reports.
