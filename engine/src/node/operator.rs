@@ -46,6 +46,14 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         self.replica.as_ref().map(Replica::standing)
     }
 
+    /// Returns the progress of the latest change that this node knows of, or `None` until recovery
+    /// has finished: `Proposed` at a leader with an undecided membership change, and otherwise
+    /// `Chosen` or `Complete` for the applied [membership](Self::membership).
+    #[must_use]
+    pub fn change_progress(&self) -> Option<ChangeProgress> {
+        self.replica.as_ref().map(Replica::change_progress)
+    }
+
     /// Changes the cluster's members to those of `change`, and appends the resulting outputs to
     /// `out`.
     ///

@@ -130,6 +130,16 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.request_change(now.mono, &change, fx)
     }
 
+    /// See [`Node::change_progress`](crate::node::Node::change_progress).
+    #[must_use]
+    pub fn change_progress(&self) -> ChangeProgress {
+        if self.is_stopping() {
+            ChangeProgress::Proposed
+        } else {
+            self.progress_of_applied_change()
+        }
+    }
+
     fn progress_of_applied_change(&self) -> ChangeProgress {
         if self.is_established() {
             ChangeProgress::Complete

@@ -103,6 +103,7 @@ fn checked(
         extent,
         problems: Vec::new(),
     };
+    converter.check_founders(&file.cluster);
     let steps = converter.steps(std::mem::take(&mut file.step));
     let nemesis_place = file.nemesis.as_ref().map(Spanned::span);
     let nemesis = file

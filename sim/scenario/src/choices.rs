@@ -137,6 +137,8 @@ pub enum Topic {
     /// Names the timer of node `a` in the [`PctScheduler`](pct::PctScheduler) scheduler. Nothing
     /// is drawn from this stream.
     Timer,
+    /// When the operator polls, and which needless commands it sends.
+    Operator,
 }
 
 impl Topic {

@@ -133,6 +133,12 @@ form!(
         operations: Option<Ranged<Count>>,
         /// A replica's disk lacks a given number of committed slots.
         lag: Option<LagForm>,
+        /// Exactly these replicas are the voters.
+        voters: Option<ReplicaSelection>,
+        /// Exactly these replicas are the learners.
+        learners: Option<ReplicaSelection>,
+        /// The cluster has this version.
+        version: Option<Ranged<Count>>,
         /// The time within which the condition must become true.
         within: Option<Ranged<Time>>,
         /// The time for which the condition must stay true.

@@ -37,6 +37,18 @@ impl StepConverter<'_> {
             self.check_replicas_exist(&ReplicaSelection::Nodes(vec![replica.0]), place);
             found.push(("lag", Condition::Lag(replica.0, slots)));
         }
+        let (voters, learners, version) = (form.voters, form.learners, form.version);
+        if voters.is_some() || learners.is_some() || version.is_some() {
+            self.check_expected_members(voters.as_ref(), learners.as_ref(), place);
+            found.push((
+                "voters",
+                Condition::Configuration {
+                    voters,
+                    learners,
+                    version,
+                },
+            ));
+        }
         if let Some(value) = form.value {
             found.push(("value", Condition::Value(value.key, value.is)));
         }
@@ -49,8 +61,8 @@ impl StepConverter<'_> {
             );
         }
         if found.len() != 1 {
-            let help =
-                "write one of leader, no-leader, value, caught-up, halted, ready, operations, lag";
+            let help = "write one of leader, no-leader, value, caught-up, halted, ready, operations, \
+                        lag, or any of voters, learners and version";
             self.report(
                 place.clone(),
                 "an `expect` needs exactly one condition",

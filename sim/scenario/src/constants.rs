@@ -7,3 +7,6 @@ pub const SEGMENT_UNIT: i64 = 4 << 10;
 pub const DEFAULT_REPLICAS: i64 = 3;
 /// The default limit on the events of a run.
 pub const EVENTS: i64 = 5_000_000;
+
+/// The highest software version and cluster version.
+pub const VERSION_MAX: i64 = 65_535;

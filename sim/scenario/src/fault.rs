@@ -16,7 +16,7 @@ pub enum ReplicaTarget {
     Leader,
     /// All replicas except the one that `Leader` last resolved to, or else the most recent leader.
     Others,
-    /// The first running replica after the leader, in order of replica number.
+    /// The first running voter after the leader, in order of replica number.
     Follower,
     /// The listed replicas that acknowledged the newest slot accepted by a quorum, excluding its
     /// proposer.
@@ -26,6 +26,12 @@ pub enum ReplicaTarget {
     /// The replica that holds the last intact copy of a chosen value (of the newest such value); no
     /// replica if every chosen value has several copies or none.
     LastHolder,
+    /// The voters of the newest committed configuration.
+    Voters,
+    /// The learners of the newest committed configuration.
+    Learners,
+    /// The machines that are neither voters nor learners of that configuration.
+    Spares,
 }
 
 impl ReplicaTarget {
@@ -314,6 +320,10 @@ pub enum Trigger {
     CompletesQuorum,
     /// The first successful reply to a client from a leader that replaced another leader.
     FirstAck,
+    /// A leader's next output after the step in which it proposed or recovered a membership change.
+    ChangeProposed,
+    /// A replica's first output after it has applied a membership change.
+    ChangeApplied,
 }
 
 /// A disk operation other than a read.
@@ -338,6 +348,50 @@ pub enum DiskTriggerOp {
 impl CrashTiming {
     /// A crash during the next recovery only.
     pub const IN_RECOVERY: Self = Self::InRecovery { deaths: 1 };
+}
+
+/// A change of the members that the operator wants the cluster to have.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Reconfiguration {
+    /// The new voters. With `None`, the voters stay.
+    pub voters: Option<ReplicaTarget>,
+    /// The new learners. With `None`, the learners stay unless `voters` is set.
+    pub learners: Option<ReplicaTarget>,
+    /// The replicas that also become voters.
+    pub add: Option<ReplicaTarget>,
+    /// The replicas that leave the cluster.
+    pub remove: Option<ReplicaTarget>,
+    /// Whether the engine must make the change even if the new voters have no reachable quorum.
+    pub force: bool,
+    /// Whether removed machines are powered off once the change is complete.
+    pub shut_down: bool,
+}
+
+impl Reconfiguration {
+    /// Returns the selectors that are set, each with its key in a scenario file.
+    pub fn selectors(&self) -> impl Iterator<Item = (&'static str, &ReplicaTarget)> {
+        let all = [
+            ("voters", &self.voters),
+            ("learners", &self.learners),
+            ("add", &self.add),
+            ("remove", &self.remove),
+        ];
+        all.into_iter()
+            .filter_map(|(key, who)| Some((key, who.as_ref()?)))
+    }
+
+    /// Returns the selectors that are set, mutably.
+    pub fn selectors_mut(&mut self) -> impl Iterator<Item = &mut ReplicaTarget> {
+        [
+            &mut self.voters,
+            &mut self.learners,
+            &mut self.add,
+            &mut self.remove,
+        ]
+        .into_iter()
+        .flatten()
+    }
 }
 
 /// A fault in a plan. When its hold expires the fault ends, and a crashed replica restarts.
@@ -381,6 +435,21 @@ pub enum Fault {
     Campaign(ReplicaTarget),
     /// Tells replicas to take a snapshot, as an operator would.
     Snapshot(ReplicaTarget),
+    /// Makes the operator change the members of the cluster.
+    Reconfigure(Box<Reconfiguration>),
+    /// Makes the operator wipe machines and add them to the cluster as new members.
+    Replace(ReplicaTarget),
+    /// Kills founders and formats their disks again under their old identity. The processes restart
+    /// when the hold expires.
+    Reformat(ReplicaTarget),
+    /// Restarts replicas with the newest software.
+    Upgrade(ReplicaTarget),
+    /// Restarts replicas with the software of the current cluster version.
+    Rollback(ReplicaTarget),
+    /// Makes the operator raise the cluster version to this value.
+    RaiseVersion(u32),
+    /// Asks the leader to hand the leadership to the first of these replicas that does not lead.
+    Transfer(ReplicaTarget),
     /// Pauses processes. Their clocks keep running.
     Pause(ReplicaTarget),
     /// Pauses processes and stops their clocks, as suspending a virtual machine does.
@@ -530,17 +599,26 @@ impl Fault {
         }
     }
 
-    /// Returns the target of a process, disk or clock fault, and `None` for a network fault.
+    /// Returns the target of a process, disk or clock fault, and `None` for a fault of the
+    /// network or of the whole cluster.
     #[must_use]
     pub const fn target(&self) -> Option<&ReplicaTarget> {
         match self {
-            Self::Partition(_) | Self::Links { .. } | Self::Messages { .. } | Self::Before(..) => {
-                None
-            }
+            Self::Partition(_)
+            | Self::Links { .. }
+            | Self::Messages { .. }
+            | Self::Reconfigure(_)
+            | Self::RaiseVersion(_)
+            | Self::Before(..) => None,
             Self::Kill { who, .. }
             | Self::PowerLoss { who, .. }
             | Self::Campaign(who)
             | Self::Snapshot(who)
+            | Self::Replace(who)
+            | Self::Reformat(who)
+            | Self::Upgrade(who)
+            | Self::Rollback(who)
+            | Self::Transfer(who)
             | Self::Pause(who)
             | Self::Suspend(who)
             | Self::SlowCpu { who, .. }
@@ -569,6 +647,7 @@ impl Fault {
             }
             Self::Links { from, to, .. } => predicate(from) || predicate(to),
             Self::Messages { aim, .. } => predicate(&aim.from) || predicate(&aim.to),
+            Self::Reconfigure(change) => change.selectors().any(|(_, who)| predicate(who)),
             Self::Before(_, fault) => fault.means(predicate),
             _ => self.target().is_some_and(predicate),
         }
@@ -599,6 +678,13 @@ impl Fault {
             Self::PowerLoss { .. } => "power-loss",
             Self::Campaign(_) => "campaign",
             Self::Snapshot(_) => "snapshot",
+            Self::Reconfigure(_) => "reconfigure",
+            Self::Replace(_) => "replace",
+            Self::Reformat(_) => "reformat",
+            Self::Upgrade(_) => "upgrade",
+            Self::Rollback(_) => "rollback",
+            Self::RaiseVersion(_) => "raise-version",
+            Self::Transfer(_) => "transfer",
             Self::Pause(_) | Self::Suspend(_) => "pause",
             Self::SlowCpu { .. } => "slow-cpu",
             Self::SyncFailure { .. } => "sync-failure",

@@ -249,6 +249,42 @@ form!(
     }
 );
 form!(
+    /// The table of `reconfigure`.
+    ReconfigureForm {
+        /// The new voters.
+        voters: Option<ReplicaSelection>,
+        /// The new learners.
+        learners: Option<ReplicaSelection>,
+        /// The replicas that also become voters.
+        add: Option<ReplicaSelection>,
+        /// The replicas that leave the cluster.
+        remove: Option<ReplicaSelection>,
+        /// Whether to make the change even if the new voters have no reachable quorum.
+        #[serde(default = "disabled")]
+        force: Choice<bool>,
+        /// Whether removed machines are powered off once the change is complete.
+        #[serde(default = "disabled")]
+        shut_down: Choice<bool>,
+    }
+);
+
+impl ReconfigureForm {
+    /// Returns the selections that are set. An empty list of learners selects nothing, and is left
+    /// out.
+    pub fn selections(&self) -> impl Iterator<Item = &ReplicaSelection> {
+        let learners = self.learners.as_ref().filter(|it| !it.is_empty_list());
+        [
+            self.voters.as_ref(),
+            learners,
+            self.add.as_ref(),
+            self.remove.as_ref(),
+        ]
+        .into_iter()
+        .flatten()
+    }
+}
+
+form!(
     /// The table of `pause`.
     PauseForm {
         /// The replicas to pause.

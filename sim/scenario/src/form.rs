@@ -12,7 +12,7 @@ use crate::choices::crash_point::CrashPoint;
 use crate::fault::{FaultBudget, NonCoreFault};
 use crate::fault_form::form;
 use crate::overrides::OverrideForm;
-use crate::select::Clients;
+use crate::select::{Clients, Replicas};
 use crate::step_form::{NemesisFaultForm, StepForm};
 use crate::subject_form::SubjectForm;
 use crate::units::{Count, Drift, Offset, Pace, Rate, Size, Time};
@@ -95,6 +95,10 @@ section!(
     ClusterForm {
         /// The number of replicas.
         replicas: Ranged<Count>,
+        /// The initial voters.
+        voters: Replicas,
+        /// The software version with which the initial voters start.
+        version: Ranged<Count>,
         /// The minimum and maximum election timeout.
         election_timeout: TimeBounds,
         /// The heartbeat interval.

@@ -32,7 +32,7 @@ const fn quantity<U: Unit>() -> ValueKind {
 pub(crate) const TIME: ValueKind = quantity::<Time>();
 const RATE: ValueKind = quantity::<Rate>();
 const SIZE: ValueKind = quantity::<Size>();
-const COUNT: ValueKind = quantity::<Count>();
+pub(crate) const COUNT: ValueKind = quantity::<Count>();
 
 // The bounds of times are in nanoseconds.
 const MS: i128 = 1_000_000;

@@ -59,6 +59,7 @@ pub mod library;
 mod lint;
 pub mod load;
 mod matrix;
+mod membership;
 mod message_fault_form;
 pub mod message_kinds;
 pub mod model;

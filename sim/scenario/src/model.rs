@@ -12,7 +12,8 @@ use crate::form::{
     NetworkForm, Repro, WorkloadForm,
 };
 use crate::select::ReplicaSelection;
-use crate::step_form::{FaultForm, HealScopeForm};
+pub use crate::step_form::FaultForm;
+use crate::step_form::HealScopeForm;
 use crate::subject_form::SubjectSettings;
 use crate::units::{Count, Time};
 use crate::value::{Choice, Ranged};
@@ -221,6 +222,15 @@ pub enum Condition {
     Operations(Ranged<Count>),
     /// The number of committed slots that the replica's disk lacks is in this range.
     Lag(Node, SlotRange),
+    /// The cluster has this configuration. At least one part is set.
+    Configuration {
+        /// The voters.
+        voters: Option<ReplicaSelection>,
+        /// The learners.
+        learners: Option<ReplicaSelection>,
+        /// The cluster version.
+        version: Option<Ranged<Count>>,
+    },
 }
 
 /// The source of random faults during the fault phase.

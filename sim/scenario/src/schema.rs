@@ -228,8 +228,8 @@ fn replicas() -> Value {
     json!({ "anyOf": [
         matching(&word),
         { "type": "integer", "minimum": 1, "maximum": REPLICAS_MAX },
-        list(&matching(&replica())),
-    ] })
+        // An empty list is valid for learners.
+{ "type": "array", "uniqueItems": true, "items": matching(&replica()) }, ] })
 }
 
 /// Returns the file name prefixes of all systems under test.

@@ -29,7 +29,7 @@ pub enum ReplicaSelection {
     Leader,
     /// All replicas except the leader that an earlier step selected, or else the current leader.
     Others,
-    /// The first running replica after the leader, in order of replica number.
+    /// The first running voter after the leader, in order of replica number.
     Follower,
     /// A random minority of the largest size.
     Minority,
@@ -43,6 +43,12 @@ pub enum ReplicaSelection {
     Laggards,
     /// The replica that holds the last intact copy of a chosen value.
     LastHolder,
+    /// The voters of the newest committed configuration.
+    Voters,
+    /// The learners of the newest committed configuration.
+    Learners,
+    /// The machines that are neither voters nor learners of that configuration.
+    Spares,
     /// This many random replicas.
     Count(Ranged<Count>),
     /// The named replicas, sorted and without duplicates.
@@ -65,6 +71,9 @@ impl Keyword for ReplicaSelection {
         ("acknowledgers", Self::Acknowledgers),
         ("laggards", Self::Laggards),
         ("last-holder", Self::LastHolder),
+        ("voters", Self::Voters),
+        ("learners", Self::Learners),
+        ("spares", Self::Spares),
     ];
 }
 
@@ -81,6 +90,9 @@ pub const PARTITION_ROLES: &[&str] = &[
     "acknowledgers",
     "laggards",
     "last-holder",
+    "voters",
+    "learners",
+    "spares",
 ];
 
 fn unknown(text: &str) -> Diagnostic {
@@ -171,6 +183,12 @@ impl ReplicaSelection {
         }
         nodes.sort_unstable();
         Ok(Self::Nodes(nodes))
+    }
+
+    /// Returns whether this is `[]`, which is valid only for learners.
+    #[must_use]
+    pub const fn is_empty_list(&self) -> bool {
+        matches!(self, Self::Nodes(nodes) if nodes.is_empty())
     }
 
     /// Calls `visit` for this selection and, recursively, for each option of a pick.

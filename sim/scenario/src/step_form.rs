@@ -12,7 +12,7 @@ use toml::Spanned;
 use crate::client_step_form::{ExpectForm, InvokeForm};
 use crate::fault_form::{
     BitRotForm, ClockDriftForm, ClockJumpForm, ClogForm, FailureForm, KillForm, PartitionValue,
-    PauseForm, PowerLossForm, ShortForm, SlowForm, SlowLinkForm, TargetForm,
+    PauseForm, PowerLossForm, ReconfigureForm, ShortForm, SlowForm, SlowLinkForm, TargetForm,
 };
 use crate::key_types::{Key, ValueKind};
 use crate::keys::SHAPES;
@@ -22,7 +22,7 @@ use crate::message_fault_form::{
 };
 use crate::message_kinds::MessageKinds;
 use crate::select::{ReplicaSelection, SideMember};
-use crate::units::Time;
+use crate::units::{Count, Time};
 use crate::value::{Keyword, Ranged};
 
 macro_rules! fault_verbs {
@@ -266,7 +266,7 @@ fault_verbs! {
     /// campaign = "follower"
     /// ```
     campaign "campaign" => Campaign(ShortForm<TargetForm>),
-        ValueKind::ReplicasOr(&tables::TARGET), ["elect", "election", "transfer-leader", "timeout-now"];
+        ValueKind::ReplicasOr(&tables::TARGET), ["elect", "election", "timeout-now"];
 
     /// Tells replicas to take an extra snapshot. Instantaneous.
     ///
@@ -280,6 +280,95 @@ fault_verbs! {
     /// ```
     snapshot "snapshot" => Snapshot(ShortForm<TargetForm>),
         ValueKind::ReplicasOr(&tables::TARGET), ["checkpoint", "compact"];
+
+    /// Makes the operator change the members of the cluster. Instantaneous.
+    ///
+    /// Write at least one of `voters`, `learners`, `add` and `remove`. The operator repeats its
+    /// request until the change is complete, until a later `reconfigure` supersedes it, or until
+    /// the heal. The script does not wait: use `expect`. A machine whose member was removed
+    /// returns as a new member with an empty disk.
+    ///
+    /// ```toml
+    /// [cluster]
+    /// replicas = 5
+    /// voters = ["r1", "r2", "r3"]
+    ///
+    /// [[step]]
+    /// at = "2s"
+    /// reconfigure = { voters = ["r2", "r3", "r4"], learners = ["r5"] }
+    ///
+    /// [[step]]
+    /// expect = { voters = ["r2", "r3", "r4"], within = "5s" }
+    /// ```
+    reconfigure "reconfigure" => Reconfigure(ReconfigureForm),
+        ValueKind::Table(&tables::RECONFIGURE), ["membership", "add-member", "remove-member"];
+
+    /// Makes the operator wipe machines and add them to the cluster again as new members.
+    /// Instantaneous.
+    ///
+    /// A voter is wiped only while a majority of the voters keeps an intact disk. Otherwise the
+    /// operator waits, or removes the voter first.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// replace = "r2"
+    /// ```
+    replace "replace" => Replace(ShortForm<TargetForm>),
+        ValueKind::ReplicasOr(&tables::TARGET), ["rejoin", "replace-member"];
+
+    /// Restarts replicas with the newest version of the software. Instantaneous.
+    ///
+    /// A replica that is down gets the software for its next start.
+    ///
+    /// ```toml
+    /// [cluster]
+    /// version = 1
+    ///
+    /// [[step]]
+    /// at = "2s"
+    /// upgrade = "r1"
+    /// ```
+    upgrade "upgrade" => Upgrade(ShortForm<TargetForm>),
+        ValueKind::ReplicasOr(&tables::TARGET), ["update", "deploy"];
+
+    /// Restarts initial voters with the software of the current cluster version. Instantaneous.
+    ///
+    /// Once every initial voter has been upgraded and the operator has asked for a higher cluster
+    /// version or a membership change, the operator undoes all rollbacks and makes no more.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// rollback = "leader"
+    /// ```
+    rollback "rollback" => Rollback(ShortForm<TargetForm>),
+        ValueKind::ReplicasOr(&tables::TARGET), ["downgrade", "roll-back"];
+
+    /// Makes the operator raise the cluster version to the given value. Instantaneous.
+    ///
+    /// The operator repeats its request until the version is raised, or until the heal. The engine
+    /// must refuse while a member runs older software.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// raise-version = 2
+    /// ```
+    raise_version "raise-version" => RaiseVersion(Ranged<Count>),
+        crate::keys::COUNT, ["finalize", "cluster-version"];
+
+    /// Asks the leader once to hand the leadership to the selected replica. Instantaneous.
+    ///
+    /// Of several selected replicas, the first that does not lead is used.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// transfer = "follower"
+    /// ```
+    transfer "transfer" => Transfer(ShortForm<TargetForm>),
+        ValueKind::ReplicasOr(&tables::TARGET), ["transfer-leader", "hand-over", "step-down"];
 
     /// Makes fsyncs fail with an I/O error.
     ///
@@ -428,6 +517,21 @@ fault_verbs! {
     disk_loss "disk-loss" => DiskLoss(ShortForm<TargetForm>),
         ValueKind::ReplicasOr(&tables::BUDGETED_TARGET), ["lost-disk", "wipe", "new-disk", "disk-lost"];
 
+    /// Kills initial voters and formats their disks again under their old identity, as a careless
+    /// operator would. They restart when the fault ends, and the engine must refuse them.
+    ///
+    /// No engine can recognise a disk that it has never heard from. The fault therefore has no
+    /// effect unless every other member has an intact disk and knows the old one.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "1s"
+    /// reformat = "r3"
+    /// ```
+    reformat "reformat" => Reformat(ShortForm<TargetForm>),
+        ValueKind::ReplicasOr(&tables::BUDGETED_TARGET), ["reinstall", "amnesia"];
+
     /// Steps wall clocks forwards or backwards. Monotonic clocks are not affected. Instantaneous.
     ///
     /// ```toml
@@ -457,6 +561,12 @@ impl FaultForm {
             self,
             Self::Campaign(_)
                 | Self::Snapshot(_)
+                | Self::Reconfigure(_)
+                | Self::Replace(_)
+                | Self::Upgrade(_)
+                | Self::Rollback(_)
+                | Self::RaiseVersion(_)
+                | Self::Transfer(_)
                 | Self::BitRot(_)
                 | Self::SectorError(_)
                 | Self::MisdirectedWrite(_)
@@ -470,7 +580,11 @@ impl FaultForm {
     pub const fn destroys_data(&self) -> bool {
         matches!(
             self,
-            Self::BitRot(_) | Self::SectorError(_) | Self::MisdirectedWrite(_) | Self::DiskLoss(_)
+            Self::BitRot(_)
+                | Self::SectorError(_)
+                | Self::MisdirectedWrite(_)
+                | Self::DiskLoss(_)
+                | Self::Reformat(_)
         )
     }
 
@@ -513,8 +627,15 @@ impl FaultForm {
             Self::Kill(form) => form.0.replicas.each(visit),
             Self::PowerLoss(form) => form.0.replicas.each(visit),
             Self::Pause(form) => form.0.replicas.each(visit),
+            Self::Reconfigure(form) => form.selections().for_each(|select| select.each(visit)),
+            Self::RaiseVersion(_) => {}
             Self::Campaign(form)
             | Self::Snapshot(form)
+            | Self::Replace(form)
+            | Self::Reformat(form)
+            | Self::Upgrade(form)
+            | Self::Rollback(form)
+            | Self::Transfer(form)
             | Self::DiskFull(form)
             | Self::DiskStall(form)
             | Self::MisdirectedWrite(form)

@@ -233,6 +233,9 @@ impl StepConverter<'_> {
                     | ReplicaSelection::Minority
                     | ReplicaSelection::Majority
                     | ReplicaSelection::Core
+                    | ReplicaSelection::Voters
+                    | ReplicaSelection::Learners
+                    | ReplicaSelection::Spares
             )
         };
         if fault.destroys_data() && !self.unlimited && selects.iter().any(is_role) {
@@ -258,6 +261,8 @@ impl StepConverter<'_> {
                 self.check_partition(&form.0, place);
                 self.check_trigger(form.0.when.as_ref(), place);
             }
+            FaultForm::Reconfigure(form) => self.check_reconfigure(form, place),
+            FaultForm::RaiseVersion(version) => self.check_raise(version, place),
             FaultForm::Clog(form) => self.check_trigger(form.when.as_ref(), place),
             FaultForm::SlowLink(form) => self.check_trigger(form.when.as_ref(), place),
             FaultForm::Kill(form) => {

@@ -303,6 +303,8 @@ impl Keyword for Trigger {
     const WORDS: &'static [(&'static str, Self)] = &[
         ("completes-quorum", Self::CompletesQuorum),
         ("first-ack", Self::FirstAck),
+        ("change-proposed", Self::ChangeProposed),
+        ("change-applied", Self::ChangeApplied),
     ];
 }
 

@@ -1,5 +1,7 @@
 //! Decides whether a scenario applies to a system under test.
 
+mod membership;
+
 use std::collections::BTreeSet;
 
 use synod_adapter::assumptions::{majorities, missing_for_quorum};
@@ -45,6 +47,7 @@ pub fn scenarios_for_other_engines<'s>(
 /// - `subject` has no bug named `bug`.
 /// - The scenario violates the engine's assumptions, but `subject` declares none.
 /// - The scenario uses an option, an operation or a cluster size that `subject` does not support.
+/// - The scenario changes members or versions in a way that `subject` does not support.
 /// - A generic script assumes majority quorums, but some majority is not a quorum of `subject`.
 /// - An expectation depends on a fault whose target cannot be identified in `subject`.
 #[must_use]
@@ -114,6 +117,9 @@ pub fn why_inapplicable(
         ));
     }
     let plan = draw(scenario, 0);
+    if let Some(reason) = membership::unsupported(subject, scenario, &plan) {
+        return Some(format!("{} {reason}", scenario.name));
+    }
     let is_generic = scenario.subject.is_none() && scenario.repro.is_none();
     if is_generic && assumes_majority_quorums(&plan, subject) {
         return Some(format!(

@@ -285,6 +285,8 @@ pub fn fault_has_target(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> boo
     let hides_storage = subject.is_some_and(|subject| !subject.shows_media());
     let can_campaign = subject.is_none_or(Subject::campaigns_when_asked);
     let can_snapshot = subject.is_none_or(Subject::snapshots_when_asked);
+    let can_transfer = subject.is_none_or(Subject::transfers_leadership);
+    let reconfigures = subject.is_none_or(Subject::reconfigures);
     let has_leader = subject.is_none_or(Subject::has_leader);
     move |fault| {
         let needs_reader =
@@ -292,11 +294,13 @@ pub fn fault_has_target(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> boo
         let is_unsupported = match fault {
             Fault::Campaign(_) => !can_campaign,
             Fault::Snapshot(_) => !can_snapshot,
+            Fault::Transfer(_) => !can_transfer,
             _ => false,
         };
         let never_triggers = match fault.trigger() {
             Some(Trigger::CompletesQuorum) => hides_storage,
             Some(Trigger::FirstAck) => !has_leader,
+            Some(Trigger::ChangeProposed | Trigger::ChangeApplied) => !reconfigures,
             _ => false,
         };
         !(has_none_of(fault.message_kinds())

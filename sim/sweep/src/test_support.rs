@@ -169,6 +169,8 @@ pub fn plan(scenario: &str, seed: u64) -> Plan {
         scenario: scenario.to_owned(),
         seed,
         cluster: Cluster {
+            voters: None,
+            version: None,
             replicas: 3,
             knobs: EngineSettings::default(),
         },

@@ -4,12 +4,16 @@
 pub(crate) mod bug_info;
 pub(crate) mod client_codec;
 mod events;
+mod operator;
 mod probe;
 pub mod reader;
+
+use std::ops::RangeInclusive;
 
 use synod_adapter::event::Event;
 use synod_adapter::fact::{Fact, value_hash};
 use synod_adapter::ids::{Client, Node};
+use synod_adapter::membership::{Deployment, MemberStatus};
 use synod_adapter::process::{
     BugInfo, ClientCodec, FactLevel, Input, Now, Output, ProbeLevel, Process, Reader, Setup,
     Subject,
@@ -20,6 +24,7 @@ use synod_engine::fact::Fact as EngineFact;
 use synod_engine::ids::{Ballot, ClientAddr, ClusterId, NodeId};
 use synod_engine::io;
 use synod_engine::key_value::KeyValue;
+use synod_engine::membership::ClusterVersion;
 use synod_engine::node::Node as EngineNode;
 use synod_engine::options::Options;
 use synod_engine::probe::Probe;
@@ -43,16 +48,45 @@ impl Subject for Synod {
     }
 
     fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
-        EngineNode::<KeyValue, ()>::format(&config(setup, node))
+        self.format_founder(setup, node, &default_deployment(setup))
+    }
+
+    fn format_founder(
+        &self,
+        setup: &Setup,
+        node: Node,
+        deployment: &Deployment,
+    ) -> Vec<(FileName, Vec<u8>)> {
+        EngineNode::<KeyValue, ()>::format(&config(setup, node, deployment))
+    }
+
+    fn format_new_member(
+        &self,
+        setup: &Setup,
+        node: Node,
+        deployment: &Deployment,
+    ) -> Vec<(FileName, Vec<u8>)> {
+        EngineNode::<KeyValue, ()>::format_new_member(&config(setup, node, deployment))
     }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
-        let config = config(setup, node);
+        self.make_deployed(setup, node, &default_deployment(setup))
+    }
+
+    fn make_deployed(
+        &self,
+        setup: &Setup,
+        node: Node,
+        deployment: &Deployment,
+    ) -> Box<dyn Process> {
+        let (config, options) = (config(setup, node, deployment), options(deployment));
         let bug = setup.bug.as_deref().and_then(Bug::named);
         // Each probe type instantiates the engine again, so only two types are used.
         match (setup.probe, bug) {
-            (ProbeLevel::Nothing, _) | (ProbeLevel::BugsOnly, None) => new_process(config, ()),
-            (level, bug) => new_process(config, SimProbe::new(level, bug)),
+            (ProbeLevel::Nothing, _) | (ProbeLevel::BugsOnly, None) => {
+                new_process(config, options, ())
+            }
+            (level, bug) => new_process(config, options, SimProbe::new(level, bug)),
         }
     }
 
@@ -89,6 +123,30 @@ impl Subject for Synod {
         true
     }
 
+    fn reconfigures(&self) -> bool {
+        true
+    }
+
+    fn has_learners(&self) -> bool {
+        true
+    }
+
+    fn refuses_reformatted_disks(&self) -> bool {
+        true
+    }
+
+    fn versions(&self) -> RangeInclusive<u32> {
+        ClusterVersion::FIRST.0.into()..=ClusterVersion::LATEST.0.into()
+    }
+
+    /// The engine numbers its founders from 0, and a ballot names its owner by that number.
+    fn check_founders(&self, founders: &[Node]) -> Result<(), String> {
+        if (0..).zip(founders).all(|(number, node)| node.0 == number) {
+            return Ok(());
+        }
+        Err("its initial voters must be r1 to rN, without gaps".to_owned())
+    }
+
     fn is_probe_independent(&self) -> bool {
         true
     }
@@ -110,12 +168,27 @@ impl Subject for Synod {
     }
 }
 
-fn config(setup: &Setup, node: Node) -> Config {
+/// Returns the deployment in which every replica is a founder and runs the newest software.
+fn default_deployment(setup: &Setup) -> Deployment {
+    Deployment::new(
+        (0..setup.replicas).map(Node).collect(),
+        ClusterVersion::LATEST.0.into(),
+    )
+}
+
+fn options(deployment: &Deployment) -> Options {
+    if deployment.version == u32::from(ClusterVersion::FIRST.0) {
+        return Options::first_version();
+    }
+    Options::default()
+}
+
+fn config(setup: &Setup, node: Node, deployment: &Deployment) -> Config {
     let knobs = &setup.knobs;
     Config {
         cluster: ClusterId(setup.cluster),
         node: NodeId(node.0),
-        nodes: setup.replicas,
+        nodes: u8::try_from(deployment.founders.len()).expect("at most 9 replicas"),
         window: u64::from(knobs.window),
         batch_count: knobs.batch,
         batch_bytes: (knobs.segment / 2).min(1 << 14),
@@ -170,8 +243,8 @@ struct EngineProcess<P: FactSource> {
     connections: Vec<Client>,
 }
 
-fn new_process<P: FactSource>(config: Config, probe: P) -> Box<dyn Process> {
-    let node = EngineNode::with_options(config, Options::default(), KeyValue::default(), probe);
+fn new_process<P: FactSource>(config: Config, options: Options, probe: P) -> Box<dyn Process> {
+    let node = EngineNode::with_options(config, options, KeyValue::default(), probe);
     Box::new(EngineProcess {
         node: node.expect("the scenario's engine settings are valid"),
         connections: Vec::new(),
@@ -207,6 +280,15 @@ impl<P: FactSource> Process for EngineProcess<P> {
             },
             Input::Campaign => io::Input::Campaign,
             Input::Snapshot => io::Input::Snapshot,
+            Input::Operator(command) => {
+                let connections = &self.connections;
+                return operator::execute(
+                    &mut self.node,
+                    now,
+                    command,
+                    &mut OutputSink { out, connections },
+                );
+            }
             Input::Deadline => io::Input::Deadline,
             Input::Disk { op, result } => io::Input::Disk { op, result },
             // The engine uses datagrams, so it gets no connection events.
@@ -240,6 +322,10 @@ impl<P: FactSource> Process for EngineProcess<P> {
 
     fn known_files(&self) -> Option<Vec<FileName>> {
         self.node.known_files()
+    }
+
+    fn membership(&self) -> Option<MemberStatus> {
+        operator::status(&self.node)
     }
 
     fn accounted_bytes(&self) -> u64 {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use synod_adapter::fault_model::FaultModel;
 use synod_adapter::ids::Node;
+use synod_adapter::membership::Deployment;
 use synod_adapter::process::{ProbeLevel, Setup, Subject};
 use synod_adapter::time::Span;
 use synod_scenario::fault::{Fault, Partition};
@@ -73,6 +74,26 @@ impl RunConfig {
 
     pub fn replicas(&self) -> impl Iterator<Item = Node> + Clone + use<> {
         (0..self.plan.cluster.replicas).map(Node)
+    }
+
+    /// Returns the deployment of a replica whose software has `version`.
+    pub fn deployment(&self, version: u32) -> Deployment {
+        Deployment::new(self.plan.cluster.founders(), version)
+    }
+
+    pub fn is_founder(&self, node: Node) -> bool {
+        let voters = self.plan.cluster.voters.as_ref();
+        voters.is_none_or(|voters| voters.contains(&node))
+    }
+
+    pub fn newest_version(&self) -> u32 {
+        *self.subject.versions().end()
+    }
+
+    /// Returns the version of the software with which `node` starts the run.
+    pub fn initial_version(&self, node: Node) -> u32 {
+        let planned = self.plan.cluster.version.filter(|_| self.is_founder(node));
+        planned.unwrap_or_else(|| self.newest_version())
     }
 
     /// Returns the number of clients that the workload and the script use, and at least 1.

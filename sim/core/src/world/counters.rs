@@ -84,6 +84,20 @@ counted! {
         Campaign = "campaign",
         /// A replica reacted to a `snapshot` command.
         Snapshot = "snapshot",
+        /// A membership change took effect.
+        Reconfigure = "reconfigure",
+        /// The operator formatted a disk for a new member.
+        Replace = "replace",
+        /// A founder's disk was formatted again under its old identity.
+        Reformat = "reformat",
+        /// A replica got the newest software.
+        Upgrade = "upgrade",
+        /// A replica got older software.
+        Rollback = "rollback",
+        /// The cluster version rose.
+        RaiseVersion = "raise-version",
+        /// A leader received a `transfer` command.
+        Transfer = "transfer",
         /// An input was delayed because its process was paused.
         Pause = "pause",
         /// The first step after a pause used a clock reading from before the pause.
@@ -132,6 +146,22 @@ counted! {
         Elected = "elected",
         /// A deposed replica still acted as leader while the leader of a higher ballot was running.
         TwoLeadersAlive = "two-leaders-alive",
+        /// The receiver of a `transfer` became leader within the minimum election timeout.
+        LeadershipTransferred = "leadership-transferred",
+        /// The engine reported that a membership change is complete.
+        ChangeCompleted = "change-completed",
+        /// A different replica became leader while a proposed membership change was undecided.
+        LeaderChangedDuringChange = "leader-changed-during-change",
+        /// A replica received a membership change that names an earlier epoch.
+        StaleChangeSent = "stale-change-sent",
+        /// A membership change removed the leader from the voters.
+        LeaderRemoved = "leader-removed",
+        /// A membership change made a learner a voter.
+        LearnerPromoted = "learner-promoted",
+        /// A membership change kept none of the voters.
+        DisjointChange = "disjoint-change",
+        /// The membership changed while a replica was repairing its log, and the repair finished.
+        RepairedAcrossChange = "repaired-across-change",
         /// A recovery truncated a torn write at the end of the log.
         TornTailCut = "torn-tail-cut",
         /// A recovery found committed slots on disk.
@@ -186,6 +216,7 @@ impl Milestone {
         match self {
             Self::LeaderChanged | Self::Elected | Self::TwoLeadersAlive => subject.has_leader(),
             Self::Campaigned => subject.has_leader() && subject.reader().is_some(),
+            Self::LeadershipTransferred => subject.transfers_leadership(),
             Self::SessionReopened => subject.dialect().register(0).is_some(),
             _ => !self.is_seen_in_facts() || subject.tells_facts() == FactLevel::All,
         }
@@ -200,6 +231,7 @@ impl Milestone {
             Self::TornTailCut
                 | Self::RecoveredWithLog
                 | Self::SnapshotInstalled
+                | Self::RepairedAcrossChange
                 | Self::InstalledBeforeVotes
                 | Self::FellBack
                 | Self::TransferResumed

@@ -30,6 +30,7 @@ pub(super) enum DigestTag {
     DiskLost,
     Connected,
     Disconnected,
+    Operator,
 }
 
 /// The digest of the events so far.

@@ -62,6 +62,8 @@ struct ReplicaFaults {
     unread: u32,
     /// The time at which the whole disk was last lost.
     lost: Option<Instant>,
+    /// Whether an earlier member's disk in this machine was corrupted or lost.
+    had_earlier_fault: bool,
 }
 
 /// The disk faults that were injected at each replica.
@@ -74,7 +76,7 @@ pub struct InjectedFaultLog {
 
 impl ReplicaFaults {
     const fn was_damaged(&self) -> bool {
-        self.lost.is_some() || !self.damaged.is_empty()
+        self.lost.is_some() || !self.damaged.is_empty() || self.had_earlier_fault
     }
 }
 
@@ -113,6 +115,15 @@ impl InjectedFaultLog {
     /// Records the loss of the whole disk.
     pub fn record_disk_loss(&mut self, node: Node, time: Instant) {
         self.record(node).lost = Some(time);
+    }
+
+    /// Records that `node` holds a new member, which the faults of the old disk do not excuse.
+    /// `had_fault` says whether there were any.
+    pub fn record_new_disk(&mut self, node: Node, had_fault: bool) {
+        *self.record(node) = ReplicaFaults {
+            had_earlier_fault: had_fault,
+            ..ReplicaFaults::default()
+        };
     }
 
     /// Marks all corruption of `node` as gone unless it is in `flaws`, the sorted result of

@@ -12,6 +12,7 @@
 //! | `Clients` | the workload, retries and the operation history |
 //! | `ClientChecks` | requests that liveness checks and audits make |
 //! | `Nemesis` | the faults that are in effect |
+//! | `Operator` | membership changes, upgrades, and the configurations that replicas report |
 //! | `Script` | progress through the scenario's script |
 //! | `Trackers` | leaders, accepts and durable slots, derived from messages and disks |
 //! | `Instrumentation` | replica state that the engine reports about itself |
@@ -49,6 +50,7 @@ pub(crate) mod leaked_files;
 mod machine;
 mod nemesis;
 mod network;
+pub mod operator;
 mod overrides;
 pub mod ping_benchmark;
 pub(crate) mod quorum_audit;

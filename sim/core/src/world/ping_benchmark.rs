@@ -35,6 +35,8 @@ pub fn plan(seed: u64) -> Plan {
         scenario: "ping".to_owned(),
         seed,
         cluster: Cluster {
+            voters: None,
+            version: None,
             replicas: 5,
             knobs: EngineSettings::default(),
         },

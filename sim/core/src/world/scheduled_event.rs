@@ -162,6 +162,8 @@ pub(super) enum ScheduledEvent {
     Session(SessionTimer),
     /// A replica may be able to take its queued operator commands.
     Commands(Node),
+    /// The operator's poll timer fires.
+    Operator,
     /// A client's timer fires.
     Client(u16),
     /// The fault at this index of `Plan::nemesis` starts.

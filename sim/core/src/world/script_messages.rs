@@ -11,6 +11,7 @@ use synod_scenario::client_step_form::SlotRange;
 use synod_scenario::fault::ReplicaTarget;
 use synod_scenario::plan::Expectation;
 
+use super::operator::log::MembershipLog;
 use super::quorum_audit::format_nodes;
 
 /// The state that was found when an expectation failed.
@@ -27,6 +28,8 @@ pub(super) enum Observed<'a> {
     Operations(u64),
     /// The most recent leader.
     Leader(Option<Node>),
+    /// The operator's record of the membership.
+    Membership(&'a MembershipLog),
 }
 
 /// Returns the message for an `expect` step whose condition does not hold.
@@ -48,6 +51,7 @@ pub(super) fn unmet(
         Observed::Lag(slots) => format!("; it lacks {slots}"),
         Observed::Operations(count) => format!("; {count} were answered"),
         Observed::Leader(Some(leader)) => format!("; the most recent leader is {leader}"),
+        Observed::Membership(log) => describe_membership(log),
         Observed::Leader(None) => "; no replica has been leader".to_owned(),
     };
     format!("expected {}{period}{observed}", describe(expectation))
@@ -82,6 +86,23 @@ fn describe(expectation: &Expectation) -> String {
         Expectation::CaughtUp(target) => format!("{} to be caught up", replicas(target)),
         Expectation::Halted(target) => format!("{} to have halted", replicas(target)),
         Expectation::Ready(target) => format!("{} to be ready", replicas(target)),
+        Expectation::Configuration(expected) => {
+            let list = |role, who: &Option<ReplicaTarget>| match replicas(who.as_ref()?) {
+                names if names.is_empty() => Some(format!("no {role}")),
+                names => Some(format!("the {role} to be {names}")),
+            };
+            let version = expected.version.map(|it| format!("cluster version {it}"));
+            let parts = [
+                list("voters", &expected.voters),
+                list("learners", &expected.learners),
+                version,
+            ];
+            parts
+                .into_iter()
+                .flatten()
+                .collect::<Vec<_>>()
+                .join(" and ")
+        }
         Expectation::Operations(count) => format!("{count} operations to be answered"),
         Expectation::Lag { node, slots } => {
             format!(
@@ -90,6 +111,19 @@ fn describe(expectation: &Expectation) -> String {
             )
         }
     }
+}
+
+fn describe_membership(log: &MembershipLog) -> String {
+    let latest = log.latest();
+    let remark = match latest.members().find(|member| !log.holds(*member)) {
+        Some(member) => format!(", and {member} has lost its disk"),
+        None if !log.is_complete() => ", and the change is not complete".to_owned(),
+        None => String::new(),
+    };
+    format!(
+        "; the cluster is at version {} in {latest}{remark}",
+        latest.version
+    )
 }
 
 fn replicas(target: &ReplicaTarget) -> String {
@@ -102,6 +136,9 @@ fn replicas(target: &ReplicaTarget) -> String {
         ReplicaTarget::Acknowledgers(_) => "the acknowledgers",
         ReplicaTarget::Laggards(_) => "the laggards",
         ReplicaTarget::LastHolder => "the last holder",
+        ReplicaTarget::Voters => "the voters",
+        ReplicaTarget::Learners => "the learners",
+        ReplicaTarget::Spares => "the spares",
     };
     role.to_owned()
 }

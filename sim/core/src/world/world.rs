@@ -26,6 +26,7 @@ use super::fencing_audit::{FencingFault, FencingSample};
 use super::injected_faults::{InjectedFaultLog, RequiredAvailability};
 use super::io_windows::IoWindowTracker;
 use super::leaked_files::LeakedFiles;
+use super::operator::log::MembershipLog;
 use super::quorum_audit::QuorumReadResult;
 use super::script_cursor::ExpectationFilter;
 use super::simulation::{DynSimulation, Simulation};
@@ -223,6 +224,12 @@ impl<O: Observer> World<O> {
     #[must_use]
     pub const fn expectations_checked(&self) -> u64 {
         self.sim.script.judged
+    }
+
+    /// Returns the initial voters, the changes that the operator has requested, and their outcome.
+    #[must_use]
+    pub const fn membership(&self) -> &MembershipLog {
+        &self.sim.operator.log
     }
 
     /// Returns whether the fault phase is over.

@@ -4,6 +4,7 @@ use synod_linearizability::history::operation::Action;
 
 use super::faults::TARGET;
 use super::{COUNT, MS, TIME, TIME_MAX};
+use crate::constants::VERSION_MAX;
 use crate::fault::FaultBudget;
 use crate::key_types::{Key, Table, ValueKind, concat_keys, keys, keywords};
 use crate::step_form::{FAULT_KEYS, HealScopeForm};
@@ -147,6 +148,14 @@ static EXPECT: Table = Table::new(
 
         /// Condition: a replica's disk lacks a given number of committed slots.
         "lag": ValueKind::Table(&LAG);
+        /// Condition: exactly these replicas are the voters, the last change is complete, and no
+        /// member waits to be replaced. May be combined with `learners` and `version`.
+        "voters": ValueKind::Replicas;
+        /// Condition: exactly these replicas are the learners, and the last change is complete.
+        /// Write `[]` for none.
+        "learners": ValueKind::Replicas;
+        /// Condition: the highest cluster version that any replica has reported is this value.
+        "version": COUNT, bounded(1, VERSION_MAX as i128, "a version is 1 to 65,535");
 
         /// The time within which the condition must become true.
         ///
@@ -239,8 +248,8 @@ pub static NEMESIS: Table = Table::new(
         /// unless the section has only `budget`.
         "every": TIME, bounded(MS, TIME_MAX, "faults are at least 1ms apart");
 
-        /// The fault budget: the limit on `bit-rot`, `sector-error`, `misdirected-write` and
-        /// `disk-loss`, in both the nemesis and the script.
+        /// The fault budget: the limit on `bit-rot`, `sector-error`, `misdirected-write`,
+        /// `disk-loss` and `reformat`, in both the nemesis and the script.
         ///
         /// - `survivable`: These faults affect only a minority of replicas, which is drawn before
         ///   the run from outside `heal.core`. The cluster must recover.

@@ -36,12 +36,16 @@ pub static WHEN: Table = Table::new(
         /// Default: every file
         "file": ValueKind::FilePrefix;
 
-        /// Fires just before a replica sends a particular protocol message.
+        /// Fires just before a replica takes a particular protocol step.
         ///
         /// - `completes-quorum`: The accept acknowledgement that would complete a quorum for a
         ///   slot.
         /// - `first-ack`: The first successful reply to a client after a change of leader. It does
         ///   not fire for the first leader of a run.
+        /// - `change-proposed`: A leader's next message or disk operation after the step in which
+        ///   it proposed or recovered a membership change.
+        /// - `change-applied`: A replica's first message or disk operation after it has applied a
+        ///   membership change.
         "moment": ValueKind::Words(keywords!(Trigger));
     },
 );
@@ -193,6 +197,35 @@ const REPLICAS: &[Key] = keys! {
 };
 
 pub static TARGET: Table = Table::new("a key of this action", REPLICAS);
+
+pub static RECONFIGURE: Table = Table::new(
+    "a key of `reconfigure`",
+    keys! {
+        /// The new voters.
+        ///
+        /// Default: the voters that the operator last asked for
+        "voters": ValueKind::Replicas;
+        /// The new learners, or `[]` for none. A voter that is selected here is demoted, unless
+        /// `voters` or `add` selects it too.
+        ///
+        /// Default: none if `voters` is set, and otherwise the learners that the operator last
+        /// asked for
+        "learners": ValueKind::Replicas;
+        /// Spares to add as voters, or learners to promote.
+        "add": ValueKind::Replicas;
+        /// Voters or learners to remove. A change that would leave no voter is skipped.
+        "remove": ValueKind::Replicas;
+        /// Whether the engine must make the change even if the new voters have no reachable quorum.
+        ///
+        /// Default: `false`
+        "force": ValueKind::Flag;
+        /// Whether the operator powers off the removed machines as soon as the engine reports the
+        /// change as complete. They stay off, also after the heal, unless they are added again.
+        ///
+        /// Default: `false`
+        "shut-down": ValueKind::Flag;
+    },
+);
 
 const CRASH_POINT: &[Key] = keys! {
     /// The point in the replica's execution at which it crashes. Cannot be combined with `when`.

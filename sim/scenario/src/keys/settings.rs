@@ -3,6 +3,7 @@
 use synod_adapter::ids::REPLICAS_MAX;
 
 use super::{COUNT, HOUR, MS, RATE, SECOND, SIZE, TIME, TIME_MAX, quantity};
+use crate::constants::VERSION_MAX;
 use crate::fault::NonCoreFault;
 use crate::key_types::{Table, UnitInfo, ValueKind, keys, keywords};
 use crate::names::NameCategory;
@@ -19,6 +20,16 @@ pub static CLUSTER: Table = Table::new(
         ///
         /// Default: `3`
         "replicas": COUNT, bounded(1, REPLICAS_MAX as i128, "a cluster has 1 to 9 replicas");
+        /// The initial voters. The other replicas are spare machines, which run but are not members
+        /// until `reconfigure` adds them. The built-in engine needs `r1` to `rN`, without gaps.
+        ///
+        /// Default: every replica
+        "voters": ValueKind::Order;
+        /// The version of the software with which the initial voters start. Spares and new members
+        /// always run the newest version.
+        ///
+        /// Default: the newest version of the system under test
+        "version": COUNT, bounded(1, VERSION_MAX as i128, "a version is 1 to 65,535");
 
         /// The minimum and maximum election timeout, written as a range. The engine receives both
         /// ends and randomises each timeout between them.

@@ -19,7 +19,7 @@ use crate::workload;
 /// A fault of a step or of the nemesis, with its span in the source.
 pub(super) struct WrittenFault<'a> {
     pub fault: FaultForm,
-    place: Range<usize>,
+    pub place: Range<usize>,
     hold: &'a Maybe<Ranged<Time>>,
 }
 
@@ -148,7 +148,10 @@ impl FaultLint<'_> {
         // With a hold of 0 these restart the replica at once, which is a valid fault.
         let restarts = matches!(
             fault,
-            FaultForm::Kill(_) | FaultForm::PowerLoss(_) | FaultForm::DiskLoss(_)
+            FaultForm::Kill(_)
+                | FaultForm::PowerLoss(_)
+                | FaultForm::DiskLoss(_)
+                | FaultForm::Reformat(_)
         );
         if !restarts && !fault.is_instant() && hold.get_ref().max() == 0 {
             let title = "the fault's `hold` is zero";

@@ -5,6 +5,7 @@
 
 mod adjustments;
 mod faults;
+mod membership;
 mod script;
 
 use toml::Spanned;
@@ -24,6 +25,7 @@ pub(super) fn apply(file: &mut FileForm, source: &Source) -> Vec<Problem> {
     // A reproducer holds drawn values, and a draw such as a rate of 0% is not a mistake.
     if file.repro.is_none() {
         faults::check(file, source, &mut warnings);
+        membership::check(file, &mut warnings);
         script::check(file, source, &mut warnings);
         warnings.extend(too_few_events(file));
         warnings.extend(scrub_milestone_without_scrub(file));

@@ -15,11 +15,12 @@ use crate::form::{Maybe, MixForm, WorkloadForm};
 use crate::model::{Condition, Expect, Scenario, Verb as ScenarioVerb, When as ScenarioWhen};
 use crate::plan::budget::Budget;
 use crate::plan::entries::{self, EntryDraw};
-use crate::plan::faults::Targets;
+use crate::plan::faults::{Targets, draw_version};
 use crate::plan::rng::{PlanKey, PlanRng, PlanStream};
 use crate::plan::{
-    Checks, Clock, Cluster, Disk, Distribution, Expectation, ExpectedOutcome, Heal, HealScope,
-    Network, OperationMix, Plan, RunLimits, Step, TimedFault, Verb, When, Workload, timeline,
+    Checks, Clock, Cluster, Disk, Distribution, Expectation, ExpectedConfiguration,
+    ExpectedOutcome, Heal, HealScope, Network, OperationMix, Plan, RunLimits, Step, TimedFault,
+    Verb, When, Workload, timeline,
 };
 use crate::step_form::HealScopeForm;
 use crate::units::{Count, Size, Unit};
@@ -89,7 +90,7 @@ fn draw_with_nemesis_entries(scenario: &Scenario, seed: u64) -> (Plan, Vec<(Faul
             .clone(),
         seed,
         strategy: draw_choice(&scenario.strategy, PlanKey::Strategy, dice),
-        cluster: Cluster { replicas, knobs },
+        cluster: cluster(scenario, replicas, knobs, dice),
         network,
         disk,
         clocks: clocks(scenario, replicas, dice),
@@ -163,6 +164,27 @@ fn draw_distribution(
     value.as_ref().map_or(default, |value| {
         dice.stream(place, 0).distribution(value.get_ref())
     })
+}
+
+fn cluster(
+    scenario: &Scenario,
+    replicas: u8,
+    knobs: EngineSettings,
+    dice: &mut PlanRng,
+) -> Cluster {
+    let form = &scenario.cluster;
+    let mut voters = form.voters.as_ref().map(|it| it.get_ref().0.clone());
+    if let Some(voters) = &mut voters {
+        voters.sort_unstable();
+    }
+    let version = form.version.as_ref();
+    Cluster {
+        replicas,
+        knobs,
+        voters,
+        version: version
+            .map(|it| draw_version(it.get_ref(), &mut dice.stream(PlanKey::Version, 0))),
+    }
 }
 
 fn engine_settings(scenario: &Scenario, dice: &mut PlanRng) -> EngineSettings {
@@ -621,5 +643,14 @@ fn expectation(
         Condition::CaughtUp(select) => Expectation::CaughtUp(known(select)),
         Condition::Halted(select) => Expectation::Halted(known(select)),
         Condition::Ready(select) => Expectation::Ready(known(select)),
+        Condition::Configuration {
+            voters,
+            learners,
+            version,
+        } => Expectation::Configuration(ExpectedConfiguration {
+            voters: voters.as_ref().map(known),
+            learners: learners.as_ref().map(known),
+            version: version.as_ref().map(|it| draw_version(it, die)),
+        }),
     }
 }

@@ -9,9 +9,11 @@ use synod_adapter::ids::{Client, Node};
 
 use crate::fault::{
     CrashTiming, DiskTriggerOp, Fault, LinkFault, MessageFault, MessageFilter, Partition,
-    PartitionShape, ReplicaTarget, SectorSelection, Side, Trigger,
+    PartitionShape, Reconfiguration, ReplicaTarget, SectorSelection, Side, Trigger,
 };
-use crate::fault_form::{BitRotForm, ClientAssignment, ClientShare, PartitionForm, WhenForm};
+use crate::fault_form::{
+    BitRotForm, ClientAssignment, ClientShare, PartitionForm, ReconfigureForm, WhenForm,
+};
 use crate::message_fault_form::MessageFilterForm;
 use crate::message_kinds::MessageKinds;
 use crate::plan::rng::PlanStream;
@@ -39,8 +41,13 @@ impl Targets<'_> {
         // A cluster of one or two has an empty minority, which a reproducer cannot express.
         let is_empty =
             |who: &ReplicaTarget| matches!(who, ReplicaTarget::Nodes(nodes) if nodes.is_empty());
-        self.fault(form, die)
-            .filter(|fault| !fault.any_target(is_empty))
+        let has_targets = |fault: &Fault| match fault {
+            Fault::Reconfigure(change) => change
+                .selectors()
+                .all(|(key, who)| key == "learners" || !is_empty(who)),
+            _ => !fault.any_target(is_empty),
+        };
+        self.fault(form, die).filter(has_targets)
     }
 
     fn fault(&self, form: &FaultForm, die: &mut PlanStream<'_>) -> Option<Fault> {
@@ -60,6 +67,15 @@ impl Targets<'_> {
             },
             FaultForm::Campaign(form) => Fault::Campaign(self.resolve(&form.0.replicas, die)),
             FaultForm::Snapshot(form) => Fault::Snapshot(self.resolve(&form.0.replicas, die)),
+            FaultForm::Reconfigure(form) => Fault::Reconfigure(Box::new(self.change(form, die))),
+            FaultForm::Replace(form) => Fault::Replace(self.resolve(&form.0.replicas, die)),
+            FaultForm::Reformat(form) => {
+                Fault::Reformat(self.resolve_victims(&form.0.replicas, die)?)
+            }
+            FaultForm::Upgrade(form) => Fault::Upgrade(self.resolve(&form.0.replicas, die)),
+            FaultForm::Rollback(form) => Fault::Rollback(self.resolve(&form.0.replicas, die)),
+            FaultForm::RaiseVersion(version) => Fault::RaiseVersion(draw_version(version, die)),
+            FaultForm::Transfer(form) => Fault::Transfer(self.resolve(&form.0.replicas, die)),
             FaultForm::Pause(form) => {
                 let who = self.resolve(&form.0.replicas, die);
                 if die.choice(&form.0.suspended) {
@@ -152,6 +168,19 @@ impl Targets<'_> {
         })
     }
 
+    fn change(&self, form: &ReconfigureForm, die: &mut PlanStream<'_>) -> Reconfiguration {
+        let mut resolve =
+            |select: &Option<ReplicaSelection>| Some(self.resolve(select.as_ref()?, die));
+        Reconfiguration {
+            voters: resolve(&form.voters),
+            learners: resolve(&form.learners),
+            add: resolve(&form.add),
+            remove: resolve(&form.remove),
+            force: die.choice(&form.force),
+            shut_down: die.choice(&form.shut_down),
+        }
+    }
+
     /// Resolves a selector to a list of replicas, or to a role.
     fn resolve(&self, select: &ReplicaSelection, die: &mut PlanStream<'_>) -> ReplicaTarget {
         match select {
@@ -170,6 +199,9 @@ impl Targets<'_> {
             ReplicaSelection::Acknowledgers => ReplicaTarget::Acknowledgers(self.all.to_vec()),
             ReplicaSelection::Laggards => ReplicaTarget::Laggards(self.all.to_vec()),
             ReplicaSelection::LastHolder => ReplicaTarget::LastHolder,
+            ReplicaSelection::Voters => ReplicaTarget::Voters,
+            ReplicaSelection::Learners => ReplicaTarget::Learners,
+            ReplicaSelection::Spares => ReplicaTarget::Spares,
             ReplicaSelection::Count(count) => {
                 let count = usize::try_from(
                     die.value(count)
@@ -224,7 +256,10 @@ impl Targets<'_> {
             | ReplicaTarget::Leader
             | ReplicaTarget::Others
             | ReplicaTarget::Follower
-            | ReplicaTarget::LastHolder => None,
+            | ReplicaTarget::LastHolder
+            | ReplicaTarget::Voters
+            | ReplicaTarget::Learners
+            | ReplicaTarget::Spares => None,
         }
     }
 
@@ -332,6 +367,9 @@ impl Targets<'_> {
             ReplicaSelection::Acknowledgers => ReplicaTarget::Acknowledgers(all_replicas()),
             ReplicaSelection::Laggards => ReplicaTarget::Laggards(all_replicas()),
             ReplicaSelection::LastHolder => ReplicaTarget::LastHolder,
+            ReplicaSelection::Voters => ReplicaTarget::Voters,
+            ReplicaSelection::Learners => ReplicaTarget::Learners,
+            ReplicaSelection::Spares => ReplicaTarget::Spares,
             ReplicaSelection::Nodes(nodes) => ReplicaTarget::Nodes(nodes.clone()),
         }
     }
@@ -396,6 +434,11 @@ impl Targets<'_> {
 /// Returns the replicas of the largest possible cluster.
 fn all_replicas() -> Vec<Node> {
     (0..REPLICAS_MAX).map(Node).collect()
+}
+
+/// Draws a software version or a cluster version.
+pub(super) fn draw_version(version: &Ranged<Count>, die: &mut PlanStream<'_>) -> u32 {
+    u32::try_from(die.value(version)).expect("a validated version fits in a u32")
 }
 
 fn ppm(value: i64) -> u32 {

@@ -120,10 +120,53 @@ impl Plan {
         self.any_selector(ReplicaTarget::needs_storage_inspection) || self.script.iter().any(lag)
     }
 
+    /// Returns whether the voters are ever different from the set of all replicas, or a member can
+    /// be replaced.
+    #[must_use]
+    pub fn changes_membership(&self) -> bool {
+        let is_change = |fault: &Fault| matches!(fault, Fault::Reconfigure(_) | Fault::Replace(_));
+        self.cluster.founders().len() < usize::from(self.cluster.replicas)
+            || self.faults().any(is_change)
+    }
+
+    /// Returns whether the run depends on the membership and the versions that replicas report.
+    #[must_use]
+    pub fn uses_operator(&self) -> bool {
+        let needs_status = |fault: &Fault| {
+            matches!(
+                fault,
+                Fault::Reformat(_)
+                    | Fault::Upgrade(_)
+                    | Fault::Rollback(_)
+                    | Fault::RaiseVersion(_)
+            )
+        };
+        let expects_status = |step: &Step| {
+            matches!(
+                step.verb,
+                Verb::Expect {
+                    what: Expectation::Configuration(_),
+                    ..
+                }
+            )
+        };
+        self.changes_membership()
+            || self.faults().any(needs_status)
+            || self.script.iter().any(expects_status)
+    }
+
     /// Returns whether any replica selector in a fault or step satisfies `predicate`.
     fn any_selector(&self, predicate: fn(&ReplicaTarget) -> bool) -> bool {
         let step = |step: &Step| match &step.verb {
             Verb::Restart(target) | Verb::Resume(target) => predicate(target),
+            Verb::Expect {
+                what: Expectation::Configuration(expected),
+                ..
+            } => expected
+                .voters
+                .iter()
+                .chain(&expected.learners)
+                .any(predicate),
             Verb::Expect { what, .. } => what.selector().is_some_and(predicate),
             _ => false,
         };
@@ -138,6 +181,19 @@ pub struct Cluster {
     pub replicas: u8,
     /// The engine's settings.
     pub knobs: EngineSettings,
+    /// The initial voters in ascending order, or `None` for all replicas.
+    pub voters: Option<Vec<Node>>,
+    /// The software version with which the initial voters start, or `None` for the newest.
+    pub version: Option<u32>,
+}
+
+impl Cluster {
+    /// Returns the initial voters, in ascending order.
+    #[must_use]
+    pub fn founders(&self) -> Vec<Node> {
+        let all = || (0..self.replicas).map(Node).collect();
+        self.voters.clone().unwrap_or_else(all)
+    }
 }
 
 /// A probability distribution of durations.
@@ -407,6 +463,20 @@ pub enum Expectation {
         /// The minimum and the optional maximum number of slots, both inclusive.
         slots: (u64, Option<u64>),
     },
+    /// The cluster has these members and this version.
+    Configuration(ExpectedConfiguration),
+}
+
+/// The parts of a configuration that a script waits for. A part that is `None` may have any value.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct ExpectedConfiguration {
+    /// The voters.
+    pub voters: Option<ReplicaTarget>,
+    /// The learners.
+    pub learners: Option<ReplicaTarget>,
+    /// The cluster version.
+    pub version: Option<u32>,
 }
 
 impl Expectation {
@@ -427,7 +497,10 @@ impl Expectation {
             | Self::CaughtUp(target)
             | Self::Halted(target)
             | Self::Ready(target) => Some(target),
-            Self::Value { .. } | Self::Operations(_) | Self::Lag { .. } => None,
+            Self::Value { .. }
+            | Self::Operations(_)
+            | Self::Lag { .. }
+            | Self::Configuration(_) => None,
         }
     }
 }

@@ -202,6 +202,8 @@ fn write_settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
     let knobs = &plan.cluster.knobs;
     let (low, high) = knobs.election_timeout;
     writeln!(out, "\n[cluster]\nreplicas = {}", plan.cluster.replicas)?;
+    write_optional(out, "voters", plan.cluster.voters.as_deref().map(nodes))?;
+    write_optional(out, "version", plan.cluster.version)?;
     writeln!(
         out,
         "election-timeout = \"{}..{}\"",

@@ -144,8 +144,25 @@ pub(super) fn format_fault(fault: &Fault) -> String {
                 format_crash_boundary(boundary)
             ),
         ),
+        Fault::Reconfigure(change) => {
+            let selectors = change
+                .selectors()
+                .map(|(key, who)| format!("{key} = {}", format_selector(who)));
+            let flags = [("force", change.force), ("shut-down", change.shut_down)];
+            let flags = flags
+                .into_iter()
+                .filter(|(_, is_set)| *is_set)
+                .map(|(key, _)| format!("{key} = true"));
+            format!("{{ {} }}", join(selectors.chain(flags)))
+        }
+        Fault::RaiseVersion(version) => version.to_string(),
         Fault::Campaign(who)
         | Fault::Snapshot(who)
+        | Fault::Replace(who)
+        | Fault::Reformat(who)
+        | Fault::Upgrade(who)
+        | Fault::Rollback(who)
+        | Fault::Transfer(who)
         | Fault::Pause(who)
         | Fault::DiskFull(who)
         | Fault::DiskStall(who)
@@ -237,6 +254,9 @@ fn side(side: &Side) -> String {
             ReplicaTarget::Acknowledgers(_) => members.push("\"acknowledgers\"".into()),
             ReplicaTarget::Laggards(_) => members.push("\"laggards\"".into()),
             ReplicaTarget::LastHolder => members.push("\"last-holder\"".into()),
+            ReplicaTarget::Voters | ReplicaTarget::Learners | ReplicaTarget::Spares => {
+                members.push(format_selector(who))
+            }
             ReplicaTarget::Nodes(nodes) => {
                 members.extend(nodes.iter().map(|node| format!("\"{node}\"")))
             }
@@ -255,6 +275,9 @@ fn format_selector(who: &ReplicaTarget) -> String {
         ReplicaTarget::Acknowledgers(_) => "\"acknowledgers\"".into(),
         ReplicaTarget::Laggards(_) => "\"laggards\"".into(),
         ReplicaTarget::LastHolder => "\"last-holder\"".into(),
+        ReplicaTarget::Voters => "\"voters\"".into(),
+        ReplicaTarget::Learners => "\"learners\"".into(),
+        ReplicaTarget::Spares => "\"spares\"".into(),
         ReplicaTarget::Nodes(list) => nodes(list),
     }
 }
@@ -285,7 +308,10 @@ fn format_trigger(moment: &Trigger) -> String {
             let file = quoted(file);
             format!("when = {{ disk = {}, file = {file} }}", word(*work))
         }
-        Trigger::CompletesQuorum | Trigger::FirstAck => {
+        Trigger::CompletesQuorum
+        | Trigger::FirstAck
+        | Trigger::ChangeProposed
+        | Trigger::ChangeApplied => {
             format!("when = {{ moment = {} }}", word(moment.clone()))
         }
     }
@@ -309,6 +335,18 @@ fn expectation(what: &Expectation) -> String {
         Expectation::CaughtUp(who) => format!("caught-up = {}", format_selector(who)),
         Expectation::Halted(who) => format!("halted = {}", format_selector(who)),
         Expectation::Ready(who) => format!("ready = {}", format_selector(who)),
+        Expectation::Configuration(expected) => {
+            let parts = [
+                ("voters", expected.voters.as_ref().map(format_selector)),
+                ("learners", expected.learners.as_ref().map(format_selector)),
+                ("version", expected.version.map(|it| it.to_string())),
+            ];
+            join(
+                parts
+                    .into_iter()
+                    .filter_map(|(key, value)| Some(format!("{key} = {}", value?))),
+            )
+        }
         Expectation::Operations(count) => format!("operations = {count}"),
         Expectation::Lag { node, slots } => {
             let slots = quoted(&SlotRange::format_range(*slots));

@@ -25,6 +25,8 @@ use crate::value::{Choice, DistributionForm, Ranged, TimeBounds};
 )]
 pub enum PlanKey {
     Replicas = 0,
+    /// `cluster.version`.
+    Version = 45,
     ElectionTimeout = 1,
     Heartbeat = 2,
     Retransmit = 3,

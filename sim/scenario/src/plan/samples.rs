@@ -21,6 +21,8 @@ pub fn plan(replicas: u8) -> Plan {
         cluster: Cluster {
             replicas,
             knobs: EngineSettings::default(),
+            voters: None,
+            version: None,
         },
         network: Network {
             latency: Distribution::Uniform(ms(1), ms(3)),

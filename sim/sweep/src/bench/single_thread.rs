@@ -186,6 +186,8 @@ fn idle_plan(seed: u64) -> Plan {
     Plan {
         scenario: "idle".to_owned(),
         cluster: Cluster {
+            voters: None,
+            version: None,
             knobs,
             ..pinging.cluster
         },

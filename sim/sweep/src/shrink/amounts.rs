@@ -43,7 +43,7 @@ pub struct Amount {
 const MILLISECOND: i64 = 1_000_000;
 
 /// Keys whose numbers must not change: identifiers, the cluster's shape, and required time limits.
-const FIXED_KEYS: [&str; 12] = [
+const FIXED_KEYS: [&str; 14] = [
     "format",
     "seed",
     "number",
@@ -51,6 +51,8 @@ const FIXED_KEYS: [&str; 12] = [
     "nth",
     "slot",
     "replicas",
+    "version",
+    "raise-version",
     "damage",
     "within",
     "for",

@@ -343,6 +343,7 @@ pub fn fewer_replicas(plan: &Plan) -> Vec<Plan> {
     fewer
         .iter()
         .map(|gone| without_replicas(plan, gone))
+        .filter(|left| !left.cluster.founders().is_empty())
         .collect()
 }
 
@@ -363,6 +364,7 @@ fn without_replicas(plan: &Plan, gone: &[Node]) -> Plan {
     let mut left = plan.clone();
     left.cluster.replicas -=
         u8::try_from(gone.len()).expect("the count is below the number of replicas");
+    left.cluster.voters = plan.cluster.voters.as_deref().map(renumber);
     left.clocks = (0..)
         .map(Node)
         .zip(&plan.clocks)
@@ -382,6 +384,13 @@ fn without_replicas(plan: &Plan, gone: &[Node]) -> Plan {
     left.script.retain_mut(|step| match &mut step.verb {
         Verb::Inject { fault, .. } => restrict_fault(fault, &renumber),
         Verb::Restart(who) | Verb::Resume(who) => restrict_selector(who, &renumber),
+        Verb::Expect {
+            what: Expectation::Configuration(expected),
+            ..
+        } => {
+            restrict_members(&mut expected.learners, &renumber);
+            restrict_members(&mut expected.voters, &renumber)
+        }
         Verb::Expect {
             what: Expectation::Lag { node, .. },
             ..
@@ -434,7 +443,10 @@ fn restrict_selector(who: &mut ReplicaTarget, renumber: &Renumber<'_>) -> bool {
         | ReplicaTarget::Leader
         | ReplicaTarget::Others
         | ReplicaTarget::Follower
-        | ReplicaTarget::LastHolder => true,
+        | ReplicaTarget::LastHolder
+        | ReplicaTarget::Voters
+        | ReplicaTarget::Learners
+        | ReplicaTarget::Spares => true,
         ReplicaTarget::Nodes(nodes)
         | ReplicaTarget::Acknowledgers(nodes)
         | ReplicaTarget::Laggards(nodes) => {
@@ -442,6 +454,13 @@ fn restrict_selector(who: &mut ReplicaTarget, renumber: &Renumber<'_>) -> bool {
             !nodes.is_empty()
         }
     }
+}
+
+/// Restricts an optional selector to the remaining replicas. Returns `false` if it is set and
+/// selects none of them.
+fn restrict_members(who: &mut Option<ReplicaTarget>, renumber: &Renumber<'_>) -> bool {
+    who.as_mut()
+        .is_none_or(|who| restrict_selector(who, renumber))
 }
 
 /// Restricts a fault to the remaining replicas. Returns `false` if it no longer has an effect.
@@ -464,6 +483,13 @@ fn restrict_fault(fault: &mut Fault, renumber: &Renumber<'_>) -> bool {
         }
         Fault::Messages { aim, .. } => {
             restrict_selector(&mut aim.from, renumber) && restrict_selector(&mut aim.to, renumber)
+        }
+        Fault::Reconfigure(change) => {
+            for who in [&mut change.add, &mut change.remove] {
+                who.take_if(|who| !restrict_selector(who, renumber));
+            }
+            restrict_members(&mut change.learners, renumber);
+            restrict_members(&mut change.voters, renumber) && change.selectors().next().is_some()
         }
         Fault::Before(_, fault) => restrict_fault(fault, renumber),
         other => target_mut(other).is_none_or(|who| restrict_selector(who, renumber)),

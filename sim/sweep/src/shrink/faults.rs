@@ -2,8 +2,8 @@
 //! whole faults.
 
 use synod_scenario::fault::{
-    CrashTiming, Fault, LinkFault, MessageFault, MessageFilter, Partition, ReplicaTarget, Side,
-    UnsyncedSurvival,
+    CrashTiming, Fault, LinkFault, MessageFault, MessageFilter, Partition, Reconfiguration,
+    ReplicaTarget, Side, UnsyncedSurvival,
 };
 use synod_scenario::plan::{Plan, Verb};
 
@@ -11,13 +11,21 @@ use synod_scenario::plan::{Plan, Verb};
 #[must_use]
 pub const fn target_mut(fault: &mut Fault) -> Option<&mut ReplicaTarget> {
     match fault {
-        Fault::Partition(_) | Fault::Links { .. } | Fault::Messages { .. } | Fault::Before(..) => {
-            None
-        }
+        Fault::Partition(_)
+        | Fault::Links { .. }
+        | Fault::Messages { .. }
+        | Fault::Reconfigure(_)
+        | Fault::RaiseVersion(_)
+        | Fault::Before(..) => None,
         Fault::Kill { who, .. }
         | Fault::PowerLoss { who, .. }
         | Fault::Campaign(who)
         | Fault::Snapshot(who)
+        | Fault::Replace(who)
+        | Fault::Reformat(who)
+        | Fault::Upgrade(who)
+        | Fault::Rollback(who)
+        | Fault::Transfer(who)
         | Fault::Pause(who)
         | Fault::Suspend(who)
         | Fault::SlowCpu { who, .. }
@@ -92,6 +100,10 @@ fn simpler(fault: &Fault) -> Vec<Fault> {
             }));
         }
         Fault::Partition(_) => {}
+        Fault::Reconfigure(change) => {
+            let changes = simpler_changes(change).into_iter();
+            all.extend(changes.map(|change| Fault::Reconfigure(Box::new(change))));
+        }
         Fault::Before(moment, fault) => {
             all.push((**fault).clone());
             let later = |fault| Fault::Before(moment.clone(), Box::new(fault));
@@ -131,6 +143,36 @@ fn simpler(fault: &Fault) -> Vec<Fault> {
         }
     }
     all.extend(less_random(fault));
+    all
+}
+
+/// Returns variants of a membership change that lack one key, or one replica of a list.
+fn simpler_changes(change: &Reconfiguration) -> Vec<Reconfiguration> {
+    let omissions: [fn(&mut Reconfiguration); 5] = [
+        |change| change.force = false,
+        |change| change.shut_down = false,
+        |change| change.learners = None,
+        |change| change.add = None,
+        |change| change.remove = None,
+    ];
+    let mut all = Vec::new();
+    for omit in omissions {
+        let mut left = change.clone();
+        omit(&mut left);
+        if left != *change && left.selectors().next().is_some() {
+            all.push(left);
+        }
+    }
+    for (place, (_, who)) in change.selectors().enumerate() {
+        for smaller in fewer_of(who) {
+            let mut left = change.clone();
+            *left
+                .selectors_mut()
+                .nth(place)
+                .expect("a copy has the same selectors") = smaller;
+            all.push(left);
+        }
+    }
     all
 }
 

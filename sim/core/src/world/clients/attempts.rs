@@ -41,8 +41,8 @@ impl Clients {
             return;
         };
         let label = StreamKey::link(Topic::Target, client, state.registration());
-        let target =
-            preferred.unwrap_or_else(|| other_than(ctx, label, previous, self.retry_order));
+        let target = preferred
+            .unwrap_or_else(|| other_than(ctx, label, previous, self.retry_order, self.unlisted));
         state.session = SessionState::Opening {
             nonce,
             asked: target,
@@ -143,12 +143,20 @@ impl Clients {
             let is_sticky = is_workload && client < self.workload.sticky;
             let home = is_sticky.then(|| Node(u8::try_from(client % ctx.replicas).unwrap_or(0)));
             let preferred = home.or(state.favourite);
-            return preferred.unwrap_or_else(|| other_than(ctx, label(Topic::Target), None, order));
+            return preferred.unwrap_or_else(|| {
+                other_than(ctx, label(Topic::Target), None, order, self.unlisted)
+            });
         }
         if state.favourite == Some(request.asked) && !request.refused {
             state.favourite = None;
         }
-        other_than(ctx, label(Topic::Retry), Some(request.asked), order)
+        other_than(
+            ctx,
+            label(Topic::Retry),
+            Some(request.asked),
+            order,
+            self.unlisted,
+        )
     }
 
     /// Assigns the request at `index` its sequence number, and adds its invocation to the history.
@@ -172,8 +180,27 @@ impl Clients {
     }
 }
 
-/// Picks a replica other than `previous`. The parties of `label` are the client and the request.
+/// Picks a listed replica, other than `previous` if there is another. The parties of `label` are the
+/// client and the request.
 fn other_than(
+    ctx: &mut Context<'_>,
+    label: StreamKey,
+    previous: Option<Node>,
+    order: RetryOrder,
+    unlisted: u16,
+) -> Node {
+    let first = any_other_than(ctx, label, previous, order);
+    let replicas = u8::try_from(ctx.replicas).expect("at most 9 replicas");
+    let following = (0..replicas).map(|step| Node((first.0 + step) % replicas));
+    let mut listed = following.filter(|node| unlisted & 1 << node.0 == 0);
+    listed
+        .find(|node| Some(*node) != previous)
+        .or(previous)
+        .unwrap_or(first)
+}
+
+/// Picks a machine other than `previous`, listed or not.
+fn any_other_than(
     ctx: &mut Context<'_>,
     label: StreamKey,
     previous: Option<Node>,

@@ -50,6 +50,9 @@ pub(super) struct Clients {
     /// Whether the workload may start requests.
     working: bool,
     retry_order: RetryOrder,
+    /// One bit for each machine that is missing from the clients' address list. A client still uses
+    /// such a machine if it was redirected there or has been served there.
+    pub unlisted: u16,
     /// The number of requests that the workload has started.
     begun: u32,
     /// The number of operations in the history.
@@ -82,6 +85,7 @@ impl Clients {
             keys,
             working: false,
             retry_order: RetryOrder::Random,
+            unlisted: 0,
             begun: 0,
             invoked: 0,
             acknowledged: 0,

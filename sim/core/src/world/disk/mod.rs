@@ -135,11 +135,16 @@ impl Disk {
             misdirection: Misdirection::Nothing,
             last_synced_file: None,
         };
-        for (name, content) in files {
-            let file = disk.add(File::durable(content));
-            disk.directory.format(*name, file);
-        }
+        disk.format(files);
         disk
+    }
+
+    /// Adds durable files to an empty disk.
+    pub fn format(&mut self, files: &[(FileName, Vec<u8>)]) {
+        for (name, content) in files {
+            let file = self.add(File::durable(content));
+            self.directory.format(*name, file);
+        }
     }
 
     /// Sets the size of the blocks that the device rewrites together, a multiple of [`SECTOR`]. A

@@ -71,14 +71,23 @@ impl Machines {
     pub fn formatted(config: &RunConfig) -> Self {
         let (plan, assumptions) = (&config.plan, config.respected_assumptions());
         let machine = |node: Node| {
-            let files = config.subject.format(&config.setup, node);
+            let deployment = config.deployment(config.initial_version(node));
+            let files = if config.is_founder(node) {
+                config
+                    .subject
+                    .format_founder(&config.setup, node, &deployment)
+            } else {
+                config
+                    .subject
+                    .format_new_member(&config.setup, node, &deployment)
+            };
             let mut disk = Disk::formatted(&files, plan.disk.capacity);
             disk.set_block_bytes(config.setup.knobs.block);
             disk.set_preallocation(plan.disk.reserve);
             disk.set_guarantees(assumptions.disks);
             let clock = plan.clocks.get(usize::from(node.0)).copied();
             let clock = Clock::new(clock.unwrap_or_default(), assumptions.clocks);
-            Machine::with_disk(disk, clock)
+            Machine::with_disk(disk, clock, deployment.version)
         };
         Self::new(config.replicas().map(machine).collect())
     }
@@ -109,7 +118,7 @@ impl Machines {
                 Disk::formatted(&[], 0)
             };
             let clock = Clock::new(plan::Clock::default(), Clocks::ANY);
-            let mut machine = Machine::with_disk(disk, clock);
+            let mut machine = Machine::with_disk(disk, clock, original.version);
             machine.boot = original.boot;
             machine.banished = !survives;
             machine

@@ -39,6 +39,8 @@ pub(crate) enum SessionChange {
 pub(crate) enum Command {
     Campaign(FaultNumber),
     Snapshot(FaultNumber),
+    /// The command at this index of `Operator::commands`.
+    Operator(usize, FaultNumber),
 }
 
 /// A step that has begun and has not finished.

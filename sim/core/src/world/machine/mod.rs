@@ -62,6 +62,8 @@ pub(crate) struct Machine {
     pub state: State,
     /// The number of times that a process was started.
     pub boot: u32,
+    /// The version of the installed software.
+    pub version: u32,
     /// Whether the process has finished its recovery.
     pub ready: bool,
     pub disk: Disk,
@@ -109,11 +111,12 @@ impl Drop for Machine {
 
 impl Machine {
     /// Creates a machine that has never started a process.
-    pub fn with_disk(disk: Disk, clock: Clock) -> Self {
+    pub fn with_disk(disk: Disk, clock: Clock, version: u32) -> Self {
         Self {
             process: None,
             state: State::Down,
             boot: 0,
+            version,
             ready: false,
             disk,
             io: DiskFaultState::default(),

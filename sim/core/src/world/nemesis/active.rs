@@ -73,6 +73,13 @@ impl ActiveFault {
             | Fault::PowerLoss { .. }
             | Fault::Campaign(_)
             | Fault::Snapshot(_)
+            | Fault::Reconfigure(_)
+            | Fault::Replace(_)
+            | Fault::Upgrade(_)
+            | Fault::Rollback(_)
+            | Fault::RaiseVersion(_)
+            | Fault::Transfer(_)
+            | Fault::Reformat(_)
             | Fault::SyncFailure { .. }
             | Fault::WriteFailure { .. }
             | Fault::ReadFailure { .. }

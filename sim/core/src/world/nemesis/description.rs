@@ -35,7 +35,7 @@ impl Display for FaultDescription<'_> {
         } = self;
         let list = |ports: &[Port]| list(ports, *replicas);
         let ends = || format!(" from{} to{}", list(&it.from), list(&it.to));
-        let whom = || it.nodes.iter().map(|node| format!(" {node}")).collect();
+        let whom = || -> String { it.nodes.iter().map(|node| format!(" {node}")).collect() };
         let (whom, how) = match &it.fault {
             Fault::Partition(_) => (sides(&it.cuts, *replicas), String::new()),
             Fault::Links { fault, .. } => match fault {
@@ -75,10 +75,17 @@ impl Display for FaultDescription<'_> {
                 };
                 (whom(), format!(" in {} {unit}", spots.sectors))
             }
+            Fault::RaiseVersion(version) => (String::new(), format!(" to {version}")),
+            Fault::Transfer(_) => (format!(" to{}", whom()), String::new()),
             Fault::Suspend(_) => (whom(), " with its clocks".to_owned()),
             Fault::Kill { .. }
             | Fault::Campaign(_)
             | Fault::Snapshot(_)
+            | Fault::Reconfigure(_)
+            | Fault::Replace(_)
+            | Fault::Reformat(_)
+            | Fault::Upgrade(_)
+            | Fault::Rollback(_)
             | Fault::Pause(_)
             | Fault::DiskFull(_)
             | Fault::DiskStall(_)
@@ -106,6 +113,7 @@ fn describe_trigger(trigger: &Trigger) -> String {
         Trigger::Sync(prefix) => format!("between a write and the fsync{}", files(prefix)),
         Trigger::Disk(operation, prefix) => format!("disk {}{}", name(*operation), files(prefix)),
         Trigger::CompletesQuorum => "completes-quorum".to_owned(),
+        Trigger::ChangeProposed | Trigger::ChangeApplied => name(trigger.clone()).to_owned(),
         Trigger::FirstAck => "first-ack after a change of leader".to_owned(),
     }
 }

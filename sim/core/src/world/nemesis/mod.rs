@@ -138,6 +138,12 @@ pub(super) const fn is_instantaneous(fault: &Fault) -> bool {
         fault,
         Fault::Campaign(_)
             | Fault::Snapshot(_)
+            | Fault::Reconfigure(_)
+            | Fault::Replace(_)
+            | Fault::Upgrade(_)
+            | Fault::Rollback(_)
+            | Fault::RaiseVersion(_)
+            | Fault::Transfer(_)
             | Fault::BitRot { .. }
             | Fault::SectorError { .. }
             | Fault::MisdirectedWrite(_)

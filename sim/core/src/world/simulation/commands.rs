@@ -1,4 +1,4 @@
-//! Operator commands (`campaign`, `snapshot`).
+//! Operator commands (`campaign`, `snapshot`, and those of the simulated operator).
 //!
 //! A replica that is recovering or paused receives a command once it is ready and running. A
 //! command is dropped if the replica is down, if its process dies first, or at the heal.
@@ -46,6 +46,9 @@ impl DynSimulation<'_> {
         let (input, fault) = match command {
             Command::Campaign(fault) => (Input::Campaign, fault),
             Command::Snapshot(fault) => (Input::Snapshot, fault),
+            Command::Operator(index, fault) => {
+                return self.step_operator_command(node, index, fault);
+            }
         };
         self.ctx.fault_counts.credit(fault);
         self.step(node, input);

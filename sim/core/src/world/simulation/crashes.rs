@@ -14,6 +14,7 @@ use crate::world::counters::Effect;
 use crate::world::digest::DigestTag;
 use crate::world::disk::{DisplayLost, PowerReport, Survivors};
 use crate::world::machine::{CrashMode, CrashTrigger, PendingCrash, RecoveryCrashes, State};
+use crate::world::operator::log::DiskIdentity;
 use crate::world::scheduled_event::ScheduledEvent;
 
 /// A pending crash whose trigger has fired in the current step.
@@ -193,7 +194,7 @@ impl DynSimulation<'_> {
 
     /// Ends the process of `node`, and adds `down_until` to the faults that keep it down. Returns
     /// whether there was a process.
-    fn take_down(&mut self, node: Node, down_until: Option<FaultNumber>) -> bool {
+    pub(super) fn take_down(&mut self, node: Node, down_until: Option<FaultNumber>) -> bool {
         let was_running = self.machines[node].runs();
         if was_running {
             self.end_process(node, State::Down);
@@ -304,10 +305,21 @@ impl DynSimulation<'_> {
     /// Ends the process of `node`, and replaces its disk by an empty one.
     pub(super) fn lose_disk(&mut self, node: Node, fault: FaultNumber) {
         self.take_down(node, Some(fault));
-        if !self.machines[node].disk.lose_everything() {
-            return;
+        if self.erase_disk(node) {
+            self.ctx.fault_counts.credit(fault);
+            let detail = format_args!("all files are lost");
+            self.ctx
+                .count_storage_effect(Effect::DiskLoss, node, detail);
         }
-        self.ctx.fault_counts.credit(fault);
+    }
+
+    /// Removes all files of `node`, which must have no process. Returns whether it had any.
+    pub(super) fn erase_disk(&mut self, node: Node) -> bool {
+        if !self.machines[node].disk.lose_everything() {
+            return false;
+        }
+        self.operator.log.set_disk(node, DiskIdentity::Void);
+        self.operator.view_mut(node).remembered = 0;
         self.storage_checks
             .injected
             .record_disk_loss(node, self.ctx.now);
@@ -317,8 +329,6 @@ impl DynSimulation<'_> {
         self.ctx.mix_digest(DigestTag::DiskLost, node.0.into(), 0);
         self.ctx.emit(&Event::PowerLost(node));
         self.publish_durable_names(node);
-        let detail = format_args!("all files are lost");
-        self.ctx
-            .count_storage_effect(Effect::DiskLoss, node, detail);
+        true
     }
 }

@@ -74,6 +74,7 @@ impl DynSimulation<'_> {
         if is_instantaneous {
             self.nemesis.active.pop();
         }
+        self.start_operator_fault(number, fault, &nodes);
         nodes
     }
 
@@ -146,6 +147,7 @@ impl DynSimulation<'_> {
             }
             Fault::MisdirectedWrite(_) => self.machines[node].disk.set_misdirecting(Some(number)),
             Fault::DiskLoss(_) => self.lose_disk(node, number),
+            Fault::Reformat(_) => self.reformat(node, number),
             Fault::ClockJump { by, .. } => {
                 let machine = &mut self.machines[node];
                 machine.jumped |= machine.clock.jump(self.ctx.now, *by);
@@ -160,6 +162,13 @@ impl DynSimulation<'_> {
             | Fault::LateWrites { .. }
             | Fault::DiskStall(_)
             | Fault::SlowCpu { .. } => {}
+            // `start_operator_fault` applies these.
+            Fault::Reconfigure(_)
+            | Fault::Replace(_)
+            | Fault::Upgrade(_)
+            | Fault::Rollback(_)
+            | Fault::RaiseVersion(_)
+            | Fault::Transfer(_) => {}
             // These affect links and messages.
             Fault::Partition(_)
             | Fault::Links { .. }

@@ -50,6 +50,13 @@ impl DynSimulation<'_> {
     fn step_message(&mut self, node: Node, packet: &Packet) {
         self.record_delivery(packet);
         let bytes = &packet.bytes;
+        if self.operator.is_active
+            && self.machines[node].ready
+            && packet.damaged.is_none()
+            && let Some(sender) = self.ctx.replica_at(packet.from)
+        {
+            self.operator.view_mut(node).heard |= 1 << sender.0;
+        }
         let input = match self.ctx.endpoint(packet.from) {
             Endpoint::Node(from) => Input::Message { from, bytes },
             Endpoint::Client(from) => Input::Request { from, bytes },

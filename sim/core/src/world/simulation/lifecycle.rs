@@ -45,8 +45,9 @@ impl DynSimulation<'_> {
         machine.downed_by.clear();
         machine.clock.boot(self.ctx.now);
         let setup = self.config.setup_for_boot(machine.boot);
+        let deployment = self.config.deployment(machine.version);
         let watchdog = watchdog::begin_step(node.0, self.ctx.next_trace_number);
-        machine.process = Some(self.config.subject.make(setup, node));
+        machine.process = Some(self.config.subject.make_deployed(setup, node, &deployment));
         drop(watchdog);
 
         if let Some((crash_fault, crashes)) = machine.in_recovery() {
@@ -131,6 +132,7 @@ impl DynSimulation<'_> {
         self.machines.drop_process(node);
         self.machines[node].state = state;
         self.instrumentation.on_process_end(node);
+        self.operator.on_process_end(node);
         self.close_sessions_of(node);
     }
 

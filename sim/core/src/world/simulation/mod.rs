@@ -17,9 +17,11 @@ mod fencing_audit;
 mod heal;
 mod inbox;
 mod lifecycle;
+mod operator;
 mod outputs;
 mod queries;
 mod quorum_audit;
+mod reformat;
 mod script;
 mod step;
 mod targets;
@@ -42,6 +44,7 @@ use super::instrumentation::Instrumentation;
 use super::machine::Machines;
 use super::nemesis::Nemesis;
 use super::network::Network;
+use super::operator::Operator;
 use super::scheduled_event::{Packet, ScheduledEvent};
 use super::script_cursor::ScriptCursor;
 use super::storage_checks::StorageChecks;
@@ -55,6 +58,7 @@ pub(super) struct Simulation<O: ?Sized> {
     pub clients: Clients,
     pub client_checks: ClientChecks,
     pub nemesis: Nemesis,
+    pub operator: Operator,
     pub script: ScriptCursor,
     pub trackers: Trackers,
     pub instrumentation: Instrumentation,
@@ -91,6 +95,7 @@ impl Simulation<()> {
             clients: Clients::new(&config, keys, clients),
             client_checks,
             nemesis: Nemesis::default(),
+            operator: Operator::new(&config),
             script: ScriptCursor::default(),
             trackers: Trackers::new(&config),
             instrumentation: Instrumentation::new(&config),
@@ -110,6 +115,7 @@ impl Simulation<()> {
             clients: self.clients,
             client_checks: self.client_checks,
             nemesis: self.nemesis,
+            operator: self.operator,
             script: self.script,
             trackers: self.trackers,
             instrumentation: self.instrumentation,
@@ -144,6 +150,7 @@ impl DynSimulation<'_> {
                 .push(timed.at, ScheduledEvent::Nemesis(index));
         }
         self.ctx.queue.push(Instant(0), ScheduledEvent::Script);
+        self.clients.unlisted = self.operator.unlisted();
         self.clients.begin(&mut self.ctx);
     }
 
@@ -156,6 +163,7 @@ impl DynSimulation<'_> {
             clients: self.clients.clone(),
             client_checks: self.client_checks.clone(),
             nemesis: self.nemesis.clone(),
+            operator: self.operator.clone(),
             script: self.script.clone(),
             trackers: self.trackers.clone(),
             instrumentation: self.instrumentation.clone(),
@@ -192,6 +200,7 @@ impl DynSimulation<'_> {
             ScheduledEvent::Boot { node, fault } => self.on_scheduled_boot(node, fault),
             ScheduledEvent::Session(timer) => self.on_session_timer(timer),
             ScheduledEvent::Commands(node) => self.deliver_commands(node),
+            ScheduledEvent::Operator => self.on_operator_poll(),
             ScheduledEvent::Client(client) => {
                 self.clients
                     .on_wake(&mut self.ctx, &mut self.network, client)

@@ -150,6 +150,7 @@ impl DynSimulation<'_> {
     fn track_leader_message(&mut self, node: Node, ballot: BallotPair) {
         if self.trackers.leaders.acted_below(node, ballot) {
             self.reach_milestone(Milestone::Elected, ReleaseEvent::Elected, node);
+            self.on_leader_activity(node);
         }
         match self.trackers.leaders.acted(node, ballot, self.ctx.now) {
             LeaderUpdate::Change => {

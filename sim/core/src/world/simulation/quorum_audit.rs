@@ -65,6 +65,12 @@ impl DynSimulation<'_> {
         fork.instrumentation.exclude_from_checks();
         fork.storage_checks.injected = self.storage_checks.injected.clone();
         fork.clients.number_from(&self.clients);
+        fork.operator.log = self.operator.log.clone();
+        fork.operator.is_active = self.operator.is_active;
+        fork.clients.unlisted = self.clients.unlisted;
+        for node in self.config.replicas() {
+            fork.machines[node].banished |= self.operator.log.is_shut_down(node);
+        }
         (fork, losses)
     }
 

@@ -180,7 +180,9 @@ impl DynSimulation<'_> {
         match expectation {
             Expectation::Leader(among) => {
                 let candidates = self.resolve_leader_candidates(among);
-                Some(if has_leader {
+                Some(if let Some(voter) = self.operator.sole_voter() {
+                    candidates.contains(&voter) && self.machines[voter].is_serving()
+                } else if has_leader {
                     let latest = self.trackers.leaders.latest();
                     latest.is_some_and(|it| candidates.contains(&it) && self.is_active_leader(it))
                 } else {
@@ -209,6 +211,7 @@ impl DynSimulation<'_> {
                 Some(states.all(|state| matches!(state, State::Halted { .. })))
             }
             Expectation::Ready(_) => Some(self.machines.are_serving(&step.nodes)),
+            Expectation::Configuration(expected) => Some(self.has_configuration(expected)),
             Expectation::Operations(count) => Some(self.clients.acknowledged >= *count),
             Expectation::Lag {
                 node,
@@ -253,6 +256,7 @@ impl DynSimulation<'_> {
             Expectation::Leader(_) | Expectation::NoLeader(_) => {
                 Observed::Leader(self.trackers.leaders.latest())
             }
+            Expectation::Configuration(_) => Observed::Membership(&self.operator.log),
             Expectation::Halted(_) => Observed::Nothing,
         }
     }

@@ -24,12 +24,18 @@ impl DynSimulation<'_> {
         if self.instrumentation.has_buffered_events() {
             self.process_instrumentation(node);
         }
+        let is_observed = self.operator.is_active;
+        let has_proposed = is_observed && self.read_member_status(node);
+        let had_outputs = !outputs.is_empty();
         if self.crash_points.on_step(node, &mut outputs) {
             self.crash_points.fencing_sample = self.sample_last_output(node, &outputs);
         }
         let crash = self.truncate_at_pending_crash(node, &mut outputs);
         let interruption = self.execute_outputs(node, &mut outputs);
         self.machines.output_buffer = outputs;
+        if is_observed && crash.is_none() && interruption.is_none() {
+            self.finish_observed_step(node, had_outputs, has_proposed);
+        }
         match (interruption, crash) {
             (Some(Interruption::Halted), _) => {}
             (Some(Interruption::RecoveryCrash), _) => self.crash_in_recovery(node),
@@ -84,6 +90,9 @@ impl DynSimulation<'_> {
                 .record(&mut self.ctx, self.config.subject, node, fact);
             if self.instrumentation.is_checked() {
                 self.storage_checks.check_corruption_report(node, fact);
+                if self.operator.is_active {
+                    self.relate_to_membership(node, fact);
+                }
             }
             self.ctx.emit(&Event::Fact { node, fact });
         }

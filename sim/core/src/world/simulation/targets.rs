@@ -5,6 +5,7 @@ use synod_scenario::fault::{Partition, PartitionShape, ReplicaTarget, Side};
 
 use super::DynSimulation;
 use crate::world::network::partition::{self, Parties};
+use crate::world::operator::goal::nodes_of;
 use crate::world::scheduled_event::Port;
 
 impl DynSimulation<'_> {
@@ -13,6 +14,8 @@ impl DynSimulation<'_> {
     /// Resolving `Leader` remembers the result, so that a later `Others` excludes the same replica
     /// even after a leader change.
     pub(super) fn resolve(&mut self, target: &ReplicaTarget) -> Vec<Node> {
+        let leader = self.current_leader();
+        let members = self.operator.log.latest();
         let leaders = &mut self.trackers.leaders;
         let accepts = self.trackers.accepts.as_ref();
         match target {
@@ -22,13 +25,12 @@ impl DynSimulation<'_> {
                 nodes.iter().copied().filter(exists).collect()
             }
             ReplicaTarget::Leader => {
-                let leader = leaders.latest();
                 leaders.named = leader.or(leaders.named);
                 leader.into_iter().collect()
             }
             ReplicaTarget::Others => {
-                let leader = leaders.named.or(leaders.latest());
-                self.replicas_except(leader)
+                let excluded = leaders.named.or(leader);
+                self.replicas_except(excluded)
             }
             ReplicaTarget::Follower => self.follower().into_iter().collect(),
             ReplicaTarget::Acknowledgers(among) => {
@@ -38,6 +40,14 @@ impl DynSimulation<'_> {
                 accepts.map_or_else(Vec::new, |accepts| accepts.laggards(among))
             }
             ReplicaTarget::LastHolder => self.last_holder().into_iter().collect(),
+            ReplicaTarget::Voters => nodes_of(&members.voters),
+            ReplicaTarget::Learners => nodes_of(&members.learners),
+            ReplicaTarget::Spares => {
+                let replicas = self.config.replicas();
+                replicas
+                    .filter(|node| members.member_at(*node).is_none())
+                    .collect()
+            }
         }
     }
 
@@ -48,10 +58,17 @@ impl DynSimulation<'_> {
     pub(super) fn resolve_leader_candidates(&mut self, target: &ReplicaTarget) -> Vec<Node> {
         match target {
             ReplicaTarget::Nodes(nodes) => nodes.clone(),
-            ReplicaTarget::Leader => self.trackers.leaders.latest().into_iter().collect(),
+            ReplicaTarget::Leader => self.current_leader().into_iter().collect(),
             ReplicaTarget::Others => self.replicas_except(self.trackers.leaders.named),
             _ => self.resolve(target),
         }
+    }
+
+    /// Returns the most recent leader, or the only voter. The replica may be down.
+    pub(super) fn current_leader(&self) -> Option<Node> {
+        self.operator
+            .sole_voter()
+            .or(self.trackers.leaders.latest())
     }
 
     fn replicas_except(&self, excluded: Option<Node>) -> Vec<Node> {
@@ -64,13 +81,22 @@ impl DynSimulation<'_> {
         self.machines[node].runs() && self.trackers.leaders.leads(node, self.ctx.now)
     }
 
-    /// Returns the first running replica after the leader, in cyclic order.
+    /// Returns the first running voter after the leader, in cyclic order.
     fn follower(&self) -> Option<Node> {
         let size = self.config.plan.cluster.replicas;
-        let leader = self.trackers.leaders.latest();
+        let leader = self.current_leader();
+        let is_voter = |node| {
+            self.operator
+                .log
+                .latest()
+                .voters
+                .iter()
+                .any(|it| it.node == node)
+        };
         let first = leader.map_or(0, |leader| leader.0 + 1);
         let mut replicas = (0..size).map(|step| Node((first + step) % size));
-        replicas.find(|node| Some(*node) != leader && self.machines[*node].runs())
+        replicas
+            .find(|node| Some(*node) != leader && self.machines[*node].runs() && is_voter(*node))
     }
 
     /// Returns the replica with the only intact copy of a committed value, if there is one.
@@ -99,7 +125,7 @@ impl DynSimulation<'_> {
         order: &[Node],
         with_leader: &[Client],
     ) -> Vec<(Port, Port)> {
-        let leader = self.trackers.leaders.latest();
+        let leader = self.current_leader();
         if shape.isolates_leader() {
             // Without a leader, the shape isolates this replica in its place.
             let substitute = match shape {

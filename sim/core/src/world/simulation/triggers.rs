@@ -48,6 +48,8 @@ impl DynSimulation<'_> {
                 let accepts = self.trackers.accepts.as_ref();
                 accepts.is_some_and(|accepts| accepts.completes(node, bytes))
             }
+            (Trigger::ChangeProposed, _) => self.operator.view(node).has_proposed,
+            (Trigger::ChangeApplied, _) => self.operator.view(node).has_applied,
             (Trigger::FirstAck, Output::Reply { bytes, .. }) => self.is_first_ack(node, bytes),
             _ => false,
         }

@@ -1,0 +1,71 @@
+//! Translates the simulated operator's commands for the engine, and the engine's membership for the
+//! operator.
+
+use synod_adapter::ids::Node;
+use synod_adapter::membership::{Configuration, Member, MemberStatus, OperatorCommand, Standing};
+use synod_engine::ids::NodeId;
+use synod_engine::io::Sink;
+use synod_engine::membership::{self as engine, ChangeProgress, Generation, MemberId};
+use synod_engine::node::Node as EngineNode;
+use synod_engine::probe::Probe;
+use synod_engine::state_machine::StateMachine;
+use synod_engine::time::Now;
+
+/// Passes `command` to `node`. The result is dropped, because the operator polls [`status`].
+pub(super) fn execute<M: StateMachine, P: Probe>(
+    node: &mut EngineNode<M, P>,
+    now: Now,
+    command: &OperatorCommand,
+    out: &mut impl Sink,
+) {
+    match command {
+        OperatorCommand::Reconfigure(request) => {
+            let mut change =
+                engine::MembershipChange::new(request.epoch, request.voters.iter().map(member_id));
+            change.learners = request.learners.iter().map(member_id).collect();
+            change.force = request.force;
+            let _ = node.reconfigure(now, &change, out);
+        }
+        OperatorCommand::RaiseVersion(version)
+            if *version == u32::from(engine::ClusterVersion::LATEST.0) =>
+        {
+            let _ = node.raise_version(now, out);
+        }
+        _ => {}
+    }
+}
+
+pub(super) fn status<M: StateMachine, P: Probe>(node: &EngineNode<M, P>) -> Option<MemberStatus> {
+    let membership = node.membership()?;
+    let members = |ids: &[MemberId]| ids.iter().copied().map(member).collect();
+    let configuration = Configuration::new(
+        membership.epoch,
+        membership.version.0.into(),
+        members(&membership.voters),
+        members(&membership.learners),
+    );
+    let standing = match node.standing()? {
+        engine::Standing::Voter => Standing::Voter,
+        engine::Standing::Learner => Standing::Learner,
+        engine::Standing::Leaving => Standing::Leaving,
+        engine::Standing::Removed => Standing::Removed,
+        _ => Standing::Joining,
+    };
+    let progress = node.change_progress()?;
+    let mut status = MemberStatus::new(member(node.member_id()?), standing, configuration);
+    status.is_changing = progress == ChangeProgress::Proposed;
+    status.is_complete = progress == ChangeProgress::Complete;
+    Some(status)
+}
+
+fn member(id: MemberId) -> Member {
+    Member::new(Node(id.node.0), id.generation.0.into())
+}
+
+fn member_id(member: &Member) -> MemberId {
+    let generation = u32::try_from(member.generation).expect("the engine chose the generation");
+    MemberId {
+        node: NodeId(member.node.0),
+        generation: Generation(generation),
+    }
+}
