@@ -3,8 +3,9 @@
 
 use std::ops::RangeInclusive;
 
-use crate::ids::{Era, Incarnation, Slot};
+use crate::ids::{Ballot, Era, Incarnation, Slot};
 use crate::membership::{ClusterVersion, Generation};
+use crate::time::{Mono, Span};
 
 /// A message between replicas, in addition to those of [`Message`](crate::message::Message).
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -18,6 +19,48 @@ pub enum Control {
         /// The incarnation in the frame that the sender refused.
         incarnation: Incarnation,
     },
+    /// Asks the leader for a read index.
+    ReadIndex(ReadIndexId),
+    /// The sender led at `ballot` at some time after it received the request.
+    ReadIndexReply {
+        /// The request.
+        request: ReadIndexId,
+        /// The sender's ballot.
+        ballot: Ballot,
+        /// The read index, which is the sender's commit index.
+        below: Slot,
+    },
+    /// The leader asks a voter to grant or extend its lease.
+    LeaseRequest(LeaseId),
+    /// The sender promises to no other candidate for a time.
+    LeaseGrant {
+        /// The request.
+        id: LeaseId,
+        /// The true time for which the grant lasts at least, from when the request arrived.
+        length: Span,
+    },
+    /// The sender no longer uses the grants for this request or any earlier one.
+    LeaseRelease(LeaseId),
+}
+
+/// Identifies a replica's request for a read index, across all its boots.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub struct ReadIndexId {
+    /// The boot in which the request was sent.
+    pub incarnation: Incarnation,
+    /// The request's number in that boot, from 1.
+    pub number: u64,
+}
+
+/// Identifies a leader's request for a lease. Later requests have higher ids.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[non_exhaustive]
+pub struct LeaseId {
+    /// The leader's ballot, which belongs to one of its boots.
+    pub ballot: Ballot,
+    /// When the request was sent, on the leader's clock.
+    pub sent_at: Mono,
 }
 
 /// A replica's description of itself. It is sent to every current and previous member at boot and

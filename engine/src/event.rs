@@ -3,8 +3,9 @@
 
 use std::sync::Arc;
 
-use crate::ids::Slot;
+use crate::ids::{Ballot, Slot};
 use crate::membership::Membership;
+use crate::time::Mono;
 
 /// An instrumentation event, reported through [`Probe::event`](crate::probe::Probe::event).
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -21,4 +22,18 @@ pub enum Event {
     StopVoided(Slot),
     /// The replica learned that it was removed and that the cluster no longer needs it.
     Removed,
+    /// The leader holds a lease. This replaces the end that it reported before.
+    LeaseHeld {
+        /// The leader's ballot.
+        ballot: Ballot,
+        /// The end of the lease, on the leader's clock.
+        until: Mono,
+    },
+    /// The replica gave up its lease.
+    LeaseEnded,
+    /// The leader relied on its lease to serve a read or a read index.
+    LeaseRead,
+    /// A lease that this replica granted keeps its promise from the candidate of this ballot, which
+    /// may be the replica itself.
+    PromiseWithheld(Ballot),
 }

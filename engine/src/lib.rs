@@ -103,10 +103,10 @@
 //!
 //! | purpose | modules |
 //! |---|---|
-//! | hosting a node | [`node`], [`io`], [`config`], [`options`], [`time`], [`ids`] |
+//! | hosting a node | [`node`], [`io`], [`config`], [`options`], [`time`], [`drift`], [`ids`] |
 //! | changing members and versions | [`membership`] |
 //! | the replicated state | [`state_machine`], and [`key_value`] as a ready-made one |
-//! | writing a client | [`message`], [`codec`] |
+//! | writing a client | [`message`], [`read`], [`codec`] |
 //! | the on-disk format and recovery | [`log`] |
 //! | the protocol | [`replica`], [`roles`], [`control`] |
 //! | testing | [`probe`], [`fact`], [`event`], [`bugs`] |
@@ -122,6 +122,7 @@ pub mod command;
 pub mod config;
 pub mod contract;
 pub mod control;
+pub mod drift;
 pub mod effects;
 pub mod event;
 pub mod fact;
@@ -137,6 +138,7 @@ pub mod options;
 pub mod outbox;
 pub mod probe;
 pub mod quorum;
+pub mod read;
 pub mod record;
 pub mod recovered;
 #[doc(hidden)]

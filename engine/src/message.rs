@@ -150,8 +150,8 @@ pub struct Vote {
     pub chosen: bool,
 }
 
-/// A request from a client. Only the leader serves requests. A client retries until it gets a
-/// reply.
+/// A request from a client, which only the leader serves. A client retries until it gets a reply.
+/// Any replica serves a [`ReadRequest`](crate::read::ReadRequest).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Request {
     /// Opens a session, which [`Apply`](Self::Apply) requires.

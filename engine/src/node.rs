@@ -3,7 +3,7 @@
 use synod_port::files::{Bytes, FileName};
 
 use crate::codec::frame::{self, Class, Header};
-use crate::codec::{control, message, request};
+use crate::codec::{control, message, read, request};
 use crate::command::Value;
 use crate::config::Config;
 use crate::contract;
@@ -165,6 +165,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             Input::Boot { entropy } if self.store.is_none() => {
                 self.entropy = entropy;
                 let store = Store::boot(&self.config, &mut Disk::new(&mut self.ops, out));
+                let store = store.with_lease(self.options.lease.unwrap_or_default());
                 let tag = DiskTag::draw(TimeoutRng::new(entropy).word());
                 self.store = Some(store.with_tag(self.options.has_controls().then_some(tag)));
             }
@@ -365,6 +366,15 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             self.drops.early += 1;
             return;
         };
+        if read::is_read(bytes) && self.options.has_controls() {
+            return match read::decode_read(bytes) {
+                Ok((header, read)) if header.cluster == self.config.cluster => {
+                    replica.on_read(now, from, read, &mut self.effects)
+                }
+                Ok(_) => self.drops.misdirected += 1,
+                Err(_) => self.drops.malformed += 1,
+            };
+        }
         match request::decode_request(bytes) {
             Ok((header, request)) if header.cluster == self.config.cluster => {
                 replica.on_request(now, from, request, &mut self.effects)
@@ -444,6 +454,9 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         let replica = Replica::unrecovered(settings, self.entropy, &recovered, machine, probe, now);
         // Store the replica first, so that the probe stays reachable if replaying the log panics.
         let replica = self.replica.insert(replica);
+        let lease = self.store.as_ref().map(Store::earlier_lease);
+        let lease = injected::restart_waits_out_new_lease(lease, replica.probe_mut());
+        replica.wait_out_lease(now.mono, lease.unwrap_or_default());
         replica.recover(recovered, now.mono, &mut self.effects);
     }
 
@@ -501,6 +514,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             }
             let event = match self.effects.promise.take() {
                 Some(ballot) => {
+                    self.forget_ended_grants(now.mono);
                     self.with_store(out, |store, disk, probe| store.promise(ballot, disk, probe))
                 }
                 None => match self.poll_store(out) {
@@ -509,6 +523,15 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
                 },
             };
             self.on_store_event(now, event, out);
+        }
+    }
+
+    /// Shortens the wait of the next boot, once the leases of earlier boots have ended.
+    fn forget_ended_grants(&mut self, now: Mono) {
+        if let (Some(store), Some(replica)) = (&mut self.store, &self.replica)
+            && replica.has_waited_out_lease(now)
+        {
+            store.forget_earlier_lease();
         }
     }
 

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `cluster N [led] [NAME=VALUE]...` | Boots N nodes. With `led`, also elects a leader. |
 //! | `cluster N ... version=2` | Exchanges control messages too. By default, the nodes act like release 0.1.0. |
+//! | `cluster N ... drift=PPM lease=MS` | Declares a drift bound, and turns leases on. |
 //! | `format NODE` | Boots a node on a blank disk, as a new member. |
 //! | `reconfigure NODE [force] epoch=E voters=r1,r2 [learners=r3]` | Asks NODE for a membership change. |
 //! | `raise NODE` | Asks NODE to raise the cluster version. |
@@ -23,6 +24,8 @@
 //! | `register NODE NONCE` | Opens a session. |
 //! | `apply NODE SESSION SEQUENCE TEXT` | Appends TEXT to the state. |
 //! | `read NODE NONCE` | Reads the state. |
+//! | `read NODE NONCE FRESHNESS [POSITION]` | Reads at any replica: `linearizable`, `any`, or a bound in ms. |
+//! | `campaign NODE` | Asks NODE to become the leader. |
 
 use std::collections::VecDeque;
 use std::fmt::Write as _;
@@ -30,16 +33,19 @@ use std::path::Path;
 
 use synod_engine::config::Config;
 use synod_engine::control::Control;
+use synod_engine::drift::DriftBound;
 use synod_engine::effects::{Destination, Effects};
 use synod_engine::event::Event;
 use synod_engine::ids::{
     Ballot, ClientAddr, ClusterId, CommandPosition, Incarnation, Lsn, NodeId, Sequence, SessionId,
+    Slot,
 };
 use synod_engine::io::Halt;
 use synod_engine::membership::{ClusterVersion, MemberId, MembershipChange};
 use synod_engine::message::{Message, Outcome, Reply, Request, RequestId};
 use synod_engine::options::Options;
 use synod_engine::probe::FullProbe;
+use synod_engine::read::{Freshness, ReadRequest};
 use synod_engine::record::Record;
 use synod_engine::recovered::Recovered;
 use synod_engine::replica::Replica;
@@ -228,6 +234,19 @@ impl TestCluster {
                     replica.on_request(now, ClientAddr(0), request, fx)
                 });
             }
+            ["read", node, nonce, freshness, ref position @ ..] => {
+                let freshness = match freshness {
+                    "linearizable" => Freshness::Linearizable,
+                    "any" => Freshness::Any,
+                    ms => Freshness::Within(Span::from_millis(number(ms).into())),
+                };
+                let position = Slot(position.first().map_or(0, |slot| number(slot).into()));
+                let read = ReadRequest::new(number(nonce).into(), freshness, [].into());
+                self.step(index(node), |replica, now, fx| {
+                    replica.on_read(now, ClientAddr(0), read.at_or_after(position), fx)
+                });
+            }
+            ["campaign", node] => self.step(index(node), Replica::on_campaign),
             _ => panic!("no such command: {line}"),
         }
     }
@@ -246,6 +265,8 @@ impl TestCluster {
                 let value: u32 = value.parse().expect("a number");
                 match name {
                     "version" => options.max_version = ClusterVersion(value as u16),
+                    "drift" => options.max_drift = DriftBound::from_ppm(value),
+                    "lease" => options.lease = Some(Span::from_millis(value.into())),
                     "window" => config.window = value.into(),
                     "queue" => config.queue = value as usize,
                     "sessions" => config.sessions = value,
@@ -607,8 +628,22 @@ fn show_control(control: &Control) -> String {
             hello.chosen_below,
             hello.dismisses.map_or("", |_| " dismissed"),
         ),
+        Control::ReadIndex(request) => format!("read-index {}", request.number),
+        Control::ReadIndexReply { request, below, .. } => {
+            format!("read-index-reply {} chosen below {below}", request.number)
+        }
+        Control::LeaseRequest(id) => format!("lease-request {} at {}", id.ballot, ms(id.sent_at.0)),
+        Control::LeaseGrant { id, length } => {
+            format!("lease-grant at {} for {}", ms(id.sent_at.0), ms(length.0))
+        }
+        Control::LeaseRelease(id) => format!("lease-release {} to {}", id.ballot, ms(id.sent_at.0)),
         other => format!("{other:?}"),
     }
+}
+
+/// Shows nanoseconds as whole milliseconds.
+fn ms(nanoseconds: u64) -> String {
+    format!("{}ms", nanoseconds / 1_000_000)
 }
 
 fn show_event(event: &Event) -> String {
@@ -620,6 +655,10 @@ fn show_event(event: &Event) -> String {
         Event::StopRecovered(slot) => format!("recovers the stop in slot {slot}"),
         Event::StopVoided(slot) => format!("voids the stop in slot {slot}"),
         Event::Removed => "is removed".to_owned(),
+        Event::LeaseHeld { until, .. } => format!("holds a lease until {}", ms(until.0)),
+        Event::LeaseEnded => "gives up its lease".to_owned(),
+        Event::LeaseRead => "relies on its lease".to_owned(),
+        Event::PromiseWithheld(ballot) => format!("withholds its promise from {ballot}"),
         other => format!("{other:?}"),
     }
 }

@@ -649,6 +649,94 @@ bugs! {
         "A leader serves reads without a heartbeat round while it holds a lease, but measures \
          that lease from when the acknowledgements arrived.",
         "yugabyte #16 (correct rule); sofa-jraft PR#26";
+    LeaseFromAckReceipt = "lease-from-ack-receipt",
+        "leader-election-leases", "safety-linearizability", "medium",
+        "A lease runs from when a grant arrives, instead of from when its request was sent.",
+        "synthetic";
+    LeaseNoDriftMargin = "lease-no-drift-margin",
+        "leader-election-leases", "safety-linearizability", "medium",
+        "The leader uses the full lease length, without a margin for the drift of the clocks.",
+        "synthetic";
+    LeaseOnWallClock = "lease-on-wall-clock",
+        "leader-election-leases", "safety-linearizability", "medium",
+        "The end of a lease is a time on the wall clock, so a backward jump extends the lease.",
+        "synthetic (cf. sofa-jraft PR#26)";
+    PromiseDuringGrantedLease = "promise-during-granted-lease",
+        "leader-election-leases", "safety-linearizability", "easy",
+        "A voter promises another candidate's ballot while its grant to the leader lasts.",
+        "synthetic";
+    CandidateIgnoresOwnGrant = "candidate-ignores-own-grant",
+        "leader-election-leases", "safety-linearizability", "medium",
+        "A voter that is asked to campaign counts its own promise while its grant to the leader \
+         lasts.",
+        "synthetic";
+    LeaseSurvivesTransfer = "lease-survives-transfer",
+        "leader-election-leases", "safety-linearizability", "medium",
+        "A leader releases its grantors for a leadership transfer, but keeps using the lease.",
+        "tikv #1593";
+    LeaseSurvivesStop = "lease-survives-stop",
+        "leader-election-leases", "safety-linearizability", "hard",
+        "A leader releases its grantors when it proposes a stop, but keeps using the lease \
+         until the stop is applied.",
+        "tikv #8034";
+    LeaseRegressOnOwnHigherBallot = "lease-regress-on-own-higher-ballot",
+        "leader-election-leases", "safety-linearizability", "hard",
+        "A replica that is elected again resumes the lease of its earlier ballot, whose grants \
+         it has released.",
+        "cockroach #133764";
+    GrantForgottenAtRestart = "grant-forgotten-at-restart",
+        "leader-election-leases", "safety-linearizability", "medium",
+        "A restarted voter promises at once, although it may have granted a lease just before \
+         it stopped.",
+        "tikv #15035";
+    RestartWaitsOutNewLease = "restart-waits-out-new-lease",
+        "leader-election-leases", "safety-linearizability", "hard",
+        "A restarted voter waits out the lease of its new settings, which may be shorter than \
+         the one that it granted.",
+        "synthetic";
+    StaleReleaseVoidsGrant = "stale-release-voids-grant",
+        "leader-election-leases", "safety-linearizability", "hard",
+        "A delayed release of an earlier lease ends the voter's current grant, so that grant's \
+         end moves backwards.",
+        "synthetic (cf. cockroach PR#123442)";
+    LeaseNeverExpires = "lease-never-expires",
+        "leader-election-leases", "safety-linearizability", "easy",
+        "A read relies on the lease as long as the replica is the leader, without looking at \
+         the clock.",
+        "sofa-jraft #25";
+    LeaseRenewedWithoutQuorum = "lease-renewed-without-quorum",
+        "leader-election-leases", "safety-linearizability", "easy",
+        "Any one grant extends the lease, even the leader's own, so a leader in a minority \
+         keeps it.",
+        "raft-rs #140";
+    ReadIndexUnconfirmed = "read-index-unconfirmed",
+        "client-sessions-reads", "safety-linearizability", "medium",
+        "A leader gives a follower a read index without confirming that it still leads.",
+        "synthetic";
+    ReadIndexOfEarlierBoot = "read-index-of-earlier-boot",
+        "client-sessions-reads", "safety-linearizability", "hard",
+        "A follower takes the answer to an earlier boot's request for a read index as the \
+         answer to a new request with the same number.",
+        "synthetic";
+    FollowerReadJoinsSentRequest = "follower-read-joins-sent-request",
+        "client-sessions-reads", "safety-linearizability", "medium",
+        "A follower serves a read with the index of a request that it had sent before the read \
+         arrived.",
+        "synthetic";
+    FollowerReadIgnoresApplyLag = "follower-read-ignores-apply-lag",
+        "client-sessions-reads", "safety-linearizability", "easy",
+        "A follower serves a read when its index arrives, before it has applied the slots below \
+         that index.",
+        "synthetic";
+    ReadPositionOneShort = "read-position-one-short",
+        "client-sessions-reads", "safety-linearizability", "easy",
+        "A replica serves a read when it is one slot short of the required position.",
+        "synthetic";
+    StalenessFromReplyReceipt = "staleness-from-reply-receipt",
+        "client-sessions-reads", "safety-linearizability", "medium",
+        "The age of a read index is measured from when it arrived, instead of from before it \
+         was requested.",
+        "synthetic";
     RecoveredEndOffByOne = "recovered-end-off-by-one",
         "client-sessions-reads", "safety-linearizability", "hard",
         "A new leader serves reads before the last slot recovered in phase 1 is committed.",

@@ -5,16 +5,22 @@ use synod_port::files::Bytes;
 
 use crate::codec::Malformed;
 use crate::codec::frame::{self, Class, Frame, Header};
-use crate::codec::wire::{Reader, put_slot, put_u8, put_u32, put_u64};
-use crate::control::{Control, Hello};
+use crate::codec::wire::{Reader, put_ballot, put_slot, put_u8, put_u32, put_u64};
+use crate::control::{Control, Hello, LeaseId, ReadIndexId};
 use crate::ids::{ClusterId, Era, Incarnation, NodeId};
 use crate::membership::{ClusterVersion, Generation};
+use crate::time::{Mono, Span};
 
 /// The lowest wire kind of a control message.
 pub const FIRST_KIND: u8 = 15;
 
 const HELLO: u8 = FIRST_KIND;
 const UNKNOWN_DISK: u8 = 16;
+const READ_INDEX: u8 = 17;
+const READ_INDEX_REPLY: u8 = 18;
+const LEASE_REQUEST: u8 = 19;
+const LEASE_GRANT: u8 = 20;
+const LEASE_RELEASE: u8 = 21;
 
 /// Returns the number that identifies the message's kind on the wire.
 #[must_use]
@@ -22,6 +28,11 @@ pub const fn kind(control: &Control) -> u8 {
     match control {
         Control::Hello(_) => HELLO,
         Control::UnknownDisk { .. } => UNKNOWN_DISK,
+        Control::ReadIndex(_) => READ_INDEX,
+        Control::ReadIndexReply { .. } => READ_INDEX_REPLY,
+        Control::LeaseRequest(_) => LEASE_REQUEST,
+        Control::LeaseGrant { .. } => LEASE_GRANT,
+        Control::LeaseRelease(_) => LEASE_RELEASE,
     }
 }
 
@@ -55,6 +66,21 @@ fn put(out: &mut Vec<u8>, control: &Control) {
     match control {
         Control::Hello(hello) => put_hello(out, hello),
         Control::UnknownDisk { incarnation } => put_u64(out, incarnation.0),
+        Control::ReadIndex(request) => put_read_index_id(out, *request),
+        Control::ReadIndexReply {
+            request,
+            ballot,
+            below,
+        } => {
+            put_read_index_id(out, *request);
+            put_ballot(out, *ballot);
+            put_slot(out, *below);
+        }
+        Control::LeaseRequest(id) | Control::LeaseRelease(id) => put_lease_id(out, *id),
+        Control::LeaseGrant { id, length } => {
+            put_lease_id(out, *id);
+            put_u64(out, length.0);
+        }
     }
 }
 
@@ -69,10 +95,46 @@ pub(crate) fn get(frame: &Frame<'_>) -> Result<Control, Malformed> {
         UNKNOWN_DISK => Control::UnknownDisk {
             incarnation: Incarnation(from.counter("incarnation")?),
         },
+        READ_INDEX => Control::ReadIndex(get_read_index_id(&mut from)?),
+        READ_INDEX_REPLY => Control::ReadIndexReply {
+            request: get_read_index_id(&mut from)?,
+            ballot: from.ballot()?,
+            below: from.slot()?,
+        },
+        LEASE_REQUEST => Control::LeaseRequest(get_lease_id(&mut from)?),
+        LEASE_GRANT => Control::LeaseGrant {
+            id: get_lease_id(&mut from)?,
+            length: Span(from.u64()?),
+        },
+        LEASE_RELEASE => Control::LeaseRelease(get_lease_id(&mut from)?),
         _ => return Err(Malformed::Unknown("kind of message")),
     };
     from.end()?;
     Ok(control)
+}
+
+fn put_read_index_id(out: &mut Vec<u8>, id: ReadIndexId) {
+    put_u64(out, id.incarnation.0);
+    put_u64(out, id.number);
+}
+
+fn get_read_index_id(from: &mut Reader<'_>) -> Result<ReadIndexId, Malformed> {
+    Ok(ReadIndexId {
+        incarnation: Incarnation(from.counter("incarnation")?),
+        number: from.counter("request number")?,
+    })
+}
+
+fn put_lease_id(out: &mut Vec<u8>, id: LeaseId) {
+    put_ballot(out, id.ballot);
+    put_u64(out, id.sent_at.0);
+}
+
+fn get_lease_id(from: &mut Reader<'_>) -> Result<LeaseId, Malformed> {
+    Ok(LeaseId {
+        ballot: from.ballot()?,
+        sent_at: Mono(from.u64()?),
+    })
 }
 
 fn put_hello(out: &mut Vec<u8>, hello: &Hello) {

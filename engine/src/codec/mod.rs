@@ -11,6 +11,7 @@
 //! | [`message`] | messages between replicas |
 //! | [`control`] | further messages between replicas, which release 0.1.0 drops |
 //! | [`request`] | client requests and their replies |
+//! | [`read`] | reads that any replica serves |
 //! | [`command`] | the batch of commands in a slot's value |
 //! | [`membership`] | the membership, and the command that changes it |
 //! | [`record`] | log records |
@@ -20,6 +21,7 @@ pub mod control;
 pub mod frame;
 pub mod membership;
 pub mod message;
+pub mod read;
 pub mod record;
 pub mod request;
 pub(crate) mod wire;

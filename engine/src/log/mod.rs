@@ -130,6 +130,7 @@
 //! | 56..72 | identity |
 //! | 72..80 | the segment that holds group `synced` (0: unknown) |
 //! | 128..380 | for each founder, 1 + the high half of its incarnation (u32; 0: never heard from) |
+//! | 504..512 | the longest lease that the node may have granted, in nanoseconds (0: none) |
 //!
 //! A promise is durable once A has been written and synced, and then B.
 //!

@@ -20,7 +20,7 @@ use crate::log::scrub_target::{ExpectedContent, ScrubTarget};
 use crate::log::sector::{self, u64_at};
 use crate::log::segment::{UnknownFormat, number_in, numbered_name};
 use crate::probe::Probe;
-use crate::time::{Mono, Now};
+use crate::time::{Mono, Now, Span};
 
 const PREFIXES: [&str; 2] = ["promise-a-", "promise-b-"];
 
@@ -46,6 +46,8 @@ pub(crate) struct PromiseCopy {
     /// The end of the synced log when the copy was written. A log that ends earlier is corrupt.
     pub synced: SyncedEnd,
     pub founders: FounderDisks,
+    /// The longest lease that this node may have granted and that may not have ended.
+    pub lease: Span,
 }
 
 /// The end of the synced part of the log.
@@ -66,6 +68,7 @@ impl PromiseCopy {
         sector[72..80].copy_from_slice(&self.synced.segment.to_le_bytes());
         self.identity.put(&mut sector);
         self.founders.put(&mut sector);
+        sector[504..].copy_from_slice(&self.lease.0.to_le_bytes());
         sector[16..24].copy_from_slice(&self.generation.to_le_bytes());
         sector[24..32].copy_from_slice(&self.incarnation.0.to_le_bytes());
         sector[32..40].copy_from_slice(&self.promised.round.to_le_bytes());
@@ -93,6 +96,7 @@ impl PromiseCopy {
         let copy = Self {
             identity: Identity::read(bytes),
             founders: FounderDisks::read(bytes),
+            lease: Span(u64_at(bytes, 504)),
             generation: u64_at(bytes, 16),
             incarnation: Incarnation(u64_at(bytes, 24)),
             promised: Ballot {
@@ -259,6 +263,11 @@ impl PromiseWriter {
         if self.is_idle() && self.durable > Ballot::ZERO {
             self.start_update(disk, probe);
         }
+    }
+
+    /// Sets the lease length that the next write of the copies records.
+    pub(crate) const fn set_lease(&mut self, lease: Span) {
+        self.copy.lease = lease;
     }
 
     /// Whether every copy durably records that the log is synced up to `end`.
@@ -510,6 +519,7 @@ mod tests {
 
     const COPY: PromiseCopy = PromiseCopy {
         founders: FounderDisks::NONE,
+        lease: Span(0),
         identity: Identity::EXAMPLE,
         generation: 3,
         incarnation: Incarnation(4),

@@ -47,6 +47,10 @@ pub(crate) struct Store {
     scrub_bytes: u32,
     /// The tag that the disk takes if this is its first boot. Release 0.1.0 has no tags.
     tag: Option<DiskTag>,
+    /// The length of the leases that this boot grants.
+    lease: Span,
+    /// The longest lease that an earlier boot may have granted.
+    earlier_lease: Span,
     phase: Phase,
     /// The undecodable record that stopped recovery, if any.
     unsupported: Option<Unsupported>,
@@ -129,6 +133,7 @@ pub(crate) fn format_as(config: &Config, incarnation: Incarnation) -> Vec<(FileN
         generation: 0,
         incarnation,
         founders: FounderDisks::NONE,
+        lease: Span(0),
         promised: Ballot::ZERO,
         writes: 1,
         synced: SyncedEnd::default(),
@@ -150,6 +155,8 @@ impl Store {
             scrub_interval: config.scrub_interval,
             scrub_bytes: config.scrub_bytes,
             tag: None,
+            lease: Span(0),
+            earlier_lease: Span(0),
             phase: Phase::Reading(Recovery::start(identity, sectors, disk)),
             unsupported: None,
         }
@@ -159,6 +166,25 @@ impl Store {
     /// forgets the disks of the founders, as release 0.1.0 does.
     pub(crate) fn with_tag(self, tag: Option<DiskTag>) -> Self {
         Self { tag, ..self }
+    }
+
+    /// Sets the length of the leases that this boot grants. It is durable before the node is ready, so
+    /// that the next boot waits long enough even if its settings differ.
+    pub(crate) fn with_lease(self, lease: Span) -> Self {
+        Self { lease, ..self }
+    }
+
+    /// Returns the longest lease that an earlier boot may have granted, once recovery has finished.
+    pub(crate) const fn earlier_lease(&self) -> Span {
+        self.earlier_lease
+    }
+
+    /// Lets the next write of the promise record only this boot's lease, because the grants of
+    /// earlier boots have ended.
+    pub(crate) const fn forget_earlier_lease(&mut self) {
+        if let Phase::Ready(open) = &mut self.phase {
+            open.promises.set_lease(self.lease);
+        }
     }
 
     /// Returns the disk by which this node knows the founder at `node`.
@@ -545,6 +571,7 @@ impl Store {
             reserve,
             number,
         } = found;
+        self.earlier_lease = copy.lease;
         let incarnation = copy.incarnation.next_boot(self.tag);
         let recovered = Recovered {
             incarnation,
@@ -577,6 +604,7 @@ impl Store {
             PromiseCopy {
                 incarnation: injected::incarnation_not_kept(incarnation, &copy, probe),
                 founders: self.tag.map_or(FounderDisks::NONE, |_| copy.founders),
+                lease: copy.lease.max(self.lease),
                 synced: old_end.unwrap_or_else(|| writer.synced_end()),
                 ..copy
             },

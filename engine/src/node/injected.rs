@@ -3,6 +3,7 @@
 use crate::bugs::Bug;
 use crate::codec::message::CATCH_UP_REPLY;
 use crate::probe::Probe;
+use crate::time::Span;
 
 /// Returns `is_intact`, except that the bug treats every catch-up reply as intact.
 #[inline]
@@ -13,4 +14,12 @@ pub(super) fn frame_checksum_unverified<P: Probe>(
 ) -> bool {
     let is_trusted = is_intact || kind == CATCH_UP_REPLY;
     probe.flip(Bug::FrameChecksumUnverified, is_intact, is_trusted)
+}
+
+/// Forgets the lease length of earlier boots, so that only the current setting counts.
+pub(super) fn restart_waits_out_new_lease(
+    earlier: Option<Span>,
+    probe: &mut impl Probe,
+) -> Option<Span> {
+    earlier.filter(|lease| !probe.flip(Bug::RestartWaitsOutNewLease, false, *lease > Span(0)))
 }

@@ -21,6 +21,7 @@ use crate::time::{Mono, Now, Wall};
 
 mod compaction;
 mod halting;
+mod leases;
 mod repair;
 mod scrubbing;
 

@@ -165,6 +165,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.activate_era(now, fx);
         self.start_repair_snapshot(fx);
         self.serve_reads(fx);
+        self.serve_replica_reads(fx);
     }
 
     /// Executes the commands of the value that is chosen in `slot`.

@@ -18,6 +18,15 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         match control {
             Control::Hello(hello) => self.on_hello(now.mono, from, hello, fx),
+            Control::ReadIndex(request) => self.on_read_index_request(now.mono, from, request, fx),
+            Control::ReadIndexReply {
+                request,
+                ballot,
+                below,
+            } => self.on_read_index_reply(now.mono, from, request, (ballot, below), fx),
+            Control::LeaseRequest(id) => self.on_lease_request(now.mono, from, id),
+            Control::LeaseGrant { id, length } => self.on_lease_grant(now.mono, from, id, length),
+            Control::LeaseRelease(id) => self.on_lease_release(now.mono, from, id, fx),
             Control::UnknownDisk { incarnation } => {
                 let is_founder = self.member_id().generation == Generation::FOUNDER;
                 if is_founder && incarnation.disk() == self.incarnation.disk() {

@@ -47,6 +47,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             },
         ));
         self.count_heartbeat_ack(self.config.node, round, fx);
+        self.request_lease(now, ballot);
     }
 
     pub(super) fn on_heartbeat(

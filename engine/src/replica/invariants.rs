@@ -37,6 +37,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.assert_queues_bounded();
         self.assert_committed_slots_handled();
         self.assert_no_read_ready();
+        self.assert_replica_read_invariants();
+        self.assert_lease_invariants();
     }
 
     /// Asserts that no timer is set too far ahead. Such a fault could otherwise go unnoticed,
@@ -75,9 +77,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             (ElectionState::Campaigning(ballot), Phase::Recovering(recovery)) => {
                 recovery.ballot == ballot
             }
-            // Phase 1 starts only once the candidate's own promise is durable.
+            // Phase 1 starts only once the candidate's own promise is durable and its grant has ended.
             (ElectionState::Campaigning(ballot), Phase::Idle) => {
-                !self.outbox.is_promise_durable(ballot)
+                !self.outbox.is_promise_durable(ballot) || self.is_campaign_delayed()
             }
             (ElectionState::Following | ElectionState::Canvassing { .. }, Phase::Idle) => true,
             _ => false,

@@ -22,6 +22,8 @@ mod greeting;
 mod heartbeat;
 mod injected;
 mod invariants;
+mod lease_grantor;
+mod lease_holder;
 mod log_cleaning;
 mod low_space;
 mod members;
@@ -32,6 +34,7 @@ mod reconfigure;
 mod recover;
 mod repair;
 mod repair_state;
+mod replica_reads;
 mod serve;
 mod snapshots;
 mod stop;
@@ -69,10 +72,13 @@ use crate::time::{Mono, Now, earlier};
 use admission::SessionAdmission;
 use eras::EraState;
 use greeting::Greetings;
+use lease_grantor::LeaseGrantor;
+use lease_holder::LeaseHolder;
 use members::Members;
 use pending_requests::{PendingCommands, PendingReads};
 use reconfigure::PendingChange;
 use repair_state::RepairState;
+use replica_reads::ReplicaReads;
 use snapshots::Snapshots;
 use superseded::SupersededAccepts;
 
@@ -120,6 +126,9 @@ pub struct Replica<M, P> {
     pending_commands: PendingCommands,
     admission: SessionAdmission,
     reads: PendingReads,
+    replica_reads: ReplicaReads,
+    lease_holder: LeaseHolder,
+    lease_grantor: LeaseGrantor,
     snapshots: Snapshots,
     superseded: SupersededAccepts,
     /// The snapshot that is being serialised.
@@ -232,6 +241,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             pending_commands: PendingCommands::default(),
             admission: SessionAdmission::default(),
             reads: PendingReads::default(),
+            replica_reads: ReplicaReads::default(),
+            lease_holder: LeaseHolder::default(),
+            lease_grantor: LeaseGrantor::default(),
             snapshots: Snapshots::default(),
             superseded: SupersededAccepts::default(),
             frozen: None,
@@ -337,6 +349,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Handles a request from a client.
     pub fn on_request(&mut self, now: Now, from: ClientAddr, request: Request, fx: &mut Effects) {
+        self.bug_lease_on_wall_clock(now);
         self.serve(now.mono, from, request, fx);
     }
 
@@ -352,6 +365,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// harmless.
     pub fn on_deadline(&mut self, now: Now, fx: &mut Effects) {
         let now = now.mono;
+        self.continue_delayed_campaign(now, fx);
         let next = self.next_ballot();
         let next = self.bug_ballot_reuse_after_restart(next);
         let waits = self.awaits_promises(now);
@@ -377,6 +391,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         self.survey_members_if_due(now, fx);
         self.greet_if_due(now);
+        self.run_replica_read_timers(now, fx);
         if let Phase::Recovering(recovery) = self.proposer.phase() {
             let ballot = recovery.ballot;
             for (peer, slot) in
@@ -422,6 +437,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         let heartbeat = self.elector.leads().map(|_| self.heartbeat_at);
         let heartbeat = earlier(heartbeat, self.survey_deadline());
+        let reads = self.replica_reads.deadline(self.config.election_max);
+        let heartbeat = earlier(heartbeat, earlier(reads, self.lease_grantor.deadline()));
         let catch_up = earlier(self.chosen_log.deadline(), self.greetings.due);
         earlier(
             Some(self.elector.deadline()),

@@ -5,8 +5,9 @@ use std::collections::{BTreeSet, VecDeque};
 
 use synod_port::files::Bytes;
 
+use crate::control::ReadIndexId;
 use crate::hash::Table;
-use crate::ids::{Ballot, ClientAddr, NodeSet, SessionId, Slot};
+use crate::ids::{Ballot, ClientAddr, NodeId, NodeSet, SessionId, Slot};
 use crate::message::RequestId;
 use crate::probe::Probe;
 
@@ -97,12 +98,23 @@ impl PendingCommands {
     }
 }
 
+/// The party that waits for the leader to confirm a read.
+#[derive(Clone, Hash, Debug)]
+pub(super) enum Reader {
+    /// A client, which gets the result of its operation.
+    Client {
+        from: ClientAddr,
+        id: RequestId,
+        operation: Bytes,
+    },
+    /// A peer or the leader itself, which gets a read index.
+    Replica { node: NodeId, request: ReadIndexId },
+}
+
 /// A pending read.
 #[derive(Clone, Hash, Debug)]
 pub(super) struct PendingRead {
-    pub(super) from: ClientAddr,
-    pub(super) id: RequestId,
-    pub(super) operation: Bytes,
+    pub(super) reader: Reader,
     /// The read index: all earlier slots must be applied before the read is answered.
     pub(super) read_index: Slot,
     /// The heartbeat round that a quorum must acknowledge before the read is answered.

@@ -1,6 +1,6 @@
 //! Elections and phase 1: pre-vote, prepare, promise, and becoming or ceasing to be the leader.
 
-use super::pending_requests::RequestKey;
+use super::pending_requests::{Reader, RequestKey};
 use super::validate::end_page_within_span;
 use super::{HUNG_DISK_TIMEOUTS, Replica};
 use crate::bugs::{Bug, return_if};
@@ -54,7 +54,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             Phase::Recovering(recovery) => recovery.from == self.learner.chosen_below(),
             Phase::Idle | Phase::Leading(_) => false,
         };
-        self.outbox.awaits_promise() || (is_prepare_current && has_time)
+        self.outbox.awaits_promise()
+            || self.is_campaign_delayed()
+            || (is_prepare_current && has_time)
     }
 
     /// Answers a peer's pre-vote request.
@@ -172,7 +174,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 if self.elector.state() == ElectionState::Campaigning(ballot) =>
             {
                 self.elector.on_progress(now, false, &mut self.probe);
-                self.start_phase1(now, ballot, fx);
+                if !self.delays_campaign(now, ballot) {
+                    self.start_phase1(now, ballot, fx);
+                }
             }
             AfterPromise::Campaign => {}
         }
@@ -180,6 +184,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Sends the prepare for `ballot` to all peers, and counts this replica's own promise.
     fn start_phase1(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
+        self.assert_no_grant_binds(now, ballot);
         let from = self.learner.chosen_below();
         let from = self.bug_phase1_skips_heard_prefix(from);
         return_if!(self.bug_skip_phase1_if_was_leader(now, ballot, from, fx));
@@ -212,6 +217,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             // first.
             return self.send_chosen(from, slot, fx);
         }
+        if self.withholds_promise(now, ballot) {
+            return;
+        }
         let before = self.acceptor.promised();
         return_if!(self.bug_constrained_election_refused(slot));
         if !self.acceptor.on_prepare(ballot, &mut self.probe) {
@@ -224,6 +232,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             ));
             return;
         }
+        self.assert_no_grant_binds(now, ballot);
         if ballot > before {
             self.step_down(now, fx);
         }
@@ -454,6 +463,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if let Some(ballot) = self.elector.leads() {
             self.probe.fact(|| Fact::SteppedDown(ballot));
         }
+        self.end_lease();
         let unproposed = self.proposer.resign(&mut self.probe);
         for command in unproposed {
             // The client may have retried on another connection, or may already have its reply.
@@ -466,7 +476,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         if !self.bug_reads_survive_step_down() {
             for read in self.reads.drain() {
-                self.reply_not_leader(read.from, read.id, fx);
+                if let Reader::Client { from, id, .. } = read.reader {
+                    self.reply_not_leader(from, id, fx);
+                }
             }
         }
         self.bug_definite_fail_on_stepdown(fx);

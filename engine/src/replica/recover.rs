@@ -49,6 +49,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             lost_is_chosen,
             ..
         } = recovered;
+        self.wait_out_lease(now, self.options.lease.unwrap_or_default());
         let start = snapshot.map_or(Slot(0), |snapshot| self.load_local_snapshot(snapshot, fx));
         let logged = logged_chosen(&records);
         self.log_snapshot_if_ahead(start, logged, fx);

@@ -3,11 +3,12 @@
 use synod_port::files::Bytes;
 
 use super::Replica;
-use super::pending_requests::{PendingRead, RequestKey};
+use super::pending_requests::{PendingRead, Reader, RequestKey};
 use crate::bugs::Bug;
 use crate::contract;
 use crate::effects::Effects;
-use crate::ids::{Ballot, ClientAddr, CommandPosition, NodeId, Origin, SessionId};
+use crate::event::Event;
+use crate::ids::{Ballot, ClientAddr, CommandPosition, NodeId, Origin, SessionId, Slot};
 use crate::message::{Outcome, Reply, Request, RequestId};
 use crate::probe::Probe;
 use crate::roles::executor::CommandOutcome;
@@ -135,9 +136,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.flip(Bug::UnusedSessionEvicted, is_protected, false)
     }
 
-    /// Queues a linearizable read (ReadIndex, Raft thesis 6.4). The read index covers the commit
-    /// index and all slots recovered in phase 1. The read is answered once those slots are applied
-    /// and a quorum has acknowledged a heartbeat round that started after the read arrived.
+    /// Serves a client's linearizable read, if this replica is the leader.
     fn serve_read(
         &mut self,
         now: Mono,
@@ -146,15 +145,41 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         operation: Bytes,
         fx: &mut Effects,
     ) {
-        let (Some(_), Some(recovered_end)) = (self.elector.leads(), self.recovered_end()) else {
+        if self.elector.leads().is_none() {
             return self.reply_not_leader(from, id, fx);
-        };
+        }
         if operation.len() > self.config.batch_bytes as usize {
             let outcome = Outcome::TooLarge;
             return fx.replies.push((from, Reply { to: id, outcome }));
         }
+        let reader = Reader::Client {
+            from,
+            id,
+            operation,
+        };
+        self.confirm_read(now, reader, fx);
+    }
+
+    /// Queues a read at the leader (ReadIndex, Raft thesis 6.4). The read index covers the commit
+    /// index and all slots recovered in phase 1. The read is answered once those slots are applied
+    /// and a quorum has acknowledged a heartbeat round that started after the read arrived. A lease
+    /// takes the place of that round.
+    pub(super) fn confirm_read(&mut self, now: Mono, reader: Reader, fx: &mut Effects) {
+        let Some(recovered_end) = self.recovered_end() else {
+            return;
+        };
+        let has_lease = self.holds_lease(now);
+        if self.bug_read_index_unconfirmed(&reader, has_lease) {
+            self.probe.event(|| Event::LeaseRead);
+            self.answer_read(reader, self.executor.applied_below(), fx);
+            return;
+        }
         if self.reads.queue.len() >= self.config.queue {
-            return reply_busy(from, id, fx);
+            // A replica repeats its request.
+            if let Reader::Client { from, id, .. } = reader {
+                reply_busy(from, id, fx);
+            }
+            return;
         }
         let below = self.learner.chosen_below().max(recovered_end);
         let below = self.bug_read_before_recovery_commits(below);
@@ -178,9 +203,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
              read arrived"
         );
         self.reads.queue.push_back(PendingRead {
-            from,
-            id,
-            operation,
+            reader,
             read_index: below,
             round,
         });
@@ -243,21 +266,46 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 "stale read: read index {}, applied index {below}",
                 read.read_index
             );
-            if bytes >= MAX_READ_BYTES_PER_STEP {
-                reply_busy(read.from, read.id, fx);
-                continue;
-            }
-            let result = self.executor.read(&read.operation);
-            bytes += result.len();
             let below = self.bug_read_names_its_index(&read, below);
-            fx.replies.push((
-                read.from,
-                Reply {
-                    to: read.id,
-                    outcome: Outcome::Read { below, result },
-                },
-            ));
+            match read.reader {
+                Reader::Client { from, id, .. } if bytes >= MAX_READ_BYTES_PER_STEP => {
+                    reply_busy(from, id, fx);
+                }
+                reader => bytes += self.answer_read(reader, below, fx),
+            }
         }
+    }
+
+    /// Answers a confirmed read at the applied index `below`. Returns the length of its result.
+    fn answer_read(&mut self, reader: Reader, below: Slot, fx: &mut Effects) -> usize {
+        match reader {
+            Reader::Client {
+                from,
+                id,
+                operation,
+            } => self.execute_read(from, id, &operation, below, fx),
+            Reader::Replica { node, request } => {
+                self.send_read_index(node, request, fx);
+                0
+            }
+        }
+    }
+
+    /// Runs a read on the state at the applied index `below`, and replies. Returns the length of the
+    /// result.
+    pub(super) fn execute_read(
+        &mut self,
+        from: ClientAddr,
+        to: RequestId,
+        operation: &[u8],
+        below: Slot,
+        fx: &mut Effects,
+    ) -> usize {
+        let result = self.executor.read(operation);
+        let length = result.len();
+        let outcome = Outcome::Read { below, result };
+        fx.replies.push((from, Reply { to, outcome }));
+        length
     }
 
     /// Sends the outcome of the command that was just applied, if its client waits at this replica.
@@ -300,7 +348,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 }
 
 /// Tells a client to retry later.
-fn reply_busy(from: ClientAddr, to: RequestId, fx: &mut Effects) {
+pub(super) fn reply_busy(from: ClientAddr, to: RequestId, fx: &mut Effects) {
     let outcome = Outcome::Busy;
     fx.replies.push((from, Reply { to, outcome }));
 }

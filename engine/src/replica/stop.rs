@@ -56,6 +56,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.proposer.propose_alone(encode_change(&next));
         self.probe.event(|| Event::ChangeProposed(next.clone()));
         self.proposed_change = Some((ballot, next));
+        self.end_lease_if_stopping();
         if self.is_stopping() {
             self.proposer.stop();
         }

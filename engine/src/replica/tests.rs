@@ -1,6 +1,6 @@
 //! Unit tests of the replica. Most assertions have a test that violates them on purpose.
 
-use super::pending_requests::{PendingRead, RequestKey};
+use super::pending_requests::{PendingRead, Reader, RequestKey};
 use super::repair_state::RepairState;
 use super::serve::MAX_READ_BYTES_PER_STEP;
 use super::*;
@@ -377,7 +377,9 @@ fn read_results_per_step_are_bounded_in_bytes() {
     for _ in 0..3 {
         read_waits(&mut replica, Slot(0));
         let read = replica.reads.queue.back_mut().expect("a read is queued");
-        read.operation = encoded(Operation::Get { key }).into();
+        if let Reader::Client { operation, .. } = &mut read.reader {
+            *operation = encoded(Operation::Get { key }).into();
+        }
     }
     replica.serve_reads(&mut fx);
     let busy = fx
@@ -412,9 +414,11 @@ fn encoded(operation: Operation<'_>) -> Vec<u8> {
 /// Queues a confirmed read with the read index `below`.
 fn read_waits(replica: &mut Replica<KeyValue, FullProbe>, below: Slot) {
     replica.reads.queue.push_back(PendingRead {
-        from: ClientAddr(1),
-        id: RequestId::Nonce(1),
-        operation: [].into(),
+        reader: Reader::Client {
+            from: ClientAddr(1),
+            id: RequestId::Nonce(1),
+            operation: [].into(),
+        },
         read_index: below,
         round: 0,
     });

@@ -363,8 +363,10 @@ impl Recovery {
             .unwrap_or_default();
         let synced = self.copies.iter().map(|copy| copy.synced).max();
         let founders = self.copies.iter().map(|copy| copy.founders);
+        let lease = self.copies.iter().map(|copy| copy.lease).max();
         Ok(PromiseCopy {
             founders: founders.fold(FounderDisks::NONE, FounderDisks::merge),
+            lease: lease.unwrap_or_default(),
             identity,
             generation,
             incarnation,

@@ -13,6 +13,7 @@ use crate::log::sector::Sector;
 use crate::log::segment::SegmentHeader;
 use crate::log::snapshot_files::LogPosition;
 use crate::probe::Probe;
+use crate::time::Span;
 
 /// Returns the zero promise when no copy is intact. [`Bug::CorruptPromiseIsFreshStart`] always does
 /// so, and [`Bug::AmnesiacRejoinsAsVoter`] does on an empty disk.
@@ -30,6 +31,7 @@ pub(super) fn start_without_promise<P: Probe>(
         promised: Ballot::ZERO,
         writes: 0,
         founders: FounderDisks::NONE,
+        lease: Span(0),
         synced: SyncedEnd::default(),
     })
 }

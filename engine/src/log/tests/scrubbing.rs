@@ -71,6 +71,7 @@ fn missing_stale_or_unreadable_promise_copy_is_corrupt() {
             generation: 3,
             incarnation: Incarnation(1),
             promised: Ballot::ZERO,
+            lease: Default::default(),
             writes,
             synced: Default::default(),
         };

@@ -4,6 +4,7 @@
 mod clients;
 mod phase1;
 mod phase2;
+pub(super) mod reads;
 mod storage;
 
 use super::Replica;

@@ -67,7 +67,7 @@ mod reply {
 }
 
 /// The names of the peer messages, indexed by tag minus 1.
-const NAMES: [&str; 16] = [
+const NAMES: [&str; 21] = [
     "canvass",
     "canvass-reply",
     "prepare",
@@ -84,6 +84,11 @@ const NAMES: [&str; 16] = [
     "snapshot-part",
     "hello",
     "unknown-disk",
+    "read-index",
+    "read-index-reply",
+    "lease-request",
+    "lease-grant",
+    "lease-release",
 ];
 
 /// The size of an encoded ballot in bytes.
