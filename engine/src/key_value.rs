@@ -228,6 +228,12 @@ impl KeyValue {
         self.digest = self.digest.wrapping_sub(old).wrapping_add(entry.hash);
     }
 
+    /// Stores a copy of another store's entry, whose key has the hash `hash`.
+    fn insert(&mut self, hash: u64, entry: &Entry) {
+        let old = std::mem::replace(self.entries.entry(hash, entry.key()), entry.clone());
+        self.digest = self.digest.wrapping_sub(old.hash).wrapping_add(entry.hash);
+    }
+
     fn delete(&mut self, key: &[u8]) {
         if let Some(removed) = self.entries.remove(hash(key), key) {
             self.digest = self.digest.wrapping_sub(removed.hash);
@@ -285,19 +291,36 @@ impl StateMachine for KeyValue {
         number.saturating_add(1) < self.entries.len()
     }
 
-    fn load(mut bytes: &[u8]) -> Option<Self> {
-        let mut loaded = Self::new();
-        while !bytes.is_empty() {
-            let (length, rest) = bytes.split_first_chunk()?;
-            let (key, rest) = rest.split_at_checked(usize::from(u16::from_le_bytes(*length)))?;
-            let (length, rest) = rest.split_first_chunk()?;
-            let length = usize::try_from(u32::from_le_bytes(*length)).ok()?;
-            let (value, rest) = rest.split_at_checked(length)?;
-            loaded.put(key, value);
-            bytes = rest;
-        }
-        Some(loaded)
+    fn load(bytes: &[u8]) -> Option<Self> {
+        let mut loaded = None;
+        Self::new().load_piece(&mut loaded, bytes, true)?;
+        loaded
     }
+
+    /// Loads the complete entries in `bytes`. An entry that `self` also has shares its bytes, so a
+    /// lagging replica needs memory only for the entries that have changed.
+    fn load_piece(&self, partial: &mut Option<Self>, bytes: &[u8], is_last: bool) -> Option<usize> {
+        let (loaded, mut rest) = (partial.get_or_insert_default(), bytes);
+        while let Some((key, value, after)) = split_entry(rest) {
+            let hash = hash(key);
+            match self.entries.get(hash, key) {
+                Some(same) if same.value() == value => loaded.insert(hash, same),
+                _ => loaded.put(key, value),
+            }
+            rest = after;
+        }
+        (!is_last || rest.is_empty()).then_some(bytes.len() - rest.len())
+    }
+}
+
+/// Splits a saved entry off `bytes`. Returns its key, its value and the remaining bytes.
+fn split_entry(bytes: &[u8]) -> Option<(&[u8], &[u8], &[u8])> {
+    let (length, rest) = bytes.split_first_chunk()?;
+    let (key, rest) = rest.split_at_checked(usize::from(u16::from_le_bytes(*length)))?;
+    let (length, rest) = rest.split_first_chunk()?;
+    let (value, rest) =
+        rest.split_at_checked(usize::try_from(u32::from_le_bytes(*length)).ok()?)?;
+    Some((key, value, rest))
 }
 
 #[cfg(test)]
@@ -418,6 +441,25 @@ mod tests {
             (store.get(b"x"), copy.get(b"x")),
             (Some(b"1".as_slice()), Some(b"12".as_slice()))
         );
+    }
+
+    #[test]
+    fn loading_shares_the_unchanged_entries_of_the_current_state() {
+        let mut current = KeyValue::new();
+        current.put(b"a", &[1; 100]);
+        current.put(b"b", &[1; 100]);
+        let (mut newer, mut bytes, mut loaded) = (current.clone(), Vec::new(), None);
+        newer.put(b"b", &[2; 100]);
+        newer.save(0, &mut bytes);
+        let first = current.load_piece(&mut loaded, &bytes[..150], false);
+        assert_eq!(first, Some(107), "only the complete entry is consumed");
+        let truncated = current.load_piece(&mut loaded.clone(), &bytes[107..150], true);
+        assert_eq!(truncated, None);
+        current.load_piece(&mut loaded, &bytes[107..], true);
+        let loaded = loaded.expect("the state is complete");
+        assert_eq!(loaded, newer);
+        let address = |store: &KeyValue| store.get(b"a").map(<[u8]>::as_ptr);
+        assert_eq!(address(&loaded), address(&current));
     }
 
     #[test]

@@ -105,7 +105,7 @@
 //! |---|---|
 //! | hosting a node | [`node`], [`io`], [`config`], [`options`], [`time`], [`drift`], [`ids`] |
 //! | changing members and versions | [`membership`] |
-//! | the replicated state | [`state_machine`], and [`key_value`] as a ready-made one |
+//! | the replicated state | [`state_machine`], [`streaming`] for a large one, and [`key_value`] as a ready-made one |
 //! | writing a client | [`message`], [`read`], [`codec`] |
 //! | the on-disk format and recovery | [`log`] |
 //! | the protocol | [`replica`], [`roles`], [`control`] |
@@ -150,6 +150,7 @@ pub mod slots;
 pub mod snapshot;
 pub mod sorted;
 pub mod state_machine;
+pub mod streaming;
 pub mod time;
 
 #[doc(hidden)]

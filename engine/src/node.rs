@@ -21,7 +21,9 @@ use crate::probe::Probe;
 use crate::recovered::Recovered;
 use crate::replica::Replica;
 use crate::rng::TimeoutRng;
-use crate::state_machine::StateMachine;
+use crate::roles::executor::snapshot_loader::SnapshotLoader;
+use crate::snapshot::SnapshotId;
+use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Now, earlier};
 use halting::PendingHalt;
 
@@ -65,12 +67,14 @@ enum Body {
 /// `M` is the replicated state machine. `P` is the [`Probe`] for tests; production code uses `()`.
 /// A clone is an independent node in the same state, and shares the immutable buffers.
 #[derive(Clone, Debug)]
-pub struct Node<M: StateMachine, P: Probe> {
+pub struct Node<M: StreamingStateMachine, P: Probe> {
     config: Config,
     options: Options,
     /// The state machine and the probe, until recovery has finished and the replica takes them.
     before_recovery: Option<(M, P)>,
-    replica: Option<Replica<M, P>>,
+    replica: Option<Replica<M, P, M::Checkpoint>>,
+    /// Receives the snapshot that recovery is reading.
+    loader: SnapshotLoader<M>,
     /// `None` until [`Input::Boot`].
     store: Option<Store>,
     halted: bool,
@@ -89,7 +93,7 @@ pub struct Node<M: StateMachine, P: Probe> {
     buffer: Vec<u8>,
 }
 
-impl<M: StateMachine, P: Probe> Node<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// Creates a node that has not booted yet. `machine` must be the empty state; recovery restores
     /// the rest.
     ///
@@ -125,6 +129,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             options,
             before_recovery: Some((machine, probe)),
             replica: None,
+            loader: SnapshotLoader::default(),
             store: None,
             halted: false,
             halting: None,
@@ -187,6 +192,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
                 let event = self.with_store(out, |store, disk, probe| {
                     store.on_disk(now, op, result, disk, probe)
                 });
+                self.load_snapshot_bytes();
                 self.on_store_event(now, event, out);
             }
         }
@@ -233,7 +239,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
 
     /// Returns the replica, or `None` until recovery has finished.
     #[must_use]
-    pub const fn replica(&self) -> Option<&Replica<M, P>> {
+    pub const fn replica(&self) -> Option<&Replica<M, P, M::Checkpoint>> {
         self.replica.as_ref()
     }
 
@@ -278,11 +284,15 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         self.store.as_ref()?.known_files()
     }
 
-    /// Returns the approximate memory in bytes that the node holds between steps, excluding the
-    /// replica's allocations. A clone reports the same number.
+    /// Returns the approximate memory in bytes that the node holds between steps, including all bytes
+    /// of snapshots but none of the replica's other allocations. A clone reports the same number.
     #[must_use]
     pub fn accounted_bytes(&self) -> u64 {
-        size_of::<Self>() as u64 + self.store.as_ref().map_or(0, Store::accounted_bytes)
+        let replica = self.replica.as_ref();
+        size_of::<Self>() as u64
+            + self.store.as_ref().map_or(0, Store::accounted_bytes)
+            + replica.map_or(0, Replica::buffered_snapshot_bytes)
+            + self.loader.pending_bytes()
     }
 
     fn on_message(&mut self, now: Now, from: NodeId, bytes: &[u8], out: &mut impl Sink) {
@@ -409,22 +419,30 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             (Some(StoreEvent::Halt(halt)), _) => {
                 self.halt(halt, out);
             }
-            (Some(StoreEvent::Ready(recovered)), _) => self.on_ready(now, recovered, out),
+            (Some(StoreEvent::Ready(recovered, snapshot)), _) => {
+                self.on_ready(now, recovered, snapshot, out)
+            }
             (Some(StoreEvent::Durable(lsn)), Some(replica)) => replica.on_durable(now, lsn, fx),
             (Some(StoreEvent::PromiseDurable(ballot)), Some(replica)) => {
                 replica.on_promise_durable(now, ballot, fx)
             }
             (Some(StoreEvent::Saved(below)), Some(replica)) => {
-                replica.on_saved(now.mono, below, fx)
+                replica.on_saved(now.mono, below, fx);
+                self.release_snapshots(out);
             }
             (Some(StoreEvent::Corruption(below)), Some(replica)) => {
                 replica.on_corruption(below, fx)
             }
             (Some(StoreEvent::RewriteDue), Some(replica)) => replica.clean_log(fx),
-            (Some(StoreEvent::PartialSnapshot(of, bytes)), Some(replica)) => {
-                replica.resume_download(of, bytes)
+            (Some(StoreEvent::PartialSnapshot(saved)), Some(replica)) => {
+                replica.resume_download(&saved)
+            }
+            (Some(StoreEvent::Chunks(chunks)), Some(_)) => {
+                let send = |(to, chunk)| (Destination::One(to), Message::from(chunk));
+                fx.sends.extend(chunks.into_iter().map(send));
             }
             (Some(StoreEvent::Reread { snapshot, records }), Some(replica)) => {
+                let snapshot = snapshot_io::take_loaded(&mut self.loader, snapshot);
                 replica.on_reread(now.mono, snapshot, records, fx);
             }
             (Some(StoreEvent::Space(level)), Some(replica)) => {
@@ -442,7 +460,13 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         }
     }
 
-    fn on_ready(&mut self, now: Now, recovered: Recovered, out: &mut impl Sink) {
+    fn on_ready(
+        &mut self,
+        now: Now,
+        recovered: Recovered,
+        snapshot: Option<SnapshotId>,
+        out: &mut impl Sink,
+    ) {
         let (machine, probe) = self
             .before_recovery
             .take()
@@ -457,7 +481,9 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         let lease = self.store.as_ref().map(Store::earlier_lease);
         let lease = injected::restart_waits_out_new_lease(lease, replica.probe_mut());
         replica.wait_out_lease(now.mono, lease.unwrap_or_default());
-        replica.recover(recovered, now.mono, &mut self.effects);
+        replica.stream_snapshots();
+        let snapshot = snapshot_io::take_loaded(&mut self.loader, snapshot);
+        replica.recover(snapshot, recovered, now.mono, &mut self.effects);
     }
 
     fn halt(&mut self, halt: Halt, out: &mut impl Sink) {
@@ -500,17 +526,17 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
                 });
                 self.effects.records = records;
             }
-            if let Some(snapshot) = self.effects.snapshot.take() {
-                self.with_store(out, |store, disk, probe| {
-                    store.save_snapshot(snapshot, disk, probe);
-                    None
-                });
-            }
             if let Some(part) = self.effects.part.take() {
                 self.with_store(out, |store, disk, _| {
                     store.save_chunk(&part, disk);
                     None
                 });
+            }
+            if self.replica.as_ref().is_some_and(Replica::is_streaming) {
+                self.stream_snapshots(now.mono, out);
+                if !self.effects.sends.is_empty() {
+                    self.send_frames(out);
+                }
             }
             let event = match self.effects.promise.take() {
                 Some(ballot) => {
@@ -570,7 +596,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         contract!(
             replica.probe(),
             AwaitedSnapshotIsWritten,
-            !replica.is_saving() || store.is_saving_snapshot(),
+            !replica.awaits_snapshot() || store.is_saving_snapshot(),
             "the replica waits for a snapshot to become durable, but the store is not writing one"
         );
     }
@@ -627,8 +653,8 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
     }
 }
 
-fn probe_mut<'a, M: StateMachine, P: Probe>(
-    replica: &'a mut Option<Replica<M, P>>,
+fn probe_mut<'a, M: StreamingStateMachine, P: Probe>(
+    replica: &'a mut Option<Replica<M, P, M::Checkpoint>>,
     parts: &'a mut Option<(M, P)>,
 ) -> &'a mut P {
     match (replica, parts) {
@@ -656,5 +682,6 @@ pub use crate::released::in_node::*;
 mod injected;
 mod operator;
 mod peer_identity;
+mod snapshot_io;
 #[cfg(test)]
 mod tests;

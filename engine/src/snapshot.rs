@@ -62,11 +62,24 @@ impl Snapshot {
         let state = Arc::make_mut(&mut self.state);
         let before = state.len();
         let result = write(state);
-        let mut sum = Digest::new_with_init_state(CrcAlgorithm::Crc32Iscsi, u64::from(!self.sum));
-        sum.update(&state[before..]);
-        self.sum = u32::try_from(sum.finalize()).expect("a CRC-32C has 32 bits");
+        self.sum = extend_checksum(self.sum, &state[before..]);
         result
     }
+
+    pub(crate) fn id(&self) -> SnapshotId {
+        SnapshotId {
+            below: self.below,
+            length: self.state.len() as u64,
+            sum: self.sum,
+        }
+    }
+}
+
+/// Returns the CRC-32C of the bytes whose checksum is `sum`, followed by `bytes`.
+pub(crate) fn extend_checksum(sum: u32, bytes: &[u8]) -> u32 {
+    let mut sum = Digest::new_with_init_state(CrcAlgorithm::Crc32Iscsi, u64::from(!sum));
+    sum.update(bytes);
+    u32::try_from(sum.finalize()).expect("a CRC-32C has 32 bits")
 }
 
 #[cfg(test)]

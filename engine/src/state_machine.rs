@@ -11,7 +11,8 @@ use crate::ids::CommandPosition;
 ///
 /// To take a snapshot, the node clones the state machine and [saves](Self::save) the clone over
 /// several steps, while the original keeps applying operations. Cloning and saving one piece should
-/// be fast even for a large state.
+/// be fast even for a large state. A state that cannot be cloned implements
+/// [`StreamingStateMachine`](crate::streaming::StreamingStateMachine) instead.
 pub trait StateMachine: Clone {
     /// Applies a committed operation, and appends its result to `result`.
     ///
@@ -50,4 +51,17 @@ pub trait StateMachine: Clone {
     /// `None` if the bytes are invalid; the node then halts with
     /// [`Halt::SnapshotForeign`](crate::io::Halt::SnapshotForeign).
     fn load(bytes: &[u8]) -> Option<Self>;
+
+    /// Restores a state piece by piece, as
+    /// [`StreamingStateMachine::load`](crate::streaming::StreamingStateMachine::load) specifies.
+    ///
+    /// The default consumes nothing until the last call, so the node collects all bytes in memory
+    /// and passes them to [`load`](Self::load) in one step. A large state should override it.
+    fn load_piece(&self, partial: &mut Option<Self>, bytes: &[u8], is_last: bool) -> Option<usize> {
+        if !is_last {
+            return Some(0);
+        }
+        *partial = Some(Self::load(bytes)?);
+        Some(bytes.len())
+    }
 }

@@ -596,6 +596,26 @@ bugs! {
         "A snapshot that takes several steps to write reads the live state machine, so it mixes \
          states from different times.",
         "synthetic (cf. nebula #3710)";
+    SnapshotRetrySkipsPieces = "snapshot-retry-skips-pieces",
+        "snapshot-truncation-transfer", "safety-agreement", "medium",
+        "After a failed write, a snapshot starts a new file but continues with the next piece of \
+         the state machine, so the file lacks the earlier pieces.",
+        "synthetic";
+    EarlyChunkFillsGap = "early-chunk-fills-gap",
+        "snapshot-truncation-transfer", "liveness", "medium",
+        "A snapshot chunk that overtook an earlier one is appended without a check of its offset, \
+         so the download fails its checksum and starts again.",
+        "synthetic";
+    ChunkWindowIgnoresDelay = "chunk-window-ignores-delay",
+        "snapshot-truncation-transfer", "liveness", "hard",
+        "The window of snapshot chunks grows to its maximum whatever the round-trip time, so \
+         chunks fill a narrow link and time out in its queue.",
+        "synthetic";
+    FetchedSnapshotFileRemoved = "fetched-snapshot-file-removed",
+        "snapshot-truncation-transfer", "liveness", "medium",
+        "A snapshot's file is removed once two newer snapshots are durable, although a peer is \
+         still fetching it.",
+        "synthetic (cf. hashicorp/raft #212)";
     LeaderBelowTruncationStays = "leader-below-truncation-stays",
         "timers-liveness", "liveness", "medium",
         "A leader that lacks slots which its peers have committed neither fetches them nor steps \

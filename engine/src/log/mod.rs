@@ -145,7 +145,7 @@
 //! # Snapshots
 //!
 //! A snapshot is written under a `new-` name, synced and renamed to `snap-`. It is durable once the
-//! directory is synced. Sector 0 is the header:
+//! directory is synced. Sector 0 is the header, which is written last because it has the length:
 //!
 //! | bytes | content |
 //! |---|---|
@@ -232,6 +232,9 @@
 //! leaves fewer than two intact snapshots, the node takes another at once. The corrupt files stay
 //! until that snapshot is durable, so that the next boot still detects the corruption.
 //!
+//! An older snapshot that a peer is fetching is kept too, without its log, until the next boot at
+//! the latest.
+//!
 //! While disk space is low, only the newest snapshot and the log after it are kept.
 //!
 //! ## Crash loops
@@ -258,7 +261,9 @@ pub(crate) mod scrub;
 pub(crate) mod scrub_target;
 pub(crate) mod sector;
 pub(crate) mod segment;
+pub(crate) mod snapshot_file;
 mod snapshot_files;
+mod snapshot_reader;
 pub(crate) mod store;
 mod writer;
 

@@ -12,6 +12,7 @@ use crate::log::disk::{Disk, DiskResult, Progress, Script};
 use crate::log::identity::Identity;
 use crate::log::sector::{self, MAX_GROUP_SECTORS, PAYLOAD_BYTES, Sector, u64_at};
 use crate::log::segment::numbered_name;
+use crate::log::snapshot_file::READ_BYTES;
 use crate::log::snapshot_files::write;
 use crate::snapshot::{SnapshotChunk, SnapshotId};
 
@@ -19,8 +20,6 @@ pub(crate) const PREFIX: &str = "part-";
 /// The bit that distinguishes this file's number from a segment's or a snapshot's in sector
 /// checksums.
 const POSITION_TAG: u64 = 1 << 62;
-/// The maximum bytes in one read. Small in tests.
-const READ_BYTES: u32 = if cfg!(test) { 700 } else { 1 << 30 };
 
 /// The maximum bytes that are buffered for a slow disk. Beyond it, the file is abandoned.
 const MAX_BUFFERED_BYTES: usize = if cfg!(test) { 1_500 } else { 1 << 22 };
@@ -39,8 +38,9 @@ pub(crate) struct PartialSnapshot {
 
 #[derive(Clone, Debug)]
 enum FileState {
-    /// An earlier boot's file is being read: the bytes so far, and the running read.
-    Reading(Vec<u8>, OpId),
+    /// An earlier boot's file is being read: the position after its valid sectors so far, and the
+    /// running read.
+    Reading(Option<Appender>, OpId),
     /// Received chunks are appended to the file.
     Appending(Appender),
 }
@@ -71,7 +71,7 @@ impl PartialSnapshot {
     /// Starts to read file `number`, which an earlier boot left.
     pub(crate) fn read(&mut self, number: u64, disk: &mut Disk<'_>) {
         let op = disk.submit(read_op(number, 0));
-        self.file = Some((number, FileState::Reading(Vec::new(), op)));
+        self.file = Some((number, FileState::Reading(None, op)));
     }
 
     /// Appends a received chunk. The first chunk of a snapshot replaces the current file, unless
@@ -102,30 +102,17 @@ impl PartialSnapshot {
         }
     }
 
-    /// Handles a completion. Returns the content of an earlier boot's file once it has been read.
+    /// Handles a completion. Returns the next snapshot bytes in an earlier boot's file.
     pub(crate) fn on_disk(
         &mut self,
         op: OpId,
         result: &DiskResult,
         disk: &mut Disk<'_>,
-    ) -> Option<(SnapshotId, Vec<u8>)> {
+    ) -> Option<SnapshotChunk> {
         match self.file.as_mut()? {
-            (number, FileState::Reading(read, running)) if *running == op => {
-                if let Ok(DiskOk::Data(bytes)) = result {
-                    read.extend_from_slice(bytes);
-                    if bytes.len() == READ_BYTES as usize {
-                        *running = disk.submit(read_op(*number, read.len()));
-                        return None;
-                    }
-                    if let Some((growing, found)) = parse(&self.identity, *number, read)
-                        && growing.snapshot.below > self.durable
-                    {
-                        let of = growing.snapshot;
-                        self.file = Some((*number, FileState::Appending(growing)));
-                        return Some((of, found));
-                    }
-                }
-                self.remove(disk);
+            (number, FileState::Reading(position, running)) if *running == op => {
+                let (number, position) = (*number, position.take());
+                return self.on_read(number, position, result, disk);
             }
             (_, FileState::Reading(..)) => {}
             (_, FileState::Appending(growing)) => {
@@ -140,6 +127,52 @@ impl PartialSnapshot {
             }
         }
         None
+    }
+
+    /// Decodes a read of file `number`, which continues from `position`. Reads on until the file
+    /// ends or has a corrupt or stale sector, and appends from there.
+    fn on_read(
+        &mut self,
+        number: u64,
+        position: Option<Appender>,
+        result: &DiskResult,
+        disk: &mut Disk<'_>,
+    ) -> Option<SnapshotChunk> {
+        let start = match (result, position) {
+            (Ok(DiskOk::Data(bytes)), Some(position)) => Some((position, &bytes[..], bytes.len())),
+            (Ok(DiskOk::Data(bytes)), None) => {
+                bytes.split_at_checked(SECTOR).and_then(|(header, rest)| {
+                    Some((
+                        Appender::after_header(&self.identity, header)?,
+                        rest,
+                        bytes.len(),
+                    ))
+                })
+            }
+            _ => None,
+        };
+        let Some((mut position, sectors, read)) =
+            start.filter(|(position, ..)| position.snapshot.below > self.durable)
+        else {
+            self.remove(disk);
+            return None;
+        };
+        let (of, at, first) = (position.snapshot, position.length, position.sector);
+        let found = position.skip_valid(number, sectors);
+        if position.length == 0 {
+            self.remove(disk);
+            return None;
+        }
+        let is_all_valid = (position.sector - first) as usize * SECTOR == sectors.len();
+        let state = if is_all_valid && read == READ_BYTES as usize {
+            let op = disk.submit(read_op(number, position.sector));
+            FileState::Reading(Some(position), op)
+        } else {
+            FileState::Appending(position)
+        };
+        self.file = Some((number, state));
+        let bytes = (!found.is_empty()).then(|| found.into())?;
+        Some(SnapshotChunk { of, at, bytes })
     }
 
     /// Notes that a snapshot of the slots below `below` is durable, and removes the file if that
@@ -163,10 +196,14 @@ impl PartialSnapshot {
     /// Returns the number of buffered bytes.
     pub(crate) fn accounted_bytes(&self) -> u64 {
         match &self.file {
-            Some((_, FileState::Reading(read, _))) => read.len() as u64,
             Some((_, FileState::Appending(growing))) => growing.buffer.len() as u64,
-            None => 0,
+            Some((_, FileState::Reading(..))) | None => 0,
         }
+    }
+
+    /// Whether so many bytes wait for the disk that no more should be requested.
+    pub(crate) fn is_behind(&self) -> bool {
+        self.accounted_bytes() > MAX_BUFFERED_BYTES as u64 / 2
     }
 
     fn write(&mut self, disk: &mut Disk<'_>) {
@@ -205,6 +242,46 @@ impl PartialSnapshot {
 }
 
 impl Appender {
+    /// Returns the position after `header`, if that is the intact header of this node's file.
+    fn after_header(identity: &Identity, header: &[u8]) -> Option<Self> {
+        let is_sound =
+            sector::has_valid_checksum(header) && &header[4..8] == sector::PARTIAL_SNAPSHOT_MAGIC;
+        if !is_sound || Identity::read(header) != *identity {
+            return None;
+        }
+        Some(Self {
+            snapshot: SnapshotId {
+                below: Slot(u64_at(header, 16)),
+                length: u64_at(header, 24),
+                sum: u32::try_from(u64_at(header, 32)).ok()?,
+            },
+            sector: 1,
+            length: 0,
+            buffer: Vec::new(),
+            script: None,
+        })
+    }
+
+    /// Advances over the next `sectors` of file `number` up to the first corrupt or stale one, and
+    /// returns the snapshot bytes in them.
+    fn skip_valid(&mut self, number: u64, sectors: &[u8]) -> Vec<u8> {
+        let mut found = Vec::new();
+        for bytes in sectors.chunks(SECTOR) {
+            let Sector::Valid(head, piece) =
+                Sector::read(POSITION_TAG | number, self.sector, bytes)
+            else {
+                break;
+            };
+            if head.group - 1 + u64::from(head.index) * PAYLOAD_BYTES as u64 != self.length {
+                break;
+            }
+            found.extend_from_slice(piece);
+            self.length += piece.len() as u64;
+            self.sector += 1;
+        }
+        found
+    }
+
     /// Drains the buffer and encodes it as the next sectors of the file.
     fn sectors(&mut self, identity: &Identity, number: u64) -> Vec<u8> {
         let mut out = Vec::new();
@@ -241,48 +318,13 @@ impl Appender {
     }
 }
 
-/// Returns the operation that reads file `number` from `offset`.
-fn read_op(number: u64, offset: usize) -> DiskOp {
+/// Returns the operation that reads file `number` from `sector`.
+fn read_op(number: u64, sector: u32) -> DiskOp {
     DiskOp::Read {
         file: numbered_name(PREFIX, number),
-        offset: offset as u64,
+        offset: u64::from(sector) * SECTOR as u64,
         length: READ_BYTES,
     }
-}
-
-/// Decodes file `number` up to its first corrupt or stale sector. Returns `None` if no snapshot
-/// bytes precede that sector.
-fn parse(identity: &Identity, number: u64, bytes: &[u8]) -> Option<(Appender, Vec<u8>)> {
-    let (header, rest) = bytes.split_at_checked(SECTOR)?;
-    let is_sound =
-        sector::has_valid_checksum(header) && &header[4..8] == sector::PARTIAL_SNAPSHOT_MAGIC;
-    if !is_sound || Identity::read(header) != *identity {
-        return None;
-    }
-    let (mut found, mut sector) = (Vec::new(), 1);
-    for bytes in rest.chunks(SECTOR) {
-        let Sector::Valid(head, piece) = Sector::read(POSITION_TAG | number, sector, bytes) else {
-            break;
-        };
-        let place = head.group - 1 + u64::from(head.index) * PAYLOAD_BYTES as u64;
-        if place != found.len() as u64 {
-            break;
-        }
-        found.extend_from_slice(piece);
-        sector += 1;
-    }
-    let growing = Appender {
-        snapshot: SnapshotId {
-            below: Slot(u64_at(header, 16)),
-            length: u64_at(header, 24),
-            sum: u32::try_from(u64_at(header, 32)).ok()?,
-        },
-        sector,
-        length: found.len() as u64,
-        buffer: Vec::new(),
-        script: None,
-    };
-    (!found.is_empty()).then_some((growing, found))
 }
 
 #[cfg(test)]
@@ -335,10 +377,11 @@ mod tests {
                 let mut disk = Disk::new(&mut self.ops, &mut self.out);
                 disk.on_disk(Mono(0), op, &result);
                 let event = self.fetched.on_disk(op, &result, &mut disk);
-                found = found.or(event.map(|(of, bytes)| {
-                    assert_eq!(of, NAME);
-                    bytes
-                }));
+                if let Some(SnapshotChunk { of, at, bytes }) = event {
+                    let found = found.get_or_insert_with(Vec::new);
+                    assert_eq!((of, at), (NAME, found.len() as u64));
+                    found.extend_from_slice(&bytes);
+                }
             }
             found
         }

@@ -1,5 +1,9 @@
 //! Reads a node's files at boot, several at a time and with retries. [`Recovery::evaluate`] then
 //! evaluates their content.
+//!
+//! Snapshots are verified piece by piece and not kept. The state in the newest one is passed to the
+//! caller as it is read. If that file turns out to be unusable, the newest intact one is read again
+//! for its state.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -18,7 +22,8 @@ use crate::log::promise::{PromiseCopy, generation_in};
 use crate::log::replay::{REPAIR_GROUP_GAP, Replayed, undecodable_record};
 use crate::log::reserve;
 use crate::log::segment::{SegmentHeader, log_name, number_in, numbered_name};
-use crate::log::snapshot_files::{self, SnapshotFile};
+use crate::log::snapshot_file::{READ_BYTES, ScanError, SnapshotFile, SnapshotScan, StateBytes};
+use crate::log::snapshot_files;
 use crate::probe::Probe;
 use crate::time::{Mono, Now};
 
@@ -33,8 +38,6 @@ const ATTEMPTS: u32 = 12;
 /// followed by a successful test of the disk. The resulting repair leaves the old files unchanged
 /// until it ends, and keeps retrying the file.
 const ROUNDS: u32 = 2;
-/// The maximum bytes in one read of a snapshot. Small in tests.
-const READ_BYTES: u32 = if cfg!(test) { 700 } else { 1 << 30 };
 
 /// The result of recovery.
 #[derive(Clone, Debug)]
@@ -92,8 +95,10 @@ pub(crate) struct Recovery {
     backoff: Backoff,
     segments: BTreeMap<u64, Bytes>,
     snapshots: BTreeMap<u64, SnapshotFile>,
-    /// The bytes read so far of the snapshots that are not fully read.
-    partly_read: BTreeMap<u64, Vec<u8>>,
+    /// The snapshots that are not fully read.
+    scans: BTreeMap<u64, SnapshotScan>,
+    /// The snapshot whose state is passed, or was last passed, to the caller.
+    loading: Option<u64>,
     /// Snapshots that are corrupt, or that are unreadable and treated as corrupt.
     corrupt_snapshots: Vec<FileName>,
     /// Segments and snapshots that could not be read.
@@ -157,7 +162,8 @@ impl Recovery {
             backoff: Backoff::default(),
             segments: BTreeMap::new(),
             snapshots: BTreeMap::new(),
-            partly_read: BTreeMap::new(),
+            scans: BTreeMap::new(),
+            loading: None,
             corrupt_snapshots: Vec::new(),
             unread: Vec::new(),
             disk_test: None,
@@ -178,11 +184,15 @@ impl Recovery {
     }
 
     /// Handles a completion. Returns the result of recovery once all files have been read.
+    ///
+    /// Sets `loaded` to the next bytes of a snapshot's state, if the completion had any. By the
+    /// time of the result, the bytes since the last offset 0 are those of its newest snapshot.
     pub(crate) fn on_disk<P: Probe>(
         &mut self,
         now: Now,
         op: OpId,
         result: DiskResult,
+        loaded: &mut Option<StateBytes>,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Result<RecoveredFiles, Halt>> {
@@ -224,7 +234,7 @@ impl Recovery {
                 if probe.flip(Bug::GoodReadCancelsRetry, self.failed.is_empty(), true) {
                     self.backoff.reset();
                 }
-                self.on_read(job.target, ok, disk)
+                self.on_read(job.target, ok, loaded, disk)
             }
             Err(_) => self.on_read_failed(now, job),
         };
@@ -239,7 +249,7 @@ impl Recovery {
             "{} reads failed during recovery, but no retry is scheduled",
             self.failed.len()
         );
-        if !self.running.is_empty() || !self.failed.is_empty() {
+        if !self.running.is_empty() || !self.failed.is_empty() || self.load_newest(disk) {
             return None;
         }
         if self.unread.is_empty() {
@@ -251,6 +261,21 @@ impl Recovery {
         }
         self.test_disk(disk);
         None
+    }
+
+    /// Reads the newest intact snapshot again, unless the caller already has its state. Returns
+    /// whether it does so.
+    fn load_newest(&mut self, disk: &mut Disk<'_>) -> bool {
+        let newest = self.snapshots.last_entry();
+        let Some(newest) = newest.filter(|newest| Some(*newest.key()) != self.loading) else {
+            return false;
+        };
+        let number = newest.remove().number;
+        self.loading = Some(number);
+        self.waiting
+            .push_back(ReadTarget::Snapshot(number, 0).job());
+        self.submit(disk);
+        true
     }
 
     /// Schedules another attempt at the files that could not be read. From now on,
@@ -362,12 +387,19 @@ impl Recovery {
         }
     }
 
-    fn on_read(&mut self, target: ReadTarget, ok: DiskOk, disk: &mut Disk<'_>) -> Result<(), Halt> {
+    fn on_read(
+        &mut self,
+        target: ReadTarget,
+        ok: DiskOk,
+        loaded: &mut Option<StateBytes>,
+        disk: &mut Disk<'_>,
+    ) -> Result<(), Halt> {
         match (target, ok) {
             (ReadTarget::List, DiskOk::Names(names)) => {
                 for name in names {
                     self.on_listed(name, disk);
                 }
+                self.loading = Some(self.newest_snapshot);
                 Ok(())
             }
             (ReadTarget::Segment(number, asked), DiskOk::Data(bytes)) => {
@@ -380,25 +412,7 @@ impl Recovery {
                 Ok(())
             }
             (ReadTarget::Snapshot(number, _), DiskOk::Data(bytes)) => {
-                let read = self.partly_read.entry(number).or_default();
-                read.extend_from_slice(&bytes);
-                if bytes.len() == READ_BYTES as usize {
-                    let more = ReadTarget::Snapshot(number, read.len() as u64);
-                    self.waiting.push_back(more.job());
-                    return Ok(());
-                }
-                let read = self.partly_read.remove(&number).unwrap_or_default();
-                match SnapshotFile::read(number, &read) {
-                    Some(Ok((identity, filed))) => {
-                        self.identity.check_matches(identity)?;
-                        self.snapshots.insert(number, filed);
-                    }
-                    Some(Err(_)) => return Err(Halt::Foreign),
-                    None => self
-                        .corrupt_snapshots
-                        .push(numbered_name(snapshot_files::PREFIX, number)),
-                }
-                Ok(())
+                self.on_snapshot_read(number, &bytes, loaded)
             }
             (ReadTarget::Promise(file), DiskOk::Data(bytes)) => {
                 match PromiseCopy::read(file, &bytes) {
@@ -413,6 +427,39 @@ impl Recovery {
             }
             _ => Err(Halt::Unreadable),
         }
+    }
+
+    /// Verifies the next bytes of snapshot file `number`.
+    fn on_snapshot_read(
+        &mut self,
+        number: u64,
+        bytes: &[u8],
+        loaded: &mut Option<StateBytes>,
+    ) -> Result<(), Halt> {
+        let scan = self.scans.remove(&number);
+        let mut scan = scan.unwrap_or(SnapshotScan::new(number));
+        let complete = match scan.push(bytes) {
+            Ok(state) => {
+                *loaded = Some(state).filter(|_| self.loading == Some(number));
+                if bytes.len() == READ_BYTES as usize {
+                    let more = ReadTarget::Snapshot(number, scan.offset());
+                    self.waiting.push_back(more.job());
+                    self.scans.insert(number, scan);
+                    return Ok(());
+                }
+                scan.finish()
+            }
+            Err(ScanError::UnknownFormat) => return Err(Halt::Foreign),
+            Err(ScanError::Corrupt) => None,
+        };
+        if let Some((identity, file)) = complete {
+            self.identity.check_matches(identity)?;
+            self.snapshots.insert(number, file);
+        } else {
+            self.corrupt_snapshots
+                .push(numbered_name(snapshot_files::PREFIX, number));
+        }
+        Ok(())
     }
 
     fn on_listed(&mut self, file: FileName, disk: &mut Disk<'_>) {

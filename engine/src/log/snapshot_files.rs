@@ -1,4 +1,4 @@
-//! Snapshot files, whose format the parent module specifies.
+//! Writes snapshot files, and decides which to keep.
 //!
 //! A snapshot is written under a `new-` name, one group of sectors at a time, then synced and
 //! renamed to `snap-`. It is durable once the directory is synced. The two newest snapshots are
@@ -16,23 +16,21 @@ use crate::log::backoff::Backoff;
 use crate::log::disk::{Disk, DiskResult, Progress, Script};
 use crate::log::identity::Identity;
 use crate::log::scrub_target::{ExpectedContent, ScrubTarget};
-use crate::log::sector::{self, Sector, u64_at};
-use crate::log::segment::{UnknownFormat, number_in, numbered_name};
+use crate::log::segment::{number_in, numbered_name};
+use crate::log::snapshot_file::{GROUP_BYTES, SnapshotFile, first_sector, put_group};
 use crate::probe::Probe;
-use crate::snapshot::Snapshot;
+use crate::snapshot::SnapshotId;
 use crate::time::{Mono, Now};
 
 /// The bit that distinguishes a snapshot's number from a segment's in sector checksums.
 pub(crate) const POSITION_TAG: u64 = 1 << 63;
-/// The number of sectors in a group, which is the unit of writing. Small in tests.
-const GROUP_SECTORS: u32 = if cfg!(test) { 3 } else { 256 };
-/// The bytes of state in a full group.
-const GROUP_BYTES: usize = GROUP_SECTORS as usize * sector::PAYLOAD_BYTES;
 /// The number of groups (4 MiB) between two fsyncs. A single fsync of a large snapshot would stall
 /// the log's fsyncs.
 const GROUPS_PER_FSYNC: u32 = if cfg!(test) { 2 } else { 32 };
 /// The number of snapshots to keep. The log is not compacted until this many exist.
 pub(crate) const RETAINED_SNAPSHOTS: usize = 2;
+/// A file counts as corrupt after this many reads for peers have failed.
+const MAX_FAILED_READS: u32 = 3;
 
 pub(crate) const PREFIX: &str = "snap-";
 pub(crate) const TEMPORARY_PREFIX: &str = "new-";
@@ -49,82 +47,6 @@ pub(crate) struct LogPosition {
     pub group: u64,
 }
 
-/// The content of a snapshot file.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct SnapshotFile {
-    pub number: u64,
-    pub base: LogPosition,
-    pub snapshot: Snapshot,
-}
-
-impl SnapshotFile {
-    /// Encodes the file's header sector.
-    fn header(&self, identity: &Identity) -> Vec<u8> {
-        let mut out = vec![0; SECTOR];
-        out[4..8].copy_from_slice(sector::SNAPSHOT_MAGIC);
-        let numbers = [
-            self.snapshot.state.len() as u64,
-            self.number,
-            self.snapshot.below.0,
-            self.base.segment,
-            self.base.group,
-        ];
-        for (field, number) in out[8..48].chunks_exact_mut(8).zip(numbers) {
-            field.copy_from_slice(&number.to_le_bytes());
-        }
-        identity.put(&mut out);
-        sector::write_checksum(&mut out);
-        out
-    }
-
-    /// Returns the number of groups that the state occupies.
-    fn groups(&self) -> u32 {
-        let groups = self.snapshot.state.len().div_ceil(GROUP_BYTES);
-        u32::try_from(groups).expect("a snapshot has less than 2^40 bytes")
-    }
-
-    /// Appends the sectors of the group with index `group`, counted from 0.
-    fn put_group(&self, group: u32, out: &mut Vec<u8>) {
-        let piece = self.snapshot.state.chunks(GROUP_BYTES).nth(group as usize);
-        let (place, first) = (POSITION_TAG | self.number, 1 + group * GROUP_SECTORS);
-        let (synced, group) = (u64::from(group), u64::from(group) + 1);
-        let piece = piece.unwrap_or_default();
-        sector::put_group(out, place, first, group, synced, piece);
-    }
-
-    /// Decodes snapshot file `number`. Returns `None` if it is corrupt, and an error if it has an
-    /// unknown format.
-    pub(crate) fn read(
-        number: u64,
-        bytes: &[u8],
-    ) -> Option<Result<(Identity, Self), UnknownFormat>> {
-        let (header, rest) = bytes.split_at_checked(SECTOR)?;
-        if !sector::has_valid_checksum(header) {
-            return None;
-        }
-        if &header[4..8] != sector::SNAPSHOT_MAGIC {
-            return sector::has_unknown_magic(header).then_some(Err(UnknownFormat));
-        }
-        let mut state = Vec::with_capacity(rest.len());
-        for (index, sector) in (1..).zip(rest.chunks(SECTOR)) {
-            let Sector::Valid(_, piece) = Sector::read(POSITION_TAG | number, index, sector) else {
-                return None;
-            };
-            state.extend_from_slice(piece);
-        }
-        let filed = Self {
-            number: u64_at(header, 16),
-            base: LogPosition {
-                segment: u64_at(header, 32),
-                group: u64_at(header, 40),
-            },
-            snapshot: Snapshot::new(Slot(u64_at(header, 24)), state),
-        };
-        let whole = filed.snapshot.state.len() as u64 == u64_at(header, 8);
-        (whole && filed.number == number).then(|| Ok((Identity::read(header), filed)))
-    }
-}
-
 /// Returns the position from which the log must be kept, given the replay positions of the
 /// snapshots, oldest first. With fewer than [`RETAINED_SNAPSHOTS`] snapshots, the whole log is kept.
 pub(crate) fn needed_from(mut bases: impl ExactSizeIterator<Item = LogPosition>) -> LogPosition {
@@ -136,6 +58,14 @@ fn file(number: u64) -> FileName {
     numbered_name(PREFIX, number)
 }
 
+/// Returns what the scrubber expects of a snapshot file.
+pub(crate) fn scrub_target(file: &SnapshotFile) -> ScrubTarget {
+    ScrubTarget {
+        file: file.name(),
+        content: ExpectedContent::Snapshot(file.number, 1..file.groups() + 1),
+    }
+}
+
 /// Writes a node's snapshot files and removes the old ones.
 #[derive(Clone, Debug)]
 pub(crate) struct SnapshotFiles {
@@ -144,29 +74,30 @@ pub(crate) struct SnapshotFiles {
     number: u64,
     /// The durable snapshots, oldest first.
     retained: Vec<RetainedSnapshot>,
+    /// Older snapshots that peers are fetching. Their log is gone.
+    fetched: Vec<RetainedSnapshot>,
+    /// During a repair, the snapshot of the corrupt log. Peers may fetch it, but it is removed with
+    /// that log.
+    salvaged: Option<RetainedSnapshot>,
     pending: Option<PendingSnapshot>,
     backoff: Backoff,
 }
 
-/// The metadata of a durable snapshot.
+/// A durable snapshot.
 #[derive(Clone, Copy, Debug)]
 struct RetainedSnapshot {
-    number: u64,
-    base: LogPosition,
-    /// The number of groups that the state occupies.
-    groups: u64,
-    /// The length of the file in bytes.
-    bytes: u64,
+    file: SnapshotFile,
+    /// Whether a peer has requested a chunk.
+    is_fetched: bool,
+    failed_reads: u32,
 }
 
 impl From<&SnapshotFile> for RetainedSnapshot {
-    fn from(filed: &SnapshotFile) -> Self {
+    fn from(file: &SnapshotFile) -> Self {
         Self {
-            number: filed.number,
-            base: filed.base,
-            groups: filed.groups().into(),
-            bytes: ((1 + filed.snapshot.state.len().div_ceil(sector::PAYLOAD_BYTES)) * SECTOR)
-                as u64,
+            file: *file,
+            is_fetched: false,
+            failed_reads: 0,
         }
     }
 }
@@ -174,48 +105,36 @@ impl From<&SnapshotFile> for RetainedSnapshot {
 /// A snapshot that is being written.
 #[derive(Clone, Debug)]
 struct PendingSnapshot {
-    file: SnapshotFile,
-    /// The number of steps started. Each group is one step, and the rename is the last.
-    steps_started: u32,
-    /// The current step, or `None` while backing off after a failure.
-    script: Option<Script>,
+    below: Slot,
+    /// The number of groups that the current attempt has started to write. With the first, it takes
+    /// a file number.
+    groups: u32,
+    step: WriteStep,
+}
+
+#[derive(Clone, Debug)]
+enum WriteStep {
+    /// The next group has yet to be serialised.
+    Waiting,
+    /// A group is being written. The last one comes with the header.
+    Writing(Script, Option<SnapshotFile>),
+    /// The file is being synced and renamed.
+    Publishing(Script, SnapshotFile),
+    /// The attempt has failed. The next one starts after the backoff.
+    Failed,
 }
 
 impl PendingSnapshot {
-    /// Starts the next step. Returns `false` if none is left.
-    fn start_next_step(&mut self, identity: &Identity, disk: &mut Disk<'_>) -> bool {
-        let (filed, step) = (&self.file, self.steps_started);
-        let new = numbered_name(TEMPORARY_PREFIX, filed.number);
-        let ops = if step == 0 {
-            let mut data = filed.header(identity);
-            filed.put_group(0, &mut data);
-            vec![DiskOp::Create(new), write(new, 0, data)]
-        } else if step < filed.groups() {
-            let mut data = Vec::new();
-            filed.put_group(step, &mut data);
-            let mut ops = vec![write(new, 1 + step * GROUP_SECTORS, data)];
-            if (step + 1).is_multiple_of(GROUPS_PER_FSYNC) {
-                ops.push(DiskOp::Sync(new));
-            }
-            ops
-        } else if !self.is_written() {
-            let (from, to) = (new, file(filed.number));
-            vec![
-                DiskOp::Sync(new),
-                DiskOp::Rename { from, to },
-                DiskOp::SyncDir,
-            ]
-        } else {
-            return false;
-        };
-        self.steps_started += 1;
-        self.script = Some(Script::start(ops, disk));
-        true
+    const fn new(below: Slot, step: WriteStep) -> Self {
+        Self {
+            below,
+            groups: 0,
+            step,
+        }
     }
 
-    /// Whether all groups are written and the last step has started.
-    fn is_written(&self) -> bool {
-        self.steps_started > self.file.groups().max(1)
+    const fn has_failed(&self) -> bool {
+        matches!(self.step, WriteStep::Failed)
     }
 }
 
@@ -241,31 +160,57 @@ impl SnapshotFiles {
             identity,
             number,
             retained: found.iter().map(RetainedSnapshot::from).collect(),
+            fetched: Vec::new(),
+            salvaged: None,
             pending: None,
             backoff: Backoff::default(),
         }
     }
 
-    /// Starts to write a snapshot whose replay starts at `base`. Cancels a snapshot that is still
-    /// being written.
-    pub(crate) fn save<P: Probe>(
-        &mut self,
-        snapshot: Snapshot,
-        base: LogPosition,
-        disk: &mut Disk<'_>,
-        probe: &mut P,
-    ) {
+    /// Starts a snapshot of the slots below `below`. Cancels a snapshot that is still being
+    /// written.
+    pub(crate) fn begin<P: Probe>(&mut self, below: Slot, disk: &mut Disk<'_>, probe: &mut P) {
         self.abandon(disk, probe);
-        self.pending = Some(PendingSnapshot {
-            file: SnapshotFile {
-                number: self.number,
-                base,
-                snapshot,
-            },
-            steps_started: 0,
-            script: None,
-        });
-        self.write(disk);
+        self.pending = Some(PendingSnapshot::new(below, WriteStep::Waiting));
+    }
+
+    /// Returns the offset in the state from which the next group is needed, if one is needed now.
+    pub(crate) fn wanted_offset(&self) -> Option<u64> {
+        let work = self.pending.as_ref()?;
+        matches!(work.step, WriteStep::Waiting).then(|| u64::from(work.groups) * GROUP_BYTES as u64)
+    }
+
+    /// Writes the group at the [wanted offset](Self::wanted_offset). Every group is full, except
+    /// the last, for which `last` has the snapshot's id and where replay starts after it.
+    pub(crate) fn write_group(
+        &mut self,
+        state: &[u8],
+        last: Option<(SnapshotId, LogPosition)>,
+        disk: &mut Disk<'_>,
+    ) {
+        let Some(work) = &mut self.pending else {
+            return;
+        };
+        let group = work.groups;
+        work.groups += 1;
+        self.number += u64::from(group == 0);
+        let number = self.number - 1;
+        let new = numbered_name(TEMPORARY_PREFIX, number);
+        let complete = last.map(|(id, base)| SnapshotFile { number, base, id });
+        let mut header = complete.map(|file| file.header(&self.identity));
+        // A snapshot of one group takes a single write.
+        let (sector, mut data) = match header.take_if(|_| group == 0) {
+            Some(header) => (0, header),
+            None => (first_sector(group), Vec::new()),
+        };
+        put_group(number, group, state, &mut data);
+        let mut ops = Vec::from_iter((group == 0).then_some(DiskOp::Create(new)));
+        ops.push(write(new, sector, data));
+        ops.extend(header.map(|header| write(new, 0, header)));
+        if complete.is_none() && work.groups.is_multiple_of(GROUPS_PER_FSYNC) {
+            ops.push(DiskOp::Sync(new));
+        }
+        work.step = WriteStep::Writing(Script::start(ops, disk), complete);
     }
 
     /// Handles a completion, and reports the snapshot once it is durable. Ignores the operations of
@@ -279,30 +224,112 @@ impl SnapshotFiles {
         probe: &mut P,
     ) -> Option<DurableSnapshot> {
         let work = self.pending.as_mut()?;
-        match work.script.as_mut()?.on_disk(op, result, disk)? {
-            Progress::Step(_) => return None,
-            Progress::Failed(_) => {
+        let (WriteStep::Writing(script, _) | WriteStep::Publishing(script, _)) = &mut work.step
+        else {
+            return None;
+        };
+        match (script.on_disk(op, result, disk)?, &work.step) {
+            (Progress::Step(_), _) => None,
+            (Progress::Failed(_), _) => {
                 self.abandon(disk, probe);
                 self.backoff.start(now.mono);
                 injected::failed_snapshot_dropped(self, probe);
-                return None;
+                None
             }
-            Progress::Done if work.start_next_step(&self.identity, disk) => {
-                return injected::truncate_before_snapshot_durable(work, &self.retained, probe);
+            (Progress::Done, &WriteStep::Writing(_, Some(written))) => {
+                let (from, to) = (
+                    numbered_name(TEMPORARY_PREFIX, written.number),
+                    written.name(),
+                );
+                let ops = vec![
+                    DiskOp::Sync(from),
+                    DiskOp::Rename { from, to },
+                    DiskOp::SyncDir,
+                ];
+                work.step = WriteStep::Publishing(Script::start(ops, disk), written);
+                injected::truncate_before_snapshot_durable(&written, &self.retained, probe)
             }
-            Progress::Done => {}
+            (Progress::Done, &WriteStep::Publishing(_, durable)) => {
+                Some(self.on_durable(&durable, disk, probe))
+            }
+            (Progress::Done, _) => {
+                work.step = WriteStep::Waiting;
+                None
+            }
         }
+    }
+
+    fn on_durable<P: Probe>(
+        &mut self,
+        durable: &SnapshotFile,
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) -> DurableSnapshot {
         self.backoff.reset();
-        let filed = self.pending.take()?.file;
-        let below = filed.snapshot.below;
-        self.retained.push(RetainedSnapshot::from(&filed));
+        (self.pending, self.salvaged) = (None, None);
+        self.retained.push(durable.into());
         let older = self.retained.len().saturating_sub(RETAINED_SNAPSHOTS);
         for kept in self.retained.drain(..older) {
-            disk.remove(file(kept.number));
+            if probe.flip(Bug::FetchedSnapshotFileRemoved, kept.is_fetched, false) {
+                self.fetched.push(kept);
+            } else {
+                disk.remove(kept.file.name());
+            }
         }
-        let base = needed_from(self.retained.iter().map(|kept| kept.base));
-        let base = injected::log_cut_behind_newest(base, &self.retained, probe);
-        Some(DurableSnapshot { below, base })
+        let base = needed_from(self.retained.iter().map(|kept| kept.file.base));
+        DurableSnapshot {
+            below: durable.id.below,
+            base: injected::log_cut_behind_newest(base, &self.retained, probe),
+        }
+    }
+
+    /// Lets peers fetch the snapshot of the corrupt log that is being repaired.
+    pub(crate) fn set_salvaged(&mut self, file: Option<&SnapshotFile>) {
+        self.salvaged = file.map(RetainedSnapshot::from);
+    }
+
+    /// Returns the files that peers may fetch, newest first.
+    fn servable(&mut self) -> impl Iterator<Item = &mut RetainedSnapshot> {
+        let all = self.fetched.iter_mut().chain(&mut self.retained);
+        all.rev().chain(&mut self.salvaged)
+    }
+
+    /// Whether peers may fetch `file`.
+    pub(crate) fn is_servable(&self, file: &SnapshotFile) -> bool {
+        let mut all = (self.fetched.iter().chain(&self.retained)).chain(&self.salvaged);
+        all.any(|kept| kept.file == *file)
+    }
+
+    /// Returns the file of snapshot `id` for a peer, and keeps it beyond its normal lifetime.
+    pub(crate) fn fetch(&mut self, id: SnapshotId) -> Option<SnapshotFile> {
+        let kept = self.servable().find(|kept| kept.file.id == id)?;
+        kept.is_fetched = true;
+        Some(kept.file)
+    }
+
+    /// Counts a failed read for a peer. Returns whether `failed` must now be replaced like a
+    /// corrupt file. A snapshot that only peers need is given up instead.
+    pub(crate) fn on_read_failed(&mut self, failed: &SnapshotFile, disk: &mut Disk<'_>) -> bool {
+        let Some(kept) = self.servable().find(|kept| kept.file == *failed) else {
+            return false;
+        };
+        kept.failed_reads += 1;
+        if kept.failed_reads < MAX_FAILED_READS {
+            return false;
+        }
+        self.release_fetched(|file| file == failed, disk);
+        self.is_retained(failed.name())
+    }
+
+    /// Removes the older snapshots that were kept for peers, and for which `is_done` holds.
+    pub(crate) fn release_fetched(
+        &mut self,
+        is_done: impl Fn(&SnapshotFile) -> bool,
+        disk: &mut Disk<'_>,
+    ) {
+        for done in self.fetched.extract_if(.., |kept| is_done(&kept.file)) {
+            disk.remove(done.file.name());
+        }
     }
 
     /// Whether a snapshot is being written or awaits a retry.
@@ -315,7 +342,7 @@ impl SnapshotFiles {
         let idle = self
             .pending
             .as_ref()
-            .is_some_and(|work| work.script.is_none());
+            .is_some_and(PendingSnapshot::has_failed);
         contract!(
             probe,
             FailedSnapshotWriteIsRetried,
@@ -327,9 +354,10 @@ impl SnapshotFiles {
     /// Returns the snapshot files that exist or may exist. A snapshot that is being written is
     /// listed under both of its names.
     pub(crate) fn files(&self) -> impl Iterator<Item = FileName> {
-        let writes = self.pending.as_ref().and_then(|work| work.script.as_ref());
+        let writes = self.pending.as_ref().filter(|work| work.groups > 0);
         let writing = writes.map(|_| self.number - 1).into_iter();
-        let kept = self.retained.iter().map(|kept| kept.number);
+        let kept = self.fetched.iter().chain(&self.retained);
+        let kept = kept.map(|kept| kept.file.number);
         let temporary = writing
             .clone()
             .map(|number| numbered_name(TEMPORARY_PREFIX, number));
@@ -338,64 +366,65 @@ impl SnapshotFiles {
 
     /// Returns where replay starts after the oldest snapshot.
     pub(crate) fn oldest(&self) -> Option<LogPosition> {
-        self.retained.first().map(|kept| kept.base)
+        self.retained.first().map(|kept| kept.file.base)
     }
 
     /// Returns the size of the newest snapshot's file in bytes, and where replay starts after it.
     /// Both are zero if there is no snapshot.
     pub(crate) fn newest(&self) -> (u64, LogPosition) {
         let newest = self.retained.last();
-        newest.map_or_else(Default::default, |kept| (kept.bytes, kept.base))
+        newest.map_or_else(Default::default, |kept| {
+            (kept.file.file_bytes(), kept.file.base)
+        })
     }
 
     /// Whether `other` is a snapshot that is older than an intact one.
     pub(crate) fn supersedes(&self, other: FileName) -> bool {
         let numbers = number_in(other, PREFIX).zip(self.retained.last());
-        numbers.is_some_and(|(other, newest)| other < newest.number)
+        numbers.is_some_and(|(other, newest)| other < newest.file.number)
     }
 
     /// Cancels a snapshot that reaches beyond `slot` and awaits a retry. Returns whether there was
     /// one.
     pub(crate) fn cancel_failed_above(&mut self, slot: Slot) -> bool {
-        let is_failed =
-            |work: &mut PendingSnapshot| work.script.is_none() && work.file.snapshot.below > slot;
+        let is_failed = |work: &mut PendingSnapshot| work.has_failed() && work.below > slot;
         self.pending.take_if(is_failed).is_some()
     }
 
     /// Removes all snapshots but the newest, and returns where replay starts after that one.
     pub(crate) fn keep_newest_only(&mut self, disk: &mut Disk<'_>) -> Option<LogPosition> {
+        self.release_fetched(|_| true, disk);
         let older = self.retained.len().checked_sub(1)?;
         for kept in self.retained.drain(..older) {
-            disk.remove(file(kept.number));
+            disk.remove(kept.file.name());
         }
         self.oldest()
     }
 
     /// Returns the snapshots to scrub: all durable ones.
     pub(crate) fn scrub_targets(&self) -> impl Iterator<Item = ScrubTarget> {
-        self.retained.iter().map(|kept| ScrubTarget {
-            file: file(kept.number),
-            content: ExpectedContent::Snapshot(kept.number, 1..kept.groups + 1),
-        })
+        self.retained.iter().map(|kept| scrub_target(&kept.file))
     }
 
     /// Whether `found` is the file of a retained snapshot.
     pub(crate) fn is_retained(&self, found: FileName) -> bool {
-        self.retained.iter().any(|kept| file(kept.number) == found)
+        self.retained.iter().any(|kept| kept.file.name() == found)
     }
 
     /// Stops counting a corrupt snapshot as retained, so that no compaction relies on it. Returns
     /// whether it was retained.
     pub(crate) fn discard_corrupt(&mut self, damaged: FileName) -> bool {
         let had = self.retained.len();
-        self.retained.retain(|kept| file(kept.number) != damaged);
+        self.retained.retain(|kept| kept.file.name() != damaged);
         self.retained.len() < had
     }
 
     /// Retries a failed snapshot if its backoff has expired.
-    pub(crate) fn on_deadline(&mut self, now: Now, disk: &mut Disk<'_>) {
-        if self.backoff.take_expired(now.mono) {
-            self.write(disk);
+    pub(crate) fn on_deadline(&mut self, now: Now) {
+        if self.backoff.take_expired(now.mono)
+            && let Some(work) = &mut self.pending
+        {
+            work.step = WriteStep::Waiting;
         }
     }
 
@@ -403,31 +432,38 @@ impl SnapshotFiles {
         self.backoff.until()
     }
 
-    /// Returns the size of the snapshot that is being written, in bytes.
-    pub(crate) fn accounted_bytes(&self) -> u64 {
-        let state = self.pending.as_ref().map(|work| &work.file.snapshot.state);
-        state.map_or(0, |state| state.len() as u64)
-    }
-
-    /// Starts to write the pending snapshot to a new file.
-    fn write(&mut self, disk: &mut Disk<'_>) {
-        if let Some(work) = &mut self.pending {
-            (work.file.number, work.steps_started) = (self.number, 0);
-            self.number += 1;
-            work.start_next_step(&self.identity, disk);
-        }
-    }
-
     /// Abandons the current attempt and removes its file.
     fn abandon<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
         self.backoff.cancel();
-        let script = self.pending.as_mut().and_then(|work| work.script.take());
-        if let Some(script) = script
-            && probe.flip(Bug::AbandonedSnapshotStays, true, false)
-        {
-            let number = self.number - 1;
-            let files = [numbered_name(TEMPORARY_PREFIX, number), file(number)];
-            disk.abandon(&script, files);
+        let Some(work) = &mut self.pending else {
+            return;
+        };
+        let attempt = std::mem::replace(work, PendingSnapshot::new(work.below, WriteStep::Failed));
+        if attempt.groups == 0 || !probe.flip(Bug::AbandonedSnapshotStays, true, false) {
+            return;
+        }
+        let number = self.number - 1;
+        let new = numbered_name(TEMPORARY_PREFIX, number);
+        match attempt.step {
+            WriteStep::Writing(script, _) | WriteStep::Publishing(script, _) => {
+                disk.abandon(&script, [new, file(number)]);
+            }
+            WriteStep::Waiting | WriteStep::Failed => disk.remove(new),
+        }
+    }
+
+    /// Writes the next group of a snapshot that is whole in memory, if one is needed now.
+    #[cfg(test)]
+    pub(crate) fn write_from(
+        &mut self,
+        snapshot: &crate::snapshot::Snapshot,
+        base: LogPosition,
+        disk: &mut Disk<'_>,
+    ) {
+        if let Some(at) = self.wanted_offset() {
+            let rest = &snapshot.state[at as usize..];
+            let last = (rest.len() <= GROUP_BYTES).then(|| (snapshot.id(), base));
+            self.write_group(&rest[..rest.len().min(GROUP_BYTES)], last, disk);
         }
     }
 }
@@ -439,7 +475,9 @@ mod tests {
     use super::*;
     use crate::io::{Output, Outputs};
     use crate::log::disk::DiskState;
+    use crate::log::snapshot_file::GROUP_SECTORS;
     use crate::probe::FullProbe;
+    use crate::snapshot::Snapshot;
     use synod_port::files::DiskOk;
 
     #[test]
@@ -449,9 +487,11 @@ mod tests {
         let mut archive = SnapshotFiles::open(Identity::EXAMPLE, 1, &[]);
         let snapshot = Snapshot::new(Slot(1), vec![1; 20 * GROUP_BYTES]);
         let mut disk = Disk::new(&mut ops, &mut out);
-        archive.save(snapshot, LogPosition::default(), &mut disk, &mut probe);
+        archive.begin(snapshot.below, &mut disk, &mut probe);
         let (mut waiting, mut most) = (0, 0);
         while archive.is_saving() {
+            let mut disk = Disk::new(&mut ops, &mut out);
+            archive.write_from(&snapshot, LogPosition::default(), &mut disk);
             let Output::Disk { op, what } = out.remove(0) else {
                 panic!("expected only disk operations");
             };
@@ -477,42 +517,9 @@ mod tests {
             (DiskState::default(), Vec::new(), FullProbe::default());
         let mut disk = Disk::new(&mut ops, &mut out);
         let mut archive = SnapshotFiles::open(Identity::EXAMPLE, 1, &[]);
-        let snapshot = Snapshot::new(Slot(1), vec![1]);
-        archive.save(snapshot, LogPosition::default(), &mut disk, &mut probe);
+        archive.begin(Slot(1), &mut disk, &mut probe);
         archive.check_invariants(&probe);
         archive.abandon(&mut disk, &mut probe);
         archive.check_invariants(&probe);
-    }
-
-    #[test]
-    fn snapshot_round_trips_and_corruption_is_detected() {
-        let filed = SnapshotFile {
-            number: 7,
-            base: LogPosition {
-                segment: 4,
-                group: 30,
-            },
-            snapshot: Snapshot::new(Slot(99), (0..=255).cycle().take(2000).collect()),
-        };
-        let mut bytes = filed.header(&Identity::EXAMPLE);
-        (0..filed.groups()).for_each(|group| filed.put_group(group, &mut bytes));
-        assert_eq!((filed.groups(), bytes.len()), (2, 6 * SECTOR));
-        assert_eq!(
-            SnapshotFile::read(7, &bytes),
-            Some(Ok((Identity::EXAMPLE, filed)))
-        );
-        assert_eq!(SnapshotFile::read(8, &bytes), None, "under another name");
-        for length in 0..bytes.len() {
-            assert_eq!(
-                SnapshotFile::read(7, &bytes[..length]),
-                None,
-                "truncated to {length}"
-            );
-        }
-        for at in 0..bytes.len() {
-            let mut bad = bytes.clone();
-            bad[at] ^= 1;
-            assert_eq!(SnapshotFile::read(7, &bad), None, "byte {at}");
-        }
     }
 }

@@ -29,12 +29,14 @@ use crate::log::recovery::{RecoveredFiles, Recovery};
 use crate::log::reserve::Reserve;
 use crate::log::scrub::Scrubber;
 use crate::log::segment::{GroupAlignment, number_in, numbered_name, segment_sectors};
+use crate::log::snapshot_file::StateBytes;
 use crate::log::snapshot_files::SnapshotFiles;
+use crate::log::snapshot_reader::SnapshotReader;
 use crate::log::writer::{LogWriter, WriterStart};
 use crate::probe::Probe;
 use crate::record::Record;
 use crate::recovered::Recovered;
-use crate::snapshot::{Snapshot, SnapshotChunk, SnapshotId};
+use crate::snapshot::{SnapshotChunk, SnapshotId};
 use crate::time::{Mono, Now, Span, earlier};
 
 /// Recovers and maintains all files of a node, for one boot.
@@ -45,6 +47,9 @@ pub(crate) struct Store {
     alignment: GroupAlignment,
     scrub_interval: Span,
     scrub_bytes: u32,
+    chunk_bytes: u32,
+    /// The bytes of a snapshot that the last completion read for the node to load.
+    loaded: Option<StateBytes>,
     /// The tag that the disk takes if this is its first boot. Release 0.1.0 has no tags.
     tag: Option<DiskTag>,
     /// The length of the leases that this boot grants.
@@ -70,6 +75,8 @@ enum Phase {
     Opening {
         open: OpenStore,
         recovered: Recovered,
+        /// The snapshot from which the replica starts.
+        snapshot: Option<SnapshotId>,
         /// Files to remove once the new segment and promise pair are durable.
         obsolete: Vec<FileName>,
         /// The number of the `part-` file, if there is one.
@@ -88,8 +95,9 @@ enum Phase {
 /// An event that the store reports to the node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum StoreEvent {
-    /// Recovery has finished.
-    Ready(Recovered),
+    /// Recovery has finished. The state starts from this snapshot, whose bytes the node has
+    /// [taken](Store::take_loaded), and not from [`Recovered::snapshot`].
+    Ready(Recovered, Option<SnapshotId>),
     /// All records of this boot up to and including this one are durable.
     Durable(Lsn),
     /// A promise of this ballot is durable.
@@ -101,12 +109,14 @@ pub(crate) enum StoreEvent {
     Corruption(Slot),
     /// Much of the log is obsolete. The replica must rewrite its open slots and take a snapshot.
     RewriteDue,
-    /// An earlier boot had received these first bytes of this snapshot from a peer.
-    PartialSnapshot(SnapshotId, Vec<u8>),
+    /// An earlier boot had received these bytes of a snapshot from a peer, and all before them.
+    PartialSnapshot(SnapshotChunk),
+    /// These chunks have been read for these peers.
+    Chunks(Vec<(NodeId, SnapshotChunk)>),
     /// Files that were unreadable at boot have now been read. Any record that is still missing was
     /// for a slot that `records` show to be chosen.
     Reread {
-        snapshot: Option<Snapshot>,
+        snapshot: Option<SnapshotId>,
         records: Vec<Record>,
     },
     /// The disk has run out of space, or has enough again.
@@ -154,6 +164,8 @@ impl Store {
             alignment: GroupAlignment::of(config),
             scrub_interval: config.scrub_interval,
             scrub_bytes: config.scrub_bytes,
+            chunk_bytes: config.message_bytes,
+            loaded: None,
             tag: None,
             lease: Span(0),
             earlier_lease: Span(0),
@@ -219,25 +231,27 @@ impl Store {
     ) -> Option<StoreEvent> {
         disk.on_disk(now.mono, op, &result);
         match &mut self.phase {
-            Phase::Reading(recovery) => match recovery.on_disk(now, op, result, disk, probe)? {
-                Ok(found) if !found.needs_durable_names() => {
-                    self.open(found, disk, probe);
-                    None
+            Phase::Reading(recovery) => {
+                match recovery.on_disk(now, op, result, &mut self.loaded, disk, probe)? {
+                    Ok(found) if !found.needs_durable_names() => {
+                        self.open(found, disk, probe);
+                        None
+                    }
+                    Ok(found) => {
+                        self.phase = Phase::SyncingDirectory {
+                            sync: disk.submit(DiskOp::SyncDir),
+                            backoff: Backoff::default(),
+                            found: Box::new(found),
+                        };
+                        None
+                    }
+                    Err(halt) => {
+                        self.unsupported = recovery.unsupported();
+                        self.phase = Phase::Stopped;
+                        Some(StoreEvent::Halt(halt))
+                    }
                 }
-                Ok(found) => {
-                    self.phase = Phase::SyncingDirectory {
-                        sync: disk.submit(DiskOp::SyncDir),
-                        backoff: Backoff::default(),
-                        found: Box::new(found),
-                    };
-                    None
-                }
-                Err(halt) => {
-                    self.unsupported = recovery.unsupported();
-                    self.phase = Phase::Stopped;
-                    Some(StoreEvent::Halt(halt))
-                }
-            },
+            }
             Phase::SyncingDirectory { sync, backoff, .. } => {
                 match result {
                     _ if *sync != op => {}
@@ -278,7 +292,7 @@ impl Store {
                         .extract_if(.., is_unused)
                         .for_each(|file| disk.remove(file));
                 }
-                match open.on_disk(now, op, &result, disk, probe)? {
+                match open.on_disk(now, op, &result, &mut self.loaded, disk, probe)? {
                     StoreEvent::PromiseDurable(_) => *is_promise_durable = true,
                     _ => *is_log_durable = true,
                 }
@@ -301,7 +315,7 @@ impl Store {
                     // space.
                     open.writer.pause();
                 }
-                let event = open.on_disk(now, op, &result, disk, probe);
+                let event = open.on_disk(now, op, &result, &mut self.loaded, disk, probe);
                 if let Some(StoreEvent::Halt(_)) = event {
                     let reread = open.repair.as_mut().and_then(Repair::reread);
                     self.unsupported = reread.and_then(|reread| reread.unsupported());
@@ -343,7 +357,7 @@ impl Store {
             Phase::Opening { open, .. } | Phase::Ready(open) => {
                 open.writer.on_deadline(now, disk, probe);
                 open.promises.on_deadline(now, disk, probe);
-                open.snapshots.on_deadline(now, disk);
+                open.snapshots.on_deadline(now);
                 open.space.reserve.on_deadline(now.mono, disk);
                 open.scrub(now.mono, disk);
                 if let Some(reread) = open.repair.as_mut().and_then(Repair::reread) {
@@ -436,30 +450,6 @@ impl Store {
             .map(|DurablePromise(ballot)| StoreEvent::PromiseDurable(ballot))
     }
 
-    /// Makes a snapshot durable and then compacts the log. Cancels a snapshot that is still being
-    /// written. Ignored until recovery has finished.
-    pub(crate) fn save_snapshot<P: Probe>(
-        &mut self,
-        snapshot: Snapshot,
-        disk: &mut Disk<'_>,
-        probe: &mut P,
-    ) {
-        if let Phase::Ready(open) = &mut self.phase {
-            let base = open.writer.replay_start(snapshot.below, probe);
-            open.snapshots.save(snapshot, base, disk, probe);
-        }
-    }
-
-    /// Stores a chunk of a peer's snapshot. Ignored until recovery has finished, and while disk
-    /// space is low.
-    pub(crate) fn save_chunk(&mut self, part: &SnapshotChunk, disk: &mut Disk<'_>) {
-        if let Phase::Ready(open) = &mut self.phase
-            && !open.space.is_low()
-        {
-            open.partial_snapshot.append(part, disk);
-        }
-    }
-
     /// Asserts the invariants that hold between steps.
     pub(crate) fn check_invariants<P: Probe>(&self, probe: &P) {
         let open = match &self.phase {
@@ -533,8 +523,8 @@ impl Store {
         match &self.phase {
             Phase::Reading(recovery) => recovery.accounted_bytes(),
             Phase::Opening { open, .. } | Phase::Ready(open) => {
-                let snapshots =
-                    open.snapshots.accounted_bytes() + open.partial_snapshot.accounted_bytes();
+                let snapshots = open.snapshot_reader.accounted_bytes()
+                    + open.partial_snapshot.accounted_bytes();
                 open.writer.accounted_bytes() + snapshots
             }
             Phase::SyncingDirectory { .. } | Phase::Stopped => 0,
@@ -576,7 +566,7 @@ impl Store {
         let recovered = Recovered {
             incarnation,
             promised: copy.promised,
-            snapshot: snapshots.last().map(|filed| filed.snapshot.clone()),
+            snapshot: None,
             records: log.records,
             torn: log.torn,
             lost,
@@ -597,7 +587,8 @@ impl Store {
             is_provisional: lost.is_some(),
         };
         let kept = if lost.is_some() { &[] } else { &snapshots[..] };
-        let archive = SnapshotFiles::open(self.identity, number, kept);
+        let mut archive = SnapshotFiles::open(self.identity, number, kept);
+        archive.set_salvaged(lost.and(snapshots.last()));
         let writer = LogWriter::open(start, disk, probe);
         let old_end = lost.map(|_| copy.synced);
         let keeper = PromiseWriter::open(
@@ -617,6 +608,7 @@ impl Store {
                 writer,
                 promises: keeper,
                 snapshots: archive,
+                snapshot_reader: SnapshotReader::new(self.chunk_bytes),
                 partial_snapshot: PartialSnapshot::new(self.identity, number),
                 scrubber: Scrubber::new(self.scrub_interval, self.scrub_bytes),
                 unreported_corrupt: Vec::new(),
@@ -625,6 +617,7 @@ impl Store {
                 repair: old_end.map(|old_end| Repair::Provisional { old_end, reread }),
             },
             recovered,
+            snapshot: snapshots.last().map(|file| file.id),
             obsolete: litter,
             part,
             names_sync: None,
@@ -637,6 +630,7 @@ impl Store {
         let Phase::Opening {
             mut open,
             recovered,
+            snapshot,
             obsolete,
             part,
             ..
@@ -647,7 +641,7 @@ impl Store {
         for file in obsolete {
             disk.remove(file);
         }
-        let durable = recovered.snapshot.as_ref().map(|durable| durable.below);
+        let durable = snapshot.map(|durable| durable.below);
         open.partial_snapshot
             .on_snapshot_durable(durable.unwrap_or_default(), disk);
         if let Some(part) = part {
@@ -667,13 +661,14 @@ impl Store {
             reread.reread_later(now.mono);
         }
         self.phase = Phase::Ready(open);
-        Some(StoreEvent::Ready(recovered))
+        Some(StoreEvent::Ready(recovered, snapshot))
     }
 }
 
 mod injected;
 mod open;
 mod repair;
+mod snapshots;
 mod space;
 mod space_state;
 
@@ -684,8 +679,10 @@ mod tests {
     use crate::io::{Output, Outputs};
     use crate::log::disk::DiskState;
     use crate::log::fake_disk::FakeDisk;
-    use crate::log::snapshot_files::{LogPosition, SnapshotFile};
+    use crate::log::snapshot_file::SnapshotFile;
+    use crate::log::snapshot_files::LogPosition;
     use crate::probe::FullProbe;
+    use crate::snapshot::Snapshot;
     use crate::time::Wall;
 
     /// Checks the invariants of a recovered store before and after `act` modifies it.
@@ -734,7 +731,7 @@ mod tests {
             let filed = SnapshotFile {
                 number: 7,
                 base: LogPosition::default(),
-                snapshot: Snapshot::new(Slot(1), vec![1]),
+                id: Snapshot::new(Slot(1), vec![1]).id(),
             };
             let identity = Identity::of(&Config::new(ClusterId(1), NodeId(0), 3));
             open.snapshots = SnapshotFiles::open(identity, 8, &[filed]);
@@ -757,7 +754,14 @@ mod tests {
                 .append(&SnapshotChunk { of, at, bytes }, &mut disk);
             assert!(open.partial_snapshot.file().is_some());
             let (now, result) = (Now::default(), Err(DiskError::NoSpace));
-            open.on_disk(now, OpId(99), &result, &mut disk, &mut FullProbe::default());
+            open.on_disk(
+                now,
+                OpId(99),
+                &result,
+                &mut None,
+                &mut disk,
+                &mut FullProbe::default(),
+            );
             assert_eq!(open.partial_snapshot.file(), None);
         });
     }

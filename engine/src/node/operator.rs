@@ -13,10 +13,10 @@ use crate::membership::{
 };
 use crate::probe::Probe;
 use crate::replica::Replica;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Now;
 
-impl<M: StateMachine, P: Probe> Node<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// Returns the initial files of a member that will join an existing cluster. The host writes
     /// them like those of [`format`](Self::format).
     ///
@@ -97,7 +97,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         &mut self,
         now: Now,
         out: &mut impl Sink,
-        command: impl FnOnce(&mut Replica<M, P>, &mut Effects) -> T,
+        command: impl FnOnce(&mut Replica<M, P, M::Checkpoint>, &mut Effects) -> T,
     ) -> Option<T> {
         let is_running = !self.halted && self.halting.is_none();
         let replica = self.replica.as_mut().filter(|_| is_running)?;

@@ -8,9 +8,9 @@ use crate::ids::{Incarnation, NodeId};
 use crate::io::Sink;
 use crate::membership::Generation;
 use crate::probe::Probe;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 
-impl<M: StateMachine, P: Probe> Node<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// Whether the node takes frames with this incarnation from `peer`. Counts a refusal.
     #[inline]
     pub(super) fn admits_peer(&mut self, peer: NodeId, incarnation: Incarnation) -> bool {

@@ -13,13 +13,13 @@ use crate::outbox::{Ack, AfterPromise};
 use crate::probe::Probe;
 use crate::record::Record;
 use crate::roles::acceptor::AcceptDecision;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
 /// The commit index is logged with the next record once it has advanced by this many slots.
 const COMMIT_RECORD_INTERVAL: u64 = 8;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     #[expect(
         clippy::too_many_arguments,
         reason = "the arguments are the fields of the message"

@@ -8,10 +8,10 @@ use crate::effects::{Destination, Effects};
 use crate::ids::{NodeId, Slot};
 use crate::message::Message;
 use crate::probe::Probe;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Requests the missing chosen values or the next snapshot chunk, unless a request is in
     /// flight.
     pub(super) fn request_catch_up(&mut self, now: Mono, fx: &mut Effects) {

@@ -14,10 +14,10 @@ use crate::io::{Halt, Unsupported};
 use crate::message::RequestId;
 use crate::probe::Probe;
 use crate::record::Record;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Handles the commit index `below` of the leader of `ballot`. Each earlier slot that this
     /// replica accepted at that ballot is chosen with the accepted value.
     pub(super) fn on_leader_commit_index(

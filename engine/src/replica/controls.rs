@@ -7,10 +7,10 @@ use crate::ids::NodeId;
 use crate::io::Halt;
 use crate::membership::Generation;
 use crate::probe::Probe;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Now;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Handles a control message from a peer.
     pub fn on_control(&mut self, now: Now, from: NodeId, control: Control, fx: &mut Effects) {
         if !self.options.has_controls() {

@@ -20,7 +20,7 @@ use crate::ids::{Ballot, Era, Lsn, NodeId, NodeSet, Slot};
 use crate::membership::{MemberId, Membership, Standing};
 use crate::message::Message;
 use crate::probe::Probe;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
 /// A replica's progress into its current era, and its knowledge of later eras.
@@ -53,7 +53,7 @@ enum Activation {
     Durable,
 }
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// The membership as of this replica's applied index.
     #[must_use]
     pub fn membership(&self) -> &Membership {

@@ -14,7 +14,7 @@ use crate::effects::{Destination, Effects};
 use crate::ids::{Era, NodeId};
 use crate::membership::{ClusterVersion, MemberId, Standing};
 use crate::probe::Probe;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Span};
 
 /// The greetings that a replica has received in this boot, and the timer of its own.
@@ -49,7 +49,7 @@ impl Greetings {
     }
 }
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Starts a round of greetings at the next deadline.
     pub(super) fn greet_soon(&mut self, now: Mono) {
         self.greetings.attempts = Attempts(0);

@@ -9,13 +9,13 @@ use crate::effects::{Destination, Effects};
 use crate::ids::{Ballot, NodeId, Slot};
 use crate::message::Message;
 use crate::probe::Probe;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
 /// A round number that no heartbeat uses, so a reply with this round confirms no read.
 const NO_ROUND: u64 = 0;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Sends a heartbeat to all peers, if this replica is the leader.
     pub(super) fn heartbeat(&mut self, now: Mono, fx: &mut Effects) {
         let Some(ballot) = self.elector.leads() else {

@@ -10,14 +10,14 @@ use crate::ids::{Ballot, Slot};
 use crate::probe::Probe;
 use crate::roles::elector::ElectionState;
 use crate::roles::proposer::{MAX_WINDOW_SPAN, Phase, Phase1State, Phase2State};
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Span};
 
 /// The most that a deadline may lie ahead, as a multiple of the longest configured timeout.
 /// Election and retransmission timeouts back off up to this factor.
 pub(crate) const MAX_DEADLINE_FACTOR: u64 = 8;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Asserts the invariants, if the probe enables assertions. The caller should do this after
     /// every step that does not halt.
     pub fn assert_invariants(&self) {

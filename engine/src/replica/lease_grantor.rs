@@ -15,7 +15,7 @@ use crate::ids::{Ballot, NodeId};
 use crate::outbox::AfterPromise;
 use crate::probe::Probe;
 use crate::roles::elector::ElectionState;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Span};
 
 /// The grants of a voter.
@@ -59,7 +59,7 @@ impl LeaseGrantor {
     }
 }
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Withholds promises for `length` from `now`, because an earlier boot may have granted a lease of
     /// that length just before it ended.
     pub(crate) fn wait_out_lease(&mut self, now: Mono, length: Span) {

@@ -17,7 +17,7 @@ use crate::event::Event;
 use crate::ids::{Ballot, NodeId, NodeSet};
 use crate::probe::Probe;
 use crate::quorum::Quorum;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Span};
 
 /// The lease state of a leader.
@@ -62,7 +62,7 @@ impl Lease {
     }
 }
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// The time on this replica's clock at which its lease ends or has ended, or `None` if it has no
     /// lease.
     #[must_use]

@@ -13,9 +13,9 @@ use crate::effects::{Effects, LogRewrite};
 use crate::ids::{Lsn, Slot};
 use crate::probe::Probe;
 use crate::record::Record;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Appends the current records of all unapplied slots. Returns the last record, if there are
     /// any.
     pub(super) fn rewrite_uncommitted(&mut self, fx: &mut Effects) -> Option<Lsn> {

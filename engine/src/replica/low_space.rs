@@ -10,13 +10,13 @@ use crate::ids::Slot;
 use crate::log::store::{Compaction, SpaceLevel};
 use crate::probe::Probe;
 use crate::record::Record;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
 /// The length, kind, slot and ballot of an accept in the log.
 const RECORD_HEADER_BYTES: u64 = 22;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// The state that decides which files can go.
     #[inline]
     pub(crate) const fn compaction(&self) -> Compaction {
@@ -43,7 +43,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Takes a snapshot to free disk space. A peer's snapshot that did not fit is fetched again
     /// afterwards.
     pub(crate) fn on_compact(&mut self, fx: &mut Effects) {
-        self.snapshots.saving = None;
+        self.snapshot_write = None;
         self.take_snapshot(fx);
     }
 

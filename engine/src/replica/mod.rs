@@ -14,9 +14,11 @@
 mod accept;
 mod admission;
 mod catch_up;
+mod chunk_window;
 mod commit;
 mod compaction;
 mod controls;
+mod download;
 mod eras;
 mod greeting;
 mod heartbeat;
@@ -36,11 +38,14 @@ mod repair;
 mod repair_state;
 mod replica_reads;
 mod serve;
+mod snapshot_stream;
+mod snapshot_write;
 mod snapshots;
 mod stop;
 mod superseded;
 #[cfg(test)]
 mod tests;
+mod transfer;
 mod validate;
 
 use std::sync::Arc;
@@ -64,10 +69,9 @@ use crate::roles::acceptor::Acceptor;
 use crate::roles::chosen_log::ChosenLog;
 use crate::roles::elector::{ElectionAction, ElectionState, Elector};
 use crate::roles::executor::Executor;
-use crate::roles::executor::snapshot_format::FrozenState;
 use crate::roles::learner::Learner;
 use crate::roles::proposer::{Phase, PromisePage, Proposer};
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Now, earlier};
 use admission::SessionAdmission;
 use eras::EraState;
@@ -79,6 +83,8 @@ use pending_requests::{PendingCommands, PendingReads};
 use reconfigure::PendingChange;
 use repair_state::RepairState;
 use replica_reads::ReplicaReads;
+use snapshot_write::SnapshotWrite;
+pub(crate) use snapshots::LoadedSnapshot;
 use snapshots::Snapshots;
 use superseded::SupersededAccepts;
 
@@ -101,8 +107,12 @@ const MAX_BACKLOG_BYTES: usize = 1 << 28;
 /// The hash covers the protocol state, so replicas with equal hashes behave alike. It excludes the
 /// state of the RNG ([`TimeoutRng`]), the duration of a disk stall, the age of unused sessions, and the
 /// amount of superseded accepts in the log.
+///
+/// `C` is the state machine's [checkpoint](StreamingStateMachine::Checkpoint). A replica that is
+/// used without a [`Node`](crate::node::Node) holds its snapshots whole in memory, because
+/// [`Effects::snapshot`] does.
 #[derive(Clone, Hash, Debug)]
-pub struct Replica<M, P> {
+pub struct Replica<M, P, C = M> {
     config: Config,
     options: Options,
     members: Members,
@@ -129,10 +139,10 @@ pub struct Replica<M, P> {
     replica_reads: ReplicaReads,
     lease_holder: LeaseHolder,
     lease_grantor: LeaseGrantor,
-    snapshots: Snapshots,
+    snapshots: Snapshots<M>,
     superseded: SupersededAccepts,
-    /// The snapshot that is being serialised.
-    frozen: Option<FrozenState<M>>,
+    /// The snapshot that is being serialised or saved.
+    snapshot_write: Option<SnapshotWrite<M, C>>,
     /// The log repair in progress. Until it ends, this replica neither promises nor accepts.
     repair: Option<RepairState>,
     /// The committed command that halted this replica.
@@ -164,7 +174,7 @@ pub struct Replica<M, P> {
     newly_chosen: Vec<(Slot, Value)>,
 }
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Creates a replica from its recovered state, and applies the values that are known to be
     /// chosen. The replica has the [options of release 0.1.0](Options::first_version).
     #[must_use]
@@ -187,14 +197,16 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     pub fn with_options(
         settings: (Config, Options),
         entropy: [u8; 32],
-        recovered: Recovered,
+        mut recovered: Recovered,
         machine: M,
         probe: P,
         now: Now,
         fx: &mut Effects,
     ) -> Self {
+        let snapshot = recovered.snapshot.take();
+        let snapshot = snapshot.map(|snapshot| LoadedSnapshot::from_memory(snapshot, &machine));
         let mut replica = Self::unrecovered(settings, entropy, &recovered, machine, probe, now);
-        replica.recover(recovered, now.mono, fx);
+        replica.recover(snapshot, recovered, now.mono, fx);
         replica
     }
 
@@ -246,7 +258,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             lease_grantor: LeaseGrantor::default(),
             snapshots: Snapshots::default(),
             superseded: SupersededAccepts::default(),
-            frozen: None,
+            snapshot_write: None,
             repair: None,
             unsupported: None,
             low_space_since: None,
@@ -432,7 +444,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// The time at which [`on_deadline`](Self::on_deadline) should be called next.
     #[must_use]
     pub fn deadline(&self) -> Option<Mono> {
-        if self.frozen.is_some() {
+        if self.has_bytes_to_serialise() {
             return Some(Mono(0));
         }
         let heartbeat = self.elector.leads().map(|_| self.heartbeat_at);
@@ -458,12 +470,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Whether a snapshot is being serialised or saved.
     pub(crate) const fn awaits_snapshot(&self) -> bool {
-        self.frozen.is_some() || self.is_saving()
+        self.snapshot_write.is_some()
     }
 
-    /// Whether a snapshot has been handed to the disk and is not durable yet.
+    /// Whether bytes of a snapshot have been handed to the disk, and it is not durable yet.
     pub(crate) const fn is_saving(&self) -> bool {
-        self.snapshots.saving.is_some()
+        matches!(&self.snapshot_write, Some(write) if write.is_saving())
     }
 
     /// The committed command that this version cannot decode, after a halt with

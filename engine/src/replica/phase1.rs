@@ -13,10 +13,10 @@ use crate::outbox::AfterPromise;
 use crate::probe::Probe;
 use crate::roles::elector::ElectionState;
 use crate::roles::proposer::{Phase, PromisePage, PromiseProgress};
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Span};
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Starts a pre-vote for `ballot`, after the election timeout has expired.
     pub(super) fn start_pre_vote(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         self.stop_proposing(fx);

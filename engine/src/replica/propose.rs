@@ -9,10 +9,10 @@ use crate::effects::{Destination, Effects};
 use crate::ids::{Ballot, NodeId, Slot};
 use crate::message::Message;
 use crate::probe::Probe;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Proposes `value` in `slot` to all acceptors, including the leader's own.
     pub(super) fn propose(&mut self, now: Mono, slot: Slot, value: Value, fx: &mut Effects) {
         let Some(ballot) = self.elector.leads() else {

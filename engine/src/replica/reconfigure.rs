@@ -14,7 +14,7 @@ use crate::membership::{
 };
 use crate::probe::Probe;
 use crate::quorum::Quorum;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Now, Span};
 
 /// A member counts as unreachable after this many maximum election timeouts without a greeting.
@@ -71,7 +71,7 @@ impl Obstacles {
     }
 }
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Starts or continues a membership change. See
     /// [`Node::reconfigure`](crate::node::Node::reconfigure).
     ///

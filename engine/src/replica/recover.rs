@@ -1,6 +1,6 @@
 //! Recovery at startup: rebuilds the state of the roles from the snapshot and the log records.
 
-use super::Replica;
+use super::{LoadedSnapshot, Replica};
 use crate::bugs::Bug;
 use crate::command::Value;
 use crate::effects::Effects;
@@ -11,9 +11,8 @@ use crate::probe::Probe;
 use crate::record::Record;
 use crate::recovered::Recovered;
 use crate::roles::acceptor::{AcceptedValue, Acceptor};
-use crate::snapshot::Snapshot;
 use crate::sorted::SortedDeque;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
 /// The latest record of each slot in a log.
@@ -36,13 +35,18 @@ fn logged_chosen(records: &[Record]) -> Slot {
     logged.unwrap_or_default()
 }
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Loads the recovered snapshot and records, and applies the values that they show to be
     /// chosen.
-    pub(crate) fn recover(&mut self, recovered: Recovered, now: Mono, fx: &mut Effects) {
+    pub(crate) fn recover(
+        &mut self,
+        snapshot: Option<LoadedSnapshot<M>>,
+        recovered: Recovered,
+        now: Mono,
+        fx: &mut Effects,
+    ) {
         let Recovered {
             promised,
-            snapshot,
             records,
             torn,
             lost,
@@ -120,7 +124,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     pub(crate) fn on_reread(
         &mut self,
         now: Mono,
-        snapshot: Option<Snapshot>,
+        snapshot: Option<LoadedSnapshot<M>>,
         records: Vec<Record>,
         fx: &mut Effects,
     ) {
@@ -132,14 +136,16 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         // The repair must not end before the uncommitted accepts are in the new log.
         lost.target = None;
         self.probe.fact(|| Fact::Repairs { is_chosen: true });
-        let start = snapshot.as_ref().map_or(Slot(0), |snapshot| snapshot.below);
+        let start = snapshot
+            .as_ref()
+            .map_or(Slot(0), |snapshot| snapshot.id.below);
         if let Some(snapshot) = snapshot.filter(|_| start > self.learner.chosen_below()) {
-            if self.load_snapshot(&snapshot.state).is_err() {
+            let Ok(executor) = self.finish_loading(snapshot.loader) else {
                 fx.halt = Some(Halt::SnapshotForeign);
                 return;
-            }
-            self.install_snapshot(now, &snapshot, fx);
-            self.retain_snapshot(snapshot);
+            };
+            self.install_snapshot(now, start, executor, fx);
+            self.retain_snapshot(snapshot.id, snapshot.content);
         }
         let hint = logged_chosen(&records).max(start);
         let content = self.latest_records(records, start, hint);
@@ -211,14 +217,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// Loads this replica's own snapshot. Returns the first slot after it.
-    fn load_local_snapshot(&mut self, snapshot: Snapshot, fx: &mut Effects) -> Slot {
-        let below = snapshot.below;
-        match self.load_snapshot(&snapshot.state) {
+    fn load_local_snapshot(&mut self, snapshot: LoadedSnapshot<M>, fx: &mut Effects) -> Slot {
+        let below = snapshot.id.below;
+        match self.finish_loading(snapshot.loader) {
             Ok(executor) => self.executor = executor,
             Err(_) => fx.halt = Some(Halt::SnapshotForeign),
         }
         self.chosen_log.restart(below);
-        self.snapshots.retain(snapshot);
+        self.snapshots.retain(snapshot.id, snapshot.content);
         below
     }
 

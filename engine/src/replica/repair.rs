@@ -27,9 +27,9 @@ use crate::fact::Fact;
 use crate::ids::{Ballot, Lsn, Slot};
 use crate::outbox::AfterPromise;
 use crate::probe::Probe;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Starts a repair. `chosen` is the logged commit index if all lost records were below it.
     /// Surviving records of uncommitted slots are copied to the new log, because the snapshot that
     /// ends the repair may not cover them.

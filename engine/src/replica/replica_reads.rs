@@ -20,7 +20,7 @@ use crate::membership::Standing;
 use crate::message::{Outcome, Reply, RequestId};
 use crate::probe::Probe;
 use crate::read::{Freshness, ReadRequest};
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Now, Span, earlier};
 
 /// A read that waits for a read index, or for slots to be applied.
@@ -65,7 +65,7 @@ impl ReplicaReads {
     }
 }
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Handles a client's request to read this replica's own state.
     pub fn on_read(&mut self, now: Now, from: ClientAddr, read: ReadRequest, fx: &mut Effects) {
         self.bug_lease_on_wall_clock(now);

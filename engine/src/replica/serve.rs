@@ -13,13 +13,13 @@ use crate::message::{Outcome, Reply, Request, RequestId};
 use crate::probe::Probe;
 use crate::roles::executor::CommandOutcome;
 use crate::roles::proposer::QueuedCommand;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
 /// The limit on the bytes of read results in a step. Once it is reached, further reads get `Busy`.
 pub(super) const MAX_READ_BYTES_PER_STEP: usize = 16 << 20;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Answers a request from the reply cache, refuses it, or queues it.
     pub(super) fn serve(
         &mut self,

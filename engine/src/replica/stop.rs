@@ -21,10 +21,10 @@ use crate::ids::{Ballot, Era, Slot};
 use crate::membership::Membership;
 use crate::message::Vote;
 use crate::probe::Probe;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// The change that this leader has proposed or recovered, and that is not applied yet.
     pub(super) fn proposed_change(&self) -> Option<&Membership> {
         let (ballot, next) = self.proposed_change.as_ref()?;

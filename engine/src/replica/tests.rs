@@ -593,8 +593,7 @@ fn repairing_follower_stops_replying_when_its_snapshot_hangs() {
         target: None,
         last_copied_record: Lsn(0),
     });
-    let snapshot = replica.executor.save(&mut replica.probe);
-    replica.save_snapshot(snapshot, &mut Effects::default());
+    replica.start_snapshot(&mut Effects::default());
     let later = Mono(HUNG_DISK_TIMEOUTS * (replica.config.election_max.0 + 1));
     let mut answers = |mono| {
         let mut fx = Effects::default();

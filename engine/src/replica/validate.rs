@@ -8,7 +8,7 @@ use super::Replica;
 use crate::ids::{Ballot, Era, NodeId, Slot};
 use crate::membership::MAX_NODES;
 use crate::message::{Message, Vote};
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 
 /// The most rounds by which a received ballot may exceed the highest known ballot of its era. A
 /// cluster cannot hold this many elections while a replica is down.
@@ -34,7 +34,7 @@ pub(super) fn end_page_within_span(votes: &mut Vec<Vote>, base: Slot) -> Option<
     next
 }
 
-impl<M: StateMachine, P> Replica<M, P> {
+impl<M: StreamingStateMachine, P> Replica<M, P, M::Checkpoint> {
     /// Whether a correct peer `from` could have sent `message` to this replica.
     #[must_use]
     pub fn is_valid_message(&self, from: NodeId, message: &Message) -> bool {

@@ -11,6 +11,7 @@ mod lru;
 #[doc(hidden)]
 pub use crate::released::in_roles_executor::*;
 pub mod snapshot_format;
+pub(crate) mod snapshot_loader;
 #[cfg(test)]
 mod tests;
 
@@ -29,7 +30,7 @@ use crate::membership::Membership;
 use crate::message::Outcome;
 use crate::probe::Probe;
 use crate::sorted::SortedDeque;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 use cached_result::{CachedResult, LastResult};
 use injected::{
@@ -180,7 +181,7 @@ pub struct Executor<M> {
     injected: ExecutorBugState,
 }
 
-impl<M: StateMachine> Executor<M> {
+impl<M: StreamingStateMachine> Executor<M> {
     /// Creates an executor for an empty log. `salt` matters only to injected bugs.
     #[must_use]
     pub fn new(machine: M, sessions_max: usize, salt: u64) -> Self {
@@ -203,6 +204,11 @@ impl<M: StateMachine> Executor<M> {
     #[must_use]
     pub const fn applied_below(&self) -> Slot {
         self.applied_below
+    }
+
+    /// The state machine.
+    pub(crate) const fn machine(&self) -> &M {
+        &self.machine
     }
 
     /// The membership that the latest change installed, or `None` before the first change.

@@ -12,7 +12,8 @@ use crate::log::promise::PromiseCopy;
 use crate::log::replay::salvage::salvage;
 use crate::log::replay::{Replayed, SegmentSummary, highest_group, replay};
 use crate::log::segment::{NO_CUT, SegmentHeader, log_name, numbered_name};
-use crate::log::snapshot_files::{self, LogPosition, SnapshotFile};
+use crate::log::snapshot_file::SnapshotFile;
+use crate::log::snapshot_files::{self, LogPosition};
 use crate::membership::Generation;
 use crate::probe::Probe;
 use crate::record::Record;
@@ -104,7 +105,7 @@ impl Recovery {
                 records: salvaged.unwrap_or_default(),
                 ..Replayed::empty_after(highest)
             },
-            snapshots: newest.cloned().into_iter().collect(),
+            snapshots: newest.copied().into_iter().collect(),
             superseded_segments: Vec::new(),
             obsolete_files: Vec::new(),
             corrupt_files: ruins,
@@ -187,9 +188,7 @@ impl Recovery {
         let mut log = replay(self.identity, &segments, base, copy.synced.group, probe)?;
         // The values in a peer's snapshot are in no local log, unless every quorum includes this
         // node, which has then accepted them all.
-        let known = snapshots
-            .last()
-            .map_or(Slot(0), |newest| newest.snapshot.below);
+        let known = snapshots.last().map_or(Slot(0), |newest| newest.id.below);
         let lost = |record: &Record| matches!(record, Record::Installed { slot } if *slot > known);
         let lost = self.others_may_form_quorum() && log.records.iter().any(lost);
         if probe.flip(Bug::CorruptSnapshotMeansEmpty, lost, false) {

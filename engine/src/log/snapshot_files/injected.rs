@@ -4,8 +4,7 @@
 //! returns the correct value that it was given, `false` or `None`.
 
 use super::{
-    DurableSnapshot, LogPosition, PendingSnapshot, RETAINED_SNAPSHOTS, RetainedSnapshot,
-    SnapshotFile, SnapshotFiles,
+    DurableSnapshot, LogPosition, RETAINED_SNAPSHOTS, RetainedSnapshot, SnapshotFile, SnapshotFiles,
 };
 use crate::bugs::Bug;
 use crate::probe::Probe;
@@ -19,18 +18,17 @@ pub(super) fn failed_snapshot_dropped<P: Probe>(archive: &mut SnapshotFiles, pro
 
 /// Reports a snapshot as durable when it is written but not yet synced.
 pub(super) fn truncate_before_snapshot_durable<P: Probe>(
-    work: &PendingSnapshot,
+    written: &SnapshotFile,
     kept: &[RetainedSnapshot],
     probe: &mut P,
 ) -> Option<DurableSnapshot> {
-    let is_written = || work.is_written();
-    if !probe.flip_with(Bug::TruncateBeforeSnapshotDurable, false, is_written) {
+    if !probe.flip(Bug::TruncateBeforeSnapshotDurable, false, true) {
         return None;
     }
-    let SnapshotFile { base, snapshot, .. } = &work.file;
-    let oldest = kept.first().map_or(*base, |kept| kept.base);
+    let SnapshotFile { base, id, .. } = written;
+    let oldest = kept.first().map_or(*base, |kept| kept.file.base);
     Some(DurableSnapshot {
-        below: snapshot.below,
+        below: id.below,
         base: oldest.max(*base),
     })
 }
@@ -41,7 +39,7 @@ pub(super) fn log_cut_behind_newest<P: Probe>(
     kept: &[RetainedSnapshot],
     probe: &mut P,
 ) -> LogPosition {
-    let newest = kept.last().map_or(needed, |kept| kept.base);
+    let newest = kept.last().map_or(needed, |kept| kept.file.base);
     let removes_more = kept.len() >= RETAINED_SNAPSHOTS && newest > needed;
     if probe.flip(Bug::LogCutBehindNewest, false, removes_more) {
         newest

@@ -12,9 +12,12 @@ use crate::ids::Lsn;
 use crate::log::disk::{Disk, DiskResult};
 use crate::log::partial_snapshot::PartialSnapshot;
 use crate::log::promise::{DurablePromise, PromiseWriter, SyncedEnd};
+use crate::log::recovery::RecoveredFiles;
 use crate::log::scrub::Scrubber;
 use crate::log::scrub_target::{ExpectedContent, ScrubTarget};
-use crate::log::snapshot_files::SnapshotFiles;
+use crate::log::snapshot_file::StateBytes;
+use crate::log::snapshot_files::{SnapshotFiles, scrub_target};
+use crate::log::snapshot_reader::SnapshotReader;
 use crate::log::writer::{LogWriter, WriterEvent};
 use crate::probe::Probe;
 use crate::time::{Mono, Now};
@@ -25,6 +28,7 @@ pub(super) struct OpenStore {
     pub(super) writer: LogWriter,
     pub(super) promises: PromiseWriter,
     pub(super) snapshots: SnapshotFiles,
+    pub(super) snapshot_reader: SnapshotReader,
     pub(super) partial_snapshot: PartialSnapshot,
     pub(super) scrubber: Scrubber,
     /// Corrupt files for which the replica has not been asked for a snapshot yet.
@@ -42,13 +46,14 @@ impl OpenStore {
         now: Now,
         op: OpId,
         result: &DiskResult,
+        loaded: &mut Option<StateBytes>,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<StoreEvent> {
         // These two components go first. `on_no_space` removes their files, and would wait forever
         // for an operation that has just completed.
-        if let Some((of, bytes)) = self.partial_snapshot.on_disk(op, result, disk) {
-            return Some(StoreEvent::PartialSnapshot(of, bytes));
+        if let Some(saved) = self.partial_snapshot.on_disk(op, result, disk) {
+            return Some(StoreEvent::PartialSnapshot(saved));
         }
         self.space.reserve.on_disk(now.mono, op, result, disk);
         if *result == Err(DiskError::NoSpace) {
@@ -74,10 +79,17 @@ impl OpenStore {
         if let Some(cold) = self.scrubber.on_disk(now.mono, op, result) {
             return self.replace_corrupt_file(cold, disk, probe);
         }
+        match self.snapshot_reader.on_disk(op, result) {
+            Some(Ok(chunks)) => return Some(StoreEvent::Chunks(chunks)),
+            Some(Err(file)) if self.snapshots.on_read_failed(&file, disk) => {
+                return self.replace_corrupt_file(scrub_target(&file), disk, probe);
+            }
+            Some(Err(_)) | None => {}
+        }
         if let Some(repair) = &mut self.repair
-            && let Some(event) = repair.on_disk(now, op, result, disk, probe)
+            && let Some(found) = repair.on_disk(now, op, result, loaded, disk, probe)
         {
-            return Some(event);
+            return Some(found.map_or_else(StoreEvent::Halt, |found| self.on_reread(found)));
         }
         let Some(archived) = self.snapshots.on_disk(now, op, result, disk, probe) else {
             return self.report_corruption();
@@ -109,6 +121,16 @@ impl OpenStore {
         None
     }
 
+    /// Reports the old log of a repair, whose files have become readable.
+    fn on_reread(&mut self, found: RecoveredFiles) -> StoreEvent {
+        let newest = found.snapshots.last();
+        self.snapshots.set_salvaged(newest);
+        StoreEvent::Reread {
+            snapshot: newest.map(|file| file.id),
+            records: found.log.records,
+        }
+    }
+
     /// Returns the end of the log that the promise must record.
     pub(super) fn synced_end(&self) -> SyncedEnd {
         let old_end = self.repair.as_ref().and_then(Repair::old_end);
@@ -132,7 +154,7 @@ impl OpenStore {
         self.scrubber.on_deadline(now, all, disk);
     }
 
-    /// Starts to replace a file that the scrubber found corrupt, unless it is no longer in use.
+    /// Starts to replace a file that was found corrupt, unless it is no longer in use.
     fn replace_corrupt_file<P: Probe>(
         &mut self,
         ScrubTarget {

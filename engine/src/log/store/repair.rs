@@ -7,11 +7,12 @@
 
 use synod_port::files::OpId;
 
-use super::StoreEvent;
 use crate::ids::Slot;
+use crate::io::Halt;
 use crate::log::disk::{Disk, DiskResult};
 use crate::log::promise::{PromiseWriter, SyncedEnd};
-use crate::log::recovery::Recovery;
+use crate::log::recovery::{RecoveredFiles, Recovery};
+use crate::log::snapshot_file::StateBytes;
 use crate::probe::Probe;
 use crate::time::{Mono, Now};
 
@@ -76,23 +77,21 @@ impl Repair {
         now: Now,
         op: OpId,
         result: &DiskResult,
+        loaded: &mut Option<StateBytes>,
         disk: &mut Disk<'_>,
         probe: &mut P,
-    ) -> Option<StoreEvent> {
+    ) -> Option<Result<RecoveredFiles, Halt>> {
         let Self::Provisional { reread, .. } = self else {
             return None;
         };
         let verdict = reread
             .as_mut()?
-            .on_disk(now, op, result.clone(), disk, probe)?;
+            .on_disk(now, op, result.clone(), loaded, disk, probe)?;
         let mut found = match verdict {
             Ok(found) => found,
-            Err(halt) => return Some(StoreEvent::Halt(halt)),
+            Err(halt) => return Some(Err(halt)),
         };
-        *reread = found.reread;
-        (found.lost.is_none() || found.lost_is_chosen).then(|| StoreEvent::Reread {
-            snapshot: found.snapshots.pop().map(|filed| filed.snapshot),
-            records: found.log.records,
-        })
+        *reread = found.reread.take();
+        (found.lost.is_none() || found.lost_is_chosen).then_some(Ok(found))
     }
 }

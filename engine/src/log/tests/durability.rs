@@ -40,10 +40,7 @@ fn segment_with_open_accepts_is_removed_once_their_rewrite_is_durable() {
         host.append(2000);
         host.run_until_idle();
         for _ in 0..2 {
-            host.with(|store, disk, probe| {
-                store.save_snapshot(some_snapshot(Slot(0)), disk, probe);
-                None
-            });
+            host.write_snapshot(some_snapshot(Slot(0)));
             host.run_until_idle();
         }
         let files = host.disk.image();

@@ -12,11 +12,12 @@ use crate::ids::{Ballot, ClusterId, Lsn, NodeId, Slot};
 use crate::io::{Halt, Output, Outputs};
 use crate::log::disk::{Disk, DiskState};
 use crate::log::fake_disk::{FakeDisk, TestRng};
+use crate::log::snapshot_file::GROUP_BYTES;
 use crate::log::store::{self, Compaction, Store, StoreEvent};
 use crate::probe::{FullProbe, Probe};
 use crate::record::Record;
 use crate::recovered::Recovered;
-use crate::snapshot::Snapshot;
+use crate::snapshot::{Snapshot, SnapshotId};
 use crate::time::{Mono, Now, Span, Wall};
 
 pub(super) fn config() -> Config {
@@ -59,6 +60,10 @@ pub(super) struct Host<P: Probe> {
     saved: Slot,
     /// The first slot that is not in the last requested snapshot.
     saving: Slot,
+    /// The snapshot that the store is writing, or last wrote.
+    writing: Option<Snapshot>,
+    /// The state that recovery has passed on.
+    loaded: Vec<u8>,
     /// The records of this boot. Recovery must return a prefix of at least `acked` of them.
     pub(super) appended: Vec<Record>,
     pub(super) acked: u64,
@@ -93,6 +98,8 @@ impl<P: Probe> Host<P> {
             base: Vec::new(),
             saved: Slot(0),
             saving: Slot(0),
+            writing: None,
+            loaded: Vec::new(),
             appended: Vec::new(),
             acked: 0,
             requested: Ballot::ZERO,
@@ -124,6 +131,21 @@ impl<P: Probe> Host<P> {
             &mut Disk::new(&mut self.ops, &mut out),
             &mut self.probe,
         );
+        self.load();
+        if let Some((snapshot, at)) = self
+            .writing
+            .as_ref()
+            .zip(self.store.wanted_snapshot_offset())
+        {
+            let rest = &snapshot.state[at as usize..];
+            let last = (rest.len() <= GROUP_BYTES).then(|| snapshot.id());
+            let (group, disk) = (
+                &rest[..rest.len().min(GROUP_BYTES)],
+                &mut Disk::new(&mut self.ops, &mut out),
+            );
+            self.store
+                .write_snapshot_group(group, last, disk, &mut self.probe);
+        }
         self.store.check_invariants(&self.probe);
         self.collect(out);
         self.on_event(event);
@@ -144,6 +166,34 @@ impl<P: Probe> Host<P> {
         }
     }
 
+    fn load(&mut self) {
+        if let Some(read) = self.store.take_loaded() {
+            self.loaded
+                .truncate(if read.at == 0 { 0 } else { usize::MAX });
+            assert_eq!(self.loaded.len() as u64, read.at);
+            self.loaded.extend(read.bytes);
+        }
+    }
+
+    /// Adds the loaded snapshot to the result of recovery.
+    fn with_snapshot(&self, recovered: Recovered, id: Option<SnapshotId>) -> Recovered {
+        let snapshot = id.map(|id| Snapshot::new(id.below, self.loaded.clone()));
+        assert_eq!(snapshot.as_ref().map(Snapshot::id), id);
+        Recovered {
+            snapshot,
+            ..recovered
+        }
+    }
+
+    /// Starts to write `snapshot`.
+    pub(super) fn write_snapshot(&mut self, snapshot: Snapshot) {
+        let below = self.writing.insert(snapshot).below;
+        self.with(|store, disk, probe| {
+            store.begin_snapshot(below, disk, probe);
+            None
+        });
+    }
+
     fn on_event(&mut self, event: Option<StoreEvent>) {
         match event {
             None
@@ -153,7 +203,9 @@ impl<P: Probe> Host<P> {
                 | StoreEvent::Compact
                 | StoreEvent::MeasureOpenSlots,
             ) => {}
-            Some(StoreEvent::Ready(recovered)) => self.on_ready(recovered),
+            Some(StoreEvent::Ready(recovered, id)) => {
+                self.on_ready(self.with_snapshot(recovered, id))
+            }
             Some(StoreEvent::Durable(Lsn(lsn))) => self.acked = self.acked.max(lsn),
             Some(StoreEvent::PromiseDurable(ballot)) => self.promised = self.promised.max(ballot),
             Some(StoreEvent::Saved(below)) => {
@@ -162,7 +214,9 @@ impl<P: Probe> Host<P> {
             }
             Some(StoreEvent::Corruption(_)) => self.reported_corruption = true,
             Some(StoreEvent::RewriteDue) => self.reported_rewrite_due = true,
-            Some(StoreEvent::PartialSnapshot(..)) => panic!("no peer sends a snapshot"),
+            Some(StoreEvent::PartialSnapshot(_) | StoreEvent::Chunks(_)) => {
+                panic!("no peer sends or fetches a snapshot")
+            }
             Some(StoreEvent::Halt(halt)) => self.halted = Some(halt),
         }
     }
@@ -280,10 +334,7 @@ impl<P: Probe> Host<P> {
         let below = Slot((self.base.len() + self.appended.len()) as u64);
         if self.ready && below > self.saving {
             self.saving = below;
-            self.with(|store, disk, probe| {
-                store.save_snapshot(some_snapshot(below), disk, probe);
-                None
-            });
+            self.write_snapshot(some_snapshot(below));
         }
     }
 
@@ -536,15 +587,17 @@ pub(super) fn recover(
         };
         let (result, now) = (host.disk.run(&what), host.now);
         let mut out = Outputs::new();
-        match host.store.on_disk(
+        let event = host.store.on_disk(
             now,
             op,
             result,
             &mut Disk::new(&mut host.ops, &mut out),
             &mut host.probe,
-        ) {
+        );
+        host.load();
+        match event {
             Some(StoreEvent::Halt(halt)) => host.halted = Some(halt),
-            Some(StoreEvent::Ready(found)) => recovered = Some(found),
+            Some(StoreEvent::Ready(found, id)) => recovered = Some(host.with_snapshot(found, id)),
             _ => (),
         }
         host.collect(out);

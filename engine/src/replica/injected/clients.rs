@@ -9,10 +9,10 @@ use crate::probe::Probe;
 use crate::replica::Replica;
 use crate::replica::pending_requests::{PendingRead, PendingReads, RequestKey};
 use crate::roles::executor::CommandOutcome;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     #[inline]
     pub(in crate::replica) fn bug_definite_fail_on_stepdown(&mut self, fx: &mut Effects) {
         let any = !self.pending_commands.waiting.is_empty();

@@ -12,7 +12,7 @@ use crate::bugs::Bug;
 use crate::ids::Slot;
 use crate::probe::Probe;
 use crate::rng::TimeoutRng;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Span;
 
 /// Draws the per-replica number with which bugs imitate hash-order nondeterminism.
@@ -20,7 +20,7 @@ pub(super) fn draw_salt(dice: &mut TimeoutRng) -> u64 {
     dice.between(Span(0), Span(u64::MAX - 1)).0
 }
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Short for [`Probe::flip`], so that a guard fits on one line.
     #[inline(always)]
     pub(super) fn flip(&mut self, bug: Bug, correct: bool, buggy: bool) -> bool {

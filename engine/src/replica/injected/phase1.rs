@@ -6,10 +6,10 @@ use crate::ids::{Ballot, NodeId, Slot};
 use crate::message::Vote;
 use crate::probe::Probe;
 use crate::replica::Replica;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     #[inline]
     pub(in crate::replica) fn bug_ballot_reuse_after_restart(&mut self, next: Ballot) -> Ballot {
         let promised = self.acceptor.promised();

@@ -10,10 +10,10 @@ use crate::ids::{Ballot, CommandPosition, NodeId, Slot};
 use crate::message::Message;
 use crate::probe::Probe;
 use crate::replica::Replica;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     #[inline]
     pub(in crate::replica) fn bug_leader_self_ack_before_fsync(
         &mut self,

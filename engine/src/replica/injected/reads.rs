@@ -7,7 +7,7 @@ use crate::probe::Probe;
 use crate::replica::Replica;
 use crate::replica::lease_holder::Lease;
 use crate::replica::pending_requests::Reader;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Now, Span};
 
 /// The state that only injected lease bugs read.
@@ -25,7 +25,7 @@ impl LeaseBugState {
     }
 }
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     #[inline]
     pub(in crate::replica) fn bug_lease_from_ack_receipt(&mut self, sent: Mono, now: Mono) -> Mono {
         if self.flip(Bug::LeaseFromAckReceipt, false, now > sent) {

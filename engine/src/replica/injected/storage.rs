@@ -9,9 +9,9 @@ use crate::record::Record;
 use crate::replica::Replica;
 use crate::roles::acceptor::Acceptor;
 use crate::sorted::SortedDeque;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     #[inline]
     pub(in crate::replica) fn bug_hint_from_heard_commit_point(&mut self, chosen: Slot) -> Slot {
         self.flip_to_peer_commit_index(Bug::HintFromHeardCommitPoint, chosen)
@@ -25,9 +25,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     #[inline]
     pub(in crate::replica) fn bug_unfrozen_snapshot(&mut self) {
-        let Some(frozen) = &mut self.frozen else {
+        let write = self.snapshot_write.as_mut();
+        let Some(write) = write.filter(|it| !it.is_fetched && !it.frozen.is_complete()) else {
             return;
         };
+        let frozen = &mut write.frozen;
         let has_changed = || !frozen.matches(&self.executor);
         if self
             .probe
@@ -35,6 +37,17 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         {
             frozen.thaw(&self.executor);
         }
+    }
+
+    /// Whether a local snapshot is loaded again, so that the bug can install it.
+    #[inline]
+    pub(in crate::replica) fn bug_install_older_snapshot(&mut self) -> bool {
+        let mut is_enabled = false;
+        self.probe.flip_with(Bug::InstallOlderSnapshot, false, || {
+            is_enabled = true;
+            false
+        });
+        is_enabled
     }
 
     /// Keeps only the values after the second newest snapshot, although a peer fetches an older

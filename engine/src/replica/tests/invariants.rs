@@ -314,8 +314,8 @@ fn read_left_in_an_unconfirmed_round_fails_an_assertion() {
 #[should_panic(expected = "contract InstalledSnapshotIsNewer")]
 fn installing_a_stale_snapshot_fails_an_assertion() {
     check_after(|replica| {
-        let snapshot = replica.executor.save(&mut replica.probe);
-        replica.install_snapshot(NOW, &snapshot, &mut Effects::default());
+        let state = replica.executor.clone();
+        replica.install_snapshot(NOW, state.applied_below(), state, &mut Effects::default());
     });
 }
 

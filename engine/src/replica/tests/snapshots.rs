@@ -99,26 +99,25 @@ fn skipping_a_due_snapshot_fails_an_assertion() {
     replica.apply_chosen(NOW, &mut fx);
 }
 
-/// Returns a replica that is saving its own snapshot, and that snapshot.
-fn saving() -> (Replica<KeyValue, FullProbe>, Effects, Snapshot) {
+/// Returns a replica that is saving its own snapshot.
+fn saving() -> (Replica<KeyValue, FullProbe>, Effects) {
     let (mut replica, mut fx) = replica(None);
-    let snapshot = replica.executor.save(&mut replica.probe);
-    replica.save_snapshot(snapshot.clone(), &mut fx);
-    (replica, fx, snapshot)
+    replica.start_snapshot(&mut fx);
+    (replica, fx)
 }
 
 #[test]
 #[should_panic(expected = "contract LocalSnapshotIsNotInterrupted")]
 fn replacing_a_snapshot_in_progress_fails_an_assertion() {
-    let (mut replica, mut fx, snapshot) = saving();
-    replica.save_snapshot(snapshot, &mut fx);
+    let (mut replica, mut fx) = saving();
+    replica.start_snapshot(&mut fx);
 }
 
 #[test]
 #[should_panic(expected = "contract NoInstallDuringSnapshotWrite")]
 fn installing_during_a_snapshot_write_fails_an_assertion() {
-    let (mut replica, mut fx, snapshot) = saving();
-    replica.install_snapshot(NOW, &snapshot, &mut fx);
+    let (mut replica, mut fx) = saving();
+    replica.install_snapshot(NOW, Slot(9), replica.executor.clone(), &mut fx);
 }
 
 #[test]
@@ -174,7 +173,7 @@ fn duplicate_chunk_triggers_no_request() {
     // A chunk is used whichever peer sends it, since the source may have changed.
     assert_eq!(asked(2, 0), Some(Some(10)));
     assert_eq!(asked(2, 0), None, "a duplicate");
-    assert_eq!(asked(1, 10), Some(Some(20)));
+    assert_eq!(asked(1, 10), Some(Some(30)), "the window has grown");
     assert_eq!(asked(2, 10), None);
 }
 
@@ -226,10 +225,11 @@ fn request_for_compacted_slots_is_offered_the_newest_snapshot() {
     let (mut replica, mut fx) = replica(None);
     for below in [4, 8] {
         let snapshot = replica.executor.save(&mut replica.probe);
-        replica.snapshots.retain(Snapshot {
+        let snapshot = Snapshot {
             below: Slot(below),
             ..snapshot
-        });
+        };
+        replica.snapshots.retain(snapshot.id(), Some(snapshot));
     }
     replica.chosen_log.restart(Slot(8));
     replica.on_catch_up(NodeId(1), Slot(4), &mut fx);

@@ -8,7 +8,7 @@ use crate::bugs::Bug;
 use crate::ids::{CommandPosition, Sequence, SessionId, Slot};
 use crate::message::Outcome;
 use crate::probe::Probe;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Span};
 
 /// How long a session may be idle under [`Bug::SessionExpiryByLocalClock`].
@@ -41,7 +41,7 @@ impl ExecutorBugState {
     }
 }
 
-impl<M: StateMachine> Executor<M> {
+impl<M: StreamingStateMachine> Executor<M> {
     /// A number that differs between replicas. Only injected bugs use it, to imitate hash-order
     /// nondeterminism.
     #[must_use]
@@ -164,11 +164,12 @@ impl Session {
     }
 }
 
-impl<M: StateMachine> FrozenState<M> {
+impl<C> FrozenState<C> {
     /// Continues the snapshot from the executor's current state machine, which makes the snapshot
     /// inconsistent. Only [`Bug::UnfrozenSnapshot`] uses this.
-    pub fn thaw(&mut self, executor: &Executor<M>) {
-        self.machine = executor.machine.clone();
+    pub fn thaw<M: StreamingStateMachine<Checkpoint = C>>(&mut self, executor: &Executor<M>) {
+        self.checkpoint = executor.machine.checkpoint();
+        self.machine_digest = executor.machine.digest();
     }
 }
 

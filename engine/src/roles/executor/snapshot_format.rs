@@ -1,6 +1,6 @@
 //! The snapshot format: the executor's state as bytes.
 //!
-//! The sessions are serialised at once. The state machine may be large, so a copy of it is
+//! The sessions are serialised at once. The state machine may be large, so a checkpoint of it is
 //! serialised piece by piece while the executor continues.
 //!
 //! - From cluster version 2 on: the number 2^63 (u64), which release 0.1.0 rejects as an applied
@@ -17,6 +17,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use synod_port::files::Bytes;
+
 use super::cached_result::{CachedResult, LastResult};
 use super::injected::{
     ExecutorBugState, bug_fuzzy_snapshot, bug_snapshot_forgets_who_asked,
@@ -24,14 +26,16 @@ use super::injected::{
 };
 use super::lru::SessionLru;
 use super::{CachedReply, Executor, Session};
+use crate::bugs::Bug;
 use crate::codec::wire::{Reader, put_bytes, put_count, put_slot, put_u8, put_u64};
 use crate::codec::{Malformed, membership};
 use crate::hash::Table;
 use crate::ids::{ClientAddr, CommandPosition, Incarnation, Origin, Sequence, SessionId, Slot};
 use crate::probe::Probe;
-use crate::snapshot::Snapshot;
+use crate::snapshot::{Snapshot, SnapshotId};
 use crate::sorted::SortedDeque;
 use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 
 /// The first number of a snapshot that holds a membership.
 const HAS_MEMBERSHIP: u64 = 1 << 63;
@@ -40,15 +44,24 @@ const MIN_SESSION_BYTES: usize = 3 * 8 + 1 + 4;
 /// The minimum size of a serialised reply, in bytes.
 const MIN_REPLY_BYTES: usize = 2 * 8 + 2 + 4;
 
-/// A point-in-time copy of the executor's state that is being serialised.
+/// A point-in-time copy of the executor's state that is being serialised. `C` is the state
+/// machine's [checkpoint](StreamingStateMachine::Checkpoint).
 #[derive(Clone, Hash, Debug)]
-pub struct FrozenState<M> {
-    /// The bytes that have been serialised so far.
+pub struct FrozenState<C> {
+    /// The bytes that have been serialised so far, less the first `dropped` ones. The checksum
+    /// covers all of them.
     snapshot: Snapshot,
-    pub(super) machine: M,
-    /// The index of the next piece of `machine` to serialise.
+    dropped: u64,
+    /// The number of bytes that [`take`](Self::take) has returned. At least `dropped`.
+    taken: u64,
+    /// The bytes before the state machine's.
+    head: Bytes,
+    pub(super) checkpoint: C,
+    /// The index of the next piece of `checkpoint` to serialise.
     piece: u64,
+    is_complete: bool,
     applied_below: Slot,
+    pub(super) machine_digest: u64,
     /// The wrapping sum of the sessions' digests.
     session_digest_sum: u64,
 }
@@ -57,17 +70,27 @@ impl<M: StateMachine> FrozenState<M> {
     /// Serialises whole pieces until at least `bytes` more bytes are written or the state ends.
     /// Returns whether the snapshot is complete.
     pub fn write(&mut self, bytes: usize) -> bool {
-        let (machine, piece) = (&self.machine, &mut self.piece);
+        self.write_more::<M>(bytes);
+        self.is_complete
+    }
+}
+
+impl<C> FrozenState<C> {
+    /// Like [`write`](Self::write), for any state machine. Returns the new bytes.
+    pub(crate) fn write_more<M>(&mut self, bytes: usize) -> &[u8]
+    where
+        M: StreamingStateMachine<Checkpoint = C>,
+    {
+        let (start, before) = (self.buffer_start(), self.buffered().len());
+        self.dropped = self.taken;
+        Arc::make_mut(&mut self.snapshot.state).drain(..start);
         self.snapshot.write(|state| {
-            let enough = state.len().saturating_add(bytes);
-            loop {
-                let more = machine.save(*piece, state);
-                *piece += 1;
-                if !more || state.len() >= enough {
-                    return !more;
-                }
+            while !self.is_complete && state.len() - before < bytes.max(1) {
+                self.is_complete = !M::save(&mut self.checkpoint, self.piece, state);
+                self.piece += 1;
             }
-        })
+        });
+        &self.snapshot.state[before..]
     }
 
     /// The snapshot as far as it has been serialised.
@@ -78,25 +101,85 @@ impl<M: StateMachine> FrozenState<M> {
 
     /// Whether `other` has the same applied index and digest as the frozen state.
     #[must_use]
-    pub fn matches(&self, other: &Executor<M>) -> bool {
-        let digest = self.machine.digest() ^ self.session_digest_sum;
+    pub fn matches<M: StreamingStateMachine<Checkpoint = C>>(&self, other: &Executor<M>) -> bool {
+        let digest = self.machine_digest ^ self.session_digest_sum;
         (self.applied_below, digest) == (other.applied_below, other.digest())
+    }
+
+    /// Whether the last piece has been serialised.
+    pub(crate) const fn is_complete(&self) -> bool {
+        self.is_complete
+    }
+
+    /// The slot, the length and the checksum of the bytes so far.
+    pub(crate) fn id(&self) -> SnapshotId {
+        SnapshotId {
+            length: self.dropped + self.snapshot.state.len() as u64,
+            ..self.snapshot.id()
+        }
+    }
+
+    /// The number of bytes that have been taken.
+    pub(crate) const fn taken(&self) -> u64 {
+        self.taken
+    }
+
+    /// The bytes that are serialised and not taken yet.
+    pub(crate) fn buffered(&self) -> &[u8] {
+        &self.snapshot.state[self.buffer_start()..]
+    }
+
+    fn buffer_start(&self) -> usize {
+        usize::try_from(self.taken - self.dropped).expect("the bytes are in memory")
+    }
+
+    /// Removes and returns up to `bytes` of the buffered bytes.
+    pub(crate) fn take(&mut self, bytes: usize) -> &[u8] {
+        let (start, bytes) = (self.buffer_start(), bytes.min(self.buffered().len()));
+        self.taken += bytes as u64;
+        &self.snapshot.state[start..start + bytes]
+    }
+
+    /// Starts to serialise the same state again.
+    pub(crate) fn rewind(&mut self, probe: &mut impl Probe) {
+        self.snapshot = Snapshot::new(self.snapshot.below, self.head.to_vec());
+        (self.dropped, self.taken, self.is_complete) = (0, 0, false);
+        if probe.flip(Bug::SnapshotRetrySkipsPieces, true, false) {
+            self.piece = 0;
+        }
     }
 }
 
-impl<M: StateMachine> Executor<M> {
-    /// Serialises the whole applied state. Equal states give equal bytes.
+impl<M: StreamingStateMachine> Executor<M> {
+    /// Serialises the whole applied state. Equal states of a [`StateMachine`] give equal bytes.
     #[must_use]
     pub fn save<P: Probe>(&self, probe: &mut P) -> Snapshot {
         let mut frozen = self.freeze(probe);
-        frozen.write(usize::MAX);
+        frozen.write_more::<M>(usize::MAX);
         frozen.snapshot
     }
 
-    /// Copies the applied state, so that it can be serialised in several steps.
+    /// Takes a checkpoint of the applied state, so that it can be serialised in several steps.
     #[must_use]
-    pub fn freeze<P: Probe>(&self, probe: &mut P) -> FrozenState<M> {
+    pub fn freeze<P: Probe>(&self, probe: &mut P) -> FrozenState<M::Checkpoint> {
         let below = bug_fuzzy_snapshot(self.applied_below, probe);
+        let head = self.head(below, probe);
+        FrozenState {
+            head: head.as_slice().into(),
+            snapshot: Snapshot::new(below, head),
+            dropped: 0,
+            taken: 0,
+            checkpoint: self.machine.checkpoint(),
+            piece: 0,
+            is_complete: false,
+            applied_below: self.applied_below,
+            machine_digest: self.machine.digest(),
+            session_digest_sum: self.session_digest_sum,
+        }
+    }
+
+    /// Serialises the membership, the applied index `below` and the sessions.
+    pub(crate) fn head<P: Probe>(&self, below: Slot, probe: &mut P) -> Vec<u8> {
         let mut out = Vec::new();
         if let Some(current) = &self.membership {
             put_u64(&mut out, HAS_MEMBERSHIP);
@@ -125,24 +208,29 @@ impl<M: StateMachine> Executor<M> {
                 put_bytes(&mut out, &answer.result);
             }
         }
-        FrozenState {
-            snapshot: Snapshot::new(below, out),
-            machine: self.machine.clone(),
-            piece: 0,
-            applied_below: self.applied_below,
-            session_digest_sum: self.session_digest_sum,
-        }
+        out
     }
+}
 
+impl<M: StateMachine> Executor<M> {
     /// Restores an executor from the bytes that [`save`](Self::save) wrote.
     ///
     /// # Errors
     /// Returns [`Malformed`] if the bytes are not a valid snapshot.
     pub fn load(bytes: &[u8], sessions_max: usize, salt: u64) -> Result<Self, Malformed> {
         let mut from = Reader::new(bytes);
-        let membership = if bytes.starts_with(&HAS_MEMBERSHIP.to_le_bytes()) {
+        let head = Executor::read_head(&mut from)?;
+        let machine = <M as StateMachine>::load(from.rest()).ok_or(Malformed::Unknown("state"))?;
+        Ok(head.with_machine(machine, sessions_max, salt))
+    }
+}
+
+impl Executor<()> {
+    /// Reads the bytes before the state machine's.
+    pub(crate) fn read_head(from: &mut Reader<'_>) -> Result<Self, Malformed> {
+        let membership = if from.rest().starts_with(&HAS_MEMBERSHIP.to_le_bytes()) {
             from.u64()?;
-            Some(Arc::new(membership::get(&mut from)?))
+            Some(Arc::new(membership::get(from)?))
         } else {
             None
         };
@@ -150,13 +238,13 @@ impl<M: StateMachine> Executor<M> {
         let count = from.count(MIN_SESSION_BYTES)?;
         let (mut sessions, mut unused) = (Table::default(), BTreeMap::new());
         for _ in 0..count {
-            let (id, session) = read_session(&mut from)?;
+            let (id, session) = read_session(from)?;
             unused.extend(session.registration.map(|asked| (asked, id)));
             sessions.insert(id, session);
         }
         let digests = sessions.iter().map(|(id, session)| session.digest(*id));
         Ok(Self {
-            machine: M::load(from.rest()).ok_or(Malformed::Unknown("state"))?,
+            machine: (),
             session_digest_sum: digests.fold(0, u64::wrapping_add),
             lru: SessionLru::of(
                 sessions
@@ -166,12 +254,29 @@ impl<M: StateMachine> Executor<M> {
             membership,
             sessions,
             unused,
-            sessions_max,
+            sessions_max: 0,
             applied_below,
             scratch: Vec::new(),
             last: LastResult::default(),
-            injected: ExecutorBugState::new(salt),
+            injected: ExecutorBugState::new(0),
         })
+    }
+
+    /// Completes a head with the state machine of the same slot, and the replica's settings.
+    pub(crate) fn with_machine<M>(self, machine: M, sessions_max: usize, salt: u64) -> Executor<M> {
+        Executor {
+            machine,
+            membership: self.membership,
+            sessions: self.sessions,
+            lru: self.lru,
+            unused: self.unused,
+            sessions_max,
+            session_digest_sum: self.session_digest_sum,
+            applied_below: self.applied_below,
+            scratch: self.scratch,
+            last: self.last,
+            injected: ExecutorBugState::new(salt),
+        }
     }
 }
 

@@ -20,15 +20,14 @@ pub(super) struct Snapshots {
     partial: Option<PartialSnapshot>,
 }
 
-/// A snapshot of which a prefix is synced.
+/// A snapshot of which some sectors are synced. The header may come first or last.
 #[derive(Clone, Copy, Debug)]
 struct PartialSnapshot {
     number: u64,
-    below: u64,
-    /// The index of the first sector that is not synced.
+    /// The first slot not covered and the number of sectors in the file, once the header is synced.
+    header: Option<(u64, u64)>,
+    /// The index of the first sector after the header that is not synced.
     next: u64,
-    /// The number of sectors in the file.
-    end: u64,
 }
 
 impl Snapshots {
@@ -76,14 +75,25 @@ impl Snapshots {
 
     /// Returns the first slot that the snapshot does not cover, if these sectors complete it.
     fn add_sectors(&mut self, number: u64, sectors: &[(u32, &[u8])]) -> Option<u64> {
-        let mut rest = sectors;
-        if let [(0, header), body @ ..] = sectors {
+        let (header, body) = match sectors {
+            [(0, header), body @ ..] => (decode_header(header), body),
+            body => (None, body),
+        };
+        let mut partial = self.partial.take_if(|partial| partial.number == number);
+        let is_start = body.first().is_some_and(|(index, _)| *index == 1);
+        if partial.is_none_or(|partial| is_start && partial.next > 1) {
             // A power loss can free a number for another file.
             self.waiting.retain(|(other, _)| *other != number);
-            (self.partial, rest) = (PartialSnapshot::from_header(number, header), body);
+            let (header, next) = (None, 1);
+            partial = Some(PartialSnapshot {
+                number,
+                header,
+                next,
+            });
         }
-        let mut partial = self.partial.take_if(|partial| partial.number == number)?;
-        for (index, sector) in rest {
+        let mut partial = partial?;
+        partial.header = header.or(partial.header);
+        for (index, sector) in body {
             let sector = <&[u8; SECTOR]>::try_from(*sector).ok()?;
             if u64::from(*index) != partial.next
                 || !has_valid_checksum(SNAPSHOT_CHECKSUM_FLAG | number, *index, sector)
@@ -92,22 +102,18 @@ impl Snapshots {
             }
             partial.next += 1;
         }
-        self.partial = (partial.next < partial.end).then_some(partial);
-        (partial.next == partial.end).then_some(partial.below)
+        let complete = partial.header.filter(|(_, end)| partial.next == *end);
+        self.partial = complete.is_none().then_some(partial);
+        complete.map(|(below, _)| below)
     }
 }
 
-impl PartialSnapshot {
-    /// Decodes a snapshot's header, or returns `None` if it is corrupt.
-    fn from_header(number: u64, header: &[u8]) -> Option<Self> {
-        let is_intact = header.len() == SECTOR
-            && crc32_iscsi(&header[4..]).to_le_bytes() == header[..4]
-            && &header[4..8] == MAGIC;
-        is_intact.then(|| Self {
-            number,
-            below: u64_at(header, 24),
-            next: 1,
-            end: 1 + u64_at(header, 8).div_ceil(PAYLOAD_MAX as u64),
-        })
-    }
+/// Returns the first slot that a snapshot does not cover and the number of its sectors, or `None`
+/// if the header is corrupt or not written yet.
+fn decode_header(header: &[u8]) -> Option<(u64, u64)> {
+    let is_intact = header.len() == SECTOR
+        && crc32_iscsi(&header[4..]).to_le_bytes() == header[..4]
+        && &header[4..8] == MAGIC;
+    let sectors = || 1 + u64_at(header, 8).div_ceil(PAYLOAD_MAX as u64);
+    is_intact.then(|| (u64_at(header, 24), sectors()))
 }

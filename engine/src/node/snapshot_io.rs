@@ -1,0 +1,87 @@
+//! Moves the bytes of snapshots between the replica and the store, a piece at a time.
+
+use super::Node;
+use crate::effects::Destination;
+use crate::io::Sink;
+use crate::log::disk::Disk;
+use crate::log::store::Store;
+use crate::probe::Probe;
+use crate::replica::LoadedSnapshot;
+use crate::roles::executor::snapshot_loader::SnapshotLoader;
+use crate::snapshot::SnapshotId;
+use crate::streaming::StreamingStateMachine;
+use crate::time::Mono;
+
+/// Empties `loader`, and returns its content if recovery ended with the snapshot `id`.
+pub(super) fn take_loaded<M>(
+    loader: &mut SnapshotLoader<M>,
+    id: Option<SnapshotId>,
+) -> Option<LoadedSnapshot<M>> {
+    let loader = std::mem::take(loader);
+    id.map(|id| LoadedSnapshot {
+        id,
+        loader,
+        content: None,
+    })
+}
+
+impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
+    /// Passes the bytes of a snapshot that recovery has just read to the state machine.
+    #[inline]
+    pub(super) fn load_snapshot_bytes(&mut self) {
+        let Some(read) = self.store.as_mut().and_then(Store::take_loaded) else {
+            return;
+        };
+        if read.at == 0 {
+            self.loader = SnapshotLoader::default();
+        }
+        let current = match (&self.replica, &self.before_recovery) {
+            (Some(replica), _) => replica.machine(),
+            (None, Some((machine, _))) => machine,
+            (None, None) => unreachable!("either the node or its replica holds the state machine"),
+        };
+        self.loader.push(current, &read.bytes);
+    }
+
+    /// Writes the next group of the snapshot in progress, serves the chunks that peers have
+    /// requested, and matches the pace of a download to the disk.
+    pub(super) fn stream_snapshots(&mut self, now: Mono, out: &mut impl Sink) {
+        let (Some(store), Some(replica)) = (&mut self.store, &mut self.replica) else {
+            return;
+        };
+        let disk = &mut Disk::new(&mut self.ops, out);
+        if let Some(below) = replica.announce_snapshot() {
+            store.begin_snapshot(below, disk, replica.probe_mut());
+        }
+        if let Some(at) = store.wanted_snapshot_offset() {
+            replica.write_snapshot_group(at, |state, last, probe| {
+                store.write_snapshot_group(state, last, disk, probe);
+            });
+        }
+        for (to, id, at) in replica.take_chunk_requests() {
+            // A full disk or corruption may have cost the file. The peer then gets an offer.
+            let wanted = store.fetch_snapshot(id).map(|file| (file, at));
+            let offer = || {
+                Some((
+                    store.fetch_snapshot(replica.retained_snapshots().last()?)?,
+                    0,
+                ))
+            };
+            if let Some((file, at)) = wanted.or_else(offer)
+                && let Some(chunk) = store.read_chunk(to, file, at, disk)
+            {
+                let send = (Destination::One(to), chunk.into());
+                self.effects.sends.push(send);
+            }
+        }
+        replica.throttle_download(now, store.is_behind_with_chunks(), &mut self.effects);
+    }
+
+    /// Removes the files of the older snapshots that the replica no longer retains for peers.
+    pub(super) fn release_snapshots(&mut self, out: &mut impl Sink) {
+        if let (Some(store), Some(replica)) = (&mut self.store, &self.replica) {
+            let is_wanted = |id| replica.retained_snapshots().any(|retained| retained == id);
+            store.release_snapshots(is_wanted, &mut Disk::new(&mut self.ops, out));
+        }
+    }
+}
