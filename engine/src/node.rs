@@ -539,6 +539,9 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                 }
             }
             let event = match self.effects.promise.take() {
+                Some(ballot) if injected::promise_is_not_written(self.replica.as_mut()) => {
+                    Some(StoreEvent::PromiseDurable(ballot))
+                }
                 Some(ballot) => {
                     self.forget_ended_grants(now.mono);
                     self.with_store(out, |store, disk, probe| store.promise(ballot, disk, probe))

@@ -811,6 +811,97 @@ bugs! {
         "A follower that receives accepts but no heartbeats sends no reply until its accepts are \
          durable, so the leader thinks that it has lost its quorum.",
         "past bug of this engine";
+    WindowLimitOffByConfig = "window-limit-off-by-config",
+        "reconfiguration", "safety-agreement", "hard",
+        "The leader keeps proposing commands behind its undecided stop.",
+        "SMART; the alpha rule of Reconfiguring a State Machine; synthetic form";
+    RecoveredStopIgnored = "recovered-stop-ignored",
+        "reconfiguration", "safety-agreement", "medium",
+        "A new leader proposes a recovered stop again, but also proposes commands behind it.",
+        "Stoppable Paxos, condition E5; synthetic form";
+    ConfigBeforeOwnBallotEntry = "config-before-own-ballot-entry",
+        "reconfiguration", "safety-agreement", "very hard",
+        "A new leader completes an earlier leader's change although a later slot has an accept at \
+         a higher ballot, which makes that stop void.",
+        "Ongaro, raft-dev 2015, single-server membership bug";
+    SecondConfigBeforeFirstCommits = "second-config-before-first-commits",
+        "reconfiguration", "safety-agreement", "medium",
+        "The leader proposes a second membership change while the first is undecided.",
+        "redpanda PR#17675; raft-dev 2015";
+    AlphaWindowIgnored = "alpha-window-ignored",
+        "reconfiguration", "safety-agreement", "hard",
+        "The leader counts a quorum of the new voters as soon as it proposes the change, also for \
+         the slots that are in flight.",
+        "Lamport's alpha rule; SMART; synthetic form";
+    QuorumOverUnion = "quorum-over-union",
+        "reconfiguration", "safety-agreement", "medium",
+        "While a change is undecided, the leader counts a majority of the old and the new voters \
+         together.",
+        "async-raft #62; CCF, NSDI '25";
+    ConfigAppliedLate = "config-applied-late",
+        "reconfiguration", "safety-agreement", "hard",
+        "A candidate counts promises by the voters of the previous membership.",
+        "etcd #7280";
+    RemovedLeaderCountsItself = "removed-leader-counts-itself",
+        "reconfiguration", "safety-agreement", "medium",
+        "A leader that has removed itself continues to lead, and counts its own accepts.",
+        "camunda PR#15232; RedisLabs/raft PR#13";
+    LearnerCountsInQuorum = "learner-counts-in-quorum",
+        "reconfiguration", "safety-agreement", "easy",
+        "The promises and acknowledgements of learners count towards a quorum.",
+        "synthetic (cf. the non-voters of CCF and hashicorp/raft)";
+    ReaddedIdReusesProgress = "readded-id-reuses-progress",
+        "reconfiguration", "durability-loss", "hard",
+        "A new member with a blank disk acts as the voter that had the same node id.",
+        "cockroach #3896 class";
+    UninitializedMemberForgetsPromise = "uninitialized-member-forgets-promise",
+        "reconfiguration", "safety-agreement", "very hard",
+        "A new member keeps its promise only in memory until a snapshot has compacted its log.",
+        "tikv #8381; cockroach #95513";
+    OldConfigMessageAccepted = "old-config-message-accepted",
+        "reconfiguration", "safety-agreement", "medium",
+        "A replica answers a prepare or an accept without checking to which membership its ballot \
+         belongs.",
+        "openraft #1892; synthetic form";
+    EraJoinedBeforeDurable = "era-joined-before-durable",
+        "reconfiguration", "durability-loss", "medium",
+        "A member promises and accepts in a new membership before its log durably shows that the \
+         change is chosen.",
+        "synthetic";
+    SnapshotOmitsConfig = "snapshot-omits-config",
+        "reconfiguration", "safety-agreement", "medium",
+        "A snapshot that is taken soon after a membership change holds the previous membership.",
+        "dragonboat, matrixone PR#23281";
+    SnapshotKeepsPhantomConfig = "snapshot-keeps-phantom-config",
+        "reconfiguration", "safety-agreement", "very hard",
+        "A replica that installs a snapshot keeps its own membership instead of the snapshot's.",
+        "openraft #1808; scylladb #9551";
+    ConfigEpochFromSnapshotIndex = "config-epoch-from-snapshot-index",
+        "reconfiguration", "safety-agreement", "very hard",
+        "A replica that installs a snapshot takes the snapshot's slot as the epoch of its \
+         membership.",
+        "dragonboat, matrixone #24966";
+    RemovedLeaderLeavesSilently = "removed-leader-leaves-silently",
+        "reconfiguration", "liveness", "medium",
+        "A leader that has applied its own removal stops at once, before another replica has \
+         learned of the change.",
+        "scylladb #10618; sofa-jraft #940";
+    DecidedStopsignNotResent = "decided-stopsign-not-resent",
+        "reconfiguration", "liveness", "easy",
+        "A replica announces a new membership only once, and never retransmits the announcement.",
+        "omnipaxos #68, PR#85, PR#101";
+    RemovedNodeKeepsCampaigning = "removed-node-keeps-campaigning",
+        "reconfiguration", "liveness", "medium",
+        "A removed replica keeps campaigning, and the members promise its ballots.",
+        "LogCabin #56; hashicorp/raft #524";
+    ReformattedFounderAdmitted = "reformatted-founder-admitted",
+        "reconfiguration", "safety-agreement", "medium",
+        "Replicas take the messages of a founder whose disk was formatted again.",
+        "Michael et al., DISC '17; synthetic form";
+    RaiseIgnoresOldMembers = "raise-ignores-old-members",
+        "reconfiguration", "liveness", "easy",
+        "The leader raises the cluster version although a member runs an older build.",
+        "synthetic";
     CorruptPromiseIsFreshStart = "corrupt-promise-is-fresh-start",
         "corruption-handling", "safety-agreement", "medium",
         "If no copy of the promise is intact, the replica starts as if it had never promised.",

@@ -1,8 +1,10 @@
-//! The injected bug of the node.
+//! The injected bugs of the node.
 
 use crate::bugs::Bug;
 use crate::codec::message::CATCH_UP_REPLY;
 use crate::probe::Probe;
+use crate::replica::Replica;
+use crate::state_machine::StateMachine;
 use crate::time::Span;
 
 /// Returns `is_intact`, except that the bug treats every catch-up reply as intact.
@@ -22,4 +24,12 @@ pub(super) fn restart_waits_out_new_lease(
     probe: &mut impl Probe,
 ) -> Option<Span> {
     earlier.filter(|lease| !probe.flip(Bug::RestartWaitsOutNewLease, false, *lease > Span(0)))
+}
+
+/// Whether the node reports a promise as durable without writing it.
+#[inline]
+pub(super) fn promise_is_not_written<M: StateMachine, P: Probe>(
+    replica: Option<&mut Replica<M, P>>,
+) -> bool {
+    replica.is_some_and(Replica::bug_uninitialized_member_forgets_promise)
 }

@@ -2,6 +2,7 @@
 //! founder's disk that was formatted again.
 
 use super::Node;
+use crate::bugs::Bug;
 use crate::control::Control;
 use crate::effects::Destination;
 use crate::ids::{Incarnation, NodeId};
@@ -48,6 +49,9 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             .is_some_and(|latest| latest.disk() == incarnation.disk() && incarnation < latest);
         let known = self.store.as_ref().and_then(|it| it.founder_disk(peer));
         let is_other_disk = is_founder && known.is_some_and(|known| known != incarnation.disk());
+        let is_other_disk =
+            self.probe_mut()
+                .flip(Bug::ReformattedFounderAdmitted, is_other_disk, false);
         if let Some(replica) = self.replica.as_mut().filter(|_| is_other_disk) {
             replica.send_control(Destination::One(peer), Control::UnknownDisk { incarnation });
         }

@@ -232,6 +232,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         // Another leader must have chosen the slots that this replica lacks.
         self.step_down(now, fx);
         self.executor = executor;
+        self.bug_installed_membership();
         self.snapshots.applied_bytes = 0;
         self.learner.skip_to(below, &mut self.probe);
         self.chosen_log.restart(below);

@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use super::Replica;
 use super::members::Members;
+use crate::bugs::{Bug, return_if};
 use crate::contract;
 use crate::effects::Effects;
 use crate::event::Event;
@@ -104,12 +105,12 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
 
     /// Whether this replica may run a pre-vote. A learner does, because the replies let it catch up
     /// while it hears no leader.
-    pub(super) fn may_start_pre_vote(&mut self) -> bool {
+    pub(super) const fn may_start_pre_vote(&self) -> bool {
         self.members.is_member() && !self.eras.is_dismissed
     }
 
     /// Whether this replica may become a candidate at `ballot`.
-    pub(super) fn may_campaign(&mut self, ballot: Ballot) -> bool {
+    pub(super) fn may_campaign(&self, ballot: Ballot) -> bool {
         self.takes_part_in(ballot)
             && self.members.is_voter()
             && self.eras.activation == Activation::Durable
@@ -125,6 +126,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         message: &Message,
         fx: &mut Effects,
     ) -> bool {
+        return_if!(self.bug_removed_leader_leaves_silently(), false);
         if !self.eras.informers.is_empty() {
             self.eras.informers.insert(from);
         }
@@ -147,7 +149,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             _ => return true,
         };
         let is_ready = self.eras.activation == Activation::Durable || !needs_durable_era;
-        if self.takes_part_in(ballot) && is_ready {
+        let is_ready = self.flip(Bug::EraJoinedBeforeDurable, is_ready, true);
+        let takes_part = self.takes_part_in(ballot) && is_ready;
+        if self.flip(Bug::OldConfigMessageAccepted, takes_part, true) {
             return true;
         }
         if ballot.era() < self.members.era() {
@@ -250,8 +254,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.step_down(now, fx);
         self.probe
             .event(|| Event::MembershipAdopted(membership.clone()));
-        self.members = Members::new(self.members.me(), membership);
-        self.members.quorum = (self.members.quorum().clone()).bug_half_is_a_quorum(&mut self.probe);
+        let members = Members::new(self.members.me(), membership);
+        let old = std::mem::replace(&mut self.members, members);
+        self.bug_members();
+        self.bug_era_start(now, old.quorum, self.eras.was_leader, fx);
         self.elector.track(self.members.current().nodes());
         let voters = self.members.current().voter_nodes();
         if let Some(leader) = self.elector.followed()

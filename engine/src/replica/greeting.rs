@@ -9,6 +9,7 @@ use std::hash::{Hash, Hasher};
 
 use super::Replica;
 use super::invariants::MAX_DEADLINE_FACTOR;
+use crate::bugs::Bug;
 use crate::control::{Control, Hello};
 use crate::effects::{Destination, Effects};
 use crate::ids::{Era, NodeId};
@@ -18,13 +19,13 @@ use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Span};
 
 /// The greetings that a replica has received in this boot, and the timer of its own.
-#[derive(Clone, Hash, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Greetings {
     latest: BTreeMap<NodeId, ReceivedHello>,
     /// When to greet the peers that have not answered.
     pub(super) due: Option<Mono>,
     /// The number of times that the timer has expired in this era.
-    attempts: Attempts,
+    attempts: u32,
 }
 
 /// A peer's latest greeting.
@@ -34,12 +35,11 @@ pub(super) struct ReceivedHello {
     pub(super) at: Mono,
 }
 
-/// Excluded from the replica's hash, because the count only lengthens a timeout.
-#[derive(Clone, Debug, Default)]
-struct Attempts(u32);
-
-impl Hash for Attempts {
-    fn hash<H: Hasher>(&self, _: &mut H) {}
+/// Excludes the timer, which only retransmits greetings.
+impl Hash for Greetings {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.latest.hash(hasher);
+    }
 }
 
 impl Greetings {
@@ -52,7 +52,7 @@ impl Greetings {
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Starts a round of greetings at the next deadline.
     pub(super) fn greet_soon(&mut self, now: Mono) {
-        self.greetings.attempts = Attempts(0);
+        self.greetings.attempts = 0;
         let has_news = self.members.standing != Standing::Joining && !self.eras.is_dismissed;
         let has_news =
             has_news && (self.options.greets_at_boot || self.members.era() > Era::FOUNDING);
@@ -70,8 +70,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if self.greetings.due.take_if(|due| *due <= now).is_none() || self.eras.is_dismissed {
             return;
         }
-        let Attempts(attempts) = self.greetings.attempts;
-        self.greetings.attempts = Attempts(attempts.saturating_add(1));
+        let attempts = self.greetings.attempts;
+        self.greetings.attempts = attempts.saturating_add(1);
         let longest = self.config.longest_timeout().0;
         let doubled = self
             .config
@@ -82,7 +82,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         for peer in self.members.contacts().ascending() {
             if self.needs_answer_from(peer) {
                 self.greet(peer);
-                self.greetings.due = Some(now + timeout);
+                let repeats = self.flip(Bug::DecidedStopsignNotResent, true, false);
+                self.greetings.due = repeats.then_some(now + timeout);
             }
         }
     }

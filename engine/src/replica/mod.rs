@@ -120,8 +120,8 @@ pub struct Replica<M, P, C = M> {
     greetings: Greetings,
     /// The operator's change that this replica admitted as leader and has not proposed yet.
     pending_change: Option<PendingChange>,
-    /// The last change that this replica proposed or recovered as leader, with its ballot.
-    proposed_change: Option<(Ballot, Arc<Membership>)>,
+    /// The change that this leader has proposed or recovered, and that is not applied yet.
+    proposed_change: Option<Arc<Membership>>,
     /// The control messages to send.
     controls: Vec<(Destination, Control)>,
     incarnation: Incarnation,
@@ -217,7 +217,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         entropy: [u8; 32],
         recovered: &Recovered,
         machine: M,
-        mut probe: P,
+        probe: P,
         now: Now,
     ) -> Self {
         let mut dice = TimeoutRng::new(entropy);
@@ -227,11 +227,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             node: me,
             generation: recovered.incarnation.generation(),
         };
-        let mut members = Members::new(member, Arc::new(Membership::founding(nodes)));
-        members.quorum = members.quorum.bug_half_is_a_quorum(&mut probe);
         Self {
             options,
-            members,
+            members: Members::new(member, Arc::new(Membership::founding(nodes))),
             eras: EraState::default(),
             greetings: Greetings::default(),
             pending_change: None,

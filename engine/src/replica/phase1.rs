@@ -21,7 +21,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     pub(super) fn start_pre_vote(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         self.stop_proposing(fx);
         if !self.may_start_pre_vote() {
-            return;
+            return self.bug_removed_node_keeps_campaigning(now, ballot, fx);
         }
         fx.sends
             .push((Destination::Peers, Message::Canvass { ballot }));
@@ -120,13 +120,17 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         }
     }
 
-    /// Starts a campaign. The prepare is sent only once this replica's own promise is durable, so
-    /// that no ballot is used twice, even across a crash.
+    /// Starts a campaign, if this replica may lead.
     pub(super) fn campaign(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         // A pre-vote grant can arrive late, from before the corruption was found.
-        if self.repair.is_some() || !self.may_campaign(ballot) {
-            return;
+        if self.repair.is_none() && self.may_campaign(ballot) {
+            self.start_campaign(now, ballot, fx);
         }
+    }
+
+    /// Becomes a candidate. The prepare is sent only once this replica's own promise is durable, so
+    /// that no ballot is used twice, even across a crash.
+    pub(super) fn start_campaign(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         let is_used = ballot <= self.acceptor.promised();
         let is_used = self.bug_ballot_reuse_is_allowed(ballot, is_used);
         if is_used || !self.acceptor.on_prepare(ballot, &mut self.probe) {
@@ -381,7 +385,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             self.proposer
                 .finish_phase1(chosen_end, self.members.quorum(), &mut self.probe);
         self.probe.fact(|| Fact::Led(ballot));
-        self.recover_stop(ballot, &mut recovered);
+        self.bug_config_applied_late();
+        self.recover_stop(&mut recovered);
         self.on_established(now, ballot.era(), fx);
         if let Some(last) = self.last_led.replace(ballot) {
             self.pending_commands.drop_admitted_before(last);
@@ -464,6 +469,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             self.probe.fact(|| Fact::SteppedDown(ballot));
         }
         self.end_lease();
+        self.proposed_change = None;
         let unproposed = self.proposer.resign(&mut self.probe);
         for command in unproposed {
             // The client may have retried on another connection, or may already have its reply.

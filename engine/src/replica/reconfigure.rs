@@ -47,7 +47,7 @@ struct Obstacles {
     lagging: NodeSet,
     /// The voters that cannot accept, if the others are not a quorum.
     missing_for_quorum: NodeSet,
-    /// Remaining members that have not advertised the version to which the cluster must be raised.
+    /// Needed members that have not advertised the version to which the cluster must be raised.
     not_upgraded: NodeSet,
 }
 
@@ -169,10 +169,14 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             return Err(ChangeError::NotUpgraded(me));
         }
         if self.is_stopping() {
-            return match self.proposed_change() {
-                Some(next) if next.satisfies(change) => Ok(ChangeProgress::Proposed),
-                _ => Err(ChangeError::InProgress),
-            };
+            if self
+                .proposed_change()
+                .is_some_and(|next| next.satisfies(change))
+            {
+                return Ok(ChangeProgress::Proposed);
+            }
+            self.bug_second_config_before_first_commits(now, change, fx);
+            return Err(ChangeError::InProgress);
         }
         self.drop_outdated_change(now);
         match self.pending_change.take().filter(|it| it.change == *change) {
@@ -232,7 +236,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         is_running.then(|| pending.surveyed_at + self.config.heartbeat)
     }
 
-    /// Greets the members that the pending change names.
+    /// Greets the current members and those of the pending change.
     fn survey_members(&mut self, now: Mono, fx: &mut Effects) {
         self.drop_outdated_change(now);
         let Some(pending) = self.pending_change.as_mut().filter(|it| !it.is_refused) else {
@@ -244,6 +248,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             pending.next_required = (self.learner.chosen_below(), now);
         }
         let nodes: NodeSet = pending.change.members().map(|it| it.node).collect();
+        let nodes = nodes.union(self.members.peer_set());
         for node in nodes.without(self.config.node).ascending() {
             self.greet(node);
         }
@@ -263,6 +268,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if !pending.change.force {
             pending.obstacles = self.obstacles(now, &pending);
         }
+        self.bug_raise_ignores_old_members(&mut pending.obstacles.not_upgraded);
         let current = self.members.current();
         if !pending.obstacles.all().is_empty() {
             let has_waited = now - pending.since > self.silence_limit();
@@ -304,12 +310,18 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         }
         if current.version < ClusterVersion::LATEST {
             let supports = |hello: &Hello| hello.versions.contains(&ClusterVersion::LATEST);
-            found.not_upgraded = current
+            let is_upgraded = |member| member == me || answer(member).is_some_and(supports);
+            let upgraded = current.members().filter(|member| is_upgraded(*member));
+            let has_quorum = self
+                .members
+                .quorum()
+                .is_reached(upgraded.map(|it| it.node).collect());
+            // A member that the change removes may halt, if the others can choose the stop.
+            let is_needed = |member| !has_quorum || pending.change.contains(member);
+            let old = current
                 .members()
-                .filter(|member| *member != me && pending.change.contains(*member))
-                .filter(|member| !answer(*member).is_some_and(supports))
-                .map(|member| member.node)
-                .collect();
+                .filter(|it| is_needed(*it) && !is_upgraded(*it));
+            found.not_upgraded = old.map(|member| member.node).collect();
         }
         found
     }

@@ -54,6 +54,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             ..
         } = recovered;
         self.wait_out_lease(now, self.options.lease.unwrap_or_default());
+        self.bug_members();
         let start = snapshot.map_or(Slot(0), |snapshot| self.load_local_snapshot(snapshot, fx));
         let logged = logged_chosen(&records);
         self.log_snapshot_if_ahead(start, logged, fx);

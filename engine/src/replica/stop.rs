@@ -12,12 +12,13 @@
 use std::sync::Arc;
 
 use super::Replica;
+use crate::bugs::{Bug, return_if};
 use crate::codec::membership::{decode_change, encode_change};
 use crate::command::Value;
 use crate::contract;
 use crate::effects::Effects;
 use crate::event::Event;
-use crate::ids::{Ballot, Era, Slot};
+use crate::ids::{Era, Slot};
 use crate::membership::Membership;
 use crate::message::Vote;
 use crate::probe::Probe;
@@ -27,8 +28,7 @@ use crate::time::Mono;
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// The change that this leader has proposed or recovered, and that is not applied yet.
     pub(super) fn proposed_change(&self) -> Option<&Membership> {
-        let (ballot, next) = self.proposed_change.as_ref()?;
-        (self.elector.leads() == Some(*ballot)).then_some(next)
+        self.proposed_change.as_deref()
     }
 
     /// Whether this leader has proposed or recovered a stop. The next era may then begin at any time.
@@ -43,7 +43,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         next: impl FnOnce(&Membership, Slot) -> Membership,
         fx: &mut Effects,
     ) {
-        let (Some(ballot), Some(slot)) = (self.elector.leads(), self.proposer.next()) else {
+        let Some(slot) = self.proposer.next() else {
             return;
         };
         contract!(
@@ -55,17 +55,18 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let next = Arc::new(next(self.members.current(), slot));
         self.proposer.propose_alone(encode_change(&next));
         self.probe.event(|| Event::ChangeProposed(next.clone()));
-        self.proposed_change = Some((ballot, next));
+        self.bug_quorum_changes_early(&next);
+        self.proposed_change = Some(next);
         self.end_lease_if_stopping();
-        if self.is_stopping() {
+        if self.flip(Bug::WindowLimitOffByConfig, self.is_stopping(), false) {
             self.proposer.stop();
         }
         self.fill_window(now, fx);
     }
 
-    /// Ends the values that phase 1 of `ballot` has recovered at the first stop that is not void,
+    /// Ends the values that phase 1 has recovered at the first stop that is not void,
     /// and replaces the void stops before it by no-ops.
-    pub(super) fn recover_stop(&mut self, ballot: Ballot, recovered: &mut Vec<Vote>) {
+    pub(super) fn recover_stop(&mut self, recovered: &mut Vec<Vote>) {
         if self.members.era() == Era::FOUNDING {
             return;
         }
@@ -78,15 +79,16 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             };
             let is_chosen = vote.chosen || known.is_some();
             let is_void = !is_chosen && later.iter().any(|later| later.ballot >= vote.ballot);
-            if is_void {
+            if self.flip(Bug::ConfigBeforeOwnBallotEntry, is_void, false) {
                 self.probe.event(|| Event::StopVoided(slot));
                 recovered[index].value = Value::noop();
                 continue;
             }
+            return_if!(self.flip(Bug::RecoveredStopIgnored, false, true));
             self.probe.event(|| Event::StopRecovered(slot));
             recovered.truncate(index + 1);
             self.proposer.stop_recovery_at(slot);
-            self.proposed_change = Some((ballot, Arc::new(next)));
+            self.proposed_change = Some(Arc::new(next));
             return;
         }
     }

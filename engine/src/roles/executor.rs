@@ -226,7 +226,7 @@ impl<M: StreamingStateMachine> Executor<M> {
 
     /// Applies a change of the membership.
     pub(crate) fn set_membership(&mut self, membership: Arc<Membership>) {
-        self.membership = Some(membership);
+        self.injected.previous_membership = self.membership.replace(membership);
     }
 
     /// Starts to apply `slot`, which must be the applied index.

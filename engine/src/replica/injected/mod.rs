@@ -2,6 +2,7 @@
 //! and each [`Bug`] describes its behaviour.
 
 mod clients;
+mod membership;
 mod phase1;
 mod phase2;
 pub(super) mod reads;

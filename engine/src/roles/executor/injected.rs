@@ -1,11 +1,13 @@
 //! The hooks of the bugs that are injected into the executor. [`crate::bugs`] has the conventions.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::snapshot_format::FrozenState;
 use super::{CachedReply, CommandOutcome, Executor, Registration, Session, SessionRequest};
 use crate::bugs::Bug;
 use crate::ids::{CommandPosition, Sequence, SessionId, Slot};
+use crate::membership::Membership;
 use crate::message::Outcome;
 use crate::probe::Probe;
 use crate::streaming::StreamingStateMachine;
@@ -24,6 +26,8 @@ pub(super) struct ExecutorBugState {
     /// The local time of each session's last command. Empty unless
     /// [`Bug::SessionExpiryByLocalClock`] is enabled.
     last_active: BTreeMap<SessionId, Mono>,
+    /// The membership before the latest change, for [`Bug::SnapshotOmitsConfig`].
+    pub(super) previous_membership: Option<Arc<Membership>>,
 }
 
 impl ExecutorBugState {
@@ -32,6 +36,7 @@ impl ExecutorBugState {
             salt,
             now: Mono(0),
             last_active: BTreeMap::new(),
+            previous_membership: None,
         }
     }
 
@@ -53,6 +58,20 @@ impl<M: StreamingStateMachine> Executor<M> {
     #[must_use]
     pub const fn is_salted(&self) -> bool {
         self.salt() % 2 == 1
+    }
+
+    /// Returns the membership for a snapshot. The bug uses the previous one for 64 slots.
+    pub(super) fn bug_snapshot_omits_config(
+        &self,
+        probe: &mut impl Probe,
+    ) -> Option<&Arc<Membership>> {
+        let current = self.membership.as_ref()?;
+        let is_recent = self.applied_below.since(current.first_slot) < 64;
+        if probe.flip(Bug::SnapshotOmitsConfig, false, is_recent) {
+            self.injected.previous_membership.as_ref()
+        } else {
+            Some(current)
+        }
     }
 
     #[inline]

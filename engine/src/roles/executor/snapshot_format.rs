@@ -181,7 +181,7 @@ impl<M: StreamingStateMachine> Executor<M> {
     /// Serialises the membership, the applied index `below` and the sessions.
     pub(crate) fn head<P: Probe>(&self, below: Slot, probe: &mut P) -> Vec<u8> {
         let mut out = Vec::new();
-        if let Some(current) = &self.membership {
+        if let Some(current) = self.bug_snapshot_omits_config(probe) {
             put_u64(&mut out, HAS_MEMBERSHIP);
             membership::put(&mut out, current);
         }
