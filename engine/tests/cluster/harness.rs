@@ -8,6 +8,7 @@ use synod_engine::config::Config;
 use synod_engine::ids::{Ballot, ClientAddr, ClusterId, Incarnation, NodeId, Sequence, SessionId};
 use synod_engine::io::{Halt, Input, Output, Outputs};
 use synod_engine::key_value::{KeyValue, Operation, OperationResult};
+use synod_engine::membership::{ChangeError, ChangeProgress, MemberId, MembershipChange};
 use synod_engine::message::{Message, Outcome, Request};
 use synod_engine::node::Node;
 use synod_engine::options::Options;
@@ -26,6 +27,16 @@ pub fn config(node: u8) -> Config {
         snapshot_slots: 0,
         scrub_interval: Span(0),
         ..Config::new(ClusterId(7), NodeId(node), 3)
+    }
+}
+
+impl Directory {
+    /// Returns the directory of a founder before its first boot.
+    pub fn formatted(config: &Config) -> Self {
+        Self {
+            files: Node::<KeyValue, ()>::format(config).into_iter().collect(),
+            ..Self::default()
+        }
     }
 }
 
@@ -59,12 +70,7 @@ pub struct Cluster {
 impl Cluster {
     /// Formats the disks of a new cluster and starts all nodes.
     pub fn format(config: impl Fn(u8) -> Config) -> Self {
-        Self::open(&config, |node| Directory {
-            files: Node::<KeyValue, ()>::format(&config(node))
-                .into_iter()
-                .collect(),
-            ..Directory::default()
-        })
+        Self::open(&config, |node| Directory::formatted(&config(node)))
     }
 
     /// Starts all nodes on existing directories.
@@ -101,6 +107,69 @@ impl Cluster {
         machine.node = Some(node.expect("the settings are valid"));
         machine.halt = None;
         self.step(index, Input::Boot { entropy });
+    }
+
+    /// Boots a new member on a blank disk, on an existing machine or the next one.
+    pub fn format_new_member(&mut self, index: usize) -> MemberId {
+        if index == self.machines.len() {
+            self.machines.push(self.machines[0].clone());
+        }
+        let machine = &mut self.machines[index];
+        machine.config.node = NodeId(index as u8);
+        let files = Node::<KeyValue, ()>::format_new_member(&machine.config);
+        machine.directory = Directory {
+            files: files.into_iter().collect(),
+            ..Directory::default()
+        };
+        self.start(index);
+        self.run(1);
+        self.node(index).member_id().expect("the node is ready")
+    }
+
+    /// Returns a running node.
+    pub fn node(&self, index: usize) -> &Node<KeyValue, FullProbe> {
+        self.machines[index]
+            .node
+            .as_ref()
+            .expect("the node is running")
+    }
+
+    /// Repeats a membership change until it is complete or refused.
+    pub fn reconfigure(&mut self, change: &MembershipChange) -> Result<(), ChangeError> {
+        self.poll(|node, now, out| node.reconfigure(now, change, out))
+    }
+
+    /// Repeats a version raise until it is complete or refused.
+    pub fn raise_version(&mut self) -> Result<(), ChangeError> {
+        self.poll(Node::raise_version)
+    }
+
+    /// Repeats a command at every node. Returns `InProgress` after ten virtual seconds.
+    fn poll(
+        &mut self,
+        command: impl Fn(
+            &mut Node<KeyValue, FullProbe>,
+            Now,
+            &mut Outputs,
+        ) -> Result<ChangeProgress, ChangeError>,
+    ) -> Result<(), ChangeError> {
+        for _ in 0..500 {
+            for index in 0..self.machines.len() {
+                let (mono, wall, mut outputs) = (self.now, Wall(0), Outputs::new());
+                let node = self.machines[index].node.as_mut();
+                let result = node.map(|node| command(node, Now { mono, wall }, &mut outputs));
+                self.pending
+                    .extend(outputs.into_iter().map(|output| (index, output)));
+                match result {
+                    Some(Ok(ChangeProgress::Complete)) => return Ok(()),
+                    None
+                    | Some(Ok(_) | Err(ChangeError::NotLeader { .. } | ChangeError::NotReady)) => {}
+                    Some(Err(error)) => return Err(error),
+                }
+            }
+            self.run(20);
+        }
+        Err(ChangeError::InProgress)
     }
 
     /// Kills the node and drops its pending outputs.

@@ -4,6 +4,7 @@ mod directory;
 mod far_accepts;
 mod full_disks;
 mod harness;
+mod membership;
 mod released;
 mod repairs;
 mod unknown_kinds;

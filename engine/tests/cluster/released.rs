@@ -8,7 +8,9 @@ use synod_engine::codec::{message, request};
 use synod_engine::ids::{CommandPosition, SessionId, Slot};
 use synod_engine::io::Input;
 use synod_engine::key_value::Operation;
+use synod_engine::membership::{ChangeError, MembershipChange};
 use synod_engine::message::Message;
+use synod_engine::options::Options;
 
 use crate::directory::Directory;
 use crate::harness::{Cluster, config, write};
@@ -52,6 +54,30 @@ fn every_quorum_of_released_directories_holds_every_write() {
         cluster.kill(absent);
         assert_no_write_lost(&mut cluster);
     }
+}
+
+#[test]
+fn released_cluster_upgrades_in_place_and_replaces_its_members() {
+    let mut cluster = open("running");
+    for index in 0..3 {
+        cluster.machines[index].options = Options::first_version();
+        cluster.start(index);
+    }
+    for index in 0..3 {
+        assert_eq!(cluster.get("k"), Some((0..WRITES).collect()));
+        let refusal = cluster.raise_version();
+        assert!(
+            matches!(refusal, Err(ChangeError::NotUpgraded(_))),
+            "{refusal:?}"
+        );
+        cluster.machines[index].options = Options::default();
+        cluster.start(index);
+    }
+    let new = [2, 3, 4].map(|index| cluster.format_new_member(index));
+    assert_eq!(cluster.reconfigure(&MembershipChange::new(0, new)), Ok(()));
+    cluster.kill(0);
+    cluster.kill(1);
+    assert_no_write_lost(&mut cluster);
 }
 
 #[test]
