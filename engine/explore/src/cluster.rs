@@ -8,9 +8,11 @@ use std::sync::Arc;
 
 use synod_engine::bugs::Bug;
 use synod_engine::config::Config;
+use synod_engine::control::Control;
 use synod_engine::effects::{Destination, Effects};
+use synod_engine::event::Event;
 use synod_engine::fact::Fact;
-use synod_engine::ids::{Ballot, ClientAddr, ClusterId, Lsn, NodeId};
+use synod_engine::ids::{Ballot, ClientAddr, ClusterId, Era, Lsn, NodeId, NodeSet};
 use synod_engine::key_value::KeyValue;
 use synod_engine::message::{Message, Request};
 use synod_engine::probe::FullProbe;
@@ -19,6 +21,7 @@ use synod_engine::replica::Replica;
 use synod_engine::roles::elector::ElectionState;
 use synod_engine::time::{Mono, Now, Wall};
 
+use crate::machines;
 use crate::message_kind::{CATCH_UP_REPLY, is_low_priority, message_kind, supersedes};
 use crate::reference_model::{AcceptRecord, ReferenceModel, digest};
 
@@ -27,6 +30,8 @@ use crate::reference_model::{AcceptRecord, ReferenceModel, digest};
 pub struct ClusterConfig {
     /// The number of replicas, at most 32.
     pub nodes: u8,
+    /// The number of founders, if the search changes the membership. The other replicas are spare.
+    pub founders: Option<u8>,
     /// The maximum number of slots that a leader keeps in flight.
     pub window: u64,
     /// The limit on the accepts or values in one message, in bytes.
@@ -35,6 +40,12 @@ pub struct ClusterConfig {
     pub assertions: bool,
     /// The injected bug, if any.
     pub bug: Option<Bug>,
+}
+
+impl ClusterConfig {
+    fn founder_count(&self) -> u8 {
+        self.founders.unwrap_or(self.nodes)
+    }
 }
 
 /// A message in flight.
@@ -63,6 +74,10 @@ pub enum Action {
     Command(NodeId),
     /// Submits a read to a replica.
     Read(NodeId),
+    /// Asks a replica to change the membership to these voters and learners.
+    Reconfigure(NodeId, NodeSet, NodeSet),
+    /// Delivers the latest greeting from the first replica to the second, if there is one.
+    Greet(NodeId, NodeId),
     /// Makes a replica's pending promise durable.
     SyncPromise(NodeId),
     /// Makes all of a replica's appended log records durable.
@@ -92,6 +107,13 @@ pub struct ObservedReplica {
     pub overtaken: bool,
     /// The bit set of peers whose last promise page has arrived in this campaign.
     pub promisers: u32,
+    /// The era of the applied state.
+    pub era: Era,
+    /// Whether the replica has accepted a change that would end that era.
+    pub holds_change: bool,
+    /// How the replica has dealt with stops since its campaign began. Bit 0 is set if it proposed or
+    /// recovered one, and bit 1 if it found one void.
+    pub stops: u8,
 }
 
 /// A replica's writes that are not yet durable.
@@ -127,6 +149,8 @@ pub struct Cluster {
     pub in_flight: Vec<InFlightMessage>,
     /// The observed replica states, indexed by node.
     pub observed: Vec<ObservedReplica>,
+    /// The latest greeting on each link, as its sender, its recipient and its content.
+    pub greetings: Vec<(NodeId, NodeId, Control)>,
     model: ReferenceModel,
     now: Mono,
     requests: u64,
@@ -150,7 +174,7 @@ impl Cluster {
                 window: setup.window,
                 message_bytes: setup.message_bytes,
                 batch_count: 1,
-                ..Config::new(ClusterId(1), NodeId(node), setup.nodes)
+                ..Config::new(ClusterId(1), NodeId(node), setup.founder_count())
             };
             let probe = if setup.assertions {
                 FullProbe::new(setup.bug)
@@ -160,10 +184,13 @@ impl Cluster {
             let mut entropy = [0; 32];
             entropy[0] = node + 1;
             let mut fx = Effects::default();
-            let replica = Replica::new(
-                config,
+            let replica = Replica::with_options(
+                (config, machines::options(setup.founders.is_some())),
                 entropy,
-                Recovered::default(),
+                Recovered {
+                    incarnation: machines::incarnation(NodeId(node), setup.founder_count()),
+                    ..Recovered::default()
+                },
                 KeyValue::default(),
                 probe,
                 now,
@@ -177,7 +204,8 @@ impl Cluster {
             unsynced: vec![PendingWrites::default(); nodes],
             in_flight: Vec::new(),
             observed: vec![ObservedReplica::default(); nodes],
-            model: ReferenceModel::new(setup.nodes),
+            model: ReferenceModel::new(setup.founder_count()),
+            greetings: Vec::new(),
             now: now.mono,
             requests: 0,
             setup,
@@ -189,11 +217,14 @@ impl Cluster {
         (0..self.setup.nodes).map(NodeId)
     }
 
-    /// Returns the number of client requests so far and the highest promised round. The search does
+    /// Returns the number of client requests so far and the highest promised round of an era. The search does
     /// not archive states in which either is large.
     #[must_use]
     pub fn size(&self) -> (u64, u64) {
-        let rounds = self.observed.iter().map(|seen| seen.promised.round);
+        let rounds = self
+            .observed
+            .iter()
+            .map(|seen| seen.promised.round % Era::ROUNDS);
         (self.requests, rounds.max().unwrap_or(0))
     }
 
@@ -205,7 +236,7 @@ impl Cluster {
             .min_by_key(|node| self.replicas[usize::from(node.0)].deadline())
     }
 
-    /// Performs `action`. Returns the replica that took a step, or `None` for a dropped message.
+    /// Performs `action`. Returns the replica that took a step, or `None` if none did.
     ///
     /// # Panics
     /// If an engine assertion fails.
@@ -243,6 +274,24 @@ impl Cluster {
                 let now = now(self.now);
                 self.replica(node).on_deadline(now, &mut fx);
                 node
+            }
+            Action::Reconfigure(node, voters, learners) => {
+                let (now, founders) = (now(self.now), self.setup.founder_count());
+                let replica = self.replica(node);
+                let epoch = replica.membership().epoch;
+                let change = machines::forced_change(epoch, founders, voters, learners);
+                // A refusal, for example of a member that was removed, has no effect.
+                let _ = replica.reconfigure(now, &change, &mut fx);
+                node
+            }
+            Action::Greet(from, to) => {
+                let mut greetings = self.greetings.iter();
+                let Some((_, _, control)) = greetings.find(|it| (it.0, it.1) == (from, to)) else {
+                    return Ok(None);
+                };
+                let (now, control) = (now(self.now), control.clone());
+                self.replica(to).on_control(now, from, control, &mut fx);
+                to
             }
             Action::SyncPromise(node) => {
                 let unsynced = &mut self.unsynced[usize::from(node.0)];
@@ -310,6 +359,14 @@ impl Cluster {
     fn apply_effects(&mut self, node: NodeId, learned_bit: u8, fx: Effects) -> Result<(), String> {
         self.replicas[usize::from(node.0)].assert_invariants();
         self.observe(node, learned_bit)?;
+        let controls: Vec<_> = self.replica(node).drain_controls().collect();
+        for (to, control) in controls {
+            if let (Destination::One(to), Control::Hello(_)) = (to, &control) {
+                self.greetings.retain(|it| (it.0, it.1) != (node, to));
+                self.greetings.push((node, to, control));
+            }
+        }
+        let members = self.replicas[usize::from(node.0)].peers();
         for (to, message) in fx.sends {
             self.model.check_message(node, &message)?;
             if let Message::Accept {
@@ -326,7 +383,9 @@ impl Cluster {
             }
             let message = Arc::new(message);
             for peer in self.nodes().filter(|peer| *peer != node) {
-                if to == Destination::Peers || to == Destination::One(peer) {
+                if (to == Destination::Peers && members.contains(peer))
+                    || to == Destination::One(peer)
+                {
                     self.send(node, peer, &message);
                 }
             }
@@ -363,6 +422,7 @@ impl Cluster {
     fn observe(&mut self, node: NodeId, learned_bit: u8) -> Result<(), String> {
         let at = usize::from(node.0);
         let facts: Vec<Fact> = self.replica(node).probe_mut().drain().collect();
+        let events = self.replica(node).probe_mut().take_events();
         let stand = self.replicas[at].election_state();
         let seen = &mut self.observed[at];
         let before = seen.candidate_ballot.or(seen.leader_ballot);
@@ -373,13 +433,11 @@ impl Cluster {
                     slot,
                     ballot,
                     value,
-                } => self.model.record_accept(AcceptRecord {
-                    slot: slot.0,
-                    acceptor: node,
-                    ballot,
-                    value: digest(&value.0),
-                    lost: false,
-                }),
+                } => {
+                    let cast = AcceptRecord::new(slot, node, ballot, &value);
+                    seen.holds_change |= cast.change.is_some_and(|(era, _)| era > seen.era);
+                    self.model.record_accept(cast);
+                }
                 Fact::Chosen { slot, value } => {
                     let value = digest(&value.0);
                     seen.learned |= learned_bit;
@@ -403,10 +461,20 @@ impl Cluster {
         if (campaigns, leads) != (seen.candidate_ballot, seen.leader_ballot) {
             seen.learned = 0;
             if campaigns.or(leads) != before {
-                (seen.overtaken, seen.promisers) = (false, 0);
+                (seen.overtaken, seen.promisers, seen.stops) = (false, 0, 0);
             }
         }
         (seen.candidate_ballot, seen.leader_ballot) = (campaigns, leads);
+        for event in events {
+            match event {
+                Event::MembershipAdopted(next) => {
+                    (seen.era, seen.holds_change) = (next.era(), false)
+                }
+                Event::ChangeProposed(_) | Event::StopRecovered(_) => seen.stops |= 1,
+                Event::StopVoided(_) => seen.stops |= 2,
+                _ => {}
+            }
+        }
         Ok(())
     }
 

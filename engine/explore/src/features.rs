@@ -53,6 +53,15 @@ fn pack_bits(fields: &[(u32, u32)]) -> u32 {
     word
 }
 
+/// Encodes a replica's part in membership changes. It is 0 in a search without changes.
+fn change_class(seen: &ObservedReplica) -> u32 {
+    pack_bits(&[
+        (u32::try_from(seen.era.0.min(3)).unwrap_or(0), 2),
+        (u32::from(seen.holds_change), 1),
+        (u32::from(seen.stops), 2),
+    ])
+}
+
 fn feature(class: u32, waiting: u32) -> Feature {
     let mut hash = u64::from(class) << 32 | u64::from(waiting);
     hash = (hash ^ hash >> 32).wrapping_mul(0x9E37_79B9_7F4A_7C15);
@@ -105,7 +114,7 @@ pub fn features(cluster: &Cluster, node: NodeId, into: &mut Vec<Feature>) {
         (u32::from(Some(me.applied) < farthest), 1),
         (reach, 2),
         (me.promisers.count_ones().min(3), 2),
-    ]);
+    ]) | change_class(me) << 20;
     into.push(feature(
         class,
         waiting.iter().fold(0, |all, from| all | from),
@@ -124,7 +133,9 @@ pub fn features(cluster: &Cluster, node: NodeId, into: &mut Vec<Feature>) {
             (role_code(seen), 2),
             (me.promisers >> other & 1, 1),
             (1, 4),
-        ]);
+        ]) | change_class(me) << 20
+            | u32::from(seen.holds_change) << 25
+            | u32::from(seen.era > me.era) << 26;
         into.push(feature(class, waiting[other]));
     }
 }

@@ -17,6 +17,7 @@
 
 pub mod cluster;
 pub mod features;
+mod machines;
 pub mod message_kind;
 mod panics;
 pub mod reference_model;

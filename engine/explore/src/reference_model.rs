@@ -1,8 +1,11 @@
 //! A reference model of Paxos that checks commits, proposals and the contents of messages.
 //!
-//! The model derives the chosen values from the accepts (phase 2b) that its caller records.
+//! The model derives the chosen values from the accepts (phase 2b) that its caller records. A
+//! ballot's quorum is a majority of the voters that the chosen change of its era names.
 
-use synod_engine::ids::{Ballot, NodeId, Slot};
+use synod_engine::codec::membership::decode_change;
+use synod_engine::command::Value;
+use synod_engine::ids::{Ballot, Era, NodeId, NodeSet, Slot};
 use synod_engine::message::Message;
 
 /// An acceptor's acceptance of a value (phase 2b).
@@ -19,12 +22,39 @@ pub struct AcceptRecord {
     /// Whether the accept was lost in a corrupt log. It still counts towards choosing the value,
     /// but the acceptor need not report it in a promise.
     pub lost: bool,
+    /// The era that the value starts and its voters, if the value is a membership change.
+    pub change: Option<(Era, NodeSet)>,
+}
+
+impl AcceptRecord {
+    /// Returns the record of an accept that is not lost.
+    #[must_use]
+    pub fn new(slot: Slot, acceptor: NodeId, ballot: Ballot, value: &Value) -> Self {
+        Self {
+            slot: slot.0,
+            acceptor,
+            ballot,
+            value: digest(&value.0),
+            lost: false,
+            change: decode_change(value).map(|next| (next.era(), next.voter_nodes())),
+        }
+    }
+}
+
+/// An era whose change is chosen.
+#[derive(Clone, Copy, Debug)]
+struct ChosenEra {
+    /// The first slot in which a ballot of an earlier era must not choose a value. `None` for the
+    /// founding era and the version raise, which no stop precedes.
+    first_slot: Option<u64>,
+    voters: NodeSet,
 }
 
 /// The accepts, proposals and committed values so far.
 #[derive(Clone, Debug)]
 pub struct ReferenceModel {
-    nodes: u8,
+    /// The eras so far, indexed by number.
+    eras: Vec<ChosenEra>,
     accepts: Vec<AcceptRecord>,
     proposed: Vec<(Ballot, u64, u64)>,
     taken: Vec<Option<u64>>,
@@ -37,24 +67,74 @@ pub fn digest(bytes: &[u8]) -> u64 {
 }
 
 impl ReferenceModel {
-    /// Creates an empty model of a cluster with `nodes` replicas.
+    /// Creates an empty model of a cluster with this many founders.
     #[must_use]
-    pub const fn new(nodes: u8) -> Self {
+    pub fn new(founders: u8) -> Self {
+        let founding = ChosenEra {
+            first_slot: None,
+            voters: (0..founders).map(NodeId).collect(),
+        };
         Self {
-            nodes,
+            eras: vec![founding],
             accepts: Vec::new(),
             proposed: Vec::new(),
             taken: Vec::new(),
         }
     }
 
-    fn is_quorum(&self, count: usize) -> bool {
-        count > usize::from(self.nodes) / 2
+    fn era_of(&self, ballot: Ballot) -> Option<&ChosenEra> {
+        self.eras.get(usize::try_from(ballot.era().0).ok()?)
     }
 
-    /// Records an accept.
+    /// Returns whether the nodes for which `counts` holds are a quorum of `ballot`.
+    fn is_quorum(&self, ballot: Ballot, counts: impl Fn(&NodeId) -> bool) -> bool {
+        self.era_of(ballot)
+            .is_some_and(|era| era.voters.iter().filter(counts).count() > era.voters.len() / 2)
+    }
+
+    /// Returns whether a quorum has made the same accept as `cast`.
+    fn has_quorum(&self, cast: &AcceptRecord) -> bool {
+        let same = |other: &&AcceptRecord| {
+            (other.slot, other.ballot, other.value) == (cast.slot, cast.ballot, cast.value)
+        };
+        let acceptors = self.accepts.iter().filter(same).map(|other| other.acceptor);
+        let acceptors: NodeSet = acceptors.collect();
+        self.is_quorum(cast.ballot, |node| acceptors.contains(*node))
+    }
+
+    /// Records an accept, and the eras that begin as a result.
     pub fn record_accept(&mut self, cast: AcceptRecord) {
         self.accepts.push(cast);
+        while let Some(next) = cast.change.and_then(|_| self.next_era()) {
+            self.eras.push(next);
+        }
+    }
+
+    /// Returns the era after the last known one, if its change is chosen.
+    fn next_era(&self) -> Option<ChosenEra> {
+        let next = Era(self.eras.len() as u64);
+        self.accepts.iter().find_map(|cast| {
+            let (_, voters) = cast.change.filter(|(era, _)| *era == next)?;
+            let first_slot = (next > Era(1)).then_some(cast.slot + 1);
+            self.has_quorum(cast)
+                .then_some(ChosenEra { first_slot, voters })
+        })
+    }
+
+    /// Checks that no ballot has chosen a value behind the stop that ends its era.
+    fn check_stops(&self) -> Result<(), String> {
+        let is_behind_stop = |cast: &&AcceptRecord| {
+            let next = usize::try_from(cast.ballot.era().next().0).ok();
+            let end = next.and_then(|next| self.eras.get(next)?.first_slot);
+            end.is_some_and(|end| cast.slot >= end) && self.has_quorum(cast)
+        };
+        match self.accepts.iter().find(is_behind_stop) {
+            Some(cast) => Err(format!(
+                "agreement: ballot {} chose a value in slot {}, behind the stop of its era",
+                cast.ballot, cast.slot
+            )),
+            None => Ok(()),
+        }
     }
 
     /// Returns the digest of the value committed in `slot`, if any replica has committed one.
@@ -72,7 +152,8 @@ impl ReferenceModel {
     /// Records that `node` committed `value` in `slot`.
     ///
     /// # Errors
-    /// If no quorum accepted the value at one ballot, or a different value was committed earlier.
+    /// If no quorum accepted the value at one ballot, a different value was committed earlier, or a
+    /// value is chosen behind a stop.
     pub fn record_commit(&mut self, node: NodeId, slot: u64, value: u64) -> Result<(), String> {
         if !self.is_chosen(slot, Some(value)) {
             return Err(format!(
@@ -87,7 +168,7 @@ impl ReferenceModel {
             Some(other) if other != value => Err(format!(
                 "agreement: {node} committed a conflicting value in slot {slot}"
             )),
-            _ => Ok(()),
+            _ => self.check_stops(),
         }
     }
 
@@ -104,23 +185,18 @@ impl ReferenceModel {
     /// Returns whether a quorum accepted `value` in `slot` at one ballot. `None` matches any value.
     #[must_use]
     pub fn is_chosen(&self, slot: u64, value: Option<u64>) -> bool {
-        let casts = || {
-            let same = move |cast: &&AcceptRecord| {
-                cast.slot == slot && value.is_none_or(|value| cast.value == value)
-            };
-            self.accepts.iter().filter(same)
-        };
-        casts().any(|cast| {
-            let same =
-                casts().filter(|other| (other.ballot, other.value) == (cast.ballot, cast.value));
-            self.is_quorum(same.count())
+        self.accepts.iter().any(|cast| {
+            cast.slot == slot
+                && value.is_none_or(|value| cast.value == value)
+                && self.has_quorum(cast)
         })
     }
 
     /// Records a proposal. `promised` returns each node's current promise.
     ///
     /// # Errors
-    /// If a different value can still be chosen at a lower ballot, or was proposed at this ballot.
+    /// If a different value can still be chosen at a lower ballot, or was proposed at this ballot,
+    /// or if the proposer is not a voter of the slot's era.
     pub fn propose(
         &mut self,
         ballot: Ballot,
@@ -142,6 +218,13 @@ impl ReferenceModel {
             };
         }
         self.proposed.push((ballot, slot, value));
+        let is_in_era =
+            |era: &ChosenEra| era.voters.contains(ballot.node) && Some(slot) >= era.first_slot;
+        if !self.era_of(ballot).is_some_and(is_in_era) {
+            return Err(format!(
+                "safety: ballot {ballot} proposes in slot {slot}, which its owner may not decide"
+            ));
+        }
         let lower =
             |cast: &&AcceptRecord| cast.slot == slot && cast.ballot < ballot && cast.value != value;
         for other in self.accepts.iter().filter(lower) {
@@ -151,7 +234,7 @@ impl ReferenceModel {
                 });
                 voted || promised(*node) <= other.ballot
             };
-            if self.is_quorum((0..self.nodes).map(NodeId).filter(can).count()) {
+            if self.is_quorum(other.ballot, can) {
                 return Err(format!(
                     "safety: ballot {ballot} proposes in slot {slot} while a different value can \
                      still be chosen at ballot {}",
@@ -277,6 +360,7 @@ mod tests {
         let mut ledger = ReferenceModel::new(5);
         for voter in 0..3 {
             ledger.record_accept(AcceptRecord {
+                change: None,
                 slot: 0,
                 acceptor: NodeId(voter),
                 ballot: ballot(1, 0),

@@ -55,7 +55,7 @@ struct ArchivedState {
 
 /// The maximum number of client requests in an archived state. Bugs tend to need only a few.
 const MAX_REQUESTS: u64 = 4;
-/// The highest ballot round in an archived state.
+/// The highest ballot round in an archived state, counted within its era.
 const MAX_ROUND: u64 = 4;
 /// The capacity of the archive. Local features fill a few thousand entries.
 const MAX_ARCHIVED: usize = 10_000;

@@ -95,6 +95,15 @@ impl fmt::Display for Event {
             Self::Other(Action::Deadline(node)) => write!(f, "{node}'s timer fires"),
             Self::Other(Action::Command(node)) => write!(f, "{node} receives a command"),
             Self::Other(Action::Read(node)) => write!(f, "{node} receives a read"),
+            Self::Other(Action::Reconfigure(node, voters, learners)) => {
+                write!(
+                    f,
+                    "{node} is asked for the voters {voters:?} and the learners {learners:?}"
+                )
+            }
+            Self::Other(Action::Greet(from, to)) => {
+                write!(f, "{to} receives a greeting from {from}")
+            }
             Self::Other(Action::SyncPromise(node)) => write!(f, "{node} persists its promise"),
             Self::Other(Action::SyncLog(node)) => write!(f, "{node} persists its log"),
             Self::Other(Action::SyncOneRecord(node)) => write!(f, "{node} persists one log record"),

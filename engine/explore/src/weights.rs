@@ -3,7 +3,7 @@
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::Rng;
-use synod_engine::ids::NodeId;
+use synod_engine::ids::{NodeId, NodeSet};
 
 use crate::cluster::{Action, Cluster};
 use crate::message_kind::{MESSAGE_KINDS, message_kind};
@@ -112,6 +112,11 @@ impl ActionWeights {
         };
         let leaders: Vec<NodeId> = awake.iter().copied().filter(leads).collect();
         let asks = if leaders.is_empty() { 0 } else { self.requests };
+        if cluster.setup.founders.is_some()
+            && let Some(action) = self.membership(cluster, &leaders, rng)
+        {
+            return action;
+        }
         let mut drawn = rng.below(60 + asks + self.deadlines + self.drops);
         if drawn < asks {
             let leader = rng.pick(&leaders);
@@ -136,6 +141,28 @@ impl ActionWeights {
             Some(at) if rng.below(60) < self.duplicates => Action::DeliverCopy(at),
             Some(at) => Action::Deliver(at),
         }
+    }
+
+    /// Sometimes returns a membership change, or the delivery of a greeting over a working link.
+    fn membership(
+        &self,
+        cluster: &Cluster,
+        leaders: &[NodeId],
+        rng: &mut SearchRng,
+    ) -> Option<Action> {
+        let nodes = usize::from(cluster.setup.nodes);
+        if !leaders.is_empty() && rng.below(120) < self.requests {
+            let voters = rng.subset(nodes, 4);
+            let learners = rng.subset(nodes, 4) & !voters;
+            let (voters, learners) = (NodeSet(voters.into()), NodeSet(learners.into()));
+            return Some(Action::Reconfigure(rng.pick(leaders), voters, learners));
+        }
+        if cluster.greetings.is_empty() || rng.below(8) > 0 {
+            return None;
+        }
+        let (from, to, _) = cluster.greetings[rng.below(cluster.greetings.len())];
+        let link = usize::from(from.0) * nodes + usize::from(to.0);
+        (self.links[link] > 0).then_some(Action::Greet(from, to))
     }
 
     /// Returns an action that completes a pending write, or `None` if all writes stay pending.

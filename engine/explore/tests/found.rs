@@ -8,6 +8,7 @@ use synod_explore::shrink::{replay, shrink};
 fn setup(bug: Option<Bug>, contracts: bool) -> ClusterConfig {
     ClusterConfig {
         nodes: 5,
+        founders: None,
         window: 4,
         message_bytes: 100,
         assertions: contracts,
@@ -54,6 +55,31 @@ fn correct_engine_has_no_violation() {
         let mut search = Search::new(setup(None, true), strategy, seed as u64);
         assert_eq!(search.run(50_000), None);
         assert!(search.steps() >= 50_000);
+    }
+}
+
+#[test]
+fn membership_bugs_are_found_and_the_correct_engine_passes() {
+    let setup = |bug, assertions| ClusterConfig {
+        founders: Some(3),
+        ..setup(bug, assertions)
+    };
+    assert_eq!(
+        Search::new(setup(None, true), Strategy::Local, 0).run(STEPS),
+        None
+    );
+    for bug in [
+        Bug::WindowLimitOffByConfig,
+        Bug::AlphaWindowIgnored,
+        Bug::ConfigAppliedLate,
+        Bug::LearnerCountsInQuorum,
+    ] {
+        let search = |seed| Search::new(setup(Some(bug), false), Strategy::Local, seed).run(STEPS);
+        let found = (0..8)
+            .find_map(search)
+            .unwrap_or_else(|| panic!("{bug:?} was not found"));
+        let outcome = replay(&setup(Some(bug), false), &found.actions);
+        assert_eq!(outcome.broken, Some(found.violation), "{bug:?}");
     }
 }
 

@@ -296,6 +296,35 @@ fn bug_hidden_by_a_reduction_is_found_without_it() {
 }
 
 #[test]
+fn membership_change_passes_exhaustive_search_and_its_bugs_are_found() {
+    let without_commands = Bounds {
+        commands: 0,
+        ..world("shrink")
+    };
+    let (end, counts) = search(plan(without_commands), &mut |_| true);
+    assert!(matches!(end, SearchEnd::Complete), "{end:?}");
+    assert!(counts.states >= 10_000, "{counts:?}");
+    for bug in [
+        Bug::WindowLimitOffByConfig,
+        Bug::AlphaWindowIgnored,
+        Bug::RecoveredStopIgnored,
+    ] {
+        let (broken, _) = found(
+            bug,
+            CheckDepth::ReferenceModel,
+            world("shrink"),
+            Reductions::ALL,
+        );
+        let is_unsafe = |kind| broken.violation.starts_with(kind);
+        assert!(
+            ["agreement: ", "safety: "].into_iter().any(is_unsafe),
+            "{}",
+            broken.violation
+        );
+    }
+}
+
+#[test]
 fn stale_reads_are_found() {
     for bug in [
         Bug::ReadBeforeRecoveryCommits,

@@ -40,6 +40,9 @@ pub struct Arguments {
     /// The seed of the first try
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u64).range(..=1_000_000_000))]
     seed: u64,
+    /// Start with three voters and two spare machines, and change the membership at random
+    #[arg(long)]
+    changes: bool,
     /// Turn the engine's assertions off
     #[arg(long, alias = "without-contracts")]
     without_assertions: bool,
@@ -141,6 +144,7 @@ fn search(
         let seed = try_seed * 1_000_000 + turn;
         let setup = ClusterConfig {
             nodes: 5,
+            founders: arguments.changes.then_some(3),
             window: [1, 4, 32][usize::try_from(seed % 3).unwrap_or(0)],
             message_bytes: [1, 100, 1 << 16, 1][usize::try_from(seed % 4).unwrap_or(0)],
             assertions: !arguments.without_assertions,

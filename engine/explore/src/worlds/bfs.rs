@@ -234,7 +234,7 @@ impl<const N: usize> BreadthFirstSearch<N> {
         for node in 0..N {
             let here = entry(node);
             let left = used.campaigns < plan.bounds.campaigns;
-            let first = !plan.reductions.symmetry || node < usize::from(plan.bounds.campaigns);
+            let first = !plan.is_symmetric() || node < usize::from(plan.bounds.campaigns);
             if !plan.reductions.instant_pre_vote && (here.leads || left && first) {
                 into.push((node, Input::Timeout));
             } else if plan.reductions.instant_pre_vote && left {
@@ -245,6 +245,9 @@ impl<const N: usize> BreadthFirstSearch<N> {
                     && here.used.commands < plan.bounds.commands_per_replica
                 {
                     into.push((node, Input::Command));
+                }
+                if plan.bounds.change.is_some() && used.changes == 0 {
+                    into.push((node, Input::Reconfigure));
                 }
                 if used.reads < plan.bounds.reads {
                     let floor = u8::try_from(floor.unwrap_or(0)).unwrap_or(u8::MAX);
@@ -296,7 +299,7 @@ impl<const N: usize> BreadthFirstSearch<N> {
         if campaigns > plan.bounds.campaigns {
             return false;
         }
-        if plan.reductions.symmetry && after.used.campaigns > before.used.campaigns {
+        if plan.is_symmetric() && after.used.campaigns > before.used.campaigns {
             let count = |at: usize| {
                 let cell = if at == node { next } else { state[at] };
                 self.tables.cells[cell as usize].used.campaigns
@@ -311,7 +314,11 @@ impl<const N: usize> BreadthFirstSearch<N> {
             // A quorum must be able to grant the pre-vote.
             let ballot = after.cell.promised;
             let grants = |other: &u32| self.tables.cells[*other as usize].cell.promised < ballot;
-            return state.iter().filter(|other| grants(other)).count() > N / 2;
+            let voters = after.cell.voters();
+            let granted = voters
+                .iter()
+                .filter(|voter| grants(&state[usize::from(voter.0)]));
+            return granted.count() > voters.len() / 2;
         }
         input != Input::Timeout || after.cell.pre_vote_round() <= u64::from(plan.bounds.campaigns)
     }

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use synod_engine::bugs::Bug;
+use synod_engine::ids::NodeSet;
 
 /// The limits of a world. Counts are totals over all replicas unless stated otherwise. Message
 /// loss, duplication and reordering are unbounded.
@@ -28,6 +29,17 @@ pub struct Bounds {
     pub window: u64,
     /// The limit on the accepts or values in one message, in bytes. With 1, each gets its own page.
     pub message_bytes: u32,
+    /// The membership change that a leader may be asked for, if any.
+    pub change: Option<Change>,
+}
+
+/// The membership change of a world. Such a world starts with its cluster version raised in slot 0.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Change {
+    /// The number of founders. The other replicas are spare machines.
+    pub founders: u8,
+    /// The new voters.
+    pub voters: NodeSet,
 }
 
 impl Bounds {
@@ -46,7 +58,13 @@ impl Bounds {
             corruptions: 0,
             window: 4,
             message_bytes: 1 << 16,
+            change: None,
         }
+    }
+
+    /// Returns the number of replicas that are voters at the start.
+    pub(super) fn founders(&self) -> u8 {
+        self.change.map_or(self.nodes, |change| change.founders)
     }
 }
 
@@ -63,13 +81,20 @@ impl fmt::Display for Bounds {
             corruptions: damages,
             window,
             message_bytes,
+            change,
         } = self;
         write!(
             f,
             "{nodes} replicas, {campaigns} campaigns, {asks} commands ({asks_each} per replica), \
              {reads} reads, {beats} heartbeats, {restarts} restarts ({damages} with a corrupt \
              log), window {window}, {message_bytes} bytes per message"
-        )
+        )?;
+        match change {
+            Some(Change { founders, voters }) => {
+                write!(f, ", {founders} founders change to {voters:?}")
+            }
+            None => Ok(()),
+        }
     }
 }
 
@@ -86,7 +111,7 @@ pub struct World {
 
 /// The predefined worlds. The exhaustible worlds of three replicas take under ten CPU minutes in
 /// total, and so does `five`. The others are searched as deeply as time and memory allow.
-pub const WORLDS: [World; 10] = [
+pub const WORLDS: [World; 14] = [
     // Three ballots, and two competing values for one slot.
     World {
         name: "duel",
@@ -162,6 +187,55 @@ pub const WORLDS: [World; 10] = [
         },
         is_exhaustible: true,
     },
+    // Three voters shrink to one, whose quorum misses a quorum of the old voters.
+    World {
+        name: "shrink",
+        bounds: Bounds {
+            change: Some(Change {
+                founders: 3,
+                voters: NodeSet(0b100),
+            }),
+            ..Bounds::new(3, 2, 1)
+        },
+        is_exhaustible: true,
+    },
+    // A second leader finds the undecided stop, and the new voter leads after it.
+    World {
+        name: "succession",
+        bounds: Bounds {
+            change: Some(Change {
+                founders: 3,
+                voters: NodeSet(0b100),
+            }),
+            ..Bounds::new(3, 3, 0)
+        },
+        is_exhaustible: true,
+    },
+    // Two voters hand over to a new member, and a replica crashes.
+    World {
+        name: "move",
+        bounds: Bounds {
+            restarts: 1,
+            change: Some(Change {
+                founders: 2,
+                voters: NodeSet(0b100),
+            }),
+            ..Bounds::new(3, 2, 1)
+        },
+        is_exhaustible: true,
+    },
+    // Like `shrink`, with enough ballots and commands for a leader to find the stop void.
+    World {
+        name: "void",
+        bounds: Bounds {
+            change: Some(Change {
+                founders: 3,
+                voters: NodeSet(0b100),
+            }),
+            ..Bounds::new(3, 3, 2)
+        },
+        is_exhaustible: false,
+    },
     // Five replicas, a leader change, and two competing values for one slot.
     World {
         name: "five",
@@ -211,6 +285,7 @@ pub struct Reductions {
     /// ballots are compared, and a replica that never campaigns is in no ballot. So an
     /// order-preserving renaming maps any trace to one with these candidates. A replica may
     /// campaign only if a campaign remains for each lower-numbered replica that has not had one.
+    /// A membership change names replicas, so a world with a change does not use this reduction.
     pub symmetry: bool,
     /// A pre-vote succeeds instantly, without messages, if a quorum has promised only lower
     /// ballots. A later success is equivalent to an instant one with delayed prepares, and a failed
@@ -272,6 +347,11 @@ pub struct SearchConfig {
 }
 
 impl SearchConfig {
+    /// Returns whether only the lowest-numbered replicas campaign.
+    pub(super) const fn is_symmetric(&self) -> bool {
+        self.reductions.symmetry && self.bounds.change.is_none()
+    }
+
     /// Returns whether writes become durable immediately once `restarts` restarts have happened.
     pub(super) const fn instant_sync(&self, restarts: u8) -> bool {
         self.reductions.instant_sync && restarts == self.bounds.restarts

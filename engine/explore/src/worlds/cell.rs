@@ -12,12 +12,17 @@ use std::collections::BTreeMap;
 use std::hash::Hash;
 
 use synod_engine::bugs::Bug;
+use synod_engine::codec::membership::encode_change;
 use synod_engine::config::Config;
 use synod_engine::effects::{Destination, Effects};
+use synod_engine::event::Event;
 use synod_engine::fact::Fact;
-use synod_engine::ids::{Ballot, ClientAddr, ClusterId, Lsn, NodeId, SessionId, Slot};
+use synod_engine::ids::{
+    Ballot, ClientAddr, ClusterId, Era, Lsn, NodeId, NodeSet, SessionId, Slot,
+};
 use synod_engine::io::Halt;
 use synod_engine::key_value::KeyValue;
+use synod_engine::membership::{ClusterVersion, Membership};
 use synod_engine::message::{Message, Outcome, Reply, Request, RequestId};
 use synod_engine::probe::{FullProbe, Probe};
 use synod_engine::record::Record;
@@ -29,6 +34,7 @@ use synod_engine::time::{Mono, Now, Span, Wall};
 use xxhash_rust::xxh3::Xxh3Default;
 
 use super::bounds::{Bounds, CheckDepth, SearchConfig};
+use crate::machines;
 use crate::reference_model::{AcceptRecord, digest};
 
 /// The time of an ordinary step.
@@ -58,6 +64,8 @@ pub enum Input {
     Command,
     /// Submits a read that must see this many slots, because clients have had replies for them.
     Read(u8),
+    /// Asks for the world's membership change.
+    Reconfigure,
     /// Fires the heartbeat timer.
     Heartbeat,
     /// Makes the pending promise durable.
@@ -79,6 +87,7 @@ pub enum Input {
 pub(super) struct ActionCounts {
     pub(super) campaigns: u8,
     pub(super) commands: u8,
+    pub(super) changes: u8,
     pub(super) reads: u8,
     pub(super) heartbeats: u8,
     pub(super) restarts: u8,
@@ -91,6 +100,7 @@ impl ActionCounts {
         Self {
             campaigns: self.campaigns + other.campaigns,
             commands: self.commands + other.commands,
+            changes: self.changes + other.changes,
             reads: self.reads + other.reads,
             heartbeats: self.heartbeats + other.heartbeats,
             restarts: self.restarts + other.restarts,
@@ -123,6 +133,30 @@ struct Disk {
 }
 
 impl Disk {
+    /// Returns the initial disk of `node`. Before a change, the founders have raised the version.
+    fn initial(bounds: &Bounds, node: NodeId) -> Self {
+        let Some(change) = bounds.change.filter(|change| node.0 < change.founders) else {
+            return Self::default();
+        };
+        let mut raised = Membership::founding(change.founders);
+        (raised.version, raised.first_slot) = (ClusterVersion::LATEST, Slot(1));
+        let ballot = Ballot::ZERO.next_for(NodeId(0));
+        let (slot, value) = (Slot(0), encode_change(&raised));
+        let end = slot.next();
+        Self {
+            promise: ballot,
+            records: vec![
+                Record::Vote {
+                    slot,
+                    ballot,
+                    value,
+                },
+                Record::ChosenBelow { slot: end, end },
+            ],
+            ..Self::default()
+        }
+    }
+
     fn sync(&mut self, count: usize) -> Lsn {
         for record in self.pending.drain(..count) {
             let at = self
@@ -150,13 +184,7 @@ fn accept_of(voter: NodeId, record: &Record) -> Option<AcceptRecord> {
             slot,
             ballot,
             value,
-        } => Some(AcceptRecord {
-            slot: slot.0,
-            acceptor: voter,
-            ballot: *ballot,
-            value: digest(&value.0),
-            lost: false,
-        }),
+        } => Some(AcceptRecord::new(*slot, voter, *ballot, value)),
         Record::Learned { .. } | Record::ChosenBelow { .. } | Record::Installed { .. } => None,
     }
 }
@@ -192,19 +220,27 @@ pub(super) struct ReplicaCell {
 }
 
 impl ReplicaCell {
-    /// Creates the cell of a replica with an empty disk.
+    /// Creates the cell of a replica that has not taken a step.
     pub(super) fn new(plan: &SearchConfig, node: NodeId) -> Self {
-        Self {
+        let disk = Disk::initial(&plan.bounds, node);
+        let recovered = Recovered {
+            promised: disk.promise,
+            records: disk.records.clone(),
+            ..Recovered::default()
+        };
+        let mut cell = Self {
             node,
-            replica: boot(plan, node, Recovered::default(), &mut Effects::default()),
-            disk: Disk::default(),
+            replica: boot(plan, node, recovered, &mut Effects::default()),
+            disk,
             sent: Vec::new(),
             committed: Vec::new(),
             used: ActionCounts::default(),
             promised: Ballot::ZERO,
             answered: 0,
             read_floors: BTreeMap::new(),
-        }
+        };
+        cell.observe(&mut RawOutputs::default());
+        cell
     }
 
     /// Returns a 128-bit hash of the whole cell.
@@ -222,10 +258,15 @@ impl ReplicaCell {
         matches!(self.replica.election_state(), ElectionState::Leading(_))
     }
 
-    /// Returns the round of the replica's pre-vote, or 0 if none is running.
+    /// Returns the voters of the replica's era.
+    pub(super) fn voters(&self) -> NodeSet {
+        self.replica.membership().voter_nodes()
+    }
+
+    /// Returns the round of the replica's pre-vote within its era, or 0 if none is running.
     pub(super) fn pre_vote_round(&self) -> u64 {
         match self.replica.election_state() {
-            ElectionState::Canvassing { ballot, .. } => ballot.round,
+            ElectionState::Canvassing { ballot, .. } => ballot.round % Era::ROUNDS,
             _ => 0,
         }
     }
@@ -291,6 +332,7 @@ impl ReplicaCell {
                 let nonce = self.submit(true, &mut fx);
                 self.read_floors.insert(nonce, u64::from(floor));
             }
+            Input::Reconfigure => self.reconfigure(plan, &mut fx),
             Input::Heartbeat => {
                 self.used.heartbeats += 1;
                 self.replica.on_deadline(NOW, &mut fx);
@@ -323,6 +365,14 @@ impl ReplicaCell {
         };
         self.replica.on_request(NOW, ClientAddr(1), request, fx);
         nonce
+    }
+
+    fn reconfigure(&mut self, plan: &SearchConfig, fx: &mut Effects) {
+        let Some(change) = plan.bounds.change else {
+            return;
+        };
+        let change = machines::forced_change(0, change.founders, change.voters, NodeSet::default());
+        self.used.changes += u8::from(self.replica.reconfigure(NOW, &change, fx).is_ok());
     }
 
     /// Starts a pre-vote, after stepping down if necessary, and delivers a grant from every peer.
@@ -475,6 +525,18 @@ impl ReplicaCell {
 
     fn observe(&mut self, out: &mut RawOutputs) {
         self.replica.assert_invariants();
+        self.replica.drain_controls().for_each(drop);
+        for event in self.replica.probe_mut().take_events() {
+            if let Event::MembershipAdopted(next) = event
+                && next.epoch > 0
+            {
+                let (request, mut fx) = (Message::CatchUp { from: Slot(0) }, Effects::default());
+                self.replica.on_message(NOW, self.node, request, &mut fx);
+                let replies = fx.sends.into_iter().map(|(_, reply)| reply);
+                out.sends
+                    .extend(replies.map(|reply| (Destination::Peers, reply)));
+            }
+        }
         for fact in self.replica.probe_mut().drain() {
             match fact {
                 Fact::Promised(ballot)
@@ -516,8 +578,9 @@ fn boot(
     recovered: Recovered,
     fx: &mut Effects,
 ) -> Replica<KeyValue, FullProbe> {
+    let founders = plan.bounds.founders();
     let Bounds {
-        nodes,
+        change,
         window,
         message_bytes,
         ..
@@ -531,17 +594,20 @@ fn boot(
         election_max: endless,
         heartbeat: Span(0),
         retransmit: endless,
-        ..Config::new(ClusterId(1), node, nodes)
+        ..Config::new(ClusterId(1), node, founders)
     };
     let probe = if plan.checks == CheckDepth::Assertions {
         FullProbe::new(plan.bug)
     } else {
         FullProbe::without_assertions(plan.bug)
     };
-    let replica = Replica::new(
-        config,
+    let replica = Replica::with_options(
+        (config, machines::options(change.is_some())),
         [0; 32],
-        recovered,
+        Recovered {
+            incarnation: machines::incarnation(node, founders),
+            ..recovered
+        },
         KeyValue::default(),
         probe,
         NOW,

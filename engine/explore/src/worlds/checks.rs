@@ -61,7 +61,7 @@ fn check_against_model(
     outputs: &StepOutputs,
 ) -> Result<(), String> {
     let entry = |at: usize| -> &CellEntry { &tables.cells[cells[at] as usize] };
-    let mut durable = ReferenceModel::new(tables.plan.bounds.nodes);
+    let mut durable = ReferenceModel::new(tables.plan.bounds.founders());
     for at in 0..cells.len() {
         entry(at)
             .cell

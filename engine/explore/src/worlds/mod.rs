@@ -12,6 +12,7 @@
 //! - A message is delivered.
 //! - A replica's election timer fires, and the replica campaigns or steps down.
 //! - A client sends a command or a read to a leader.
+//! - A leader is asked for the membership change of the world, once, and proposes it at once.
 //! - A leader sends a heartbeat.
 //! - A promise, the next log record or all log records become durable.
 //! - A replica crashes and restarts from its durable state.
@@ -39,6 +40,9 @@
 //! - Proposals and prepares are not retransmitted. A heartbeat carries whatever new information a
 //!   retransmission would.
 //! - A catch-up request moves to another peer when the timer fires.
+//! - In a world with a change, a replica that enters the new epoch broadcasts its chosen values.
+//!   That stands for greetings and catch-up requests. A broadcast reaches every
+//!   replica, also one that is not a member.
 //! - A crash loses all unsynced writes. A write that survived is equivalent to one that became
 //!   durable earlier and whose acknowledgement was delayed.
 //! - Encoding, files, clocks and batching are left to the simulator.

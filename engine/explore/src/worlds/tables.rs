@@ -80,6 +80,7 @@ fn code(input: Input) -> u32 {
         Input::SyncLog => 9 << 24,
         Input::Restart => 10 << 24,
         Input::RestartCorrupt => 11 << 24,
+        Input::Reconfigure => 12 << 24,
         Input::Discard(message) => message | 16 << 24,
     }
 }
@@ -293,7 +294,7 @@ impl Tables {
                 Destination::One(to) => Some(to),
                 Destination::Peers => None,
             };
-            if self.plan.reductions.instant_replies {
+            if self.plan.reductions.instant_replies && to.is_some() {
                 for_each_prefix(&message, |message| {
                     sent.push(SentMessage {
                         from,
@@ -352,6 +353,13 @@ impl Tables {
                             if (earlier, page) == (ballot, from))
                 };
                 cell.sent.iter().any(again)
+            }
+            // In a world with a change, one broadcast of chosen values stands for all catch-up.
+            Message::CatchUp { .. } => bounds.change.is_some(),
+            Message::CatchUpReply { values, .. }
+                if values.is_empty() && bounds.change.is_some() =>
+            {
+                false
             }
             Message::Reject { .. } | Message::CatchUpReply { .. } if reductions.instant_replies => {
                 return Delivery::Instant;

@@ -35,6 +35,7 @@ impl fmt::Display for TraceStep {
             Input::Campaign => write!(f, "{node} times out and campaigns"),
             Input::Command => write!(f, "{node} receives a command"),
             Input::Read(below) => write!(f, "{node} receives a read that must see {below} slots"),
+            Input::Reconfigure => write!(f, "{node} is asked to change the membership"),
             Input::Heartbeat => write!(f, "{node} sends a heartbeat"),
             Input::SyncPromise => write!(f, "{node} persists its promise"),
             Input::SyncOneRecord => write!(f, "{node} persists one log record"),
