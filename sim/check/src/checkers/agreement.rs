@@ -1,14 +1,21 @@
 //! The `agreement` check: all replicas commit the same value in a slot, also across restarts.
+//! They also adopt the same members in an epoch.
 //!
 //! **Needs:** instrumentation events ([`Fact::Chosen`] or [`Fact::Applied`]).
 
+use std::collections::BTreeMap;
+
+use synod_adapter::event::Event;
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
+use synod_adapter::membership::Configuration;
 
 use crate::checkers::checker::Checker;
 use crate::checkers::cow_vec::CowVec;
 use crate::checkers::reference_model::ReferenceModel;
+use crate::checkers::reference_model::reported_epoch::has_same_members;
 use crate::checkers::signal::{Finding, Signal, SignalMask};
+use crate::trace::notice::Notice;
 
 /// The first value that was committed in a slot, and the replica that reported it.
 #[derive(Clone, Copy, Default, Debug)]
@@ -21,16 +28,20 @@ struct FirstCommit {
 #[derive(Clone, Debug)]
 pub struct AgreementChecker {
     slots: CowVec<FirstCommit>,
+    /// The first configuration that was adopted in each epoch, and the replica that reported it.
+    epochs: BTreeMap<u64, (Configuration, Node)>,
     checked: u64,
 }
 
 impl Checker for AgreementChecker {
     const NAME: &'static str = "agreement";
-    const HEARS: SignalMask = SignalMask::CHOSEN.union(SignalMask::APPLIED);
+    const NEEDS: SignalMask = SignalMask::CHOSEN.union(SignalMask::APPLIED);
+    const HEARS: SignalMask = Self::NEEDS.union(SignalMask::NOTICES);
 
     fn new(_: u8) -> Self {
         Self {
             slots: CowVec::default(),
+            epochs: BTreeMap::new(),
             checked: 0,
         }
     }
@@ -63,6 +74,25 @@ impl Checker for AgreementChecker {
             }
         }
         Ok(())
+    }
+
+    fn on_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+        let Notice::Engine {
+            node,
+            event: Event::ConfigurationAdopted { configuration, .. },
+        } = *notice
+        else {
+            return Ok(());
+        };
+        let epoch = configuration.epoch;
+        let first = self.epochs.entry(epoch);
+        let (first, by) = first.or_insert_with(|| (configuration.clone(), node));
+        if has_same_members(first, configuration) {
+            return Ok(());
+        }
+        Err(format!(
+            "{node} adopted different members in epoch {epoch} than {by} did earlier"
+        ))
     }
 
     fn checked(&self) -> u64 {

@@ -6,7 +6,8 @@
 //! **Needs:** instrumentation events for recovery, promises and leadership, or a disk reader for
 //! durable promises. Each input is checked if it is available.
 //!
-//! **Exceptions:** A restart may forget a promise that was only in memory.
+//! **Exceptions:** A restart may forget a promise that was only in memory. A formatted disk
+//! starts without any ballots.
 
 use synod_adapter::fact::Fact;
 use synod_adapter::process::DurableRecord;
@@ -14,6 +15,7 @@ use synod_adapter::process::DurableRecord;
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask, replica_entry};
+use crate::trace::notice::Notice;
 
 /// The latest ballots of one replica.
 #[derive(Clone, Copy, Default, Debug)]
@@ -35,9 +37,11 @@ pub struct BallotChecker {
 
 impl Checker for BallotChecker {
     const NAME: &'static str = "ballots";
+    const NEEDS: SignalMask = SignalMask::BALLOTS.union(SignalMask::MEDIA);
     const HEARS: SignalMask = SignalMask::BOOTS
         .union(SignalMask::BALLOTS)
-        .union(SignalMask::MEDIA);
+        .union(SignalMask::MEDIA)
+        .union(SignalMask::NOTICES);
 
     fn new(replicas: u8) -> Self {
         Self {
@@ -118,6 +122,13 @@ impl Checker for BallotChecker {
                 }
             }
             _ => {}
+        }
+        Ok(())
+    }
+
+    fn on_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+        if let Notice::Formatted { node, .. } = *notice {
+            *replica_entry(&mut self.nodes, node)? = ReplicaBallots::default();
         }
         Ok(())
     }

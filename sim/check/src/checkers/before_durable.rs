@@ -1,7 +1,9 @@
 //! The `before-durable` check: a replica sends a promise or acknowledges an accept only after the
 //! record is durable on its own disk.
 //!
-//! Acknowledging an accept also requires a durable promise of at least that ballot.
+//! Acknowledging an accept also requires a durable promise of at least that ballot. A voter
+//! promises, acknowledges or proposes in an epoch only once its disk holds every earlier slot.
+//! Otherwise the previous members could leave with the only copies.
 //!
 //! **Needs:** a disk reader and a message reader.
 
@@ -9,28 +11,98 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::Claim;
 
 use crate::checkers::checker::Checker;
+use crate::checkers::durable_prefix::DurablePrefix;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask};
+use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask, replica_entry};
+use crate::trace::notice::Notice;
 
 /// Checks that promises and accepts are durable before a message announces them.
 #[derive(Clone, Debug)]
 pub struct SendAfterSyncChecker {
+    prefixes: Vec<DurablePrefix>,
     checked: u64,
 }
 
 impl Checker for SendAfterSyncChecker {
     const NAME: &'static str = "before-durable";
-    const HEARS: SignalMask = SignalMask::CLAIMS;
+    const HEARS: SignalMask = SignalMask::CLAIMS
+        .union(SignalMask::MEDIA)
+        .union(SignalMask::NOTICES);
     const ASKS_GHOST: bool = true;
 
-    fn new(_: u8) -> Self {
-        Self { checked: 0 }
+    fn new(replicas: u8) -> Self {
+        Self {
+            prefixes: vec![DurablePrefix::default(); usize::from(replicas)],
+            checked: 0,
+        }
     }
 
     fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding {
-        let Signal::Claim(node, claim) = *signal else {
-            return Ok(());
+        let can_change = model.epochs().can_change();
+        match *signal {
+            Signal::Claim(node, claim) if can_change => {
+                self.check_records_are_durable(model, node, claim)?;
+                self.check_earlier_epochs_are_durable(model, node, claim)
+            }
+            Signal::Claim(node, claim) => self.check_records_are_durable(model, node, claim),
+            Signal::Durable(node, record) if can_change => {
+                replica_entry(&mut self.prefixes, node)?.add(model, record);
+                Ok(())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn on_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+        if let Notice::Formatted { node, .. } = *notice {
+            *replica_entry(&mut self.prefixes, node)? = DurablePrefix::default();
+        }
+        Ok(())
+    }
+
+    fn checked(&self) -> u64 {
+        self.checked
+    }
+}
+
+impl SendAfterSyncChecker {
+    /// Checks that a voter which uses a ballot has every slot before that ballot's epoch on disk.
+    fn check_earlier_epochs_are_durable(
+        &mut self,
+        model: &ReferenceModel,
+        node: Node,
+        claim: &Claim,
+    ) -> Finding {
+        let (action, ballot) = match claim {
+            Claim::Nothing => return Ok(()),
+            Claim::Promise(promise) => ("sent a promise", promise.ballot),
+            Claim::Votes(ballot, _) => ("acknowledged an accept", *ballot),
+            Claim::Proposal { ballot, .. } => ("proposed a value", *ballot),
         };
+        let ballot = PackedBallot::of(ballot);
+        let epochs = model.epochs();
+        epochs.check_has_begun(ballot, format_args!("{node} {action}"))?;
+        let voted_in = epochs
+            .of(ballot)
+            .filter(|it| it.quorum.count(1 << node.0) > 0);
+        let first_slot = voted_in.map_or(0, |epoch| epoch.first_slot);
+        match replica_entry(&mut self.prefixes, node)?.first_missing(model, node, first_slot) {
+            Some(slot) => Err(format!(
+                "{node} {action} at ballot {ballot} of epoch {} before the earlier slot {slot} was \
+                 durable on its disk",
+                epochs.number_of(ballot)
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks that the promise or the accepts that a message announces are durable.
+    fn check_records_are_durable(
+        &mut self,
+        model: &ReferenceModel,
+        node: Node,
+        claim: &Claim,
+    ) -> Finding {
         match claim {
             Claim::Nothing | Claim::Proposal { .. } => Ok(()),
             Claim::Promise(promise) => self.check_promise_is_durable(
@@ -56,12 +128,6 @@ impl Checker for SendAfterSyncChecker {
         }
     }
 
-    fn checked(&self) -> u64 {
-        self.checked
-    }
-}
-
-impl SendAfterSyncChecker {
     /// Checks that `node` has durably promised at least `ballot`. `action` names the sent message
     /// in a violation message.
     fn check_promise_is_durable(

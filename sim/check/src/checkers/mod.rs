@@ -25,6 +25,7 @@ pub mod checker;
 pub mod convergence;
 pub(crate) mod cow_vec;
 pub(crate) mod durability;
+mod durable_prefix;
 pub(crate) mod exactly_once;
 pub mod filter;
 pub(crate) mod log_order;
@@ -42,5 +43,7 @@ pub(crate) mod stability;
 pub mod suite;
 pub(crate) mod tallies;
 
+#[cfg(test)]
+mod membership_tests;
 #[cfg(test)]
 mod tests;

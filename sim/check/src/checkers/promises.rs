@@ -20,7 +20,7 @@
 //! - A replica that repaired a corrupt log may omit the accepts that it lost, if no chosen value
 //!   depends on them ([`ReferenceModel::may_have_lost`]). Such an accept may still be in the page cache and
 //!   become durable at a power loss.
-//! - A promise need not report accepts at or above its own ballot.
+//! - A promise need not report accepts at or above its own ballot, nor those of earlier epochs.
 //! - A candidate's promise to itself is never sent. The `proposals` check covers its consequences.
 
 use synod_adapter::ids::Node;
@@ -130,6 +130,7 @@ fn check_reports_are_complete(model: &ReferenceModel, node: Node, promise: &Prom
         while reports.next_if(|report| report.slot < slot).is_some() {}
         match reports.peek().filter(|report| report.slot == slot) {
             None if model.may_have_lost(node, slot, vote.ballot) => {}
+            None if model.epochs().is_superseded(vote.ballot, promised) => {}
             None => {
                 return Err(format!(
                     "{node} sent a promise for ballot {promised} that omits the accept on its disk \

@@ -1,8 +1,16 @@
 //! The `proposals` check: every proposed value is safe (Lamport, *Paxos Made Simple*, P2c).
 //!
-//! A leader proposes only at its own ballot. Some majority must have promised that ballot for the
-//! slot, and either the highest accept that those replicas reported is for the proposed value, or
-//! they reported none. A promise counts once the candidate has received it uncorrupted.
+//! A leader proposes only at its own ballot. Some majority of the voters of that ballot's epoch
+//! must have promised it for the slot, and either the highest accept that those replicas reported is
+//! for the proposed value, or they reported none. A promise counts once the candidate has received
+//! it uncorrupted.
+//!
+//! Stops add three rules (Lamport, Malkhi and Zhou, *Stoppable Paxos*). A stop is *void* if a later
+//! slot has a value at a higher ballot, which shows that the stop cannot have been chosen.
+//!
+//! - A void stop, and an accept of an earlier epoch, bind the leader to nothing.
+//! - A leader proposes nothing behind a stop that its promises bind it to.
+//! - A leader proposes a stop only if no later slot may be chosen.
 //!
 //! The candidate's promise to itself is never sent. The checker assumes that it reports either the
 //! highest accept below the ballot on the candidate's disk, or any later proposal below the ballot,
@@ -32,7 +40,8 @@ struct Rank {
 /// One replica's phase 1 report for a slot.
 #[derive(Clone, Copy, Debug)]
 struct SlotReport {
-    node: Node,
+    /// The bit of the replica's disk.
+    disk: u8,
     rank: Rank,
     value: u64,
 }
@@ -40,7 +49,6 @@ struct SlotReport {
 /// Checks that every proposed value is safe.
 #[derive(Clone, Debug)]
 pub struct ProposalChecker {
-    replicas: u8,
     /// The last proposal. A leader sends it to each peer in turn, and only the first copy is
     /// checked.
     last: Option<(Node, PackedBallot, u64, u64)>,
@@ -52,9 +60,8 @@ impl Checker for ProposalChecker {
     const HEARS: SignalMask = SignalMask::CLAIMS;
     const ASKS_GHOST: bool = true;
 
-    fn new(replicas: u8) -> Self {
+    fn new(_: u8) -> Self {
         Self {
-            replicas,
             last: None,
             checked: 0,
         }
@@ -88,7 +95,17 @@ impl Checker for ProposalChecker {
         if model.chosen(*slot) == Some(*value) {
             return Ok(());
         }
-        self.check_value_is_safe(model, node, ballot, *slot, *value)
+        let phase1 = Phase1 {
+            model,
+            leader: node,
+            ballot,
+        };
+        phase1.check_value_is_safe(*slot, *value)?;
+        if model.epochs().can_change() {
+            phase1.check_earlier_stops(*slot)?;
+            phase1.check_later_slots(*slot, *value)?;
+        }
+        Ok(())
     }
 
     fn checked(&self) -> u64 {
@@ -96,39 +113,47 @@ impl Checker for ProposalChecker {
     }
 }
 
-impl ProposalChecker {
-    fn check_value_is_safe(
-        &self,
-        model: &ReferenceModel,
-        leader: Node,
-        ballot: PackedBallot,
-        slot: u64,
-        value: u64,
-    ) -> Finding {
-        let reports = reports_for_slot(model, leader, ballot, slot);
-        let quorum = usize::from(self.replicas) / 2 + 1;
-        // Whether a majority reported nothing above `rank`.
-        let is_majority = |rank: Rank| {
-            let mut nodes = 0u64;
-            for report in reports.iter().filter(|report| report.rank <= rank) {
-                nodes |= 1 << report.node.0;
-            }
-            nodes.count_ones() as usize >= quorum
+/// The promises that a leader has for its ballot.
+struct Phase1<'a> {
+    model: &'a ReferenceModel,
+    leader: Node,
+    ballot: PackedBallot,
+}
+
+impl Phase1<'_> {
+    /// Returns whether some majority's highest report for `slot` is absent, belongs to an earlier
+    /// epoch, or satisfies `is_harmless`.
+    fn has_majority(&self, slot: u64, is_harmless: impl Fn(&SlotReport) -> bool) -> bool {
+        let epochs = self.model.epochs();
+        let quorum = epochs.quorum(self.ballot);
+        let reports = reports_for_slot(self.model, self.leader, self.ballot, slot);
+        let is_highest_of_majority = |highest: &SlotReport| {
+            let lower = reports.iter().filter(|report| report.rank <= highest.rank);
+            quorum.is_reached(lower.fold(0, |disks, report| disks | 1 << report.disk))
         };
-        let allows_value =
-            |report: &&SlotReport| report.rank == Rank::default() || report.value == value;
-        if reports
+        let binds_nothing = |Rank { chosen, ballot }| {
+            !chosen && (ballot == PackedBallot::NONE || epochs.is_superseded(ballot, self.ballot))
+        };
+        reports
             .iter()
-            .filter(allows_value)
-            .any(|report| is_majority(report.rank))
-        {
-            return Ok(());
-        }
-        let all = Rank {
-            chosen: true,
-            ballot: PackedBallot::MAX,
-        };
-        if is_majority(all) {
+            .filter(|report| binds_nothing(report.rank) || is_harmless(report))
+            .any(is_highest_of_majority)
+    }
+
+    /// Returns whether `report` is a void stop. The leader itself may have accepted the later value
+    /// in memory, so any proposal below its ballot counts.
+    fn is_void_stop(&self, slot: u64, report: &SlotReport) -> bool {
+        let is_between = |ballot| report.rank.ballot < ballot && ballot < self.ballot;
+        !report.rank.chosen
+            && self.model.epochs().is_stop(self.ballot, report.value)
+            && (self.model.tallies().after(slot)).any(|(_, tally)| is_between(tally.ballot))
+    }
+
+    fn check_value_is_safe(&self, slot: u64, value: u64) -> Finding {
+        let Self { leader, ballot, .. } = self;
+        if self.has_majority(slot, |it| it.value == value || self.is_void_stop(slot, it)) {
+            Ok(())
+        } else if self.has_majority(slot, |_| true) {
             Err(format!(
                 "{leader} proposed a value for slot {slot} at ballot {ballot}, but the promises \
                  that it received require a different, previously accepted value"
@@ -138,6 +163,48 @@ impl ProposalChecker {
                 "{leader} proposed a value for slot {slot} at ballot {ballot} before a quorum had \
                  sent it promises that cover that slot"
             ))
+        }
+    }
+
+    /// Checks that no stop of a lower ballot may be chosen in a slot before `slot`.
+    fn check_earlier_stops(&self, slot: u64) -> Finding {
+        let Self { leader, ballot, .. } = *self;
+        for stop in self.model.epochs().stops_before(slot, ballot) {
+            let chosen = self.model.chosen(stop.slot);
+            let is_harmless =
+                |it: &SlotReport| it.value != stop.value || self.is_void_stop(stop.slot, it);
+            if stop.ballot < ballot
+                && chosen.is_none_or(|value| value == stop.value)
+                && !self.has_majority(stop.slot, is_harmless)
+            {
+                return Err(format!(
+                    "{leader} proposed a value for slot {slot} at ballot {ballot}, but the promises \
+                     that it received show that the stop in slot {} may be chosen",
+                    stop.slot
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// If `value` is a stop, checks that no value of a lower ballot may be chosen behind it.
+    fn check_later_slots(&self, slot: u64, value: u64) -> Finding {
+        let Self { leader, ballot, .. } = *self;
+        if !self.model.epochs().is_stop(ballot, value) {
+            return Ok(());
+        }
+        // An earlier leader that proposed this stop has ruled out the ballots below its own.
+        let earlier = self.model.tallies().of(slot).iter();
+        let earlier = earlier.filter(|tally| tally.value == value && tally.ballot < ballot);
+        let earlier = earlier.map(|tally| tally.ballot).max().unwrap_or_default();
+        let is_ruled_out = |it: &SlotReport| !it.rank.chosen && it.rank.ballot < earlier;
+        let mut later = self.model.tallies().after(slot);
+        match later.find(|(later, _)| !self.has_majority(*later, is_ruled_out)) {
+            Some((later, _)) => Err(format!(
+                "{leader} proposed a stop for slot {slot} at ballot {ballot}, but the promises that \
+                 it received show that the later slot {later} may be chosen"
+            )),
+            None => Ok(()),
         }
     }
 }
@@ -150,8 +217,8 @@ fn reports_for_slot(
     ballot: PackedBallot,
     slot: u64,
 ) -> SmallVec<[SlotReport; 8]> {
-    let nothing = |node| SlotReport {
-        node,
+    let nothing = |disk| SlotReport {
+        disk,
         rank: Rank::default(),
         value: 0,
     };
@@ -160,8 +227,8 @@ fn reports_for_slot(
         if page.heard && page.by != leader && page.covers(slot) {
             reports.push(
                 page.report(slot)
-                    .map_or(nothing(page.by), |report| SlotReport {
-                        node: page.by,
+                    .map_or(nothing(page.disk()), |report| SlotReport {
+                        disk: page.disk(),
                         rank: rank(report),
                         value: report.value,
                     }),
@@ -173,12 +240,12 @@ fn reports_for_slot(
         let least = least.filter(|vote| !model.may_have_lost(leader, slot, vote.ballot));
         let least = least.map_or(PackedBallot::NONE, |vote| vote.ballot);
         if least == PackedBallot::NONE {
-            reports.push(nothing(leader));
+            reports.push(nothing(leader.0));
         }
         let tallies = model.tallies().of(slot).iter();
         let maybe_accepted = tallies.filter(|tally| (least..ballot).contains(&tally.ballot));
         reports.extend(maybe_accepted.map(|tally| SlotReport {
-            node: leader,
+            disk: leader.0,
             rank: Rank {
                 chosen: false,
                 ballot: tally.ballot,

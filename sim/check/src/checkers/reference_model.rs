@@ -1,8 +1,8 @@
 //! The `ghost` check: a reference model of Multi-Paxos, of which the run must be a legal execution.
 //!
 //! The model works out by itself which values are *chosen*: a value is chosen in a slot when a
-//! majority has a durable accept for it at one ballot. Other checkers query the result. The model
-//! checks that:
+//! majority of the voters of one ballot's epoch has a durable accept for it at that ballot. Other
+//! checkers query the result. The model checks that:
 //!
 //! - a ballot has at most one value per slot;
 //! - once a value is chosen, no higher ballot has another value in that slot;
@@ -10,7 +10,10 @@
 //! - a replica leads only after a majority has durably promised its ballot or a higher one;
 //! - a replica accepts only at a ballot that has a leader and is not below its own promise;
 //! - a restarted replica's promise is at least the ballot of its durable accepts;
-//! - no chosen value depends on an accept that a replica lost to log corruption.
+//! - no chosen value depends on an accept that a replica lost to log corruption;
+//! - an epoch chooses nothing behind its stop, and no ballot proposes behind its own or a chosen stop;
+//! - only a voter campaigns, and only in an epoch that has begun and that it has not left;
+//! - a replica's reported configuration is the chosen one at its applied index.
 //!
 //! **Needs:** a disk reader, which shares no code with the engine. A message reader adds the
 //! promises and proposals that were sent. Instrumentation events are checked but never trusted:
@@ -18,18 +21,25 @@
 //!
 //! **Exceptions:** An accept made before a higher promise may reach the disk after that promise.
 //! The model therefore compares the order of the two on disk only across restarts, and the
-//! `promises` check covers a single boot. Membership is fixed: a quorum is a majority of all
-//! replicas.
+//! `promises` check covers a single boot.
 
+mod disks;
+pub(crate) mod epochs;
+pub(crate) mod reported_epoch;
+
+use synod_adapter::event::Event;
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
-use synod_adapter::process::{Claim, DurableRecord};
+use synod_adapter::process::{Claim, DurableRecord, Reader, Stop};
 use synod_adapter::time::Instant;
 
+use self::epochs::{Epochs, Quorum};
+use self::reported_epoch::ReportedEpoch;
 use crate::checkers::cow_vec::CowVec;
 use crate::checkers::sent_promises::SentPromises;
 use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask, replica_entry};
 use crate::checkers::tallies::{Tallies, Tally, TallyError};
+use crate::trace::notice::Notice;
 
 /// The chosen value of a slot.
 #[derive(Clone, Copy, Default, Debug)]
@@ -63,6 +73,7 @@ struct Acceptor {
     lost_only_chosen: bool,
     /// The end (exclusive) of a snapshot that became durable during the unfinished repair.
     repair_snapshot: Option<u64>,
+    reported: ReportedEpoch,
 }
 
 /// Whether a repair began in the current boot or in an earlier one.
@@ -89,6 +100,7 @@ pub struct ReferenceModel {
     chosen: CowVec<Chosen>,
     tallies: Tallies,
     grants: SentPromises,
+    epochs: Epochs,
     /// The first slot that is not known to be chosen.
     chosen_below: u64,
     /// The ballots at which a replica became leader, sorted.
@@ -112,6 +124,7 @@ pub const SUBSCRIPTIONS: SignalMask = SignalMask::BOOTS
     .union(SignalMask::BALLOTS)
     .union(SignalMask::VOTED)
     .union(SignalMask::CHOSEN)
+    .union(SignalMask::NOTICES)
     .union(SignalMask::APPLIED);
 
 impl ReferenceModel {
@@ -119,11 +132,13 @@ impl ReferenceModel {
     /// report durable accepts and promises.
     #[must_use]
     pub fn new(replicas: u8, media: bool) -> Self {
+        let founders: Vec<Node> = (0..replicas).map(Node).collect();
         Self {
             acceptors: vec![Acceptor::default(); usize::from(replicas)],
             chosen: CowVec::default(),
             tallies: Tallies::default(),
             grants: SentPromises::new(replicas),
+            epochs: Epochs::new(replicas, &founders, None),
             chosen_below: 0,
             leader_ballots: Vec::new(),
             has_disk_reader: media,
@@ -194,6 +209,22 @@ impl ReferenceModel {
         &self.grants
     }
 
+    /// Returns the configurations that the log has chosen.
+    pub(crate) const fn epochs(&self) -> &Epochs {
+        &self.epochs
+    }
+
+    /// Records the meaning of a value, before any signal that has the value.
+    pub fn add_stop(&mut self, stop: Stop) {
+        self.epochs.add_stop(stop);
+    }
+
+    /// Records the generation that the disk of `node` holds.
+    pub fn identify(&mut self, node: Node, generation: u64) {
+        self.epochs
+            .update_disks(|disks| disks.identify(node, generation));
+    }
+
     /// Returns the number of steps checked so far.
     #[must_use]
     pub const fn checked(&self) -> u64 {
@@ -209,6 +240,63 @@ impl ReferenceModel {
             + (self.leader_ballots.len() * size_of::<PackedBallot>()) as u64
     }
 
+    /// Applies a notice to the model. `reader` tells the epochs of ballots.
+    ///
+    /// # Errors
+    /// Returns the violation message if a replica reports a configuration that the log does not
+    /// give it.
+    pub fn on_notice(
+        &mut self,
+        notice: &Notice<'_>,
+        reader: Option<&'static dyn Reader>,
+    ) -> Finding {
+        match *notice {
+            Notice::Founded(founders) => {
+                let replicas = u8::try_from(self.acceptors.len()).unwrap_or(u8::MAX);
+                let reader = reader.filter(|_| self.has_disk_reader);
+                self.epochs = Epochs::new(replicas, founders, reader);
+                Ok(())
+            }
+            Notice::Formatted { node, is_founder } => self.on_formatted(node, is_founder),
+            _ if !self.epochs.can_change() => Ok(()),
+            Notice::Engine {
+                node,
+                event:
+                    Event::ConfigurationAdopted {
+                        configuration,
+                        first_slot,
+                    },
+            } => {
+                self.checked += 1;
+                let reported = &mut replica_entry(&mut self.acceptors, node)?.reported;
+                reported.on_adopted(&self.epochs, node, (configuration, *first_slot))
+            }
+            Notice::Reported(node) => self.check_reported_epoch(node),
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks that `node` is in the epoch of its applied state, unless it is still recovering.
+    fn check_reported_epoch(&mut self, node: Node) -> Finding {
+        let acceptor = replica_entry(&mut self.acceptors, node)?;
+        match acceptor.floor {
+            Some(_) => acceptor.reported.check_follows_state(&self.epochs, node),
+            None => Ok(()),
+        }
+    }
+
+    /// Gives `node` an empty disk. The old disk's promises and accepts stay with the old member.
+    fn on_formatted(&mut self, node: Node, is_founder: bool) -> Finding {
+        let old = std::mem::take(replica_entry(&mut self.acceptors, node)?);
+        let promised = old.promised.max(old.accepted);
+        let bit = self
+            .epochs
+            .update_disks(|disks| disks.format(node, is_founder, promised));
+        self.tallies.move_accepts(node, bit);
+        self.grants.move_promises(node, bit);
+        Ok(())
+    }
+
     /// Applies a signal to the model.
     ///
     /// # Errors
@@ -219,6 +307,7 @@ impl ReferenceModel {
                 let acceptor = replica_entry(&mut self.acceptors, node)?;
                 (acceptor.promised_in_memory, acceptor.floor) = (PackedBallot::NONE, None);
                 acceptor.open_repair = acceptor.open_repair.map(|_| RepairStart::EarlierBoot);
+                acceptor.reported = ReportedEpoch::default();
                 self.grants.booted(node);
                 Ok(())
             }
@@ -227,10 +316,9 @@ impl ReferenceModel {
                 acceptor.floor = Some(acceptor.promised);
                 acceptor.first_floor = acceptor.first_floor.or(acceptor.floor);
                 if acceptor.open_repair == Some(RepairStart::EarlierBoot) {
-                    self.close_earlier_repair(node)
-                } else {
-                    Ok(())
+                    self.close_earlier_repair(node)?;
                 }
+                self.check_reported_epoch(node)
             }
             Signal::PowerLost(node) => {
                 // A surviving unsynced record may stem from any boot since power-on.
@@ -257,7 +345,11 @@ impl ReferenceModel {
                     ballot,
                     value,
                 },
-            ) => self.on_durable_accept(node, *slot, PackedBallot::of(*ballot), *value),
+            ) => {
+                let ballot = PackedBallot::of(*ballot);
+                let stops = self.check_stops((node, "accepted"), (*slot, ballot, *value));
+                stops.and(self.on_durable_accept(node, *slot, ballot, *value))
+            }
             Signal::Claim(node, Claim::Promise(promise)) => {
                 self.grants.sent(node, promise);
                 Ok(())
@@ -273,11 +365,26 @@ impl ReferenceModel {
                     slot,
                     value,
                 },
-            ) => self
-                .propose(node, "proposed", *slot, PackedBallot::of(*ballot), *value)
-                .map(|_| ()),
+            ) => {
+                let ballot = PackedBallot::of(*ballot);
+                let stops = self.check_stops((node, "proposed"), (*slot, ballot, *value));
+                stops.and(
+                    self.propose(node, "proposed", *slot, ballot, *value)
+                        .map(drop),
+                )
+            }
             Signal::Fact(node, fact) => self.on_fact(node, fact),
             _ => Ok(()),
+        }
+    }
+
+    /// Checks a proposed or accepted value against the stops of its epoch.
+    #[inline]
+    fn check_stops(&mut self, by: (Node, &str), proposal: (u64, PackedBallot, u64)) -> Finding {
+        if self.epochs.can_change() {
+            self.epochs.on_proposal(&self.tallies, by, proposal)
+        } else {
+            Ok(())
         }
     }
 
@@ -294,7 +401,7 @@ impl ReferenceModel {
         // A repair rewrites the intact part of the log, including old accepts that were not yet
         // durable.
         let floor = acceptor.floor.filter(|_| acceptor.open_repair.is_none());
-        let quorum = self.acceptors.len() as u32 / 2 + 1;
+        let quorum = self.epochs.quorum(ballot);
         let tally = self.propose(node, "accepted", slot, ballot, value)?;
         let bit = 1 << node.0;
         let (before, voters) = (tally.voters, tally.voters | bit);
@@ -303,7 +410,7 @@ impl ReferenceModel {
         if self.is_rewritten {
             return Ok(());
         }
-        if voters.count_ones() >= quorum {
+        if quorum.is_reached(voters) {
             self.check_quorum_without_lost_accepts(slot, ballot, voters, quorum)?;
             self.choose(slot, ballot, value)?;
         }
@@ -323,16 +430,18 @@ impl ReferenceModel {
         slot: u64,
         ballot: PackedBallot,
         voters: u64,
-        quorum: u32,
+        quorum: Quorum,
     ) -> Finding {
         let nodes = (0..).map(Node).take(self.acceptors.len());
         let has_lost = |node: &Node| {
             let lost = self.lost_accepts(*node, slot, ballot);
-            voters >> node.0 & 1 == 1 && lost.is_some_and(|lost| !lost.is_uncertain)
+            (voters & quorum.disks) >> node.0 & 1 == 1
+                && lost.is_some_and(|lost| !lost.is_uncertain)
         };
         let lost: Vec<Node> = nodes.filter(has_lost).collect();
+        let kept = lost.iter().fold(voters, |all, node| all & !(1 << node.0));
         match lost.first() {
-            Some(first) if voters.count_ones() - (lost.len() as u32) < quorum => Err(format!(
+            Some(first) if !quorum.is_reached(kept) => Err(format!(
                 "slot {slot} was chosen at ballot {ballot} by a quorum that depends on an accept \
                  that {first} may have lost when its log was corrupted"
             )),
@@ -392,6 +501,16 @@ impl ReferenceModel {
 
     /// Records that a majority has durably accepted `value` at `ballot`.
     fn choose(&mut self, slot: u64, ballot: PackedBallot, value: u64) -> Finding {
+        // The model must keep following the log after a violation if its own check is disabled.
+        let stops = if self.epochs.can_change() {
+            self.epochs.on_chosen(&self.tallies, (slot, ballot, value))
+        } else {
+            Ok(())
+        };
+        self.choose_in_slot(slot, ballot, value).and(stops)
+    }
+
+    fn choose_in_slot(&mut self, slot: u64, ballot: PackedBallot, value: u64) -> Finding {
         let Some(chosen) = self.chosen.entry(slot) else {
             return Ok(());
         };
@@ -419,7 +538,8 @@ impl ReferenceModel {
                 other.ballot
             ));
         }
-        while self.chosen(self.chosen_below).is_some() {
+        while let Some(value) = self.chosen(self.chosen_below) {
+            self.epochs.on_prefix_chosen(self.chosen_below, value);
             self.chosen_below += 1;
         }
         Ok(())
@@ -427,6 +547,13 @@ impl ReferenceModel {
 
     /// Checks an instrumentation event.
     fn on_fact(&mut self, node: Node, fact: &Fact) -> Finding {
+        if self.epochs.can_change() {
+            let reported = &mut replica_entry(&mut self.acceptors, node)?.reported;
+            reported.on_fact(fact);
+            if let Fact::Campaigned(ballot) = *fact {
+                reported.check_campaign(&self.epochs, node, PackedBallot::of(ballot))?;
+            }
+        }
         match *fact {
             Fact::Recovered {
                 promised,
@@ -623,16 +750,22 @@ impl ReferenceModel {
         if let Err(at) = self.leader_ballots.binary_search(&ballot) {
             self.leader_ballots.insert(at, ballot);
         }
-        let promised = self
-            .acceptors
-            .iter()
-            .filter(|acceptor| acceptor.promised >= ballot)
-            .count();
-        if self.has_disk_reader && promised <= self.acceptors.len() / 2 {
+        if !self.has_disk_reader {
+            return Ok(());
+        }
+        let epochs = &self.epochs;
+        epochs.check_has_begun(ballot, format_args!("{node} became leader"))?;
+        let acceptors = self.acceptors.iter().enumerate();
+        let promised = acceptors.filter(|(_, acceptor)| acceptor.promised >= ballot);
+        let erased = epochs.disks().erased_with_promise(ballot);
+        let promised = promised.fold(erased, |disks, (bit, _)| disks | 1 << bit);
+        let quorum = epochs.quorum(ballot);
+        if !quorum.is_reached(promised) {
             return Err(format!(
-                "{node} became leader at ballot {ballot} without a quorum: only {promised} of {} \
+                "{node} became leader at ballot {ballot} without a quorum: only {} of {} \
                  replicas had a durable promise of that ballot or higher",
-                self.acceptors.len()
+                quorum.count(promised),
+                quorum.voters
             ));
         }
         Ok(())

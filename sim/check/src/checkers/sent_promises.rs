@@ -21,10 +21,17 @@ pub struct PromiseChunk {
     pub by: Node,
     /// Whether the candidate has received the chunk in its current boot.
     pub heard: bool,
+    /// The bit of the sender's disk, as in a [`Tally`](crate::checkers::tallies::Tally).
+    disk: u8,
     promise: Rc<Promise>,
 }
 
 impl PromiseChunk {
+    /// Returns the bit of the disk that backs the promise.
+    pub(crate) const fn disk(&self) -> u8 {
+        self.disk
+    }
+
     /// Returns whether `slot` is in the chunk's range. A slot in the range without a report means
     /// that the sender has no accept there.
     #[must_use]
@@ -73,11 +80,12 @@ impl SentPromises {
             campaign.ballot = ballot;
             campaign.chunks.clear();
         }
-        let same = |page: &PromiseChunk| page.by == by && *page.promise == *promise;
+        let same = |page: &PromiseChunk| page.disk == by.0 && *page.promise == *promise;
         if campaign.ballot == ballot && !campaign.chunks.iter().any(same) {
             campaign.chunks.push(PromiseChunk {
                 by,
                 heard: false,
+                disk: by.0,
                 promise: Rc::new(promise.clone()),
             });
         }
@@ -105,6 +113,20 @@ impl SentPromises {
         }
     }
 
+    /// Takes all promises from `node`, whose disk was erased. They replace those of the bit `to`, if
+    /// there is one.
+    pub fn move_promises(&mut self, node: Node, to: Option<u8>) {
+        for campaign in &mut self.campaigns {
+            campaign.chunks.retain_mut(|chunk| match to {
+                Some(to) if chunk.disk == node.0 => {
+                    chunk.disk = to;
+                    true
+                }
+                _ => chunk.disk != node.0 && Some(chunk.disk) != to,
+            });
+        }
+    }
+
     /// Returns the chunks that were sent for `ballot`. The result is empty once its candidate has
     /// been promised a higher ballot.
     #[must_use]
@@ -125,7 +147,7 @@ impl SentPromises {
             .iter()
             .filter(move |campaign| campaign.ballot > ballot)
             .flat_map(|campaign| campaign.chunks.iter().map(|page| (campaign.ballot, page)))
-            .filter(move |(_, page)| page.by == by)
+            .filter(move |(_, page)| page.disk == by.0)
     }
 
     /// Returns the approximate heap usage in bytes.

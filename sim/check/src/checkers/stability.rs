@@ -3,18 +3,24 @@
 //! Each [`Signal::Lull`] starts an observation period. The check fails if, in five consecutive
 //! periods, some replica campaigns at a higher ballot than any before. Every period but the first
 //! is long enough for the slowest candidate to retry. Replicas outside the healed core count too:
-//! one that cannot send or receive must not keep deposing a healthy leader.
+//! one that cannot send or receive must not keep deposing a healthy leader. The check also fails if,
+//! in five consecutive periods, a replica campaigns that is not a voter of the newest configuration.
+//! Its ballots may all be lower than the leader's.
 //!
 //! **Needs:** instrumentation events ([`Fact::Campaigned`]).
 //!
 //! **Exceptions:** A few elections after the heal are allowed. The check does not require that a
 //! leader exists or is elected soon; the `progress` check reports a cluster without one.
 
+use synod_adapter::event::Event;
 use synod_adapter::fact::Fact;
+use synod_adapter::ids::Node;
+use synod_adapter::membership::Configuration;
 
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask};
+use crate::trace::notice::Notice;
 
 /// The number of consecutive periods with a rising ballot at which the check fails.
 const RISING_PERIODS_LIMIT: u32 = 5;
@@ -31,12 +37,21 @@ pub struct StabilityChecker {
     rising_from: PackedBallot,
     /// The length of that streak.
     rising_periods: u32,
+    /// The newest configuration that any replica has adopted.
+    newest: Option<Configuration>,
+    /// A replica that has campaigned in the current period although it is not a voter of `newest`.
+    removed_candidate: Option<Node>,
+    /// The number of consecutive periods that had such a replica.
+    removed_periods: u32,
     checked: u64,
 }
 
 impl Checker for StabilityChecker {
     const NAME: &'static str = "stability";
-    const HEARS: SignalMask = SignalMask::BALLOTS.union(SignalMask::LULLS);
+    const NEEDS: SignalMask = SignalMask::BALLOTS;
+    const HEARS: SignalMask = SignalMask::BALLOTS
+        .union(SignalMask::LULLS)
+        .union(SignalMask::NOTICES);
 
     fn new(_: u8) -> Self {
         Self {
@@ -44,17 +59,37 @@ impl Checker for StabilityChecker {
             at_period_start: None,
             rising_from: PackedBallot::NONE,
             rising_periods: 0,
+            newest: None,
+            removed_candidate: None,
+            removed_periods: 0,
             checked: 0,
         }
     }
 
     fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
         match *signal {
-            Signal::Fact(_, Fact::Campaigned(ballot)) => {
-                self.highest = self.highest.max(PackedBallot::of(*ballot))
+            Signal::Fact(node, Fact::Campaigned(ballot)) => {
+                self.highest = self.highest.max(PackedBallot::of(*ballot));
+                if let Some(newest) = &self.newest
+                    && newest.voters.iter().all(|voter| voter.node != node)
+                {
+                    self.removed_candidate = Some(node);
+                }
             }
             Signal::Lull => return self.start_period(),
             _ => {}
+        }
+        Ok(())
+    }
+
+    fn on_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+        if let Notice::Engine {
+            event: Event::ConfigurationAdopted { configuration, .. },
+            ..
+        } = notice
+            && self.newest.as_ref().map(|newest| newest.epoch) < Some(configuration.epoch)
+        {
+            self.newest = Some(configuration.clone());
         }
         Ok(())
     }
@@ -67,10 +102,18 @@ impl Checker for StabilityChecker {
 impl StabilityChecker {
     /// Ends the current observation period, if any, and starts the next.
     fn start_period(&mut self) -> Finding {
+        let removed = self.removed_candidate.take();
         let Some(before) = self.at_period_start.replace(self.highest) else {
             return Ok(());
         };
         self.checked += 1;
+        self.removed_periods = removed.map_or(0, |_| self.removed_periods + 1);
+        if let Some(node) = removed.filter(|_| self.removed_periods >= RISING_PERIODS_LIMIT) {
+            return Err(format!(
+                "{node} is no longer a voter, but still campaigned after \
+                 {RISING_PERIODS_LIMIT} consecutive observation periods with such campaigns"
+            ));
+        }
         if self.highest == before {
             self.rising_periods = 0;
             return Ok(());

@@ -7,7 +7,7 @@
 use std::ops::ControlFlow;
 
 use synod_adapter::ids::{Endpoint, Node};
-use synod_adapter::process::{Claim, DurableRecord, Reader, StorageReader, Subject};
+use synod_adapter::process::{Claim, DurableRecord, Reader, Stop, StorageReader, Subject};
 
 use crate::checkers::agreement::AgreementChecker;
 use crate::checkers::ballots::BallotChecker;
@@ -267,6 +267,18 @@ impl Suite {
     }
 
     fn check_notice(&mut self, notice: &Notice<'_>) -> Result<(), Violation> {
+        if let Notice::Formatted { node, .. } = notice
+            && let Some(media) = self.disk_readers.get_mut(usize::from(node.0))
+            && let Some(blank) = self.reader.and_then(Reader::media)
+        {
+            *media = blank;
+        }
+        if self.uses_model {
+            let finding = self.model.on_notice(notice, self.reader);
+            if self.enabled & MODEL_BIT != 0 {
+                to_violation(reference_model::NAME, finding)?;
+            }
+        }
         self.checkers
             .on_notice((self.listening, self.enabled), &self.model, notice)
     }
@@ -282,6 +294,11 @@ impl Suite {
         };
         let mut found = std::mem::take(&mut self.record_buffer);
         decode(&mut **media, &mut found);
+        if self.model.epochs().can_change() {
+            let mut stops: Vec<Stop> = Vec::new();
+            media.stops(&mut stops);
+            stops.into_iter().for_each(|stop| self.model.add_stop(stop));
+        }
         let flow = found
             .iter()
             .try_for_each(|durable| self.dispatch(&Signal::Durable(node, durable)));
@@ -297,7 +314,15 @@ impl Suite {
             (Endpoint::Node(_), Some(reader)) if self.subscribed.intersects(SignalMask::CLAIMS) => {
                 match reader.claim(bytes) {
                     Claim::Nothing => ControlFlow::Continue(()),
-                    claim => self.dispatch(&Signal::Claim(node, &claim)),
+                    claim => {
+                        if self.model.epochs().can_change()
+                            && matches!(claim, Claim::Proposal { .. })
+                            && let Some(stop) = reader.proposed_stop(bytes)
+                        {
+                            self.model.add_stop(stop);
+                        }
+                        self.dispatch(&Signal::Claim(node, &claim))
+                    }
                 }
             }
             (Endpoint::Client(_), Some(reader))
@@ -369,7 +394,14 @@ impl Observer for Suite {
                 }
                 Signal::Boot(node)
             }
-            Event::Ready(node) => Signal::Ready(node),
+            Event::Ready(node) => {
+                let media = self.disk_readers.get(usize::from(node.0));
+                let media = media.filter(|_| self.model.epochs().can_change());
+                if let Some(generation) = media.and_then(|media| media.generation()) {
+                    self.model.identify(node, generation);
+                }
+                Signal::Ready(node)
+            }
             Event::PowerLost(node) => {
                 if let Some(media) = self.disk_readers.get_mut(usize::from(node.0)) {
                     media.power_lost();

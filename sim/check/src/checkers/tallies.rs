@@ -17,7 +17,8 @@ pub struct Tally {
     pub ballot: PackedBallot,
     /// The hash of the proposed value.
     pub value: u64,
-    /// The replicas with a durable accept, one bit each.
+    /// The disks with a durable accept, one bit each. A replica's current disk has the bit of the
+    /// replica, and erased disks have higher bits.
     pub voters: u64,
 }
 
@@ -83,6 +84,27 @@ impl Tallies {
         self.slots
             .range(from, end)
             .filter_map(move |(slot, tallies)| Some((slot, highest_below(tallies, node, ballot)?)))
+    }
+
+    /// Returns the tallies of all slots after `slot`, each with its slot.
+    pub fn after(&self, slot: u64) -> impl Iterator<Item = (u64, &Tally)> {
+        let slots = self.slots.range(slot.saturating_add(1), u64::MAX);
+        slots.flat_map(|(slot, tallies)| tallies.iter().map(move |tally| (slot, tally)))
+    }
+
+    /// Takes all accepts from `node`, whose disk was erased. They replace those of the bit `to`, if
+    /// there is one.
+    pub fn move_accepts(&mut self, node: Node, to: Option<u8>) {
+        let (from, to) = (1 << node.0, to.map_or(0, |bit| 1 << bit));
+        let is_affected = |tally: &Tally| tally.voters & (from | to) != 0;
+        let slots = self.slots.range(0, u64::MAX);
+        let slots = slots.filter(|(_, tallies)| tallies.iter().any(is_affected));
+        for slot in slots.map(|(slot, _)| slot).collect::<Vec<_>>() {
+            for tally in self.slots.entry(slot).into_iter().flatten() {
+                let moved = if tally.is_accepted_by(node) { to } else { 0 };
+                tally.voters = tally.voters & !(from | to) | moved;
+            }
+        }
     }
 
     /// Returns the tally of `value` for `slot` at `ballot`, creating it if needed.

@@ -148,7 +148,8 @@ mod tests {
                 follower: 105
             }
         );
-        assert_eq!(counts.len(), 14, "every message type has an entry");
+        let kinds = Synod.reader().map(|reader| reader.kinds().len());
+        assert_eq!(Some(counts.len()), kinds, "every message type has an entry");
         assert_eq!(counts["resign"], Deliveries::default());
         let cells = counter.cells();
         let prepares = |phase: &str| cells[phase].get("prepare").cloned();
