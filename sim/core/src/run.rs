@@ -13,7 +13,7 @@ use crate::world::world::World;
 use synod_adapter::assumptions::missing_for_quorum;
 use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::fault_model::invalid_declaration;
-use synod_adapter::ids::FaultNumber;
+use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::{CLUSTER_ID, FactLevel, ProbeLevel, Setup, Subject};
 use synod_adapter::time::Instant;
 use synod_check::checkers::before_durable::SendAfterSyncChecker;
@@ -137,15 +137,16 @@ impl RunSpec {
     }
 
     /// Returns the plan adapted to `subject`: liveness timeouts are multiplied, and the core is
-    /// enlarged until it contains one of the quorums that `subject` declares.
+    /// enlarged until it contains one of the quorums that `subject` declares. If the membership can
+    /// change, the heal decides the core instead.
     pub fn plan_for(&self, subject: &dyn Subject) -> Plan {
         let mut plan = self
             .plan
             .with_timeout_multiplier(self.timeout_multiplier_for(subject));
-        plan.extend_core(missing_for_quorum(
-            &subject.quorums(&self.setup()),
-            &plan.heal.core,
-        ));
+        if !plan.follows_membership() {
+            let quorums = subject.quorums(&self.setup());
+            plan.extend_core(missing_for_quorum(&quorums, &plan.heal.core));
+        }
         plan
     }
 }
@@ -413,7 +414,7 @@ impl<J: TestOracle> Run<J> {
             (
                 LAST_QUORUM_AUDIT,
                 self.quorum_audits,
-                !self.world.quorums().is_empty(),
+                !self.world.subject().quorums(self.world.setup()).is_empty(),
             ),
             (
                 RECOVERY_TIME,
@@ -503,7 +504,8 @@ impl<J: TestOracle> Run<J> {
                 NonCoreFault::Mute => "loses all messages that it sends",
                 NonCoreFault::Chained => "reaches only one other replica",
             };
-            for node in self.plan.outside_core() {
+            let all = (0..self.plan.cluster.replicas).map(Node);
+            for node in all.filter(|node| !self.healed.contains(node)) {
                 if let Some(line) = replicas.get_mut(usize::from(node.0)) {
                     line.push_str(&format!(", {condition} since the heal (`heal.others`)"));
                 }

@@ -366,7 +366,9 @@ fn check_core(scenario: &Scenario, source: &Source, problems: &mut Vec<Problem>)
                 help,
             ));
         }
-        if let Some(size) = size.filter(|size| *size < largest / 2 + 1) {
+        // With a changing membership, the heal adds the replicas that the quorums need.
+        let is_too_small = |size: &i64| *size < largest / 2 + 1 && !scenario.follows_membership();
+        if let Some(size) = size.filter(is_too_small) {
             let help = format!(
                 "progress needs at least {} healed replicas: write \"majority\"",
                 largest / 2 + 1
@@ -383,7 +385,7 @@ fn check_core(scenario: &Scenario, source: &Source, problems: &mut Vec<Problem>)
 
 /// Checks that corruption and disk loss affect only a minority of replicas, all outside the core.
 fn check_fault_budget(scenario: &Scenario, source: &Source, problems: &mut Vec<Problem>) {
-    if scenario.is_unlimited() {
+    if scenario.is_unlimited() || scenario.follows_membership() {
         return;
     }
     let smallest = scenario.replicas().min();

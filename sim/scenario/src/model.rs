@@ -78,6 +78,15 @@ impl Scenario {
         is_unlimited(&self.budget)
     }
 
+    /// Returns whether the fault budget and the core depend on the configurations of each run. See
+    /// [`Plan::follows_membership`](crate::plan::Plan::follows_membership).
+    #[must_use]
+    pub fn follows_membership(&self) -> bool {
+        let is_change =
+            |fault: &FaultForm| matches!(fault, FaultForm::Reconfigure(_) | FaultForm::Replace(_));
+        self.cluster.voters.is_some() || self.faults().any(is_change)
+    }
+
     /// Returns the possible cluster sizes.
     #[must_use]
     pub fn replicas(&self) -> Ranged<Count> {

@@ -43,11 +43,17 @@ impl<J: TestOracle> Run<J> {
                 "the healed cluster did not answer all final reads within {within}: \
                  {answered} of {asked} keys were read"
             )];
-            symptoms.extend(self.world.describe_lagging(&self.plan.heal.core));
+            symptoms.extend(self.world.describe_lagging(&self.healed_members()));
             self.report_stall(CLOSING_AUDIT, &symptoms)?;
             return self.finish_final_reads();
         }
         self.handle_event()
+    }
+
+    /// Returns the healed replicas that are members, including any that has halted.
+    fn healed_members(&self) -> Vec<Node> {
+        let is_member = |node: &Node| self.world.must_converge(*node);
+        self.healed.iter().copied().filter(is_member).collect()
     }
 
     /// Fixes the digest and counters, because the remaining phases depend on instrumentation.
@@ -56,7 +62,7 @@ impl<J: TestOracle> Run<J> {
         self.world.close_clients();
         self.check_for_failure()?;
         self.snapshot_stats();
-        self.core = self.not_halted_on_corruption(&self.plan.heal.core);
+        self.core = self.converging_replicas();
         let end = self.world.now() + self.plan.heal.progress_within;
         self.phase = Phase::CatchUp { end };
         Ok(())
@@ -64,6 +70,8 @@ impl<J: TestOracle> Run<J> {
 
     /// Waits until each core replica is ready and has applied all committed slots.
     pub(super) fn advance_catch_up(&mut self, end: Instant) -> StepResult {
+        // A change that was undecided at the heal may remove a replica even now.
+        self.core.retain(|node| self.world.must_converge(*node));
         let behind = self.world.describe_lagging_after_heal(&self.core);
         if behind.is_empty() {
             return self.end_idle_period(0);
@@ -126,6 +134,7 @@ impl<J: TestOracle> Run<J> {
     /// Ends the run and runs the final checks.
     fn run_final_checks(&mut self) -> StepResult {
         self.phase = Phase::Finished;
+        self.core.retain(|node| self.world.must_converge(*node));
         let caught_up = |node: &Node| self.world.describe_lagging(&[*node]).is_empty();
         let ready: Vec<Node> = self.core.iter().copied().filter(caught_up).collect();
         match self.world.observer_mut().0.close(&ready) {

@@ -32,14 +32,17 @@ impl<J: TestOracle> Run<J> {
         self.fault_phase_deliveries = self.world.delivered();
         self.fault_phase_events = self.world.events();
         self.world.observer_mut().0.enter(verdict::Phase::Recovery);
-        self.world.heal_core(&self.plan.heal.core);
+        self.healed = self.world.choose_core();
+        self.lacks_intact_quorum =
+            self.plan.follows_membership() && !self.world.has_intact_quorums(&self.healed);
+        self.world.heal_core(&self.healed);
         let end = self.world.now() + self.plan.heal.progress_within;
         self.world.wait_until(end + Span(1));
         self.begin_round(0, end);
     }
 
     fn begin_round(&mut self, number: usize, end: Instant) {
-        self.core = self.not_halted_on_corruption(&self.plan.heal.core);
+        self.core = self.converging_replicas();
         self.latencies.round.clear();
         let begin = self.world.now();
         self.phase = Phase::Recovery(WriteRound {

@@ -130,7 +130,12 @@ pub(super) struct Run<J: TestOracle> {
     pub(super) crashes_injected: usize,
     /// The number of events in the fault phase.
     pub(super) fault_phase_events: u64,
-    /// The core replicas that had not halted on corruption when the current round or phase began.
+    /// The replicas that the heal has restarted. Empty before the heal.
+    pub(super) healed: Vec<Node>,
+    /// Whether `healed` had no intact quorum of some configuration at the heal. Always false with a
+    /// fixed membership.
+    pub(super) lacks_intact_quorum: bool,
+    /// The result of [`Self::converging_replicas`] when the current round or phase began.
     pub(super) core: Vec<Node>,
     /// The number of events since simulated time last advanced.
     pub(super) events_at_this_instant: u64,
@@ -193,6 +198,8 @@ impl<J: TestOracle> Run<J> {
             crashes_injected: 0,
             fault_phase_events: 0,
             core: Vec::new(),
+            healed: Vec::new(),
+            lacks_intact_quorum: false,
             events_at_this_instant: 0,
             quorum_audits: 0,
             fencing_audits: 0,
@@ -216,6 +223,7 @@ impl<J: TestOracle> Run<J> {
             steps: self.steps.clone(),
             check_filter: self.check_filter.clone(),
             core: self.core.clone(),
+            healed: self.healed.clone(),
             latencies: self.latencies.clone(),
             failure: self.failure.clone(),
             inconclusive_audit: self.inconclusive_audit.clone(),
@@ -510,6 +518,13 @@ impl<J: TestOracle> Run<J> {
             .collect()
     }
 
+    /// Returns the healed replicas that must become ready and catch up.
+    pub(super) fn converging_replicas(&self) -> Vec<Node> {
+        let mut nodes = self.not_halted_on_corruption(&self.healed);
+        nodes.retain(|node| self.world.must_converge(*node));
+        nodes
+    }
+
     /// Fails if a replica halted or reported corruption, and no injected fault explains it.
     pub(super) fn check_halts(&self) -> StepResult {
         let Some(halt) = self.world.unexplained_halt() else {
@@ -533,12 +548,29 @@ impl<J: TestOracle> Run<J> {
         self.corruption_budget == FaultBudget::None && self.world.was_damaged()
     }
 
-    /// Whether corruption may explain a slow core: the run is past its budget, or the core was
-    /// enlarged and includes a replica whose disk was corrupted or lost.
+    /// Whether corruption may explain a slow core: the run is past its budget, or the core needs
+    /// a replica whose disk was corrupted or lost.
     pub(super) fn is_core_impaired(&self) -> bool {
         let is_victim = |node: &Node| self.world.had_disk_fault(*node);
+        let is_enlarged = self.plan.budget == FaultBudget::None && !self.plan.follows_membership();
         self.is_past_corruption_budget()
-            || self.plan.budget == FaultBudget::None && self.plan.heal.core.iter().any(is_victim)
+            || self.lacks_intact_quorum
+            || is_enlarged && self.healed.iter().any(is_victim)
+    }
+
+    /// Whether the core has a quorum without the replicas that have halted on corruption or are
+    /// repairing their logs.
+    fn has_healthy_quorum(&self) -> bool {
+        let mut healthy = self.not_halted_on_corruption(&self.healed);
+        healthy.retain(|node| !self.world.repairs(*node));
+        if self.plan.follows_membership() {
+            return self.world.has_intact_quorums(&healthy);
+        }
+        let mut quorums = self.world.quorums();
+        if quorums.is_empty() {
+            quorums = majorities(self.plan.cluster.replicas);
+        }
+        missing_for_quorum(&quorums, &healthy).is_empty()
     }
 
     /// Reports a missed liveness deadline, with `symptoms` as the message.
@@ -549,14 +581,7 @@ impl<J: TestOracle> Run<J> {
         if self.is_past_corruption_budget() || !self.check_filter.is_enabled(check) {
             return Ok(());
         }
-        let mut healthy = self.not_halted_on_corruption(&self.plan.heal.core);
-        healthy.retain(|node| !self.world.repairs(*node));
-        let mut quorums = self.world.quorums();
-        if quorums.is_empty() {
-            quorums = majorities(self.plan.cluster.replicas);
-        }
-        let excused = (self.is_core_impaired()
-            || !missing_for_quorum(&quorums, &healthy).is_empty())
+        let excused = (self.is_core_impaired() || !self.has_healthy_quorum())
             && self.world.unexplained_halt().is_none();
         Err(Failure::new(
             if excused {

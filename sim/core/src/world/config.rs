@@ -20,6 +20,8 @@ pub(super) struct RunConfig {
     audit_plan: Arc<Plan>,
     pub subject: &'static dyn Subject,
     pub setup: Arc<Setup>,
+    /// [`Plan::follows_membership`] of the original run, also in its forks.
+    pub follows_membership: bool,
     /// The settings for every boot after the first, if they differ from `setup`.
     restart_setup: Option<Arc<Setup>>,
 }
@@ -28,6 +30,7 @@ impl RunConfig {
     pub fn new(plan: Arc<Plan>, subject: &'static dyn Subject, setup: Setup) -> Self {
         Self {
             audit_plan: Arc::new(quorum_audit::plan(&plan)),
+            follows_membership: plan.follows_membership(),
             plan,
             subject,
             restart_setup: setup.after_restart().map(Arc::new),
@@ -52,6 +55,7 @@ impl RunConfig {
             plan: self.audit_plan.clone(),
             audit_plan: self.audit_plan.clone(),
             subject: self.subject,
+            follows_membership: self.follows_membership,
             restart_setup: setup.after_restart().map(Arc::new),
             setup: Arc::new(setup),
         }

@@ -64,6 +64,8 @@ struct ReplicaFaults {
     lost: Option<Instant>,
     /// Whether an earlier member's disk in this machine was corrupted or lost.
     had_earlier_fault: bool,
+    /// Whether a fault that destroys data was aimed at the disk. It may take effect later, or never.
+    is_targeted: bool,
 }
 
 /// The disk faults that were injected at each replica.
@@ -124,6 +126,20 @@ impl InjectedFaultLog {
             had_earlier_fault: had_fault,
             ..ReplicaFaults::default()
         };
+    }
+
+    /// Records that a fault which destroys data is aimed at the disk of `node`.
+    pub fn record_victim(&mut self, node: Node) {
+        self.record(node).is_targeted = true;
+    }
+
+    /// Returns whether the current disk of `node` counts against the fault budget. It does so from
+    /// the first fault that is aimed at its data until it is formatted for a new member.
+    #[must_use]
+    pub fn is_victim(&self, node: Node) -> bool {
+        self.of(node).is_some_and(|record| {
+            record.is_targeted || record.lost.is_some() || !record.damaged.is_empty()
+        })
     }
 
     /// Marks all corruption of `node` as gone unless it is in `flaws`, the sorted result of

@@ -54,6 +54,7 @@ pub mod operator;
 mod overrides;
 pub mod ping_benchmark;
 pub(crate) mod quorum_audit;
+mod quorums;
 mod scheduled_event;
 pub mod script_cursor;
 mod script_messages;

@@ -95,6 +95,13 @@ impl<O: Observer> World<O> {
         self.sim_mut().branch(salt);
     }
 
+    /// Returns the replicas to heal if the fault phase ends now: the plan's core or, if the
+    /// membership can change, a quorum of every configuration that still matters.
+    #[must_use]
+    pub fn choose_core(&self) -> Vec<Node> {
+        self.sim().choose_core()
+    }
+
     /// Ends the fault phase.
     ///
     /// The workload stops, all faults end, background network faults drop to at most 0.1% each,
@@ -497,6 +504,20 @@ impl<O: Observer> World<O> {
         self.sim_mut().refresh_injected_corruption();
     }
 
+    /// Returns whether `nodes` include a quorum of every configuration that still matters, without
+    /// the disks that count against the fault budget.
+    #[must_use]
+    pub fn has_intact_quorums(&self, nodes: &[Node]) -> bool {
+        self.sim().has_intact_quorums(nodes)
+    }
+
+    /// Returns whether `node` must catch up if it is healed. If the membership can change, only the
+    /// intact members of the latest configuration must.
+    #[must_use]
+    pub fn must_converge(&self, node: Node) -> bool {
+        self.sim().must_converge(node)
+    }
+
     /// Returns whether any disk was ever corrupted or lost.
     #[must_use]
     pub fn was_damaged(&self) -> bool {
@@ -526,16 +547,17 @@ impl<O: Observer> World<O> {
         std::mem::replace(&mut self.sim.audits.quorum_audit_due, false)
     }
 
-    /// Returns the minimal quorums that the system under test declares.
+    /// Returns the minimal quorums that the system under test declares. If the membership can
+    /// change, each includes a quorum of every configuration that still matters.
     #[must_use]
     pub fn quorums(&self) -> Vec<Vec<Node>> {
-        self.subject().quorums(self.setup())
+        self.sim().audited_quorums()
     }
 
     /// Returns the guarantee that `quorum` must give on its own, given the injected corruption.
     #[must_use]
     pub fn required_availability(&self, quorum: &[Node]) -> RequiredAvailability {
-        self.injected_faults().required_availability(quorum)
+        self.sim().required_availability(quorum)
     }
 
     /// Returns a fork in which all replicas have lost power and all unsynced data, and only `nodes`

@@ -6,6 +6,9 @@
 //! always make progress.
 //!
 //! All other faults end when the core is healed, and need no budget.
+//!
+//! If the membership can change, the voters are not known in advance. Every replica is then a
+//! victim, and the simulated world applies the same rule to each configuration during the run.
 
 use synod_adapter::ids::Node;
 
@@ -20,16 +23,16 @@ use crate::select::ReplicaSelection;
 pub struct Budget {
     /// The replicas whose disks may be corrupted or lost, in ascending order.
     pub victims: Vec<Node>,
-    /// The replicas that are healed, in ascending order. They are a majority, and under a budget
-    /// include no victim.
+    /// The replicas that are healed, in ascending order. With a fixed membership, they are a
+    /// majority, and under a budget include no victim.
     pub core: Vec<Node>,
 }
 
 impl Budget {
     /// Draws the victims and the core.
     ///
-    /// With [`FaultBudget::None`], every replica is a victim. Otherwise the victims are drawn
-    /// first, from their own stream, and the core is drawn from the other replicas.
+    /// With [`FaultBudget::None`] or a changing membership, every replica is a victim. Otherwise the
+    /// victims are drawn first, from their own stream, and the core is drawn from the other replicas.
     #[must_use]
     pub fn draw(
         scenario: &Scenario,
@@ -44,7 +47,7 @@ impl Budget {
             Some(Core::Count(count)) => (Vec::new(), usize::from(*count)),
             Some(Core::Nodes(names)) => (names.clone(), names.len()),
         };
-        if allowed == FaultBudget::None {
+        if allowed == FaultBudget::None || scenario.follows_membership() {
             let core = if fixed.is_empty() {
                 dice.stream(PlanKey::Core, 0).sample(&nodes, size)
             } else {

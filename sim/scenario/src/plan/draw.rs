@@ -176,6 +176,10 @@ fn cluster(
     let mut voters = form.voters.as_ref().map(|it| it.get_ref().0.clone());
     if let Some(voters) = &mut voters {
         voters.sort_unstable();
+    } else if scenario.follows_membership() {
+        // The victims were drawn for a budget that is enforced during the run. The plan must say so
+        // even if this seed, or a shrunk plan, has no change.
+        voters = Some((0..replicas).map(Node).collect());
     }
     let version = form.version.as_ref();
     Cluster {

@@ -129,6 +129,14 @@ impl Plan {
             || self.faults().any(is_change)
     }
 
+    /// Returns whether the fault budget and the core are decided during the run, from the voters of
+    /// the configurations that still matter. A fault may then name any replica as its victim, and
+    /// [`Heal::core`] is only a preference.
+    #[must_use]
+    pub fn follows_membership(&self) -> bool {
+        self.cluster.voters.is_some() || self.changes_membership()
+    }
+
     /// Returns whether the run depends on the membership and the versions that replicas report.
     #[must_use]
     pub fn uses_operator(&self) -> bool {
@@ -561,7 +569,12 @@ impl Plan {
     pub fn describe_outside_core(&self) -> Option<String> {
         let nodes: Vec<String> = self.outside_core().map(|node| node.to_string()).collect();
         let state = self.heal.others.name();
-        (!nodes.is_empty()).then(|| format!("{} permanently {state}", nodes.join(", ")))
+        let who = if self.follows_membership() {
+            "the replicas outside the core".to_owned()
+        } else {
+            nodes.join(", ")
+        };
+        (!nodes.is_empty()).then(|| format!("{who} permanently {state}"))
     }
 
     /// Returns a copy whose time limits after the heal are multiplied by `times`. The limits on the

@@ -108,6 +108,16 @@ impl DynSimulation<'_> {
         fault: &Fault,
         hold: Option<Span>,
     ) {
+        let destroys_data = matches!(
+            fault,
+            Fault::BitRot { .. }
+                | Fault::SectorError { .. }
+                | Fault::MisdirectedWrite(_)
+                | Fault::DiskLoss(_)
+        );
+        if destroys_data && !self.admit_data_loss(node) {
+            return;
+        }
         match fault {
             Fault::Kill { boundary, .. } => {
                 self.inject_crash(node, CrashMode::Kill, boundary, number, hold);

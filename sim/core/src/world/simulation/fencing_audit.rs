@@ -92,6 +92,9 @@ impl DynSimulation<'_> {
     pub fn is_fencing_fault_fair(&self, sample: &FencingSample, fault: FencingFault) -> bool {
         let injected = &self.storage_checks.injected;
         let all: Vec<Node> = self.config.replicas().collect();
+        if fault.loses_data() && self.config.follows_membership {
+            return !injected.is_victim(sample.from) && self.can_spare_disk(sample.from);
+        }
         if fault.loses_data() {
             let corrupt = all.iter().filter(|node| injected.copy_lost(**node)).count();
             return !injected.copy_lost(sample.from) && corrupt < (all.len() - 1) / 2;
@@ -180,10 +183,22 @@ impl DynSimulation<'_> {
         }
     }
 
-    /// Returns the replicas other than the acceptor and the candidate.
+    /// Returns the voters of the sampled ballot.
+    fn voters_of(&self, sample: &FencingSample) -> Vec<Node> {
+        let reader = self.config.subject.reader();
+        let ballot = reader.and_then(|reader| fenced_ballot(reader, &sample.bytes));
+        let voters = self.trackers.voters.of(ballot.unwrap_or_default());
+        let is_voter = |node: &Node| voters >> node.0 & 1 == 1;
+        self.config.replicas().filter(is_voter).collect()
+    }
+
+    /// Returns the voters other than the acceptor and the candidate.
     fn bystanders(&self, sample: &FencingSample) -> Vec<Node> {
         let is_bystander = |node: &Node| ![sample.from, sample.to].contains(node);
-        self.config.replicas().filter(is_bystander).collect()
+        self.voters_of(sample)
+            .into_iter()
+            .filter(is_bystander)
+            .collect()
     }
 
     /// Orders the replicas for [`Cut::Bridge`]: the acceptor is the bridge, the candidate is on the
@@ -233,7 +248,7 @@ impl DynSimulation<'_> {
             (is_down, self.is_active_leader(*node), Reverse(lag))
         });
         let members = [sample.to, sample.from].into_iter().chain(others);
-        let quorum: Vec<Node> = members.take(self.machines.count() / 2 + 1).collect();
+        let quorum: Vec<Node> = members.take(self.voters_of(sample).len() / 2 + 1).collect();
         self.stop_all_except(&quorum);
         true
     }

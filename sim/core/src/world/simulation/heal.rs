@@ -1,12 +1,14 @@
 //! Ending many faults at once: a `heal` step of the script, and the end of the fault phase.
 
 use synod_adapter::ids::Node;
+use synod_check::trace::event::Event;
 use synod_scenario::fault::NonCoreFault;
 use synod_scenario::plan::HealScope;
 
 use super::DynSimulation;
 use crate::world::machine::CrashMode;
 use crate::world::nemesis::{HEAL_RESTART, RunPhase};
+use crate::world::quorum_audit::format_nodes;
 use crate::world::scheduled_event::Port;
 
 /// The cap on each background network fault rate after the fault phase, in parts per million.
@@ -38,6 +40,12 @@ impl DynSimulation<'_> {
 
     /// Ends all faults and restarts the `core`. The other replicas stay impaired as the plan says.
     pub fn end_fault_phase(&mut self, core: &[Node]) {
+        if self.config.follows_membership {
+            self.ctx.emit(&Event::Fault {
+                kind: "begins",
+                detail: format_args!("healed phase, whose core is {},", format_nodes(core)),
+            });
+        }
         self.nemesis.phase = RunPhase::Healed;
         self.clients.stop();
         // A late `campaign` would be a fault in the healed phase.

@@ -5,6 +5,7 @@
 //! therefore compiled once, not once for each observer type, at the cost of an indirect call for
 //! each trace event.
 
+mod budget;
 mod commands;
 mod connections;
 mod corruption;
@@ -29,6 +30,7 @@ mod triggers;
 
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::time::Instant;
+use synod_check::trace::notice::Notice;
 use synod_scenario::choices::DecisionSource;
 
 use super::audit_state::AuditState;
@@ -137,6 +139,10 @@ impl<O: ?Sized> Simulation<O> {
 impl DynSimulation<'_> {
     /// Schedules the first boots, the faults of the plan, the script and the workload.
     pub fn start(&mut self) {
+        if self.config.follows_membership {
+            self.ctx
+                .notify(&Notice::Founded(self.operator.log.founders()));
+        }
         for node in self.config.replicas() {
             self.publish_durable_names(node);
             let fault = FaultNumber::NONE;

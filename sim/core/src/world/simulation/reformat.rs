@@ -2,6 +2,7 @@
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::membership::Member;
+use synod_check::trace::notice::Notice;
 
 use super::DynSimulation;
 use crate::world::counters::Effect;
@@ -37,6 +38,9 @@ impl DynSimulation<'_> {
                 .record_new_disk(node, had_fault);
             self.operator.log.set_disk(node, DiskIdentity::Pending);
         }
+        self.trackers.on_formatted(&self.config, node);
+        let is_founder = role == DiskRole::Founder;
+        self.ctx.notify(&Notice::Formatted { node, is_founder });
         self.publish_durable_names(node);
     }
 
@@ -46,6 +50,9 @@ impl DynSimulation<'_> {
         if let Some(reason) = self.why_reformat_is_undetectable(node) {
             return self
                 .trace_operator(node, format_args!("does not reformat it, because {reason}"));
+        }
+        if !self.admit_data_loss(node) {
+            return;
         }
         // Old software would not recognise the disk.
         self.operator.forbids_rollback = true;

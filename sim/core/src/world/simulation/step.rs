@@ -101,6 +101,9 @@ impl DynSimulation<'_> {
                 .record_event(&mut self.ctx, &facts, event);
             self.ctx.notify(&Notice::Engine { node, event });
         }
+        if self.config.follows_membership {
+            self.ctx.notify(&Notice::Reported(node));
+        }
         facts.clear();
         self.instrumentation.buffer = facts;
     }

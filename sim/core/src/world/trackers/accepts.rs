@@ -7,6 +7,8 @@ use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Claim, Reader};
 
+use super::voters::BallotVoters;
+
 /// The number of (slot, ballot) pairs that are kept. The lowest are forgotten first.
 const SLOTS: usize = 64;
 
@@ -23,17 +25,17 @@ struct SlotAccepts {
 #[derive(Clone)]
 pub(crate) struct AcceptTracker {
     reader: Option<&'static dyn Reader>,
-    replicas: u8,
+    pub voters: BallotVoters,
     /// Sorted by slot and ballot.
     casts: Vec<SlotAccepts>,
 }
 
 impl AcceptTracker {
     /// Creates an empty tracker. Without a `reader`, it stays empty.
-    pub const fn new(replicas: u8, reader: Option<&'static dyn Reader>) -> Self {
+    pub const fn new(voters: BallotVoters, reader: Option<&'static dyn Reader>) -> Self {
         Self {
             reader,
-            replicas,
+            voters,
             casts: Vec::new(),
         }
     }
@@ -69,11 +71,7 @@ impl AcceptTracker {
             Err(_) => 0,
         };
         let after = before | 1 << node.0 | 1 << ballot.1;
-        !self.is_quorum(before) && self.is_quorum(after)
-    }
-
-    const fn is_quorum(&self, voters: u16) -> bool {
-        voters.count_ones() > self.replicas as u32 / 2
+        !self.voters.is_quorum(ballot, before) && self.voters.is_quorum(ballot, after)
     }
 
     fn cast(&mut self, node: Node, slot: u64, ballot: BallotPair) {
@@ -106,25 +104,27 @@ impl AcceptTracker {
             .map_or(0, |cast| cast.slot)
     }
 
-    /// Returns the replicas of `among` that accepted the newest committed value, except its proposer.
+    /// Returns the voters of `among` that accepted the newest committed value, except its proposer.
     pub fn acknowledgers(&self, among: &[Node]) -> Vec<Node> {
         self.of_newest(among, true)
     }
 
-    /// Returns the replicas of `among` that have not accepted the newest committed value.
+    /// Returns the voters of `among` that have not accepted the newest committed value.
     pub fn laggards(&self, among: &[Node]) -> Vec<Node> {
         self.of_newest(among, false)
     }
 
     /// Filters `among` by the newest accepts that form a quorum. Empty if there is no quorum yet.
     fn of_newest(&self, among: &[Node], accepted: bool) -> Vec<Node> {
-        let is_committed = |accepts: &&SlotAccepts| self.is_quorum(accepts.voters);
+        let is_committed =
+            |accepts: &&SlotAccepts| self.voters.is_quorum(accepts.ballot, accepts.voters);
         let Some(newest) = self.casts.iter().rfind(is_committed) else {
             return Vec::new();
         };
         let matches = |node: &Node| {
             let has_accepted = newest.voters >> node.0 & 1 == 1;
-            node.0 < self.replicas && node.0 != newest.ballot.1 && has_accepted == accepted
+            let is_voter = self.voters.of(newest.ballot) >> node.0 & 1 == 1;
+            is_voter && node.0 != newest.ballot.1 && has_accepted == accepted
         };
         among.iter().copied().filter(matches).collect()
     }
@@ -137,7 +137,7 @@ mod tests {
     #[test]
     fn roles_follow_the_newest_quorum_and_exclude_its_proposer() {
         let all: Vec<Node> = (0..5).map(Node).collect();
-        let mut tracker = AcceptTracker::new(5, None);
+        let mut tracker = AcceptTracker::new(BallotVoters::fixed(5), None);
         let nodes = |of: &[u8]| of.iter().copied().map(Node).collect::<Vec<_>>();
         tracker.cast(Node(1), 7, (1, 0));
         assert_eq!(tracker.of_newest(&all, true), []);
@@ -157,7 +157,7 @@ mod tests {
 
     #[test]
     fn accept_that_completes_a_quorum_is_detected_before_it_is_sent() {
-        let mut tracker = AcceptTracker::new(5, None);
+        let mut tracker = AcceptTracker::new(BallotVoters::fixed(5), None);
         let ballot = (1, 0);
         assert!(!tracker.is_last_of_quorum(Node(1), 7, ballot));
         tracker.cast(Node(1), 7, ballot);
@@ -175,7 +175,7 @@ mod tests {
             [false; 4],
             "the quorum is already complete"
         );
-        let mut three = AcceptTracker::new(3, None);
+        let mut three = AcceptTracker::new(BallotVoters::fixed(3), None);
         assert!(three.is_last_of_quorum(Node(1), 0, ballot));
         (1..=SLOTS as u64).for_each(|slot| three.cast(Node(1), slot, ballot));
         assert!(
@@ -186,7 +186,7 @@ mod tests {
 
     #[test]
     fn old_slots_are_forgotten() {
-        let mut tracker = AcceptTracker::new(3, None);
+        let mut tracker = AcceptTracker::new(BallotVoters::fixed(3), None);
         for slot in 0..1_000 {
             tracker.cast(Node(1), slot, (1, 0));
         }

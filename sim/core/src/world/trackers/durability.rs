@@ -11,6 +11,8 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::{DurableRecord, Reader, StorageReader};
 use synod_port::files::FileName;
 
+use super::voters::BallotVoters;
+
 /// The durable accepts for one value at one ballot.
 #[derive(Clone, Copy, Debug)]
 struct DurableAccepts {
@@ -42,6 +44,7 @@ struct SlotRecords {
 pub(crate) struct DurabilityTracker {
     /// The decoder of each replica's disk.
     media: Vec<Box<dyn StorageReader>>,
+    pub voters: BallotVoters,
     /// The slots from `held_below` on.
     slots: BTreeMap<u64, SlotRecords>,
     /// Every replica has stored the committed value of each slot below this one.
@@ -54,10 +57,11 @@ pub(crate) struct DurabilityTracker {
 
 impl DurabilityTracker {
     /// Creates an empty tracker, or returns `None` if `reader` cannot decode disks.
-    pub fn new(replicas: u8, reader: &dyn Reader) -> Option<Self> {
+    pub fn new(replicas: u8, voters: BallotVoters, reader: &dyn Reader) -> Option<Self> {
         let media: Option<Vec<_>> = (0..replicas).map(|_| reader.media()).collect();
         Some(Self {
             media: media?,
+            voters,
             slots: BTreeMap::new(),
             held_below: 0,
             saved: vec![0; usize::from(replicas)],
@@ -89,6 +93,11 @@ impl DurabilityTracker {
         self.slots.values_mut().for_each(|held| held.lost |= bit);
         self.saved[usize::from(node.0)] = 0;
         self.lost_below[usize::from(node.0)] = self.held_below;
+    }
+
+    /// Replaces the decoder of `node`, whose disk was lost and then formatted.
+    pub fn formatted(&mut self, node: Node, media: Box<dyn StorageReader>) {
+        self.media[usize::from(node.0)] = media;
     }
 
     /// Runs `reading` on the decoder of `node`, and adds the records that it finds.
@@ -170,8 +179,7 @@ impl DurabilityTracker {
     /// Returns a bit for each replica that has the committed value of `slot` on disk, or `None` if
     /// the slot is not committed.
     fn of(&self, slot: u64, held: &SlotRecords) -> Option<u16> {
-        let quorum =
-            |cast: &&DurableAccepts| cast.voters.count_ones() as usize > self.media.len() / 2;
+        let quorum = |cast: &&DurableAccepts| self.voters.is_quorum(cast.ballot, cast.voters);
         let chosen = held.casts.iter().find(quorum)?.value;
         let voters = held.casts.iter().filter(|cast| cast.value == chosen);
         let voters = voters.fold(0, |nodes, cast| nodes | cast.voters);
@@ -218,7 +226,7 @@ mod tests {
 
     fn three() -> DurabilityTracker {
         let reader = Synod.reader().expect("the engine has a reader");
-        DurabilityTracker::new(3, reader).expect("the reader decodes disks")
+        DurabilityTracker::new(3, BallotVoters::fixed(3), reader).expect("the reader decodes disks")
     }
 
     fn accept(tracker: &mut DurabilityTracker, node: u8, slot: u64, ballot: u64, value: u64) {

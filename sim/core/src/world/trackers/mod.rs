@@ -6,13 +6,16 @@
 pub(super) mod accepts;
 pub(super) mod durability;
 pub(super) mod leaders;
+mod voters;
 
 use synod_adapter::ids::Node;
+use synod_adapter::membership::Configuration;
 use synod_port::files::FileName;
 
 use self::accepts::AcceptTracker;
 use self::durability::DurabilityTracker;
 use self::leaders::LeaderTracker;
+use self::voters::BallotVoters;
 use super::config::RunConfig;
 use super::machine::Machines;
 
@@ -20,6 +23,8 @@ use super::machine::Machines;
 #[derive(Clone)]
 pub(super) struct Trackers {
     pub leaders: LeaderTracker,
+    /// The other trackers have copies of this.
+    pub voters: BallotVoters,
     /// Present if a fault or the branching search depends on recent accepts.
     pub accepts: Option<AcceptTracker>,
     /// Present if a fault, a script step or a targeted audit depends on durable slots, and the
@@ -30,7 +35,10 @@ pub(super) struct Trackers {
 impl Trackers {
     pub fn new(config: &RunConfig) -> Self {
         let replicas = config.plan.cluster.replicas;
+        let founders = config.plan.cluster.founders();
+        let founders = founders.iter().fold(0, |all, node| all | 1 << node.0);
         let mut trackers = Self {
+            voters: BallotVoters::new(founders, config.subject.reader()),
             leaders: LeaderTracker::new(replicas.into(), config.max_election_timeout()),
             accepts: None,
             durability: None,
@@ -39,16 +47,16 @@ impl Trackers {
             trackers.enable_accepts(config);
         }
         if config.plan.depends_on_storage() {
-            trackers.durability = durability_tracker(config);
+            trackers.durability = trackers.new_durability_tracker(config);
         }
         trackers
     }
 
     /// Starts to track accepts, unless they are already tracked.
     pub fn enable_accepts(&mut self, config: &RunConfig) {
-        let replicas = config.plan.cluster.replicas;
-        self.accepts
-            .get_or_insert_with(|| AcceptTracker::new(replicas, config.subject.reader()));
+        self.accepts.get_or_insert_with(|| {
+            AcceptTracker::new(self.voters.clone(), config.subject.reader())
+        });
     }
 
     /// Starts to track durable slots, unless they are already tracked.
@@ -56,7 +64,7 @@ impl Trackers {
         if self.durability.is_some() {
             return;
         }
-        self.durability = durability_tracker(config);
+        self.durability = self.new_durability_tracker(config);
         if let Some(durability) = &mut self.durability {
             for (node, machine) in machines.iter() {
                 let names: Vec<FileName> = machine.disk.durable_names().collect();
@@ -69,8 +77,29 @@ impl Trackers {
     pub fn lag(&self, node: Node) -> Option<u64> {
         Some(self.durability.as_ref()?.lag(node))
     }
-}
 
-fn durability_tracker(config: &RunConfig) -> Option<Box<DurabilityTracker>> {
-    DurabilityTracker::new(config.plan.cluster.replicas, config.subject.reader()?).map(Box::new)
+    /// Records the configuration of the next epoch.
+    pub fn on_configuration(&mut self, configuration: &Configuration) {
+        self.voters.push(configuration);
+        if let Some(accepts) = &mut self.accepts {
+            accepts.voters.push(configuration);
+        }
+        if let Some(durability) = &mut self.durability {
+            durability.voters.push(configuration);
+        }
+    }
+
+    /// Starts to decode a new disk of `node`.
+    pub fn on_formatted(&mut self, config: &RunConfig, node: Node) {
+        if let Some(durability) = &mut self.durability
+            && let Some(media) = config.subject.reader().and_then(|reader| reader.media())
+        {
+            durability.formatted(node, media);
+        }
+    }
+
+    fn new_durability_tracker(&self, config: &RunConfig) -> Option<Box<DurabilityTracker>> {
+        let (replicas, voters) = (config.plan.cluster.replicas, self.voters.clone());
+        DurabilityTracker::new(replicas, voters, config.subject.reader()?).map(Box::new)
+    }
 }

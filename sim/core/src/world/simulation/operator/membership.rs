@@ -147,11 +147,7 @@ impl DynSimulation<'_> {
 
     /// Returns whether a majority of `voters`, not counting `lost`, has an intact disk.
     fn has_intact_majority(&self, voters: &[Member], lost: Node) -> bool {
-        let is_intact = |voter: &&Member| {
-            voter.node != lost
-                && self.operator.log.holds(**voter)
-                && !self.storage_checks.injected.copy_lost(voter.node)
-        };
+        let is_intact = |voter: &&Member| voter.node != lost && self.is_intact(**voter);
         voters.iter().filter(is_intact).count() > voters.len() / 2
     }
 

@@ -67,6 +67,7 @@ impl DynSimulation<'_> {
                 .count_storage_effect(Effect::RaiseVersion, node, detail);
         }
         if new.epoch > old.epoch {
+            self.trackers.on_configuration(new);
             let detail = format_args!("the cluster enters {new}");
             self.ctx
                 .count_storage_effect(Effect::Reconfigure, node, detail);

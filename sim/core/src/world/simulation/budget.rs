@@ -1,0 +1,151 @@
+//! The fault budget, the core and the audited quorums of a run whose membership can change.
+//!
+//! All three follow the configurations that *still matter*: the newest complete one, every later
+//! one, and every requested one that can still be chosen
+//! ([`MembershipLog::possible`](crate::world::operator::log::MembershipLog::possible)). Neither
+//! instrumentation events nor checks affect that list, so they cannot affect the digest.
+
+use synod_adapter::assumptions::majorities;
+use synod_adapter::ids::Node;
+use synod_adapter::membership::Member;
+use synod_adapter::process::Setup;
+use synod_check::trace::event::Event;
+use synod_scenario::fault::FaultBudget;
+
+use super::DynSimulation;
+use crate::world::injected_faults::RequiredAvailability;
+use crate::world::quorums::{JointQuorums, MachineSet};
+
+impl DynSimulation<'_> {
+    /// Returns the quorums, of the configurations that still matter, whose members all satisfy
+    /// `is_usable`. A configuration of n voters has the quorums that the engine declares for n
+    /// replicas.
+    fn joint_quorums(&self, is_usable: impl Fn(Member) -> bool) -> JointQuorums {
+        let of_configuration = |voters: &[Member]| {
+            let replicas = u8::try_from(voters.len()).expect("at most 9 replicas");
+            let setup = Setup {
+                replicas,
+                ..Setup::clone(&self.config.setup)
+            };
+            let mut quorums = self.config.subject.quorums(&setup);
+            if quorums.is_empty() {
+                quorums = majorities(replicas);
+            }
+            let usable = |position: &Node| {
+                let voter = *voters.get(usize::from(position.0))?;
+                is_usable(voter).then_some(voter.node)
+            };
+            let machines = |quorum: &Vec<Node>| quorum.iter().map(usable).collect();
+            quorums.iter().filter_map(machines).collect()
+        };
+        let configurations = self.operator.log.possible().map(of_configuration);
+        JointQuorums::new(self.config.plan.cluster.replicas, configurations.collect())
+    }
+
+    /// Returns whether the disk of `member` is in a machine that has not been powered off.
+    fn is_present(&self, member: Member) -> bool {
+        self.operator.log.holds(member) && !self.operator.log.is_shut_down(member.node)
+    }
+
+    /// Returns whether `member` is present, and no fault has been aimed at the data on its disk.
+    pub(super) fn is_intact(&self, member: Member) -> bool {
+        self.is_present(member) && !self.storage_checks.injected.is_victim(member.node)
+    }
+
+    /// Returns whether every configuration that has an intact quorum keeps one without `node`.
+    pub(super) fn can_spare_disk(&self, node: Node) -> bool {
+        let intact = self.joint_quorums(|member| self.is_intact(member));
+        intact.can_spare(node)
+    }
+
+    /// Returns whether a fault may destroy data on `node`, and if so makes `node` a victim. With a
+    /// fixed membership, the plan has already picked its victims within the budget.
+    pub(super) fn admit_data_loss(&mut self, node: Node) -> bool {
+        if !self.config.follows_membership {
+            return true;
+        }
+        if self.config.plan.budget == FaultBudget::Survivable && !self.can_spare_disk(node) {
+            self.ctx.emit(&Event::Effect {
+                node,
+                kind: "fault-budget",
+                harm: Some(format_args!(
+                    "the next fault leaves its disk alone, because a quorum needs it"
+                )),
+            });
+            return false;
+        }
+        self.storage_checks.injected.record_victim(node);
+        true
+    }
+
+    /// Returns the replicas to heal now.
+    ///
+    /// They are the fewest that include a quorum of every configuration that still matters, because
+    /// some liveness bugs disappear with every further replica. The plan's core breaks ties, or is
+    /// healed in full if it is more than a majority of the machines. A victim is needed only if the
+    /// run has exceeded its budget.
+    pub fn choose_core(&self) -> Vec<Node> {
+        let planned = &self.config.plan.heal.core;
+        if !self.config.follows_membership {
+            return planned.clone();
+        }
+        let is_on = |node: &Node| !self.operator.log.is_shut_down(*node);
+        let preferred: MachineSet = planned.iter().copied().filter(is_on).collect();
+        let is_large = planned.len() > self.machines.count() / 2 + 1;
+        let required = if is_large || planned.len() == self.machines.count() {
+            preferred
+        } else {
+            MachineSet::default()
+        };
+        let smallest = |quorums: JointQuorums| quorums.smallest_set(required, preferred);
+        smallest(self.joint_quorums(|member| self.is_intact(member)))
+            .or_else(|| smallest(self.joint_quorums(|member| self.is_present(member))))
+            .unwrap_or_else(|| self.config.replicas().filter(is_on).collect())
+            .nodes()
+            .collect()
+    }
+
+    /// Returns whether the intact replicas among `nodes` include a quorum of every configuration
+    /// that still matters.
+    pub fn has_intact_quorums(&self, nodes: &[Node]) -> bool {
+        let intact = self.joint_quorums(|member| self.is_intact(member));
+        intact.is_sufficient(nodes.iter().copied().collect())
+    }
+
+    /// Returns whether `node` must catch up after the heal: it holds an intact member of the latest
+    /// configuration.
+    pub fn must_converge(&self, node: Node) -> bool {
+        let member = self.operator.log.latest().member_at(node);
+        !self.config.follows_membership || member.is_some_and(|member| self.is_intact(member))
+    }
+
+    /// Returns the sets of machines that the last-quorum audit runs on their own. They include sets
+    /// that would be quorums if a wiped machine still held its member.
+    pub fn audited_quorums(&self) -> Vec<Vec<Node>> {
+        let declared = self.config.subject.quorums(&self.config.setup);
+        if declared.is_empty() || !self.config.follows_membership {
+            return declared;
+        }
+        let present = self.joint_quorums(|member| self.is_present(member));
+        let addresses = self.joint_quorums(|it| !self.operator.log.is_shut_down(it.node));
+        let mut sets: Vec<_> = present.minimal_sets().collect();
+        sets.extend(addresses.minimal_sets());
+        sets.sort_unstable();
+        sets.dedup();
+        sets.iter().map(|set| set.nodes().collect()).collect()
+    }
+
+    /// Returns the guarantee that `nodes` must give when all other replicas are down.
+    pub fn required_availability(&self, nodes: &[Node]) -> RequiredAvailability {
+        let by_corruption = self.storage_checks.injected.required_availability(nodes);
+        let has_members = || {
+            let present = self.joint_quorums(|member| self.is_present(member));
+            present.is_sufficient(nodes.iter().copied().collect())
+        };
+        if self.config.follows_membership && !has_members() {
+            by_corruption.min(RequiredAvailability::Truth)
+        } else {
+            by_corruption
+        }
+    }
+}
