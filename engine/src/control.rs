@@ -3,7 +3,9 @@
 
 use std::ops::RangeInclusive;
 
-use crate::ids::{Ballot, Era, Incarnation, Slot};
+use synod_port::files::Bytes;
+
+use crate::ids::{Ballot, Era, Incarnation, NodeSet, Slot};
 use crate::membership::{ClusterVersion, Generation};
 use crate::time::{Mono, Span};
 
@@ -13,6 +15,29 @@ use crate::time::{Mono, Span};
 pub enum Control {
     /// The sender's identity, versions and era.
     Hello(Hello),
+    /// The leader hands over: the receiver should catch up, and then campaign without a pre-vote.
+    TakeOver {
+        /// The leader's ballot.
+        ballot: Ballot,
+        /// The leader's commit index, which covers all its proposals.
+        chosen_below: Slot,
+    },
+    /// The sender's policy and fitness to lead.
+    Profile(Profile),
+    /// Answers the profile of a replica with a priority, which shows that the link works both ways.
+    ProfileReply {
+        /// The number of the profile.
+        sequence: u64,
+    },
+    /// The sender's state digest. The receiver takes its own at the same applied index.
+    Digest {
+        /// The applied index.
+        below: Slot,
+        /// The digest, or `None` if the sender has yet to reach that index.
+        digest: Option<u64>,
+        /// Whether the receiver should send its own digest again.
+        wants_reply: bool,
+    },
     /// The sender knows the receiver's founding member by another disk, so the receiver's disk was
     /// formatted again and has lost its promises.
     UnknownDisk {
@@ -61,6 +86,27 @@ pub struct LeaseId {
     pub ballot: Ballot,
     /// When the request was sent, on the leader's clock.
     pub sent_at: Mono,
+}
+
+/// The part of a replica's [`Policy`](crate::leadership::Policy) that concerns its peers, and its
+/// fitness to lead. A replica that has sent none has the default policy.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub struct Profile {
+    /// The number of this profile in the sender's boot, from 1.
+    pub sequence: u64,
+    /// The sender's priority.
+    pub priority: u8,
+    /// Whether the sender's application allows it to lead.
+    pub may_lead: bool,
+    /// Whether the sender's log, disk and state would let it serve as a leader.
+    pub is_healthy: bool,
+    /// The peers that have answered one of the sender's recent profiles.
+    pub reaches: NodeSet,
+    /// The application's number.
+    pub payload: u64,
+    /// The application's data.
+    pub data: Bytes,
 }
 
 /// A replica's description of itself. It is sent to every current and previous member at boot and

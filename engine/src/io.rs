@@ -15,6 +15,7 @@ use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, OpId};
 
 use crate::codec::Malformed;
 use crate::ids::{ClientAddr, NodeId, Slot};
+use crate::notification::Notification;
 
 /// An event that the host passes to [`Node::step`](crate::node::Node::step).
 #[derive(Debug)]
@@ -150,11 +151,18 @@ pub enum Halt {
     },
     /// Reads kept failing during recovery. No data was discarded, so the node can boot again once
     /// the disk works.
+    ///
+    /// A node with a [`stuck_timeout`](crate::options::Options::stuck_timeout) also halts this way
+    /// when it is stuck. [`Node::halt_cause`](crate::node::Node::halt_cause) tells the cases apart.
     #[error("disk reads kept failing during recovery")]
     Unreadable,
     /// A peer reported another value for a slot that this node has committed. Agreement is
     /// violated, and neither node can tell which value is right. The node writes a `halt-` file,
     /// and halts at every boot until an operator removes that file.
+    ///
+    /// A node that [compares digests](crate::options::Options::compares_digests) also halts this way
+    /// if its state after this slot has diverged.
+    /// [`Node::halt_cause`](crate::node::Node::halt_cause) tells the cases apart.
     #[error("two values are chosen in slot {0}")]
     TwoValuesChosen(Slot),
 }
@@ -197,6 +205,18 @@ pub trait Sink {
     /// Receives one output. [`Node::step`](crate::node::Node::step) calls this for each output, in
     /// order.
     fn push(&mut self, output: Output);
+
+    /// Whether the node should call [`notify`](Self::notify). A host that wants notifications passes
+    /// such a sink to every call. By default it does not, and they cost nothing.
+    #[inline]
+    fn wants_notifications(&self) -> bool {
+        false
+    }
+
+    /// Receives a change of the node's state, after the outputs of the step that caused it.
+    fn notify(&mut self, notification: Notification) {
+        drop(notification);
+    }
 }
 
 /// A [`Sink`] that collects the outputs. The host drains it after each step and can reuse it.

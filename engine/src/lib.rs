@@ -105,6 +105,7 @@
 //! |---|---|
 //! | hosting a node | [`node`], [`io`], [`config`], [`options`], [`time`], [`drift`], [`ids`] |
 //! | changing members and versions | [`membership`] |
+//! | operating a cluster | [`status`], [`notification`], [`leadership`] |
 //! | the replicated state | [`state_machine`], [`streaming`] for a large one, and [`key_value`] as a ready-made one |
 //! | writing a client | [`message`], [`read`], [`codec`] |
 //! | the on-disk format and recovery | [`log`] |
@@ -130,10 +131,12 @@ mod hash;
 pub mod ids;
 pub mod io;
 pub mod key_value;
+pub mod leadership;
 pub mod log;
 pub mod membership;
 pub mod message;
 pub mod node;
+pub mod notification;
 pub mod options;
 pub mod outbox;
 pub mod probe;
@@ -150,6 +153,7 @@ pub mod slots;
 pub mod snapshot;
 pub mod sorted;
 pub mod state_machine;
+pub mod status;
 pub mod streaming;
 pub mod time;
 

@@ -182,6 +182,18 @@ pub enum Request {
     },
 }
 
+impl Request {
+    /// The id that the reply to this request carries.
+    pub(crate) const fn id(&self) -> RequestId {
+        match *self {
+            Self::Register { nonce } | Self::Read { nonce, .. } => RequestId::Nonce(nonce),
+            Self::Apply {
+                session, sequence, ..
+            } => RequestId::Numbered(session, sequence),
+        }
+    }
+}
+
 /// A reply to a client.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Reply {

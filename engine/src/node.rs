@@ -98,7 +98,8 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// the rest.
     ///
     /// The node has the default [`Options`], except that it does not
-    /// [greet its peers](Options::greets_at_boot). Prefer [`with_options`](Self::with_options).
+    /// [greet its peers](Options::greets_at_boot) or [compare digests](Options::compares_digests).
+    /// Prefer [`with_options`](Self::with_options).
     ///
     /// # Panics
     /// If [`Config::validate`] rejects `config`.
@@ -185,6 +186,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             Input::Snapshot => {
                 if let Some(replica) = &mut self.replica {
                     replica.on_snapshot(&mut self.effects);
+                    replica.compare_digests(now, &mut self.effects);
                 }
             }
             Input::Deadline => self.on_deadline(now, out),
@@ -498,8 +500,9 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         loop {
             if let Some(halt) = self.effects.halt.take() {
                 self.effects = Effects::default();
+                let cause = self.halt_cause();
                 let mut disk = Disk::new(&mut self.ops, out);
-                self.halting = PendingHalt::begin(halt, now.mono, &mut disk);
+                self.halting = PendingHalt::begin(halt, cause, now.mono, &mut disk);
                 if self.halting.is_none() {
                     self.halt(halt, out);
                 }
@@ -547,7 +550,10 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                     self.with_store(out, |store, disk, probe| store.promise(ballot, disk, probe))
                 }
                 None => match self.poll_store(out) {
-                    None => return self.check_invariants(now.mono),
+                    None => {
+                        self.notify(out);
+                        return self.check_invariants(now.mono);
+                    }
                     event => event,
                 },
             };
@@ -678,6 +684,7 @@ fn values_fit_log(message: &Message) -> bool {
     }
 }
 
+mod application;
 mod halting;
 
 #[doc(hidden)]

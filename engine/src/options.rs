@@ -2,6 +2,7 @@
 //! addition to its [`Config`](crate::config::Config).
 
 use crate::drift::DriftBound;
+use crate::leadership::Policy;
 use crate::membership::ClusterVersion;
 use crate::time::Span;
 
@@ -27,6 +28,29 @@ pub struct Options {
     /// [`Control`](crate::control::Control) messages, and halts on data of a later version. Tests
     /// use this to mix versions in one cluster.
     pub max_version: ClusterVersion,
+    /// The application's initial choices: priority, veto and data for the peers.
+    pub policy: Policy,
+    /// How long a leader that hands over refuses commands before it gives up. Above 0; default
+    /// `None`, which stands for twice the maximum election timeout.
+    pub transfer_timeout: Option<Span>,
+    /// Whether the node compares its [state digest](crate::state_machine::StateMachine::digest) with
+    /// its peers' whenever a snapshot is due, and halts if it has diverged. Default `true`.
+    ///
+    /// Turn it off during a rolling upgrade that changes the digest of equal states.
+    pub compares_digests: bool,
+    /// The most accepts that a leader sends to one peer without an answer. The peer fetches further
+    /// slots by catch-up. At least 1; default `None`, which sets no limit.
+    ///
+    /// A limit below twice [`window`](crate::config::Config::window) also slows healthy peers.
+    pub peer_window: Option<usize>,
+    /// The time after which the node halts if its disk completes no write, or if it leads and cannot
+    /// commit. Above 0; default `None`, with which the node keeps trying.
+    pub stuck_timeout: Option<Span>,
+    /// Whether a command that will not be answered on its connection is reported as
+    /// [`Aborted`](crate::notification::Notification::Aborted), so that a host can release what it
+    /// holds for the request. Default `false`: a leader that steps down keeps its commands in flight,
+    /// and answers those that are committed later.
+    pub aborts_requests: bool,
     /// Whether the node greets its peers at boot while the cluster is at its first version. Default
     /// `true`.
     ///
@@ -52,6 +76,12 @@ impl Default for Options {
     fn default() -> Self {
         Self {
             max_version: ClusterVersion::LATEST,
+            policy: Policy::default(),
+            transfer_timeout: None,
+            compares_digests: true,
+            peer_window: None,
+            stuck_timeout: None,
+            aborts_requests: false,
             greets_at_boot: true,
             max_drift: None,
             lease: None,
@@ -74,6 +104,7 @@ impl Options {
     pub(crate) fn for_released_hosts() -> Self {
         Self {
             greets_at_boot: false,
+            compares_digests: false,
             ..Self::default()
         }
     }
@@ -104,6 +135,15 @@ impl Options {
         }
         if self.lease.is_some_and(|it| it == Span(0) || it > MAX_LEASE) {
             return Err("`lease` must be above 0 and at most 1 hour");
+        }
+        if self.policy.validate().is_err() {
+            return Err("`policy.data` must be at most 1 KiB");
+        }
+        if self.transfer_timeout == Some(Span(0)) || self.stuck_timeout == Some(Span(0)) {
+            return Err("`transfer_timeout` and `stuck_timeout` must be above 0");
+        }
+        if self.peer_window == Some(0) {
+            return Err("`peer_window` must be at least 1");
         }
         Ok(())
     }

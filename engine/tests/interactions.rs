@@ -2,7 +2,7 @@
 //!
 //! Each file in `interactions/` is a list of commands, each followed by its indented output.
 //! `UPDATE_TRANSCRIPTS=1 cargo test -p synod-engine --test interactions` regenerates the output.
-//! Review the diff before you commit it.
+//! Review the diff before you commit it. The module `operations` has further commands.
 //!
 //! | command | effect |
 //! |---|---|
@@ -26,6 +26,9 @@
 //! | `read NODE NONCE` | Reads the state. |
 //! | `read NODE NONCE FRESHNESS [POSITION]` | Reads at any replica: `linearizable`, `any`, or a bound in ms. |
 //! | `campaign NODE` | Asks NODE to become the leader. |
+
+#[path = "transcript_commands/operations.rs"]
+mod operations;
 
 use std::collections::VecDeque;
 use std::fmt::Write as _;
@@ -107,6 +110,7 @@ struct Host {
 struct TestCluster {
     now: Mono,
     hosts: Vec<Host>,
+    operations: operations::Operations,
     wire: VecDeque<(NodeId, NodeId, Frame)>,
     out: String,
 }
@@ -116,6 +120,7 @@ impl TestCluster {
         Self {
             now: Mono(0),
             hosts: Vec::new(),
+            operations: operations::Operations::default(),
             wire: VecDeque::new(),
             out: String::new(),
         }
@@ -247,7 +252,7 @@ impl TestCluster {
                 });
             }
             ["campaign", node] => self.step(index(node), Replica::on_campaign),
-            _ => panic!("no such command: {line}"),
+            _ => self.run_operation(&words),
         }
     }
 
@@ -453,6 +458,11 @@ impl TestCluster {
         for event in replica.probe_mut().take_events() {
             self.out += &format!("  {me} {}\n", show_event(&event));
         }
+        self.report_operations(node);
+        let host = &mut self.hosts[node];
+        let Some(replica) = &mut host.replica else {
+            return;
+        };
         host.saving = host.fx.snapshot.take().or(host.saving.take());
         for record in host.fx.records.drain(..) {
             host.written.push(record);
@@ -620,6 +630,19 @@ fn show(message: &Message) -> String {
 
 fn show_control(control: &Control) -> String {
     match control {
+        Control::TakeOver {
+            ballot,
+            chosen_below,
+        } => format!("take-over {ballot} chosen below {chosen_below}"),
+        Control::Digest {
+            below,
+            digest,
+            wants_reply,
+        } => format!(
+            "digest below {below}: {}{}",
+            digest.map_or("wanted".to_owned(), |digest| format!("{digest:016x}")),
+            if *wants_reply { ", wants reply" } else { "" },
+        ),
         Control::Hello(hello) => format!(
             "hello{} era {} established {} chosen below {}{}",
             if hello.wants_reply { "" } else { "-reply" },

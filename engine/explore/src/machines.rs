@@ -22,6 +22,7 @@ pub(crate) fn options(has_changes: bool) -> Options {
         Options::first_version()
     };
     options.greets_at_boot = false;
+    options.compares_digests = false;
     options
 }
 

@@ -220,6 +220,23 @@ bugs! {
         "The command that does not fit in a batch is dropped, and its retries are ignored because \
          it still counts as pending.",
         "synthetic";
+    TransferNeverTimesOut = "transfer-never-times-out",
+        "leader-election-leases", "liveness", "easy",
+        "A leader whose transfer target never campaigns refuses commands for ever.",
+        "synthetic (the timeout of Raft thesis 3.10 is left out)";
+    VetoOnlyAtTimeout = "veto-only-at-timeout",
+        "leader-election-leases", "liveness", "easy",
+        "The application's veto stops a campaign after an election timeout, but not one that an \
+         operator or a leader asks for.",
+        "synthetic";
+    EqualPrioritiesSwap = "equal-priorities-swap",
+        "leader-election-leases", "liveness", "medium",
+        "A leader hands over to a voter of the same priority, which later hands back.",
+        "synthetic";
+    PriorityIgnoresConnectivity = "priority-ignores-connectivity",
+        "leader-election-leases", "liveness", "medium",
+        "A leader hands over to a preferred voter that cannot reach the other voters.",
+        "synthetic";
     NoQuorumCheckPartialPartition = "no-quorum-check-partial-partition",
         "leader-election-leases", "liveness", "medium",
         "A leader does not step down when no quorum replies to it.",
@@ -242,6 +259,21 @@ bugs! {
         "A follower compares only the rounds of ballots, so it acknowledges a heartbeat at a \
          lower ballot of the promised round.",
         "synthetic; cf. orakl PR#2287";
+    DigestOfLaterState = "digest-of-later-state",
+        "learner-apply", "liveness", "medium",
+        "A replica compares a peer's digest with its current state, although it has applied further \
+         slots, so healthy replicas halt.",
+        "synthetic";
+    DigestsNeedEqualSnapshots = "digests-need-equal-snapshots",
+        "learner-apply", "safety-agreement", "medium",
+        "A leader that has passed the slot of a peer's digest schedules no common comparison, so it \
+         can diverge unnoticed.",
+        "synthetic";
+    FirstMismatchHalts = "first-mismatch-halts",
+        "learner-apply", "liveness", "medium",
+        "A replica halts at the first digest that differs from its own, without waiting for a \
+         quorum, so a diverged replica stops healthy ones.",
+        "synthetic";
     ReplyBeforeQuorum = "reply-before-quorum",
         "learner-apply", "safety-linearizability", "easy",
         "A leader commits a slot after two acknowledgements, regardless of the quorum size.",

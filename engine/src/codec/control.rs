@@ -5,9 +5,10 @@ use synod_port::files::Bytes;
 
 use crate::codec::Malformed;
 use crate::codec::frame::{self, Class, Frame, Header};
-use crate::codec::wire::{Reader, put_ballot, put_slot, put_u8, put_u32, put_u64};
-use crate::control::{Control, Hello, LeaseId, ReadIndexId};
-use crate::ids::{ClusterId, Era, Incarnation, NodeId};
+use crate::codec::wire::{Reader, put_ballot, put_bytes, put_slot, put_u8, put_u32, put_u64};
+use crate::control::{Control, Hello, LeaseId, Profile, ReadIndexId};
+use crate::ids::{ClusterId, Era, Incarnation, NodeId, NodeSet};
+use crate::leadership::MAX_POLICY_DATA_BYTES;
 use crate::membership::{ClusterVersion, Generation};
 use crate::time::{Mono, Span};
 
@@ -21,12 +22,20 @@ const READ_INDEX_REPLY: u8 = 18;
 const LEASE_REQUEST: u8 = 19;
 const LEASE_GRANT: u8 = 20;
 const LEASE_RELEASE: u8 = 21;
+const TAKE_OVER: u8 = 22;
+const PROFILE: u8 = 23;
+const PROFILE_REPLY: u8 = 24;
+const DIGEST: u8 = 25;
 
 /// Returns the number that identifies the message's kind on the wire.
 #[must_use]
 pub const fn kind(control: &Control) -> u8 {
     match control {
         Control::Hello(_) => HELLO,
+        Control::TakeOver { .. } => TAKE_OVER,
+        Control::Profile(_) => PROFILE,
+        Control::ProfileReply { .. } => PROFILE_REPLY,
+        Control::Digest { .. } => DIGEST,
         Control::UnknownDisk { .. } => UNKNOWN_DISK,
         Control::ReadIndex(_) => READ_INDEX,
         Control::ReadIndexReply { .. } => READ_INDEX_REPLY,
@@ -65,6 +74,25 @@ pub fn decode(bytes: &[u8]) -> Result<(Header, Control), Malformed> {
 fn put(out: &mut Vec<u8>, control: &Control) {
     match control {
         Control::Hello(hello) => put_hello(out, hello),
+        Control::TakeOver {
+            ballot,
+            chosen_below,
+        } => {
+            put_ballot(out, *ballot);
+            put_slot(out, *chosen_below);
+        }
+        Control::Profile(profile) => put_profile(out, profile),
+        Control::ProfileReply { sequence } => put_u64(out, *sequence),
+        Control::Digest {
+            below,
+            digest,
+            wants_reply,
+        } => {
+            put_slot(out, *below);
+            put_u8(out, u8::from(*wants_reply));
+            put_u8(out, u8::from(digest.is_some()));
+            digest.iter().for_each(|digest| put_u64(out, *digest));
+        }
         Control::UnknownDisk { incarnation } => put_u64(out, incarnation.0),
         Control::ReadIndex(request) => put_read_index_id(out, *request),
         Control::ReadIndexReply {
@@ -92,6 +120,19 @@ pub(crate) fn get(frame: &Frame<'_>) -> Result<Control, Malformed> {
     let mut from = Reader::new(frame.body);
     let control = match frame.kind {
         HELLO => Control::Hello(get_hello(&mut from)?),
+        TAKE_OVER => Control::TakeOver {
+            ballot: from.ballot()?,
+            chosen_below: from.slot()?,
+        },
+        PROFILE => Control::Profile(get_profile(&mut from)?),
+        PROFILE_REPLY => Control::ProfileReply {
+            sequence: from.counter("sequence")?,
+        },
+        DIGEST => Control::Digest {
+            below: from.slot()?,
+            wants_reply: from.flag()?,
+            digest: from.flag()?.then(|| from.u64()).transpose()?,
+        },
         UNKNOWN_DISK => Control::UnknownDisk {
             incarnation: Incarnation(from.counter("incarnation")?),
         },
@@ -135,6 +176,32 @@ fn get_lease_id(from: &mut Reader<'_>) -> Result<LeaseId, Malformed> {
         ballot: from.ballot()?,
         sent_at: Mono(from.u64()?),
     })
+}
+
+fn put_profile(out: &mut Vec<u8>, profile: &Profile) {
+    put_u64(out, profile.sequence);
+    put_u8(out, profile.priority);
+    put_u8(out, u8::from(profile.may_lead));
+    put_u8(out, u8::from(profile.is_healthy));
+    put_u64(out, profile.reaches.0);
+    put_u64(out, profile.payload);
+    put_bytes(out, &profile.data);
+}
+
+fn get_profile(from: &mut Reader<'_>) -> Result<Profile, Malformed> {
+    let profile = Profile {
+        sequence: from.counter("sequence")?,
+        priority: from.u8()?,
+        may_lead: from.flag()?,
+        is_healthy: from.flag()?,
+        reaches: NodeSet(from.u64()?),
+        payload: from.u64()?,
+        data: from.owned_bytes()?,
+    };
+    if profile.data.len() > MAX_POLICY_DATA_BYTES {
+        return Err(Malformed::Range("data"));
+    }
+    Ok(profile)
 }
 
 fn put_hello(out: &mut Vec<u8>, hello: &Hello) {

@@ -8,6 +8,7 @@ use crate::io::{Halt, Input};
 use crate::log::disk::{Disk, Progress, Script};
 use crate::log::recovery::HALT_PREFIX;
 use crate::log::segment::numbered_name;
+use crate::status::HaltCause;
 use crate::time::{Mono, Span};
 
 /// The maximum time that a halt waits for its file, since the disk may hang.
@@ -23,15 +24,24 @@ pub(super) struct PendingHalt {
 }
 
 impl PendingHalt {
-    /// Starts to write the file. Returns `None` if this kind of halt needs no file.
-    pub(super) fn begin(halt: Halt, now: Mono, disk: &mut Disk<'_>) -> Option<Self> {
+    /// Starts to write the file, with `cause` as text for the operator. Returns `None` if this kind
+    /// of halt needs no file.
+    pub(super) fn begin(
+        halt: Halt,
+        cause: Option<HaltCause>,
+        now: Mono,
+        disk: &mut Disk<'_>,
+    ) -> Option<Self> {
         let Halt::TwoValuesChosen(Slot(slot)) = halt else {
             return None;
         };
-        let ops = vec![
-            DiskOp::Create(numbered_name(HALT_PREFIX, slot)),
-            DiskOp::SyncDir,
-        ];
+        let file = numbered_name(HALT_PREFIX, slot);
+        // The name alone keeps the node halted, so it becomes durable first.
+        let mut ops = vec![DiskOp::Create(file), DiskOp::SyncDir];
+        if let Some(cause) = cause {
+            let (offset, data) = (0, format!("{cause}\n").into_bytes().into());
+            ops.extend([DiskOp::Write { file, offset, data }, DiskOp::Sync(file)]);
+        }
         Some(Self {
             halt,
             script: Script::start(ops, disk),

@@ -4,7 +4,7 @@ use crate::bugs::Bug;
 use crate::codec::message::CATCH_UP_REPLY;
 use crate::probe::Probe;
 use crate::replica::Replica;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Span;
 
 /// Returns `is_intact`, except that the bug treats every catch-up reply as intact.
@@ -28,8 +28,8 @@ pub(super) fn restart_waits_out_new_lease(
 
 /// Whether the node reports a promise as durable without writing it.
 #[inline]
-pub(super) fn promise_is_not_written<M: StateMachine, P: Probe>(
-    replica: Option<&mut Replica<M, P>>,
+pub(super) fn promise_is_not_written<M: StreamingStateMachine, P: Probe>(
+    replica: Option<&mut Replica<M, P, M::Checkpoint>>,
 ) -> bool {
     replica.is_some_and(Replica::bug_uninitialized_member_forgets_promise)
 }

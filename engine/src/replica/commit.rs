@@ -131,6 +131,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             self.apply(now, slot, &value, fx);
             let is_due = self.count_for_snapshot(&value);
             self.chosen_log.push(slot, value, &mut self.probe);
+            self.take_digest_if_due(now, is_due, fx);
+            let is_due = is_due && self.options.policy.takes_snapshots;
             self.follow_applied_era(now, fx);
             if is_due && !self.bug_leader_takes_no_snapshots() {
                 self.take_snapshot(fx);
@@ -161,6 +163,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             self.log_commit_index_after_startup(below, fx);
             self.take_replacement_snapshot(fx);
             self.fill_window(now, fx);
+            self.advance_transfer(now);
         }
         self.activate_era(now, fx);
         self.start_repair_snapshot(fx);
@@ -171,6 +174,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Executes the commands of the value that is chosen in `slot`.
     pub(super) fn apply(&mut self, now: Mono, slot: Slot, value: &Value, fx: &mut Effects) {
         self.executor.begin_slot(slot, now, &mut self.probe);
+        self.statistics.0.slots_applied += 1;
+        self.statistics.0.bytes_applied += value.0.len() as u64;
         let change = decode_change(value).filter(|next| next.version <= self.options.max_version);
         if change.is_none()
             && let Err(cause) = command::validate(value)

@@ -27,6 +27,17 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             Control::LeaseRequest(id) => self.on_lease_request(now.mono, from, id),
             Control::LeaseGrant { id, length } => self.on_lease_grant(now.mono, from, id, length),
             Control::LeaseRelease(id) => self.on_lease_release(now.mono, from, id, fx),
+            Control::TakeOver {
+                ballot,
+                chosen_below,
+            } => self.on_take_over(now.mono, from, ballot, chosen_below, fx),
+            Control::Profile(profile) => self.on_profile(now.mono, from, profile),
+            Control::ProfileReply { sequence } => self.on_profile_reply(from, sequence),
+            Control::Digest {
+                below,
+                digest,
+                wants_reply,
+            } => self.on_digest(now.mono, from, (below, digest), wants_reply, fx),
             Control::UnknownDisk { incarnation } => {
                 let is_founder = self.member_id().generation == Generation::FOUNDER;
                 if is_founder && incarnation.disk() == self.incarnation.disk() {

@@ -63,6 +63,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Forgets the greeting of a peer that has restarted, possibly with another version.
     pub(crate) fn on_peer_restart(&mut self, peer: NodeId) {
         self.greetings.latest.remove(&peer);
+        self.forget_profile(peer);
     }
 
     /// Greets the current and previous members that have not answered, if the timer has expired.

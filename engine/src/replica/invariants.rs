@@ -35,6 +35,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.assert_roles_agree();
         self.assert_era_invariants();
         self.assert_queues_bounded();
+        self.assert_transfer_invariants();
+        self.assert_digest_invariants();
         self.assert_committed_slots_handled();
         self.assert_no_read_ready();
         self.assert_replica_read_invariants();

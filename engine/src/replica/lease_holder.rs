@@ -146,7 +146,6 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
 
     /// Gives up the lease for a leadership transfer, so that the successor need not wait for the grants
     /// to expire. The leader asks for no new lease before `resume_at`.
-    #[expect(dead_code, reason = "leadership transfers call this")]
     pub(super) fn give_up_lease(&mut self, resume_at: Mono) {
         self.lease_holder.resume_at = resume_at;
         return_if!(self.bug_lease_survives_release(Bug::LeaseSurvivesTransfer));

@@ -18,9 +18,12 @@ mod chunk_window;
 mod commit;
 mod compaction;
 mod controls;
+mod digest_rounds;
+mod digests;
 mod download;
 mod eras;
 mod greeting;
+mod handover;
 mod heartbeat;
 mod injected;
 mod invariants;
@@ -29,23 +32,32 @@ mod lease_holder;
 mod log_cleaning;
 mod low_space;
 mod members;
+mod notifications;
+mod peer_progress;
 mod pending_requests;
 mod phase1;
+mod placement;
+mod preference;
+mod profiles;
 mod propose;
 mod reconfigure;
 mod recover;
 mod repair;
 mod repair_state;
 mod replica_reads;
+mod send_limit;
 mod serve;
 mod snapshot_stream;
 mod snapshot_write;
 mod snapshots;
+mod status;
 mod stop;
+mod stuck;
 mod superseded;
 #[cfg(test)]
 mod tests;
 mod transfer;
+mod upkeep;
 mod validate;
 
 use std::sync::Arc;
@@ -71,21 +83,31 @@ use crate::roles::elector::{ElectionAction, ElectionState, Elector};
 use crate::roles::executor::Executor;
 use crate::roles::learner::Learner;
 use crate::roles::proposer::{Phase, PromisePage, Proposer};
+use crate::status::HaltCause;
 use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Now, earlier};
 use admission::SessionAdmission;
+use digest_rounds::DigestRounds;
 use eras::EraState;
 use greeting::Greetings;
+use handover::Transfer;
 use lease_grantor::LeaseGrantor;
 use lease_holder::LeaseHolder;
 use members::Members;
+use notifications::Notifications;
+use peer_progress::PeerReplies;
 use pending_requests::{PendingCommands, PendingReads};
+use preference::Preference;
+use profiles::Profiles;
 use reconfigure::PendingChange;
 use repair_state::RepairState;
 use replica_reads::ReplicaReads;
+use send_limit::UnansweredAccepts;
 use snapshot_write::SnapshotWrite;
 pub(crate) use snapshots::LoadedSnapshot;
 use snapshots::Snapshots;
+use status::Counters;
+use stuck::CommitStall;
 use superseded::SupersededAccepts;
 
 /// A leader resigns if its disk completes nothing for this many maximum election timeouts while its
@@ -135,6 +157,18 @@ pub struct Replica<M, P, C = M> {
     outbox: Outbox,
     pending_commands: PendingCommands,
     admission: SessionAdmission,
+    transfer: Option<Transfer>,
+    preference: Preference,
+    profiles: Profiles,
+    peer_replies: PeerReplies,
+    unanswered: UnansweredAccepts,
+    digests: DigestRounds,
+    commit_stall: CommitStall,
+    /// When the jobs of [`upkeep`] run next.
+    upkeep_at: Option<Mono>,
+    halt_cause: Option<HaltCause>,
+    notifications: Notifications,
+    statistics: Counters,
     reads: PendingReads,
     replica_reads: ReplicaReads,
     lease_holder: LeaseHolder,
@@ -250,6 +284,17 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             outbox: Outbox::new(recovered.promised),
             pending_commands: PendingCommands::default(),
             admission: SessionAdmission::default(),
+            transfer: None,
+            preference: Preference::default(),
+            profiles: Profiles::default(),
+            peer_replies: PeerReplies::default(),
+            unanswered: UnansweredAccepts::default(),
+            digests: DigestRounds::default(),
+            commit_stall: None,
+            upkeep_at: None,
+            halt_cause: None,
+            notifications: Notifications::default(),
+            statistics: Counters::default(),
             reads: PendingReads::default(),
             replica_reads: ReplicaReads::default(),
             lease_holder: LeaseHolder::default(),
@@ -287,7 +332,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
              {from}: {message:?} should have been dropped",
             self.highest_ballot
         );
-        if !self.admit(now, from, &message, fx) {
+        if self.refuses(from, &message) || !self.admit(now, from, &message, fx) {
             return;
         }
         match message {
@@ -336,7 +381,15 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 chosen_below,
                 reported_below,
             } => self.on_heartbeat(now, from, ballot, round, (chosen_below, reported_below), fx),
-            Message::HeartbeatReply { ballot, round, .. } => {
+            Message::HeartbeatReply {
+                ballot,
+                round,
+                chosen_below,
+            } => {
+                if self.elector.leads() == Some(ballot) {
+                    self.record_peer_reply(now, from, chosen_below);
+                    self.unanswered.on_heartbeat_reply(from, round);
+                }
                 self.on_heartbeat_reply(now, from, ballot, round, fx)
             }
             Message::Resign { ballot } => self.on_resign(now, from, ballot),
@@ -416,6 +469,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         }
         self.request_promise_pages(now, fx);
         self.retransmit(now, fx);
+        self.run_upkeep_if_due(now, fx);
         self.fill_window(now, fx);
         self.request_catch_up(now, fx);
         self.continue_snapshot(fx);
@@ -451,7 +505,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let heartbeat = earlier(heartbeat, earlier(reads, self.lease_grantor.deadline()));
         let catch_up = earlier(self.chosen_log.deadline(), self.greetings.due);
         earlier(
-            Some(self.elector.deadline()),
+            earlier(Some(self.elector.deadline()), self.upkeep_at),
             earlier(heartbeat, earlier(self.proposer.deadline(), catch_up)),
         )
     }

@@ -131,12 +131,20 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Becomes a candidate. The prepare is sent only once this replica's own promise is durable, so
     /// that no ballot is used twice, even across a crash.
     pub(super) fn start_campaign(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
+        return_if!(self.is_vetoed());
         let is_used = ballot <= self.acceptor.promised();
         let is_used = self.bug_ballot_reuse_is_allowed(ballot, is_used);
         if is_used || !self.acceptor.on_prepare(ballot, &mut self.probe) {
             return;
         }
         self.highest_ballot = self.highest_ballot.max(ballot);
+        contract!(
+            self.probe,
+            VetoedReplicaDoesNotCampaign,
+            self.options.policy.may_lead,
+            "the replica campaigns at ballot {ballot}, although its application does not allow it to lead"
+        );
+        self.statistics.0.campaigns += 1;
         self.probe.fact(|| Fact::Campaigned(ballot));
         self.elector.campaign(ballot, now, &mut self.probe);
         self.persist_promise(ballot, AfterPromise::Campaign, fx);
@@ -393,6 +401,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         }
         self.elector.lead(ballot, now, &mut self.probe);
         self.learner.lead(ballot, &mut self.probe);
+        self.statistics.0.elections_won += 1;
+        self.reset_peer_replies(now);
+        self.unanswered.clear();
         contract!(
             self.probe,
             NewLeaderHasNoQueuedReads,
@@ -488,5 +499,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             }
         }
         self.bug_definite_fail_on_stepdown(fx);
+        self.abort_pending_commands();
+        self.end_transfer_on_step_down();
     }
 }

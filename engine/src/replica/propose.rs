@@ -29,15 +29,13 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.proposer
             .start(slot, value.clone(), now, &mut self.probe);
         let chosen_below = self.learner.chosen_below();
-        fx.sends.push((
-            Destination::Peers,
-            Message::Accept {
-                ballot,
-                slot,
-                value: value.clone(),
-                chosen_below,
-            },
-        ));
+        let accept = Message::Accept {
+            ballot,
+            slot,
+            value: value.clone(),
+            chosen_below,
+        };
+        self.send_accept(slot, accept, fx);
         let me = self.config.node;
         self.process_accept(now, me, ballot, slot, value, fx);
         let cast = self.acceptor.accepted(slot).map(|cast| cast.ballot);
@@ -62,6 +60,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     ) {
         if self.elector.leads() == Some(ballot) {
             self.elector.on_peer_reply(from, now);
+            self.unanswered.on_accepted(from, slots);
         }
         self.bug_ack_run_fills_gaps(now, from, ballot, slots);
         for slot in slots {

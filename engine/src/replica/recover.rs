@@ -57,6 +57,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.bug_members();
         let start = snapshot.map_or(Slot(0), |snapshot| self.load_local_snapshot(snapshot, fx));
         let logged = logged_chosen(&records);
+        self.start_upkeep(now);
         self.log_snapshot_if_ahead(start, logged, fx);
         let hint = logged.max(start);
         let LogContent {

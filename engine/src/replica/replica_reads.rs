@@ -74,6 +74,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             let outcome = Outcome::TooLarge;
             return fx.replies.push((from, Reply { to: id, outcome }));
         }
+        if self.digests.is_disputed() {
+            return reply_busy(from, id, fx);
+        }
         let is_member = matches!(self.standing(), Standing::Voter | Standing::Learner);
         let index = match read.freshness {
             Freshness::Any => Some(Slot(0)),

@@ -28,6 +28,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         request: Request,
         fx: &mut Effects,
     ) {
+        if self.digests.is_disputed() {
+            return reply_busy(from, request.id(), fx);
+        }
         let (id, operation) = match request {
             Request::Register { nonce } => (RequestId::Nonce(nonce), None),
             Request::Read { nonce, operation } => {
@@ -81,9 +84,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             ));
             return;
         }
-        if self.is_backlog_full() || self.is_low_on_space() {
+        if self.is_backlog_full() || self.is_low_on_space() || self.transfer.is_some() {
             return reply_busy(from, id, fx);
         }
+        self.abort_earlier_attempt(from, id);
         let admitted_at = self
             .pending_commands
             .insert(RequestKey::of(id, from), from, ballot);

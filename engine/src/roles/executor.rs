@@ -362,6 +362,11 @@ impl<M: StreamingStateMachine> Executor<M> {
         closed.registration.map(|_| closed.last_used)
     }
 
+    /// Mutable access to the state machine, for fault injection only.
+    pub(crate) const fn machine_mut(&mut self) -> &mut M {
+        &mut self.machine
+    }
+
     /// Runs a read-only operation on the applied state.
     pub fn read(&mut self, operation: &[u8]) -> Bytes {
         self.scratch.clear();

@@ -16,7 +16,8 @@ use std::collections::VecDeque;
 
 use crate::codec::command::BatchBuilder;
 use crate::config::Config;
-use crate::ids::{Incarnation, NodeId};
+use crate::ids::{ClientAddr, Incarnation, NodeId};
+use crate::message::RequestId;
 use crate::probe::Probe;
 use crate::time::{Mono, Span, earlier};
 use injected::ProposerBugState;
@@ -46,6 +47,8 @@ pub struct Proposer {
     max_catch_up_wait: Span,
     phase: Phase,
     queue: VecDeque<QueuedCommand>,
+    /// The queued commands that share their slot with no other.
+    alone: Vec<(ClientAddr, RequestId)>,
     /// Scratch buffer, empty between batches.
     builder: BatchBuilder,
     injected: ProposerBugState,
@@ -71,6 +74,7 @@ impl Proposer {
             max_catch_up_wait: config.election_min,
             phase: Phase::Idle,
             queue: VecDeque::new(),
+            alone: Vec::new(),
             builder: BatchBuilder::new(),
             injected: ProposerBugState::default(),
         }

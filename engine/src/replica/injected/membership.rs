@@ -9,10 +9,10 @@ use crate::membership::{Generation, Membership, MembershipChange, Standing};
 use crate::probe::Probe;
 use crate::quorum::Quorum;
 use crate::replica::Replica;
-use crate::state_machine::StateMachine;
+use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
-impl<M: StateMachine, P: Probe> Replica<M, P> {
+impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Distorts the standing and the quorum that the replica has just derived from a membership.
     pub(in crate::replica) fn bug_members(&mut self) {
         let (me, current) = (self.config.node, self.members.current().clone());

@@ -5,7 +5,7 @@ use super::Proposer;
 use super::state::{Phase, QueuedCommand};
 use crate::command::Value;
 use crate::contract;
-use crate::ids::{Origin, Slot};
+use crate::ids::{ClientAddr, Origin, Slot};
 use crate::message::RequestId;
 use crate::probe::Probe;
 use crate::time::Mono;
@@ -54,10 +54,11 @@ impl Proposer {
             return None;
         }
         let waited = self.queue.len();
+        let most = self.next_batch_limit();
         let (mut count, mut bytes) = (0, 0);
         while let Some(command) = self.queue.front() {
             bytes += command.size();
-            if count == self.batch.0 || (count > 0 && bytes > self.batch.1) {
+            if count == most || (count > 0 && bytes > self.batch.1) {
                 self.bug_batch_drops_overflow(count, probe);
                 break;
             }
@@ -89,6 +90,32 @@ impl Proposer {
             self.builder.len()
         );
         Some((slot, self.builder.finish()))
+    }
+
+    /// Gives a command that is queued, or is about to be, a slot of its own.
+    pub(crate) fn keep_alone(&mut self, from: ClientAddr, id: RequestId) {
+        self.forget_dequeued();
+        if !self.alone.contains(&(from, id)) {
+            self.alone.push((from, id));
+        }
+    }
+
+    fn forget_dequeued(&mut self) {
+        let queue = &self.queue;
+        self.alone
+            .retain(|alone| queue.iter().any(|it| (it.from, it.id) == *alone));
+    }
+
+    /// The most commands in the next batch, which ends before a command that must be alone.
+    #[inline]
+    fn next_batch_limit(&mut self) -> usize {
+        if self.alone.is_empty() {
+            return self.batch.0;
+        }
+        self.forget_dequeued();
+        let is_alone = |it: &QueuedCommand| self.alone.contains(&(it.from, it.id));
+        let before = self.queue.iter().position(is_alone);
+        before.map_or(self.batch.0, |before| before.clamp(1, self.batch.0))
     }
 
     fn batch_is_due(&self, now: Mono) -> bool {

@@ -119,6 +119,10 @@ impl Subject for Synod {
         true
     }
 
+    fn transfers_leadership(&self) -> bool {
+        true
+    }
+
     fn snapshots_when_asked(&self) -> bool {
         true
     }

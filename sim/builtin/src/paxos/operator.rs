@@ -31,6 +31,9 @@ pub(super) fn execute<M: StateMachine, P: Probe>(
         {
             let _ = node.raise_version(now, out);
         }
+        OperatorCommand::TransferLeadership(to) => {
+            let _ = node.transfer_leadership(now, Some(NodeId(to.0)), out);
+        }
         _ => {}
     }
 }

@@ -67,7 +67,7 @@ mod reply {
 }
 
 /// The names of the peer messages, indexed by tag minus 1.
-const NAMES: [&str; 21] = [
+const NAMES: [&str; 25] = [
     "canvass",
     "canvass-reply",
     "prepare",
@@ -89,6 +89,10 @@ const NAMES: [&str; 21] = [
     "lease-request",
     "lease-grant",
     "lease-release",
+    "take-over",
+    "profile",
+    "profile-reply",
+    "digest",
 ];
 
 /// The size of an encoded ballot in bytes.

@@ -1,0 +1,127 @@
+//! The application's interface to a node: status, leadership, policy and notifications.
+
+use super::Node;
+use crate::codec::request::decode_request;
+use crate::ids::{ClientAddr, NodeId, Slot};
+use crate::io::{Input, Sink};
+use crate::leadership::{Placement, Policy, PolicyError, TransferError};
+use crate::probe::Probe;
+use crate::status::{HaltCause, Status};
+use crate::streaming::StreamingStateMachine;
+use crate::time::Now;
+
+impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
+    /// Returns the node's state for monitoring, or `None` until recovery has finished.
+    #[must_use]
+    pub fn status(&self, now: Now) -> Option<Status> {
+        self.replica.as_ref().map(|replica| replica.status(now))
+    }
+
+    /// Returns the reason for the node's halt, if [`Halt`](crate::io::Halt) has no variant for it.
+    /// After a later boot, the `halt-` file of a diverged node has the same reason as text.
+    #[must_use]
+    pub fn halt_cause(&self) -> Option<HaltCause> {
+        self.replica.as_ref()?.halt_cause()
+    }
+
+    /// Returns the applied index and the state machine at that index, or `None` unless the node
+    /// serves clients.
+    ///
+    /// A host can clone the state machine to serve reads on other threads. The state covers every
+    /// reply that the node has output, so a read of it is linearizable if the node has answered a
+    /// [`Request::Read`](crate::message::Request::Read) that it received after the read began.
+    #[must_use]
+    pub fn applied_state(&self) -> Option<(Slot, &M)> {
+        let is_running = !self.halted && self.halting.is_none();
+        self.replica
+            .as_ref()
+            .filter(|_| is_running)?
+            .applied_state()
+    }
+
+    /// Starts to hand the leadership to `target`, and appends the resulting outputs to `out`.
+    /// Without a target, the leader picks the healthiest voter with the highest priority. Returns
+    /// the target.
+    ///
+    /// The leader answers new commands with `Busy`, commits those that it has taken, and then tells
+    /// the target to campaign once it has caught up. After
+    /// [`transfer_timeout`](crate::options::Options::transfer_timeout), it takes commands again.
+    /// [`Notification::TransferEnded`](crate::notification::Notification::TransferEnded) gives the
+    /// outcome. Repeating the call during the transfer changes nothing.
+    ///
+    /// # Errors
+    /// If this node is not the leader, or the target cannot take over.
+    pub fn transfer_leadership(
+        &mut self,
+        now: Now,
+        target: Option<NodeId>,
+        out: &mut impl Sink,
+    ) -> Result<NodeId, TransferError> {
+        self.operate(now, out, |replica, _| {
+            replica.transfer_leadership(now, target)
+        })
+        .unwrap_or(Err(TransferError::NotReady))
+    }
+
+    /// Replaces the node's [`Policy`], and appends the resulting outputs to `out`. The host may call
+    /// this at any time, also before the boot.
+    ///
+    /// # Errors
+    /// If the policy is invalid. The old one then stays.
+    pub fn set_policy(
+        &mut self,
+        now: Now,
+        policy: Policy,
+        out: &mut impl Sink,
+    ) -> Result<(), PolicyError> {
+        policy.validate()?;
+        self.options.policy = policy.clone();
+        self.operate(now, out, |replica, _| replica.set_policy(now, policy))
+            .unwrap_or(Ok(()))
+    }
+
+    /// Handles a client's frame like [`Input::Request`], but gives its
+    /// command a slot of its own. A read, a refused command, and a retry of a command that is already
+    /// proposed keep their place.
+    pub fn submit(
+        &mut self,
+        now: Now,
+        from: ClientAddr,
+        bytes: &[u8],
+        placement: Placement,
+        out: &mut impl Sink,
+    ) {
+        match decode_request(bytes) {
+            Ok((header, request))
+                if header.cluster == self.config.cluster && self.replica.is_some() =>
+            {
+                self.operate(now, out, |replica, fx| {
+                    replica.submit(now, from, request, placement, fx);
+                });
+            }
+            _ => self.step(now, Input::Request { from, bytes }, out),
+        }
+    }
+
+    /// Lets `corrupt` change the state machine without a command, as a memory error or a
+    /// nondeterministic operation would. This is for tests of divergence detection only. It does
+    /// nothing until recovery has finished.
+    pub fn corrupt_state(&mut self, corrupt: impl FnOnce(&mut M)) {
+        if let Some(replica) = &mut self.replica {
+            replica.corrupt_state(corrupt);
+        }
+    }
+
+    /// Passes the notifications of this step to `out`.
+    #[inline]
+    pub(super) fn notify(&mut self, out: &mut impl Sink) {
+        let Some(replica) = &mut self.replica else {
+            return;
+        };
+        if out.wants_notifications() {
+            replica.drain_notifications().for_each(|it| out.notify(it));
+        } else {
+            replica.discard_notifications();
+        }
+    }
+}
