@@ -252,7 +252,8 @@ pub static NEMESIS: Table = Table::new(
         /// `disk-loss` and `reformat`, in both the nemesis and the script.
         ///
         /// - `survivable`: These faults affect only a minority of replicas, which is drawn before
-        ///   the run from outside `heal.core`. The cluster must recover.
+        ///   the run from outside `heal.core`. If the membership can change, they may affect any
+        ///   replica that a quorum can spare at that moment. The cluster must recover.
         /// - `none`: These faults may affect every replica. After the first one the cluster may
         ///   stall, but it must not give a wrong answer. Cannot be combined with
         ///   `misdirected-write`.

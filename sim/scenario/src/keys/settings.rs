@@ -350,7 +350,9 @@ pub static HEAL: Table = Table::new(
         "at": TIME;
 
         /// The replicas that are healed. They must form a majority. Within the fault budget, their
-        /// disks are never corrupted or lost.
+        /// disks are never corrupted or lost. If the membership can change, the heal picks a bare
+        /// quorum of each configuration that still matters and prefers these replicas, or heals them
+        /// all if they are more than a majority.
         ///
         /// Default: `"majority"`
         "core": ValueKind::Core;

@@ -50,6 +50,7 @@ mod halts_and_stalls;
 mod healing;
 mod injected_bug_counts;
 mod leaderless;
+mod membership_budget;
 mod overrides;
 mod panics;
 mod recording_choices;
