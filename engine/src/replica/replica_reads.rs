@@ -277,6 +277,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             "stale read: required position {}, applied index {below}",
             read.min_applied
         );
+        let below = self.flip_slot(Bug::ReadNamesItsIndex, below, read.min_applied);
         self.execute_read(read.from, read.id, &read.operation, below, fx)
     }
 

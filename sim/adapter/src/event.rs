@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use crate::fact::BallotPair;
 use crate::membership::{Configuration, Member};
 
 /// An instrumentation event that a replica reports through
@@ -41,6 +42,23 @@ pub enum Event {
     },
     /// The replica learned that it was removed, and that the cluster no longer needs it.
     Removed,
+    /// The replica holds a lease: it may serve reads without consulting a peer, and no write is chosen
+    /// under another ballot. This replaces the end that it reported before.
+    LeaseHeld {
+        /// The ballot at which the replica leads.
+        ballot: BallotPair,
+        /// The end of the lease on the replica's monotonic clock, in nanoseconds.
+        until: u64,
+    },
+    /// The replica gave up its lease. A lease that expires, or whose process ends, needs no event.
+    LeaseEnded,
+    /// The replica relied on its lease to serve a read.
+    LeaseRead,
+    /// A lease that the replica has granted keeps its promise from a candidate, which may be itself.
+    PromiseWithheld {
+        /// The candidate's ballot.
+        ballot: BallotPair,
+    },
 }
 
 impl Event {
@@ -53,6 +71,10 @@ impl Event {
             Self::StopRecovered { .. } => "recovers-stop",
             Self::StopVoided { .. } => "voids-stop",
             Self::Removed => "is-removed",
+            Self::LeaseHeld { .. } => "holds-lease",
+            Self::LeaseEnded => "gives-up-lease",
+            Self::LeaseRead => "reads-under-lease",
+            Self::PromiseWithheld { .. } => "withholds-promise",
         }
     }
 
@@ -64,6 +86,10 @@ impl Event {
             Self::ConfigurationProposed { slot, .. }
             | Self::StopRecovered { slot }
             | Self::StopVoided { slot } => Some(slot),
+            Self::LeaseHeld { .. }
+            | Self::LeaseEnded
+            | Self::LeaseRead
+            | Self::PromiseWithheld { .. } => None,
             Self::Removed => None,
         }
     }
@@ -93,6 +119,14 @@ impl Display for Event {
                 write!(f, "replaces the void stop in slot {slot} by a no-op")
             }
             Self::Removed => f.write_str("learns that it is removed and no longer needed"),
+            Self::LeaseHeld { .. } => f.write_str("holds a lease"),
+            Self::LeaseEnded => f.write_str("gives up its lease"),
+            Self::LeaseRead => f.write_str("serves a read under its lease"),
+            Self::PromiseWithheld { ballot } => write!(
+                f,
+                "withholds its promise from {}, because it has granted a lease",
+                crate::ids::Node(ballot.1)
+            ),
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::assumptions::{Clocks, Disks, Links};
 use crate::process::{Setup, Subject};
+use crate::settings::EngineSettings;
 
 /// An engine's assumptions about its environment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -22,6 +23,15 @@ impl FaultModel {
             links: subject.links(),
             disks: subject.disks(),
             clocks: subject.clocks(),
+        }
+    }
+
+    /// Returns the assumptions that `subject` declares for a run with these settings.
+    #[must_use]
+    pub fn of_run(subject: &dyn Subject, settings: &EngineSettings) -> Self {
+        Self {
+            clocks: subject.clocks_for(settings),
+            ..Self::of(subject)
         }
     }
 }

@@ -84,6 +84,7 @@ pub mod ids;
 pub mod kit;
 pub mod membership;
 pub mod process;
+pub mod reads;
 #[doc(hidden)]
 pub mod released;
 pub mod settings;

@@ -19,6 +19,7 @@ use crate::fact::Fact;
 use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
 use crate::membership::{Deployment, MemberStatus, OperatorCommand};
+use crate::reads::ReadMode;
 use crate::settings::EngineSettings;
 use crate::settings::SubjectOption;
 
@@ -287,10 +288,12 @@ pub struct Setup {
 impl Setup {
     /// Returns the configuration for a replica's second and later boots, if it differs from `self`.
     pub fn after_restart(&self) -> Option<Self> {
-        let segment = self.knobs.segment_after_restart;
-        let mut other = (segment > 0 && segment != self.knobs.segment).then(|| self.clone())?;
-        other.knobs.segment = segment;
-        Some(other)
+        let mut other = self.clone();
+        if self.knobs.segment_after_restart > 0 {
+            other.knobs.segment = self.knobs.segment_after_restart;
+        }
+        other.knobs.reads = self.knobs.reads.after_restart();
+        (other != *self).then_some(other)
     }
 
     /// Returns the value of an [engine-specific option](Subject::settings), or `None` if the
@@ -358,6 +361,19 @@ pub trait Subject: Sync {
     /// Returns the engine's assumptions about clocks.
     fn clocks(&self) -> Clocks {
         Clocks::ANY
+    }
+
+    /// Returns the engine's assumptions about clocks in a run with these settings. An engine that
+    /// relies on [`ReadSettings::max_drift`](crate::reads::ReadSettings::max_drift) declares it here.
+    fn clocks_for(&self, _settings: &EngineSettings) -> Clocks {
+        self.clocks()
+    }
+
+    /// Returns whether the engine uses leader leases if
+    /// [`ReadSettings::lease`](crate::reads::ReadSettings::lease) is set. Scenarios that need leases
+    /// do not apply otherwise.
+    fn has_leases(&self) -> bool {
+        false
     }
 
     /// Returns the supported cluster sizes, within 1 to [`REPLICAS_MAX`]. Scenarios with other
@@ -589,6 +605,21 @@ pub trait ClientCodec: Sync {
     /// `sequence` numbers the session's requests from 0, and stays the same in a retry. The client
     /// needs no more replies to requests below `answered_below`.
     fn request(&self, session: Session, sequence: u64, answered_below: u64, call: &Call) -> Bytes;
+
+    /// Encodes a get that the receiving replica serves itself, or returns `None` if the engine has no
+    /// reads of this mode. Scenarios that use such reads then do not apply.
+    ///
+    /// The arguments are those of [`request`](Self::request). The reply must report the read's log
+    /// position.
+    fn replica_read(
+        &self,
+        _session: Session,
+        _sequence: u64,
+        _key: &[u8],
+        _mode: ReadMode,
+    ) -> Option<Bytes> {
+        None
+    }
 
     /// Decodes the bytes of an [`Output::Reply`], or returns `None` if they are corrupt.
     fn reply(&self, bytes: &[u8]) -> Option<ClientReply>;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::reads::ReadSettings;
 use crate::time::Span;
 
 /// The engine settings that a scenario can vary. An engine ignores those that it does not have.
@@ -32,6 +33,8 @@ pub struct EngineSettings {
     pub snapshot_bytes: u32,
     /// The interval between background reads that check files for corruption. 0 disables them.
     pub scrub: Span,
+    /// The lease and the drift bound.
+    pub reads: ReadSettings,
     /// The disk's physical block size in bytes, a power of two from 512 to 4,096. A power loss
     /// during a write may destroy the other data in the same block.
     pub block: u32,
@@ -60,6 +63,7 @@ impl Default for EngineSettings {
             snapshot: 64,
             snapshot_bytes: 0,
             scrub: Span(0),
+            reads: ReadSettings::default(),
             block: 512,
             election_timeout: (Span::from_millis(150), Span::from_millis(300)),
             heartbeat: Span::from_millis(25),

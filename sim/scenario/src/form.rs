@@ -12,6 +12,7 @@ use crate::choices::crash_point::CrashPoint;
 use crate::fault::{FaultBudget, NonCoreFault};
 use crate::fault_form::form;
 use crate::overrides::OverrideForm;
+use crate::reads::{LeaderReads, ReadMix};
 use crate::select::{Clients, Replicas};
 use crate::step_form::{NemesisFaultForm, StepForm};
 use crate::subject_form::SubjectForm;
@@ -134,6 +135,14 @@ section!(
         snapshot_bytes: Ranged<Size>,
         /// The interval between scrub reads.
         scrub: Ranged<Time>,
+        /// How a leader confirms reads.
+        reads: Choice<LeaderReads>,
+        /// The length of a leader lease.
+        lease: Ranged<Time>,
+        /// The length of a leader lease after a replica has restarted.
+        lease_after_restart: Ranged<Time>,
+        /// The bound on the rate error of clocks that the engine may assume.
+        max_drift: Ranged<Rate>,
     }
 );
 section!(
@@ -196,6 +205,10 @@ section!(
         idle: Clients,
         /// The relative weights of the operation types.
         mix: MixForm,
+        /// The relative weights of the ways to perform a get.
+        read_mix: ReadMix,
+        /// The bound of gets that may be stale.
+        staleness: Ranged<Time>,
         /// The number of concurrent requests per client.
         pipeline: Ranged<Count>,
         /// The pause between a reply and the next request, or between requests in an open loop.

@@ -88,6 +88,7 @@ pub const ROOT_FILE: &str = file!();
 
 #[cfg(test)]
 mod generated;
+pub mod reads;
 #[cfg(test)]
 mod reference;
 #[cfg(test)]

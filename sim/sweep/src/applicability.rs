@@ -1,11 +1,11 @@
 //! Decides whether a scenario applies to a system under test.
 
 mod membership;
+mod reads;
 
 use std::collections::BTreeSet;
 
 use synod_adapter::assumptions::{majorities, missing_for_quorum};
-use synod_adapter::fault_model::FaultModel;
 use synod_adapter::process::Subject;
 use synod_core::run::RunSpec;
 use synod_scenario::fault::ReplicaTarget;
@@ -48,6 +48,7 @@ pub fn scenarios_for_other_engines<'s>(
 /// - The scenario violates the engine's assumptions, but `subject` declares none.
 /// - The scenario uses an option, an operation or a cluster size that `subject` does not support.
 /// - The scenario changes members or versions in a way that `subject` does not support.
+/// - The scenario needs leases or reads at any replica, and `subject` has none.
 /// - A generic script assumes majority quorums, but some majority is not a quorum of `subject`.
 /// - An expectation depends on a fault whose target cannot be identified in `subject`.
 #[must_use]
@@ -66,9 +67,12 @@ pub fn why_inapplicable(
             unknown_bug_message(subject.name(), bug)
         ));
     }
+    if let Some(reason) = reads::unsupported(subject, scenario) {
+        return Some(format!("{} {reason}", scenario.name));
+    }
     let beyond = scenario.network.beyond_contract.as_ref();
-    let has_assumptions = FaultModel::of(subject) != FaultModel::default();
-    if beyond.is_some_and(|beyond| *beyond.get_ref()) && !has_assumptions {
+    if beyond.is_some_and(|beyond| *beyond.get_ref()) && !reads::has_assumptions(subject, scenario)
+    {
         return Some(format!(
             "{} sets `network.beyond-contract`, but `{}` declares no assumptions to violate",
             scenario.name,

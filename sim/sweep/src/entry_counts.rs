@@ -20,7 +20,7 @@ pub(super) fn add(
     counts: &BTreeMap<FaultNumber, u64>,
 ) {
     let (plan, subject) = (&spec.plan, catalog::find(&spec.subject));
-    let can_strike = fault_can_affect(subject, plan.network.beyond_contract);
+    let can_strike = fault_can_affect(subject, plan);
     let script_is_timed = subject.is_none_or(|subject| exposes_awaited_conditions(plan, subject));
     let random = plan.nemesis.iter();
     let random = random.map(|timed| (timed.number, can_strike(&timed.fault)));

@@ -175,7 +175,7 @@ pub fn sweep_requirements(
 pub fn ineffective_fault_kinds(plans: &[Plan], subject: &dyn Subject) -> Vec<String> {
     let mut effective = BTreeMap::new();
     for plan in plans {
-        let can_affect = fault_can_affect(Some(subject), plan.network.beyond_contract);
+        let can_affect = fault_can_affect(Some(subject), plan);
         for fault in nemesis_faults(plan).chain(scripted_faults(plan)) {
             *effective.entry(fault.kind()).or_insert(false) |= can_affect(fault);
         }
@@ -219,7 +219,7 @@ pub fn planned_fault_kinds(
 }
 
 fn fault_kinds(plan: &Plan, subject: Option<&dyn Subject>) -> impl Iterator<Item = &'static str> {
-    let can_affect = fault_can_affect(subject, plan.network.beyond_contract);
+    let can_affect = fault_can_affect(subject, plan);
     let script_is_timed = subject.is_none_or(|subject| exposes_awaited_conditions(plan, subject));
     nemesis_faults(plan)
         .chain(scripted_faults(plan).filter(move |_| script_is_timed))
@@ -238,12 +238,13 @@ pub(super) fn exposes_awaited_conditions(plan: &Plan, subject: &dyn Subject) -> 
 /// Returns a predicate for whether a fault can affect `subject`, or any system if that is `None`.
 pub(super) fn fault_can_affect(
     subject: Option<&dyn Subject>,
-    beyond_contract: bool,
+    plan: &Plan,
 ) -> impl Fn(&Fault) -> bool {
     let has_target = fault_has_target(subject);
     let ignores_wall_clock = subject.is_some_and(|subject| !subject.reads_wall_clock());
-    let assumed = subject.filter(|_| !beyond_contract);
-    let assumed = assumed.map_or_else(FaultModel::default, FaultModel::of);
+    let assumed = subject.filter(|_| !plan.network.beyond_contract);
+    let assumed = assumed.map(|subject| FaultModel::of_run(subject, &plan.cluster.knobs));
+    let assumed = assumed.unwrap_or_default();
     let files = subject.map(Subject::files);
     move |fault| {
         let is_noop = match fault {

@@ -205,6 +205,7 @@ pub fn plan(scenario: &str, seed: u64) -> Plan {
             patience: Span(1),
             duplicate: 0,
             abandon: 0,
+            reads: Default::default(),
             value_size: 0,
         },
         script: Vec::new(),

@@ -30,7 +30,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
 
     /// Returns `correct`, or `buggy` if `bug` is enabled. The bug is triggered if the two differ.
     #[inline(always)]
-    fn flip_slot(&mut self, bug: Bug, correct: Slot, buggy: Slot) -> Slot {
+    pub(super) fn flip_slot(&mut self, bug: Bug, correct: Slot, buggy: Slot) -> Slot {
         if self.flip(bug, false, buggy != correct) {
             buggy
         } else {

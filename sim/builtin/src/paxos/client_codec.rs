@@ -7,10 +7,14 @@
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::{CLUSTER_ID, ClientCodec, ClientReply, Refusal, Session};
+use synod_adapter::reads::ReadMode;
+use synod_engine::codec::read::{decode_read, encode_read};
 use synod_engine::codec::request::{decode_reply, decode_request, encode_request};
-use synod_engine::ids::{ClusterId, Sequence, SessionId};
+use synod_engine::ids::{ClusterId, Sequence, SessionId, Slot};
 use synod_engine::key_value::{Operation, OperationResult};
 use synod_engine::message::{Outcome, Request, RequestId};
+use synod_engine::read::{Freshness, ReadRequest};
+use synod_engine::time::Span;
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 use synod_port::files::Bytes;
 
@@ -47,7 +51,7 @@ impl ClientCodec for KeyValueCodec {
             matches!(call.action, Action::Get) && !sequence.is_multiple_of(LOGGED_READ_EVERY);
         let request = if confirmed {
             Request::Read {
-                nonce: READ_FLAG | session.0 << SEQUENCE_BITS | sequence,
+                nonce: read_nonce(session, sequence),
                 operation,
             }
         } else {
@@ -68,6 +72,29 @@ impl ClientCodec for KeyValueCodec {
             ClusterId(CLUSTER_ID),
             &request,
         )
+    }
+
+    fn replica_read(
+        &self,
+        session: Session,
+        sequence: u64,
+        key: &[u8],
+        mode: ReadMode,
+    ) -> Option<Bytes> {
+        let (freshness, position) = match mode {
+            ReadMode::Linearizable => (Freshness::Linearizable, 0),
+            ReadMode::AtOrAfter(position) => (Freshness::Any, position),
+            ReadMode::Within(bound) => (Freshness::Within(Span(bound.0)), 0),
+            _ => return None,
+        };
+        let mut operation = Vec::with_capacity(64);
+        Operation::Get { key }.encode(&mut operation);
+        let read = ReadRequest::new(read_nonce(session, sequence), freshness, operation.into());
+        Some(encode_read(
+            &mut Vec::with_capacity(FRAME_CAPACITY),
+            ClusterId(CLUSTER_ID),
+            &read.at_or_after(Slot(position)),
+        ))
     }
 
     fn reply(&self, bytes: &[u8]) -> Option<ClientReply> {
@@ -120,7 +147,10 @@ impl ClientCodec for KeyValueCodec {
     }
 
     fn asked(&self, bytes: &[u8]) -> Option<(Session, u64)> {
-        match decode_request(bytes).ok()?.1 {
+        let Ok((_, request)) = decode_request(bytes) else {
+            return decode_read_nonce(decode_read(bytes).ok()?.1.nonce);
+        };
+        match request {
             Request::Register { .. } => None,
             Request::Apply {
                 session, sequence, ..
@@ -128,6 +158,10 @@ impl ClientCodec for KeyValueCodec {
             Request::Read { nonce, .. } => decode_read_nonce(nonce),
         }
     }
+}
+
+const fn read_nonce(session: Session, sequence: u64) -> u64 {
+    READ_FLAG | session.0 << SEQUENCE_BITS | sequence
 }
 
 /// Decodes the session and sequence number from a read's nonce. Returns `None` for other nonces.

@@ -20,6 +20,15 @@ pub(super) fn from_engine_event(event: EngineEvent) -> Option<Event> {
         EngineEvent::StopRecovered(slot) => Event::StopRecovered { slot: slot.0 },
         EngineEvent::StopVoided(slot) => Event::StopVoided { slot: slot.0 },
         EngineEvent::Removed => Event::Removed,
+        EngineEvent::LeaseHeld { ballot, until } => Event::LeaseHeld {
+            ballot: super::ballot_pair(ballot),
+            until: until.0,
+        },
+        EngineEvent::LeaseEnded => Event::LeaseEnded,
+        EngineEvent::LeaseRead => Event::LeaseRead,
+        EngineEvent::PromiseWithheld(ballot) => Event::PromiseWithheld {
+            ballot: super::ballot_pair(ballot),
+        },
         _ => return None,
     })
 }

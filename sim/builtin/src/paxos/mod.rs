@@ -10,6 +10,7 @@ pub mod reader;
 
 use std::ops::RangeInclusive;
 
+use synod_adapter::assumptions::Clocks;
 use synod_adapter::event::Event;
 use synod_adapter::fact::{Fact, value_hash};
 use synod_adapter::ids::{Client, Node};
@@ -18,8 +19,10 @@ use synod_adapter::process::{
     BugInfo, ClientCodec, FactLevel, Input, Now, Output, ProbeLevel, Process, Reader, Setup,
     Subject,
 };
+use synod_adapter::settings::EngineSettings;
 use synod_engine::bugs::Bug;
 use synod_engine::config::Config;
+use synod_engine::drift::DriftBound;
 use synod_engine::fact::Fact as EngineFact;
 use synod_engine::ids::{Ballot, ClientAddr, ClusterId, NodeId};
 use synod_engine::io;
@@ -79,7 +82,7 @@ impl Subject for Synod {
         node: Node,
         deployment: &Deployment,
     ) -> Box<dyn Process> {
-        let (config, options) = (config(setup, node, deployment), options(deployment));
+        let (config, options) = (config(setup, node, deployment), options(setup, deployment));
         let bug = setup.bug.as_deref().and_then(Bug::named);
         // Each probe type instantiates the engine again, so only two types are used.
         match (setup.probe, bug) {
@@ -124,6 +127,17 @@ impl Subject for Synod {
     }
 
     fn snapshots_when_asked(&self) -> bool {
+        true
+    }
+
+    fn clocks_for(&self, settings: &EngineSettings) -> Clocks {
+        Clocks {
+            drift: settings.reads.max_drift,
+            wall: None,
+        }
+    }
+
+    fn has_leases(&self) -> bool {
         true
     }
 
@@ -180,11 +194,15 @@ fn default_deployment(setup: &Setup) -> Deployment {
     )
 }
 
-fn options(deployment: &Deployment) -> Options {
+fn options(setup: &Setup, deployment: &Deployment) -> Options {
     if deployment.version == u32::from(ClusterVersion::FIRST.0) {
         return Options::first_version();
     }
-    Options::default()
+    let mut options = Options::default();
+    let reads = setup.knobs.reads;
+    options.max_drift = reads.max_drift.and_then(DriftBound::from_ppm);
+    options.lease = reads.lease.map(|lease| Span(lease.0));
+    options
 }
 
 fn config(setup: &Setup, node: Node, deployment: &Deployment) -> Config {

@@ -17,11 +17,15 @@ use crate::checkers::convergence::ConvergenceChecker;
 use crate::checkers::durability::DurabilityChecker;
 use crate::checkers::exactly_once::ExactlyOnceChecker;
 use crate::checkers::filter::{CheckFilter, FENCING_AUDIT, LAST_QUORUM_AUDIT};
+use crate::checkers::lease::LeaseChecker;
 use crate::checkers::log_order::LogOrderChecker;
 use crate::checkers::prefix::PrefixChecker;
 use crate::checkers::progress::ProgressChecker;
 use crate::checkers::promises::PromiseChecker;
 use crate::checkers::proposals::ProposalChecker;
+use crate::checkers::read_position::ReadPositionChecker;
+use crate::checkers::read_prefix::ReadPrefixChecker;
+use crate::checkers::read_staleness::ReadStalenessChecker;
 use crate::checkers::reference_model::{self, ReferenceModel};
 use crate::checkers::registry::{MODEL_BIT, Violation, checkers, to_violation};
 use crate::checkers::reply_consistency::ReplyConsistencyChecker;
@@ -63,11 +67,15 @@ checkers! {
     convergence: ConvergenceChecker,
     durability: DurabilityChecker,
     exactly_once: ExactlyOnceChecker,
+    lease: LeaseChecker,
     log_order: LogOrderChecker,
     prefix: PrefixChecker,
     progress: ProgressChecker,
     promises: PromiseChecker,
     proposals: ProposalChecker,
+    read_position: ReadPositionChecker,
+    read_prefix: ReadPrefixChecker,
+    read_staleness: ReadStalenessChecker,
     session_order: SessionOrderChecker,
     stability: StabilityChecker,
 }

@@ -18,6 +18,7 @@ use synod_port::files::DiskError;
 use crate::trace::event::{Event, Outcome, Stamp};
 use crate::trace::names::{OperationNames, completion, describe_call};
 use crate::trace::notice::Notice;
+use crate::trace::notice_line::NoticeLine;
 use crate::trace::observer::Observer;
 use crate::trace::pretty::{Pretty, unnamed_value};
 use crate::trace::replica_summary::ReplicaSummaries;
@@ -211,14 +212,9 @@ impl fmt::Debug for EventLogRecorder {
 
 impl Observer for EventLogRecorder {
     fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
-        if let Notice::Engine { node, event } = notice {
-            self.about = LineTags {
-                nodes: vec![node.to_string()],
-                slots: event.slot().map(|slot| (slot, slot)),
-                kind: Some(event.kind().to_owned()),
-                ..LineTags::default()
-            };
-            self.push_line(LogDepth::Story, stamp, format_args!("{node} {event}"));
+        if let Some(line) = NoticeLine::of(stamp, notice) {
+            self.about = line.tags;
+            self.push_line(line.depth, stamp, format_args!("{}", line.text));
         }
         ControlFlow::Continue(())
     }

@@ -1,9 +1,12 @@
 //! Observations beyond [`Event`](super::event::Event), which cannot gain variants.
 
 use synod_adapter::event::Event as EngineEvent;
+use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::Node;
+use synod_adapter::time::Instant;
 
 use crate::checkers::signal::SignalMask;
+use crate::trace::weak_read::WeakRead;
 
 /// An observation that the simulator passes to
 /// [`Observer::on_notice`](super::observer::Observer::on_notice).
@@ -17,6 +20,22 @@ pub enum Notice<'a> {
         /// The instrumentation event.
         event: &'a EngineEvent,
     },
+    /// The end of a replica's lease has changed: the replica reported a new end, gave up the lease or
+    /// stopped, or the rate of its clock changed.
+    Lease {
+        /// The replica.
+        node: Node,
+        /// The ballot at which the replica leads.
+        ballot: BallotPair,
+        /// The true time at which the lease ends, if the clock keeps its rate.
+        until: Instant,
+        /// Whether the replica held a lease until now.
+        was_held: bool,
+    },
+    /// The workload has reads that are not linearizable. This precedes all operations.
+    ExpectsWeakReads,
+    /// A client received a reply to a read that is not linearizable. Such a read has no other events.
+    WeakRead(&'a WeakRead),
     /// The run can change its membership, and these replicas are the first voters. Every other
     /// machine holds a new member. This precedes all events. Without it, all replicas are voters
     /// for the whole run.
@@ -39,7 +58,10 @@ impl Notice<'_> {
     #[inline]
     #[must_use]
     pub const fn kind(&self) -> SignalMask {
-        SignalMask::NOTICES
+        match self {
+            Self::ExpectsWeakReads | Self::WeakRead(_) => SignalMask::CLIENTS,
+            _ => SignalMask::NOTICES,
+        }
     }
 
     /// Returns whether the notice has a line in the event log, and so uses up an event number.
@@ -48,7 +70,7 @@ impl Notice<'_> {
     pub const fn is_logged(&self) -> bool {
         !matches!(
             self,
-            Self::Founded(_) | Self::Formatted { .. } | Self::Reported(_)
+            Self::ExpectsWeakReads | Self::Founded(_) | Self::Formatted { .. } | Self::Reported(_)
         )
     }
 }

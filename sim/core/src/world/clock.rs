@@ -99,6 +99,19 @@ impl Clock {
         Instant(self.anchor.0.saturating_add(elapsed))
     }
 
+    /// Returns the true time, from `now` on, at which the monotonic clock reads at least `mono` if
+    /// nothing changes its rate. A stopped clock never gets there.
+    #[must_use]
+    pub fn reaches(&self, now: Instant, mono: u64) -> Instant {
+        if self.now(now).mono >= mono {
+            now
+        } else if self.stopped {
+            Instant(u64::MAX)
+        } else {
+            self.true_time(mono)
+        }
+    }
+
     /// Stops both clocks at `at`, unless the engine assumes bounded drift.
     pub fn stop(&mut self, at: Instant) {
         if self.keeps.drift.is_some() {

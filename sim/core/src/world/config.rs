@@ -131,12 +131,16 @@ impl RunConfig {
         if self.plan.network.beyond_contract {
             FaultModel::default()
         } else {
-            FaultModel::of(self.subject)
+            self.declared_assumptions()
         }
     }
 
     /// Returns whether faults may violate an assumption that the engine declares.
     pub fn exceeds_fault_model(&self) -> bool {
-        self.plan.network.beyond_contract && FaultModel::of(self.subject) != FaultModel::default()
+        self.plan.network.beyond_contract && self.declared_assumptions() != FaultModel::default()
+    }
+
+    fn declared_assumptions(&self) -> FaultModel {
+        FaultModel::of_run(self.subject, &self.setup.knobs)
     }
 }

@@ -146,6 +146,20 @@ counted! {
         Elected = "elected",
         /// A deposed replica still acted as leader while the leader of a higher ballot was running.
         TwoLeadersAlive = "two-leaders-alive",
+        /// A replica other than the leader served a linearizable read.
+        FollowerRead = "follower-read",
+        /// A read at a log position or with a staleness bound missed an operation that had completed.
+        StaleRead = "stale-read",
+        /// A leader relied on its lease to serve a read.
+        LeaseRead = "lease-read",
+        /// A leader gave up its lease before it had expired.
+        LeaseReleased = "lease-released",
+        /// A leader gave up its lease as it proposed a membership change.
+        LeaseReleasedForChange = "lease-released-for-change",
+        /// A replica withheld its promise from a candidate while another replica held a lease.
+        PrepareDuringLease = "prepare-during-lease",
+        /// A replica became ready after a restart while another replica held a lease.
+        RestartDuringLease = "restart-during-lease",
         /// The receiver of a `transfer` became leader within the minimum election timeout.
         LeadershipTransferred = "leadership-transferred",
         /// The engine reported that a membership change is complete.
@@ -217,6 +231,13 @@ impl Milestone {
             Self::LeaderChanged | Self::Elected | Self::TwoLeadersAlive => subject.has_leader(),
             Self::Campaigned => subject.has_leader() && subject.reader().is_some(),
             Self::LeadershipTransferred => subject.transfers_leadership(),
+            Self::LeaseRead
+            | Self::LeaseReleased
+            | Self::LeaseReleasedForChange
+            | Self::PrepareDuringLease
+            | Self::RestartDuringLease => {
+                subject.has_leases() && subject.tells_facts() == FactLevel::All
+            }
             Self::SessionReopened => subject.dialect().register(0).is_some(),
             _ => !self.is_seen_in_facts() || subject.tells_facts() == FactLevel::All,
         }
@@ -234,6 +255,11 @@ impl Milestone {
                 | Self::RepairedAcrossChange
                 | Self::InstalledBeforeVotes
                 | Self::FellBack
+                | Self::LeaseRead
+                | Self::LeaseReleased
+                | Self::LeaseReleasedForChange
+                | Self::PrepareDuringLease
+                | Self::RestartDuringLease
                 | Self::TransferResumed
                 | Self::DamageFound
                 | Self::Repaired

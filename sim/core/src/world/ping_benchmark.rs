@@ -79,6 +79,7 @@ pub fn plan(seed: u64) -> Plan {
             patience: Span::from_secs(1),
             duplicate: 0,
             abandon: 0,
+            reads: Default::default(),
             value_size: 0,
         },
         script: Vec::new(),

@@ -7,6 +7,7 @@ use crate::constants::VERSION_MAX;
 use crate::fault::NonCoreFault;
 use crate::key_types::{Table, UnitInfo, ValueKind, keys, keywords};
 use crate::names::NameCategory;
+use crate::reads::LeaderReads;
 use crate::select::CLIENTS_MAX;
 use crate::units::{Drift, Offset, Pace};
 use crate::workload::OPERATIONS_MAX;
@@ -119,6 +120,32 @@ pub static ENGINE: Table = Table::new(
         ///
         /// Default: `"0s"`
         "scrub": TIME, bounded(0, HOUR, "write at most 1h, or 0s to disable scrubbing");
+
+        /// How a leader makes sure that it still leads when it serves a read.
+        ///
+        /// - `index`: It asks a quorum, which needs no clock.
+        /// - `lease`: It holds a leader lease, which needs `max-drift`.
+        ///
+        /// Default: `"index"`
+        "reads": ValueKind::Words(keywords!(LeaderReads));
+
+        /// The length of a leader lease. Capped at twice the maximum election timeout.
+        ///
+        /// Default: the minimum election timeout
+        "lease": TIME, bounded(MS, HOUR, "a lease lasts 1ms to 1h");
+
+        /// The length of a leader lease after a replica has restarted, or `"0s"` to turn its leases
+        /// off. Simulates a configuration change between two starts.
+        ///
+        /// Default: the value of `lease`
+        "lease-after-restart": TIME, bounded(0, HOUR, "write at most 1h, or 0s to turn leases off");
+
+        /// The bound on a clock's rate error that the engine may rely on, for leases and for reads
+        /// with a staleness bound. If the engine declares the bound, a larger `clock.drift` or
+        /// `clock-drift` is reduced to it, and clocks keep running while a machine is suspended.
+        ///
+        /// Default: `"1%"` with leases, and otherwise no bound
+        "max-drift": RATE, bounded(0, 500_000, "a drift bound is at most 50%");
     },
 );
 
@@ -258,6 +285,16 @@ pub static WORKLOAD: Table = Table::new(
         /// Default: `{ get = 4, put = 3, append = 2, cas = 1 }`
         "mix": ValueKind::Table(&MIX);
 
+        /// The relative weights of the ways in which the workload performs a get.
+        ///
+        /// Default: `{ leader = 1 }`
+        "read-mix": ValueKind::Table(&READ_MIX);
+
+        /// The bound of the `stale` gets of `read-mix`.
+        ///
+        /// Default: `"100ms"`
+        "staleness": TIME;
+
         /// The number of requests that each client has in flight at once. Ignored in an open loop.
         ///
         /// Default: `1`
@@ -338,6 +375,32 @@ static MIX: Table = Table::new(
         ///
         /// Default: `0`
         "delete": ValueKind::Whole, bounded(0, 65_535, WEIGHT_HELP);
+    },
+);
+
+static READ_MIX: Table = Table::new(
+    "a way to perform a get",
+    keys! {
+        /// The weight of linearizable gets that the leader serves.
+        ///
+        /// Default: `0`
+        "leader": ValueKind::Whole, bounded(0, 65_535, WEIGHT_HELP);
+
+        /// The weight of linearizable gets that a random replica serves.
+        ///
+        /// Default: `0`
+        "follower": ValueKind::Whole, bounded(0, 65_535, WEIGHT_HELP);
+
+        /// The weight of gets at a random replica that must see the highest log position that any
+        /// client has been told.
+        ///
+        /// Default: `0`
+        "position": ValueKind::Whole, bounded(0, 65_535, WEIGHT_HELP);
+
+        /// The weight of gets at a random replica that may be stale by `staleness`.
+        ///
+        /// Default: `0`
+        "stale": ValueKind::Whole, bounded(0, 65_535, WEIGHT_HELP);
     },
 );
 

@@ -6,6 +6,7 @@ mod length;
 mod matrix;
 mod names;
 mod overrides;
+mod reads;
 mod selectors;
 mod subject;
 mod values;

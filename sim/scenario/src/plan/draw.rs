@@ -22,6 +22,7 @@ use crate::plan::{
     ExpectedOutcome, Heal, HealScope, Network, OperationMix, Plan, RunLimits, Step, TimedFault,
     Verb, When, Workload, timeline,
 };
+use crate::reads;
 use crate::step_form::HealScopeForm;
 use crate::units::{Count, Size, Unit};
 use crate::value::{Choice, DistributionForm, PerReplica, Ranged};
@@ -251,6 +252,7 @@ fn engine_settings(scenario: &Scenario, dice: &mut PlanRng) -> EngineSettings {
             dice,
         ),
         scrub: draw_span(&engine.scrub, PlanKey::Scrub, defaults.scrub, dice),
+        reads: reads::draw_settings(engine, election_timeout, dice),
         block: draw_u32(&scenario.disk.block, PlanKey::Block, 512, dice).next_power_of_two(),
         election_timeout,
         heartbeat,
@@ -398,6 +400,7 @@ fn workload(scenario: &Scenario, heal: Instant, dice: &mut PlanRng) -> Workload 
         keys: u16::try_from(keys(&form.keys, dice)).expect("a validated key count fits in a u16"),
         hot: draw_u32(&form.hot, PlanKey::Hot, 0, dice),
         mix: mix(form.mix.as_ref().map(|mix| *mix.get_ref()), dice),
+        reads: reads::draw_workload(form, dice),
         pipeline,
         think,
         open,

@@ -14,7 +14,7 @@ mod entries;
 pub(crate) mod faults;
 pub mod reproducer;
 mod reproducer_steps;
-mod reproducer_values;
+pub(crate) mod reproducer_values;
 pub(crate) mod rng;
 pub mod run_length;
 #[doc(hidden)]
@@ -32,6 +32,7 @@ use crate::choices::crash_point::CrashPoint;
 use crate::choices::overrides::Override;
 use crate::choices::{Branch, Strategy};
 use crate::fault::{Fault, FaultBudget, NonCoreFault, ReplicaTarget, Trigger};
+use crate::reads::ReadWorkload;
 
 pub use entries::EntryDraw;
 
@@ -304,6 +305,8 @@ pub struct Workload {
     pub hot: u32,
     /// The relative frequency of each kind of operation.
     pub mix: OperationMix,
+    /// How gets are performed.
+    pub reads: ReadWorkload,
     /// The number of concurrent requests per client. Each is a separate process in the history.
     pub pipeline: u8,
     /// In a closed loop, the pause between a reply and the next request. In an open loop, the time
@@ -533,7 +536,7 @@ impl Heal {
     /// Returns the default for [`Heal::first_answer_within`]: `4 * (waits + 4 * hop)`.
     ///
     /// - `waits` is the maximum election timeout, plus the client's attempt timeout, plus the batch
-    ///   delay.
+    ///   delay, plus the longest lease.
     /// - `hop` is the maximum time to deliver a full message, plus the longer of the slowest fsync
     ///   and two of the slowest writes.
     ///
@@ -552,6 +555,7 @@ impl Heal {
         let disk = disk.sync.longest().0.max(2 * disk.access.longest().0);
         let hop = network.latency.longest().0 + transfer + disk;
         let waits = knobs.election_timeout.1.0 + workload.attempt_timeout.0 + knobs.batch_delay.0;
+        let waits = waits + knobs.reads.longest_lease().0;
         Span(4 * (waits + 4 * hop))
     }
 }

@@ -21,6 +21,7 @@ use crate::plan::reproducer_values::{
     distribution, join, nodes, quoted, span, time, unit, unquoted_span, word,
 };
 use crate::plan::{Plan, TimedFault};
+use crate::reads;
 use crate::units::{Drift, Offset, Rate, Size};
 
 /// Returns the reproducer of a plan, with a generated `title` and `why`.
@@ -250,6 +251,7 @@ fn write_settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
         let bytes = unit::<Size>(knobs.snapshot_bytes.into());
         writeln!(out, "snapshot-bytes = {bytes}")?;
     }
+    reads::write_settings(out, &knobs.reads)?;
     if knobs.scrub.0 > 0 {
         writeln!(out, "scrub = {}", span(knobs.scrub))?;
     }
@@ -347,6 +349,7 @@ fn write_workload(out: &mut String, plan: &Plan) -> std::fmt::Result {
     let weights = weights.into_iter().filter(|(_, weight)| *weight > 0);
     let weights = weights.map(|(kind, weight)| format!("{kind} = {weight}"));
     writeln!(out, "mix = {{ {} }}", join(weights))?;
+    reads::write_workload(out, &workload.reads)?;
     writeln!(
         out,
         "pipeline = {}\nthink = {}\nopen = {}",

@@ -8,15 +8,15 @@ use crate::plan::Distribution;
 use crate::units::{Time, Unit, show};
 use crate::value::{Keyword, name};
 
-pub(super) fn nodes(list: &[Node]) -> String {
+pub(crate) fn nodes(list: &[Node]) -> String {
     format!("[{}]", join(list.iter().map(|node| format!("\"{node}\""))))
 }
 
-pub(super) fn word<T: Keyword + PartialEq>(word: T) -> String {
+pub(crate) fn word<T: Keyword + PartialEq>(word: T) -> String {
     format!("\"{}\"", name(word))
 }
 
-pub(super) fn distribution(distribution: Distribution) -> String {
+pub(crate) fn distribution(distribution: Distribution) -> String {
     match distribution {
         Distribution::Constant(value) => span(value),
         Distribution::Uniform(min, max) => format!(
@@ -32,35 +32,35 @@ pub(super) fn distribution(distribution: Distribution) -> String {
     }
 }
 
-pub(super) fn unquoted_span(span: Span) -> String {
+pub(crate) fn unquoted_span(span: Span) -> String {
     show::<Time>(i64::try_from(span.0).unwrap_or(i64::MAX))
 }
 
-pub(super) fn span(span: Span) -> String {
+pub(crate) fn span(span: Span) -> String {
     format!("\"{}\"", unquoted_span(span))
 }
 
-pub(super) fn time(at: Instant) -> String {
+pub(crate) fn time(at: Instant) -> String {
     span(Span(at.0))
 }
 
-pub(super) fn unit<U: Unit>(value: i64) -> String {
+pub(crate) fn unit<U: Unit>(value: i64) -> String {
     format!("\"{}\"", show::<U>(value))
 }
 
 /// Formats a TOML basic string. It stays on one line, because the shrinker edits reproducers line
 /// by line.
-pub(super) fn quoted(text: &str) -> String {
+pub(crate) fn quoted(text: &str) -> String {
     // TOML has all of JSON's escapes, and requires one for DEL too.
     serde_json::Value::from(text)
         .to_string()
         .replace('\x7f', "\\u007f")
 }
 
-pub(super) fn text(text: &Text) -> String {
+pub(crate) fn text(text: &Text) -> String {
     quoted(&String::from_utf8_lossy(text))
 }
 
-pub(super) fn join(parts: impl Iterator<Item = String>) -> String {
+pub(crate) fn join(parts: impl Iterator<Item = String>) -> String {
     parts.collect::<Vec<_>>().join(", ")
 }

@@ -78,6 +78,11 @@ pub enum PlanKey {
     FirstAnswerWithin = 60,
     Sticky = 61,
     Hot = 62,
+    Reads = 120,
+    Lease = 121,
+    LeaseAfterRestart = 122,
+    MaxDrift = 123,
+    Staleness = 124,
     /// Whether swarm testing omits a fault. The ordinal is the fault's position in the file.
     Swarm = 63,
     /// Whether swarm testing omits a kind of operation. The ordinal is the kind.

@@ -61,6 +61,7 @@ pub fn plan(replicas: u8) -> Plan {
             patience: Span::from_secs(2),
             duplicate: 0,
             abandon: 0,
+            reads: Default::default(),
             value_size: 0,
         },
         script: Vec::new(),

@@ -107,9 +107,11 @@ impl Clients {
         let session = state.open().expect("attempts need an open session");
         let ended_below = state.ended_below();
         let request = &mut state.requests[index];
-        let bytes = self
-            .dialect
-            .request(session, request.sequence, ended_below, &request.call);
+        let (dialect, sequence, call) = (self.dialect, request.sequence, &request.call);
+        let read = request.read_mode;
+        let bytes = read
+            .and_then(|mode| dialect.replica_read(session, sequence, &call.key, mode))
+            .unwrap_or_else(|| dialect.request(session, sequence, ended_below, call));
         let port = ctx.client_port(client);
         request.copied |= network.send(ctx, port, 0, target.into(), bytes.clone()) == Sent::Twice;
         if is_first && request.duplicate && ctx.replicas > 1 {
@@ -124,7 +126,7 @@ impl Clients {
     /// Returns the replica for the next attempt of the request at `index`.
     ///
     /// A redirect takes precedence. A first attempt goes to the home replica of a sticky client, or
-    /// to the replica that responded last. Any other attempt avoids the previous replica.
+    /// to the replica that responded last, unless any replica may serve it. Any other attempt avoids the previous replica.
     fn choose_target(&mut self, ctx: &mut Context<'_>, client: u16, index: usize) -> Node {
         let state = &mut self.each[usize::from(client)];
         let request = &mut state.requests[index];
@@ -142,7 +144,7 @@ impl Clients {
         if request.attempts == 0 {
             let is_sticky = is_workload && client < self.workload.sticky;
             let home = is_sticky.then(|| Node(u8::try_from(client % ctx.replicas).unwrap_or(0)));
-            let preferred = home.or(state.favourite);
+            let preferred = home.or(state.favourite.filter(|_| request.read_mode.is_none()));
             return preferred.unwrap_or_else(|| {
                 other_than(ctx, label(Topic::Target), None, order, self.unlisted)
             });
@@ -168,6 +170,10 @@ impl Clients {
         request.sequence = state.sequence;
         request.since = ctx.stamp();
         state.sequence += 1;
+        if let Some(mode) = request.weak_mode() {
+            ctx.mix_digest(DigestTag::Invoked, client.into(), request.process.into());
+            return self.weak_reads.on_invoked(state.number, request, mode);
+        }
         self.invoked += 1;
         self.service.on_invoke(ctx.now);
         ctx.mix_digest(DigestTag::Invoked, client.into(), request.process.into());

@@ -10,6 +10,7 @@
 
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::process::Session;
+use synod_adapter::reads::ReadMode;
 use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::{Outcome, Stamp};
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
@@ -86,6 +87,8 @@ pub(crate) struct Request {
     /// The request's process in the history.
     pub process: u32,
     pub call: Call,
+    /// The guarantee of a get that any replica may serve.
+    pub read_mode: Option<ReadMode>,
     /// The session. Set at the first attempt, as are `sequence` and `since`.
     pub session: Session,
     /// The sequence number within the session.
@@ -126,6 +129,7 @@ impl Request {
             purpose: spec.purpose,
             process,
             call: spec.call,
+            read_mode: None,
             session: Session(0),
             sequence: 0,
             since: Stamp {
@@ -147,6 +151,11 @@ impl Request {
             on_refusal: spec.on_refusal,
             sent: None,
         }
+    }
+
+    /// Returns the mode of a get that is not linearizable, and so stays out of the history.
+    pub fn weak_mode(&self) -> Option<ReadMode> {
+        self.read_mode.filter(|it| *it != ReadMode::Linearizable)
     }
 
     /// Returns whether exactly one copy of the request was sent, so at most one reply can follow.

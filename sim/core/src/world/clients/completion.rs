@@ -61,12 +61,13 @@ impl Clients {
 
     /// Ends a request that is no longer in the list of open requests.
     fn end(&mut self, ctx: &mut Context<'_>, client: u16, request: Request, outcome: Outcome) {
-        let was_sent = request.attempts > 0;
-        if was_sent {
+        let is_weak_read = request.weak_mode().is_some();
+        let is_in_history = request.attempts > 0 && !is_weak_read;
+        if is_in_history {
             self.record_return(ctx, client, &request, &outcome);
         }
         let state = &mut self.each[usize::from(client)];
-        if was_sent && outcome == Outcome::Unknown {
+        if is_in_history && outcome == Outcome::Unknown {
             // The operation may still take effect, so its history process is never reused.
             ctx.count_milestone(Milestone::UnknownOutcome);
             state.past.push(request.to_ended(None));
@@ -77,10 +78,10 @@ impl Clients {
             if let Some(key) = self.keys.index(&request.call.key) {
                 state.remember_value(key, &request.call.action, result);
             }
-            if !request.was_sent_once() && request.call.action == Action::Get {
+            if is_in_history && !request.was_sent_once() && request.call.action == Action::Get {
                 state.past.push(request.to_ended(Some(result)));
             }
-            self.acknowledged += 1;
+            self.acknowledged += u64::from(is_in_history);
             if request.purpose == Purpose::Workload {
                 self.by_kind[request.call.action.kind()].answered += 1;
             }

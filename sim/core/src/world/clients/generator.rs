@@ -2,11 +2,13 @@
 
 use synod_adapter::ids::Client;
 use synod_adapter::time::Span;
+use synod_check::trace::notice::Notice;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 use synod_scenario::plan::Workload;
 
 use super::Clients;
 use super::client::{OnRefusal, Purpose, Request, RequestParameters};
+use super::workload::Kind;
 use crate::world::context::Context;
 
 /// The most requests that a client of an open-loop workload has open at once.
@@ -19,6 +21,9 @@ impl Clients {
     /// Starts the workload by scheduling the first request in each lane of each client.
     pub fn begin(&mut self, ctx: &mut Context<'_>) {
         self.working = self.workload.operations > 0;
+        if self.workload.reads.mix.has_weak_reads() {
+            ctx.notify(&Notice::ExpectsWeakReads);
+        }
         let lanes = if self.workload.open {
             1
         } else {
@@ -86,6 +91,7 @@ impl Clients {
         let second = choices.draw(label(Topic::Second), 1 << 32);
         let audit = choices.draw(label(Topic::Audit), 1 << 32);
 
+        let read_mode = self.draw_read_mode(choices, client);
         let process = self.process(client);
         self.values += 1;
         self.begun += 1;
@@ -98,6 +104,7 @@ impl Clients {
             on_refusal,
         };
         Some(Request {
+            read_mode: read_mode.filter(|_| drawn.kind == Kind::Get),
             duplicate: drawn.duplicate,
             second,
             abandon: drawn.abandon,

@@ -5,6 +5,7 @@ pub(super) mod checks;
 pub(super) mod client;
 mod completion;
 mod generator;
+mod replica_reads;
 mod replies;
 mod service;
 pub(super) mod workload;
@@ -20,7 +21,8 @@ use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 use synod_scenario::plan::Workload;
 
 use self::client::{ClientState, Finished, OnRefusal, Purpose, Request, RequestParameters};
-pub(super) use self::replies::Acknowledgement;
+use self::replica_reads::WeakReads;
+pub(super) use self::replies::{Acknowledgement, Completion};
 use self::service::ServiceStats;
 use self::workload::Keys;
 use super::config::RunConfig;
@@ -68,6 +70,7 @@ pub(super) struct Clients {
     /// The counter that makes every written value unique.
     values: u32,
     pub service: ServiceStats,
+    weak_reads: WeakReads,
     /// Finished requests of the script and of checks, until they are handed to their owners.
     pub finished: Vec<Finished>,
 }
@@ -94,6 +97,7 @@ impl Clients {
             reread: 0,
             values: 0,
             service: ServiceStats::default(),
+            weak_reads: WeakReads::default(),
             finished: Vec::new(),
         }
     }

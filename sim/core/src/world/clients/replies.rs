@@ -36,6 +36,18 @@ pub(crate) enum Acknowledgement {
     Sampled,
 }
 
+/// The kind of open request that a reply has completed successfully.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Completion {
+    None,
+    /// A registration or an operation, which a protocol with a leader serves there.
+    AtLeader,
+    /// A linearizable read that any replica may serve.
+    ReplicaRead,
+    /// A read that is not linearizable.
+    WeakRead,
+}
+
 impl Clients {
     /// Records a reply at the time that a replica sends it. For audits, the first acknowledgement
     /// of a request counts from this time, even if it never arrives.
@@ -52,7 +64,8 @@ impl Clients {
         let state = &mut self.each[usize::from(client)];
         let index = state.find(session, sequence);
         let request = index.map(|index| &mut state.requests[index]);
-        let Some(request) = request.filter(|request| request.sent.is_none()) else {
+        let Some(request) = request.filter(|it| it.sent.is_none() && it.weak_mode().is_none())
+        else {
             return Acknowledgement::Ineligible;
         };
         request.sent = Some(Outcome::Ok { result, place });
@@ -87,8 +100,7 @@ impl Clients {
         in_flight
     }
 
-    /// Handles a reply that arrives at `client`. Returns whether it successfully completes an open
-    /// request or registration.
+    /// Handles a reply that arrives at `client`. Returns what it successfully completes.
     pub fn on_reply(
         &mut self,
         ctx: &mut Context<'_>,
@@ -96,11 +108,15 @@ impl Clients {
         client: u16,
         from: Node,
         bytes: &[u8],
-    ) -> bool {
+    ) -> Completion {
         let completed = match self.dialect.reply(bytes) {
-            None => false,
+            None => Completion::None,
             Some(ClientReply::Registered { nonce, session }) => {
-                self.on_registered(ctx, client, from, nonce, session)
+                if self.on_registered(ctx, client, from, nonce, session) {
+                    Completion::AtLeader
+                } else {
+                    Completion::None
+                }
             }
             Some(ClientReply::Done {
                 session,
@@ -118,10 +134,10 @@ impl Clients {
             }) => {
                 self.on_refused(ctx, client, from, RequestId { session, sequence }, refusal);
                 self.work(ctx, network, client);
-                false
+                Completion::None
             }
         };
-        if completed {
+        if completed != Completion::None {
             self.work(ctx, network, client);
         }
         completed
@@ -150,7 +166,7 @@ impl Clients {
         true
     }
 
-    /// Handles an acknowledgement. Returns whether its request was still open.
+    /// Handles an acknowledgement, which completes its request if that is still open.
     fn on_done(
         &mut self,
         ctx: &mut Context<'_>,
@@ -158,21 +174,32 @@ impl Clients {
         from: Node,
         id: RequestId,
         outcome: Outcome,
-    ) -> bool {
+    ) -> Completion {
         let state = &mut self.each[usize::from(client)];
-        ctx.emit(&Event::Answered {
-            client: state.number,
-            session: id.session.0,
-            sequence: id.sequence,
-            outcome: &outcome,
-        });
+        let request = (state.number, id.session, id.sequence);
+        let is_weak_read = self.weak_reads.on_reply(ctx, request, from, &outcome);
+        if !is_weak_read {
+            ctx.emit(&Event::Answered {
+                client: state.number,
+                session: id.session.0,
+                sequence: id.sequence,
+                outcome: &outcome,
+            });
+        }
         let Some(index) = state.find(id.session, id.sequence) else {
             self.learn(ctx, client, id, &outcome);
-            return false;
+            return Completion::None;
         };
-        state.favourite = Some(from);
+        let completion = match state.requests[index].read_mode {
+            Some(_) if is_weak_read => Completion::WeakRead,
+            Some(_) => Completion::ReplicaRead,
+            None => {
+                state.favourite = Some(from);
+                Completion::AtLeader
+            }
+        };
         self.end_at(ctx, client, index, outcome);
-        true
+        completion
     }
 
     /// Traces an acknowledgement of a request that has ended, if it tells the checkers something
@@ -299,12 +326,14 @@ impl Clients {
         let is_permanent = refusal == Refusal::Never;
         if request.was_sent_once() && (is_permanent || request.on_refusal == OnRefusal::Fail) {
             ctx.count_milestone(Milestone::DefiniteRefusal);
-            ctx.emit(&Event::Answered {
-                client: state.number,
-                session: request.session.0,
-                sequence: request.sequence,
-                outcome: &Outcome::Fail,
-            });
+            if request.weak_mode().is_none() {
+                ctx.emit(&Event::Answered {
+                    client: state.number,
+                    session: request.session.0,
+                    sequence: request.sequence,
+                    outcome: &Outcome::Fail,
+                });
+            }
             return self.end_at(ctx, client, index, Outcome::Fail);
         }
         if is_permanent {

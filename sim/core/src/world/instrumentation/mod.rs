@@ -1,6 +1,7 @@
 //! Replica state that the engine reports about itself through instrumentation events.
 
 mod accepted_slots;
+mod leases;
 
 use synod_adapter::event::Event;
 use synod_adapter::fact::Fact;
@@ -8,6 +9,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::Subject;
 
 use self::accepted_slots::AcceptedSlots;
+use self::leases::Leases;
 use super::config::RunConfig;
 use super::context::Context;
 use super::counters::Milestone;
@@ -42,6 +44,7 @@ pub(super) struct Instrumentation {
     pub committed: u64,
     /// The number of campaigns that replicas have reported.
     pub campaigns: u64,
+    pub leases: Leases,
     /// Reused for the events of every step. Empty between steps.
     pub buffer: Vec<Fact>,
     /// The same for the events that are not [`Fact`]s.
@@ -59,6 +62,7 @@ impl Instrumentation {
             replicas: vec![ReplicaReport::default(); config.plan.cluster.replicas.into()],
             committed: 0,
             campaigns: 0,
+            leases: Leases::default(),
             buffer: Vec::new(),
             event_buffer: Vec::new(),
         }

@@ -290,6 +290,8 @@ impl DynSimulation<'_> {
     fn set_clock_drift(&mut self, node: Node, ppm: i32) {
         let machine = &mut self.machines[node];
         machine.drifted |= machine.clock.drift(self.ctx.now, ppm);
+        let leases = &mut self.instrumentation.leases;
+        leases.on_clock_change(&mut self.ctx, node, &machine.clock);
         // The deadline now falls at a different true time.
         machine.wakeup = None;
         self.set_timer(node);

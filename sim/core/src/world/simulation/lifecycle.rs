@@ -132,6 +132,7 @@ impl DynSimulation<'_> {
         self.machines.drop_process(node);
         self.machines[node].state = state;
         self.instrumentation.on_process_end(node);
+        self.instrumentation.leases.end(&mut self.ctx, node);
         self.operator.on_process_end(node);
         self.close_sessions_of(node);
     }
@@ -159,6 +160,8 @@ impl DynSimulation<'_> {
         let machine = &mut self.machines[node];
         if machine.state == State::Paused {
             machine.clock.stop(self.ctx.now);
+            let leases = &mut self.instrumentation.leases;
+            leases.on_clock_change(&mut self.ctx, node, &machine.clock);
         }
     }
 
@@ -174,6 +177,8 @@ impl DynSimulation<'_> {
         let machine = &mut self.machines[node];
         machine.state = State::Up;
         machine.clock.resume(self.ctx.now);
+        let leases = &mut self.instrumentation.leases;
+        leases.on_clock_change(&mut self.ctx, node, &machine.clock);
         let fault = machine.paused_by.first().copied();
         machine.paused_by.clear();
 

@@ -34,10 +34,10 @@ use synod_check::trace::notice::Notice;
 use synod_scenario::choices::DecisionSource;
 
 use super::audit_state::AuditState;
-use super::clients::Clients;
 use super::clients::checks::ClientChecks;
 use super::clients::client::Purpose;
 use super::clients::workload::Keys;
+use super::clients::{Clients, Completion};
 use super::config::RunConfig;
 use super::context::{DynObserver, SimContext};
 use super::counters::Milestone;
@@ -284,11 +284,15 @@ impl DynSimulation<'_> {
         let sender = sender.expect("only replicas send to clients");
         let client = packet.to.0 - self.ctx.replicas;
         let (ctx, network) = (&mut self.ctx, &mut self.network);
-        if self
-            .clients
-            .on_reply(ctx, network, client, sender, &packet.bytes)
-        {
-            self.trackers.leaders.answered(sender);
+        let clients = &mut self.clients;
+        match clients.on_reply(ctx, network, client, sender, &packet.bytes) {
+            Completion::None | Completion::WeakRead => {}
+            Completion::AtLeader => self.trackers.leaders.answered(sender),
+            Completion::ReplicaRead => {
+                if self.trackers.leaders.latest() != Some(sender) {
+                    self.ctx.count_milestone(Milestone::FollowerRead);
+                }
+            }
         }
     }
 

@@ -122,6 +122,9 @@ impl DynSimulation<'_> {
         let boot = machine.boot;
         if boot > 1 {
             self.reach_milestone(Milestone::Rejoined, ReleaseEvent::Rejoined, node);
+            if self.instrumentation.leases.is_held(self.ctx.now) {
+                self.ctx.count_milestone(Milestone::RestartDuringLease);
+            }
         }
         self.ctx
             .mix_digest(DigestTag::Ready, node.0.into(), boot.into());

@@ -96,7 +96,12 @@ impl DynSimulation<'_> {
             }
             self.ctx.emit(&Event::Fact { node, fact });
         }
-        for event in &std::mem::take(&mut self.instrumentation.event_buffer) {
+        let events = std::mem::take(&mut self.instrumentation.event_buffer);
+        for event in &events {
+            let (leases, clock) = (&mut self.instrumentation.leases, &self.machines[node].clock);
+            if leases.record(&mut self.ctx, (node, clock), &events, event) {
+                continue;
+            }
             self.instrumentation
                 .record_event(&mut self.ctx, &facts, event);
             self.ctx.notify(&Notice::Engine { node, event });
