@@ -22,6 +22,9 @@ pub enum Event {
     StopVoided(Slot),
     /// The replica learned that it was removed and that the cluster no longer needs it.
     Removed,
+    /// The boot continues from the last commit of a persistent state machine, which has the slots
+    /// below this one.
+    StateResumed(Slot),
     /// The leader holds a lease. This replaces the end that it reported before.
     LeaseHeld {
         /// The leader's ballot.

@@ -106,7 +106,7 @@
 //! | hosting a node | [`node`], [`io`], [`config`], [`options`], [`time`], [`drift`], [`ids`] |
 //! | changing members and versions | [`membership`] |
 //! | operating a cluster | [`status`], [`notification`], [`leadership`] |
-//! | the replicated state | [`state_machine`], [`streaming`] for a large one, and [`key_value`] as a ready-made one |
+//! | the replicated state | [`state_machine`], [`streaming`] for a large one, [`persistent`] for one on disk, and [`key_value`] as a ready-made one |
 //! | writing a client | [`message`], [`read`], [`codec`] |
 //! | the on-disk format and recovery | [`log`] |
 //! | the protocol | [`replica`], [`roles`], [`control`] |
@@ -139,6 +139,7 @@ pub mod node;
 pub mod notification;
 pub mod options;
 pub mod outbox;
+pub mod persistent;
 pub mod probe;
 pub mod quorum;
 pub mod read;

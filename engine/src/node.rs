@@ -19,7 +19,7 @@ use crate::message::Message;
 use crate::options::Options;
 use crate::probe::Probe;
 use crate::recovered::Recovered;
-use crate::replica::Replica;
+use crate::replica::{Persistence, Replica};
 use crate::rng::TimeoutRng;
 use crate::roles::executor::snapshot_loader::SnapshotLoader;
 use crate::snapshot::SnapshotId;
@@ -73,6 +73,8 @@ pub struct Node<M: StreamingStateMachine, P: Probe> {
     /// The state machine and the probe, until recovery has finished and the replica takes them.
     before_recovery: Option<(M, P)>,
     replica: Option<Replica<M, P, M::Checkpoint>>,
+    /// Set for a persistent state machine, until the replica takes it.
+    persistence: Option<Box<Persistence<M, M::Checkpoint>>>,
     /// Receives the snapshot that recovery is reading.
     loader: SnapshotLoader<M>,
     /// `None` until [`Input::Boot`].
@@ -130,6 +132,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             options,
             before_recovery: Some((machine, probe)),
             replica: None,
+            persistence: None,
             loader: SnapshotLoader::default(),
             store: None,
             halted: false,
@@ -170,7 +173,10 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         match input {
             Input::Boot { entropy } if self.store.is_none() => {
                 self.entropy = entropy;
-                let store = Store::boot(&self.config, &mut Disk::new(&mut self.ops, out));
+                let mut store = Store::boot(&self.config, &mut Disk::new(&mut self.ops, out));
+                if let Some(below) = self.read_last_commit() {
+                    store.resume_from(below);
+                }
                 let store = store.with_lease(self.options.lease.unwrap_or_default());
                 let tag = DiskTag::draw(TimeoutRng::new(entropy).word());
                 self.store = Some(store.with_tag(self.options.has_controls().then_some(tag)));
@@ -484,7 +490,14 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         let lease = injected::restart_waits_out_new_lease(lease, replica.probe_mut());
         replica.wait_out_lease(now.mono, lease.unwrap_or_default());
         replica.stream_snapshots();
-        let snapshot = snapshot_io::take_loaded(&mut self.loader, snapshot);
+        let mut snapshot = snapshot_io::take_loaded(&mut self.loader, snapshot);
+        if let Some(persistence) = self.persistence.take() {
+            let resumes = self.store.as_ref().is_some_and(Store::resumes);
+            replica.open_persistent(persistence, resumes, snapshot.is_some());
+            if let Some(snapshot) = snapshot.as_mut().filter(|_| resumes) {
+                snapshot.loader = None;
+            }
+        }
         replica.recover(snapshot, recovered, now.mono, &mut self.effects);
     }
 
@@ -507,6 +520,9 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                     self.halt(halt, out);
                 }
                 return;
+            }
+            if let Some(replica) = &mut self.replica {
+                replica.advance_commit(&mut self.effects);
             }
             if !self.effects.sends.is_empty()
                 || !self.effects.replies.is_empty()
@@ -692,6 +708,7 @@ pub use crate::released::in_node::*;
 mod injected;
 mod operator;
 mod peer_identity;
+mod persistent;
 mod snapshot_io;
 #[cfg(test)]
 mod tests;

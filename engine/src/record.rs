@@ -41,3 +41,13 @@ pub enum Record {
         end: Slot,
     },
 }
+
+/// Returns the commit index according to these records.
+pub(crate) fn logged_commit_index(records: &[Record]) -> Slot {
+    let chosen_below = |record: &Record| match record {
+        Record::ChosenBelow { slot, .. } | Record::Installed { slot } => Some(*slot),
+        Record::Vote { .. } | Record::Learned { .. } => None,
+    };
+    let logged = records.iter().filter_map(chosen_below).max();
+    logged.unwrap_or_default()
+}

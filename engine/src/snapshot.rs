@@ -46,6 +46,14 @@ pub struct SnapshotChunk {
     pub bytes: Bytes,
 }
 
+/// Consecutive bytes of a snapshot's state, as read from its file.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct StateBytes {
+    /// The offset in the state. At 0 a snapshot starts, and supersedes any earlier one.
+    pub at: u64,
+    pub bytes: Vec<u8>,
+}
+
 impl Snapshot {
     /// Creates a snapshot and computes its checksum.
     #[must_use]

@@ -278,6 +278,16 @@ bugs! {
         "learner-apply", "safety-linearizability", "easy",
         "A leader commits a slot after two acknowledgements, regardless of the quorum size.",
         "synthetic (canonical); Jepsen redis-raft class";
+    ApplyBeforeLogDurable = "apply-before-log-durable",
+        "learner-apply", "durability-loss", "medium",
+        "A persistent state machine commits slots before the log holds them durably, and a boot \
+         takes its applied index for the commit index.",
+        "etcd #10508";
+    AppliedIndexNotAtomic = "applied-index-not-atomic",
+        "learner-apply", "safety-linearizability", "medium",
+        "A persistent state machine commits its state and its applied index in two steps, so a \
+         crash between them applies commands again.",
+        "etcd 3.5 data inconsistency postmortem #13766";
     LearnedValueOnlyInMemory = "learned-value-only-in-memory",
         "learner-apply", "safety-agreement", "hard",
         "A chosen value that is learned from a peer is not logged if the replica had accepted \
@@ -491,6 +501,11 @@ bugs! {
         "A late accept for a compacted slot is looked up without a bounds check, and the replica \
          panics.",
         "etcd #1811; RedisLabs/raft #49 class";
+    CorruptCachedReplyReexecutes = "corrupt-cached-reply-reexecutes",
+        "corruption-handling", "safety-linearizability", "medium",
+        "If the sessions that a persistent state machine stored fail their checksum, a boot keeps \
+         the state and drops the cached replies, so a retried request executes again.",
+        "TigerBeetle PR#2506 (client replies zone)";
     CorruptSnapshotMeansEmpty = "corrupt-snapshot-means-empty",
         "corruption-handling", "durability-loss", "medium",
         "If no snapshot is intact, the replica starts from an empty state and replays its \

@@ -262,7 +262,7 @@ pub(crate) mod scrub_target;
 pub(crate) mod sector;
 pub(crate) mod segment;
 pub(crate) mod snapshot_file;
-mod snapshot_files;
+pub(crate) mod snapshot_files;
 mod snapshot_reader;
 pub(crate) mod store;
 mod writer;

@@ -22,9 +22,11 @@ use crate::log::promise::{PromiseCopy, generation_in};
 use crate::log::replay::{REPAIR_GROUP_GAP, Replayed, undecodable_record};
 use crate::log::reserve;
 use crate::log::segment::{SegmentHeader, log_name, number_in, numbered_name};
-use crate::log::snapshot_file::{READ_BYTES, ScanError, SnapshotFile, SnapshotScan, StateBytes};
+use crate::log::snapshot_file::{READ_BYTES, ScanError, SnapshotFile, SnapshotScan};
 use crate::log::snapshot_files;
 use crate::probe::Probe;
+use crate::record::logged_commit_index;
+use crate::snapshot::StateBytes;
 use crate::time::{Mono, Now};
 
 /// The prefix of the file that keeps a node halted after it found two values chosen in one slot.
@@ -73,6 +75,16 @@ pub(crate) struct RecoveredFiles {
 }
 
 impl RecoveredFiles {
+    /// Whether a boot can continue from a state with the slots below `below`: the log is intact,
+    /// and has every value from the newest snapshot up to that state.
+    pub(crate) fn fits_state(&self, below: Slot, probe: &mut impl Probe) -> bool {
+        let start = self.snapshots.last().map_or(Slot(0), |it| it.id.below);
+        let is_logged = below <= logged_commit_index(&self.log.records).max(start);
+        self.lost.is_none()
+            && below >= start
+            && probe.flip(Bug::ApplyBeforeLogDurable, is_logged, true)
+    }
+
     /// Whether the directory must be synced before this boot writes or removes anything. The
     /// superseded files are obsolete only because other files exist, and a repair is complete only
     /// because its snapshot exists, so those names must be durable.
@@ -99,6 +111,8 @@ pub(crate) struct Recovery {
     scans: BTreeMap<u64, SnapshotScan>,
     /// The snapshot whose state is passed, or was last passed, to the caller.
     loading: Option<u64>,
+    /// Whether the caller needs a snapshot's state.
+    wants_state: bool,
     /// Snapshots that are corrupt, or that are unreadable and treated as corrupt.
     corrupt_snapshots: Vec<FileName>,
     /// Segments and snapshots that could not be read.
@@ -164,6 +178,7 @@ impl Recovery {
             snapshots: BTreeMap::new(),
             scans: BTreeMap::new(),
             loading: None,
+            wants_state: true,
             corrupt_snapshots: Vec::new(),
             unread: Vec::new(),
             disk_test: None,
@@ -249,7 +264,10 @@ impl Recovery {
             "{} reads failed during recovery, but no retry is scheduled",
             self.failed.len()
         );
-        if !self.running.is_empty() || !self.failed.is_empty() || self.load_newest(disk) {
+        if !self.running.is_empty()
+            || !self.failed.is_empty()
+            || (self.wants_state && self.load_newest(disk))
+        {
             return None;
         }
         if self.unread.is_empty() {
@@ -261,6 +279,18 @@ impl Recovery {
         }
         self.test_disk(disk);
         None
+    }
+
+    /// Verifies the snapshots without passing on any state.
+    pub(crate) const fn skip_loading(&mut self) {
+        self.wants_state = false;
+    }
+
+    /// Revokes [`skip_loading`](Self::skip_loading) after a result. Returns whether there is a
+    /// snapshot to load, in which case another result follows.
+    pub(crate) fn load_after_all(&mut self, disk: &mut Disk<'_>) -> bool {
+        (self.wants_state, self.disk_test) = (true, None);
+        self.load_newest(disk)
     }
 
     /// Reads the newest intact snapshot again, unless the caller already has its state. Returns
@@ -399,7 +429,7 @@ impl Recovery {
                 for name in names {
                     self.on_listed(name, disk);
                 }
-                self.loading = Some(self.newest_snapshot);
+                self.loading = self.wants_state.then_some(self.newest_snapshot);
                 Ok(())
             }
             (ReadTarget::Segment(number, asked), DiskOk::Data(bytes)) => {

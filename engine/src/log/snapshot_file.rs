@@ -10,7 +10,7 @@ use crate::log::identity::Identity;
 use crate::log::sector::{self, PAYLOAD_BYTES, Sector, u64_at};
 use crate::log::segment::numbered_name;
 use crate::log::snapshot_files::{LogPosition, POSITION_TAG, PREFIX};
-use crate::snapshot::{SnapshotId, extend_checksum};
+use crate::snapshot::{SnapshotId, StateBytes, extend_checksum};
 
 /// The number of sectors in a group, which is the unit of writing. Small in tests.
 pub(crate) const GROUP_SECTORS: u32 = if cfg!(test) { 3 } else { 256 };
@@ -110,14 +110,6 @@ fn payload(number: u64, first: u32, sectors: &[u8]) -> Option<Vec<u8>> {
         state.extend_from_slice(piece);
     }
     Some(state)
-}
-
-/// Consecutive bytes of a snapshot's state, as read from its file.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct StateBytes {
-    /// The offset in the state. At 0 a snapshot starts, and supersedes any earlier one.
-    pub at: u64,
-    pub bytes: Vec<u8>,
 }
 
 /// The reason why a snapshot file cannot be used.

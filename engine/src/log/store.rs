@@ -29,14 +29,13 @@ use crate::log::recovery::{RecoveredFiles, Recovery};
 use crate::log::reserve::Reserve;
 use crate::log::scrub::Scrubber;
 use crate::log::segment::{GroupAlignment, number_in, numbered_name, segment_sectors};
-use crate::log::snapshot_file::StateBytes;
 use crate::log::snapshot_files::SnapshotFiles;
 use crate::log::snapshot_reader::SnapshotReader;
 use crate::log::writer::{LogWriter, WriterStart};
 use crate::probe::Probe;
 use crate::record::Record;
 use crate::recovered::Recovered;
-use crate::snapshot::{SnapshotChunk, SnapshotId};
+use crate::snapshot::{SnapshotChunk, SnapshotId, StateBytes};
 use crate::time::{Mono, Now, Span, earlier};
 
 /// Recovers and maintains all files of a node, for one boot.
@@ -50,6 +49,8 @@ pub(crate) struct Store {
     chunk_bytes: u32,
     /// The bytes of a snapshot that the last completion read for the node to load.
     loaded: Option<StateBytes>,
+    /// The applied index of a persistent state machine, unless the log does not fit it.
+    resumes_from: Option<Slot>,
     /// The tag that the disk takes if this is its first boot. Release 0.1.0 has no tags.
     tag: Option<DiskTag>,
     /// The length of the leases that this boot grants.
@@ -166,6 +167,7 @@ impl Store {
             scrub_bytes: config.scrub_bytes,
             chunk_bytes: config.message_bytes,
             loaded: None,
+            resumes_from: None,
             tag: None,
             lease: Span(0),
             earlier_lease: Span(0),
@@ -232,7 +234,20 @@ impl Store {
         disk.on_disk(now.mono, op, &result);
         match &mut self.phase {
             Phase::Reading(recovery) => {
-                match recovery.on_disk(now, op, result, &mut self.loaded, disk, probe)? {
+                let mut result =
+                    recovery.on_disk(now, op, result, &mut self.loaded, disk, probe)?;
+                if let Ok(found) = &mut result
+                    && let Some(_) = self
+                        .resumes_from
+                        .take_if(|below| !found.fits_state(*below, probe))
+                {
+                    if recovery.load_after_all(disk) {
+                        return None;
+                    }
+                    // A snapshot that is unreadable now must be loaded if it becomes readable.
+                    found.reread = found.reread.take().map(|_| Box::new(recovery.clone()));
+                }
+                match result {
                     Ok(found) if !found.needs_durable_names() => {
                         self.open(found, disk, probe);
                         None

@@ -17,7 +17,7 @@ pub(super) fn take_loaded<M>(
     loader: &mut SnapshotLoader<M>,
     id: Option<SnapshotId>,
 ) -> Option<LoadedSnapshot<M>> {
-    let loader = std::mem::take(loader);
+    let loader = Some(std::mem::take(loader));
     id.map(|id| LoadedSnapshot {
         id,
         loader,
@@ -32,15 +32,9 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         let Some(read) = self.store.as_mut().and_then(Store::take_loaded) else {
             return;
         };
-        if read.at == 0 {
-            self.loader = SnapshotLoader::default();
-        }
-        let current = match (&self.replica, &self.before_recovery) {
-            (Some(replica), _) => replica.machine(),
-            (None, Some((machine, _))) => machine,
-            (None, None) => unreachable!("either the node or its replica holds the state machine"),
-        };
-        self.loader.push(current, &read.bytes);
+        let mut loader = std::mem::take(&mut self.loader);
+        loader.push_at(self.machine(), &read);
+        self.loader = loader;
     }
 
     /// Writes the next group of the snapshot in progress, serves the chunks that peers have

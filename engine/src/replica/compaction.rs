@@ -22,10 +22,10 @@ use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
-    /// Counts an applied value and returns whether a snapshot is due after it. The result depends
+    /// Counts the value that the chosen log gets next, and returns whether a snapshot is due after it. The result depends
     /// only on the log, so all replicas take snapshots at the same slots.
     pub(super) fn count_for_snapshot(&mut self, value: &Value) -> bool {
-        let below = self.executor.applied_below();
+        let below = self.chosen_log.end().next();
         let (slots, bytes) = (self.config.snapshot_slots, self.config.snapshot_bytes);
         self.snapshots.applied_bytes += value.0.len() as u64;
         let is_due = (slots > 0 && below.0.is_multiple_of(slots))
@@ -231,6 +231,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         );
         // Another leader must have chosen the slots that this replica lacks.
         self.step_down(now, fx);
+        self.cancel_commit();
         self.executor = executor;
         self.bug_installed_membership();
         self.snapshots.applied_bytes = 0;

@@ -16,6 +16,7 @@ mod admission;
 mod catch_up;
 mod chunk_window;
 mod commit;
+pub(crate) mod commit_record;
 mod compaction;
 mod controls;
 mod digest_rounds;
@@ -35,6 +36,7 @@ mod members;
 mod notifications;
 mod peer_progress;
 mod pending_requests;
+mod persistence;
 mod phase1;
 mod placement;
 mod preference;
@@ -97,6 +99,7 @@ use members::Members;
 use notifications::Notifications;
 use peer_progress::PeerReplies;
 use pending_requests::{PendingCommands, PendingReads};
+pub(crate) use persistence::Persistence;
 use preference::Preference;
 use profiles::Profiles;
 use reconfigure::PendingChange;
@@ -177,6 +180,8 @@ pub struct Replica<M, P, C = M> {
     superseded: SupersededAccepts,
     /// The snapshot that is being serialised or saved.
     snapshot_write: Option<SnapshotWrite<M, C>>,
+    /// Set if the state machine persists itself.
+    persistence: Option<Box<Persistence<M, C>>>,
     /// The log repair in progress. Until it ends, this replica neither promises nor accepts.
     repair: Option<RepairState>,
     /// The committed command that halted this replica.
@@ -302,6 +307,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             snapshots: Snapshots::default(),
             superseded: SupersededAccepts::default(),
             snapshot_write: None,
+            persistence: None,
             repair: None,
             unsupported: None,
             low_space_since: None,

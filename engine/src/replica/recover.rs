@@ -8,7 +8,7 @@ use crate::fact::Fact;
 use crate::ids::{Ballot, Era, Lsn, Slot};
 use crate::io::Halt;
 use crate::probe::Probe;
-use crate::record::Record;
+use crate::record::{Record, logged_commit_index};
 use crate::recovered::Recovered;
 use crate::roles::acceptor::{AcceptedValue, Acceptor};
 use crate::sorted::SortedDeque;
@@ -23,16 +23,6 @@ struct LogContent {
     accepts: SortedDeque<Slot, AcceptedValue>,
     /// The values from the commit index on that are known to be chosen.
     learned: SortedDeque<Slot, Value>,
-}
-
-/// The commit index according to these records.
-fn logged_chosen(records: &[Record]) -> Slot {
-    let chosen_below = |record: &Record| match record {
-        Record::ChosenBelow { slot, .. } | Record::Installed { slot } => Some(*slot),
-        Record::Vote { .. } | Record::Learned { .. } => None,
-    };
-    let logged = records.iter().filter_map(chosen_below).max();
-    logged.unwrap_or_default()
 }
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
@@ -55,11 +45,14 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         } = recovered;
         self.wait_out_lease(now, self.options.lease.unwrap_or_default());
         self.bug_members();
+        let resumed = self.executor.applied_below();
         let start = snapshot.map_or(Slot(0), |snapshot| self.load_local_snapshot(snapshot, fx));
-        let logged = logged_chosen(&records);
+        let logged = logged_commit_index(&records);
         self.start_upkeep(now);
         self.log_snapshot_if_ahead(start, logged, fx);
-        let hint = logged.max(start);
+        // A persistent state machine may already have some of the logged slots.
+        let applied = resumed.max(start);
+        let hint = logged.max(applied);
         let LogContent {
             mut prefix,
             accepts: votes,
@@ -80,8 +73,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             let is_chosen = lost_is_chosen;
             self.probe.fact(|| Fact::Repairs { is_chosen });
         }
-        if start > Slot(0) {
-            let (below, state) = (start, self.executor.digest());
+        if applied > Slot(0) {
+            let (below, state) = (applied, self.executor.digest());
             self.probe.fact(|| Fact::Installed { below, state });
         }
         self.bug_corrupt_snapshot_means_empty(start, &mut prefix);
@@ -93,7 +86,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 slot,
                 value: value.clone(),
             });
-            self.apply(now, slot, &value, fx);
+            if slot >= applied {
+                self.apply(now, slot, &value, fx);
+            }
             // A snapshot that was due here was taken before the restart, or the next snapshot
             // covers it.
             self.count_for_snapshot(&value);
@@ -142,14 +137,15 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             .as_ref()
             .map_or(Slot(0), |snapshot| snapshot.id.below);
         if let Some(snapshot) = snapshot.filter(|_| start > self.learner.chosen_below()) {
-            let Ok(executor) = self.finish_loading(snapshot.loader) else {
+            let Some(Ok(executor)) = snapshot.loader.map(|loader| self.finish_loading(loader))
+            else {
                 fx.halt = Some(Halt::SnapshotForeign);
                 return;
             };
             self.install_snapshot(now, start, executor, fx);
             self.retain_snapshot(snapshot.id, snapshot.content);
         }
-        let hint = logged_chosen(&records).max(start);
+        let hint = logged_commit_index(&records).max(start);
         let content = self.latest_records(records, start, hint);
         for (slot, value) in content.prefix.iter().chain(content.learned.iter()) {
             if self.is_newly_chosen(slot, value, fx) {
@@ -221,9 +217,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Loads this replica's own snapshot. Returns the first slot after it.
     fn load_local_snapshot(&mut self, snapshot: LoadedSnapshot<M>, fx: &mut Effects) -> Slot {
         let below = snapshot.id.below;
-        match self.finish_loading(snapshot.loader) {
-            Ok(executor) => self.executor = executor,
-            Err(_) => fx.halt = Some(Halt::SnapshotForeign),
+        if let Some(loader) = snapshot.loader {
+            match self.finish_loading(loader) {
+                Ok(executor) => self.executor = executor,
+                Err(_) => fx.halt = Some(Halt::SnapshotForeign),
+            }
         }
         self.chosen_log.restart(below);
         self.snapshots.retain(snapshot.id, snapshot.content);

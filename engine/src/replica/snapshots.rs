@@ -52,7 +52,8 @@ impl<M> Default for Snapshots<M> {
 /// A snapshot from the replica's own disk, all of whose bytes a loader has received.
 pub(crate) struct LoadedSnapshot<M> {
     pub id: SnapshotId,
-    pub loader: SnapshotLoader<M>,
+    /// `None` if a persistent state machine already has the state.
+    pub loader: Option<SnapshotLoader<M>>,
     /// The bytes, unless they stay in a file.
     pub content: Option<Snapshot>,
 }
@@ -64,7 +65,7 @@ impl<M: StreamingStateMachine> LoadedSnapshot<M> {
         loader.push(current, &snapshot.state);
         Self {
             id: snapshot.id(),
-            loader,
+            loader: Some(loader),
             content: Some(snapshot),
         }
     }

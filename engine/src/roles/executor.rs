@@ -181,6 +181,19 @@ pub struct Executor<M> {
     injected: ExecutorBugState,
 }
 
+impl<M> Executor<M> {
+    /// The applied index: the first slot that is not applied.
+    #[must_use]
+    pub const fn applied_below(&self) -> Slot {
+        self.applied_below
+    }
+
+    /// The membership that the latest change installed, or `None` before the first change.
+    pub(crate) const fn membership(&self) -> Option<&Arc<Membership>> {
+        self.membership.as_ref()
+    }
+}
+
 impl<M: StreamingStateMachine> Executor<M> {
     /// Creates an executor for an empty log. `salt` matters only to injected bugs.
     #[must_use]
@@ -200,20 +213,9 @@ impl<M: StreamingStateMachine> Executor<M> {
         }
     }
 
-    /// The applied index: the first slot that is not applied.
-    #[must_use]
-    pub const fn applied_below(&self) -> Slot {
-        self.applied_below
-    }
-
     /// The state machine.
     pub(crate) const fn machine(&self) -> &M {
         &self.machine
-    }
-
-    /// The membership that the latest change installed, or `None` before the first change.
-    pub(crate) const fn membership(&self) -> Option<&Arc<Membership>> {
-        self.membership.as_ref()
     }
 
     /// The era of the applied state.
@@ -362,7 +364,7 @@ impl<M: StreamingStateMachine> Executor<M> {
         closed.registration.map(|_| closed.last_used)
     }
 
-    /// Mutable access to the state machine, for fault injection only.
+    /// Mutable access to the state machine, for its commits and for fault injection.
     pub(crate) const fn machine_mut(&mut self) -> &mut M {
         &mut self.machine
     }

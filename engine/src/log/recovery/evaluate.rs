@@ -281,7 +281,7 @@ impl Recovery {
 
     /// Whether unreadable files count as corrupt, because the disk has passed its tests.
     pub(super) const fn unreadable_means_corrupt(&self) -> bool {
-        self.rounds == ROUNDS
+        self.rounds >= ROUNDS
     }
 
     /// Whether the log from `base` on seems usable: its first segment exists, and no later segment

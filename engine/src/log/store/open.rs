@@ -15,11 +15,11 @@ use crate::log::promise::{DurablePromise, PromiseWriter, SyncedEnd};
 use crate::log::recovery::RecoveredFiles;
 use crate::log::scrub::Scrubber;
 use crate::log::scrub_target::{ExpectedContent, ScrubTarget};
-use crate::log::snapshot_file::StateBytes;
 use crate::log::snapshot_files::{SnapshotFiles, scrub_target};
 use crate::log::snapshot_reader::SnapshotReader;
 use crate::log::writer::{LogWriter, WriterEvent};
 use crate::probe::Probe;
+use crate::snapshot::StateBytes;
 use crate::time::{Mono, Now};
 
 /// The components of a store that has read its files.

@@ -12,8 +12,8 @@ use crate::io::Halt;
 use crate::log::disk::{Disk, DiskResult};
 use crate::log::promise::{PromiseWriter, SyncedEnd};
 use crate::log::recovery::{RecoveredFiles, Recovery};
-use crate::log::snapshot_file::StateBytes;
 use crate::probe::Probe;
+use crate::snapshot::StateBytes;
 use crate::time::{Mono, Now};
 
 /// The phase of a repair.

@@ -4,9 +4,9 @@
 use super::{Phase, Store};
 use crate::ids::{NodeId, Slot};
 use crate::log::disk::Disk;
-use crate::log::snapshot_file::{SnapshotFile, StateBytes};
+use crate::log::snapshot_file::SnapshotFile;
 use crate::probe::Probe;
-use crate::snapshot::{SnapshotChunk, SnapshotId};
+use crate::snapshot::{SnapshotChunk, SnapshotId, StateBytes};
 
 impl Store {
     /// Returns the bytes of a snapshot that recovery has just read. The node must call this after
@@ -14,6 +14,20 @@ impl Store {
     #[inline]
     pub(crate) const fn take_loaded(&mut self) -> Option<StateBytes> {
         self.loaded.take()
+    }
+
+    /// Tells recovery that a persistent state machine has the slots below `below`, so that no
+    /// snapshot need be loaded if the log fits that state.
+    pub(crate) fn resume_from(&mut self, below: Slot) {
+        if let Phase::Reading(recovery) = &mut self.phase {
+            recovery.skip_loading();
+            self.resumes_from = Some(below);
+        }
+    }
+
+    /// Whether the boot continues from the state that [`resume_from`](Self::resume_from) named.
+    pub(crate) const fn resumes(&self) -> bool {
+        self.resumes_from.is_some()
     }
 
     /// Starts a snapshot of the slots below `below`, and cancels one that is still being written.

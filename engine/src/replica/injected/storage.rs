@@ -7,6 +7,7 @@ use crate::ids::Slot;
 use crate::probe::Probe;
 use crate::record::Record;
 use crate::replica::Replica;
+use crate::replica::persistence::{Persistence, StagedCommit};
 use crate::roles::acceptor::Acceptor;
 use crate::sorted::SortedDeque;
 use crate::streaming::StreamingStateMachine;
@@ -48,6 +49,24 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             false
         });
         is_enabled
+    }
+
+    /// Stages a commit of the new state with the previous record, ahead of the commit `next`.
+    #[inline]
+    pub(in crate::replica) fn bug_applied_index_not_atomic(
+        &mut self,
+        persistence: &mut Persistence<M, M::Checkpoint>,
+        next: &StagedCommit<M::Checkpoint>,
+    ) {
+        if self.flip(Bug::AppliedIndexNotAtomic, false, true)
+            && let Some(record) = persistence.last_record.replace(next.record.clone())
+        {
+            persistence.staged.push(StagedCommit {
+                checkpoint: self.executor.machine().checkpoint(),
+                record,
+                logged_at: next.logged_at,
+            });
+        }
     }
 
     /// Keeps only the values after the second newest snapshot, although a peer fetches an older

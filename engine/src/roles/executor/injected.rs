@@ -138,6 +138,22 @@ impl<M: StreamingStateMachine> Executor<M> {
     }
 }
 
+impl Executor<()> {
+    /// Whether the bug keeps the head of a corrupt commit record, without its cached replies.
+    #[inline]
+    pub(crate) fn bug_corrupt_cached_reply_reexecutes(&mut self, probe: &mut impl Probe) -> bool {
+        if !probe.flip(Bug::CorruptCachedReplyReexecutes, false, true) {
+            return false;
+        }
+        self.session_digest_sum = 0;
+        for (id, session) in self.sessions.iter_mut() {
+            session.drop_replies_below(Sequence(u64::MAX));
+            self.session_digest_sum = self.session_digest_sum.wrapping_add(session.digest(*id));
+        }
+        true
+    }
+}
+
 impl Session {
     #[inline]
     pub(super) fn bug_cached_reply_of_wrong_seq<'a>(

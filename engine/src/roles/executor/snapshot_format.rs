@@ -178,6 +178,25 @@ impl<M: StreamingStateMachine> Executor<M> {
         }
     }
 
+    /// Like [`freeze`](Self::freeze), for a new cluster, which starts with its founders.
+    pub(crate) fn freeze_as_founder(&mut self) -> FrozenState<M::Checkpoint> {
+        let membership = self.membership.take();
+        let frozen = self.freeze(&mut ());
+        self.membership = membership;
+        frozen
+    }
+
+    /// Takes the membership, the applied index and the sessions from `head`. The state machine must
+    /// be at the same slot.
+    pub(crate) fn set_head(&mut self, head: Executor<()>) {
+        self.membership = head.membership;
+        self.sessions = head.sessions;
+        self.lru = head.lru;
+        self.unused = head.unused;
+        self.session_digest_sum = head.session_digest_sum;
+        self.applied_below = head.applied_below;
+    }
+
     /// Serialises the membership, the applied index `below` and the sessions.
     pub(crate) fn head<P: Probe>(&self, below: Slot, probe: &mut P) -> Vec<u8> {
         let mut out = Vec::new();
@@ -221,7 +240,9 @@ impl<M: StateMachine> Executor<M> {
         let mut from = Reader::new(bytes);
         let head = Executor::read_head(&mut from)?;
         let machine = <M as StateMachine>::load(from.rest()).ok_or(Malformed::Unknown("state"))?;
-        Ok(head.with_machine(machine, sessions_max, salt))
+        let mut loaded = Self::new(machine, sessions_max, salt);
+        loaded.set_head(head);
+        Ok(loaded)
     }
 }
 
@@ -260,23 +281,6 @@ impl Executor<()> {
             last: LastResult::default(),
             injected: ExecutorBugState::new(0),
         })
-    }
-
-    /// Completes a head with the state machine of the same slot, and the replica's settings.
-    pub(crate) fn with_machine<M>(self, machine: M, sessions_max: usize, salt: u64) -> Executor<M> {
-        Executor {
-            machine,
-            membership: self.membership,
-            sessions: self.sessions,
-            lru: self.lru,
-            unused: self.unused,
-            sessions_max,
-            session_digest_sum: self.session_digest_sum,
-            applied_below: self.applied_below,
-            scratch: self.scratch,
-            last: self.last,
-            injected: ExecutorBugState::new(salt),
-        }
     }
 }
 

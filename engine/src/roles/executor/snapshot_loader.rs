@@ -3,6 +3,7 @@
 use super::Executor;
 use crate::codec::Malformed;
 use crate::codec::wire::Reader;
+use crate::snapshot::StateBytes;
 use crate::streaming::StreamingStateMachine;
 
 const INVALID_STATE: Malformed = Malformed::Unknown("state");
@@ -48,6 +49,14 @@ impl<M: StreamingStateMachine> SnapshotLoader<M> {
         }
     }
 
+    /// Like [`push`](Self::push), but starts again if `read` is the start of a snapshot.
+    pub(crate) fn push_at(&mut self, current: &M, read: &StateBytes) {
+        if read.at == 0 {
+            *self = Self::default();
+        }
+        self.push(current, &read.bytes);
+    }
+
     /// Ends the snapshot, and returns its state with the settings of the `current` executor.
     pub(crate) fn finish(mut self, current: &Executor<M>) -> Result<Executor<M>, Malformed> {
         self.error.map_or(Ok(()), Err)?;
@@ -56,7 +65,9 @@ impl<M: StreamingStateMachine> SnapshotLoader<M> {
         let (head, machine) = loaded
             .filter(|_| self.pending.is_empty())
             .ok_or(INVALID_STATE)?;
-        Ok(head.with_machine(machine, current.sessions_max, current.salt()))
+        let mut loaded = Executor::new(machine, current.sessions_max, current.salt());
+        loaded.set_head(head);
+        Ok(loaded)
     }
 
     /// The number of bytes that wait to be decoded.
