@@ -108,7 +108,7 @@
 //! | operating a cluster | [`status`], [`notification`], [`leadership`] |
 //! | the replicated state | [`state_machine`], [`streaming`] for a large one, [`persistent`] for one on disk, and [`key_value`] as a ready-made one |
 //! | writing a client | [`message`], [`read`], [`codec`] |
-//! | the on-disk format and recovery | [`log`] |
+//! | the on-disk format and recovery | [`log`], and [`offline`] for the files of a stopped replica |
 //! | the protocol | [`replica`], [`roles`], [`control`] |
 //! | testing | [`probe`], [`fact`], [`event`], [`bugs`] |
 //!
@@ -137,6 +137,7 @@ pub mod membership;
 pub mod message;
 pub mod node;
 pub mod notification;
+pub mod offline;
 pub mod options;
 pub mod outbox;
 pub mod persistent;

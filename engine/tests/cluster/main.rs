@@ -5,6 +5,7 @@ mod far_accepts;
 mod full_disks;
 mod harness;
 mod membership;
+mod offline;
 mod persistent;
 mod released;
 mod repairs;

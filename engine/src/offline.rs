@@ -1,0 +1,285 @@
+//! Reads the files of a stopped replica, and forms a new cluster from them.
+//!
+//! The functions here block, and perform each [`DiskOp`] through a closure, such as the one with
+//! which a host serves its node. They pass only reads to the closure of the source. They need the
+//! memory of a boot: the state and the log, but no copy of a snapshot.
+//!
+//! [`form_new_cluster`] recovers from the permanent loss of a quorum. [`StoredReplica`] has its
+//! steps, and can also stop at an earlier slot or continue past a missing one.
+
+mod source;
+mod target;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
+
+use crate::codec::command::{self, commands};
+use crate::codec::membership::decode_change;
+use crate::command::Value;
+use crate::config::Config;
+use crate::ids::{Ballot, ClusterId, CommandPosition, NodeId, Slot};
+use crate::io::{Halt, Unsupported};
+use crate::log::identity::Identity;
+use crate::membership::Membership;
+use crate::record::{Record, logged_commit_index};
+use crate::roles::executor::Executor;
+use crate::streaming::StreamingStateMachine;
+use crate::time::Mono;
+
+/// The reason why an offline operation failed. The source is unchanged in every case.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum OfflineError {
+    /// The source has no promise file.
+    #[error("the source is not the data directory of a replica: it has no promise file")]
+    NotADataDirectory,
+    /// A node would halt or start a repair on these files, for this reason.
+    #[error("the source cannot be used: {0}")]
+    Source(Halt),
+    /// The source has a record or a command of a later version.
+    #[error(transparent)]
+    Unsupported(Unsupported),
+    /// The replica has no value for this slot, but has values for later ones.
+    #[error("the replica has no value for slot {0}; replay up to that slot, or skip the gaps")]
+    Gap(Slot),
+    /// The requested position is before the state or beyond the log.
+    #[error("cannot replay up to slot {wanted}: the files reach from slot {first} to slot {last}")]
+    OutOfRange {
+        /// The requested position.
+        wanted: Slot,
+        /// The applied index.
+        first: Slot,
+        /// The end of the log.
+        last: Slot,
+    },
+    /// The new cluster would accept the frames of the old one.
+    #[error("the new cluster needs another id than the old one")]
+    SameCluster,
+    /// The target has a file with this name.
+    #[error("the target directory is not empty: it has the file {0}")]
+    TargetNotEmpty(FileName),
+    /// An operation on the target failed. Empty the target before the next attempt.
+    #[error("a disk operation on the target failed ({0:?}); empty the target and try again")]
+    Target(DiskError),
+}
+
+/// What a replay does at a slot for which the replica has no value.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Gaps {
+    /// Stops with [`OfflineError::Gap`].
+    Refuse,
+    /// Continues as if the slot held a no-op. Later commands then run without one that may have
+    /// been acknowledged before them.
+    Skip,
+}
+
+/// Writes the data directory of a new cluster with one member, from the files of one survivor.
+/// Returns the new member's configuration, whose settings other than `cluster`, `node`, `nodes` and
+/// `sessions` are the defaults. `machine` must be the empty state.
+///
+/// The state includes the survivor's whole log. It may therefore have commands that no client saw
+/// acknowledged, and lacks the acknowledged commands that never reached the survivor.
+///
+/// # Errors
+/// If the source is unreadable or corrupt, or its log has a gap; if `cluster` is the old id; or if
+/// the target is not empty or cannot be written.
+pub fn form_new_cluster<M: StreamingStateMachine>(
+    source: impl FnMut(DiskOp) -> Result<DiskOk, DiskError>,
+    machine: M,
+    cluster: ClusterId,
+    target: impl FnMut(DiskOp) -> Result<DiskOk, DiskError>,
+) -> Result<Config, OfflineError> {
+    let mut replica = StoredReplica::open(source, machine)?;
+    if let Some(damage) = replica.damage() {
+        return Err(OfflineError::Source(damage));
+    }
+    replica.replay_to(replica.log_end(), Gaps::Refuse)?;
+    replica.write_new_cluster(cluster, target)
+}
+
+/// The state and the log in the files of a stopped replica.
+#[derive(Debug)]
+pub struct StoredReplica<M> {
+    identity: Identity,
+    promised: Ballot,
+    damage: Option<Halt>,
+    executor: Executor<M>,
+    /// The values from the applied index on.
+    values: BTreeMap<Slot, Value>,
+    committed_below: Slot,
+}
+
+impl<M: StreamingStateMachine> StoredReplica<M> {
+    /// Reads the files as a boot would, and loads the newest intact snapshot. `machine` must be the
+    /// empty state.
+    ///
+    /// # Errors
+    /// If the files are not a replica's, or a node would halt on them.
+    pub fn open(
+        source: impl FnMut(DiskOp) -> Result<DiskOk, DiskError>,
+        machine: M,
+    ) -> Result<Self, OfflineError> {
+        let (found, executor) = source::read(source, machine)?;
+        let start = executor.applied_below();
+        let committed_below = logged_commit_index(&found.log.records).max(start);
+        // Below the commit index, the latest record of a slot has the chosen value. From there on,
+        // a learned value is chosen, and otherwise the latest accept is the best guess.
+        let (mut values, mut learned) = (BTreeMap::new(), BTreeMap::new());
+        for record in found.log.records {
+            match record {
+                Record::Learned { slot, value } if slot >= committed_below => {
+                    learned.insert(slot, value);
+                }
+                Record::Vote { slot, value, .. } | Record::Learned { slot, value } => {
+                    values.insert(slot, value);
+                }
+                Record::ChosenBelow { .. } | Record::Installed { .. } => {}
+            }
+        }
+        values.append(&mut learned);
+        Ok(Self {
+            identity: found.promise.identity,
+            promised: found.promise.promised,
+            damage: found.lost,
+            executor,
+            values: values.split_off(&start),
+            committed_below,
+        })
+    }
+
+    /// Returns the replica's cluster, node id, number of founders and session limit, with the
+    /// defaults for all other settings.
+    #[must_use]
+    pub fn config(&self) -> Config {
+        let it = self.identity;
+        Config {
+            sessions: it.sessions,
+            ..Config::new(it.cluster, it.node, it.nodes)
+        }
+    }
+
+    /// Returns the highest ballot that the replica has promised.
+    #[must_use]
+    pub const fn promised(&self) -> Ballot {
+        self.promised
+    }
+
+    /// Returns the corruption for which a node would start a repair. If there is any, the log is
+    /// partly or wholly missing from this reader.
+    #[must_use]
+    pub const fn damage(&self) -> Option<Halt> {
+        self.damage
+    }
+
+    /// Returns the first slot that is not applied. At first, that is the end of the snapshot.
+    #[must_use]
+    pub const fn applied_below(&self) -> Slot {
+        self.executor.applied_below()
+    }
+
+    /// Returns the logged commit index. Later slots may be chosen too, since the log records the
+    /// commit index with a delay.
+    #[must_use]
+    pub const fn committed_below(&self) -> Slot {
+        self.committed_below
+    }
+
+    /// Returns the slot after the last one for which the replica has a value, chosen or not.
+    #[must_use]
+    pub fn log_end(&self) -> Slot {
+        let last = self.values.last_key_value();
+        last.map_or(self.applied_below(), |(slot, _)| slot.next())
+    }
+
+    /// Returns the membership as of the applied index.
+    #[must_use]
+    pub fn membership(&self) -> Membership {
+        let changed = self.executor.membership().map(|it| Membership::clone(it));
+        changed.unwrap_or_else(|| Membership::founding(self.identity.nodes))
+    }
+
+    /// Returns the state machine, as of the applied index.
+    #[must_use]
+    pub const fn machine(&self) -> &M {
+        self.executor.machine()
+    }
+
+    /// Applies the slots below `below`.
+    ///
+    /// # Errors
+    /// If `below` is before the applied index or after the end of the log, or if a slot has an
+    /// unknown command or, with [`Gaps::Refuse`], no value. The slots before it stay applied.
+    pub fn replay_to(&mut self, below: Slot, gaps: Gaps) -> Result<(), OfflineError> {
+        let (wanted, first, last) = (below, self.applied_below(), self.log_end());
+        if !(first..=last).contains(&wanted) {
+            return Err(OfflineError::OutOfRange {
+                wanted,
+                first,
+                last,
+            });
+        }
+        for slot in (first.0..below.0).map(Slot) {
+            let value = match (self.values.get(&slot), gaps) {
+                (Some(value), _) => value.clone(),
+                (None, Gaps::Skip) => Value::noop(),
+                (None, Gaps::Refuse) => return Err(OfflineError::Gap(slot)),
+            };
+            self.apply(slot, &value)?;
+            self.values.remove(&slot);
+        }
+        Ok(())
+    }
+
+    fn apply(&mut self, slot: Slot, value: &Value) -> Result<(), OfflineError> {
+        let (executor, change) = (&mut self.executor, decode_change(value));
+        if change.is_none()
+            && let Err(cause) = command::validate(value)
+        {
+            return Err(OfflineError::Unsupported(Unsupported::Command {
+                slot,
+                cause,
+            }));
+        }
+        executor.begin_slot(slot, Mono(0), &mut ());
+        match change {
+            Some(next) if next.era() == executor.era().next() => {
+                executor.set_membership(Arc::new(next));
+            }
+            Some(_) => {}
+            None => {
+                for (index, command) in (0..=u16::MAX).zip(commands(value)) {
+                    executor.apply(CommandPosition { slot, index }, command, &mut ());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the applied state and the sessions to the empty directory `target`, as the only
+    /// founder of the new cluster `cluster`. Returns that founder's configuration.
+    ///
+    /// The files are durable when this returns. A node refuses to boot on the result of an
+    /// interrupted call, unless that result is complete.
+    ///
+    /// # Errors
+    /// If `cluster` is the old id, or the target is not empty or cannot be written.
+    pub fn write_new_cluster(
+        &mut self,
+        cluster: ClusterId,
+        target: impl FnMut(DiskOp) -> Result<DiskOk, DiskError>,
+    ) -> Result<Config, OfflineError> {
+        if cluster == self.identity.cluster {
+            return Err(OfflineError::SameCluster);
+        }
+        let config = Config {
+            sessions: self.identity.sessions,
+            ..Config::new(cluster, NodeId(0), 1)
+        };
+        let frozen = self.executor.freeze_as_founder();
+        target::write::<M>(target, &config, frozen)?;
+        Ok(config)
+    }
+}

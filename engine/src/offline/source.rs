@@ -1,0 +1,101 @@
+//! Runs a node's recovery on the files of a stopped replica, without changing them.
+
+use synod_port::files::{DiskError, DiskOk, DiskOp};
+
+use super::OfflineError;
+use crate::config::{Config, SECTOR, SEMANTICS_VERSION};
+use crate::io::{Halt, Output, Outputs};
+use crate::log::disk::{Disk, DiskResult, DiskState};
+use crate::log::identity::Identity;
+use crate::log::promise::{PromiseCopy, generation_in};
+use crate::log::recovery::{RecoveredFiles, Recovery};
+use crate::log::segment::segment_sectors;
+use crate::roles::executor::Executor;
+use crate::roles::executor::snapshot_loader::SnapshotLoader;
+use crate::streaming::StreamingStateMachine;
+use crate::time::Now;
+
+/// Returns the result of recovery, and the state in its snapshot or else the empty `machine`.
+pub(super) fn read<M: StreamingStateMachine>(
+    mut source: impl FnMut(DiskOp) -> DiskResult,
+    machine: M,
+) -> Result<(RecoveredFiles, Executor<M>), OfflineError> {
+    let identity = read_identity(&mut source)?;
+    let empty = Executor::new(machine, identity.sessions as usize, 0);
+    let sectors = segment_sectors(&Config::new(
+        identity.cluster,
+        identity.node,
+        identity.nodes,
+    ));
+    let (mut ops, mut out, mut now) = (DiskState::default(), Outputs::new(), Now::default());
+    let mut recovery = Recovery::start(identity, sectors, &mut Disk::new(&mut ops, &mut out));
+    let mut loader = SnapshotLoader::default();
+    let result = loop {
+        let Some(Output::Disk { op, what }) = out.pop() else {
+            // Failed reads are retried at once, a bounded number of times.
+            now.mono = (recovery.deadline()).ok_or(OfflineError::Source(Halt::Unreadable))?;
+            recovery.on_deadline(now, &mut Disk::new(&mut ops, &mut out));
+            continue;
+        };
+        // Recovery removes temporary files, and writes one to test a disk whose reads fail. That
+        // test fails here, so a read error is reported and never taken for corruption.
+        let result = match what {
+            DiskOp::List | DiskOp::Length(_) | DiskOp::Read { .. } => source(what),
+            DiskOp::Remove(_) => Ok(DiskOk::Done),
+            _ => Err(DiskError::Io),
+        };
+        let (disk, mut loaded) = (&mut Disk::new(&mut ops, &mut out), None);
+        let result = recovery.on_disk(now, op, result, &mut loaded, disk, &mut ());
+        if let Some(read) = loaded {
+            loader.push_at(empty.machine(), &read);
+        }
+        if let Some(result) = result {
+            break result;
+        }
+    };
+    let found = result.map_err(|halt| {
+        let unsupported = recovery.unsupported().filter(|_| halt == Halt::Foreign);
+        unsupported.map_or(OfflineError::Source(halt), OfflineError::Unsupported)
+    })?;
+    if found.snapshots.is_empty() {
+        return Ok((found, empty));
+    }
+    let loaded = loader.finish(&empty);
+    let loaded = loaded.map_err(|_| OfflineError::Source(Halt::SnapshotForeign))?;
+    Ok((found, loaded))
+}
+
+/// Returns the identity in the first intact copy of the promise.
+fn read_identity(source: &mut impl FnMut(DiskOp) -> DiskResult) -> Result<Identity, OfflineError> {
+    let names = match source(DiskOp::List) {
+        Ok(DiskOk::Names(names)) => names,
+        Err(DiskError::NotFound) => return Err(OfflineError::NotADataDirectory),
+        _ => return Err(OfflineError::Source(Halt::Unreadable)),
+    };
+    let mut error = OfflineError::NotADataDirectory;
+    for file in names
+        .into_iter()
+        .filter(|file| generation_in(*file).is_some())
+    {
+        let (offset, length) = (0, SECTOR as u32 + 1);
+        let Ok(DiskOk::Data(bytes)) = source(DiskOp::Read {
+            file,
+            offset,
+            length,
+        }) else {
+            error = OfflineError::Source(Halt::Unreadable);
+            continue;
+        };
+        match PromiseCopy::read(file, &bytes) {
+            Some(Ok(copy)) if copy.identity.semantics_version == SEMANTICS_VERSION => {
+                return Ok(copy.identity);
+            }
+            Some(_) => return Err(OfflineError::Source(Halt::Foreign)),
+            None if error == OfflineError::NotADataDirectory => {
+                error = OfflineError::Source(Halt::PromiseLost);
+            }
+            None => {}
+        }
+    }
+    Err(error)
+}
