@@ -4,9 +4,13 @@
 //! [`typed`] runs replicas that exchange unencoded messages. [`bytes`] runs complete nodes, with
 //! encoded frames and in-memory files. Both use the closed-loop [`clients`]. There are no faults,
 //! and the network and the disks have no latency.
+//!
+//! [`transfer`] measures the memory of snapshots of a large state, on real files.
 
 pub mod bytes;
 pub mod clients;
+mod directory;
+pub mod transfer;
 pub mod typed;
 
 use synod_engine::config::Config;

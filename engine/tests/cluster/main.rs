@@ -4,6 +4,7 @@ mod directory;
 mod far_accepts;
 mod full_disks;
 mod harness;
+mod large_state;
 mod membership;
 mod offline;
 mod persistent;
