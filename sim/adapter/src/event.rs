@@ -59,6 +59,12 @@ pub enum Event {
         /// The candidate's ballot.
         ballot: BallotPair,
     },
+    /// The boot continues from the state that the state machine had persisted itself, instead of
+    /// rebuilding it from a snapshot and the log.
+    StateResumed {
+        /// The first slot that is not in that state.
+        below: u64,
+    },
 }
 
 impl Event {
@@ -75,6 +81,7 @@ impl Event {
             Self::LeaseEnded => "gives-up-lease",
             Self::LeaseRead => "reads-under-lease",
             Self::PromiseWithheld { .. } => "withholds-promise",
+            Self::StateResumed { .. } => "resumes-state",
         }
     }
 
@@ -83,6 +90,7 @@ impl Event {
     pub const fn slot(&self) -> Option<u64> {
         match *self {
             Self::ConfigurationAdopted { first_slot, .. } => first_slot.checked_sub(1),
+            Self::StateResumed { below } => below.checked_sub(1),
             Self::ConfigurationProposed { slot, .. }
             | Self::StopRecovered { slot }
             | Self::StopVoided { slot } => Some(slot),
@@ -117,6 +125,9 @@ impl Display for Event {
             }
             Self::StopVoided { slot } => {
                 write!(f, "replaces the void stop in slot {slot} by a no-op")
+            }
+            Self::StateResumed { below } => {
+                write!(f, "resumes from its persisted state, below slot {below}")
             }
             Self::Removed => f.write_str("learns that it is removed and no longer needed"),
             Self::LeaseHeld { .. } => f.write_str("holds a lease"),

@@ -29,6 +29,7 @@ pub(super) fn from_engine_event(event: EngineEvent) -> Option<Event> {
         EngineEvent::PromiseWithheld(ballot) => Event::PromiseWithheld {
             ballot: super::ballot_pair(ballot),
         },
+        EngineEvent::StateResumed(below) => Event::StateResumed { below: below.0 },
         _ => return None,
     })
 }

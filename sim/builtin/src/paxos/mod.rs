@@ -4,9 +4,11 @@
 pub(crate) mod bug_info;
 pub(crate) mod client_codec;
 mod events;
+mod machine;
 mod operator;
 mod probe;
 pub mod reader;
+mod state_file;
 
 use std::ops::RangeInclusive;
 
@@ -19,7 +21,7 @@ use synod_adapter::process::{
     BugInfo, ClientCodec, FactLevel, Input, Now, Output, ProbeLevel, Process, Reader, Setup,
     Subject,
 };
-use synod_adapter::settings::EngineSettings;
+use synod_adapter::settings::{EngineSettings, SubjectOption};
 use synod_engine::bugs::Bug;
 use synod_engine::config::Config;
 use synod_engine::drift::DriftBound;
@@ -34,7 +36,17 @@ use synod_engine::probe::Probe;
 use synod_engine::time::{Mono, Now as EngineNow, Span, Wall};
 use synod_port::files::FileName;
 
+use machine::SimMachine;
 use probe::SimProbe;
+use state_file::StateFile;
+
+/// Selects how a replica keeps its state.
+const STATE: SubjectOption = SubjectOption {
+    name: "state",
+    values: &["memory", "persistent"],
+    doc: "whether the state machine is rebuilt from a snapshot and the log at each boot, or commits \
+          itself to the files `state-*` and has checkpoints that differ between replicas",
+};
 
 /// Synod's multi-Paxos engine as a system under test.
 pub struct Synod;
@@ -46,7 +58,7 @@ impl Subject for Synod {
 
     fn files(&self) -> &'static [&'static str] {
         &[
-            "log-", "promise-", "tmp-", "snap-", "new-", "part-", "reserve-",
+            "log-", "promise-", "tmp-", "snap-", "new-", "part-", "reserve-", "state-",
         ]
     }
 
@@ -87,10 +99,14 @@ impl Subject for Synod {
         // Each probe type instantiates the engine again, so only two types are used.
         match (setup.probe, bug) {
             (ProbeLevel::Nothing, _) | (ProbeLevel::BugsOnly, None) => {
-                new_process(config, options, ())
+                new_process(setup, config, options, ())
             }
-            (level, bug) => new_process(config, options, SimProbe::new(level, bug)),
+            (level, bug) => new_process(setup, config, options, SimProbe::new(level, bug)),
         }
+    }
+
+    fn settings(&self) -> &'static [SubjectOption] {
+        &[STATE]
     }
 
     fn keeps_sessions(&self) -> bool {
@@ -260,14 +276,28 @@ impl FactSource for SimProbe {
 /// An engine node as a simulated process.
 #[derive(Clone)]
 struct EngineProcess<P: FactSource> {
-    node: EngineNode<KeyValue, P>,
+    node: EngineNode<SimMachine, P>,
+    /// Set if the state machine is persistent.
+    state_file: Option<StateFile>,
     /// The client of each connection number. Numbering restarts at every boot.
     connections: Vec<Client>,
 }
 
-fn new_process<P: FactSource>(config: Config, options: Options, probe: P) -> Box<dyn Process> {
-    let node = EngineNode::with_options(config, options, KeyValue::default(), probe);
+fn new_process<P: FactSource>(
+    setup: &Setup,
+    config: Config,
+    options: Options,
+    probe: P,
+) -> Box<dyn Process> {
+    let is_persistent = setup.option(STATE.name) == Some("persistent");
+    let node = if is_persistent {
+        let machine = SimMachine::padded(config.node.0);
+        EngineNode::persistent(config, options, machine, probe)
+    } else {
+        EngineNode::with_options(config, options, SimMachine::default(), probe)
+    };
     Box::new(EngineProcess {
+        state_file: is_persistent.then(StateFile::new),
         node: node.expect("the scenario's engine settings are valid"),
         connections: Vec::new(),
     })
@@ -282,10 +312,9 @@ impl<P: FactSource> EngineProcess<P> {
         });
         ClientAddr(number as u64)
     }
-}
 
-impl<P: FactSource> Process for EngineProcess<P> {
-    fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
+    #[inline]
+    fn step_node(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         let now = EngineNow {
             mono: Mono(now.mono),
             wall: Wall(now.wall),
@@ -320,6 +349,27 @@ impl<P: FactSource> Process for EngineProcess<P> {
         self.node
             .step(now, input, &mut OutputSink { out, connections });
     }
+}
+
+impl<P: FactSource> Process for EngineProcess<P> {
+    fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
+        let input = match (&mut self.state_file, input) {
+            (Some(file), Input::Boot { entropy }) => return file.open(entropy, out),
+            (Some(file), Input::Disk { op, result }) if StateFile::owns(op) => {
+                match file.on_disk(&result, self.node.machine_mut(), out) {
+                    Some(entropy) => Input::Boot { entropy },
+                    // The node may have another commit waiting for this one to end.
+                    None if self.node.machine().is_writing => return,
+                    None => Input::Deadline,
+                }
+            }
+            (_, input) => input,
+        };
+        self.step_node(now, input, out);
+        if let Some(file) = &mut self.state_file {
+            file.poll(self.node.machine_mut(), out);
+        }
+    }
 
     fn deadline(&self) -> Option<u64> {
         self.node.deadline().map(|mono| mono.0)
@@ -343,7 +393,9 @@ impl<P: FactSource> Process for EngineProcess<P> {
     }
 
     fn known_files(&self) -> Option<Vec<FileName>> {
-        self.node.known_files()
+        let mut files = self.node.known_files()?;
+        files.extend(self.state_file.iter().flat_map(|_| StateFile::names()));
+        Some(files)
     }
 
     fn membership(&self) -> Option<MemberStatus> {

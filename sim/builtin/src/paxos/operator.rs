@@ -8,11 +8,11 @@ use synod_engine::io::Sink;
 use synod_engine::membership::{self as engine, ChangeProgress, Generation, MemberId};
 use synod_engine::node::Node as EngineNode;
 use synod_engine::probe::Probe;
-use synod_engine::state_machine::StateMachine;
+use synod_engine::streaming::StreamingStateMachine;
 use synod_engine::time::Now;
 
 /// Passes `command` to `node`. The result is dropped, because the operator polls [`status`].
-pub(super) fn execute<M: StateMachine, P: Probe>(
+pub(super) fn execute<M: StreamingStateMachine, P: Probe>(
     node: &mut EngineNode<M, P>,
     now: Now,
     command: &OperatorCommand,
@@ -38,7 +38,9 @@ pub(super) fn execute<M: StateMachine, P: Probe>(
     }
 }
 
-pub(super) fn status<M: StateMachine, P: Probe>(node: &EngineNode<M, P>) -> Option<MemberStatus> {
+pub(super) fn status<M: StreamingStateMachine, P: Probe>(
+    node: &EngineNode<M, P>,
+) -> Option<MemberStatus> {
     let membership = node.membership()?;
     let members = |ids: &[MemberId]| ids.iter().copied().map(member).collect();
     let configuration = Configuration::new(

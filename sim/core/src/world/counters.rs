@@ -204,6 +204,8 @@ counted! {
         InstalledBeforeVotes = "installed-before-votes",
         /// A replica whose newest snapshot was corrupt recovered from the previous snapshot.
         FellBack = "fell-back",
+        /// A boot continued from the last commit of a state machine that persists itself.
+        StateResumed = "state-resumed",
         /// A snapshot transfer that one peer had started was continued by another peer.
         TransferResumed = "transfer-resumed",
         /// A running replica found one of its files corrupt, and replaced it.
@@ -260,6 +262,7 @@ impl Milestone {
                 | Self::LeaseReleasedForChange
                 | Self::PrepareDuringLease
                 | Self::RestartDuringLease
+                | Self::StateResumed
                 | Self::TransferResumed
                 | Self::DamageFound
                 | Self::Repaired

@@ -125,6 +125,7 @@ impl Instrumentation {
                     ctx.count_milestone(Milestone::ConfigurationFromSnapshot);
                 }
             }
+            Event::StateResumed { .. } => ctx.count_milestone(Milestone::StateResumed),
             Event::StopRecovered { .. } => ctx.count_milestone(Milestone::StopRecovered),
             Event::StopVoided { .. } => ctx.count_milestone(Milestone::StopVoided),
             Event::Removed => ctx.count_milestone(Milestone::MemberDismissed),
