@@ -3,10 +3,12 @@
 //!
 //! Acknowledging an accept also requires a durable promise of at least that ballot. A voter
 //! promises, acknowledges or proposes in an epoch only once its disk holds every earlier slot.
-//! Otherwise the previous members could leave with the only copies.
+//! A removed member is dismissed only once a quorum of a later epoch holds those slots, because it
+//! could otherwise leave with the only copies.
 //!
 //! **Needs:** a disk reader and a message reader.
 
+use synod_adapter::event::Event;
 use synod_adapter::ids::Node;
 use synod_adapter::process::Claim;
 
@@ -53,11 +55,18 @@ impl Checker for SendAfterSyncChecker {
         }
     }
 
-    fn on_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> Finding {
-        if let Notice::Formatted { node, .. } = *notice {
-            *replica_entry(&mut self.prefixes, node)? = DurablePrefix::default();
+    fn on_notice(&mut self, model: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+        match *notice {
+            Notice::Formatted { node, .. } => {
+                *replica_entry(&mut self.prefixes, node)? = DurablePrefix::default();
+                Ok(())
+            }
+            Notice::Engine {
+                node,
+                event: Event::Removed,
+            } if model.epochs().can_change() => self.check_dismissal(model, node),
+            _ => Ok(()),
         }
-        Ok(())
     }
 
     fn checked(&self) -> u64 {
@@ -66,6 +75,30 @@ impl Checker for SendAfterSyncChecker {
 }
 
 impl SendAfterSyncChecker {
+    /// Checks that a quorum of some epoch without `removed` holds all slots before that epoch.
+    fn check_dismissal(&mut self, model: &ReferenceModel, removed: Node) -> Finding {
+        self.checked += 1;
+        for epoch in model.epochs().since_removal_of(removed) {
+            // An erased disk may have held the slots when the cluster relied on it.
+            let mut holders = u64::MAX;
+            for (node, prefix) in (0..).map(Node).zip(&mut self.prefixes) {
+                if prefix
+                    .first_missing(model, node, epoch.first_slot)
+                    .is_some()
+                {
+                    holders &= !(1 << node.0);
+                }
+            }
+            if epoch.quorum.is_reached(holders) {
+                return Ok(());
+            }
+        }
+        Err(format!(
+            "{removed} was told that it is no longer needed before a quorum of its successors had \
+             the log on disk"
+        ))
+    }
+
     /// Checks that a voter which uses a ballot has every slot before that ballot's epoch on disk.
     fn check_earlier_epochs_are_durable(
         &mut self,

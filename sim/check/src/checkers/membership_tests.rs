@@ -348,6 +348,25 @@ fn voter_takes_part_in_an_epoch_only_with_the_earlier_slots_on_disk() {
 }
 
 #[test]
+fn removed_member_is_dismissed_only_once_the_new_voters_hold_the_log() {
+    let mut history = History::<SendAfterSyncChecker>::in_epoch_one();
+    let dismissal = |node| Notice::Engine {
+        node: Node(node),
+        event: &Event::Removed,
+    };
+    let snapshot = DurableRecord::Snapshot { below: 2 };
+    history.store(&[3], &snapshot).unwrap();
+    assert_eq!(
+        history.notice(&dismissal(1)).unwrap_err(),
+        "r2 was told that it is no longer needed before a quorum of its successors had the log on \
+         disk"
+    );
+    history.store(&[4], &snapshot).unwrap();
+    history.notice(&dismissal(1)).unwrap();
+    history.notice(&dismissal(0)).expect_err("r1 is a learner");
+}
+
+#[test]
 fn accepts_of_an_erased_disk_count_only_for_its_own_member() {
     let mut history = ModelOnly::in_epoch_one();
     history.accept(&[3], 2, NEXT, 6).unwrap();

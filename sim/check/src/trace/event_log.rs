@@ -8,6 +8,7 @@ use std::fmt::{self, Formatter};
 use std::ops::ControlFlow;
 
 use serde::{Deserialize, Serialize};
+use synod_adapter::event::Event as EngineEvent;
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::{Endpoint, Node};
 use synod_adapter::process::{FactLevel, Reader, Subject};
@@ -212,6 +213,13 @@ impl fmt::Debug for EventLogRecorder {
 
 impl Observer for EventLogRecorder {
     fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
+        if let Notice::Engine { node, event } = notice
+            && let EngineEvent::ConfigurationAdopted { configuration, .. } = event
+            && let Some(slot) = event.slot()
+        {
+            self.names.on_configuration(slot, configuration);
+            self.summaries.on_configuration(*node, configuration);
+        }
         if let Some(line) = NoticeLine::of(stamp, notice) {
             self.about = line.tags;
             self.push_line(line.depth, stamp, format_args!("{}", line.text));

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use synod_adapter::fact::{Fact, value_hash};
 use synod_adapter::ids::{Client, Endpoint, Node};
+use synod_adapter::membership::Configuration;
 use synod_adapter::process::{
     Claim, ClientReply, FactLevel, MessageInfo, Refusal, Session, Subject,
 };
@@ -34,6 +35,8 @@ pub struct OperationNames {
     executed: BTreeMap<Node, Vec<String>>,
     /// The formatted operations of each applied value, by the value's hash.
     values: BTreeMap<u64, String>,
+    /// The hash of the value that was applied in each slot.
+    applied: BTreeMap<u64, u64>,
 }
 
 impl OperationNames {
@@ -46,6 +49,7 @@ impl OperationNames {
                 .is_none_or(|subject| subject.tells_facts() == FactLevel::All),
             operations: BTreeMap::new(),
             executed: BTreeMap::new(),
+            applied: BTreeMap::new(),
             values: BTreeMap::from([(value_hash(b""), "no-op".to_owned())]),
         }
     }
@@ -70,7 +74,8 @@ impl OperationNames {
                     let name = self.client_request(*session, *sequence);
                     self.executed.entry(*node).or_default().push(name);
                 }
-                Fact::Applied { value, .. } if self.reports_executions => {
+                Fact::Applied { slot, value, .. } if self.reports_executions => {
+                    self.applied.insert(*slot, *value);
                     // A slot that only opens sessions or repeats requests executes nothing.
                     let executed = self.executed.remove(node);
                     self.values.entry(*value).or_insert_with(|| {
@@ -86,6 +91,15 @@ impl OperationNames {
                 self.executed.remove(node);
             }
             _ => {}
+        }
+    }
+
+    /// Names the value in `slot` as the command that installs `configuration`.
+    pub fn on_configuration(&mut self, slot: u64, configuration: &Configuration) {
+        if let Some(value) = self.applied.get(&slot) {
+            let Configuration { epoch, version, .. } = configuration;
+            let name = format!("the change to epoch {epoch} at version {version}");
+            self.values.insert(*value, name);
         }
     }
 

@@ -4,6 +4,7 @@ use std::fmt::{self, Display, Formatter};
 
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::Node;
+use synod_adapter::membership::Configuration;
 
 use crate::trace::event::Event;
 use crate::trace::pretty::Pretty;
@@ -29,6 +30,8 @@ struct ReplicaSummary {
     /// The highest committed slot.
     committed: Option<u64>,
     applied: Option<u64>,
+    /// The adopted configuration, unless it has the founding members.
+    configuration: Option<Configuration>,
 }
 
 /// The labels of the fields of a replica's state. The last three are the highest such slots.
@@ -70,6 +73,11 @@ impl ReplicaSummaries {
         }
         portrait.status = Some(status);
         Some(*node)
+    }
+
+    /// Records that `node` has adopted `configuration`.
+    pub fn on_configuration(&mut self, node: Node, configuration: &Configuration) {
+        self.entry(node).configuration = (configuration.epoch > 0).then(|| configuration.clone());
     }
 
     fn entry(&mut self, node: Node) -> &mut ReplicaSummary {
@@ -195,6 +203,9 @@ impl Display for ReplicaSummary {
         }
         if let Some(slot) = self.applied {
             write!(f, ", last applied slot {slot}")?;
+        }
+        if let Some(configuration) = &self.configuration {
+            write!(f, ", in {configuration}")?;
         }
         Ok(())
     }

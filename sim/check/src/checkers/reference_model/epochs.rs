@@ -149,6 +149,15 @@ impl Epochs {
         })
     }
 
+    /// Returns the epochs after the last one in which the process on `node` is a member, newest
+    /// first.
+    pub fn since_removal_of(&self, node: Node) -> impl Iterator<Item = &Epoch> {
+        self.begun.iter().rev().take_while(move |epoch| {
+            let mut members = epoch.configuration.members();
+            !members.any(|member| self.disks.claims(node, member))
+        })
+    }
+
     pub const fn disks(&self) -> &Disks {
         &self.disks
     }

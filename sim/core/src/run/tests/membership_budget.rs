@@ -71,6 +71,12 @@ fn core_is_a_bare_quorum_of_a_complete_configuration() {
     let has_line = |text: &str| outcome.tale.iter().any(|line| line.text.contains(text));
     assert!(has_line("r4 adopts, from slot "));
     assert!(has_line("becomes leader at ballot 2.1.r"));
+    assert!(has_line(": the change to epoch 1 at version 2"));
+    let summary = &outcome.replicas[3];
+    assert!(
+        summary.contains(", in epoch 1 with voters r4/"),
+        "{summary}"
+    );
 }
 
 #[test]

@@ -97,9 +97,15 @@ impl DynSimulation<'_> {
         } else {
             MachineSet::default()
         };
-        let smallest = |quorums: JointQuorums| quorums.smallest_set(required, preferred);
-        smallest(self.joint_quorums(|member| self.is_intact(member)))
-            .or_else(|| smallest(self.joint_quorums(|member| self.is_present(member))))
+        let with_fewest_victims = || {
+            let is_spared = |node: &Node| !self.storage_checks.injected.is_victim(*node);
+            let spared = self.config.replicas().filter(is_spared).collect();
+            let present = self.joint_quorums(|member| self.is_present(member));
+            present.smallest_set(required, spared)
+        };
+        self.joint_quorums(|member| self.is_intact(member))
+            .smallest_set(required, preferred)
+            .or_else(with_fewest_victims)
             .unwrap_or_else(|| self.config.replicas().filter(is_on).collect())
             .nodes()
             .collect()
