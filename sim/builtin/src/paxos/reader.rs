@@ -439,7 +439,7 @@ mod tests {
             assert_eq!(SynodReader.claim(&promise[..at]), Claim::Nothing);
         }
         assert_eq!(
-            SynodReader.describe(&frame(CLASS_PEER, 15, &[&ROUND, &[1]])),
+            SynodReader.describe(&frame(CLASS_PEER, u8::MAX, &[&ROUND, &[1]])),
             None
         );
         assert_eq!(
