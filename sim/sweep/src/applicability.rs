@@ -236,6 +236,27 @@ mod tests {
     }
 
     #[test]
+    fn scenarios_of_the_operator_need_its_capabilities() {
+        for (name, reason) in [
+            ("membership/random-changes", "needs membership changes"),
+            ("upgrade/mixed-versions", "needs several software versions"),
+        ] {
+            let why = why_not(name, &Abd).unwrap_or_default();
+            assert!(why.contains(reason), "{name}: {why}");
+            assert_eq!(why_not(name, &Synod), None);
+        }
+        for (line, reason) in [
+            ("voters = ['r1', 'r3']", "must be r1 to rN"),
+            ("version = 9", "uses version 9"),
+        ] {
+            let text = format!("format = 1\ntitle = 't'\nwhy = 'w'\n[workload]\n[cluster]\n{line}");
+            let scenario = synod_scenario::load::parse("x", &text, &[], &names()).expect("valid");
+            let why = why_inapplicable(&Synod, None, &scenario).unwrap_or_default();
+            assert!(why.contains(reason), "{line}: {why}");
+        }
+    }
+
+    #[test]
     fn scenarios_for_another_engine_are_skipped() {
         let library = Library::standard(&names()).unwrap_or_else(|error| panic!("{error}"));
         let [synods, generic, naive] = [

@@ -8,6 +8,7 @@ use synod_cli::Cli;
 use synod_reports::record::Verdict;
 
 const SCENARIO_GUIDE: &str = "sim/docs/guides/writing-a-scenario.md";
+const MEMBERSHIP_GUIDE: &str = "sim/docs/guides/membership-and-upgrades.md";
 const FAILURE_GUIDE: &str = "sim/docs/guides/reading-a-failure.md";
 
 fn root() -> PathBuf {
@@ -186,7 +187,7 @@ fn reference_pages_list_every_command_check_and_milestone() {
 #[test]
 fn scenario_examples_load_without_warnings_and_pass() {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let guide = read(SCENARIO_GUIDE);
+    let guide = read(SCENARIO_GUIDE) + &read(MEMBERSHIP_GUIDE);
     let examples = code_blocks(&guide, "toml");
     assert!(examples.len() > 5, "only {} examples", examples.len());
     for example in examples {

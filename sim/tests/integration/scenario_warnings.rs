@@ -47,6 +47,10 @@ workload.clients = '0..2';[[step]];partition = { shape = 'halves', clients = 'al
 [[step]];hold = '1s';sleep = '1ms' => `hold` is set on a step without a fault
 [[step]];resume = 'r1' => no fault pauses a replica
 [[step]];restart = 'r1' => no fault stops a replica
+[[step]];kill = 'learners' => the cluster never has learners
+[[step]];kill = 'spares' => the cluster never has spares
+[[step]];upgrade = 'r1' => every replica already runs the newest software
+[[step]];transfer = 'leader' => the leadership is transferred to the leader
 [[step]];at = '20ms';sleep = '0s';[[step]];at = '10ms';sleep = '0s' => a step at 10ms follows a step at 20ms
 [[step]];at = '2s';kill = 'r1' => the step starts after the heal time
 cluster.replicas = 2;[[step]];kill = 'minority' => a cluster of 2 has no minority

@@ -4,6 +4,7 @@ mod extending;
 mod faults;
 mod length;
 mod matrix;
+mod membership;
 mod names;
 mod overrides;
 mod reads;

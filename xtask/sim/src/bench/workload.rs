@@ -79,7 +79,7 @@ pub const TRAINING: Size = Size {
 
 /// The minimum percentage of runs of the default suite in which each fault kind must take effect.
 /// Wall-clock jumps are not listed, because the built-in engine does not read the wall clock.
-const MIN_RATES: [(&str, f64); 38] = [
+const MIN_RATES: [(&str, f64); 45] = [
     ("bit-rot", 15.0),
     ("campaign", 0.3),
     ("clock-drift", 15.0),
@@ -107,8 +107,13 @@ const MIN_RATES: [(&str, f64); 38] = [
     ("partition", 50.0),
     ("pause", 35.0),
     ("power-loss", 50.0),
+    ("raise-version", 1.0),
     ("read-failure", 0.5),
+    ("reconfigure", 2.0),
+    ("reformat", 0.1),
     ("reorder", 90.0),
+    ("replace", 0.5),
+    ("rollback", 0.2),
     ("sector-error", 0.3),
     ("slow-cpu", 14.0),
     ("slow-disk", 10.0),
@@ -117,6 +122,8 @@ const MIN_RATES: [(&str, f64); 38] = [
     ("stale-sample", 30.0),
     ("sync-failure", 20.0),
     ("torn-write", 1.0),
+    ("transfer", 0.1),
+    ("upgrade", 0.3),
     ("write-failure", 10.0),
 ];
 

@@ -51,6 +51,7 @@ mod healing;
 mod injected_bug_counts;
 mod leaderless;
 mod membership_budget;
+mod operator;
 mod overrides;
 mod panics;
 mod recording_choices;
