@@ -72,7 +72,7 @@ pub fn load_example(example: &str) -> Result<Vec<Loaded>, LoadError> {
 
 fn complete(example: &str) -> String {
     let unless = |present: &str, text| if example.contains(present) { "" } else { text };
-    let header = unless("format = ", "format = 1\ntitle = \"t\"\nwhy = \"w\"\n");
+    let header = unless("title = ", "format = 1\ntitle = \"t\"\nwhy = \"w\"\n");
     let workload = unless("[workload]", "[workload]\n");
     format!("{header}{example}{workload}")
 }

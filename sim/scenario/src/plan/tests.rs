@@ -75,7 +75,8 @@ fn assert_valid(plan: &Plan) {
         }
     }
     assert!(plan.nemesis.windows(2).all(|pair| pair[0].at <= pair[1].at));
-    if plan.budget == FaultBudget::None {
+    // With a changing membership, the run enforces the budget and not the plan.
+    if plan.budget == FaultBudget::None || plan.follows_membership() {
         return;
     }
     victims.sort_unstable();

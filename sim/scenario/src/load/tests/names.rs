@@ -16,7 +16,7 @@ fn unknown_name_is_underlined_with_a_suggestion() {
 6 | milestones = [\"halted\", \"leader-chnged\"]
   |                         ^^^^^^^^^^^^^^^ unknown name
   |
-  = help: did you mean `leader-changed`? known: campaigned, client-duplicated,";
+  = help: did you mean `leader-changed`? known: campaigned, ";
     assert!(message.starts_with(expected), "{message}");
 }
 

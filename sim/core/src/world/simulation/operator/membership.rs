@@ -28,9 +28,14 @@ impl DynSimulation<'_> {
             shut_down: change.shut_down,
             ..self.operator.goal_or_latest(fault)
         };
-        if let Some(goal) = goal.edited(edit) {
-            self.set_goal(goal);
+        let Some(edited) = goal.clone().edited(edit) else {
+            return;
+        };
+        // Cancelling an earlier goal is an effect, even if it needs no command.
+        if edited != goal {
+            self.ctx.fault_counts.credit(fault);
         }
+        self.set_goal(edited);
     }
 
     pub(super) fn request_replacement(&mut self, nodes: &[Node], fault: FaultNumber) {
