@@ -438,6 +438,11 @@ bugs! {
         "client-sessions-reads", "safety-linearizability", "hard",
         "A late duplicate of a request whose reply the client has acknowledged is executed again.",
         "RaftOS #2 class; synthetic form";
+    LateRegisterReopensSession = "late-register-reopens-session",
+        "client-sessions-reads", "safety-linearizability", "hard",
+        "A late duplicate of a registration reopens its evicted session under the old id, without \
+         the cached replies.",
+        "TigerBeetle PR#2153 (there the client is stuck; here a retry can execute twice)";
     EvictedSessionReopened = "evicted-session-reopened",
         "client-sessions-reads", "safety-linearizability", "hard",
         "A request for an evicted session reopens that session with an empty reply cache.",

@@ -401,6 +401,7 @@ impl<M: StreamingStateMachine> Executor<M> {
             return *waiting;
         }
         let id = SessionId::at(place);
+        let id = self.bug_late_register_reopens_session(asked, id, probe);
         self.open(id, Some(asked), place, probe);
         self.unused.insert(asked, id);
         id

@@ -26,6 +26,9 @@ pub(super) struct ExecutorBugState {
     /// The local time of each session's last command. Empty unless
     /// [`Bug::SessionExpiryByLocalClock`] is enabled.
     last_active: BTreeMap<SessionId, Mono>,
+    /// The session that each registration has opened. Empty unless
+    /// [`Bug::LateRegisterReopensSession`] is enabled.
+    opened: BTreeMap<Registration, SessionId>,
     /// The membership before the latest change, for [`Bug::SnapshotOmitsConfig`].
     pub(super) previous_membership: Option<Arc<Membership>>,
 }
@@ -36,6 +39,7 @@ impl ExecutorBugState {
             salt,
             now: Mono(0),
             last_active: BTreeMap::new(),
+            opened: BTreeMap::new(),
             previous_membership: None,
         }
     }
@@ -119,6 +123,25 @@ impl<M: StreamingStateMachine> Executor<M> {
         let last = self.injected.last_active.insert(session, now);
         if now - last.unwrap_or(now) > LOCAL_EXPIRY {
             self.close(session);
+        }
+    }
+
+    #[inline]
+    pub(super) fn bug_late_register_reopens_session(
+        &mut self,
+        asked: Registration,
+        id: SessionId,
+        probe: &mut impl Probe,
+    ) -> SessionId {
+        let mut old = id;
+        let is_evicted = || {
+            old = *self.injected.opened.entry(asked).or_insert(id);
+            old != id && !self.sessions.contains_key(&old)
+        };
+        if probe.flip_with(Bug::LateRegisterReopensSession, false, is_evicted) {
+            old
+        } else {
+            id
         }
     }
 
