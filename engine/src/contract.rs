@@ -1,8 +1,9 @@
 //! Named assertions of the engine's invariants, called *contracts* in failure messages.
 //!
-//! They are evaluated only if the probe enables them. A condition that depends on a correct peer or
-//! a healthy disk therefore needs a check that is always on, and that drops the input or halts the
-//! node.
+//! A [`contract!`](crate::contract!) is evaluated only if the probe enables it. A
+//! [`safety_contract!`](crate::safety_contract) is evaluated in production too. A condition that
+//! depends on a correct peer or a healthy disk needs neither, but a check that drops the input or
+//! halts the node.
 
 use std::fmt::{self, Display, Formatter};
 
@@ -30,4 +31,38 @@ macro_rules! contract {
             panic!("contract {}: {}", stringify!($name), format_args!($($message)+));
         }
     };
+}
+
+/// Like [`contract!`], but also evaluated in production, where a panic is better than a wrong
+/// promise, acknowledgement or reply.
+///
+/// The condition must take constant time, and must hold whatever peers, disks and clients do.
+#[macro_export]
+macro_rules! safety_contract {
+    ($probe:expr, $name:ident, $holds:expr, $($message:tt)+) => {
+        if $probe.safety_contracts() && !$holds {
+            panic!("contract {}: {}", stringify!($name), format_args!($($message)+));
+        }
+    };
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::probe::{BugInjector, FullProbe, Probe};
+
+    fn violate(probe: &impl Probe) {
+        safety_contract!(probe, NeverHolds, false, "by design");
+    }
+
+    #[test]
+    #[should_panic(expected = "contract NeverHolds: by design")]
+    fn production_evaluates_safety_assertions() {
+        violate(&());
+    }
+
+    #[test]
+    fn probes_without_assertions_skip_safety_assertions() {
+        violate(&BugInjector::default());
+        violate(&FullProbe::without_assertions(None));
+    }
 }

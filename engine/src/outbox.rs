@@ -14,6 +14,7 @@ use crate::contract;
 use crate::ids::{Ballot, Lsn, NodeId, Slot};
 use crate::message::Message;
 use crate::probe::Probe;
+use crate::safety_contract;
 use crate::time::{Mono, Span};
 
 /// An action that waits for a durable promise.
@@ -201,7 +202,7 @@ impl Outbox {
 
     /// Queues an acknowledgement until `lsn`, the record that was just appended, is durable.
     pub fn after_record<P: Probe>(&mut self, lsn: Lsn, ack: Ack, probe: &mut P) {
-        contract!(
+        safety_contract!(
             probe,
             AckWaitsForItsRecord,
             lsn == self.appended,
@@ -247,7 +248,7 @@ impl Outbox {
     /// Notes that the records up to `lsn` are durable, and moves their acknowledgements to `ready`
     /// in arrival order.
     pub fn on_durable<P: Probe>(&mut self, lsn: Lsn, ready: &mut Vec<Ack>, probe: &mut P) {
-        contract!(
+        safety_contract!(
             probe,
             DurableRecordWasAppended,
             lsn <= self.appended,

@@ -1,6 +1,7 @@
 //! Hooks for tests and simulators: instrumentation events, assertions and injected bugs.
 //!
-//! The engine is generic over a [`Probe`]. Production uses `()`, whose hooks compile to nothing.
+//! The engine is generic over a [`Probe`]. Production uses `()`, which keeps only the cheap
+//! assertions that guard safety. Its other hooks compile to nothing.
 //! Only [`Probe::flip`] and [`Probe::flip_with`] can change the engine's behaviour.
 
 use std::hash::{Hash, Hasher};
@@ -16,6 +17,14 @@ pub use crate::released::in_probe::*;
 pub trait Probe {
     /// Whether to evaluate assertions, which costs time.
     fn contracts(&self) -> bool;
+
+    /// Whether to evaluate the cheap assertions that guard safety
+    /// ([`safety_contract!`](crate::safety_contract)). The production probe `()` does. By default, a
+    /// probe treats them like all others, so that a test can measure its checks without assertions.
+    #[inline(always)]
+    fn safety_contracts(&self) -> bool {
+        self.contracts()
+    }
 
     /// Reports an instrumentation event. A probe that ignores events does not call `fact`.
     fn fact(&mut self, fact: impl FnOnce() -> Fact);
@@ -43,6 +52,11 @@ pub trait Probe {
 }
 
 impl Probe for () {
+    #[inline(always)]
+    fn safety_contracts(&self) -> bool {
+        true
+    }
+
     #[inline(always)]
     fn contracts(&self) -> bool {
         false

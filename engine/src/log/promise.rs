@@ -20,6 +20,7 @@ use crate::log::scrub_target::{ExpectedContent, ScrubTarget};
 use crate::log::sector::{self, u64_at};
 use crate::log::segment::{UnknownFormat, number_in, numbered_name};
 use crate::probe::Probe;
+use crate::safety_contract;
 use crate::time::{Mono, Now, Span};
 
 const PREFIXES: [&str; 2] = ["promise-a-", "promise-b-"];
@@ -209,7 +210,7 @@ impl PromiseWriter {
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<DurablePromise> {
-        contract!(
+        safety_contract!(
             probe,
             PromiseMonotonic,
             ballot >= self.durable,
@@ -400,7 +401,7 @@ impl PromiseWriter {
         probe: &mut P,
     ) -> Option<DurablePromise> {
         let settled = self.copy.promised;
-        contract!(
+        safety_contract!(
             probe,
             DurablePromiseMonotonic,
             settled >= self.durable,

@@ -17,7 +17,6 @@ use self::space::SegmentSize;
 use crate::bugs::Bug;
 use crate::codec::record;
 use crate::config::SECTOR;
-use crate::contract;
 use crate::effects::LogRewrite;
 use crate::ids::{Lsn, Slot};
 use crate::log::backoff::Backoff;
@@ -30,6 +29,7 @@ use crate::log::segment::{GroupAlignment, log_name};
 use crate::log::snapshot_files::LogPosition;
 use crate::probe::Probe;
 use crate::record::Record;
+use crate::safety_contract;
 use crate::time::{Mono, Now};
 
 /// The writer's initial state, from recovery.
@@ -304,7 +304,7 @@ impl LogWriter {
         let Some(place) = self.next_position(disk, probe) else {
             return;
         };
-        contract!(
+        safety_contract!(
             probe,
             OneGroupAboveWatermark,
             self.group == self.synced + 1,

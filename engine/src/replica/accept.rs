@@ -13,6 +13,7 @@ use crate::outbox::{Ack, AfterPromise};
 use crate::probe::Probe;
 use crate::record::Record;
 use crate::roles::acceptor::AcceptDecision;
+use crate::safety_contract;
 use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
@@ -203,7 +204,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             let Some(Ack { to, ballot, .. }) = run.first().copied() else {
                 continue;
             };
-            contract!(
+            safety_contract!(
                 self.probe,
                 AckNeedsDurablePromise,
                 self.outbox.is_promise_durable(ballot),

@@ -17,6 +17,7 @@ use crate::ids::Slot;
 use crate::probe::Probe;
 use crate::roles::executor::Executor;
 use crate::roles::executor::snapshot_loader::SnapshotLoader;
+use crate::safety_contract;
 use crate::snapshot::{Snapshot, SnapshotId};
 use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
@@ -223,7 +224,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             "the snapshot at slot {below} is installed while another snapshot is being written"
         );
         let chosen = self.learner.chosen_below();
-        contract!(
+        safety_contract!(
             self.probe,
             InstalledSnapshotIsNewer,
             below > chosen,

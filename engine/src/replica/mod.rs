@@ -85,6 +85,7 @@ use crate::roles::elector::{ElectionAction, ElectionState, Elector};
 use crate::roles::executor::Executor;
 use crate::roles::learner::Learner;
 use crate::roles::proposer::{Phase, PromisePage, Proposer};
+use crate::safety_contract;
 use crate::status::HaltCause;
 use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Now, earlier};
@@ -561,7 +562,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Asserts that the leader of `ballot` has promised exactly that ballot.
     fn assert_leader_holds_promise(&self, ballot: Ballot) {
         let promised = self.acceptor.promised();
-        contract!(
+        safety_contract!(
             self.probe,
             LeaderHoldsItsPromise,
             promised == ballot,

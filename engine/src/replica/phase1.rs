@@ -13,6 +13,7 @@ use crate::outbox::AfterPromise;
 use crate::probe::Probe;
 use crate::roles::elector::ElectionState;
 use crate::roles::proposer::{Phase, PromisePage, PromiseProgress};
+use crate::safety_contract;
 use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Span};
 
@@ -164,7 +165,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         action: AfterPromise,
         fx: &mut Effects,
     ) {
-        contract!(
+        safety_contract!(
             self.probe,
             PromiseIsDurableFirst,
             self.outbox.is_promise_durable(ballot),

@@ -20,13 +20,13 @@
 use super::Replica;
 use super::repair_state::RepairState;
 use crate::bugs::Bug;
-use crate::contract;
 use crate::contract::OrNothing;
 use crate::effects::Effects;
 use crate::fact::Fact;
 use crate::ids::{Ballot, Lsn, Slot};
 use crate::outbox::AfterPromise;
 use crate::probe::Probe;
+use crate::safety_contract;
 use crate::streaming::StreamingStateMachine;
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
@@ -126,7 +126,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             return;
         };
         let applied = self.executor.applied_below();
-        contract!(
+        safety_contract!(
             self.probe,
             RepairCoversLostSlots,
             bound.is_some_and(|(_, end)| applied >= end),

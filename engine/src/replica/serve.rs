@@ -13,6 +13,7 @@ use crate::message::{Outcome, Reply, Request, RequestId};
 use crate::probe::Probe;
 use crate::roles::executor::CommandOutcome;
 use crate::roles::proposer::QueuedCommand;
+use crate::safety_contract;
 use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
@@ -187,7 +188,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         }
         let below = self.learner.chosen_below().max(recovered_end);
         let below = self.bug_read_before_recovery_commits(below);
-        contract!(
+        safety_contract!(
             self.probe,
             ReadIndexCoversRecovery,
             below >= recovered_end,
@@ -199,7 +200,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let round = begun + 1;
         let round = self.bug_read_index_after_confirm(round);
         let round = self.bug_read_lease_from_ack_receipt(now, round);
-        contract!(
+        safety_contract!(
             self.probe,
             ReadsWaitForALaterRound,
             round > begun,
@@ -233,7 +234,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if !is_quorum {
             return;
         }
-        contract!(
+        safety_contract!(
             self.probe,
             ReadsAreConfirmedByAQuorum,
             self.members.quorum().is_reached(answers),
@@ -263,7 +264,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             let Some(read) = self.reads.queue.pop_front() else {
                 return;
             };
-            contract!(
+            safety_contract!(
                 self.probe,
                 ReadSeesItsIndex,
                 below >= read.read_index,

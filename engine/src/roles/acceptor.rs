@@ -11,6 +11,7 @@ use crate::contract;
 use crate::fact::Fact;
 use crate::ids::{Ballot, Lsn, Slot};
 use crate::probe::Probe;
+use crate::safety_contract;
 use crate::sorted::SortedDeque;
 
 #[doc(hidden)]
@@ -126,7 +127,7 @@ impl Acceptor {
         lsn: Lsn,
         probe: &mut P,
     ) {
-        contract!(
+        safety_contract!(
             probe,
             VotePrecedesMaxBal,
             ballot <= self.promised,
@@ -140,7 +141,7 @@ impl Acceptor {
             "slot {slot} is accepted again at ballot {ballot}, which is not above its earlier \
              accept"
         );
-        contract!(
+        safety_contract!(
             probe,
             AcceptsAboveTruncationPoint,
             slot >= self.truncated,

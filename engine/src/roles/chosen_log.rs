@@ -8,9 +8,9 @@
 
 use crate::bugs::Bug;
 use crate::command::Value;
-use crate::contract;
 use crate::ids::{NodeId, Slot};
 use crate::probe::Probe;
+use crate::safety_contract;
 use crate::slots::SlotVec;
 use crate::time::{Mono, Span};
 
@@ -159,7 +159,7 @@ impl ChosenLog {
 
     /// Appends the value of `slot`, which must be the [end](Self::end) of the log.
     pub fn push<P: Probe>(&mut self, slot: Slot, value: Value, probe: &mut P) {
-        contract!(
+        safety_contract!(
             probe,
             ChosenPrefixIsContiguous,
             slot == self.chosen.end(),

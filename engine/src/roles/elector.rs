@@ -17,6 +17,7 @@ use crate::ids::{Ballot, NodeId, NodeSet};
 use crate::probe::Probe;
 use crate::quorum::Quorum;
 use crate::rng::TimeoutRng;
+use crate::safety_contract;
 use crate::time::{Mono, Span};
 
 #[doc(hidden)]
@@ -240,14 +241,14 @@ impl Elector {
 
     /// Becomes a candidate at `ballot`.
     pub fn campaign<P: Probe>(&mut self, ballot: Ballot, now: Mono, probe: &mut P) {
-        contract!(
+        safety_contract!(
             probe,
             CampaignsAtItsOwnBallot,
             ballot.node == self.me,
             "{} campaigns at ballot {ballot}, which belongs to another replica",
             self.me
         );
-        contract!(
+        safety_contract!(
             probe,
             NoBallotIsUsedTwice,
             ballot > self.campaigned,
@@ -540,7 +541,7 @@ mod tests {
                 .max()
         };
         assert!(longest(&mut elector) <= Some(HIGH.0));
-        (0..9).for_each(|round| elector.campaign(ballot(round, 0), Mono(0), &mut ()));
+        (1..10).for_each(|round| elector.campaign(ballot(round, 0), Mono(0), &mut ()));
         let waits = longest(&mut elector);
         assert!(
             waits > Some(HIGH.0 * 4) && waits <= Some(HIGH.0 << MAX_BACKOFF_DOUBLINGS),

@@ -29,6 +29,7 @@ use crate::ids::{CommandPosition, Era, Origin, Sequence, SessionId, Slot};
 use crate::membership::Membership;
 use crate::message::Outcome;
 use crate::probe::Probe;
+use crate::safety_contract;
 use crate::sorted::SortedDeque;
 use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
@@ -532,7 +533,7 @@ impl<M: StreamingStateMachine> Executor<M> {
                 sequence,
             });
             let old = open.cache_reply(sequence, CachedReply { place, result });
-            contract!(
+            safety_contract!(
                 probe,
                 ExecutedOnce,
                 old.is_none(),

@@ -11,6 +11,7 @@ use crate::fact::Fact;
 use crate::ids::{Ballot, NodeId, NodeSet, Slot};
 use crate::probe::Probe;
 use crate::quorum::Quorum;
+use crate::safety_contract;
 use crate::sorted::SortedDeque;
 use injected::TallyBugState;
 
@@ -53,7 +54,7 @@ impl Learner {
 
     /// Raises the commit index to a value that was recovered from disk.
     pub fn resume<P: Probe>(&mut self, chosen_below: Slot, probe: &mut P) {
-        contract!(
+        safety_contract!(
             probe,
             ChosenPrefixMonotonic,
             chosen_below >= self.chosen_below,
@@ -127,7 +128,7 @@ impl Learner {
         if is_stale || self.is_chosen(slot) {
             return false;
         }
-        contract!(
+        safety_contract!(
             probe,
             ChosenAtOneBallot,
             ballot == self.ballot,
@@ -140,7 +141,7 @@ impl Learner {
         let chosen = tally.bug_accept_ack_counted_twice(is_new, chosen, quorum, probe);
         let chosen = tally.bug_reply_before_quorum(chosen, quorum, probe);
         if chosen {
-            contract!(
+            safety_contract!(
                 probe,
                 ChosenMeansQuorum,
                 quorum.is_reached(tally.acked_by),

@@ -20,6 +20,7 @@ use crate::ids::{Ballot, NodeId, NodeSet, Slot};
 use crate::message::Vote;
 use crate::probe::Probe;
 use crate::quorum::Quorum;
+use crate::safety_contract;
 use crate::time::Mono;
 
 /// Describes an entry of a promise for an assertion message.
@@ -227,7 +228,7 @@ impl Proposer {
         let Phase::Recovering(recovery) = std::mem::take(&mut self.phase) else {
             unreachable!("the phase was checked above")
         };
-        contract!(
+        safety_contract!(
             probe,
             LeadsWithQuorumOfPromises,
             quorum.is_reached(recovery.complete),
