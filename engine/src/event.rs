@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use crate::ids::{Ballot, Slot};
+use crate::ids::{Ballot, NodeId, Slot};
 use crate::membership::Membership;
 use crate::time::Mono;
 
@@ -16,6 +16,14 @@ pub enum Event {
     MembershipAdopted(Arc<Membership>),
     /// The leader proposed this membership in the slot before its first.
     ChangeProposed(Arc<Membership>),
+    /// The leader started a transfer to this voter.
+    TransferStarted(NodeId),
+    /// The leader gave up a transfer.
+    TransferTimedOut,
+    /// A quorum has this replica's state digest at this applied index.
+    StateVerified(Slot),
+    /// A voter has another state digest at this applied index, and no quorum has decided yet.
+    StateDisputed(Slot),
     /// Phase 1 found a stop in this slot, and the new leader proposes it again.
     StopRecovered(Slot),
     /// Phase 1 found a void stop in this slot, and the new leader proposes a no-op instead.

@@ -79,7 +79,7 @@ pub struct Node<M: StreamingStateMachine, P: Probe> {
     loader: SnapshotLoader<M>,
     /// `None` until [`Input::Boot`].
     store: Option<Store>,
-    halted: bool,
+    halted: Option<Halt>,
     /// Set while the node writes the `halt-` file, after which it halts.
     halting: Option<PendingHalt>,
     /// The corruption that recovery found, if accepts may have been lost with it.
@@ -135,7 +135,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             persistence: None,
             loader: SnapshotLoader::default(),
             store: None,
-            halted: false,
+            halted: None,
             halting: None,
             corruption: None,
             entropy: [0; 32],
@@ -163,7 +163,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     ///
     /// The host reads `now` just before the call. After [`Output::Halt`], all inputs are ignored.
     pub fn step(&mut self, now: Now, input: Input<'_>, out: &mut impl Sink) {
-        if self.halted {
+        if self.halted.is_some() {
             return;
         }
         if let Some(halting) = &mut self.halting {
@@ -211,7 +211,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// [`Input::Deadline`], or `None` if no timer is running. Any step can change the deadline.
     #[must_use]
     pub fn deadline(&self) -> Option<Mono> {
-        if self.halted {
+        if self.halted.is_some() {
             return None;
         }
         if let Some(halting) = &self.halting {
@@ -502,7 +502,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     }
 
     fn halt(&mut self, halt: Halt, out: &mut impl Sink) {
-        self.halted = true;
+        self.halted = Some(halt);
         out.push(Output::Halt(halt));
     }
 

@@ -190,7 +190,7 @@ pub struct Statistics {
     pub digests_verified: u64,
 }
 
-/// The reason for a halt that [`Halt`](crate::io::Halt) has no variant for.
+/// The details of a halt, where [`Halt`](crate::io::Halt) has no variant for them.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum HaltCause {
@@ -225,6 +225,10 @@ pub enum HaltCause {
         /// The voters that have other digests.
         others: NodeSet,
     },
+    /// An earlier boot halted with [`Halt::TwoValuesChosen`](crate::io::Halt::TwoValuesChosen) at this
+    /// slot. Its `halt-` file still exists, and has the reason as text if the state had diverged.
+    #[error("an earlier boot found that replicas disagree at slot {0}, and left a `halt-` file")]
+    HaltedEarlier(Slot),
     /// The disk has completed no write within
     /// [`stuck_timeout`](crate::options::Options::stuck_timeout). The node halts with
     /// [`Halt::Unreadable`](crate::io::Halt::Unreadable), and may boot again.

@@ -675,6 +675,10 @@ fn show_event(event: &Event) -> String {
         Event::ChangeProposed(next) => {
             format!("proposes era {} from slot {}", next.era(), next.first_slot)
         }
+        Event::TransferStarted(to) => format!("starts a transfer to {to}"),
+        Event::TransferTimedOut => "gives up its transfer".to_owned(),
+        Event::StateVerified(below) => format!("verifies its state below {below}"),
+        Event::StateDisputed(below) => format!("finds its state below {below} disputed"),
         Event::StopRecovered(slot) => format!("recovers the stop in slot {slot}"),
         Event::StopVoided(slot) => format!("voids the stop in slot {slot}"),
         Event::Removed => "is removed".to_owned(),

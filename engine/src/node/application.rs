@@ -3,7 +3,7 @@
 use super::Node;
 use crate::codec::request::decode_request;
 use crate::ids::{ClientAddr, NodeId, Slot};
-use crate::io::{Input, Sink};
+use crate::io::{Halt, Input, Sink};
 use crate::leadership::{Placement, Policy, PolicyError, TransferError};
 use crate::probe::Probe;
 use crate::status::{HaltCause, Status};
@@ -17,11 +17,14 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         self.replica.as_ref().map(|replica| replica.status(now))
     }
 
-    /// Returns the reason for the node's halt, if [`Halt`](crate::io::Halt) has no variant for it.
-    /// After a later boot, the `halt-` file of a diverged node has the same reason as text.
+    /// Returns the details of the node's halt, if [`Halt`] has no variant for them.
     #[must_use]
     pub fn halt_cause(&self) -> Option<HaltCause> {
-        self.replica.as_ref()?.halt_cause()
+        match (&self.replica, self.halted) {
+            (Some(replica), _) => replica.halt_cause(),
+            (None, Some(Halt::TwoValuesChosen(slot))) => Some(HaltCause::HaltedEarlier(slot)),
+            (None, _) => None,
+        }
     }
 
     /// Returns the applied index and the state machine at that index, or `None` unless the node
@@ -32,7 +35,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// [`Request::Read`](crate::message::Request::Read) that it received after the read began.
     #[must_use]
     pub fn applied_state(&self) -> Option<(Slot, &M)> {
-        let is_running = !self.halted && self.halting.is_none();
+        let is_running = self.halted.is_none() && self.halting.is_none();
         self.replica
             .as_ref()
             .filter(|_| is_running)?

@@ -99,7 +99,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         out: &mut impl Sink,
         command: impl FnOnce(&mut Replica<M, P, M::Checkpoint>, &mut Effects) -> T,
     ) -> Option<T> {
-        let is_running = !self.halted && self.halting.is_none();
+        let is_running = self.halted.is_none() && self.halting.is_none();
         let replica = self.replica.as_mut().filter(|_| is_running)?;
         let result = command(replica, &mut self.effects);
         self.flush(now, out);

@@ -13,6 +13,7 @@ use crate::bugs::Bug;
 use crate::contract;
 use crate::control::Control;
 use crate::effects::{Destination, Effects};
+use crate::event::Event;
 use crate::ids::{NodeId, Slot};
 use crate::io::Halt;
 use crate::notification::Notification;
@@ -114,6 +115,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let is_missed = own.is_none() && below < applied;
         if self.flip(Bug::DigestOfLaterState, false, is_missed) {
             self.record_own_digest(now, below, fx);
+        } else if is_missed && wants_reply && self.elector.leads().is_none() {
+            // The sender has waited in vain. A later digest starts another round.
+            return self.take_digest(now, fx);
         } else if is_missed {
             return self.schedule_common_digest(now, fx);
         }
@@ -163,6 +167,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             Verdict::Open => return,
             Verdict::Verified => return self.on_digest_verified(below),
             Verdict::Disputed if !self.flip(Bug::FirstMismatchHalts, false, true) => {
+                if !self.digests.is_disputed() {
+                    self.probe.event(|| Event::StateDisputed(below));
+                }
                 self.digests.disputed = self.digests.disputed.max(Some(below));
                 return self.retry_digest_later(now, 0);
             }
@@ -185,6 +192,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
 
     fn on_digest_verified(&mut self, below: Slot) {
         self.statistics.0.digests_verified += 1;
+        self.probe.event(|| Event::StateVerified(below));
         self.digests.verified = Some(below);
         self.digests.disputed.take_if(|disputed| *disputed <= below);
     }

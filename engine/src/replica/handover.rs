@@ -9,6 +9,7 @@ use crate::bugs::Bug;
 use crate::contract;
 use crate::control::Control;
 use crate::effects::{Destination, Effects};
+use crate::event::Event;
 use crate::ids::{Ballot, NodeId, Slot};
 use crate::leadership::{TransferError, TransferOutcome};
 use crate::notification::Notification;
@@ -96,7 +97,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
 
     pub(super) fn start_transfer(&mut self, now: Mono, target: Option<NodeId>) {
         let timeout = self.options.transfer_timeout;
-        self.statistics.0.transfers += u64::from(target.is_some());
+        if let Some(target) = target {
+            self.statistics.0.transfers += 1;
+            self.probe.event(|| Event::TransferStarted(target));
+        }
         self.transfer = Some(Transfer {
             target,
             until: now + timeout.unwrap_or(self.config.election_max.twice()),
@@ -162,7 +166,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if !self.flip(Bug::TransferNeverTimesOut, now >= transfer.until, false) {
             return;
         }
-        self.statistics.0.transfer_timeouts += u64::from(transfer.target.is_some());
+        if transfer.target.is_some() {
+            self.statistics.0.transfer_timeouts += 1;
+            self.probe.event(|| Event::TransferTimedOut);
+        }
         self.end_transfer(TransferOutcome::TimedOut);
         if transfer.is_final {
             self.resign(now, fx);

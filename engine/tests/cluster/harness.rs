@@ -11,8 +11,10 @@ use synod_engine::key_value::{KeyValue, Operation, OperationResult};
 use synod_engine::membership::{ChangeError, ChangeProgress, MemberId, MembershipChange};
 use synod_engine::message::{Message, Outcome, Request};
 use synod_engine::node::Node;
+use synod_engine::notification::{Notification, Notifying};
 use synod_engine::options::Options;
 use synod_engine::probe::FullProbe;
+use synod_engine::status::HaltCause;
 use synod_engine::time::{Mono, Now, Span, Wall};
 use synod_port::files::Bytes;
 
@@ -51,6 +53,9 @@ pub struct Machine {
     pub halt: Option<Halt>,
     /// The text of `Node::unsupported` at the halt.
     pub halt_detail: Option<String>,
+    pub halt_cause: Option<HaltCause>,
+    /// The notifications of all boots, oldest first.
+    pub notifications: Vec<Notification>,
 }
 
 /// The machines, the network between them and the clock.
@@ -82,6 +87,8 @@ impl Cluster {
             node: None,
             halt: None,
             halt_detail: None,
+            halt_cause: None,
+            notifications: Vec::new(),
         };
         let mut cluster = Self {
             machines: (0..config(0).nodes).map(machine).collect(),
@@ -172,6 +179,24 @@ impl Cluster {
         Err(ChangeError::InProgress)
     }
 
+    /// Calls a method of a running node. Its outputs are executed during the next [`Self::run`].
+    pub fn operate<T>(
+        &mut self,
+        index: usize,
+        call: impl FnOnce(&mut Node<KeyValue, FullProbe>, Now, &mut Outputs) -> T,
+    ) -> T {
+        let (mono, wall, mut outputs) = (self.now, Wall(0), Outputs::new());
+        let node = self.machines[index].node.as_mut();
+        let result = call(
+            node.expect("the node is running"),
+            Now { mono, wall },
+            &mut outputs,
+        );
+        self.pending
+            .extend(outputs.into_iter().map(|output| (index, output)));
+        result
+    }
+
     /// Kills the node and drops its pending outputs.
     pub fn kill(&mut self, index: usize) {
         self.machines[index].node = None;
@@ -185,8 +210,10 @@ impl Cluster {
             wall: Wall(0),
         };
         let mut outputs = Outputs::new();
-        if let Some(node) = &mut self.machines[index].node {
-            node.step(now, input, &mut outputs);
+        let machine = &mut self.machines[index];
+        if let Some(node) = &mut machine.node {
+            let record = |notification| machine.notifications.push(notification);
+            node.step(now, input, &mut Notifying::new(&mut outputs, record));
             node.probe_mut().drain().for_each(drop);
         }
         self.pending
@@ -248,6 +275,7 @@ impl Cluster {
                 let unsupported = machine.node.as_ref().and_then(Node::unsupported);
                 machine.halt_detail = unsupported.map(|detail| detail.to_string());
                 machine.halt = Some(halt);
+                machine.halt_cause = machine.node.as_ref().and_then(Node::halt_cause);
                 self.kill(index);
             }
         }

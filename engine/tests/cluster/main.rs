@@ -7,6 +7,7 @@ mod harness;
 mod large_state;
 mod membership;
 mod offline;
+mod operations;
 mod persistent;
 mod released;
 mod repairs;

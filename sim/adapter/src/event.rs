@@ -3,6 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use crate::fact::BallotPair;
+use crate::ids::Node;
 use crate::membership::{Configuration, Member};
 
 /// An instrumentation event that a replica reports through
@@ -29,6 +30,23 @@ pub enum Event {
         configuration: Configuration,
         /// The slot of the command.
         slot: u64,
+    },
+    /// The leader stopped taking commands in order to hand over.
+    HandoverStarted {
+        /// The replica that should take over.
+        to: Node,
+    },
+    /// The leader gave up a handover.
+    HandoverTimedOut,
+    /// The replica learned that a quorum has its state digest.
+    StateVerified {
+        /// The digests cover the slots below this one.
+        below: u64,
+    },
+    /// The replica learned that a voter has another state digest, and no quorum has decided yet.
+    StateDisputed {
+        /// The digests cover the slots below this one.
+        below: u64,
     },
     /// Phase 1 found an undecided [stop](crate::process::Stop), and the new leader proposes it again.
     StopRecovered {
@@ -74,6 +92,10 @@ impl Event {
         match self {
             Self::ConfigurationAdopted { .. } => "adopts-configuration",
             Self::ConfigurationProposed { .. } => "proposes-configuration",
+            Self::HandoverStarted { .. } => "starts-handover",
+            Self::HandoverTimedOut => "ends-handover",
+            Self::StateVerified { .. } => "verifies-state",
+            Self::StateDisputed { .. } => "disputes-state",
             Self::StopRecovered { .. } => "recovers-stop",
             Self::StopVoided { .. } => "voids-stop",
             Self::Removed => "is-removed",
@@ -89,6 +111,8 @@ impl Event {
     #[must_use]
     pub const fn slot(&self) -> Option<u64> {
         match *self {
+            Self::HandoverStarted { .. } | Self::HandoverTimedOut => None,
+            Self::StateVerified { below } | Self::StateDisputed { below } => below.checked_sub(1),
             Self::ConfigurationAdopted { first_slot, .. } => first_slot.checked_sub(1),
             Self::StateResumed { below } => below.checked_sub(1),
             Self::ConfigurationProposed { slot, .. }
@@ -120,6 +144,15 @@ impl Display for Event {
                 write!(f, "proposes in slot {slot} ")?;
                 write_configuration(f, configuration)
             }
+            Self::HandoverStarted { to } => write!(f, "starts to hand over to {to}"),
+            Self::HandoverTimedOut => f.write_str("gives up its handover"),
+            Self::StateVerified { below } => {
+                write!(f, "learns that a quorum has its state below slot {below}")
+            }
+            Self::StateDisputed { below } => write!(
+                f,
+                "learns that a voter has another state below slot {below}"
+            ),
             Self::StopRecovered { slot } => {
                 write!(f, "recovers the undecided stop in slot {slot}")
             }

@@ -200,6 +200,22 @@ pub trait Process {
         None
     }
 
+    /// Changes the state machine's data without a command, as a memory error or a nondeterministic
+    /// operation would. Returns `false` if the replica has no state yet.
+    ///
+    /// The simulator calls this between steps for the `diverge` fault, if
+    /// [`Subject::detects_divergence`] is true. The change must alter the state's digest and no
+    /// client's result, for example by writing a key that no client uses.
+    fn diverge(&mut self) -> bool {
+        false
+    }
+
+    /// Returns whether the state contains a change from [`diverge`](Self::diverge), also one that
+    /// came with a snapshot. The simulator calls this after every step, once any replica has diverged.
+    fn has_diverged(&self) -> bool {
+        false
+    }
+
     /// Returns the replica's identity and configuration, or `None` during its recovery.
     ///
     /// An engine that [reconfigures](Subject::reconfigures) or has several
@@ -451,6 +467,12 @@ pub trait Subject: Sync {
     /// Returns whether the engine takes [`OperatorCommand::TransferLeadership`]. The `transfer`
     /// fault requires this.
     fn transfers_leadership(&self) -> bool {
+        false
+    }
+
+    /// Returns whether a replica halts if its state differs from its peers'. The `diverge` fault
+    /// requires this, together with [`Process::diverge`] and [`Process::has_diverged`].
+    fn detects_divergence(&self) -> bool {
         false
     }
 

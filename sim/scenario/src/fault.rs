@@ -514,6 +514,8 @@ pub enum Fault {
     /// Kills the process and replaces its disk with an empty one. The process restarts when the
     /// hold expires.
     DiskLoss(ReplicaTarget),
+    /// Changes the state machine's data without a command, in a way that no client can see.
+    Diverge(ReplicaTarget),
     /// Steps the wall clock forwards or backwards.
     ClockJump {
         /// The target replicas.
@@ -633,6 +635,7 @@ impl Fault {
             | Self::SectorError { who, .. }
             | Self::MisdirectedWrite(who)
             | Self::DiskLoss(who)
+            | Self::Diverge(who)
             | Self::ClockJump { who, .. }
             | Self::ClockDrift { who, .. } => Some(who),
         }
@@ -698,6 +701,7 @@ impl Fault {
             Self::SectorError { .. } => "sector-error",
             Self::MisdirectedWrite(_) => "misdirected-write",
             Self::DiskLoss(_) => "disk-loss",
+            Self::Diverge(_) => "diverge",
             Self::ClockJump { .. } => "clock-jump",
             Self::ClockDrift { .. } => "clock-drift",
         }

@@ -517,6 +517,18 @@ fault_verbs! {
     disk_loss "disk-loss" => DiskLoss(ShortForm<TargetForm>),
         ValueKind::ReplicasOr(&tables::BUDGETED_TARGET), ["lost-disk", "wipe", "new-disk", "disk-lost"];
 
+    /// Changes the state machine's data without a command, in a way that no client can see. The
+    /// replica may then halt for good, and counts against the fault budget. Instantaneous. It has no
+    /// effect on an engine that does not compare its replicas' states.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// diverge = "r3"
+    /// ```
+    diverge "diverge" => Diverge(ShortForm<TargetForm>),
+        ValueKind::ReplicasOr(&tables::BUDGETED_TARGET), ["corrupt-state", "divergence"];
+
     /// Kills initial voters and formats their disks again under their old identity, as a careless
     /// operator would. They restart when the fault ends, and the engine must refuse them.
     ///
@@ -570,6 +582,7 @@ impl FaultForm {
                 | Self::BitRot(_)
                 | Self::SectorError(_)
                 | Self::MisdirectedWrite(_)
+                | Self::Diverge(_)
                 | Self::ClockJump(_)
         )
     }
@@ -583,6 +596,7 @@ impl FaultForm {
             Self::BitRot(_)
                 | Self::SectorError(_)
                 | Self::MisdirectedWrite(_)
+                | Self::Diverge(_)
                 | Self::DiskLoss(_)
                 | Self::Reformat(_)
         )
@@ -639,6 +653,7 @@ impl FaultForm {
             | Self::DiskFull(form)
             | Self::DiskStall(form)
             | Self::MisdirectedWrite(form)
+            | Self::Diverge(form)
             | Self::DiskLoss(form) => form.0.replicas.each(visit),
             Self::Clog(ClogForm { from, to, .. })
             | Self::SlowLink(SlowLinkForm { from, to, .. })

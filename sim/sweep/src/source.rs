@@ -286,6 +286,7 @@ pub fn fault_has_target(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> boo
     let hides_storage = subject.is_some_and(|subject| !subject.shows_media());
     let can_campaign = subject.is_none_or(Subject::campaigns_when_asked);
     let can_snapshot = subject.is_none_or(Subject::snapshots_when_asked);
+    let can_diverge = subject.is_none_or(Subject::detects_divergence);
     let can_transfer = subject.is_none_or(Subject::transfers_leadership);
     let reconfigures = subject.is_none_or(Subject::reconfigures);
     let has_leader = subject.is_none_or(Subject::has_leader);
@@ -294,6 +295,7 @@ pub fn fault_has_target(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> boo
             |who: &ReplicaTarget| who.needs_accept_tracking() || who.needs_storage_inspection();
         let is_unsupported = match fault {
             Fault::Campaign(_) => !can_campaign,
+            Fault::Diverge(_) => !can_diverge,
             Fault::Snapshot(_) => !can_snapshot,
             Fault::Transfer(_) => !can_transfer,
             _ => false,

@@ -3,9 +3,11 @@
 
 pub(crate) mod bug_info;
 pub(crate) mod client_codec;
+mod divergence;
 mod events;
 mod machine;
 mod operator;
+mod policies;
 mod probe;
 pub mod reader;
 mod state_file;
@@ -94,7 +96,8 @@ impl Subject for Synod {
         node: Node,
         deployment: &Deployment,
     ) -> Box<dyn Process> {
-        let (config, options) = (config(setup, node, deployment), options(setup, deployment));
+        let (config, mut options) = (config(setup, node, deployment), options(setup, deployment));
+        policies::apply(setup, node, &mut options);
         let bug = setup.bug.as_deref().and_then(Bug::named);
         // Each probe type instantiates the engine again, so only two types are used.
         match (setup.probe, bug) {
@@ -106,7 +109,12 @@ impl Subject for Synod {
     }
 
     fn settings(&self) -> &'static [SubjectOption] {
-        &[STATE]
+        &[
+            STATE,
+            policies::PRIORITIES,
+            policies::VETO,
+            policies::PEER_WINDOW,
+        ]
     }
 
     fn keeps_sessions(&self) -> bool {
@@ -162,6 +170,10 @@ impl Subject for Synod {
     }
 
     fn has_learners(&self) -> bool {
+        true
+    }
+
+    fn detects_divergence(&self) -> bool {
         true
     }
 
@@ -348,6 +360,7 @@ impl<P: FactSource> EngineProcess<P> {
         let connections = &self.connections;
         self.node
             .step(now, input, &mut OutputSink { out, connections });
+        divergence::explain_halt(&self.node, out);
     }
 }
 
@@ -396,6 +409,14 @@ impl<P: FactSource> Process for EngineProcess<P> {
         let mut files = self.node.known_files()?;
         files.extend(self.state_file.iter().flat_map(|_| StateFile::names()));
         Some(files)
+    }
+
+    fn diverge(&mut self) -> bool {
+        divergence::diverge(&mut self.node)
+    }
+
+    fn has_diverged(&self) -> bool {
+        divergence::has_diverged(&self.node)
     }
 
     fn membership(&self) -> Option<MemberStatus> {

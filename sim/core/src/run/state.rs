@@ -542,10 +542,11 @@ impl<J: TestOracle> Run<J> {
         Err(Failure::new(Verdict::Safety, UNEXPLAINED_HALT, message))
     }
 
-    /// Whether a disk was corrupted or lost in a scenario with no corruption budget. The cluster
-    /// may then stop answering, but must not answer wrongly.
+    /// Whether a disk was corrupted or lost in a scenario with no corruption budget, or a
+    /// divergence has spread. The cluster may then stop answering, but must not answer wrongly.
     pub(super) fn is_past_corruption_budget(&self) -> bool {
-        self.corruption_budget == FaultBudget::None && self.world.was_damaged()
+        (self.corruption_budget == FaultBudget::None && self.world.was_damaged())
+            || self.world.injected_faults().has_spread_divergence()
     }
 
     /// Whether corruption may explain a slow core: the run is past its budget, or the core needs

@@ -124,6 +124,8 @@ counted! {
         MisdirectedWrite = "misdirected-write",
         /// A disk that had files was replaced by an empty disk.
         DiskLoss = "disk-loss",
+        /// A replica's state was changed without a command.
+        Diverge = "diverge",
         /// A process that reads the wall clock took a step after that clock had jumped.
         ClockJump = "clock-jump",
         /// A process took a step after the rate of its clocks had changed.
@@ -162,6 +164,14 @@ counted! {
         RestartDuringLease = "restart-during-lease",
         /// The receiver of a `transfer` became leader within the minimum election timeout.
         LeadershipTransferred = "leadership-transferred",
+        /// A leader started to hand over, on request or to a preferred replica.
+        HandoverStarted = "handover-started",
+        /// A leader gave up a handover, because its target did not take over in time.
+        HandoverTimedOut = "handover-timed-out",
+        /// A replica learned that a quorum has its state digest.
+        StateVerified = "state-verified",
+        /// A replica learned that a voter has another state digest, before a quorum had decided.
+        StateDisputed = "state-disputed",
         /// The engine reported that a membership change is complete.
         ChangeCompleted = "change-completed",
         /// A different replica became leader while a proposed membership change was undecided.
@@ -240,6 +250,10 @@ impl Milestone {
             | Self::RestartDuringLease => {
                 subject.has_leases() && subject.tells_facts() == FactLevel::All
             }
+            Self::HandoverStarted | Self::HandoverTimedOut if !subject.transfers_leadership() => {
+                false
+            }
+            Self::StateVerified | Self::StateDisputed if !subject.detects_divergence() => false,
             Self::SessionReopened => subject.dialect().register(0).is_some(),
             _ => !self.is_seen_in_facts() || subject.tells_facts() == FactLevel::All,
         }
@@ -263,6 +277,10 @@ impl Milestone {
                 | Self::PrepareDuringLease
                 | Self::RestartDuringLease
                 | Self::StateResumed
+                | Self::HandoverStarted
+                | Self::HandoverTimedOut
+                | Self::StateVerified
+                | Self::StateDisputed
                 | Self::TransferResumed
                 | Self::DamageFound
                 | Self::Repaired
@@ -411,6 +429,7 @@ mod tests {
             },
             Fault::MisdirectedWrite(who.clone()),
             Fault::DiskLoss(who.clone()),
+            Fault::Diverge(who.clone()),
             Fault::ClockJump {
                 who: who.clone(),
                 by: 1,

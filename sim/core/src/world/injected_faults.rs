@@ -62,6 +62,8 @@ struct ReplicaFaults {
     unread: u32,
     /// The time at which the whole disk was last lost.
     lost: Option<Instant>,
+    /// Whether the state machine has diverged. Its snapshots may keep the change in later boots.
+    has_diverged: bool,
     /// Whether an earlier member's disk in this machine was corrupted or lost.
     had_earlier_fault: bool,
     /// Whether a fault that destroys data was aimed at the disk. It may take effect later, or never.
@@ -74,11 +76,18 @@ pub struct InjectedFaultLog {
     nodes: Vec<ReplicaFaults>,
     /// The number of I/O errors in one boot that the engine must tolerate without halting.
     borne: u32,
+    /// Whether the state of any replica has diverged.
+    has_divergence: bool,
+    /// Whether a divergence has reached a replica at which it was not injected.
+    has_spread: bool,
 }
 
 impl ReplicaFaults {
     const fn was_damaged(&self) -> bool {
-        self.lost.is_some() || !self.damaged.is_empty() || self.had_earlier_fault
+        self.lost.is_some()
+            || self.has_diverged
+            || !self.damaged.is_empty()
+            || self.had_earlier_fault
     }
 }
 
@@ -88,6 +97,8 @@ impl InjectedFaultLog {
     pub fn new(replicas: u8, tolerated_errors: u32) -> Self {
         Self {
             borne: tolerated_errors,
+            has_divergence: false,
+            has_spread: false,
             nodes: vec![ReplicaFaults::default(); usize::from(replicas)],
         }
     }
@@ -119,6 +130,37 @@ impl InjectedFaultLog {
         self.record(node).lost = Some(time);
     }
 
+    /// Records that the state of `node` was changed without a command.
+    pub fn record_divergence(&mut self, node: Node) {
+        self.has_divergence = true;
+        self.record(node).has_diverged = true;
+    }
+
+    /// Records that `node` has taken over the state of a diverged replica.
+    pub fn record_spread_divergence(&mut self, node: Node) {
+        self.has_spread = true;
+        self.record_divergence(node);
+    }
+
+    /// Returns whether the state of any replica has diverged.
+    #[must_use]
+    #[inline]
+    pub const fn has_divergence(&self) -> bool {
+        self.has_divergence
+    }
+
+    /// Returns whether a divergence has reached a replica at which it was not injected.
+    #[must_use]
+    pub const fn has_spread_divergence(&self) -> bool {
+        self.has_spread
+    }
+
+    /// Returns whether the state of the member in `node` has ever diverged.
+    #[must_use]
+    pub fn has_diverged(&self, node: Node) -> bool {
+        self.of(node).is_some_and(|record| record.has_diverged)
+    }
+
     /// Records that `node` holds a new member, which the faults of the old disk do not excuse.
     /// `had_fault` says whether there were any.
     pub fn record_new_disk(&mut self, node: Node, had_fault: bool) {
@@ -138,7 +180,10 @@ impl InjectedFaultLog {
     #[must_use]
     pub fn is_victim(&self, node: Node) -> bool {
         self.of(node).is_some_and(|record| {
-            record.is_targeted || record.lost.is_some() || !record.damaged.is_empty()
+            record.is_targeted
+                || record.has_diverged
+                || record.lost.is_some()
+                || !record.damaged.is_empty()
         })
     }
 
@@ -198,13 +243,16 @@ impl InjectedFaultLog {
             .is_some_and(|record| record.unread > self.borne)
     }
 
-    /// Returns whether `node` may have lost synced data. Only this excuses a halt that blames
-    /// corruption.
+    /// Returns whether `node` may have lost synced data, or may find that its state differs from a
+    /// quorum's. Only this excuses a halt that blames corruption.
     #[must_use]
     pub fn copy_lost(&self, node: Node) -> bool {
-        self.of(node).is_some_and(|record| {
-            record.lost.is_some() || record.damaged.iter().any(CorruptSector::loses_data)
-        })
+        self.has_spread
+            || self.of(node).is_some_and(|record| {
+                record.lost.is_some()
+                    || record.has_diverged
+                    || record.damaged.iter().any(CorruptSector::loses_data)
+            })
     }
 
     /// Returns the guarantee that `quorum` must give when all other replicas are down.

@@ -249,7 +249,7 @@ pub static NEMESIS: Table = Table::new(
         "every": TIME, bounded(MS, TIME_MAX, "faults are at least 1ms apart");
 
         /// The fault budget: the limit on `bit-rot`, `sector-error`, `misdirected-write`,
-        /// `disk-loss` and `reformat`, in both the nemesis and the script.
+        /// `disk-loss`, `reformat` and `diverge`, in both the nemesis and the script.
         ///
         /// - `survivable`: These faults affect only a minority of replicas, which is drawn before
         ///   the run from outside `heal.core`. If the membership can change, they may affect any

@@ -150,6 +150,9 @@ impl Targets<'_> {
             FaultForm::MisdirectedWrite(form) => {
                 Fault::MisdirectedWrite(self.resolve_victims(&form.0.replicas, die)?)
             }
+            FaultForm::Diverge(form) => {
+                Fault::Diverge(self.resolve_victims(&form.0.replicas, die)?)
+            }
             FaultForm::DiskLoss(form) => {
                 Fault::DiskLoss(self.resolve_victims(&form.0.replicas, die)?)
             }

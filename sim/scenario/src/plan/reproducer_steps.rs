@@ -167,6 +167,7 @@ pub(super) fn format_fault(fault: &Fault) -> String {
         | Fault::DiskFull(who)
         | Fault::DiskStall(who)
         | Fault::MisdirectedWrite(who)
+        | Fault::Diverge(who)
         | Fault::DiskLoss(who) => {
             format!("{{ replicas = {} }}", format_selector(who))
         }

@@ -39,6 +39,7 @@ pub const fn target_mut(fault: &mut Fault) -> Option<&mut ReplicaTarget> {
         | Fault::BitRot { who, .. }
         | Fault::SectorError { who, .. }
         | Fault::MisdirectedWrite(who)
+        | Fault::Diverge(who)
         | Fault::DiskLoss(who)
         | Fault::ClockJump { who, .. }
         | Fault::ClockDrift { who, .. } => Some(who),

@@ -126,6 +126,10 @@ impl Instrumentation {
                 }
             }
             Event::StateResumed { .. } => ctx.count_milestone(Milestone::StateResumed),
+            Event::HandoverStarted { .. } => ctx.count_milestone(Milestone::HandoverStarted),
+            Event::HandoverTimedOut => ctx.count_milestone(Milestone::HandoverTimedOut),
+            Event::StateVerified { .. } => ctx.count_milestone(Milestone::StateVerified),
+            Event::StateDisputed { .. } => ctx.count_milestone(Milestone::StateDisputed),
             Event::StopRecovered { .. } => ctx.count_milestone(Milestone::StopRecovered),
             Event::StopVoided { .. } => ctx.count_milestone(Milestone::StopVoided),
             Event::Removed => ctx.count_milestone(Milestone::MemberDismissed),

@@ -86,6 +86,7 @@ impl ActiveFault {
             | Fault::BitRot { .. }
             | Fault::SectorError { .. }
             | Fault::DiskLoss(_)
+            | Fault::Diverge(_)
             | Fault::Before(..) => return,
         };
         counts.open(self.number, effect, sites, Lifetime::Fault);

@@ -91,6 +91,7 @@ impl Display for FaultDescription<'_> {
             | Fault::DiskStall(_)
             | Fault::MisdirectedWrite(_)
             | Fault::DiskLoss(_)
+            | Fault::Diverge(_)
             | Fault::Before(..) => (whom(), String::new()),
         };
         write!(f, "{}{whom}{how}", it.fault.kind())?;

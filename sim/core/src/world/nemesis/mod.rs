@@ -147,6 +147,7 @@ pub(super) const fn is_instantaneous(fault: &Fault) -> bool {
             | Fault::BitRot { .. }
             | Fault::SectorError { .. }
             | Fault::MisdirectedWrite(_)
+            | Fault::Diverge(_)
             | Fault::ClockJump { .. }
     )
 }

@@ -119,10 +119,13 @@ impl DynSimulation<'_> {
     }
 
     /// Returns whether `node` must catch up after the heal: it holds an intact member of the latest
-    /// configuration.
+    /// configuration, and no divergence can make it halt.
     pub fn must_converge(&self, node: Node) -> bool {
         let member = self.operator.log.latest().member_at(node);
-        !self.config.follows_membership || member.is_some_and(|member| self.is_intact(member))
+        let is_intact = member.is_some_and(|member| self.is_intact(member));
+        let injected = &self.storage_checks.injected;
+        let may_halt = injected.has_diverged(node) || injected.has_spread_divergence();
+        (!self.config.follows_membership || is_intact) && !may_halt
     }
 
     /// Returns the sets of machines that the last-quorum audit runs on their own. They include sets

@@ -114,6 +114,7 @@ impl DynSimulation<'_> {
                 | Fault::SectorError { .. }
                 | Fault::MisdirectedWrite(_)
                 | Fault::DiskLoss(_)
+                | Fault::Diverge(_)
         );
         if destroys_data && !self.admit_data_loss(node) {
             return;
@@ -157,6 +158,7 @@ impl DynSimulation<'_> {
             }
             Fault::MisdirectedWrite(_) => self.machines[node].disk.set_misdirecting(Some(number)),
             Fault::DiskLoss(_) => self.lose_disk(node, number),
+            Fault::Diverge(_) => self.diverge(node, number),
             Fault::Reformat(_) => self.reformat(node, number),
             Fault::ClockJump { by, .. } => {
                 let machine = &mut self.machines[node];

@@ -12,6 +12,7 @@ mod corruption;
 mod crash_points;
 mod crashes;
 mod disk_io;
+mod divergence;
 mod faults;
 mod features;
 mod fencing_audit;

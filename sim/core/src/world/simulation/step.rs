@@ -21,6 +21,9 @@ impl DynSimulation<'_> {
         }
         let mut outputs = std::mem::take(&mut self.machines.output_buffer);
         self.call_process(node, input, &mut outputs);
+        if self.storage_checks.injected.has_divergence() {
+            self.follow_divergence(node);
+        }
         if self.instrumentation.has_buffered_events() {
             self.process_instrumentation(node);
         }
