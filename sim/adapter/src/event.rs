@@ -169,7 +169,7 @@ impl Display for Event {
             Self::PromiseWithheld { ballot } => write!(
                 f,
                 "withholds its promise from {}, because it has granted a lease",
-                crate::ids::Node(ballot.1)
+                Node(ballot.1)
             ),
         }
     }
