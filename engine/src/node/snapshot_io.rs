@@ -68,6 +68,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                 self.effects.sends.push(send);
             }
         }
+        replica.drop_obsolete_download();
         replica.throttle_download(now, store.is_behind_with_chunks(), &mut self.effects);
     }
 

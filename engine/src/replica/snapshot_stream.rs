@@ -90,6 +90,12 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         }
     }
 
+    /// Frees the partly loaded state of a download that catch-up has made needless.
+    pub(crate) fn drop_obsolete_download(&mut self) {
+        let chosen = self.learner.chosen_below();
+        (self.snapshots.download).take_if(|download| download.name.below <= chosen);
+    }
+
     /// Stops requesting chunks while the disk is behind with those received, and then resumes.
     pub(crate) fn throttle_download(&mut self, now: Mono, is_behind: bool, fx: &mut Effects) {
         if let Some(download) = &mut self.snapshots.download

@@ -238,3 +238,22 @@ fn request_for_compacted_slots_is_offered_the_newest_snapshot() {
     };
     assert_eq!(*below, Slot(8));
 }
+
+#[test]
+fn download_is_dropped_once_catch_up_has_passed_it() {
+    let (mut replica, mut fx) = replica(None);
+    let part = Message::SnapshotPart {
+        below: Slot(2),
+        length: 100,
+        sum: 0,
+        at: 0,
+        bytes: [0; 10].into(),
+    };
+    replica.on_message(CLOCKS, NodeId(1), part, &mut fx);
+    for (slot, is_needed) in [(0, true), (1, false)] {
+        replica.learn(NOW, Slot(slot), Value::noop(), &mut fx);
+        replica.apply_chosen(NOW, &mut fx);
+        replica.drop_obsolete_download();
+        assert_eq!(replica.is_streaming(), is_needed, "after slot {slot}");
+    }
+}
