@@ -661,7 +661,7 @@ bugs! {
     ChunkWindowIgnoresDelay = "chunk-window-ignores-delay",
         "snapshot-truncation-transfer", "liveness", "hard",
         "The window of snapshot chunks grows to its maximum whatever the round-trip time, so \
-         chunks fill a narrow link and time out in its queue.",
+         heartbeats and accepts wait behind chunks on a narrow link.",
         "synthetic";
     FetchedSnapshotFileRemoved = "fetched-snapshot-file-removed",
         "snapshot-truncation-transfer", "liveness", "medium",
