@@ -26,6 +26,8 @@ pub struct Status {
     pub leader: Option<NodeId>,
     /// The target of the leadership transfer in progress.
     pub transfer_target: Option<NodeId>,
+    /// The time until the node's lease ends, if it holds one.
+    pub lease_left: Option<Span>,
     /// The membership that the node has applied.
     pub membership: Arc<Membership>,
     /// The highest commit index that the node knows of, its own or a peer's.
@@ -127,7 +129,7 @@ pub struct QueueDepths {
     pub proposals: usize,
     /// Commands whose client waits for a reply.
     pub awaiting_reply: usize,
-    /// Reads that wait for a heartbeat round or for a slot.
+    /// Reads that wait for a heartbeat round, a read index or a slot.
     pub reads: usize,
     /// Log records that are not durable yet.
     pub unsynced_records: u64,
@@ -275,6 +277,9 @@ impl Display for Status {
             Some(Some(target)) => write!(f, "\nrepairs its log up to {target}")?,
             Some(None) => f.write_str("\nrepairs its log, and waits for a new leader")?,
             None => {}
+        }
+        if let Some(left) = self.lease_left {
+            write!(f, "\nholds a lease for {} ms", left.0 / 1_000_000)?;
         }
         if self.is_low_on_space {
             f.write_str("\nlow on disk space")?;

@@ -90,7 +90,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let Some(length) = self.options.grant_length() else {
             return;
         };
-        let is_recovered = self.recovered_end() <= Some(self.executor.applied_below());
+        let applied = self.executor.applied_below();
+        let is_recovered = self.recovered_end().is_some_and(|end| end <= applied);
         let holder = &self.lease_holder;
         let is_due = now > holder.last_request && now >= holder.resume_at;
         if !is_due || !is_recovered || self.is_stopping() {

@@ -59,6 +59,11 @@ impl ReplicaReads {
         earlier(self.request_at, Some(oldest.arrived + timeout))
     }
 
+    /// The number of waiting reads.
+    pub(super) fn len(&self) -> usize {
+        self.queue.len()
+    }
+
     fn lacks_index(&self) -> bool {
         let mut newest_first = self.queue.iter().rev();
         newest_first.any(|read| read.first_request.is_some())

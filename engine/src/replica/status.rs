@@ -33,6 +33,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let others = others.filter(|member| *member != self.members.me());
         let mut peers: Vec<_> = others.map(|it| self.peer_status(now.mono, it)).collect();
         peers.sort_by_key(|peer| peer.member);
+        let lease_end = self.lease_end().filter(|end| now.mono < *end);
         Status {
             member: self.members.me(),
             standing: self.standing(),
@@ -45,6 +46,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             promised: self.acceptor.promised(),
             leader: self.elector.leader(),
             transfer_target: self.transfer.and_then(|transfer| transfer.target),
+            lease_left: lease_end.map(|end| end - now.mono),
             membership,
             commit_index: self.chosen_log.target(),
             applied_index: self.executor.applied_below(),
@@ -99,7 +101,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 Phase::Idle | Phase::Recovering(_) => 0,
             },
             awaiting_reply: self.pending_commands.waiting.len(),
-            reads: self.reads.queue.len(),
+            reads: self.reads.queue.len() + self.replica_reads.len(),
             unsynced_records: self.outbox.unsynced_records(),
         }
     }
