@@ -59,14 +59,7 @@ impl ReadMix {
     #[inline]
     #[must_use]
     pub const fn has_replica_reads(&self) -> bool {
-        self.follower > 0 || self.has_weak_reads()
-    }
-
-    /// Whether some gets are not linearizable.
-    #[inline]
-    #[must_use]
-    pub const fn has_weak_reads(&self) -> bool {
-        self.position > 0 || self.stale > 0
+        self.follower > 0 || self.position > 0 || self.stale > 0
     }
 }
 

@@ -15,7 +15,7 @@ const FIRST_SEED: u64 = 6_000_000;
 
 /// A check, a bug that the check detects alone, and the number of seeds of the default suite within
 /// which it must do so. The numbers include a safety margin.
-const ROWS: [(&str, &str, u64); 24] = [
+const ROWS: [(&str, &str, u64); 28] = [
     ("ghost", "accept-below-promise", 20),
     ("agreement", "next-slot-from-own-log", 60),
     ("answers", "cached-reply-of-wrong-seq", 40),
@@ -24,11 +24,15 @@ const ROWS: [(&str, &str, u64); 24] = [
     ("convergence", "eviction-order-nondeterministic", 400),
     ("durability", "leader-self-ack-before-fsync", 40),
     ("exactly-once", "dedup-at-propose-only", 60),
+    ("lease", "lease-renewed-without-quorum", 400),
     ("log-order", "read-ignores-apply-lag", 80),
     ("prefix", "commit-over-hole", 20),
     ("progress", "no-accept-retransmit", 40),
     ("promises", "promise-reports-promised-as-accepted", 20),
     ("proposals", "next-slot-from-own-log", 40),
+    ("read-position", "read-position-one-short", 1000),
+    ("read-prefix", "read-names-its-index", 1000),
+    ("read-staleness", "staleness-from-reply-receipt", 1500),
     ("session-order", "dedup-in-leader-memory", 100),
     ("stability", "deaf-candidate-deposes-forever", 200),
     ("linearizability", "read-ignores-apply-lag", 80),

@@ -61,6 +61,12 @@ pub trait Checker: Clone {
         Ok(())
     }
 
+    /// Returns whether the run uses the feature that this checker is about. If not, the run's result
+    /// omits the check, so it does not count as vacuous.
+    fn applies(&self) -> bool {
+        true
+    }
+
     /// Returns the number of comparisons made so far. Zero means that the check passed vacuously.
     fn checked(&self) -> u64;
 

@@ -25,6 +25,8 @@ struct Lease {
 /// Checks that a lease is exclusive.
 #[derive(Clone, Debug)]
 pub struct LeaseChecker {
+    /// Whether the run has leases.
+    is_active: bool,
     /// The lease that was acquired last. All earlier ones had ended by then.
     latest: Option<Lease>,
     /// The model's first slot that was not chosen, before the current signal.
@@ -46,6 +48,7 @@ impl Checker for LeaseChecker {
 
     fn new(_: u8) -> Self {
         Self {
+            is_active: false,
             latest: None,
             chosen_below: 0,
             checked: 0,
@@ -74,6 +77,7 @@ impl Checker for LeaseChecker {
     }
 
     fn on_notice(&mut self, model: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+        self.is_active |= matches!(notice, Notice::ReadFeatures { leases: true, .. });
         let Notice::Lease {
             node,
             ballot,
@@ -101,6 +105,10 @@ impl Checker for LeaseChecker {
                 Ok(())
             }
         }
+    }
+
+    fn applies(&self) -> bool {
+        self.is_active || self.checked > 0
     }
 
     fn checked(&self) -> u64 {

@@ -13,6 +13,8 @@ use crate::trace::notice::Notice;
 /// Checks that a read reaches the position that its client asked for.
 #[derive(Clone, Debug)]
 pub struct ReadPositionChecker {
+    /// Whether the workload has such reads.
+    is_active: bool,
     checked: u64,
 }
 
@@ -22,7 +24,10 @@ impl Checker for ReadPositionChecker {
     const CLIENT_VISIBLE: bool = true;
 
     fn new(_: u8) -> Self {
-        Self { checked: 0 }
+        Self {
+            is_active: false,
+            checked: 0,
+        }
     }
 
     #[inline]
@@ -31,6 +36,13 @@ impl Checker for ReadPositionChecker {
     }
 
     fn on_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+        self.is_active |= matches!(
+            notice,
+            Notice::ReadFeatures {
+                positions: true,
+                ..
+            }
+        );
         if let Notice::WeakRead(read) = notice
             && let ReadMode::AtOrAfter(position) = read.mode
         {
@@ -44,6 +56,10 @@ impl Checker for ReadPositionChecker {
             }
         }
         Ok(())
+    }
+
+    fn applies(&self) -> bool {
+        self.is_active
     }
 
     fn checked(&self) -> u64 {

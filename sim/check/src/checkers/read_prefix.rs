@@ -75,7 +75,11 @@ impl Checker for ReadPrefixChecker {
 
     fn on_notice(&mut self, model: &ReferenceModel, notice: &Notice<'_>) -> Finding {
         match *notice {
-            Notice::ExpectsWeakReads => self.is_active = true,
+            Notice::ReadFeatures {
+                positions,
+                staleness,
+                ..
+            } => self.is_active |= positions || staleness,
             Notice::WeakRead(read) => {
                 let history = self.keys.entry(read.key.clone()).or_default();
                 history.reads.push((model.now(), read.clone()));
@@ -96,6 +100,10 @@ impl Checker for ReadPrefixChecker {
             history.check()?;
         }
         Ok(())
+    }
+
+    fn applies(&self) -> bool {
+        self.is_active
     }
 
     fn checked(&self) -> u64 {
@@ -226,7 +234,14 @@ mod tests {
     /// Checks `reads`, as (position, value), against `writes`, as (action, slot if acknowledged).
     fn check(writes: &[(Action, Option<u64>)], reads: &[(u64, Option<&str>)]) -> Finding {
         let (model, mut checker) = (ReferenceModel::new(3, false), ReadPrefixChecker::new(3));
-        checker.on_notice(&model, &Notice::ExpectsWeakReads)?;
+        checker.on_notice(
+            &model,
+            &Notice::ReadFeatures {
+                leases: false,
+                positions: true,
+                staleness: false,
+            },
+        )?;
         for (process, (action, slot)) in (0..).zip(writes) {
             let (key, action) = (text("k"), action.clone());
             checker.hear(&model, &Signal::Invoked(process, &Call { key, action }))?;

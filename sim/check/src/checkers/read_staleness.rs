@@ -17,7 +17,7 @@ use crate::trace::notice::Notice;
 #[derive(Clone, Debug)]
 pub struct ReadStalenessChecker {
     /// The times at which the highest slot of a completed operation rose, with that slot. `None` in a
-    /// run without weak reads.
+    /// run without such reads.
     completed: Option<Vec<(Instant, u64)>>,
     checked: u64,
 }
@@ -49,7 +49,10 @@ impl Checker for ReadStalenessChecker {
     }
 
     fn on_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> Finding {
-        if let Notice::ExpectsWeakReads = notice {
+        if let Notice::ReadFeatures {
+            staleness: true, ..
+        } = notice
+        {
             self.completed.get_or_insert_default();
         }
         let (Notice::WeakRead(read), Some(completed)) = (notice, &self.completed) else {
@@ -71,6 +74,10 @@ impl Checker for ReadStalenessChecker {
              staleness bound before the read was invoked",
             read.node
         ))
+    }
+
+    fn applies(&self) -> bool {
+        self.completed.is_some()
     }
 
     fn checked(&self) -> u64 {
@@ -95,7 +102,14 @@ mod tests {
     fn check(invoked: u64, below: u64) -> Finding {
         let (mut model, mut checker) =
             (ReferenceModel::new(3, false), ReadStalenessChecker::new(3));
-        checker.on_notice(&model, &Notice::ExpectsWeakReads)?;
+        checker.on_notice(
+            &model,
+            &Notice::ReadFeatures {
+                leases: false,
+                positions: false,
+                staleness: true,
+            },
+        )?;
         model.set_now(Instant(100));
         let (result, place) = (Return::Done, Some((3, 0)));
         checker.hear(&model, &Signal::Returned(0, &Outcome::Ok { result, place }))?;

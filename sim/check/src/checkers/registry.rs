@@ -140,8 +140,10 @@ macro_rules! checkers {
                 Ok(())
             }
 
-            fn counts(&self) -> impl Iterator<Item = (&'static str, u64)> + use<> {
-                [$((<$checker>::NAME, self.$field.checked()),)+].into_iter()
+            /// Returns each checker's number of comparisons, or `None` if it does not apply.
+            fn counts(&self) -> impl Iterator<Item = Option<(&'static str, u64)>> + use<> {
+                [$(self.$field.applies().then(|| (<$checker>::NAME, self.$field.checked())),)+]
+                    .into_iter()
             }
 
             fn bytes(&self) -> u64 {

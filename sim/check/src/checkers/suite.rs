@@ -234,14 +234,14 @@ impl Suite {
             .is_some_and(|at| self.enabled >> at & 1 == 1)
     }
 
-    /// Returns the number of comparisons that each enabled check has made.
+    /// Returns the number of comparisons of each enabled check that applies to the run.
     pub fn counts(&self) -> impl Iterator<Item = (&'static str, u64)> + use<> {
         let judging = self.enabled;
-        let all = std::iter::once((reference_model::NAME, self.model.checked()))
+        let all = std::iter::once(Some((reference_model::NAME, self.model.checked())))
             .chain(self.checkers.counts());
         all.enumerate()
             .filter(move |(at, _)| judging >> at & 1 == 1)
-            .map(|(_, count)| count)
+            .filter_map(|(_, count)| count)
     }
 
     /// Returns the suite's approximate memory usage in bytes.

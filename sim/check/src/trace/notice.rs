@@ -32,8 +32,15 @@ pub enum Notice<'a> {
         /// Whether the replica held a lease until now.
         was_held: bool,
     },
-    /// The workload has reads that are not linearizable. This precedes all operations.
-    ExpectsWeakReads,
+    /// The run uses leases or weak reads, whose checks apply only then. This precedes all operations.
+    ReadFeatures {
+        /// Whether the engine may use leases.
+        leases: bool,
+        /// Whether the workload has reads at or after a log position.
+        positions: bool,
+        /// Whether the workload has reads with a staleness bound.
+        staleness: bool,
+    },
     /// A client received a reply to a read that is not linearizable. Such a read has no other events.
     WeakRead(&'a WeakRead),
     /// The run can change its membership, and these replicas are the first voters. Every other
@@ -59,7 +66,8 @@ impl Notice<'_> {
     #[must_use]
     pub const fn kind(&self) -> SignalMask {
         match self {
-            Self::ExpectsWeakReads | Self::WeakRead(_) => SignalMask::CLIENTS,
+            Self::ReadFeatures { .. } => SignalMask::CLIENTS.union(SignalMask::NOTICES),
+            Self::WeakRead(_) => SignalMask::CLIENTS,
             _ => SignalMask::NOTICES,
         }
     }
@@ -70,7 +78,10 @@ impl Notice<'_> {
     pub const fn is_logged(&self) -> bool {
         !matches!(
             self,
-            Self::ExpectsWeakReads | Self::Founded(_) | Self::Formatted { .. } | Self::Reported(_)
+            Self::ReadFeatures { .. }
+                | Self::Founded(_)
+                | Self::Formatted { .. }
+                | Self::Reported(_)
         )
     }
 }

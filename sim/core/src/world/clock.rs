@@ -166,6 +166,23 @@ fn rate(ppm: i32, bounds: Clocks) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn end_of_a_lease_follows_the_rate_within_the_bound_and_waits_for_a_stopped_clock() {
+        let bounded = Clocks {
+            drift: Some(200_000),
+            wall: None,
+        };
+        let mut clock = Clock::new(plan::Clock::default(), bounded);
+        assert_eq!(clock.reaches(Instant(200), 1_000), Instant(1_000));
+        clock.drift(Instant(200), -500_000);
+        clock.stop(Instant(200));
+        assert_eq!(clock.reaches(Instant(200), 1_000), Instant(1_200));
+        assert_eq!(clock.reaches(Instant(1_300), 1_000), Instant(1_300));
+        let mut unbounded = Clock::new(plan::Clock::default(), Clocks::ANY);
+        unbounded.stop(Instant(200));
+        assert_eq!(unbounded.reaches(Instant(900), 1_000), Instant(u64::MAX));
+    }
     use proptest::prelude::*;
 
     proptest! {

@@ -389,6 +389,7 @@ impl<O: Observer> World<O> {
     /// retries go to the replicas in round-robin order.
     pub fn wait_until(&mut self, deadline: Instant) {
         self.sim.clients.wait_until(deadline);
+        self.sim_mut().give_up_reads_of_newer_software();
     }
 
     /// Starts a round of check requests in which each active client writes once. Returns the

@@ -193,8 +193,23 @@ fn vacuous(record: RunRecord) -> Vec<String> {
 }
 
 #[test]
-fn every_check_makes_comparisons_in_a_run_with_faults() {
+fn checks_of_unused_read_features_are_omitted_and_not_vacuous() {
     let record = record(&Synod);
+    for name in ["lease", "read-position", "read-prefix", "read-staleness"] {
+        assert!(!record.checks.contains_key(name), "{name}");
+    }
+    assert!(vacuous(record).is_empty());
+}
+
+#[test]
+fn every_check_makes_comparisons_in_a_run_with_faults() {
+    let mut plan = testing::storm(3);
+    let (settings, workload) = (&mut plan.cluster.knobs.reads, &mut plan.workload.reads);
+    (settings.lease, settings.max_drift) = (Some(Span::from_millis(100)), Some(10_000));
+    let mix = &mut workload.mix;
+    (mix.leader, mix.follower, mix.position, mix.stale) = (1, 1, 1, 1);
+    workload.staleness = Span::from_millis(50);
+    let record = record_of(&Synod, plan);
     let expected = checks()
         .filter(|name| ![CONTRACT, EXPECTATION, UNEXPLAINED_HALT, FENCING_AUDIT].contains(name));
     for name in expected {

@@ -2,7 +2,6 @@
 
 use synod_adapter::ids::Client;
 use synod_adapter::time::Span;
-use synod_check::trace::notice::Notice;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 use synod_scenario::plan::Workload;
 
@@ -21,9 +20,6 @@ impl Clients {
     /// Starts the workload by scheduling the first request in each lane of each client.
     pub fn begin(&mut self, ctx: &mut Context<'_>) {
         self.working = self.workload.operations > 0;
-        if self.workload.reads.mix.has_weak_reads() {
-            ctx.notify(&Notice::ExpectsWeakReads);
-        }
         let lanes = if self.workload.open {
             1
         } else {

@@ -78,6 +78,22 @@ impl WeakReads {
 }
 
 impl Clients {
+    /// Makes every open get that any replica may serve time out now.
+    pub fn give_up_replica_reads(&mut self, ctx: &mut Context<'_>) {
+        for index in 0..self.each.len() {
+            let state = &mut self.each[index];
+            let client = state.number.0;
+            for request in state
+                .requests
+                .iter_mut()
+                .filter(|it| it.read_mode.is_some())
+            {
+                request.give_up_at = ctx.now;
+            }
+            self.rearm(ctx, client);
+        }
+    }
+
     /// Draws how the next request of `client` is performed if it is a get. `None` sends it to the
     /// leader.
     #[inline]

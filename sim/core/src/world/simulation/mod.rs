@@ -23,6 +23,7 @@ mod operator;
 mod outputs;
 mod queries;
 mod quorum_audit;
+mod reads;
 mod reformat;
 mod script;
 mod step;
@@ -158,6 +159,7 @@ impl DynSimulation<'_> {
         }
         self.ctx.queue.push(Instant(0), ScheduledEvent::Script);
         self.clients.unlisted = self.operator.unlisted();
+        self.announce_read_features();
         self.clients.begin(&mut self.ctx);
     }
 
