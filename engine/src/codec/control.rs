@@ -238,3 +238,45 @@ fn get_hello(from: &mut Reader<'_>) -> Result<Hello, Malformed> {
         },
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ids::{Ballot, Slot};
+
+    #[test]
+    fn read_and_lease_messages_round_trip_and_every_truncation_is_malformed() {
+        let ballot = Ballot::ZERO.next_for(NodeId(2));
+        let request = ReadIndexId {
+            incarnation: Incarnation(3),
+            number: 4,
+        };
+        let (sent_at, length, below) = (Mono(u64::MAX), Span(6), Slot(7));
+        let id = LeaseId { ballot, sent_at };
+        for control in [
+            Control::ReadIndex(request),
+            Control::ReadIndexReply {
+                request,
+                ballot,
+                below,
+            },
+            Control::LeaseRequest(id),
+            Control::LeaseGrant { id, length },
+            Control::LeaseRelease(id),
+        ] {
+            let bytes = encode(
+                &mut Vec::new(),
+                ClusterId(1),
+                NodeId(2),
+                Incarnation(5),
+                &control,
+            );
+            let frame = frame::parse(&bytes).unwrap();
+            assert_eq!(get(&frame), Ok(control));
+            for end in 0..frame.body.len() {
+                let body = &frame.body[..end];
+                assert_eq!(get(&Frame { body, ..frame }), Err(Malformed::Short));
+            }
+        }
+    }
+}
