@@ -289,8 +289,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Refuses the reads that have waited for `election_max`, and sends a request that is due.
     pub(super) fn run_replica_read_timers(&mut self, now: Mono, fx: &mut Effects) {
         let timeout = self.config.election_max;
-        let is_overdue = |read: &mut WaitingRead| read.arrived + timeout <= now;
-        while let Some(read) = self.replica_reads.queue.pop_front_if(is_overdue) {
+        let is_overdue = |read: &WaitingRead| read.arrived + timeout <= now;
+        while self.replica_reads.queue.front().is_some_and(is_overdue)
+            && let Some(read) = self.replica_reads.queue.pop_front()
+        {
             match read.first_request {
                 Some(_) => self.reply_not_leader(read.from, read.id, fx),
                 None => reply_busy(read.from, read.id, fx),
