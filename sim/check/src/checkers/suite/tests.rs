@@ -168,7 +168,9 @@ fn correct_commit_of_one_slot_passes() {
     suite.close(&[Node(0), Node(1), Node(2)]);
     assert_eq!(suite.violation(), None);
     let counts: Vec<_> = suite.counts().collect();
-    assert_eq!(counts.len(), Suite::NAMES.len());
+    let unused = ["lease", "read-position", "read-prefix", "read-staleness"];
+    assert!(counts.iter().all(|(name, _)| !unused.contains(name)));
+    assert_eq!(counts.len() + unused.len(), Suite::NAMES.len());
     for (name, count) in counts {
         let silent = [
             "answers",
