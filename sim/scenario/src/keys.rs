@@ -177,6 +177,7 @@ pub static FILE: Table = Table::new(
         /// clients = 6
         /// operations = 300
         /// mix = { get = 1, put = 1 }
+        /// read-mix = { leader = 3, follower = 1 }
         /// ```
         "workload": ValueKind::Table(&settings::WORKLOAD);
 
