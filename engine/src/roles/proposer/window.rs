@@ -107,19 +107,21 @@ impl Proposer {
     /// Removes a chosen slot from the window.
     ///
     /// If its proposal was never overdue, the round-trip time sets the retransmission timeout (Karn
-    /// and Partridge, SIGCOMM '87). Proposals that were last sent before it, or their
-    /// acknowledgements, are then presumed lost. They are retransmitted within that timeout,
-    /// regardless of their backoff.
+    /// and Partridge, SIGCOMM '87). In any case, earlier proposals that were last sent before its
+    /// last copy, or their acknowledgements, are presumed lost. They are retransmitted within two
+    /// round trips of that copy, regardless of their backoff.
     pub fn on_chosen(&mut self, slot: Slot, now: Mono) {
         if let Phase::Leading(lead) = &mut self.phase {
-            let settled = lead.in_flight.remove(slot);
-            if let Some(once) = settled.filter(|proposal| proposal.sent == proposal.since) {
-                let took = now - once.since;
-                lead.retransmit_timeout = took.twice().clamp(self.resend, self.resend_max);
-                let soon = now + lead.retransmit_timeout;
+            if let Some(chosen) = lead.in_flight.remove(slot) {
+                let took = now - chosen.sent;
+                let timeout = took.twice().clamp(self.resend, self.resend_max);
+                if chosen.sent == chosen.since {
+                    lead.retransmit_timeout = timeout;
+                }
+                let soon = now + timeout;
                 let earlier = lead.in_flight.iter_mut().map(|(_, proposal)| proposal);
-                for overtaken in earlier.take_while(|proposal| proposal.since < once.since) {
-                    if overtaken.sent < once.since && overtaken.resend_at > soon {
+                for overtaken in earlier.take_while(|proposal| proposal.since < chosen.since) {
+                    if overtaken.sent < chosen.sent && overtaken.resend_at > soon {
                         overtaken.resend_at = soon;
                         lead.resend_at = lead.resend_at.min(soon);
                     }
