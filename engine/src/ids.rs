@@ -303,9 +303,13 @@ impl fmt::Display for NodeId {
     }
 }
 
+/// Displays `round.node`, and `era.round.node` after the founding era.
 impl fmt::Display for Ballot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}", self.round, self.node)
+        if self.era() > Era::FOUNDING {
+            write!(f, "{}.", self.era())?;
+        }
+        write!(f, "{}.{}", self.round % Era::ROUNDS, self.node)
     }
 }
 
