@@ -47,6 +47,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.bug_members();
         let resumed = self.executor.applied_below();
         let start = snapshot.map_or(Slot(0), |snapshot| self.load_local_snapshot(snapshot, fx));
+        // The log continues from a snapshot that could not be loaded.
+        if fx.halt.is_some() {
+            return;
+        }
         let logged = logged_commit_index(&records);
         self.start_upkeep(now);
         self.log_snapshot_if_ahead(start, logged, fx);
