@@ -33,3 +33,15 @@ pub(super) fn promise_is_not_written<M: StreamingStateMachine, P: Probe>(
 ) -> bool {
     replica.is_some_and(Replica::bug_uninitialized_member_forgets_promise)
 }
+
+/// Returns `is_other_disk`, except that some bugs admit a founder on any disk. A replica that starts
+/// without its promise has also lost the tag of its disk.
+pub(super) fn reformatted_founder_admitted(is_other_disk: bool, probe: &mut impl Probe) -> bool {
+    [
+        Bug::ReformattedFounderAdmitted,
+        Bug::AmnesiacRejoinsAsVoter,
+        Bug::CorruptPromiseIsFreshStart,
+    ]
+    .into_iter()
+    .all(|bug| probe.flip(bug, is_other_disk, false))
+}

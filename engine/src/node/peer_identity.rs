@@ -1,8 +1,7 @@
 //! Checks the incarnation in a peer's frame: it must not be from an earlier boot, nor from a
 //! founder's disk that was formatted again.
 
-use super::Node;
-use crate::bugs::Bug;
+use super::{Node, injected};
 use crate::control::Control;
 use crate::effects::Destination;
 use crate::ids::{Incarnation, NodeId};
@@ -49,9 +48,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             .is_some_and(|latest| latest.disk() == incarnation.disk() && incarnation < latest);
         let known = self.store.as_ref().and_then(|it| it.founder_disk(peer));
         let is_other_disk = is_founder && known.is_some_and(|known| known != incarnation.disk());
-        let is_other_disk =
-            self.probe_mut()
-                .flip(Bug::ReformattedFounderAdmitted, is_other_disk, false);
+        let is_other_disk = injected::reformatted_founder_admitted(is_other_disk, self.probe_mut());
         if let Some(replica) = self.replica.as_mut().filter(|_| is_other_disk) {
             replica.send_control(Destination::One(peer), Control::UnknownDisk { incarnation });
         }
