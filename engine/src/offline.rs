@@ -22,7 +22,7 @@ use crate::config::Config;
 use crate::ids::{Ballot, ClusterId, CommandPosition, NodeId, Slot};
 use crate::io::{Halt, Unsupported};
 use crate::log::identity::Identity;
-use crate::membership::Membership;
+use crate::membership::{MemberId, Membership};
 use crate::record::{Record, logged_commit_index};
 use crate::roles::executor::Executor;
 use crate::streaming::StreamingStateMachine;
@@ -38,6 +38,12 @@ pub enum OfflineError {
     /// A node would halt or start a repair on these files, for this reason.
     #[error("the source cannot be used: {0}")]
     Source(Halt),
+    /// The source is not a member in the state that it holds, so that state may be far behind.
+    #[error(
+        "the source belongs to {0}, which was removed or has not joined; use a current member, or \
+         `StoredReplica` to take its state anyway"
+    )]
+    NotAMember(MemberId),
     /// The source has a record or a command of a later version.
     #[error(transparent)]
     Unsupported(Unsupported),
@@ -84,7 +90,8 @@ pub enum Gaps {
 /// acknowledged, and lacks the acknowledged commands that never reached the survivor.
 ///
 /// # Errors
-/// If the source is unreadable or corrupt, or its log has a gap; if `cluster` is the old id; or if
+/// If the source is unreadable or corrupt, is not a member, or has a gap in its log; if
+/// `cluster` is the old id; or if
 /// the target is not empty or cannot be written.
 pub fn form_new_cluster<M: StreamingStateMachine>(
     source: impl FnMut(DiskOp) -> Result<DiskOk, DiskError>,
@@ -96,6 +103,11 @@ pub fn form_new_cluster<M: StreamingStateMachine>(
     if let Some(damage) = replica.damage() {
         return Err(OfflineError::Source(damage));
     }
+    // The membership counts as of the commit index, because a later change may not be chosen.
+    replica.replay_to(replica.committed_below.min(replica.log_end()), Gaps::Refuse)?;
+    if !replica.is_member() {
+        return Err(OfflineError::NotAMember(replica.member));
+    }
     replica.replay_to(replica.log_end(), Gaps::Refuse)?;
     replica.write_new_cluster(cluster, target)
 }
@@ -104,6 +116,7 @@ pub fn form_new_cluster<M: StreamingStateMachine>(
 #[derive(Debug)]
 pub struct StoredReplica<M> {
     identity: Identity,
+    member: MemberId,
     promised: Ballot,
     damage: Option<Halt>,
     executor: Executor<M>,
@@ -142,6 +155,10 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
         values.append(&mut learned);
         Ok(Self {
             identity: found.promise.identity,
+            member: MemberId {
+                node: found.promise.identity.node,
+                generation: found.promise.incarnation.generation(),
+            },
             promised: found.promise.promised,
             damage: found.lost,
             executor,
@@ -158,6 +175,14 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
         Config {
             sessions: it.sessions,
             ..Config::new(it.cluster, it.node, it.nodes)
+        }
+    }
+
+    /// Whether the replica is a voter or a learner as of the replayed state.
+    fn is_member(&self) -> bool {
+        match self.executor.membership() {
+            Some(membership) => membership.contains(self.member),
+            None => Membership::founding(self.identity.nodes).contains(self.member),
         }
     }
 

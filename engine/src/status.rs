@@ -196,6 +196,16 @@ pub struct Statistics {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum HaltCause {
+    /// The disk was formatted for a founder, but this id is not below `Config::nodes`. The node halts
+    /// with [`Halt::Foreign`](crate::io::Halt::Foreign).
+    #[error("{0} is not a founder; format its disk with `Node::format_new_member`")]
+    NotAFounder(NodeId),
+    /// This peer knows the founder by another disk. The node halts with
+    /// [`Halt::PromiseLost`](crate::io::Halt::PromiseLost).
+    #[error(
+        "{0} knows this founder by another disk; a disk that was formatted again must join as a new member"
+    )]
+    UnknownDisk(NodeId),
     /// A quorum of voters agrees on another state than this node's. The node halts with
     /// [`Halt::TwoValuesChosen`](crate::io::Halt::TwoValuesChosen). Replace it with a new member.
     #[error(
@@ -248,6 +258,7 @@ impl Display for Status {
         let (member, standing, role) = (self.member, self.standing, self.role);
         write!(f, "{member}: {standing:?}, {role:?}")?;
         write!(f, ", epoch {}", self.membership.epoch)?;
+        write!(f, ", version {}", self.membership.version)?;
         write!(f, ", promised {}", self.promised)?;
         if let Some(leader) = self.leader.filter(|leader| *leader != member.node) {
             write!(f, ", follows {leader}")?;

@@ -104,7 +104,8 @@ impl MembershipChange {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum ChangeProgress {
-    /// The leader waits for these members to answer or to catch up. Nothing is proposed yet.
+    /// The leader waits for these members to answer or to catch up. Nothing is proposed yet. The set
+    /// is empty until a new leader has greeted the members.
     Waiting(NodeSet),
     /// The leader has proposed the change, or the version raise that must precede it.
     Proposed,
@@ -155,12 +156,18 @@ pub enum ChangeError {
     #[error("{0} cannot be added; format its disk as a new member")]
     Retired(MemberId),
     /// These new voters do not answer under the identity that the change names.
-    #[error("the new voters {0:?} do not answer; start them, or force the change")]
+    #[error(
+        "the new voters {0:?} do not answer; check that they run, that their `Config` matches the \
+         founders', and that the change names their `member_id`"
+    )]
     Unreachable(NodeSet),
     /// The new voters have no quorum without these, which are silent or cannot accept.
     #[error("the new voters have no quorum without {0:?}; bring them back, or force the change")]
     WouldLoseQuorum(NodeSet),
     /// These members have not advertised the latest cluster version.
-    #[error("{0:?} do not answer or run an old version; upgrade them first")]
+    #[error(
+        "the cluster version must be raised first, but {0:?} are down or run an old build; start or \
+         upgrade them, or remove them with the change"
+    )]
     NotUpgraded(NodeSet),
 }

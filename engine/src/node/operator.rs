@@ -22,7 +22,8 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     ///
     /// `config` is that of the founders, apart from `node`, which may be any id below 63 that no
     /// running member uses. The member draws its [identity](Self::member_id) from the entropy of its
-    /// first boot, and does nothing until [`reconfigure`](Self::reconfigure) adds it.
+    /// first boot, and takes part in no ballot until [`reconfigure`](Self::reconfigure) adds it. Create
+    /// its node with [`with_options`](Self::with_options).
     #[must_use]
     pub fn format_new_member(config: &Config) -> Vec<(FileName, Vec<u8>)> {
         store::format_as(config, Incarnation::NEW_MEMBER)

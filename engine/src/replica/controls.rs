@@ -7,6 +7,7 @@ use crate::ids::NodeId;
 use crate::io::Halt;
 use crate::membership::Generation;
 use crate::probe::Probe;
+use crate::status::HaltCause;
 use crate::streaming::StreamingStateMachine;
 use crate::time::Now;
 
@@ -41,6 +42,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             Control::UnknownDisk { incarnation } => {
                 let is_founder = self.member_id().generation == Generation::FOUNDER;
                 if is_founder && incarnation.disk() == self.incarnation.disk() {
+                    self.halt_cause = Some(HaltCause::UnknownDisk(from));
                     fx.halt = Some(Halt::PromiseLost);
                 }
             }

@@ -7,11 +7,13 @@ use crate::effects::Effects;
 use crate::fact::Fact;
 use crate::ids::{Ballot, Era, Lsn, Slot};
 use crate::io::Halt;
+use crate::membership::Standing;
 use crate::probe::Probe;
 use crate::record::{Record, logged_commit_index};
 use crate::recovered::Recovered;
 use crate::roles::acceptor::{AcceptedValue, Acceptor};
 use crate::sorted::SortedDeque;
+use crate::status::HaltCause;
 use crate::streaming::StreamingStateMachine;
 use crate::time::Mono;
 
@@ -44,6 +46,12 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             ..
         } = recovered;
         self.wait_out_lease(now, self.options.lease.unwrap_or_default());
+        // No cluster has such a member: its disk should have been formatted as a new member.
+        if self.members.standing == Standing::Leaving {
+            self.halt_cause = Some(HaltCause::NotAFounder(self.config.node));
+            fx.halt = Some(Halt::Foreign);
+            return;
+        }
         self.bug_members();
         let resumed = self.executor.applied_below();
         let start = snapshot.map_or(Slot(0), |snapshot| self.load_local_snapshot(snapshot, fx));

@@ -39,6 +39,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             standing: self.standing(),
             role: match self.elector.state() {
                 ElectionState::Following => Role::Follower,
+                ElectionState::Canvassing { .. } if !self.may_start_pre_vote() => Role::Follower,
                 ElectionState::Canvassing { .. } => Role::PreCandidate,
                 ElectionState::Campaigning(_) => Role::Candidate,
                 ElectionState::Leading(_) => Role::Leader,

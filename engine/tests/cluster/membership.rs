@@ -1,9 +1,11 @@
 //! Membership changes and rolling upgrades of whole nodes.
 
 use synod_engine::config::Config;
-use synod_engine::ids::{NodeId, NodeSet, SessionId};
+use synod_engine::ids::{ClusterId, NodeId, NodeSet, SessionId};
 use synod_engine::io::{Halt, Input};
+use synod_engine::key_value::KeyValue;
 use synod_engine::membership::{ChangeError, ClusterVersion, MemberId, MembershipChange, Standing};
+use synod_engine::offline::{OfflineError, form_new_cluster};
 use synod_engine::options::Options;
 
 use crate::directory::Directory;
@@ -95,6 +97,38 @@ fn founder_that_was_formatted_again_is_refused_by_any_peer() {
         cluster.start(3 - formatted - absent);
         assert_eq!(cluster.get("k"), None);
         assert_eq!(cluster.machines[formatted].halt, Some(Halt::PromiseLost));
+    }
+}
+
+#[test]
+fn founder_with_an_id_beyond_the_founders_halts() {
+    let mut cluster = Cluster::format(config);
+    cluster.format_new_member(3);
+    cluster.machines[3].directory = Directory::formatted(&config(3));
+    cluster.start(3);
+    cluster.run(1);
+    assert_eq!(cluster.machines[3].halt, Some(Halt::Foreign));
+}
+
+#[test]
+fn replica_that_is_not_a_member_forms_no_new_cluster() {
+    let (mut cluster, _) = cluster_with_a_write();
+    let spare = cluster.format_new_member(3);
+    let two = MembershipChange::new(0, [founder(0), founder(1)]);
+    assert_eq!(cluster.reconfigure(&two), Ok(()));
+    cluster.run(1000);
+    for (index, member) in [(2, founder(2)), (3, spare)] {
+        let (source, mut target) = (&mut cluster.machines[index].directory, Directory::default());
+        let result = form_new_cluster(
+            |op| source.perform(&op),
+            KeyValue::new(),
+            ClusterId(8),
+            |op| target.perform(&op),
+        );
+        assert!(
+            matches!(result, Err(OfflineError::NotAMember(it)) if it == member),
+            "{result:?}"
+        );
     }
 }
 
