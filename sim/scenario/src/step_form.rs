@@ -518,8 +518,8 @@ fault_verbs! {
         ValueKind::ReplicasOr(&tables::BUDGETED_TARGET), ["lost-disk", "wipe", "new-disk", "disk-lost"];
 
     /// Changes the state machine's data without a command, in a way that no client can see. The
-    /// replica may then halt for good, and counts against the fault budget. Instantaneous. It has no
-    /// effect on an engine that does not compare its replicas' states.
+    /// replica may then halt for good, and counts against the fault budget. The fault has no effect
+    /// on an engine that does not compare its replicas' states. Instantaneous.
     ///
     /// ```toml
     /// [[step]]

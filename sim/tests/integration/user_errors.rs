@@ -43,7 +43,10 @@ fn unknown_names_and_inapplicable_flags_are_rejected() {
     }
     let beside = std::fs::read_dir(at).expect("the path exists").count();
     assert_eq!(beside, 0, "a rejected command must create no files");
-    for words in ["sweep --seeds 0..1", "replay smoke/healthy-3 --seed 0"] {
+    for words in [
+        "sweep safety --seeds 0..1",
+        "replay smoke/healthy-3 --seed 0",
+    ] {
         assert_rejected(
             &run(at, &format!("{words} --beyond-contract")),
             2,

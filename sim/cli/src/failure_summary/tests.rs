@@ -115,10 +115,9 @@ fn assertion_without_a_slot_follows_the_value_being_handled() {
 fn stale_read_shows_the_write_and_the_isolated_replica_that_replied() {
     let expected = [
         "partition",
-        "invokes append(",
+        "put(k2",
         "becomes leader",
         "returns ok",
-        "invokes get(a",
         "sends to c",
     ];
     assert_explains("safety/weather-5", "read-acks-of-earlier-round", &expected);
@@ -126,7 +125,7 @@ fn stale_read_shows_the_write_and_the_isolated_replica_that_replied() {
 
 #[test]
 fn stall_shows_the_stuck_slot_and_that_nothing_is_retransmitted() {
-    let expected = ["is killed", "accepts slot", "is corrupted"];
+    let expected = ["is killed", "accepts slot", "is lost"];
     let summary = assert_explains("safety/crowded-sessions", "no-accept-retransmit", &expected);
     let activity = rows_of(&summary, "Everything that the replicas did").concat();
     assert!(activity.contains(": heartbeat("), "{summary}");

@@ -77,7 +77,7 @@ fn unknown_action_is_underlined_with_a_suggestion() {
   | ^^^^ not a key of `[[step]]`
   |
   = help: did you mean `kill`? actions: bit-rot, campaign, clock-drift, clock-jump, clog, corrupt, delay, \
-                   disk-full, disk-loss, disk-stall, duplicate, expect, heal, hold-back, invoke, kill,";
+                   disk-full, disk-loss, disk-stall, diverge, duplicate, expect, heal, hold-back, invoke, kill,";
     assert!(message.starts_with(expected), "{message}");
 }
 

@@ -244,7 +244,18 @@ fn of(subject: &str, scenarios: &[&str]) -> Result<Selection, String> {
 fn scenarios_that_need_unsupported_features_are_skipped() {
     let [ours, abd] =
         ["synod", "abd"].map(|subject| of(subject, &[]).expect("the default suite loads").names);
-    let missing: Vec<&String> = ours.iter().filter(|name| !abd.contains(name)).collect();
+    let is_engine_feature = |name: &&String| {
+        let folders = ["membership/", "operations/", "reads/", "upgrade/"];
+        folders.iter().any(|folder| name.starts_with(folder))
+    };
+    // A nemesis leaves out the faults that an engine does not support.
+    let general: Vec<&String> = abd.iter().filter(is_engine_feature).collect();
+    assert_eq!(
+        general,
+        ["operations/divergence-under-faults", "operations/transfers"]
+    );
+    let general = ours.iter().filter(|name| !is_engine_feature(name));
+    let missing: Vec<&String> = general.filter(|name| !abd.contains(name)).collect();
     let skipped = [
         "liveness/chosen-by-the-dead",
         "liveness/deaf-source",
@@ -265,6 +276,8 @@ fn scenarios_that_need_unsupported_features_are_skipped() {
         "storage/fetched-snapshot-rots",
         "storage/last-copy",
         "storage/late-writes",
+        "storage/persistent-state",
+        "storage/persistent-state-rots",
         "storage/reads-fail-at-boot",
         "storage/rot-behind-overruled-votes",
         "storage/tight-disks",
@@ -295,8 +308,8 @@ fn bug_must_belong_to_the_scenarios_subject() {
         "{refused}"
     );
     assert!(with(naive, Some(default_subject())).is_ok());
-    let folder = with("negative", None).expect_err("no scenario of the folder applies");
-    assert!(folder.contains("runs on `primary_copy`"), "{folder}");
+    let folder = with("negative", None).expect("one scenario of the folder applies");
+    assert_eq!(folder.names, ["negative/lease-beyond-drift-bound"]);
 }
 
 #[test]

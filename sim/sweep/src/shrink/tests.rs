@@ -66,7 +66,7 @@ fn repro(bug: Option<&str>) -> Repro {
     }
 }
 
-const SEED: u64 = 1;
+const SEED: u64 = 5;
 
 fn plan() -> Plan {
     let scenario =
@@ -319,7 +319,7 @@ fn shrunk_plan_still_passes_without_its_bug() {
         .find(|(name, _)| *name == NAME)
         .expect(NAME);
     let scenario = parse(NAME, text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
-    let plan = draw(&scenario, 1).without_lines();
+    let plan = draw(&scenario, 2).without_lines();
     let with = |bug| run(&spec(plan.clone(), bug)).record;
     assert!(!with(None).verdict.is_failure());
     let mut case = case(

@@ -79,7 +79,7 @@ pub const TRAINING: Size = Size {
 
 /// The minimum percentage of runs of the default suite in which each fault kind must take effect.
 /// Wall-clock jumps are not listed, because the built-in engine does not read the wall clock.
-const MIN_RATES: [(&str, f64); 45] = [
+const MIN_RATES: [(&str, f64); 46] = [
     ("bit-rot", 15.0),
     ("campaign", 0.3),
     ("clock-drift", 15.0),
@@ -92,6 +92,7 @@ const MIN_RATES: [(&str, f64); 45] = [
     ("disk-full", 6.0),
     ("disk-loss", 0.3),
     ("disk-stall", 15.0),
+    ("diverge", 0.2),
     ("duplicate", 14.0),
     ("hold-back", 2.5),
     ("kill", 50.0),

@@ -54,7 +54,7 @@ fn digest_does_not_depend_on_recording_instrumentation_or_checkers() {
                 ..plain.clone()
             };
             seen.milestones.retain(|name, _| {
-                !["recovered-with-log", "torn-tail-cut"].contains(&name.as_str())
+                !["recovered-with-log", "torn-tail-cut", "state-verified"].contains(&name.as_str())
             });
             assert_eq!(seen, watched);
         }
