@@ -103,12 +103,10 @@ pub fn form_new_cluster<M: StreamingStateMachine>(
     if let Some(damage) = replica.damage() {
         return Err(OfflineError::Source(damage));
     }
-    // The membership counts as of the commit index, because a later change may not be chosen.
-    replica.replay_to(replica.committed_below.min(replica.log_end()), Gaps::Refuse)?;
+    replica.replay_to(replica.log_end(), Gaps::Refuse)?;
     if !replica.is_member() {
         return Err(OfflineError::NotAMember(replica.member));
     }
-    replica.replay_to(replica.log_end(), Gaps::Refuse)?;
     replica.write_new_cluster(cluster, target)
 }
 
