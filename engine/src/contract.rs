@@ -36,7 +36,7 @@ macro_rules! contract {
 /// Like [`contract!`], but also evaluated in production, where a panic is better than a wrong
 /// promise, acknowledgement or reply.
 ///
-/// The condition must take constant time, and must hold whatever peers, disks and clients do.
+/// The condition must take constant time, and no peer, disk or client may be able to break it.
 #[macro_export]
 macro_rules! safety_contract {
     ($probe:expr, $name:ident, $holds:expr, $($message:tt)+) => {

@@ -1,4 +1,4 @@
-//! Instrumentation events that were added after [`Fact`](crate::fact::Fact), which cannot grow.
+//! Instrumentation events in addition to those of [`Fact`](crate::fact::Fact), which cannot grow.
 //! They never affect a message, a file or a decision.
 
 use std::sync::Arc;

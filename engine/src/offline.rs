@@ -71,7 +71,7 @@ pub enum OfflineError {
     Target(DiskError),
 }
 
-/// What a replay does at a slot for which the replica has no value.
+/// How a replay handles a slot for which the replica has no value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Gaps {

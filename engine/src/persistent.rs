@@ -7,7 +7,7 @@ use crate::streaming::StreamingStateMachine;
 /// A state machine that persists itself, such as one on top of an embedded database. A host runs
 /// it with [`Node::persistent`](crate::node::Node::persistent).
 ///
-/// Applying an operation must not change what a restart finds. Only a [`commit`](Self::commit)
+/// Applying an operation must not change the state on disk. Only a [`commit`](Self::commit)
 /// does: it atomically stores a checkpoint together with a *record* from the node, which holds the
 /// applied index, the sessions and the membership of that checkpoint. A boot continues from the
 /// last commit, and neither loads the snapshot nor applies the earlier slots again.

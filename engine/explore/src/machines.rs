@@ -27,7 +27,7 @@ pub(crate) fn options(has_changes: bool) -> Options {
 }
 
 /// Returns a change to these voters and learners. It is forced, so that the leader proposes it at
-/// any time and whatever the state of the new members.
+/// any time, without waiting for the new members.
 pub(crate) fn forced_change(
     epoch: u64,
     founders: u8,

@@ -58,7 +58,7 @@ fn file(number: u64) -> FileName {
     numbered_name(PREFIX, number)
 }
 
-/// Returns what the scrubber expects of a snapshot file.
+/// Returns the expected content of a snapshot file, for the scrubber.
 pub(crate) fn scrub_target(file: &SnapshotFile) -> ScrubTarget {
     ScrubTarget {
         file: file.name(),

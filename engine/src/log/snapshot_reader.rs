@@ -21,7 +21,7 @@ const MAX_EXTENT_CHUNKS: u64 = 64;
 const MAX_EXTENTS: usize = 16;
 /// The most requests that wait for one read. A peer repeats a request that was dropped.
 const MAX_WAITING: usize = 256;
-/// The most bytes in a chunk, whatever the configuration.
+/// The maximum size of a chunk in bytes, for any configuration.
 const MAX_CHUNK_BYTES: u64 = 1 << 26;
 
 /// Answers requests for chunks, from memory or by reading the file.

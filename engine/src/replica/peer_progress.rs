@@ -22,7 +22,7 @@ pub(super) struct PeerReplies {
     next_required: (Slot, Mono),
 }
 
-/// Excluded from the replica's hash, because the replies only decide whom a leader hands over to.
+/// Excluded from the replica's hash, because the replies only select the target of a transfer.
 impl Hash for PeerReplies {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }

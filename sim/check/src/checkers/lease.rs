@@ -4,7 +4,7 @@
 //! **Needs:** the lease events of the engine. The rule on chosen values also needs a disk reader.
 //!
 //! **Exceptions:** A value that is chosen behind a slot that is still open does not count, because
-//! nobody can apply it yet.
+//! no replica can apply it yet.
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::DurableRecord;
