@@ -29,7 +29,7 @@ pub struct ClusterId(pub u64);
 /// | bits | content |
 /// |---|---|
 /// | 0..32 | the number of boots |
-/// | 32..61 | a random tag that the disk drew at its first boot; 0 if release 0.1.0 booted it first |
+/// | 32..61 | a random tag that the disk drew at its first boot; 0 for a founder that release 0.1.0 or `Node::new` booted first |
 /// | 61 | whether the disk was formatted for a new member, and not for a founder |
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Incarnation(pub u64);

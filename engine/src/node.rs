@@ -100,8 +100,8 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// the rest.
     ///
     /// The node has the default [`Options`], except that it does not
-    /// [greet its peers](Options::greets_at_boot) or [compare digests](Options::compares_digests).
-    /// Prefer [`with_options`](Self::with_options).
+    /// [greet its peers](Options::greets_at_boot), [tag its disk](Options::tags_founder_disk) or
+    /// [compare digests](Options::compares_digests). Prefer [`with_options`](Self::with_options).
     ///
     /// # Panics
     /// If [`Config::validate`] rejects `config`.
@@ -179,7 +179,8 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                 }
                 let store = store.with_lease(self.options.lease.unwrap_or_default());
                 let tag = DiskTag::draw(TimeoutRng::new(entropy).word());
-                self.store = Some(store.with_tag(self.options.has_controls().then_some(tag)));
+                let tag = self.options.has_controls().then_some(tag);
+                self.store = Some(store.with_tag(tag, self.options.tags_founder_disk));
             }
             Input::Boot { .. } => (),
             Input::Message { from, bytes } => self.on_message(now, from, bytes, out),

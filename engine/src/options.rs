@@ -57,6 +57,11 @@ pub struct Options {
     /// Through greetings, every founder learns the disk of every other, and so recognises one that
     /// was formatted again. Otherwise it knows only the peers with which it has exchanged messages.
     pub greets_at_boot: bool,
+    /// Whether a founder's disk draws a random tag at its first boot, which becomes the high half of
+    /// its [`Incarnation`](crate::ids::Incarnation)s. Default `true`.
+    ///
+    /// Peers cannot recognise a founder that was formatted again if neither of its disks has a tag.
+    pub tags_founder_disk: bool,
     /// The bound on the rate error of this node's monotonic clock. Default `None`: the node's
     /// answers do not depend on its clock.
     ///
@@ -83,6 +88,7 @@ impl Default for Options {
             stuck_timeout: None,
             aborts_requests: false,
             greets_at_boot: true,
+            tags_founder_disk: true,
             max_drift: None,
             lease: None,
         }
@@ -101,9 +107,11 @@ impl Options {
 
     /// Returns the options of [`Node::new`](crate::node::Node::new). A host of release 0.1.0 may decode
     /// the frames that it carries, so the node sends no control message until a new feature is used.
+    /// Such a host may also read an incarnation as the number of boots.
     pub(crate) fn for_released_hosts() -> Self {
         Self {
             greets_at_boot: false,
+            tags_founder_disk: false,
             compares_digests: false,
             ..Self::default()
         }

@@ -53,6 +53,8 @@ pub(crate) struct Store {
     resumes_from: Option<Slot>,
     /// The tag that the disk takes if this is its first boot. Release 0.1.0 has no tags.
     tag: Option<DiskTag>,
+    /// Whether a founder's disk takes `tag` too. The disk of a new member always does.
+    tags_founder: bool,
     /// The length of the leases that this boot grants.
     lease: Span,
     /// The longest lease that an earlier boot may have granted.
@@ -169,6 +171,7 @@ impl Store {
             loaded: None,
             resumes_from: None,
             tag: None,
+            tags_founder: false,
             lease: Span(0),
             earlier_lease: Span(0),
             phase: Phase::Reading(Recovery::start(identity, sectors, disk)),
@@ -178,8 +181,12 @@ impl Store {
 
     /// Sets the tag that the disk takes if this is its first boot. Without a tag, the store also
     /// forgets the disks of the founders, as release 0.1.0 does.
-    pub(crate) fn with_tag(self, tag: Option<DiskTag>) -> Self {
-        Self { tag, ..self }
+    pub(crate) fn with_tag(self, tag: Option<DiskTag>, tags_founder: bool) -> Self {
+        Self {
+            tag,
+            tags_founder,
+            ..self
+        }
     }
 
     /// Sets the length of the leases that this boot grants. It is durable before the node is ready, so
@@ -577,7 +584,8 @@ impl Store {
             number,
         } = found;
         self.earlier_lease = copy.lease;
-        let incarnation = copy.incarnation.next_boot(self.tag);
+        let takes_tag = self.tags_founder || copy.incarnation == Incarnation::NEW_MEMBER;
+        let incarnation = copy.incarnation.next_boot(self.tag.filter(|_| takes_tag));
         let recovered = Recovered {
             incarnation,
             promised: copy.promised,

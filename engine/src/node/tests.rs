@@ -719,3 +719,13 @@ fn probe_stays_reachable_after_a_panic_during_replay() {
     assert!(std::panic::catch_unwind(boot).is_err());
     assert_eq!(host.node.probe(), &Fatal);
 }
+
+#[test]
+fn the_incarnation_of_a_released_host_counts_its_boots() {
+    let mut host = Host::new(config(0, 1), ());
+    host.boot();
+    assert_eq!(host.node.incarnation, Incarnation(1));
+    host.cut_power(());
+    host.boot();
+    assert_eq!(host.node.incarnation, Incarnation(2));
+}
