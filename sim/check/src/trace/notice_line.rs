@@ -11,6 +11,7 @@ use crate::trace::tags::LineTags;
 
 /// The depth, the tags and the text of a line.
 pub(super) struct NoticeLine {
+    pub node: Node,
     pub depth: LogDepth,
     pub tags: LineTags,
     pub text: String,
@@ -67,6 +68,11 @@ impl NoticeLine {
             kind: Some(kind.to_owned()),
             ..LineTags::default()
         };
-        Self { depth, tags, text }
+        Self {
+            node,
+            depth,
+            tags,
+            text,
+        }
     }
 }

@@ -4,6 +4,7 @@ use std::ops::ControlFlow;
 
 use crate::trace::event::{Event, Stamp};
 use crate::trace::notice::Notice;
+use crate::trace::notice_line::NoticeLine;
 
 /// Receives every event of a run. An observer may end the run but must not influence it otherwise.
 pub trait Observer: Clone {
@@ -19,15 +20,26 @@ pub trait Observer: Clone {
 
     /// Like [`on`](Self::on), for a notice. Events and notices arrive in one order. An observer
     /// that wraps another one must forward this call.
-    #[inline]
-    fn on_notice(&mut self, _stamp: Stamp, _notice: &Notice<'_>) -> ControlFlow<()> {
-        ControlFlow::Continue(())
+    ///
+    /// By default, a notice that has an event number is passed to `on` as an [`Event::Noted`], so
+    /// that the numbers have no gaps.
+    fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
+        match NoticeLine::of(stamp, notice) {
+            Some(NoticeLine { node, text, .. }) => {
+                self.on(stamp, &Event::Noted { node, text: &text })
+            }
+            None => ControlFlow::Continue(()),
+        }
     }
 }
 
 /// Ignores all events.
 impl Observer for () {
     fn on(&mut self, _: Stamp, _: &Event<'_>) -> ControlFlow<()> {
+        ControlFlow::Continue(())
+    }
+
+    fn on_notice(&mut self, _: Stamp, _: &Notice<'_>) -> ControlFlow<()> {
         ControlFlow::Continue(())
     }
 }

@@ -1,7 +1,5 @@
 //! Tests that a fault-free run passes, and that observers do not change a run.
 
-use synod_check::trace::notice::Notice;
-
 use super::*;
 
 #[test]
@@ -80,12 +78,6 @@ impl Observer for EventNumbering {
     fn on(&mut self, stamp: Stamp, _: &Event<'_>) -> ControlFlow<()> {
         assert_eq!(stamp.number, self.0, "events are numbered without gaps");
         self.0 += 1;
-        ControlFlow::Continue(())
-    }
-
-    fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
-        assert_eq!(stamp.number, self.0, "notices share the numbers of events");
-        self.0 += u64::from(notice.is_logged());
         ControlFlow::Continue(())
     }
 }
