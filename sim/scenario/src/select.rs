@@ -14,7 +14,7 @@ use crate::value::{Keyword, Picks, Ranged, suggest};
 
 /// The maximum number of clients.
 pub const CLIENTS_MAX: u16 = 64;
-/// The value of `all` in a count such as `"1..all"`. A drawn count is capped at the cluster size.
+/// The value of `all` in a count such as `"1..all"`. A plan caps it at the cluster size.
 pub const ALL: i64 = 255;
 
 /// A selection of replicas. Roles such as `Leader` are resolved during the run; random selections

@@ -206,11 +206,10 @@ impl Targets<'_> {
             ReplicaSelection::Learners => ReplicaTarget::Learners,
             ReplicaSelection::Spares => ReplicaTarget::Spares,
             ReplicaSelection::Count(count) => {
-                let count = usize::try_from(
-                    die.value(count)
-                        .min(i64::try_from(self.all.len()).unwrap_or(i64::MAX)),
-                )
-                .unwrap_or(1);
+                // The range is capped before the draw, so that every possible count is as likely.
+                let most = i64::try_from(self.all.len()).unwrap_or(i64::MAX);
+                let count = die.value(&count.map(|count| count.min(most)));
+                let count = usize::try_from(count).unwrap_or(1);
                 ReplicaTarget::Nodes(die.sample(self.all, count))
             }
             ReplicaSelection::Nodes(nodes) => ReplicaTarget::Nodes(nodes.clone()),

@@ -487,3 +487,16 @@ fn slow_disks_and_low_bandwidth_raise_the_limit_for_the_first_answer() {
     let seconds = |longer: u64| (longer - quick) / Span::from_secs(1).0;
     assert_eq!([slow, narrow].map(seconds), [31, 16]);
 }
+
+#[test]
+fn a_count_up_to_all_draws_every_size_about_equally_often() {
+    let text = "format = 1\ntitle = 't'\n[cluster]\nreplicas = 5\n\
+                [[step]]\nat = '1s'\nhold = '1s'\nkill = '1..all'\n";
+    let scenario = parse("x", text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
+    let mut sizes = [0; 5];
+    for seed in 0..500 {
+        let step = format!("{:?}", draw(&scenario, seed).script[0]);
+        sizes[step.matches("Node(").count() - 1] += 1;
+    }
+    assert!(sizes.iter().all(|n| (30..200).contains(n)), "{sizes:?}");
+}
