@@ -47,6 +47,8 @@ pub struct Proposer {
     max_catch_up_wait: Span,
     phase: Phase,
     queue: VecDeque<QueuedCommand>,
+    /// The sum of the sizes in `queue`.
+    queued_bytes: usize,
     /// The queued commands that share their slot with no other.
     alone: Vec<(ClientAddr, RequestId)>,
     /// Scratch buffer, empty between batches.
@@ -74,6 +76,7 @@ impl Proposer {
             max_catch_up_wait: config.election_min,
             phase: Phase::Idle,
             queue: VecDeque::new(),
+            queued_bytes: 0,
             alone: Vec::new(),
             builder: BatchBuilder::new(),
             injected: ProposerBugState::default(),
@@ -92,6 +95,7 @@ impl Proposer {
         self.bug_window_slot_leak(probe);
         self.phase = Phase::Idle;
         let unproposed: Vec<_> = self.queue.drain(..).collect();
+        self.queued_bytes = 0;
         self.bug_refused_command_stays_queued(&unproposed, probe);
         unproposed
     }

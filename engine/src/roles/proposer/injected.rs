@@ -65,6 +65,7 @@ impl Proposer {
     ) {
         if probe.flip(Bug::RefusedCommandStaysQueued, false, !refused.is_empty()) {
             self.queue.extend(refused.iter().cloned());
+            self.queued_bytes = refused.iter().map(QueuedCommand::size).sum();
         }
     }
 
@@ -72,7 +73,7 @@ impl Proposer {
     #[inline]
     pub(super) fn bug_batch_drops_overflow(&mut self, count: usize, probe: &mut impl Probe) {
         if probe.flip(Bug::BatchDropsOverflow, false, count < self.batch.0) {
-            self.queue.pop_front();
+            self.dequeue();
         }
     }
 }

@@ -10,15 +10,19 @@ use crate::message::RequestId;
 use crate::probe::Probe;
 use crate::time::Mono;
 
+/// The bytes of queued commands at which further commands are refused.
+const MAX_QUEUED_BYTES: usize = 256 << 20;
+
 impl Proposer {
     /// Queues a command.
     ///
     /// # Errors
     /// Returns the command if the queue is full. The client should retry later.
     pub fn enqueue(&mut self, command: QueuedCommand) -> Result<(), QueuedCommand> {
-        if self.queue.len() >= self.queue_max {
+        if self.queue.len() >= self.queue_max || self.queued_bytes >= MAX_QUEUED_BYTES {
             return Err(command);
         }
+        self.queued_bytes += command.size();
         self.queue.push_back(command);
         Ok(())
     }
@@ -79,7 +83,7 @@ impl Proposer {
                 (RequestId::Numbered(..), None) => {}
             }
             count += 1;
-            self.queue.pop_front();
+            self.dequeue();
         }
         let left = waited - self.queue.len();
         contract!(
@@ -90,6 +94,11 @@ impl Proposer {
             self.builder.len()
         );
         Some((slot, self.builder.finish()))
+    }
+
+    #[inline]
+    pub(super) fn dequeue(&mut self) {
+        self.queued_bytes -= self.queue.pop_front().map_or(0, |command| command.size());
     }
 
     /// Gives a command that is queued, or is about to be, a slot of its own.
@@ -123,7 +132,6 @@ impl Proposer {
             return false;
         };
         let full = self.queue.len() >= self.batch.0;
-        full || now >= first.since + self.delay
-            || self.queue.iter().map(QueuedCommand::size).sum::<usize>() >= self.batch.1
+        full || now >= first.since + self.delay || self.queued_bytes >= self.batch.1
     }
 }

@@ -486,3 +486,20 @@ fn leaving_a_gap_after_phase_1_fails_an_assertion() {
     }
     proposer.finish_phase1(Slot(0), &three(), &mut probe);
 }
+
+#[test]
+fn the_queue_is_bounded_in_bytes() {
+    let config = Config {
+        batch_bytes: 1 << 24,
+        ..Config::new(ClusterId(1), NodeId(0), 3)
+    };
+    let mut proposer = Proposer::new(&config, Incarnation(1));
+    let large = QueuedCommand {
+        operation: Some((Sequence(0), vec![0; (1 << 20) - 32].into())),
+        ..register(0)
+    };
+    let admitted = (0..300).filter(|_| proposer.enqueue(large.clone()).is_ok());
+    assert_eq!(admitted.count(), 256);
+    proposer.resign(&mut ());
+    assert!(proposer.enqueue(large).is_ok());
+}
