@@ -5,11 +5,7 @@
 //! [`Output`]. The network may lose, duplicate, reorder or corrupt frames. [`synod_port::files`]
 //! defines the disk operations and their guarantees.
 //!
-//! # Example
-//!
-//! This is `examples/host.rs`, which runs three nodes on real files and sockets.
-//!
-#![doc = concat!("```\n", include_str!("../examples/host.rs"), "```")]
+//! The crate `synod-host` is a host for real files and TCP.
 
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, OpId};
 

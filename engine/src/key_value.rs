@@ -20,6 +20,8 @@ use crate::state_machine::StateMachine;
 #[doc(hidden)]
 pub use crate::released::in_key_value::*;
 
+/// The maximum length of a key, in bytes.
+pub const KEY_MAX: usize = u16::MAX as usize;
 /// The maximum length in bytes to which an append can grow a value: 16 MiB.
 pub const VALUE_MAX: usize = 16 << 20;
 
@@ -210,17 +212,40 @@ impl KeyValue {
         Self::default()
     }
 
-    fn get(&self, key: &[u8]) -> Option<&[u8]> {
+    /// Returns the number of keys, in time proportional to that number.
+    #[must_use]
+    pub fn count_keys(&self) -> usize {
+        (0..self.entries.len())
+            .map(|chunk| self.entries.chunk(chunk).len())
+            .sum()
+    }
+
+    /// Returns the value of `key`.
+    #[must_use]
+    pub fn get(&self, key: &[u8]) -> Option<&[u8]> {
         self.entries.get(hash(key), key).map(Entry::value)
     }
 
-    fn put(&mut self, key: &[u8], value: &[u8]) {
+    /// Sets the value of `key`.
+    ///
+    /// # Panics
+    /// If the key is longer than [`KEY_MAX`].
+    pub fn put(&mut self, key: &[u8], value: &[u8]) {
         self.splice(key, 0, value);
+    }
+
+    /// Appends to the value of `key`. An absent value counts as empty.
+    ///
+    /// # Panics
+    /// If the key is longer than [`KEY_MAX`].
+    pub fn append(&mut self, key: &[u8], suffix: &[u8]) {
+        self.splice(key, self.get(key).map_or(0, <[u8]>::len), suffix);
     }
 
     /// Keeps the first `kept` bytes of a key's value, and appends `suffix`. `kept` must be 0 or the
     /// value's length.
     fn splice(&mut self, key: &[u8], kept: usize, suffix: &[u8]) {
+        assert!(key.len() <= KEY_MAX, "a key has {} bytes", key.len());
         let hash = hash(key);
         let entry = self.entries.entry(hash, key);
         let old = entry.hash;
@@ -234,10 +259,13 @@ impl KeyValue {
         self.digest = self.digest.wrapping_sub(old.hash).wrapping_add(entry.hash);
     }
 
-    fn delete(&mut self, key: &[u8]) {
-        if let Some(removed) = self.entries.remove(hash(key), key) {
-            self.digest = self.digest.wrapping_sub(removed.hash);
-        }
+    /// Removes `key`, and returns whether it was present.
+    pub fn delete(&mut self, key: &[u8]) -> bool {
+        let removed = self.entries.remove(hash(key), key);
+        self.digest = self
+            .digest
+            .wrapping_sub(removed.as_ref().map_or(0, |it| it.hash));
+        removed.is_some()
     }
 }
 
@@ -260,7 +288,7 @@ impl StateMachine for KeyValue {
                 }
                 self.put(key, new);
             }
-            Some(Operation::Delete { key }) => self.delete(key),
+            Some(Operation::Delete { key }) => _ = self.delete(key),
         }
         OperationResult::Done.encode(result);
     }

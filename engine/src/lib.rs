@@ -11,7 +11,7 @@
 //! # Example
 //!
 //! This host runs a one-node cluster with in-memory files and a simulated clock, and reads a key.
-//! The [`io`] module has a three-node host on real files and sockets.
+//! The crate `synod-host` runs a node on real files and sockets.
 //!
 //! ```
 //! use std::collections::{BTreeMap, VecDeque};
@@ -107,7 +107,7 @@
 //! | changing members and versions | [`membership`] |
 //! | operating a cluster | [`status`], [`notification`], [`leadership`] |
 //! | the replicated state | [`state_machine`], [`streaming`] for a large one, [`persistent`] for one on disk, and [`key_value`] as a ready-made one |
-//! | writing a client | [`message`], [`read`], [`codec`] |
+//! | writing a client | [`client`], [`message`], [`read`], [`codec`] |
 //! | the on-disk format and recovery | [`log`], and [`offline`] for the files of a stopped replica |
 //! | the protocol | [`replica`], [`roles`], [`control`] |
 //! | testing | [`probe`], [`fact`], [`event`], [`bugs`] |
@@ -118,6 +118,7 @@
 #![deny(clippy::float_arithmetic)]
 
 pub mod bugs;
+pub mod client;
 pub mod codec;
 pub mod command;
 pub mod config;

@@ -110,6 +110,31 @@ pub fn form_new_cluster<M: StreamingStateMachine>(
     replica.write_new_cluster(cluster, target)
 }
 
+/// Writes the data directory of a new cluster with one member, whose state is `machine`. This
+/// restores a backup. The cluster has no sessions, and its log starts at `applied_below`, or at slot
+/// 1 if that is 0. Returns the member's configuration, which has the limit `sessions`.
+///
+/// # Errors
+/// If the target is not empty or cannot be written.
+pub fn restore_cluster<M: StreamingStateMachine>(
+    machine: M,
+    applied_below: Slot,
+    cluster: ClusterId,
+    sessions: u32,
+    target: impl FnMut(DiskOp) -> Result<DiskOk, DiskError>,
+) -> Result<Config, OfflineError> {
+    let config = Config {
+        sessions,
+        ..Config::new(cluster, NodeId(0), 1)
+    };
+    let executor = Executor::new(machine, sessions as usize, 0);
+    let frozen = executor
+        .starting_at(applied_below.max(Slot(1)))
+        .freeze_as_founder();
+    target::write::<M>(target, &config, frozen)?;
+    Ok(config)
+}
+
 /// The state and the log in the files of a stopped replica.
 #[derive(Debug)]
 pub struct StoredReplica<M> {
@@ -117,6 +142,7 @@ pub struct StoredReplica<M> {
     member: MemberId,
     promised: Ballot,
     damage: Option<Halt>,
+    corrupt_copies: Vec<FileName>,
     executor: Executor<M>,
     /// The values from the applied index on.
     values: BTreeMap<Slot, Value>,
@@ -133,7 +159,7 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
         source: impl FnMut(DiskOp) -> Result<DiskOk, DiskError>,
         machine: M,
     ) -> Result<Self, OfflineError> {
-        let (found, executor) = source::read(source, machine)?;
+        let (found, executor, corrupt_copies) = source::read(source, machine)?;
         let start = executor.applied_below();
         let committed_below = logged_commit_index(&found.log.records).max(start);
         // Below the commit index, the latest record of a slot has the chosen value. From there on,
@@ -159,6 +185,7 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
             },
             promised: found.promise.promised,
             damage: found.lost,
+            corrupt_copies,
             executor,
             values: values.split_off(&start),
             committed_below,
@@ -176,8 +203,22 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
         }
     }
 
+    /// Returns the replica's identity.
+    #[must_use]
+    pub const fn member_id(&self) -> MemberId {
+        self.member
+    }
+
+    /// Returns the corrupt snapshots and copies of the promise. A node can boot without them, unless
+    /// there is [`damage`](Self::damage) too.
+    #[must_use]
+    pub fn corrupt_copies(&self) -> &[FileName] {
+        &self.corrupt_copies
+    }
+
     /// Whether the replica is a voter or a learner as of the replayed state.
-    fn is_member(&self) -> bool {
+    #[must_use]
+    pub fn is_member(&self) -> bool {
         match self.executor.membership() {
             Some(membership) => membership.contains(self.member),
             None => Membership::founding(self.identity.nodes).contains(self.member),
@@ -228,6 +269,12 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
     #[must_use]
     pub const fn machine(&self) -> &M {
         self.executor.machine()
+    }
+
+    /// Returns the state machine, as of the applied index, and drops the rest.
+    #[must_use]
+    pub fn into_machine(self) -> M {
+        self.executor.into_machine()
     }
 
     /// Applies the slots below `below`.

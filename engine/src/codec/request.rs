@@ -168,6 +168,27 @@ pub fn decode_reply(bytes: &[u8]) -> Result<(Header, Reply), Malformed> {
     Ok((frame.header, Reply { to, outcome }))
 }
 
+/// Returns the session that a request frame names, if it is a [`Request::Apply`]. Verifies nothing.
+///
+/// A host can check with this that a client uses only its own sessions.
+#[must_use]
+pub fn requested_session(request: &[u8]) -> Option<SessionId> {
+    let (2, body) = request.get(frame::HEAD - 1..)?.split_first()? else {
+        return None;
+    };
+    Some(SessionId(u64::from_le_bytes(*body.first_chunk()?)))
+}
+
+/// Returns the session that a reply frame opens, if it is an [`Outcome::Registered`]. Verifies
+/// nothing.
+#[must_use]
+pub fn registered_session(reply: &[u8]) -> Option<SessionId> {
+    let (1, body) = reply.get(frame::HEAD - 1..)?.split_first()? else {
+        return None;
+    };
+    Some(SessionId(u64::from_le_bytes(*body.last_chunk()?)))
+}
+
 fn sequence(from: &mut Reader<'_>) -> Result<Sequence, Malformed> {
     from.counter("sequence").map(Sequence)
 }

@@ -393,6 +393,11 @@ impl Recovery {
         }
     }
 
+    /// The snapshot files that were read and are corrupt.
+    pub(crate) fn corrupt_snapshots(&self) -> &[FileName] {
+        &self.corrupt_snapshots
+    }
+
     fn on_read_failed(&mut self, now: Now, job: ReadJob) -> Result<(), Halt> {
         let attempts = job.attempts + 1;
         match job.target {

@@ -1,6 +1,6 @@
 //! Runs a node's recovery on the files of a stopped replica, without changing them.
 
-use synod_port::files::{DiskError, DiskOk, DiskOp};
+use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
 
 use super::OfflineError;
 use crate::config::{Config, SECTOR, SEMANTICS_VERSION};
@@ -15,12 +15,13 @@ use crate::roles::executor::snapshot_loader::SnapshotLoader;
 use crate::streaming::StreamingStateMachine;
 use crate::time::Now;
 
-/// Returns the result of recovery, and the state in its snapshot or else the empty `machine`.
+/// Returns the result of recovery, and the state in its snapshot or else the empty `machine`. The
+/// last element lists the corrupt snapshots and copies of the promise.
 pub(super) fn read<M: StreamingStateMachine>(
     mut source: impl FnMut(DiskOp) -> DiskResult,
     machine: M,
-) -> Result<(RecoveredFiles, Executor<M>), OfflineError> {
-    let identity = read_identity(&mut source)?;
+) -> Result<(RecoveredFiles, Executor<M>, Vec<FileName>), OfflineError> {
+    let (identity, mut corrupt) = read_promises(&mut source)?;
     let empty = Executor::new(machine, identity.sessions as usize, 0);
     let sectors = segment_sectors(&Config::new(
         identity.cluster,
@@ -57,22 +58,26 @@ pub(super) fn read<M: StreamingStateMachine>(
         let unsupported = recovery.unsupported().filter(|_| halt == Halt::Foreign);
         unsupported.map_or(OfflineError::Source(halt), OfflineError::Unsupported)
     })?;
+    corrupt.extend(recovery.corrupt_snapshots());
     if found.snapshots.is_empty() {
-        return Ok((found, empty));
+        return Ok((found, empty, corrupt));
     }
     let loaded = loader.finish(&empty);
     let loaded = loaded.map_err(|_| OfflineError::Source(Halt::SnapshotForeign))?;
-    Ok((found, loaded))
+    Ok((found, loaded, corrupt))
 }
 
-/// Returns the identity in the first intact copy of the promise.
-fn read_identity(source: &mut impl FnMut(DiskOp) -> DiskResult) -> Result<Identity, OfflineError> {
+/// Returns the identity in the first intact copy of the promise, and the corrupt copies.
+fn read_promises(
+    source: &mut impl FnMut(DiskOp) -> DiskResult,
+) -> Result<(Identity, Vec<FileName>), OfflineError> {
     let names = match source(DiskOp::List) {
         Ok(DiskOk::Names(names)) => names,
         Err(DiskError::NotFound) => return Err(OfflineError::NotADataDirectory),
         _ => return Err(OfflineError::Source(Halt::Unreadable)),
     };
     let mut error = OfflineError::NotADataDirectory;
+    let (mut identity, mut corrupt) = (None, Vec::new());
     for file in names
         .into_iter()
         .filter(|file| generation_in(*file).is_some())
@@ -88,14 +93,17 @@ fn read_identity(source: &mut impl FnMut(DiskOp) -> DiskResult) -> Result<Identi
         };
         match PromiseCopy::read(file, &bytes) {
             Some(Ok(copy)) if copy.identity.semantics_version == SEMANTICS_VERSION => {
-                return Ok(copy.identity);
+                identity.get_or_insert(copy.identity);
             }
             Some(_) => return Err(OfflineError::Source(Halt::Foreign)),
-            None if error == OfflineError::NotADataDirectory => {
-                error = OfflineError::Source(Halt::PromiseLost);
+            None => {
+                // A crash during a boot may leave a copy that was never written.
+                corrupt.extend(bytes.iter().any(|byte| *byte != 0).then_some(file));
+                if error == OfflineError::NotADataDirectory {
+                    error = OfflineError::Source(Halt::PromiseLost);
+                }
             }
-            None => {}
         }
     }
-    Err(error)
+    Ok((identity.ok_or(error)?, corrupt))
 }

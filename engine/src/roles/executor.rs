@@ -42,7 +42,7 @@ use lru::SessionLru;
 
 /// The most unacknowledged replies that a session caches. A further request is not executed, and
 /// gets `SessionGone`.
-const MAX_CACHED_REPLIES: usize = 256;
+pub(crate) const MAX_CACHED_REPLIES: usize = 256;
 /// The same limit in bytes of cached results. The last result may exceed it.
 const MAX_CACHED_BYTES: usize = 1 << 24;
 
@@ -212,6 +212,18 @@ impl<M: StreamingStateMachine> Executor<M> {
             last: LastResult::default(),
             injected: ExecutorBugState::new(salt),
         }
+    }
+
+    /// Declares that the state machine already has the slots below `applied_below`.
+    pub(crate) fn starting_at(self, applied_below: Slot) -> Self {
+        Self {
+            applied_below,
+            ..self
+        }
+    }
+
+    pub(crate) fn into_machine(self) -> M {
+        self.machine
     }
 
     /// The state machine.
