@@ -490,7 +490,7 @@ fn slow_disks_and_low_bandwidth_raise_the_limit_for_the_first_answer() {
 
 #[test]
 fn a_count_up_to_all_draws_every_size_about_equally_often() {
-    let text = "format = 1\ntitle = 't'\n[cluster]\nreplicas = 5\n\
+    let text = "format = 1\ntitle = 't'\nwhy = 'w'\n[workload]\n[cluster]\nreplicas = 5\n\
                 [[step]]\nat = '1s'\nhold = '1s'\nkill = '1..all'\n";
     let scenario = parse("x", text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
     let mut sizes = [0; 5];
