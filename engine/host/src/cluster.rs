@@ -1,0 +1,210 @@
+//! The description of a cluster that all of its nodes and operators share.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Debug, Formatter};
+use std::io::Write;
+use std::path::Path;
+
+use ring::hmac;
+use ring::rand::{SecureRandom, SystemRandom};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use synod_engine::ids::{ClusterId, NodeId};
+use synod_engine::membership::MAX_NODES;
+
+use crate::data_dir::{parent_of, sync_directory};
+use crate::error::HostError;
+use crate::names::{Address, ClusterName, NodeName, ParseError};
+
+/// The version of cluster files and manifests.
+const FORMAT: u32 = 1;
+/// The shortest cluster secret, in bytes.
+const MIN_SECRET_BYTES: usize = 16;
+
+/// A cluster secret or a password. Handshakes prove it without sending it.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct Secret(String);
+
+impl Secret {
+    /// Wraps the text of a secret.
+    #[must_use]
+    pub fn new(text: impl Into<String>) -> Self {
+        Self(text.into())
+    }
+
+    /// Whether `guess` is the secret. The time that this takes does not depend on how close it is.
+    #[must_use]
+    pub fn matches(&self, guess: &[u8]) -> bool {
+        let tag = |key: &[u8]| hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, b"password"), key);
+        subtle::ConstantTimeEq::ct_eq(tag(self.0.as_bytes()).as_ref(), tag(guess).as_ref()).into()
+    }
+
+    /// Derives a key. Keys for different purposes are independent.
+    pub(crate) fn key(&self, purpose: &str) -> hmac::Key {
+        let root = hmac::Key::new(hmac::HMAC_SHA256, self.0.as_bytes());
+        hmac::Key::new(
+            hmac::HMAC_SHA256,
+            hmac::sign(&root, purpose.as_bytes()).as_ref(),
+        )
+    }
+}
+
+impl Debug for Secret {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str("Secret(..)")
+    }
+}
+
+/// A cluster's id, secret and first members. Create it once, and give a copy to each node.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Cluster {
+    /// The id. Nodes refuse the files and connections of other clusters.
+    pub id: ClusterName,
+    /// Peers and operators must know it. Clients do not need it.
+    pub secret: Secret,
+    /// The number of client sessions that the cluster keeps. It can never change. Default 4,096.
+    pub sessions: u32,
+    /// The addresses of the founders, from r1 on. Their number can never change, even if the
+    /// members do.
+    pub founders: Vec<Address>,
+}
+
+impl Cluster {
+    /// Describes a new cluster with a random id and secret.
+    ///
+    /// # Errors
+    /// If an address is invalid or repeated, or there are not 1 to 63 of them.
+    pub fn generate(founders: impl IntoIterator<Item = impl ToString>) -> Result<Self, HostError> {
+        let founders = founders
+            .into_iter()
+            .map(|address| address.to_string().parse());
+        let founders = founders.collect::<Result<_, ParseError>>();
+        let cluster = Self {
+            id: ClusterName(ClusterId(u64::from_le_bytes(random()))),
+            secret: Secret(hex::encode(random::<32>())),
+            sessions: 4096,
+            founders: founders.map_err(|error| HostError::Settings(error.to_string()))?,
+        };
+        cluster.validate().map_err(HostError::Settings)?;
+        Ok(cluster)
+    }
+
+    /// Reads a file that [`save`](Self::save) wrote.
+    ///
+    /// # Errors
+    /// If the file is unreadable or invalid.
+    pub fn load(path: &Path) -> Result<Self, HostError> {
+        let cluster: Self = read_toml(path)?;
+        cluster
+            .validate()
+            .map_err(|reason| HostError::invalid(path, reason))?;
+        Ok(cluster)
+    }
+
+    /// Writes a new TOML file that only its owner can read.
+    ///
+    /// # Errors
+    /// If the file exists or cannot be written.
+    pub fn save(&self, path: &Path) -> Result<(), HostError> {
+        write_toml(path, self)
+    }
+
+    /// Returns the names of the founders.
+    pub fn founder_names(&self) -> impl Iterator<Item = NodeName> + use<> {
+        (0..MAX_NODES)
+            .take(self.founders.len())
+            .map(|node| NodeName(NodeId(node)))
+    }
+
+    pub(crate) fn founder_addresses(&self) -> BTreeMap<NodeName, Address> {
+        self.founder_names()
+            .zip(self.founders.iter().cloned())
+            .collect()
+    }
+
+    pub(crate) fn validate(&self) -> Result<(), String> {
+        let founders = &self.founders;
+        if !(1..=usize::from(MAX_NODES)).contains(&founders.len()) {
+            return Err(format!("a cluster needs 1 to {MAX_NODES} founders"));
+        }
+        if let Some(index) = (0..founders.len()).find(|at| founders[..*at].contains(&founders[*at]))
+        {
+            return Err(format!("two founders have the address {}", founders[index]));
+        }
+        if self.secret.0.len() < MIN_SECRET_BYTES {
+            return Err(format!(
+                "the secret needs at least {MIN_SECRET_BYTES} characters"
+            ));
+        }
+        if !(1..=1 << 24).contains(&self.sessions) {
+            return Err("`sessions` must be 1 to 16,777,216".to_owned());
+        }
+        Ok(())
+    }
+}
+
+/// Returns bytes from the operating system's secure generator.
+pub(crate) fn random<const N: usize>() -> [u8; N] {
+    let mut bytes = [0; N];
+    SystemRandom::new()
+        .fill(&mut bytes)
+        .expect("the operating system supplies random bytes");
+    bytes
+}
+
+/// Reads a TOML file with a `format` key. Errors never quote the file, which has a secret.
+pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path) -> Result<T, HostError> {
+    let text = std::fs::read_to_string(path).map_err(HostError::file("read", path))?;
+    let mut table: toml::Table = text.parse().map_err(|error: toml::de::Error| {
+        let before = error.span().and_then(|span| text.get(..span.start));
+        let line = before.unwrap_or_default().matches('\n').count() + 1;
+        HostError::invalid(path, format!("line {line}: {}", error.message()))
+    })?;
+    match table
+        .remove("format")
+        .and_then(|format| format.as_integer())
+    {
+        Some(format) if format == i64::from(FORMAT) => table
+            .try_into()
+            .map_err(|error: toml::de::Error| HostError::invalid(path, error.message())),
+        Some(format) => Err(HostError::invalid(
+            path,
+            format!("it has format {format}, and this build reads format {FORMAT}"),
+        )),
+        None => Err(HostError::invalid(path, "it has no `format` key")),
+    }
+}
+
+pub(crate) fn write_toml(path: &Path, value: &impl Serialize) -> Result<(), HostError> {
+    let body = toml::to_string(value).map_err(|error| HostError::invalid(path, error))?;
+    let text = format!("# This file holds the cluster's secret.\nformat = {FORMAT}\n{body}");
+    write_new_file(path, |file| {
+        file.write_all(text.as_bytes())
+            .map_err(HostError::file("write", path))
+    })
+}
+
+/// Creates a durable file that only its owner can read. The file appears only once it is complete,
+/// and never replaces another.
+pub(crate) fn write_new_file<T, E: From<HostError>>(
+    path: &Path,
+    write: impl FnOnce(&mut std::fs::File) -> Result<T, E>,
+) -> Result<T, E> {
+    let failed = |cause| HostError::file("create", path)(cause);
+    if path.symlink_metadata().is_ok() {
+        let exists = std::io::Error::new(std::io::ErrorKind::AlreadyExists, "the file exists");
+        return Err(failed(exists).into());
+    }
+    let parent = parent_of(path);
+    let mut file =
+        tempfile::NamedTempFile::new_in(parent).map_err(|error| failed(error.kind().into()))?;
+    let written = write(file.as_file_mut())?;
+    file.as_file().sync_all().map_err(failed)?;
+    file.persist_noclobber(path)
+        .map_err(|error| failed(error.error))?;
+    sync_directory(parent)?;
+    Ok(written)
+}

@@ -1,0 +1,218 @@
+//! A node's data directory: its lock, its manifest and its formatting.
+
+use std::fs::{self, File, TryLockError};
+use std::io::ErrorKind;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use synod_engine::config::Config;
+use synod_engine::membership::ClusterVersion;
+use synod_port::files::FileName;
+
+use crate::cluster::{Cluster, read_toml, write_new_file, write_toml};
+use crate::error::HostError;
+use crate::names::{Address, NodeName};
+
+const MANIFEST: &str = "host.toml";
+
+/// The content of `host.toml`, which identifies the node that a data directory belongs to.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Manifest {
+    /// The node.
+    pub node: NodeName,
+    /// The address at which peers and clients reach the node.
+    pub address: Address,
+    /// The cluster version of the build that formatted the directory. No rollback can go below it,
+    /// so the leader raises the cluster to this version by itself.
+    pub version: u16,
+    /// The node's cluster.
+    pub cluster: Cluster,
+}
+
+impl Manifest {
+    pub(crate) fn new(
+        cluster: &Cluster,
+        node: NodeName,
+        address: Address,
+    ) -> Result<Self, HostError> {
+        cluster.validate().map_err(HostError::Settings)?;
+        Ok(Self {
+            node,
+            address,
+            version: ClusterVersion::LATEST.0,
+            cluster: cluster.clone(),
+        })
+    }
+
+    pub(crate) fn of_founder(cluster: &Cluster, node: NodeName) -> Result<Self, HostError> {
+        let address = cluster.founders.get(usize::from(node.0.0));
+        Self::new(
+            cluster,
+            node,
+            address.ok_or(HostError::NotAFounder(node))?.clone(),
+        )
+    }
+
+    /// Reads the manifest of the data directory `dir`. The node may be running.
+    ///
+    /// # Errors
+    /// If the directory is not formatted, or its manifest is unreadable or invalid.
+    pub fn load(dir: &Path) -> Result<Self, HostError> {
+        let path = dir.join(MANIFEST);
+        let manifest: Self = read_toml(&path).map_err(|error| match error {
+            HostError::File { cause, .. } if cause.kind() == ErrorKind::NotFound => {
+                HostError::NotFormatted(dir.to_owned())
+            }
+            other => other,
+        })?;
+        manifest
+            .cluster
+            .validate()
+            .map_err(|reason| HostError::invalid(&path, reason))?;
+        Ok(manifest)
+    }
+
+    /// Returns the engine's defaults, with the settings that its files record.
+    pub(crate) fn config(&self) -> Config {
+        let founders = u8::try_from(self.cluster.founders.len()).unwrap_or(u8::MAX);
+        Config {
+            sessions: self.cluster.sessions,
+            ..Config::new(self.cluster.id.0, self.node.0, founders)
+        }
+    }
+}
+
+/// A directory that this value has locked. The kernel releases the lock if the process dies.
+#[derive(Debug)]
+pub(crate) struct DataDir {
+    path: PathBuf,
+    handle: File,
+}
+
+impl DataDir {
+    pub(crate) fn lock(path: &Path) -> Result<Self, HostError> {
+        let handle = File::open(path).map_err(|cause| match cause.kind() {
+            ErrorKind::NotFound => HostError::NotFormatted(path.to_owned()),
+            _ => HostError::file("open", path)(cause),
+        })?;
+        match handle.try_lock() {
+            Ok(()) => Ok(Self {
+                path: path.to_owned(),
+                handle,
+            }),
+            Err(TryLockError::WouldBlock) => Err(HostError::Locked(path.to_owned())),
+            Err(TryLockError::Error(cause)) => Err(HostError::file("lock", path)(cause)),
+        }
+    }
+
+    /// Locks an empty directory. Creates it and its parents durably, if they are missing.
+    pub(crate) fn create(path: &Path) -> Result<Self, HostError> {
+        let is_missing = |dir: &&Path| !dir.as_os_str().is_empty() && !dir.exists();
+        let missing: Vec<_> = path.ancestors().take_while(is_missing).collect();
+        let mut builder = fs::DirBuilder::new();
+        builder
+            .recursive(true)
+            .mode(0o700)
+            .create(path)
+            .map_err(HostError::file("create", path))?;
+        for dir in missing.into_iter().skip(1).chain([path]) {
+            sync_directory(parent_of(dir))?;
+        }
+        let dir = Self::lock(path)?;
+        let mut entries = fs::read_dir(path).map_err(HostError::file("list", path))?;
+        // The root of a new ext4 file system has this folder.
+        if entries.any(|entry| !entry.is_ok_and(|it| it.file_name() == "lost+found")) {
+            return Err(HostError::NotEmpty(path.to_owned()));
+        }
+        Ok(dir)
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub(crate) const fn handle(&self) -> &File {
+        &self.handle
+    }
+
+    /// Writes the engine's initial files, and then the manifest.
+    pub(crate) fn format(
+        &self,
+        manifest: &Manifest,
+        files: Vec<(FileName, Vec<u8>)>,
+    ) -> Result<(), HostError> {
+        for (name, bytes) in files {
+            let path = self.path.join(name.as_str());
+            write_new_file(&path, |file| {
+                std::io::Write::write_all(file, &bytes).map_err(HostError::file("write", &path))
+            })?;
+        }
+        self.write_manifest(manifest)
+    }
+
+    /// Completes the directory. Without a manifest, no node starts on it.
+    pub(crate) fn write_manifest(&self, manifest: &Manifest) -> Result<(), HostError> {
+        write_toml(&self.path.join(MANIFEST), manifest)
+    }
+}
+
+pub(crate) fn parent_of(path: &Path) -> &Path {
+    let parent = path
+        .parent()
+        .filter(|parent| !parent.as_os_str().is_empty());
+    parent.unwrap_or(Path::new("."))
+}
+
+pub(crate) fn sync_directory(path: &Path) -> Result<(), HostError> {
+    let synced = File::open(path).and_then(|directory| directory.sync_all());
+    synced.map_err(HostError::file("sync", path))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CLUSTER: &str =
+        "id = '00000000000000ab'\nsecret = '0123456789abcdef'\nsessions = 9\nfounders = ['a:1']\n";
+
+    #[test]
+    fn files_of_format_1_open_and_errors_never_show_the_secret() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join(MANIFEST);
+        let manifest =
+            format!("format = 1\nnode = 'r2'\naddress = 'b:2'\nversion = 2\n[cluster]\n{CLUSTER}");
+        fs::write(&path, &manifest).unwrap();
+        let config = Manifest::load(dir.path()).unwrap().config();
+        assert_eq!(
+            (
+                config.cluster.0,
+                config.node.0,
+                config.nodes,
+                config.sessions
+            ),
+            (0xab, 1, 1, 9)
+        );
+        for (from, to, reason) in [
+            ("format = 1", "format = 2", "has format 2"),
+            ("cdef'", "cdef", "line 7"),
+            ("sessions", "session", "unknown field"),
+            ("['a:1']", "[]", "1 to 63 founders"),
+        ] {
+            fs::write(&path, manifest.replace(from, to)).unwrap();
+            let error = Manifest::load(dir.path()).unwrap_err().to_string();
+            assert!(
+                error.contains(reason) && !error.contains("6789a"),
+                "{error}"
+            );
+        }
+        fs::write(
+            &path,
+            format!("\u{feff}format = 1\n{CLUSTER}").replace('\n', "\r\n"),
+        )
+        .unwrap();
+        assert_eq!(Cluster::load(&path).unwrap().sessions, 9);
+    }
+}

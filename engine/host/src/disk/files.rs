@@ -1,0 +1,252 @@
+//! One [`DiskOp`] at a time, and the meaning of the operating system's errors.
+
+use std::collections::HashMap;
+use std::fs::{self, File, OpenOptions};
+use std::io;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use rustix::io::Errno;
+use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
+
+use super::uncached;
+use crate::data_dir::DataDir;
+use crate::error::HostError;
+
+pub(crate) type DiskResult = Result<DiskOk, DiskError>;
+
+/// The engine's files in a locked directory.
+#[derive(Debug)]
+pub(crate) struct Files {
+    dir: DataDir,
+    /// A file stays open from its first write until its removal. If it were closed between a write
+    /// and the fsync, the kernel might never report that the write was lost.
+    open: Mutex<HashMap<FileName, Arc<File>>>,
+}
+
+impl Files {
+    pub(crate) fn new(dir: DataDir) -> Self {
+        Self {
+            dir,
+            open: Mutex::default(),
+        }
+    }
+
+    pub(crate) const fn dir(&self) -> &DataDir {
+        &self.dir
+    }
+
+    /// Performs `op`. The outer error means that the process is misconfigured, and must stop. The
+    /// engine would take such an error for a disk fault, and might start a repair.
+    pub(crate) fn perform(&self, op: &DiskOp) -> Result<DiskResult, HostError> {
+        let cause = match self.try_perform(op) {
+            Ok(ok) => return Ok(Ok(ok)),
+            Err(cause) => cause,
+        };
+        let (action, file) = describe(op);
+        let path = file.map_or_else(|| self.dir.path().to_owned(), |file| self.path(file));
+        let Some(fault) = disk_fault(&cause) else {
+            return Err(HostError::File {
+                action,
+                path,
+                cause,
+            });
+        };
+        if fault == DiskError::Io {
+            tracing::warn!("cannot {action} {}: {cause}", path.display());
+        }
+        Ok(Err(fault))
+    }
+
+    fn try_perform(&self, op: &DiskOp) -> io::Result<DiskOk> {
+        match *op {
+            DiskOp::List => return self.list().map(DiskOk::Names),
+            DiskOp::Length(file) => {
+                return Ok(DiskOk::Length(fs::metadata(self.path(file))?.len()));
+            }
+            DiskOp::Read {
+                file,
+                offset,
+                length,
+            } => {
+                return uncached::read(&self.path(file), offset, length as usize).map(DiskOk::Data);
+            }
+            DiskOp::Create(file) => {
+                let mut options = OpenOptions::new();
+                let created = Arc::new(
+                    options
+                        .write(true)
+                        .create_new(true)
+                        .mode(0o600)
+                        .open(self.path(file))?,
+                );
+                self.open_files().insert(file, created);
+            }
+            DiskOp::Write {
+                file,
+                offset,
+                ref data,
+            } => self.file(file)?.write_all_at(data, offset)?,
+            DiskOp::Truncate { file, length } => set_length(&*self.file(file)?, length)?,
+            DiskOp::Rename { from, to } => {
+                fs::rename(self.path(from), self.path(to))?;
+                let mut open = self.open_files();
+                match open.remove(&from) {
+                    Some(file) => open.insert(to, file),
+                    None => open.remove(&to),
+                };
+            }
+            DiskOp::Remove(file) => {
+                fs::remove_file(self.path(file))?;
+                // Closing frees the blocks, which is slow, so the lock is released first.
+                let removed = self.open_files().remove(&file);
+                drop(removed);
+            }
+            // On macOS, the standard library implements both with `F_FULLFSYNC`.
+            DiskOp::Sync(file) => self.file(file)?.sync_data()?,
+            DiskOp::SyncDir => self.dir.handle().sync_all()?,
+        }
+        Ok(DiskOk::Done)
+    }
+
+    /// Lists the engine's files. The names of all other files have a dot or a plus sign.
+    fn list(&self) -> io::Result<Vec<FileName>> {
+        let mut names = Vec::new();
+        for entry in fs::read_dir(self.dir.path())? {
+            let name = entry?.file_name();
+            let name = name.to_str().filter(|name| !name.contains(['.', '+']));
+            names.extend(name.and_then(FileName::new));
+        }
+        names.sort_unstable();
+        Ok(names)
+    }
+
+    fn file(&self, name: FileName) -> io::Result<Arc<File>> {
+        let mut open = self.open_files();
+        if let Some(file) = open.get(&name) {
+            return Ok(file.clone());
+        }
+        let file = Arc::new(OpenOptions::new().write(true).open(self.path(name))?);
+        open.insert(name, file.clone());
+        Ok(file)
+    }
+
+    fn open_files(&self) -> MutexGuard<'_, HashMap<FileName, Arc<File>>> {
+        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn path(&self, file: FileName) -> PathBuf {
+        self.dir.path().join(file.as_str())
+    }
+}
+
+/// Grows a file by writing zeros. After `fallocate`, each fsync of the log would also have to
+/// journal the change of an extent from unwritten to written.
+fn set_length(file: &File, length: u64) -> io::Result<()> {
+    static ZEROS: [u8; 1 << 16] = [0; 1 << 16];
+    let old = file.metadata()?.len();
+    if length <= old {
+        return file.set_len(length);
+    }
+    let written = (old..length).step_by(ZEROS.len()).try_for_each(|offset| {
+        let count = (length - offset).min(ZEROS.len() as u64) as usize;
+        file.write_all_at(&ZEROS[..count], offset)
+    });
+    // A failed operation must not keep the space that it took.
+    written.or_else(|error| file.set_len(old).and(Err(error)))
+}
+
+/// Returns the engine's name for `error`, or `None` if the disk is not its cause.
+fn disk_fault(error: &io::Error) -> Option<DiskError> {
+    match Errno::from_io_error(error) {
+        Some(Errno::NOENT) => Some(DiskError::NotFound),
+        Some(Errno::EXIST) => Some(DiskError::Exists),
+        Some(Errno::NOSPC | Errno::DQUOT) => Some(DiskError::NoSpace),
+        // Devices and file systems report checksum mismatches with the later ones.
+        Some(Errno::IO | Errno::BADMSG | Errno::ILSEQ | Errno::NODATA) => Some(DiskError::Io),
+        #[cfg(target_os = "linux")]
+        Some(Errno::UCLEAN) => Some(DiskError::Io),
+        _ => None,
+    }
+}
+
+const fn describe(op: &DiskOp) -> (&'static str, Option<FileName>) {
+    match *op {
+        DiskOp::List => ("list", None),
+        DiskOp::SyncDir => ("sync", None),
+        DiskOp::Length(file) | DiskOp::Read { file, .. } => ("read", Some(file)),
+        DiskOp::Create(file) => ("create", Some(file)),
+        DiskOp::Write { file, .. } | DiskOp::Truncate { file, .. } => ("write", Some(file)),
+        DiskOp::Rename { from, .. } => ("rename", Some(from)),
+        DiskOp::Remove(file) => ("remove", Some(file)),
+        DiskOp::Sync(file) => ("sync", Some(file)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::MetadataExt;
+
+    use super::*;
+
+    fn name(text: &str) -> FileName {
+        FileName::new(text).unwrap()
+    }
+
+    #[test]
+    fn operations_follow_the_contract_of_the_port() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("host.toml"), "").unwrap();
+        let files = Files::new(DataDir::lock(dir.path()).unwrap());
+        let run = |op| files.perform(&op).unwrap();
+        let (from, file) = (name("tmp-1"), name("log-1"));
+        assert_eq!(run(DiskOp::Sync(from)), Err(DiskError::NotFound));
+        run(DiskOp::Create(from)).unwrap();
+        assert_eq!(run(DiskOp::Create(from)), Err(DiskError::Exists));
+        run(DiskOp::Truncate {
+            file: from,
+            length: 70_000,
+        })
+        .unwrap();
+        run(DiskOp::Rename { from, to: file }).unwrap();
+        run(DiskOp::Write {
+            file,
+            offset: 4095,
+            data: [1, 2, 3].into(),
+        })
+        .unwrap();
+        run(DiskOp::Sync(file)).unwrap();
+        assert!(fs::metadata(files.path(file)).unwrap().blocks() > 0);
+
+        let read = |offset, length| {
+            run(DiskOp::Read {
+                file,
+                offset,
+                length,
+            })
+        };
+        assert_eq!(read(4094, 5), Ok(DiskOk::Data([0, 1, 2, 3, 0].into())));
+        assert_eq!(read(69_998, u32::MAX), Ok(DiskOk::Data([0, 0].into())));
+        assert_eq!(read(90_000, 1), Ok(DiskOk::Data([].into())));
+        assert_eq!(run(DiskOp::List), Ok(DiskOk::Names(vec![file])));
+        run(DiskOp::Remove(file)).unwrap();
+        assert_eq!(run(DiskOp::Sync(file)), Err(DiskError::NotFound));
+    }
+
+    #[test]
+    fn permission_and_descriptor_errors_are_not_disk_faults() {
+        for errno in [
+            Errno::ACCESS,
+            Errno::PERM,
+            Errno::MFILE,
+            Errno::NFILE,
+            Errno::BADF,
+            Errno::ROFS,
+        ] {
+            assert_eq!(disk_fault(&errno.into()), None, "{errno}");
+        }
+        assert_eq!(disk_fault(&Errno::IO.into()), Some(DiskError::Io));
+        assert_eq!(disk_fault(&Errno::DQUOT.into()), Some(DiskError::NoSpace));
+    }
+}

@@ -1,0 +1,8 @@
+//! Performs the engine's disk operations on a real file system.
+
+mod files;
+mod threads;
+mod uncached;
+
+pub(crate) use files::{DiskResult, Files};
+pub(crate) use threads::{Completion, DiskThreads};

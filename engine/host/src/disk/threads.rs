@@ -1,0 +1,87 @@
+//! The threads that perform disk operations, so that the event loop never waits for one.
+//!
+//! One thread writes and syncs the log. The other does everything else, so a snapshot or the
+//! preparation of a segment never queues ahead of a commit. Group commit is the engine's: it keeps
+//! one group in flight, and the records that arrive meanwhile form the next.
+
+use std::sync::{Arc, mpsc};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use synod_port::files::{DiskOp, OpId};
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::files::{DiskResult, Files};
+use crate::error::HostError;
+
+/// A finished operation.
+pub(crate) struct Completion {
+    pub id: OpId,
+    pub op: DiskOp,
+    pub took: Duration,
+    pub result: Result<DiskResult, HostError>,
+}
+
+/// The two threads of one node. The engine bounds the number of its operations in flight.
+pub(crate) struct DiskThreads {
+    /// The queues of the log's thread and of the other.
+    queues: Vec<mpsc::Sender<(OpId, DiskOp)>>,
+    threads: Vec<JoinHandle<()>>,
+}
+
+impl DiskThreads {
+    pub(crate) fn start(
+        files: Files,
+        done: &UnboundedSender<Completion>,
+    ) -> Result<Self, HostError> {
+        let files = Arc::new(files);
+        let mut disk = Self {
+            queues: Vec::new(),
+            threads: Vec::new(),
+        };
+        for name in ["synod-log", "synod-disk"] {
+            let (queue, ops) = mpsc::channel::<(OpId, DiskOp)>();
+            let (files, done) = (files.clone(), done.clone());
+            let work = move || {
+                for (id, op) in ops {
+                    let started = Instant::now();
+                    let result = files.perform(&op);
+                    if done
+                        .send(Completion {
+                            id,
+                            op,
+                            took: started.elapsed(),
+                            result,
+                        })
+                        .is_err()
+                    {
+                        return;
+                    }
+                }
+            };
+            let thread = thread::Builder::new().name(name.to_owned()).spawn(work);
+            disk.threads.push(thread.map_err(HostError::Runtime)?);
+            disk.queues.push(queue);
+        }
+        Ok(disk)
+    }
+
+    pub(crate) fn submit(&self, id: OpId, op: DiskOp) {
+        let is_log = match &op {
+            DiskOp::Write { file, .. } | DiskOp::Sync(file) => file.as_bytes().starts_with(b"log-"),
+            _ => false,
+        };
+        // A thread ends only after the event loop has.
+        let _ = self.queues[usize::from(!is_log)].send((id, op));
+    }
+}
+
+/// Waits for the running operations, after which the directory is unlocked.
+impl Drop for DiskThreads {
+    fn drop(&mut self) {
+        self.queues.clear();
+        for thread in self.threads.drain(..) {
+            let _ = thread.join();
+        }
+    }
+}

@@ -1,0 +1,428 @@
+//! Formatting, starting and stopping a node.
+
+use std::path::Path;
+use std::sync::{Arc, mpsc as std_mpsc};
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+use synod_engine::config::Config;
+use synod_engine::key_value::KeyValue;
+use synod_engine::node::Node;
+use synod_engine::notification::Notification;
+use synod_engine::options::Options;
+use synod_engine::probe::Probe;
+use synod_engine::streaming::StreamingStateMachine;
+use synod_engine::time::Span;
+use tokio::runtime;
+use tokio::sync::{mpsc, oneshot};
+
+use crate::admin::protocol::{AdminReply, AdminRequest};
+use crate::client::{Client, ClientSettings};
+use crate::cluster::{Cluster, Secret};
+use crate::data_dir::{DataDir, Manifest};
+use crate::disk::{DiskThreads, Files};
+use crate::error::HostError;
+use crate::names::{Address, ClusterName, MemberName, NodeName};
+use crate::net::envelope::OVERHEAD_BYTES;
+use crate::net::handshake::Gate;
+use crate::net::{OutputBudget, Tcp, Transport};
+use crate::node::{Command, EventLoop, Inbound, Inboxes, LocalTransport, NotificationHook};
+use crate::status::NodeStatus;
+
+/// The chunks of frames that may wait for the event loop, from peers and separately from clients.
+/// Beyond that, the node stops reading and TCP slows the senders down.
+const QUEUED_CHUNKS: usize = 128;
+/// How long a leader that shuts down waits for its successor.
+const HANDOVER: Duration = Duration::from_secs(2);
+
+/// The reason why a node stopped without an error.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Exit {
+    /// The application stopped the node.
+    Stopped,
+    /// The node is no longer a member, and the cluster no longer needs its data.
+    Removed,
+}
+
+/// A running node. Dropping it stops the node at once, which is as safe as a crash.
+#[derive(Debug)]
+pub struct Host {
+    handle: HostHandle,
+    thread: Option<JoinHandle<Result<Exit, HostError>>>,
+}
+
+impl Host {
+    /// Creates the data directory of the founder `node`. `dir` must be missing or empty.
+    ///
+    /// Never format a founder a second time, because it would forget its promises. Replace it with
+    /// a [new member](Self::format_new_member).
+    ///
+    /// # Errors
+    /// If `node` is not a founder, or `dir` has files or cannot be written.
+    pub fn format(
+        dir: impl AsRef<Path>,
+        cluster: &Cluster,
+        node: NodeName,
+    ) -> Result<(), HostError> {
+        let manifest = Manifest::of_founder(cluster, node)?;
+        let files = Node::<KeyValue, ()>::format(&manifest.config());
+        DataDir::create(dir.as_ref())?.format(&manifest, files)
+    }
+
+    /// Creates the data directory of a node that [`Admin`](crate::Admin) will add to the cluster.
+    /// Its name may be that of the member which it replaces.
+    ///
+    /// # Errors
+    /// If `dir` has files or cannot be written.
+    pub fn format_new_member(
+        dir: impl AsRef<Path>,
+        cluster: &Cluster,
+        node: NodeName,
+        address: Address,
+    ) -> Result<(), HostError> {
+        let manifest = Manifest::new(cluster, node, address)?;
+        let files = Node::<KeyValue, ()>::format_new_member(&manifest.config());
+        DataDir::create(dir.as_ref())?.format(&manifest, files)
+    }
+
+    /// Starts the node in `dir` with the default settings. `machine` must be the empty state.
+    ///
+    /// # Errors
+    /// See [`HostBuilder::open`] and [`HostBuilder::start`].
+    pub fn start<M>(dir: impl AsRef<Path>, machine: M) -> Result<Self, HostError>
+    where
+        M: StreamingStateMachine<Checkpoint: Send + 'static> + Send + 'static,
+    {
+        HostBuilder::open(dir)?.start(machine)
+    }
+
+    /// Returns a handle, which can be cloned and sent to other threads.
+    #[must_use]
+    pub const fn handle(&self) -> &HostHandle {
+        &self.handle
+    }
+
+    /// Returns the node's own client. See [`HostHandle::client`].
+    #[must_use]
+    pub const fn client(&self) -> &Client {
+        &self.handle.client
+    }
+
+    /// Hands over the leadership, stops the node and unlocks its directory. This blocks.
+    ///
+    /// # Errors
+    /// If the node had already stopped with an error.
+    pub fn shut_down(self) -> Result<Exit, HostError> {
+        let handle = self.handle.clone();
+        self.handle.runtime.spawn(async move {
+            handle.hand_over().await;
+            handle.stop();
+        });
+        self.wait()
+    }
+
+    /// Blocks until the node has stopped and its directory is unlocked.
+    ///
+    /// # Errors
+    /// If the engine halted, a file could not be used, or the state machine panicked.
+    pub fn wait(mut self) -> Result<Exit, HostError> {
+        self.join()
+    }
+
+    fn join(&mut self) -> Result<Exit, HostError> {
+        match self.thread.take().map(JoinHandle::join) {
+            Some(Ok(result)) => result,
+            Some(Err(_)) => Err(HostError::Panicked),
+            None => Ok(Exit::Stopped),
+        }
+    }
+}
+
+impl Drop for Host {
+    fn drop(&mut self) {
+        self.handle.stop();
+        let _ = self.join();
+    }
+}
+
+/// Access to a running node from any thread.
+#[derive(Clone, Debug)]
+pub struct HostHandle {
+    cluster: ClusterName,
+    member: MemberName,
+    listens_on: Address,
+    runtime: runtime::Handle,
+    commands: mpsc::UnboundedSender<Command>,
+    client: Client,
+}
+
+impl HostHandle {
+    /// Returns the node's cluster.
+    #[must_use]
+    pub const fn cluster(&self) -> ClusterName {
+        self.cluster
+    }
+
+    /// Returns the node's identity.
+    #[must_use]
+    pub const fn member(&self) -> MemberName {
+        self.member
+    }
+
+    /// Returns the address on which the node listens.
+    #[must_use]
+    pub const fn listens_on(&self) -> &Address {
+        &self.listens_on
+    }
+
+    /// Returns a client that reaches this node in memory, and forwards to the leader otherwise. It
+    /// stops with the node.
+    #[must_use]
+    pub const fn client(&self) -> &Client {
+        &self.client
+    }
+
+    /// Returns the runtime of the node's event loop. A task on it reaches the node without a thread
+    /// switch. It must never block, because heartbeats would wait.
+    #[must_use]
+    pub const fn runtime(&self) -> &runtime::Handle {
+        &self.runtime
+    }
+
+    /// Returns the node's status, or `None` if it has stopped.
+    pub async fn status(&self) -> Option<NodeStatus> {
+        match self
+            .ask(|answer| Command::Admin(AdminRequest::Status, answer))
+            .await?
+        {
+            AdminReply::Status(status) => Some(*status),
+            _ => None,
+        }
+    }
+
+    /// Keeps the node from leading until its next start. If it leads, waits up to 2 s until it
+    /// knows its successor. Needs a tokio runtime.
+    pub async fn hand_over(&self) {
+        let has_successor = |status: NodeStatus| status.leader.is_some() && !status.is_leader();
+        let wait = async {
+            while !self.status().await.is_none_or(has_successor) {
+                tokio::time::sleep(Duration::from_millis(5)).await;
+            }
+        };
+        if self.ask(Command::Resign).await == Some(true) {
+            let _ = tokio::time::timeout(HANDOVER, wait).await;
+        }
+    }
+
+    /// Tells the node to stop at once.
+    pub fn stop(&self) {
+        let _ = self.commands.send(Command::Stop);
+    }
+
+    /// Sends a command to the event loop, and returns its answer unless the loop has ended.
+    pub(crate) async fn ask<T>(
+        &self,
+        command: impl FnOnce(oneshot::Sender<T>) -> Command,
+    ) -> Option<T> {
+        let (answer, answered) = oneshot::channel();
+        self.commands.send(command(answer)).ok()?;
+        answered.await.ok()
+    }
+}
+
+/// The settings of a node that has not started yet. It holds the lock of the data directory.
+#[non_exhaustive]
+pub struct HostBuilder {
+    /// The engine's settings. They differ from [`Config::new`] in a `batch_count` of 1,024, a
+    /// `batch_bytes` of 2 MiB, a `batch_delay` of one turn of the event loop, a `queue` of 16,384
+    /// and a `segment_bytes` of 8 MiB. `cluster`, `node`, `nodes` and `sessions` must stay as they are.
+    pub config: Config,
+    /// The engine's options. `peer_window` is 256.
+    pub options: Options,
+    /// The address on which to listen. Default: the node's address in its manifest.
+    pub listen: Address,
+    /// The transport. Default: TCP without TLS.
+    pub transport: Arc<dyn Transport>,
+    /// The password that clients must know. Default: none, which admits every client.
+    pub password: Option<Secret>,
+    /// The most connections of clients that do not know the cluster secret. Default 1,024.
+    pub max_clients: usize,
+    hook: NotificationHook,
+    manifest: Manifest,
+    dir: DataDir,
+}
+
+impl HostBuilder {
+    /// Locks the data directory `dir`, and reads its manifest.
+    ///
+    /// # Errors
+    /// If the directory is not formatted, or another process uses it.
+    pub fn open(dir: impl AsRef<Path>) -> Result<Self, HostError> {
+        let (manifest, dir) = (Manifest::load(dir.as_ref())?, DataDir::lock(dir.as_ref())?);
+        let mut options = Options::default();
+        options.peer_window = Some(256);
+        Ok(Self {
+            config: Config {
+                batch_count: 1024,
+                batch_bytes: 2 << 20,
+                batch_delay: Span(1),
+                queue: 16_384,
+                segment_bytes: 8 << 20,
+                ..manifest.config()
+            },
+            options,
+            listen: manifest.address.clone(),
+            transport: Arc::new(Tcp::default()),
+            password: None,
+            max_clients: 1024,
+            hook: Box::new(|_| {}),
+            manifest,
+            dir,
+        })
+    }
+
+    /// Returns the directory's manifest.
+    #[must_use]
+    pub const fn manifest(&self) -> &Manifest {
+        &self.manifest
+    }
+
+    /// Sets a callback for the engine's notifications. It runs on the event loop, and must not block.
+    pub fn on_notification(&mut self, hook: impl FnMut(&Notification) + Send + 'static) {
+        self.hook = Box::new(hook);
+    }
+
+    /// Starts the node, and blocks until it has recovered its files. `machine` must be the empty
+    /// state.
+    ///
+    /// # Errors
+    /// If a setting is invalid, the address is taken, or the node halts during recovery.
+    pub fn start<M>(self, machine: M) -> Result<Host, HostError>
+    where
+        M: StreamingStateMachine<Checkpoint: Send + 'static> + Send + 'static,
+    {
+        self.start_with(|config, options| Node::with_options(config, options, machine, ()))
+    }
+
+    /// Like [`start`](Self::start), for a node that `make` creates on the node's thread. Use this
+    /// with [`Node::persistent`], or with a state machine that is not `Send`.
+    ///
+    /// # Errors
+    /// As for `start`.
+    pub fn start_with<M, P, F>(self, make: F) -> Result<Host, HostError>
+    where
+        M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static,
+        P: Probe,
+        F: FnOnce(Config, Options) -> Result<Node<M, P>, &'static str> + Send + 'static,
+    {
+        let name = self.manifest.node;
+        let (started, handle) = std_mpsc::channel();
+        let work = move || {
+            let _span = tracing::info_span!("node", %name).entered();
+            let node = make(self.config.clone(), self.options.clone());
+            let node = node.map_err(|reason| HostError::Settings(reason.to_owned()))?;
+            let runtime = runtime::Builder::new_current_thread().enable_all().build();
+            let runtime = runtime.map_err(HostError::Runtime)?;
+            let exit = runtime.block_on(self.run(node, &started));
+            // A name lookup that hangs must not delay the exit.
+            runtime.shutdown_background();
+            exit
+        };
+        let thread = thread::Builder::new()
+            .name(format!("synod-{name}"))
+            .spawn(work);
+        let thread = thread.map_err(HostError::Runtime)?;
+        match handle.recv() {
+            Ok(handle) => Ok(Host {
+                handle,
+                thread: Some(thread),
+            }),
+            Err(_) => Err(thread
+                .join()
+                .ok()
+                .and_then(Result::err)
+                .unwrap_or(HostError::Panicked)),
+        }
+    }
+
+    async fn run<M, P>(
+        self,
+        node: Node<M, P>,
+        started: &std_mpsc::Sender<HostHandle>,
+    ) -> Result<Exit, HostError>
+    where
+        M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static,
+        P: Probe,
+    {
+        let (manifest, transport) = (self.manifest, self.transport);
+        let listener = transport.listen(&self.listen).await;
+        let listener = listener.map_err(|cause| HostError::Listen {
+            address: self.listen,
+            cause,
+        })?;
+
+        let (done, disk) = mpsc::unbounded_channel();
+        let (command_sender, commands) = mpsc::unbounded_channel();
+        let (peer_sender, peers) = mpsc::channel(QUEUED_CHUNKS);
+        let (client_sender, clients) = mpsc::channel(QUEUED_CHUNKS);
+        let max_request_bytes = self.config.batch_bytes as usize + OVERHEAD_BYTES;
+        let inbound = Arc::new(Inbound {
+            gate: Gate {
+                cluster: manifest.cluster.id,
+                node: manifest.node,
+                settings: ClusterName(self.config.peer_cluster()),
+                secret: manifest.cluster.secret.clone(),
+                password: self.password,
+            },
+            max_request_bytes,
+            budget: OutputBudget::default(),
+            commands: command_sender.clone(),
+            peers: peer_sender,
+            clients: client_sender,
+        });
+        let threads = DiskThreads::start(Files::new(self.dir), &done)?;
+        let mut event_loop = EventLoop::new(
+            (node, self.options.policy),
+            manifest.clone(),
+            (
+                transport.clone(),
+                threads,
+                Inboxes {
+                    disk,
+                    commands,
+                    peers,
+                    clients,
+                },
+            ),
+            (self.max_clients, max_request_bytes),
+            self.hook,
+        );
+        let member = event_loop.recover().await?;
+
+        let mut settings = ClientSettings::new(manifest.cluster.id, [manifest.address.clone()]);
+        settings.name = manifest.node.to_string();
+        settings.password = Some(manifest.cluster.secret);
+        settings.transport = Arc::new(LocalTransport {
+            address: manifest.address.clone(),
+            inbound: inbound.clone(),
+            remote: transport,
+        });
+        let handle = HostHandle {
+            cluster: manifest.cluster.id,
+            member,
+            listens_on: listener.address(),
+            runtime: runtime::Handle::current(),
+            commands: command_sender,
+            client: Client::spawn_at(settings, manifest.node, manifest.address),
+        };
+        tracing::info!(
+            "{member} of cluster {} listens on {}",
+            handle.cluster,
+            handle.listens_on
+        );
+        tokio::spawn(inbound.accept(listener, handle.clone()));
+        let _ = started.send(handle);
+        event_loop.run().await
+    }
+}

@@ -1,0 +1,103 @@
+//! The TCP transport.
+
+use std::io;
+use std::time::Duration;
+
+use socket2::{SockRef, TcpKeepalive};
+use tokio::net::{TcpListener, TcpStream};
+
+use super::tls::Tls;
+use super::transport::{BoxFuture, Incoming, Listener, Stream, Target, Transport};
+use crate::names::Address;
+
+/// The silence after which the kernel probes an idle connection, and the interval of its probes.
+const KEEPALIVE: Duration = Duration::from_secs(5);
+/// How long sent data may stay unacknowledged. Without this limit, the kernel's backoff would keep
+/// a connection silent for minutes after a partition has healed.
+#[cfg(target_os = "linux")]
+const UNACKNOWLEDGED: Duration = Duration::from_secs(10);
+
+/// TCP, with or without TLS. The default is without.
+#[derive(Clone, Debug, Default)]
+pub struct Tcp {
+    tls: Option<Tls>,
+}
+
+impl Tcp {
+    /// Returns a transport that uses TLS if `tls` is given. Both ends must agree on that.
+    #[must_use]
+    pub const fn new(tls: Option<Tls>) -> Self {
+        Self { tls }
+    }
+}
+
+impl Transport for Tcp {
+    fn listen<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, io::Result<Box<dyn Listener>>> {
+        Box::pin(async move {
+            let tls = self.tls.as_ref().map(Tls::acceptor).transpose()?;
+            let socket = TcpListener::bind(address.as_str()).await?;
+            let address = socket.local_addr()?.into();
+            Ok(Box::new(TcpAcceptor {
+                socket,
+                address,
+                tls,
+            }) as Box<dyn Listener>)
+        })
+    }
+
+    fn connect<'a>(
+        &'a self,
+        address: &'a Address,
+        target: Target,
+    ) -> BoxFuture<'a, io::Result<Box<dyn Stream>>> {
+        Box::pin(async move {
+            let socket = TcpStream::connect(address.as_str()).await?;
+            configure(&socket)?;
+            match &self.tls {
+                Some(tls) => tls.connect(socket, target).await,
+                None => Ok(Box::new(socket) as Box<dyn Stream>),
+            }
+        })
+    }
+}
+
+struct TcpAcceptor {
+    socket: TcpListener,
+    address: Address,
+    tls: Option<tokio_rustls::TlsAcceptor>,
+}
+
+impl Listener for TcpAcceptor {
+    fn address(&self) -> Address {
+        self.address.clone()
+    }
+
+    fn accept(&mut self) -> BoxFuture<'_, io::Result<Incoming>> {
+        Box::pin(async move {
+            let (socket, remote) = self.socket.accept().await?;
+            let tls = self.tls.clone();
+            let stream = Box::pin(async move {
+                configure(&socket)?;
+                Ok(match tls {
+                    Some(tls) => Box::new(tls.accept(socket).await?) as Box<dyn Stream>,
+                    None => Box::new(socket),
+                })
+            });
+            Ok(Incoming::new(remote.to_string(), stream))
+        })
+    }
+}
+
+impl Stream for TcpStream {}
+
+fn configure(socket: &TcpStream) -> io::Result<()> {
+    socket.set_nodelay(true)?;
+    let socket = SockRef::from(socket);
+    #[cfg(target_os = "linux")]
+    socket.set_tcp_user_timeout(Some(UNACKNOWLEDGED))?;
+    socket.set_tcp_keepalive(
+        &TcpKeepalive::new()
+            .with_time(KEEPALIVE)
+            .with_interval(KEEPALIVE),
+    )
+}

@@ -1,0 +1,187 @@
+//! TLS 1.3 through rustls, and the names that bind a certificate to a member.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use rustls::crypto::CryptoProvider;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
+use rustls::{ClientConfig, RootCertStore, ServerConfig};
+use tokio::net::TcpStream;
+use tokio_rustls::{TlsAcceptor, TlsConnector, client, server};
+
+use super::transport::{Stream, Target};
+use crate::error::HostError;
+use crate::names::{ClusterName, NodeName};
+
+/// The certificates of one party.
+///
+/// A node presents its certificate on incoming and on outgoing connections. The certificate must
+/// have both [`names_of`](Self::names_of) its node as DNS names. Clients and operators need only the
+/// certificate authority.
+#[derive(Clone, Debug)]
+pub struct Tls {
+    client: Arc<ClientConfig>,
+    /// The configuration of a node, and its own certificate.
+    server: Option<(Arc<ServerConfig>, CertificateDer<'static>)>,
+}
+
+impl Tls {
+    /// Returns the DNS names that the certificate of `node` needs: `r1.ID.synod` for its peers, and
+    /// `ID.synod` for clients, where `ID` is the cluster's id.
+    #[must_use]
+    pub fn names_of(cluster: ClusterName, node: NodeName) -> [String; 2] {
+        [Some(node), None].map(|node| dns_name(Target { cluster, node }))
+    }
+
+    /// Loads the PEM file of the trusted authorities, for a client or an operator.
+    ///
+    /// # Errors
+    /// If the file is unreadable or has no valid certificate.
+    pub fn for_client(authority: &Path) -> Result<Self, HostError> {
+        let client = client_builder(load_roots(authority)?).with_no_client_auth();
+        Ok(Self {
+            client: Arc::new(client),
+            server: None,
+        })
+    }
+
+    /// Loads the PEM files of a node: the trusted authorities, its certificate chain and its key.
+    ///
+    /// # Errors
+    /// If a file is unreadable or invalid, or the key does not fit the certificate.
+    pub fn for_node(authority: &Path, certificate: &Path, key: &Path) -> Result<Self, HostError> {
+        let (roots, chain) = (load_roots(authority)?, load_certificates(certificate)?);
+        let pem = std::fs::read(key).map_err(HostError::file("read", key))?;
+        let private = PrivateKeyDer::from_pem_slice(&pem)
+            .map_err(|_| HostError::invalid(key, "it has no private key in PEM format"))?;
+        let mismatch = |error| {
+            HostError::invalid(
+                key,
+                format!("it does not fit {}: {error}", certificate.display()),
+            )
+        };
+        let client = client_builder(roots.clone())
+            .with_client_auth_cert(chain.clone(), private.clone_key())
+            .map_err(mismatch)?;
+        let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider())
+            .allow_unauthenticated()
+            .build()
+            .map_err(|error| HostError::invalid(authority, error))?;
+        let own = chain[0].clone();
+        let server = ServerConfig::builder_with_provider(provider())
+            .with_safe_default_protocol_versions()
+            .and_then(|it| {
+                it.with_client_cert_verifier(verifier)
+                    .with_single_cert(chain, private)
+            })
+            .map_err(mismatch)?;
+        Ok(Self {
+            client: Arc::new(client),
+            server: Some((Arc::new(server), own)),
+        })
+    }
+
+    /// Checks that the own certificate has the names of `node`.
+    ///
+    /// # Errors
+    /// If it lacks one, or there is no own certificate.
+    pub fn check_names(&self, cluster: ClusterName, node: NodeName) -> Result<(), HostError> {
+        let names = Self::names_of(cluster, node);
+        let own = self.server.as_ref().map(|(_, own)| own);
+        if names
+            .iter()
+            .all(|name| own.is_some_and(|own| has_name(own, name)))
+        {
+            return Ok(());
+        }
+        let names = names.join(" and ");
+        Err(HostError::Settings(format!(
+            "the certificate of {node} needs the DNS names {names}"
+        )))
+    }
+
+    pub(super) fn acceptor(&self) -> io::Result<TlsAcceptor> {
+        let server = self
+            .server
+            .as_ref()
+            .map(|(config, _)| config.clone().into());
+        server.ok_or_else(|| io::Error::other("a TLS listener needs a certificate and a key"))
+    }
+
+    pub(super) async fn connect(
+        &self,
+        socket: TcpStream,
+        target: Target,
+    ) -> io::Result<Box<dyn Stream>> {
+        let name = ServerName::try_from(dns_name(target)).map_err(io::Error::other)?;
+        Ok(Box::new(
+            TlsConnector::from(self.client.clone())
+                .connect(name, socket)
+                .await?,
+        ))
+    }
+}
+
+impl Stream for client::TlsStream<TcpStream> {}
+
+impl Stream for server::TlsStream<TcpStream> {
+    fn may_be(&self, target: Target) -> bool {
+        let verified = self.get_ref().1.peer_certificates().and_then(<[_]>::first);
+        verified.is_some_and(|certificate| has_name(certificate, &dns_name(target)))
+    }
+}
+
+#[allow(
+    deprecated,
+    reason = "ring has no post-quantum key exchange, but builds much faster than aws-lc"
+)]
+fn provider() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
+}
+
+fn dns_name(target: Target) -> String {
+    match target.node {
+        Some(node) => format!("{node}.{}.synod", target.cluster),
+        None => format!("{}.synod", target.cluster),
+    }
+}
+
+fn has_name(certificate: &CertificateDer<'_>, name: &str) -> bool {
+    match (
+        ParsedCertificate::try_from(certificate),
+        ServerName::try_from(name),
+    ) {
+        (Ok(parsed), Ok(name)) => rustls::client::verify_server_name(&parsed, &name).is_ok(),
+        _ => false,
+    }
+}
+
+fn client_builder(
+    roots: Arc<RootCertStore>,
+) -> rustls::ConfigBuilder<ClientConfig, rustls::client::WantsClientCert> {
+    ClientConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()
+        .expect("ring supports TLS 1.3")
+        .with_root_certificates(roots)
+}
+
+fn load_roots(path: &Path) -> Result<Arc<RootCertStore>, HostError> {
+    let mut roots = RootCertStore::empty();
+    for certificate in load_certificates(path)? {
+        roots
+            .add(certificate)
+            .map_err(|error| HostError::invalid(path, error))?;
+    }
+    Ok(Arc::new(roots))
+}
+
+/// Returns at least one certificate.
+fn load_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, HostError> {
+    let pem = std::fs::read(path).map_err(HostError::file("read", path))?;
+    let certificates = CertificateDer::pem_slice_iter(&pem).collect::<Result<Vec<_>, _>>();
+    let certificates = certificates.ok().filter(|all| !all.is_empty());
+    certificates.ok_or_else(|| HostError::invalid(path, "it has no certificate in PEM format"))
+}

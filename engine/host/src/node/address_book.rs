@@ -1,0 +1,81 @@
+//! The addresses of a node's peers.
+//!
+//! The sources, from the weakest to the strongest, are the founders in the manifest, the replicated
+//! membership, a peer's own handshake, and a change that an operator is making.
+
+use std::collections::BTreeMap;
+
+use synod_engine::membership::Membership;
+use synod_port::files::Bytes;
+
+use crate::names::{Address, MemberName, NodeName};
+use crate::net::frames;
+use crate::net::handshake::Members;
+
+pub(crate) type Addresses = BTreeMap<NodeName, Address>;
+
+#[derive(Debug)]
+pub(crate) struct AddressBook {
+    /// The founders' addresses, overwritten by those of each membership.
+    configured: Addresses,
+    announced: BTreeMap<NodeName, (MemberName, Address)>,
+    proposed: Addresses,
+    epoch: u64,
+}
+
+impl AddressBook {
+    pub(crate) const fn new(founders: Addresses) -> Self {
+        Self {
+            configured: founders,
+            announced: BTreeMap::new(),
+            proposed: BTreeMap::new(),
+            epoch: 0,
+        }
+    }
+
+    pub(crate) fn get(&self, node: NodeName) -> Option<&Address> {
+        let announced = self.announced.get(&node).map(|(_, address)| address);
+        self.proposed
+            .get(&node)
+            .or(announced)
+            .or(self.configured.get(&node))
+    }
+
+    pub(crate) fn announce(&mut self, member: MemberName, address: Address) {
+        self.announced.insert(member.node(), (member, address));
+    }
+
+    /// Sets the addresses of the members that a change would add.
+    pub(crate) fn propose(&mut self, addresses: Addresses) {
+        self.proposed = addresses;
+    }
+
+    pub(crate) fn adopt(&mut self, membership: &Membership) {
+        if std::mem::replace(&mut self.epoch, membership.epoch) != membership.epoch {
+            self.proposed.clear();
+        }
+        let stored: Addresses = serde_json::from_slice(&membership.data).unwrap_or_default();
+        self.configured.extend(stored);
+        self.announced
+            .retain(|_, (member, _)| !is_replaced(membership, *member));
+    }
+
+    pub(crate) fn members(&self, membership: &Membership) -> Members {
+        let nodes = membership.members().map(|member| NodeName(member.node));
+        let addresses = nodes.filter_map(|node| Some((node, self.get(node)?.clone())));
+        Members {
+            epoch: membership.epoch,
+            addresses: addresses.collect(),
+        }
+    }
+}
+
+/// Encodes addresses as [`Membership::data`].
+pub(crate) fn encode(addresses: &Addresses) -> Bytes {
+    frames::json(addresses).into()
+}
+
+/// Whether `member` was removed, and another member now has its name.
+pub(crate) fn is_replaced(membership: &Membership, member: MemberName) -> bool {
+    membership.is_retired(member.0) && membership.nodes().contains(member.0.node)
+}

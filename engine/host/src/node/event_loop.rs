@@ -1,0 +1,415 @@
+//! The task that owns the engine's node, and passes it every input.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use synod_engine::ids::{ClientAddr, NodeId};
+use synod_engine::io::{Halt, Input, Output, Sink};
+use synod_engine::membership::Standing;
+use synod_engine::node::Node;
+use synod_engine::notification::Notification;
+use synod_engine::probe::Probe;
+use synod_engine::streaming::StreamingStateMachine;
+use synod_engine::time::Now;
+use synod_port::files::{DiskError, DiskOp};
+use tokio::sync::{mpsc, oneshot};
+
+use super::address_book::is_replaced;
+use super::clients::Clients;
+use super::inbound::ClientInput;
+use super::operator::{Operator, StateStream};
+use super::peers::Peers;
+use super::session_guard::SessionGuard;
+use crate::admin::protocol::{AdminReply, AdminRequest};
+use crate::clock::{self, Alarm};
+use crate::cluster::random;
+use crate::data_dir::Manifest;
+use crate::disk::{Completion, DiskThreads};
+use crate::error::HostError;
+use crate::host::Exit;
+use crate::names::{MemberName, NodeName};
+use crate::net::envelope::Notice;
+use crate::net::frames::Chunk;
+use crate::net::handshake::{Caller, Role, Welcome};
+use crate::net::{Outbox, Refusal, Transport};
+use crate::status::Counters;
+
+/// The interval of the loop's own periodic work.
+const TICK: Duration = Duration::from_millis(100);
+/// The most refusals that are logged per second.
+const LOGGED_REFUSALS: u32 = 10;
+
+/// A request to the event loop from another task or thread.
+pub(crate) enum Command {
+    /// Admits a caller that has passed the gate. A client gets an address.
+    Admit {
+        caller: Caller,
+        name: String,
+        outbox: Arc<Outbox>,
+        answer: oneshot::Sender<Result<(Option<ClientAddr>, Welcome), Refusal>>,
+    },
+    /// Counts and logs a refused connection.
+    Refused(String),
+    Admin(AdminRequest, oneshot::Sender<AdminReply>),
+    /// Asks for a checkpoint of the state.
+    Checkpoint(oneshot::Sender<Option<StateStream>>),
+    /// Gives up the leadership for good. The answer tells whether a transfer has started.
+    Resign(oneshot::Sender<bool>),
+    Stop,
+}
+
+/// The receiving ends of the loop's channels.
+pub(crate) struct Inboxes {
+    pub disk: mpsc::UnboundedReceiver<Completion>,
+    pub commands: mpsc::UnboundedReceiver<Command>,
+    pub peers: mpsc::Receiver<(NodeId, Chunk)>,
+    pub clients: mpsc::Receiver<(ClientAddr, ClientInput)>,
+}
+
+/// The application's callback for the engine's notifications.
+pub(crate) type NotificationHook = Box<dyn FnMut(&Notification) + Send>;
+
+/// Routes the node's outputs.
+pub(super) struct Router {
+    pub peers: Peers,
+    pub clients: Clients,
+    pub counters: Counters,
+    disk: DiskThreads,
+    notifications: Vec<Notification>,
+    halt: Option<Halt>,
+}
+
+impl Sink for Router {
+    #[inline]
+    fn push(&mut self, output: Output) {
+        match output {
+            Output::Send { to, bytes } if self.peers.send(NodeName(to), &bytes) => {
+                self.counters.peer_bytes_sent += bytes.len() as u64;
+            }
+            Output::Send { .. } => self.counters.peer_frames_dropped += 1,
+            Output::Reply { to, bytes } => self.clients.reply(to, &bytes),
+            Output::Disk { op, what } => self.disk.submit(op, what),
+            Output::Ready => {}
+            Output::Halt(halt) => self.halt = Some(halt),
+        }
+    }
+
+    fn wants_notifications(&self) -> bool {
+        true
+    }
+
+    fn notify(&mut self, notification: Notification) {
+        self.notifications.push(notification);
+    }
+}
+
+pub(crate) struct EventLoop<M: StreamingStateMachine, P: Probe> {
+    node: Node<M, P>,
+    router: Router,
+    operator: Operator,
+    inboxes: Inboxes,
+    manifest: Manifest,
+    max_request_bytes: usize,
+    hook: NotificationHook,
+    /// The start of the current second, and the refusals in it.
+    refusal_rate: (Instant, u32),
+}
+
+impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> EventLoop<M, P> {
+    pub(crate) fn new(
+        (node, policy): (Node<M, P>, synod_engine::leadership::Policy),
+        manifest: Manifest,
+        (transport, disk, inboxes): (Arc<dyn Transport>, DiskThreads, Inboxes),
+        (max_clients, max_request_bytes): (usize, usize),
+        hook: NotificationHook,
+    ) -> Self {
+        let router = Router {
+            peers: Peers::new(transport, manifest.clone()),
+            clients: Clients::new(max_clients, SessionGuard::new(&manifest.cluster)),
+            counters: Counters::default(),
+            disk,
+            notifications: Vec::new(),
+            halt: None,
+        };
+        let operator = Operator::new(&manifest, policy);
+        let refusal_rate = (Instant::now(), 0);
+        Self {
+            node,
+            router,
+            operator,
+            inboxes,
+            manifest,
+            max_request_bytes,
+            hook,
+            refusal_rate,
+        }
+    }
+
+    /// Boots the node, and returns its identity once it has recovered.
+    pub(crate) async fn recover(&mut self) -> Result<MemberName, HostError> {
+        self.step(clock::now(), Input::Boot { entropy: random() });
+        let mut alarm = Alarm::new();
+        loop {
+            self.check_halt()?;
+            if let Some(member) = self.node.member_id().map(MemberName) {
+                let address = self.manifest.address.clone();
+                self.router.peers.me = Some(member);
+                self.router
+                    .peers
+                    .edit_book(|book| book.announce(member, address));
+                self.adopt_membership();
+                return Ok(member);
+            }
+            tokio::select! {
+                Some(completion) = self.inboxes.disk.recv() => self.on_disk(clock::now(), completion)?,
+                () = alarm.ring(self.node.deadline()) => self.step(clock::now(), Input::Deadline),
+            }
+        }
+    }
+
+    /// Serves until the node stops.
+    ///
+    /// Each turn takes all inputs that have arrived, and only then reads the clock, as leases
+    /// require. The requests of one turn share that reading, so they also share a batch.
+    pub(crate) async fn run(&mut self) -> Result<Exit, HostError> {
+        let (mut disk, mut commands, mut peers, mut clients) = (vec![], vec![], vec![], vec![]);
+        let (mut alarm, mut ticks) = (Alarm::new(), tokio::time::interval(TICK));
+        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        loop {
+            let inboxes = &mut self.inboxes;
+            let mut is_tick = false;
+            tokio::select! {
+                biased;
+                Some(input) = inboxes.disk.recv() => disk.push(input),
+                Some(input) = inboxes.peers.recv() => peers.push(input),
+                Some(input) = inboxes.clients.recv() => clients.push(input),
+                Some(input) = inboxes.commands.recv() => commands.push(input),
+                _ = ticks.tick() => is_tick = true,
+                () = alarm.ring(self.node.deadline()) => {}
+            }
+            disk.extend(std::iter::from_fn(|| inboxes.disk.try_recv().ok()));
+            peers.extend(std::iter::from_fn(|| inboxes.peers.try_recv().ok()));
+            clients.extend(std::iter::from_fn(|| inboxes.clients.try_recv().ok()));
+            commands.extend(std::iter::from_fn(|| inboxes.commands.try_recv().ok()));
+
+            let now = clock::now();
+            for completion in disk.drain(..) {
+                self.on_disk(now, completion)?;
+            }
+            for (from, chunk) in peers.drain(..) {
+                chunk
+                    .frames()
+                    .for_each(|bytes| self.step(now, Input::Message { from, bytes }));
+            }
+            for (from, input) in clients.drain(..) {
+                self.on_client(now, from, input);
+            }
+            for command in commands.drain(..) {
+                if let Some(exit) = self.on_command(now, command) {
+                    return Ok(exit);
+                }
+            }
+            let now = clock::now();
+            if self
+                .node
+                .deadline()
+                .is_some_and(|deadline| deadline <= now.mono)
+            {
+                self.step(now, Input::Deadline);
+            }
+            if is_tick {
+                self.operator.tick(&mut self.node, now, &mut self.router);
+            }
+            self.on_notifications();
+            self.check_halt()?;
+            // Waiting for a tick lets the last replies and greetings leave.
+            if is_tick
+                && self
+                    .operator
+                    .has_left(self.node.standing() == Some(Standing::Removed))
+            {
+                return Ok(Exit::Removed);
+            }
+        }
+    }
+
+    #[inline(never)]
+    fn step(&mut self, now: Now, input: Input<'_>) {
+        self.node.step(now, input, &mut self.router);
+    }
+
+    fn on_disk(&mut self, now: Now, completion: Completion) -> Result<(), HostError> {
+        let (result, counters) = (completion.result?, &mut self.router.counters);
+        match (&completion.op, &result) {
+            (_, Err(DiskError::Io | DiskError::NoSpace)) => counters.disk_errors += 1,
+            (DiskOp::Write { data, .. }, Ok(_)) => counters.bytes_written += data.len() as u64,
+            (DiskOp::Truncate { length, .. }, Ok(_)) => counters.bytes_preallocated += length,
+            (DiskOp::Sync(_) | DiskOp::SyncDir, Ok(_)) => {
+                counters.syncs += 1;
+                counters.sync_nanos += clock::nanos(completion.took);
+            }
+            _ => {}
+        }
+        self.step(
+            now,
+            Input::Disk {
+                op: completion.id,
+                result,
+            },
+        );
+        Ok(())
+    }
+
+    fn on_client(&mut self, now: Now, from: ClientAddr, input: ClientInput) {
+        let chunk = match input {
+            ClientInput::Frames(chunk) => chunk,
+            ClientInput::Closed(refusal) => return self.close_client(from, refusal),
+        };
+        let drops = self.node.drops();
+        for frame in chunk.frames() {
+            match self.router.clients.request(from, frame) {
+                Some(Ok(bytes)) => self.step(now, Input::Request { from, bytes }),
+                Some(Err(refusal)) => return self.close_client(from, Some(refusal)),
+                None => return,
+            }
+            self.router.counters.requests += 1;
+        }
+        if self.node.drops() != drops {
+            let reason = "a request is malformed, or belongs to another cluster".to_owned();
+            self.close_client(from, Some(Refusal::Protocol(reason)));
+        }
+    }
+
+    fn close_client(&mut self, client: ClientAddr, refusal: Option<Refusal>) {
+        if let (Some(name), Some(refusal)) =
+            (self.router.clients.close(client, refusal.clone()), refusal)
+        {
+            self.on_refused(&format!("{name}: {refusal}"));
+        }
+    }
+
+    fn on_refused(&mut self, text: &str) {
+        self.router.counters.refusals += 1;
+        if self.refusal_rate.0.elapsed() >= Duration::from_secs(1) {
+            self.refusal_rate = (Instant::now(), 0);
+        }
+        self.refusal_rate.1 += 1;
+        if self.refusal_rate.1 <= LOGGED_REFUSALS {
+            tracing::warn!("refused {text}");
+        }
+    }
+
+    fn on_command(&mut self, now: Now, command: Command) -> Option<Exit> {
+        let (node, router) = (&mut self.node, &mut self.router);
+        match command {
+            Command::Admit {
+                caller,
+                name,
+                outbox,
+                answer,
+            } => {
+                if let Some(admitted) = self.admit(caller, name, outbox) {
+                    drop(answer.send(admitted));
+                }
+            }
+            Command::Refused(text) => self.on_refused(&text),
+            Command::Admin(request, answer) => {
+                drop(answer.send(self.operator.execute(node, now, request, router)));
+            }
+            Command::Checkpoint(answer) => drop(answer.send(StateStream::of(node))),
+            Command::Resign(answer) => drop(answer.send(self.operator.resign(node, now, router))),
+            Command::Stop => return Some(Exit::Stopped),
+        }
+        None
+    }
+
+    fn admit(
+        &mut self,
+        caller: Caller,
+        name: String,
+        outbox: Arc<Outbox>,
+    ) -> Option<Result<(Option<ClientAddr>, Welcome), Refusal>> {
+        let (membership, Router { peers, clients, .. }) =
+            (self.node.membership()?, &mut self.router);
+        let client = match caller.hello.role {
+            Role::Peer { member, .. }
+                if is_replaced(membership, member) || member.node() == self.manifest.node =>
+            {
+                Err(Refusal::Replaced(member))
+            }
+            Role::Peer {
+                member, address, ..
+            } => {
+                peers.edit_book(|book| book.announce(member, address));
+                Ok(None)
+            }
+            Role::Client => clients.admit(name, outbox, !caller.knows_secret).map(Some),
+            Role::Admin => Ok(None),
+        };
+        let welcome = Welcome {
+            version: caller.version,
+            member: peers.me?,
+            members: peers.book().members(membership),
+            max_request_bytes: self.max_request_bytes,
+        };
+        Some(client.map(|client| (client, welcome)))
+    }
+
+    fn on_notifications(&mut self) {
+        for notification in std::mem::take(&mut self.router.notifications) {
+            log(&notification);
+            if matches!(notification, Notification::MembershipChanged { .. }) {
+                self.adopt_membership();
+            }
+            (self.hook)(&notification);
+        }
+    }
+
+    fn adopt_membership(&mut self) {
+        if let Some(membership) = self.node.membership() {
+            self.router.peers.edit_book(|book| book.adopt(membership));
+            self.router.clients.announce(Notice::Members(
+                self.router.peers.book().members(membership),
+            ));
+        }
+    }
+
+    fn check_halt(&self) -> Result<(), HostError> {
+        let Some(halt) = self.router.halt else {
+            return Ok(());
+        };
+        let cause = self.node.halt_cause().map(|cause| cause.to_string());
+        let cause = cause.or_else(|| self.node.unsupported().map(|it| it.to_string()));
+        Err(HostError::Halted {
+            halt,
+            detail: cause.unwrap_or_else(|| halt.to_string()),
+        })
+    }
+}
+
+fn log(notification: &Notification) {
+    use tracing::{debug, info, warn};
+    match notification {
+        Notification::Leading(ballot) => info!("leading at ballot {ballot}"),
+        Notification::SteppedDown(ballot) => info!("stepped down from ballot {ballot}"),
+        Notification::LeaderChanged(Some(leader)) => info!("the leader is {leader}"),
+        Notification::LeaderChanged(None) => info!("no leader is known"),
+        Notification::MembershipChanged { epoch } => {
+            info!("applied the membership of epoch {epoch}")
+        }
+        Notification::StandingChanged(standing) => info!("the standing is now {standing:?}"),
+        Notification::SnapshotSaved { below } => {
+            info!("the snapshot below slot {below} is durable")
+        }
+        Notification::SpaceLow => warn!("the disk is full, so the node takes no new commands"),
+        Notification::SpaceRestored => info!("the disk has room again"),
+        Notification::RepairStarted => {
+            warn!("the log is corrupt, so the node repairs it from its peers")
+        }
+        Notification::RepairEnded => info!("the log is repaired"),
+        Notification::DigestMismatch { peer, below } => {
+            warn!("the state below slot {below} differs from that of {peer}");
+        }
+        other => debug!("{other:?}"),
+    }
+}

@@ -1,0 +1,164 @@
+//! The connections on which a node sends to its peers.
+//!
+//! Each peer has its own outbox and task, so a slow peer delays no other. The engine retransmits,
+//! so frames are dropped while a peer is unreachable or its outbox is full.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::io::AsyncReadExt;
+use tokio::task::AbortHandle;
+use tracing::Instrument;
+
+use super::address_book::AddressBook;
+use crate::cluster::Secret;
+use crate::data_dir::Manifest;
+use crate::names::{Address, ClusterName, MemberName, NodeName};
+use crate::net::handshake::{self, Hello, Role};
+use crate::net::{Outbox, Transport, frames};
+
+/// The first pause between two attempts to connect. It doubles after each failure.
+const MIN_PAUSE: Duration = Duration::from_millis(10);
+/// The longest pause. A restarted peer should hear the leader within an election timeout.
+const MAX_PAUSE: Duration = Duration::from_millis(160);
+/// The pause after a refusal, which the peer logs.
+const REFUSED_PAUSE: Duration = Duration::from_secs(1);
+
+struct Link {
+    address: Address,
+    outbox: Arc<Outbox>,
+    task: AbortHandle,
+}
+
+impl Drop for Link {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+/// The outgoing links of one node.
+pub(crate) struct Peers {
+    transport: Arc<dyn Transport>,
+    manifest: Manifest,
+    /// The node's identity, once it has recovered. It sends nothing before that.
+    pub me: Option<MemberName>,
+    book: AddressBook,
+    links: BTreeMap<NodeName, Link>,
+}
+
+impl Peers {
+    pub(crate) fn new(transport: Arc<dyn Transport>, manifest: Manifest) -> Self {
+        let book = AddressBook::new(manifest.cluster.founder_addresses());
+        Self {
+            transport,
+            manifest,
+            me: None,
+            book,
+            links: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) const fn book(&self) -> &AddressBook {
+        &self.book
+    }
+
+    /// Changes the address book, and closes the links whose address is no longer current.
+    pub(crate) fn edit_book(&mut self, edit: impl FnOnce(&mut AddressBook)) {
+        edit(&mut self.book);
+        self.links
+            .retain(|node, link| self.book.get(*node) == Some(&link.address));
+    }
+
+    /// Queues a frame. Returns `false` if the frame was dropped.
+    pub(crate) fn send(&mut self, to: NodeName, frame: &[u8]) -> bool {
+        if !self.links.contains_key(&to)
+            && let Some(link) = self.open(to)
+        {
+            self.links.insert(to, link);
+        }
+        let link = self.links.get(&to).filter(|link| !link.outbox.is_full());
+        link.map(|link| link.outbox.push(|out| frames::put(out, &[frame])))
+            .is_some()
+    }
+
+    fn open(&self, to: NodeName) -> Option<Link> {
+        let (manifest, address) = (&self.manifest, self.book.get(to)?.clone());
+        let role = Role::Peer {
+            member: self.me?,
+            address: manifest.address.clone(),
+            to,
+            settings: ClusterName(manifest.config().peer_cluster()),
+        };
+        let dialer = Dialer {
+            transport: self.transport.clone(),
+            hello: Hello::new(manifest.cluster.id, &manifest.node.to_string(), role),
+            secret: manifest.cluster.secret.clone(),
+            to,
+            address: address.clone(),
+            outbox: Arc::default(),
+        };
+        let outbox = dialer.outbox.clone();
+        let task = tokio::spawn(dialer.run().in_current_span()).abort_handle();
+        Some(Link {
+            address,
+            outbox,
+            task,
+        })
+    }
+}
+
+struct Dialer {
+    transport: Arc<dyn Transport>,
+    hello: Hello,
+    secret: Secret,
+    to: NodeName,
+    address: Address,
+    outbox: Arc<Outbox>,
+}
+
+impl Dialer {
+    /// Connects whenever there is something to send. Logs each problem once.
+    async fn run(self) {
+        let (to, mut pause, mut logged) = (self.to, MIN_PAUSE, String::new());
+        while self.outbox.has_bytes().await {
+            let dialed = handshake::dial(
+                &*self.transport,
+                &self.address,
+                &self.hello,
+                Some(&self.secret),
+            );
+            let problem = match dialed.await {
+                Ok((stream, welcome)) => {
+                    tracing::info!("connected to {} at {}", welcome.member, self.address);
+                    logged.clear();
+                    pause = MIN_PAUSE;
+                    let (mut reader, mut writer) = tokio::io::split(stream);
+                    // The peer sends nothing, so a read completes only when the connection ends.
+                    let error = tokio::select! {
+                        written = self.outbox.write_to(&mut writer) => written.err(),
+                        _ = reader.read_u8() => None,
+                    };
+                    error.map_or_else(
+                        || "the peer closed the connection".to_owned(),
+                        |it| it.to_string(),
+                    )
+                }
+                Err(error) => {
+                    pause = if error.is_lasting() {
+                        REFUSED_PAUSE
+                    } else {
+                        MAX_PAUSE.min(pause * 2)
+                    };
+                    error.to_string()
+                }
+            };
+            if problem != logged {
+                tracing::warn!("no connection to {to}: {problem}");
+                logged = problem;
+            }
+            self.outbox.clear();
+            tokio::time::sleep(pause).await;
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! Membership changes under load.
+
+use synod_host::{AdminError, Exit, Host, HostBuilder, HostError, MemberEdit};
+
+use crate::harness::{LocalCluster, eventually, free_address, name, under_load};
+
+#[test]
+fn a_wiped_node_is_replaced_and_the_cluster_grows_to_five_without_a_failed_request() {
+    let mut local = LocalCluster::running(3);
+    let (client, mut admin) = (local.client(), local.admin());
+    under_load(&client, || {
+        eventually("a snapshot", || {
+            local.status(name("r1")).snapshot_index > Some(128)
+        });
+        let lost = local.leader();
+        local.hosts.remove(&lost);
+        std::fs::remove_dir_all(local.dir(lost)).unwrap();
+        assert!(matches!(
+            HostBuilder::open(local.dir(lost)),
+            Err(HostError::NotFormatted(_))
+        ));
+        let address = local.join(lost, local.cluster.founders[usize::from(lost.0.0)].clone());
+        for _ in 0..2 {
+            assert_eq!(
+                admin
+                    .change_members(&[MemberEdit::Replace(lost, address.clone())], false)
+                    .unwrap()
+                    .epoch,
+                1
+            );
+        }
+        let added =
+            ["r4", "r5"].map(|node| MemberEdit::AddVoter(local.join(name(node), free_address())));
+        let leader = admin.change_members(&added, false).unwrap();
+        assert_eq!(leader.members.iter().filter(|it| it.voter).count(), 5);
+        // The three new members are now a quorum.
+        local
+            .hosts
+            .retain(|node, _| *node == lost || *node > name("r3"));
+    });
+}
+
+#[test]
+fn a_client_follows_the_cluster_to_other_addresses_and_removed_nodes_exit() {
+    let mut local = LocalCluster::running(1);
+    let (client, mut admin) = (local.client(), local.admin());
+    under_load(&client, || {
+        let second = local.join(name("r2"), free_address());
+        admin
+            .change_members(&[MemberEdit::AddLearner(second.clone())], false)
+            .unwrap();
+        admin
+            .change_members(
+                &[MemberEdit::AddVoter(second), MemberEdit::Remove(name("r1"))],
+                false,
+            )
+            .unwrap();
+        assert_eq!(
+            local.hosts.remove(&name("r1")).unwrap().wait().unwrap(),
+            Exit::Removed
+        );
+        local.hosts.clear();
+        local.start(name("r2"));
+    });
+}
+
+#[test]
+fn unsafe_and_mistaken_changes_are_refused() {
+    let mut local = LocalCluster::running(3);
+    let mut admin = local.admin();
+    eventually("version 2", || local.status(local.leader()).version == 2);
+    assert_eq!(
+        admin
+            .transfer_leadership(Some(name("r1")))
+            .unwrap()
+            .member
+            .node(),
+        name("r1")
+    );
+    let twin = free_address();
+    let dir = local.root.path().join("twin");
+    Host::format_new_member(&dir, &local.cluster, name("r1"), twin.clone()).unwrap();
+    let _twin = Host::start(dir, crate::harness::Counter::default()).unwrap();
+    local.hosts.remove(&name("r3"));
+    for (edit, reason) in [
+        (MemberEdit::Remove(name("r9")), "r9 is not a member"),
+        (MemberEdit::Remove(name("r2")), "no quorum without {r3}"),
+        (MemberEdit::AddVoter(twin.clone()), "the same name"),
+        (MemberEdit::Replace(name("r1"), twin), "r1 still runs"),
+        (
+            MemberEdit::Replace(name("r3"), local.cluster.founders[1].clone()),
+            "runs the founder r2",
+        ),
+    ] {
+        let error = admin.change_members(&[edit], false).unwrap_err();
+        assert!(
+            matches!(&error, AdminError::Refused(text) if text.contains(reason)),
+            "{error}"
+        );
+    }
+    assert_eq!(admin.leader().unwrap().1.epoch, 0);
+}
