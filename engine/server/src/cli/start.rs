@@ -1,0 +1,329 @@
+//! `start`: runs one node with its RESP and HTTP ports, until a signal or a halt.
+
+use std::net::ToSocketAddrs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::value_parser;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use serde_json::json;
+use synod_engine::drift::DriftBound;
+use synod_engine::io::Halt;
+use synod_engine::node::Node;
+use synod_engine::probe::Probe;
+use synod_engine::time::Span;
+use synod_host::net::{Listener, Tcp, Tls, Transport};
+use synod_host::{Address, Exit, HostBuilder, HostError, HostHandle, Secret};
+
+use super::Result;
+use super::output::Output;
+use crate::metrics;
+use crate::resp::RespServer;
+use crate::store::Store;
+
+/// The descriptors that a node needs besides those of its clients: files, peers, handshakes, and
+/// connections that are being refused.
+const RESERVED_DESCRIPTORS: u64 = 512;
+/// How long a node that shuts down waits for the commands that it has read.
+const DRAIN: Duration = Duration::from_secs(2);
+/// The bound on the clock's rate error, for leases. It is twice the most that NTP slews a clock.
+const MAX_DRIFT_PPM: u32 = 1000;
+
+#[derive(clap::Args)]
+pub(super) struct Arguments {
+    /// The data directory, from `format` or `restore`
+    #[arg(long, env = "SYNOD_KV_DIR")]
+    dir: PathBuf,
+    /// The address for RESP clients
+    #[arg(
+        long,
+        env = "SYNOD_KV_RESP",
+        default_value = "127.0.0.1:6380",
+        value_name = "HOST:PORT"
+    )]
+    resp: Address,
+    /// The address for peers, native clients and operators [default: the node's own address]
+    #[arg(long, env = "SYNOD_KV_LISTEN", value_name = "HOST:PORT")]
+    listen: Option<Address>,
+    /// The address for /metrics and /ready, over plain HTTP [default: none]
+    #[arg(long, env = "SYNOD_KV_METRICS", value_name = "HOST:PORT")]
+    metrics: Option<Address>,
+    /// The most RESP connections, and separately the most native clients
+    #[arg(long, default_value_t = 1024, value_parser = value_parser!(u32).range(1..=1_000_000), value_name = "N")]
+    max_connections: u32,
+    /// Exit at once when standard input closes
+    #[arg(long, hide = true)]
+    exit_with_stdin: bool,
+    #[command(flatten, next_help_heading = "Security")]
+    security: Security,
+    #[command(flatten, next_help_heading = "Tuning")]
+    tuning: Tuning,
+}
+
+#[derive(clap::Args)]
+struct Security {
+    /// The PEM file of the trusted certificate authorities
+    #[arg(long, env = "SYNOD_KV_TLS_CA", requires_all = ["tls_cert", "tls_key"], value_name = "FILE")]
+    tls_ca: Option<PathBuf>,
+    /// The PEM file of the node's certificate
+    #[arg(
+        long,
+        env = "SYNOD_KV_TLS_CERT",
+        requires = "tls_ca",
+        value_name = "FILE"
+    )]
+    tls_cert: Option<PathBuf>,
+    /// The PEM file of the node's private key
+    #[arg(
+        long,
+        env = "SYNOD_KV_TLS_KEY",
+        requires = "tls_ca",
+        value_name = "FILE"
+    )]
+    tls_key: Option<PathBuf>,
+    /// A file with the password of RESP and native clients
+    #[arg(long, env = "SYNOD_KV_PASSWORD_FILE", value_name = "FILE")]
+    password_file: Option<PathBuf>,
+    /// Listen on other addresses than loopback without TLS or without a password
+    #[arg(long)]
+    insecure: bool,
+    /// The same for --metrics alone, which shows no keys or values
+    #[arg(long)]
+    insecure_metrics: bool,
+}
+
+#[derive(clap::Args)]
+struct Tuning {
+    /// The shortest election timeout
+    #[arg(long, default_value = "150ms", value_parser = span, value_name = "TIME")]
+    election_min: Span,
+    /// The longest election timeout [default: twice the shortest]
+    #[arg(long, value_parser = span, value_name = "TIME")]
+    election_max: Option<Span>,
+    /// The interval between heartbeats [default: a third of the shortest election timeout]
+    #[arg(long, value_parser = span, value_name = "TIME")]
+    heartbeat: Option<Span>,
+    /// Serve reads under a leader lease of this length. It assumes a clock rate within 0.1%
+    #[arg(long, value_parser = span, value_name = "TIME")]
+    lease: Option<Span>,
+    /// Take a snapshot after this many slots; 0 turns this trigger off
+    #[arg(long, default_value_t = 16_384, value_name = "N")]
+    snapshot_slots: u64,
+    /// Take a snapshot after this many bytes of commands; 0 turns this trigger off
+    #[arg(long, default_value_t = 64 << 20, value_name = "N")]
+    snapshot_bytes: u64,
+    /// The length of a log segment, for tests. A command must fit in half of it
+    #[arg(long, hide = true)]
+    segment_bytes: Option<u32>,
+}
+
+impl Arguments {
+    pub(super) fn run(self, probe: impl Probe + Send + 'static, output: Output) -> Result {
+        if self.exit_with_stdin {
+            std::thread::spawn(|| {
+                let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
+                std::process::exit(0);
+            });
+        }
+        let mut builder = HostBuilder::open(&self.dir)?;
+        builder.listen = self.listen.clone().unwrap_or(builder.listen);
+        self.tuning.apply(&mut builder);
+        let transport = self
+            .security
+            .apply(&mut builder, &self.resp, self.metrics.as_ref())?;
+        let (password, max_connections) = (
+            builder.password.clone(),
+            fit_descriptors(self.max_connections)?,
+        );
+        builder.max_clients = max_connections as usize;
+
+        let host = builder.start_with(|config, options| {
+            Node::with_options(config, options, Store::default(), probe)
+        });
+        let host = host.map_err(explain)?;
+        let handle = host.handle().clone();
+        let resp_listener = listen(&handle, &transport, &self.resp)?;
+        let http_listener = self
+            .metrics
+            .map(|it| listen(&handle, &Tcp::default(), &it))
+            .transpose()?;
+        let (resp_address, http_address) = (
+            resp_listener.address(),
+            http_listener.as_ref().map(|it| it.address()),
+        );
+        let resp = RespServer::new(handle.clone(), password, max_connections);
+        handle.runtime().spawn(resp.clone().accept(resp_listener));
+        if let Some(listener) = http_listener {
+            handle
+                .runtime()
+                .spawn(metrics::accept(listener, handle.clone(), resp.clone()));
+        }
+        shut_down_on_signal(handle.clone(), resp)?;
+
+        let (member, address, pid) = (handle.member(), handle.listens_on(), std::process::id());
+        let http = http_address
+            .as_ref()
+            .map(|it| format!(", metrics {it}"))
+            .unwrap_or_default();
+        output.print(
+            &format!("{member} has started: pid {pid}, address {address}, RESP {resp_address}{http}"),
+            &json!({ "member": member, "pid": pid, "address": address, "resp": resp_address, "metrics": http_address }),
+        );
+        match host.wait().map_err(explain)? {
+            Exit::Removed => tracing::info!(
+                "{member} was removed from the cluster; {} can be deleted",
+                self.dir.display()
+            ),
+            _ => tracing::info!("{member} has stopped"),
+        }
+        Ok(())
+    }
+}
+
+impl Security {
+    /// Checks the addresses against the rules, and sets the transport and the password.
+    fn apply(
+        &self,
+        builder: &mut HostBuilder,
+        resp: &Address,
+        metrics: Option<&Address>,
+    ) -> Result<Tcp> {
+        let is_protected = self.insecure || (self.tls_ca.is_some() && self.password_file.is_some());
+        if let Some(address) = [resp, &builder.listen]
+            .into_iter()
+            .find(|it| !is_protected && !is_loopback(it))
+        {
+            return Err(format!(
+                "{address} is not a loopback address; pass --tls-ca, --tls-cert, --tls-key and --password-file, or --insecure"
+            ).into());
+        }
+        if let Some(address) =
+            metrics.filter(|it| !self.insecure && !self.insecure_metrics && !is_loopback(it))
+        {
+            return Err(format!("{address} is not a loopback address, and metrics have no TLS; pass --insecure-metrics").into());
+        }
+        let mut tls = None;
+        if let (Some(authority), Some(certificate), Some(key)) =
+            (&self.tls_ca, &self.tls_cert, &self.tls_key)
+        {
+            let manifest = builder.manifest();
+            tls.insert(Tls::for_node(authority, certificate, key)?)
+                .check_names(manifest.cluster.id, manifest.node)?;
+        }
+        let transport = Tcp::new(tls);
+        builder.transport = Arc::new(transport.clone());
+        builder.password = self
+            .password_file
+            .as_deref()
+            .map(read_password)
+            .transpose()?;
+        Ok(transport)
+    }
+}
+
+impl Tuning {
+    fn apply(&self, builder: &mut HostBuilder) {
+        let config = &mut builder.config;
+        config.election_min = self.election_min;
+        config.election_max = self.election_max.unwrap_or(self.election_min.twice());
+        config.heartbeat = self.heartbeat.unwrap_or(Span(self.election_min.0 / 3));
+        (config.snapshot_slots, config.snapshot_bytes) = (self.snapshot_slots, self.snapshot_bytes);
+        config.segment_bytes = self.segment_bytes.unwrap_or(config.segment_bytes);
+        config.batch_bytes = config.batch_bytes.min(config.segment_bytes / 2);
+        builder.options.lease = self.lease;
+        builder.options.max_drift = self.lease.and(DriftBound::from_ppm(MAX_DRIFT_PPM));
+    }
+}
+
+fn span(text: &str) -> Result<Span> {
+    Ok(Span(
+        humantime::parse_duration(text)?.as_nanos().try_into()?,
+    ))
+}
+
+/// A name that does not resolve counts as loopback, because listening on it fails.
+fn is_loopback(address: &Address) -> bool {
+    address
+        .as_str()
+        .to_socket_addrs()
+        .into_iter()
+        .flatten()
+        .all(|it| it.ip().is_loopback())
+}
+
+fn read_password(path: &Path) -> Result<Secret> {
+    let text = std::fs::read_to_string(path)
+        .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+    match text
+        .trim_start_matches('\u{feff}')
+        .trim_end_matches(['\r', '\n'])
+    {
+        "" => Err(format!("the password in {} is empty", path.display()).into()),
+        password => Ok(Secret::new(password)),
+    }
+}
+
+/// Raises the limit on descriptors, and returns the connections per port that fit in it. Clients
+/// must not be able to take the descriptors that the node needs for its files.
+fn fit_descriptors(connections: u32) -> Result<u32> {
+    let (limit, needed) = (
+        getrlimit(Resource::Nofile),
+        2 * u64::from(connections) + RESERVED_DESCRIPTORS,
+    );
+    if limit.current.is_some_and(|current| current < needed) {
+        let current = Some(limit.maximum.map_or(needed, |maximum| maximum.min(needed)));
+        let _ = setrlimit(Resource::Nofile, Rlimit { current, ..limit });
+    }
+    let granted = getrlimit(Resource::Nofile)
+        .current
+        .unwrap_or(needed)
+        .min(needed);
+    match u32::try_from(granted.saturating_sub(RESERVED_DESCRIPTORS) / 2)? {
+        0 => Err(format!(
+            "the process may open only {granted} files; raise `ulimit -n` to {needed}"
+        )
+        .into()),
+        fitting => {
+            if fitting < connections {
+                tracing::warn!(
+                    "the process may open only {granted} files, so each port takes {fitting} connections"
+                );
+            }
+            Ok(fitting)
+        }
+    }
+}
+
+fn listen(host: &HostHandle, transport: &Tcp, address: &Address) -> Result<Box<dyn Listener>> {
+    let listener = host.runtime().block_on(transport.listen(address));
+    Ok(listener.map_err(|error| format!("cannot listen on {address}: {error}"))?)
+}
+
+/// On SIGTERM or SIGINT, hands over the leadership, answers the commands in flight, and stops.
+fn shut_down_on_signal(host: HostHandle, resp: Arc<RespServer>) -> Result {
+    Ok(ctrlc::set_handler(move || {
+        let (host, resp) = (host.clone(), resp.clone());
+        host.runtime().clone().spawn(async move {
+            tracing::info!("shutting down");
+            host.hand_over().await;
+            let _ = tokio::time::timeout(DRAIN, resp.drain()).await;
+            host.stop();
+        });
+    })?)
+}
+
+/// Adds the operator's next step to a halt.
+fn explain(error: HostError) -> String {
+    match error {
+        HostError::Halted {
+            halt: Halt::PromiseLost | Halt::LogDamaged { .. } | Halt::SnapshotLost,
+            ..
+        } => {
+            format!(
+                "{error}. Empty the directory, `format` it with --join-at, start it, and run `member replace`"
+            )
+        }
+        _ => error.to_string(),
+    }
+}

@@ -1,0 +1,31 @@
+//! A replicated key-value store, and the `synod-kv` server that offers it over RESP.
+//!
+//! RESP has no request ids, so only the native client executes a write exactly once. It sends the
+//! [`Command`]s of this crate through a [`synod_host::Client`]:
+//!
+//! ```
+//! use synod_host::{Client, ClientSettings, Cluster, Host};
+//! use synod_kv::{Command, Operation, Response, Store};
+//!
+//! # let dir = tempfile::tempdir()?;
+//! # let cluster = Cluster::generate(["127.0.0.1:19011"])?;
+//! # Host::format(&dir, &cluster, "r1".parse()?)?;
+//! # let host = Host::start(&dir, Store::default())?;
+//! let client = Client::connect_blocking(ClientSettings::of(&cluster))?;
+//! let visit = Operation::of(&Command::Increment { key: b"visits", by: 1 });
+//! let answer = client.call(visit.to_call()).wait()?;
+//! assert_eq!(Response::first(&answer.result), Some(Response::Integer(1)));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! `engine/docs/server.md` describes the server.
+
+mod cli;
+mod metrics;
+mod resp;
+mod store;
+
+pub use cli::main_with_probe;
+pub use store::{
+    Command, CommandError, Condition, MAX_KEY_BYTES, MAX_VALUE_BYTES, Operation, Response, Store,
+};

@@ -1,0 +1,246 @@
+//! Accepts RESP connections, and moves bytes between their sockets, their sessions and the node.
+
+use std::io::ErrorKind;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
+
+use bytes::{Buf, BytesMut};
+use synod_host::net::{Incoming, Listener, Outbox, OutputBudget, Stream, accept_forever};
+use synod_host::{HostHandle, NodeStatus, Secret};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use tokio::sync::{Semaphore, watch};
+use tokio::time::{Instant, sleep_until, timeout};
+
+use super::session::{Session, Step};
+
+/// The connections beyond the limit that can be refused at the same time.
+const REFUSING: usize = 64;
+/// The time for the TLS handshake and for `AUTH`.
+const LOGIN: Duration = Duration::from_secs(10);
+/// How long a closed connection may keep sending. Closing with unread input would reset the
+/// connection, and could destroy the last replies.
+const LINGER: Duration = Duration::from_millis(500);
+/// The room that a read gets at least.
+const READ_BYTES: usize = 16 << 10;
+
+/// The counters of the RESP port.
+#[derive(Debug, Default)]
+pub(crate) struct RespCounters {
+    pub connections: AtomicU64,
+    pub commands: AtomicU64,
+    pub refusals: AtomicU64,
+    pub unknown_outcomes: AtomicU64,
+}
+
+/// The RESP port of one node. Its tasks run on the node's event loop.
+pub(crate) struct RespServer {
+    host: HostHandle,
+    password: Option<Secret>,
+    max_connections: u32,
+    permits: Semaphore,
+    budget: OutputBudget,
+    draining: watch::Sender<bool>,
+    pub counters: RespCounters,
+}
+
+impl RespServer {
+    pub(crate) fn new(
+        host: HostHandle,
+        password: Option<Secret>,
+        max_connections: u32,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            host,
+            password,
+            max_connections,
+            permits: Semaphore::new(max_connections as usize),
+            budget: OutputBudget::default(),
+            draining: watch::Sender::new(false),
+            counters: RespCounters::default(),
+        })
+    }
+
+    pub(crate) async fn accept(self: Arc<Self>, listener: Box<dyn Listener>) {
+        let permits = self.max_connections as usize + REFUSING;
+        accept_forever(listener, permits, |incoming, permit| {
+            let server = self.clone();
+            async move {
+                server.serve(incoming).await;
+                drop(permit);
+            }
+        })
+        .await;
+    }
+
+    pub(crate) fn open_connections(&self) -> usize {
+        self.max_connections as usize - self.permits.available_permits()
+    }
+
+    /// Lets each connection finish the commands that it has read, and waits until all have closed.
+    pub(crate) async fn drain(&self) {
+        self.draining.send_replace(true);
+        let _ = self.permits.acquire_many(self.max_connections).await;
+    }
+
+    async fn serve(&self, incoming: Incoming) {
+        let (remote, permit) = (incoming.remote, self.permits.try_acquire());
+        let mut stream = match timeout(LOGIN, incoming.stream).await {
+            Ok(Ok(stream)) => stream,
+            Ok(Err(error)) if error.kind() == ErrorKind::InvalidData => {
+                return self.report(&remote, &format!("TLS handshake failed: {error}"));
+            }
+            _ => return,
+        };
+        if permit.is_ok() {
+            stream = self.converse(stream, &remote).await;
+        } else if !*self.draining.borrow() {
+            self.report(
+                &remote,
+                &format!(
+                    "the limit of {} connections is reached",
+                    self.max_connections
+                ),
+            );
+            let _ = timeout(
+                LINGER,
+                stream.write_all(b"-ERR max number of clients reached\r\n"),
+            )
+            .await;
+        }
+        drop(permit);
+        let linger = async {
+            stream.shutdown().await?;
+            tokio::io::copy(&mut stream, &mut tokio::io::sink()).await
+        };
+        let _ = timeout(LINGER, linger).await;
+    }
+
+    /// Serves a connection until its last reply is written.
+    async fn converse(&self, stream: Box<dyn Stream>, remote: &str) -> Box<dyn Stream> {
+        let (mut reader, mut writer) = tokio::io::split(stream);
+        let outbox = Outbox::new(self.budget.clone());
+        let answer = async {
+            if let Some(reason) = self.answer(&mut reader, &outbox).await {
+                self.report(remote, &reason);
+            }
+            outbox.close();
+            std::future::pending().await
+        };
+        let written = tokio::select! {
+            biased;
+            never = answer => never,
+            written = outbox.write_to(&mut writer) => written,
+        };
+        if written.is_err_and(|error| error.kind() == ErrorKind::TimedOut) {
+            self.report(remote, "the client does not read its replies");
+        }
+        reader.unsplit(writer)
+    }
+
+    /// Reads commands and queues their replies. Returns the reason if it refuses the client.
+    async fn answer(
+        &self,
+        reader: &mut (impl AsyncRead + Unpin),
+        outbox: &Outbox,
+    ) -> Option<String> {
+        let id = self.counters.connections.fetch_add(1, Relaxed) + 1;
+        let mut session = Session::new(id.cast_signed(), self.password.clone());
+        let (mut input, mut draining) = (BytesMut::new(), self.draining.subscribe());
+        let login_by = Instant::now() + LOGIN;
+        loop {
+            let mut rest = &input[..];
+            let step = session.advance(&mut rest);
+            input.advance(input.len() - rest.len());
+            self.counters
+                .commands
+                .fetch_add(std::mem::take(&mut session.commands), Relaxed);
+            if !session.replies.bytes.is_empty() {
+                outbox.push(|out| out.append(&mut session.replies.bytes));
+                session.replies.bytes.shrink_to(READ_BYTES);
+                outbox.room().await;
+            }
+            match step {
+                Step::Flush => tokio::task::yield_now().await,
+                Step::Call(call) => {
+                    let result = self
+                        .host
+                        .client()
+                        .call(call)
+                        .await
+                        .map(|answer| answer.result);
+                    if let Err(error) = session.complete(result.as_deref().map_err(|error| *error))
+                    {
+                        self.counters.unknown_outcomes.fetch_add(1, Relaxed);
+                        return Some(error.to_string());
+                    }
+                }
+                Step::Info => session
+                    .replies
+                    .bulk(self.info(&self.host.status().await?).as_bytes()),
+                Step::Close(reason) => return reason,
+                Step::Read => {
+                    if input.is_empty() && input.capacity() > 4 * READ_BYTES {
+                        input = BytesMut::new();
+                    }
+                    input.reserve(READ_BYTES);
+                    let is_anonymous = !session.is_authenticated();
+                    tokio::select! {
+                        biased;
+                        _ = draining.wait_for(|draining| *draining) => return None,
+                        () = async { sleep_until(login_by).await }, if is_anonymous => {
+                            return Some("the client did not authenticate within 10 s".to_owned());
+                        }
+                        read = reader.read_buf(&mut input) => { read.ok().filter(|count| *count > 0)?; }
+                    }
+                }
+            }
+        }
+    }
+
+    fn info(&self, status: &NodeStatus) -> String {
+        let leader = status
+            .leader
+            .map_or_else(String::new, |leader| leader.to_string());
+        let lines = [
+            "# Server".to_owned(),
+            "server_name:synod-kv".to_owned(),
+            format!("synod_version:{}", env!("CARGO_PKG_VERSION")),
+            // Some clients need this field to choose their commands.
+            "redis_version:7.0.0".to_owned(),
+            "redis_mode:standalone".to_owned(),
+            format!("process_id:{}", std::process::id()),
+            "\r\n# Clients".to_owned(),
+            format!("connected_clients:{}", self.open_connections()),
+            format!("maxclients:{}", self.max_connections),
+            "\r\n# Persistence".to_owned(),
+            "loading:0".to_owned(),
+            "\r\n# Stats".to_owned(),
+            format!(
+                "total_connections_received:{}",
+                self.counters.connections.load(Relaxed)
+            ),
+            format!(
+                "total_commands_processed:{}",
+                self.counters.commands.load(Relaxed)
+            ),
+            "\r\n# Replication".to_owned(),
+            format!("role:{}", status.role),
+            format!("cluster_id:{}", status.cluster),
+            format!("member:{}", status.member),
+            format!("leader:{leader}"),
+            format!("epoch:{}", status.epoch),
+            format!("commit_index:{}", status.commit_index),
+            format!("applied_index:{}\r\n", status.applied_index),
+        ];
+        lines.join("\r\n")
+    }
+
+    /// Counts a refusal. Logs the first 100, and then every hundredth.
+    fn report(&self, remote: &str, reason: &str) {
+        let count = self.counters.refusals.fetch_add(1, Relaxed);
+        if count < 100 || count.is_multiple_of(100) {
+            tracing::warn!("closed the RESP connection from {remote}: {reason}");
+        }
+    }
+}

@@ -1,0 +1,267 @@
+//! The state of one RESP connection, without I/O.
+
+use redis_protocol::resp2::types::BorrowedFrame::{Array, BulkString, Integer};
+use synod_host::{Call, CallError, Secret};
+
+use super::commands::{DEFAULT_USER, Login, Request, interpret};
+use super::reply::Replies;
+use super::request::parse;
+use crate::store::{Operation, Response};
+
+/// The longest command or transaction. A slot holds one of these and a pipeline before it.
+pub(super) const MAX_COMMAND_BYTES: usize = 3 << 19;
+/// The longest command before the client has authenticated.
+const MAX_ANONYMOUS_BYTES: usize = 4 << 10;
+/// The bytes at which an operation takes no further pipelined commands, and at which replies must
+/// be sent.
+const BATCH_BYTES: usize = 128 << 10;
+
+/// The next thing that a session needs. Its replies must be sent first.
+#[derive(Debug)]
+pub(super) enum Step {
+    /// More input.
+    Read,
+    /// Only that the replies are sent.
+    Flush,
+    /// The result of this call, through [`Session::complete`].
+    Call(Call),
+    /// The text of `INFO`, as a bulk string in the replies.
+    Info,
+    /// The end of the connection. A refusal has a reason.
+    Close(Option<String>),
+}
+
+/// The commands since `MULTI`.
+struct Transaction {
+    operation: Operation,
+    is_aborted: bool,
+}
+
+pub(super) struct Session {
+    pub replies: Replies,
+    password: Option<Secret>,
+    is_authenticated: bool,
+    id: i64,
+    /// The store commands that have no reply yet.
+    pipeline: Operation,
+    transaction: Option<Transaction>,
+    /// The number of commands in the transaction that is in flight.
+    executing: Option<usize>,
+    /// The number of commands that the client has sent.
+    pub commands: u64,
+}
+
+impl Session {
+    pub(super) fn new(id: i64, password: Option<Secret>) -> Self {
+        Self {
+            replies: Replies::default(),
+            is_authenticated: password.is_none(),
+            password,
+            id,
+            pipeline: Operation::pipeline(),
+            transaction: None,
+            executing: None,
+            commands: 0,
+        }
+    }
+
+    pub(super) const fn is_authenticated(&self) -> bool {
+        self.is_authenticated
+    }
+
+    /// Takes commands from the front of `input`, until the session needs something.
+    pub(super) fn advance(&mut self, input: &mut &[u8]) -> Step {
+        let mut words = Vec::new();
+        while self.pipeline.as_bytes().len() < BATCH_BYTES && self.replies.bytes.len() < BATCH_BYTES
+        {
+            let limit = if self.is_authenticated {
+                MAX_COMMAND_BYTES
+            } else {
+                MAX_ANONYMOUS_BYTES
+            };
+            let length = match parse(input, limit, &mut words) {
+                Ok(Some(length)) => length,
+                _ if !self.pipeline.is_empty() => break,
+                Ok(None) => return Step::Read,
+                Err(error) => return self.refuse(&error.to_string()),
+            };
+            let request = words
+                .split_first()
+                .map(|(name, arguments)| interpret(name, arguments));
+            let step = match request {
+                Some(Ok(Request::Store(command)))
+                    if self.is_authenticated && self.transaction.is_none() =>
+                {
+                    self.pipeline.push(&command);
+                    None
+                }
+                // Any other reply must follow those of the pipeline.
+                _ if !self.pipeline.is_empty() => break,
+                Some(request) => self.answer(request),
+                None => None,
+            };
+            *input = &input[length..];
+            self.commands += 1;
+            if let Some(step) = step {
+                return step;
+            }
+        }
+        if self.pipeline.is_empty() {
+            Step::Flush
+        } else {
+            Step::Call(self.pipeline.to_call())
+        }
+    }
+
+    /// Takes the result of a [`Step::Call`].
+    ///
+    /// # Errors
+    /// If the outcome is unknown. The connection must then close, because any error reply would tell
+    /// the client that its commands had no effect.
+    pub(super) fn complete(&mut self, result: Result<&[u8], CallError>) -> Result<(), CallError> {
+        let executing = self.executing.take();
+        let answered = match result {
+            Ok(result) => {
+                executing
+                    .into_iter()
+                    .for_each(|count| self.replies.array(count));
+                Response::all(result)
+                    .map(|response| self.replies.response(response))
+                    .count()
+            }
+            Err(error @ CallError::Failed(_)) => {
+                let count = executing.map_or(self.pipeline.len(), |_| 1);
+                (0..count).for_each(|_| self.replies.error(&format!("TRYAGAIN {error}")));
+                count
+            }
+            Err(error @ CallError::Unknown(_)) => return Err(error),
+        };
+        self.pipeline.advance(answered);
+        Ok(())
+    }
+
+    fn answer(&mut self, request: Result<Request<'_>, String>) -> Option<Step> {
+        let request = request.and_then(|request| match request {
+            Request::Quit | Request::Http => Ok(request),
+            Request::Auth(_) | Request::Hello { .. } if !self.is_authenticated => Ok(request),
+            _ if !self.is_authenticated => Err("NOAUTH Authentication required.".to_owned()),
+            Request::Store(_) | Request::Exec | Request::Discard => Ok(request),
+            _ if self.transaction.is_some() => {
+                Err("ERR only commands on keys are allowed in a transaction".to_owned())
+            }
+            _ => Ok(request),
+        });
+        request
+            .and_then(|request| self.execute(request))
+            .unwrap_or_else(|error| {
+                self.transaction
+                    .iter_mut()
+                    .for_each(|transaction| transaction.is_aborted = true);
+                self.replies.error(&error);
+                None
+            })
+    }
+
+    fn execute(&mut self, request: Request<'_>) -> Result<Option<Step>, String> {
+        match request {
+            Request::Store(command) => {
+                let transaction = self
+                    .transaction
+                    .as_mut()
+                    .ok_or("ERR there is no transaction")?;
+                if transaction.operation.as_bytes().len() <= MAX_COMMAND_BYTES {
+                    transaction.operation.push(&command);
+                }
+                if transaction.operation.as_bytes().len() > MAX_COMMAND_BYTES {
+                    return Err(format!(
+                        "ERR a transaction exceeds the limit of {MAX_COMMAND_BYTES} bytes"
+                    ));
+                }
+                self.replies.simple("QUEUED");
+            }
+            Request::Multi => {
+                self.transaction = Some(Transaction {
+                    operation: Operation::transaction(),
+                    is_aborted: false,
+                });
+                self.replies.simple("OK");
+            }
+            Request::Exec => {
+                let transaction = self.transaction.take().ok_or("ERR EXEC without MULTI")?;
+                if transaction.is_aborted {
+                    return Err(
+                        "EXECABORT Transaction discarded because of previous errors.".to_owned(),
+                    );
+                }
+                self.executing = Some(transaction.operation.len());
+                return Ok(Some(Step::Call(transaction.operation.to_call())));
+            }
+            Request::Discard => {
+                self.transaction.take().ok_or("ERR DISCARD without MULTI")?;
+                self.replies.simple("OK");
+            }
+            Request::Ping(None) => self.replies.simple("PONG"),
+            Request::Ping(Some(text)) | Request::Echo(text) => self.replies.bulk(text),
+            Request::Auth(login) => {
+                self.log_in(&login)?;
+                self.replies.simple("OK");
+            }
+            Request::Hello { version, login } => self.hello(version, login.as_ref())?,
+            Request::Accepted => self.replies.simple("OK"),
+            // Load tools print these two settings.
+            Request::ConfigGet(b"save") => self.replies.map(&[("save", BulkString(b""))]),
+            Request::ConfigGet(b"appendonly") => {
+                self.replies.map(&[("appendonly", BulkString(b"yes"))])
+            }
+            Request::ConfigGet(_) => self.replies.map(&[]),
+            Request::Info => return Ok(Some(Step::Info)),
+            Request::Quit => {
+                self.replies.simple("OK");
+                return Ok(Some(Step::Close(None)));
+            }
+            Request::Http => return Ok(Some(self.refuse("this port speaks RESP, and not HTTP"))),
+        }
+        Ok(None)
+    }
+
+    fn log_in(&mut self, login: &Login<'_>) -> Result<(), String> {
+        let password = self
+            .password
+            .as_ref()
+            .ok_or("ERR AUTH was called, but the server has no password")?;
+        if !password.matches(login.password) || login.user != DEFAULT_USER {
+            return Err("WRONGPASS invalid username-password pair".to_owned());
+        }
+        self.is_authenticated = true;
+        Ok(())
+    }
+
+    fn hello(&mut self, version: Option<&[u8]>, login: Option<&Login<'_>>) -> Result<(), String> {
+        let is_resp3 = match version {
+            None => self.replies.is_resp3,
+            Some(b"2") => false,
+            Some(b"3") => true,
+            Some(_) => return Err("NOPROTO unsupported protocol version".to_owned()),
+        };
+        login.map(|login| self.log_in(login)).transpose()?;
+        if !self.is_authenticated {
+            return Err("NOAUTH HELLO needs the AUTH option, or an earlier AUTH".to_owned());
+        }
+        self.replies.is_resp3 = is_resp3;
+        self.replies.map(&[
+            ("server", BulkString(b"synod-kv")),
+            ("version", BulkString(env!("CARGO_PKG_VERSION").as_bytes())),
+            ("proto", Integer(2 + i64::from(is_resp3))),
+            ("id", Integer(self.id)),
+            ("mode", BulkString(b"standalone")),
+            ("role", BulkString(b"master")),
+            ("modules", Array(&[])),
+        ]);
+        Ok(())
+    }
+
+    fn refuse(&mut self, reason: &str) -> Step {
+        self.replies.error(&format!("ERR Protocol error: {reason}"));
+        Step::Close(Some(reason.to_owned()))
+    }
+}

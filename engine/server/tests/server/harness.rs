@@ -1,0 +1,173 @@
+//! Runs `synod-kv` processes, and talks to their ports.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
+
+/// Returns the first of three free ports, below the ephemeral range even with the offsets of `dev`.
+pub fn free_port() -> u16 {
+    static NEXT: AtomicU32 = AtomicU32::new(0);
+    loop {
+        let port = 10_000 + (std::process::id() * 37 + NEXT.fetch_add(1, Relaxed)) % 900 * 3;
+        let port = u16::try_from(port).unwrap();
+        if (port..port + 3).all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok()) {
+            return port;
+        }
+    }
+}
+
+pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
+    let started = Instant::now();
+    while !holds() {
+        assert!(
+            started.elapsed() < Duration::from_secs(60),
+            "never happened: {what}"
+        );
+        std::thread::sleep(Duration::from_millis(20));
+    }
+}
+
+fn command(dir: &Path, arguments: &str) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_synod-kv"));
+    command
+        .current_dir(dir)
+        .args(arguments.split(' '))
+        .args(["--format", "json"]);
+    command
+}
+
+/// Runs a command in `dir`. Returns whether it succeeded, and its output.
+pub fn try_run(dir: &Path, arguments: &str) -> (bool, Value) {
+    let output = command(dir, arguments).output().unwrap();
+    let json = serde_json::from_slice(&output.stdout);
+    (
+        output.status.success(),
+        json.unwrap_or_else(|_| panic!("{arguments}: {output:?}")),
+    )
+}
+
+pub fn run(dir: &Path, arguments: &str) -> Value {
+    let (succeeded, json) = try_run(dir, arguments);
+    assert!(succeeded, "{arguments}: {json}");
+    json
+}
+
+pub fn assert_fails(dir: &Path, arguments: &str, reason: &str) {
+    let (succeeded, json) = try_run(dir, arguments);
+    assert!(
+        !succeeded && json.to_string().contains(reason),
+        "{arguments}: {json}"
+    );
+}
+
+pub fn signal(pid: &Value, signal: Signal) {
+    kill_process(
+        Pid::from_raw(pid.as_i64().unwrap().try_into().unwrap()).unwrap(),
+        signal,
+    )
+    .unwrap();
+}
+
+/// A `start` or `dev` process, which is killed when this is dropped.
+pub struct Server {
+    pub process: Child,
+    /// Its first line of output.
+    pub report: Value,
+}
+
+impl Server {
+    pub fn spawn(dir: &Path, arguments: &str) -> Self {
+        let mut command = command(dir, arguments);
+        let process = command
+            .env("RUST_LOG", "error")
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let mut server = Self {
+            process,
+            report: Value::Null,
+        };
+        let mut line = String::new();
+        BufReader::new(server.process.stdout.take().unwrap())
+            .read_line(&mut line)
+            .unwrap();
+        server.report = serde_json::from_str(&line).unwrap();
+        assert!(server.report["error"].is_null(), "{arguments}: {line}");
+        server
+    }
+
+    /// Starts the node in the folder `node`, with free ports for RESP and metrics.
+    pub fn start(dir: &Path, node: &str, flags: &str) -> Self {
+        Self::spawn(
+            dir,
+            format!("start --dir {node} --resp 127.0.0.1:0 --metrics 127.0.0.1:0 {flags}").trim(),
+        )
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+}
+
+/// Creates `cluster.toml`, and formats the founders in `r1`, `r2` and so on.
+pub fn format_cluster(founders: u16) -> tempfile::TempDir {
+    let (root, port) = (tempfile::tempdir().unwrap(), free_port());
+    let addresses: Vec<_> = (0..founders)
+        .map(|index| format!("localhost:{}", port + index))
+        .collect();
+    run(
+        root.path(),
+        &format!("init --cluster cluster.toml {}", addresses.join(" ")),
+    );
+    for node in 1..=founders {
+        run(
+            root.path(),
+            &format!("format --cluster cluster.toml --node r{node} --dir r{node}"),
+        );
+    }
+    root
+}
+
+pub fn connect(address: &Value) -> TcpStream {
+    let stream = TcpStream::connect(address.as_str().unwrap()).unwrap();
+    stream
+        .set_read_timeout(Some(Duration::from_secs(60)))
+        .unwrap();
+    stream
+}
+
+/// Sends `bytes`, and returns all that arrives until the server closes the connection.
+pub fn exchange(address: &Value, bytes: &[u8]) -> String {
+    let (mut stream, mut answer) = (connect(address), Vec::new());
+    stream.write_all(bytes).unwrap();
+    stream.read_to_end(&mut answer).unwrap();
+    String::from_utf8_lossy(&answer).into_owned()
+}
+
+/// Pipelines inline commands, which `;` separates. Returns the replies on one line.
+pub fn resp(node: &Value, commands: &str) -> String {
+    let answer = exchange(
+        &node["resp"],
+        format!("{commands};QUIT;").replace(';', "\r\n").as_bytes(),
+    );
+    answer
+        .strip_suffix("\r\n+OK\r\n")
+        .unwrap_or(&answer)
+        .replace("\r\n", " ")
+}
+
+pub fn http(node: &Value, path: &str) -> String {
+    exchange(
+        &node["metrics"],
+        format!("GET {path} HTTP/1.1\r\nHost: test\r\n\r\n").as_bytes(),
+    )
+}

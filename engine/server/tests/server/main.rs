@@ -1,0 +1,7 @@
+//! The `synod-kv` program, as its users run it.
+#![expect(clippy::unwrap_used, reason = "a failed step fails the test")]
+
+mod dev;
+mod harness;
+mod operations;
+mod refusals;

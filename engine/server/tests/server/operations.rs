@@ -1,0 +1,102 @@
+//! The operator's commands, in the order of the guide.
+
+use std::fs;
+
+use rustix::process::Signal;
+
+use crate::harness::{Server, assert_fails, format_cluster, free_port, resp, run, signal};
+
+#[test]
+fn a_cluster_is_repaired_changed_backed_up_and_restored() {
+    let root = format_cluster(3);
+    let dir = root.path();
+    let mut servers: Vec<_> = ["r1", "r2", "r3"]
+        .map(|node| Server::start(dir, node, ""))
+        .into();
+    assert_eq!(resp(&servers[0].report, "SET colour green"), "+OK");
+    let bench = run(
+        dir,
+        "bench --cluster cluster.toml --duration 300ms --keys 50 --in-flight 256",
+    );
+    assert!(
+        bench["syncs_per_operation"].as_f64().unwrap() < 0.5,
+        "{bench}"
+    );
+
+    let address = servers.pop().unwrap().report["address"].take();
+    let address = address.as_str().unwrap();
+    fs::remove_dir_all(dir.join("r3")).unwrap();
+    assert_fails(dir, "start --dir r3", "not a formatted data directory");
+    run(
+        dir,
+        &format!("format --cluster cluster.toml --node r3 --dir r3 --join-at {address}"),
+    );
+    servers.push(Server::start(dir, "r3", ""));
+    let members = run(dir, "member replace r3 --cluster cluster.toml")["members"].clone();
+    assert_eq!(members[2]["member"], servers[2].report["member"]);
+    assert_eq!(run(dir, "status --cluster r1")["epoch"], 1);
+    run(dir, "member remove r1 --cluster cluster.toml");
+    assert!(servers[0].process.wait().unwrap().success());
+
+    run(dir, "snapshot --cluster cluster.toml");
+    let backup = run(dir, "backup first.backup --cluster cluster.toml");
+    assert_eq!(resp(&servers[2].report, "SET colour red"), "+OK");
+    assert_eq!(resp(&servers[2].report, "INCR later"), ":1");
+    assert_fails(dir, "inspect r2", "in use by another process");
+    signal(&servers[1].report["pid"], Signal::TERM);
+    assert!(servers[1].process.wait().unwrap().success());
+    servers.clear();
+
+    let stored = run(dir, "inspect r2");
+    let at =
+        |slot: &serde_json::Value| run(dir, &format!("inspect r2 --get colour --up-to {slot}"));
+    assert_eq!(at(&stored["log_end"])["values"]["colour"], "red");
+    assert_eq!(at(&backup["applied_index"])["digest"], backup["digest"]);
+    assert_eq!(run(dir, "inspect first.backup")["keys"], 51);
+
+    run(
+        dir,
+        &format!("init --cluster new.toml 127.0.0.1:{}", free_port()),
+    );
+    run(dir, "restore first.backup --dir new --cluster new.toml");
+    assert_eq!(
+        resp(&Server::start(dir, "new", "").report, "GET colour"),
+        "$5 green"
+    );
+}
+
+#[test]
+fn inspect_reports_each_kind_of_corrupt_file_and_changes_nothing() {
+    let root = format_cluster(1);
+    let dir = root.path();
+    let server = Server::start(dir, "r1", "");
+    for _ in 0..3 {
+        resp(&server.report, "INCR n");
+    }
+    run(dir, "snapshot --cluster r1");
+    resp(&server.report, "INCR n");
+    drop(server);
+    run(dir, "inspect r1");
+    for (prefix, offset) in [("promise-a", 40), ("snap-", 600), ("log-", 4096 + 40)] {
+        let files = fs::read_dir(dir.join("r1"))
+            .unwrap()
+            .map(|entry| entry.unwrap().path());
+        let path = files
+            .filter(|it| {
+                it.file_name()
+                    .unwrap()
+                    .to_str()
+                    .unwrap()
+                    .starts_with(prefix)
+            })
+            .min()
+            .unwrap();
+        let intact = fs::read(&path).unwrap();
+        let mut corrupt = intact.clone();
+        corrupt[offset] ^= 1;
+        fs::write(&path, &corrupt).unwrap();
+        assert_fails(dir, "inspect r1", "corrupt");
+        assert!(fs::read(&path).unwrap() == corrupt);
+        fs::write(&path, intact).unwrap();
+    }
+}
