@@ -183,6 +183,7 @@ fn default_steps(root: &Path, build: &DevBuild) -> Result<Vec<Step>, String> {
         Step::new("hunt", Command::new(&build.synod), &hunt),
         synod_step(build, "negative", "sweep scenarios/negative --seeds 0..200"),
         synod_step(build, "regressions", "sweep scenarios/regressions"),
+        synod_step(build, "client", "sweep scenarios/client --seeds 0..200"),
     ])
 }
 

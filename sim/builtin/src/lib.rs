@@ -3,6 +3,7 @@
 //! | `--subject` | Module | Purpose |
 //! |---|---|---|
 //! | `synod` (default) | [`paxos`] | Synod's multi-Paxos engine. It supports every check, and its injected bugs measure how well the harness finds bugs. |
+//! | `forwarding` | [`forwarding`] | The same engine behind its client library, with the black-box checks. |
 //! | `abd` | [`abd`] | A correct register without a log or a leader. It shows that the harness does not assume Paxos, and is a compact example of an adapter. |
 //! | `primary_copy` | [`primary_copy`] | A deliberately unsafe primary-backup store. It shows that the black-box checks catch a broken engine. |
 //!
@@ -16,13 +17,14 @@
 //! ```
 
 pub mod abd;
+pub mod forwarding;
 pub mod paxos;
 pub mod primary_copy;
 #[doc(hidden)]
 pub mod released;
 
 inventory::submit! {
-    synod_adapter::catalog::BuiltInSubjects(&[&paxos::Synod, &primary_copy::PrimaryCopy, &abd::Abd])
+    synod_adapter::catalog::BuiltInSubjects(&[&paxos::Synod, &primary_copy::PrimaryCopy, &abd::Abd, &forwarding::Forwarding])
 }
 
 #[cfg(test)]

@@ -172,7 +172,7 @@ fn decode_read_nonce(nonce: u64) -> Option<(Session, u64)> {
     ))
 }
 
-fn encode(call: &Call) -> Operation<'_> {
+pub(crate) fn encode(call: &Call) -> Operation<'_> {
     let key = &*call.key;
     match &call.action {
         Action::Get => Operation::Get { key },
@@ -187,7 +187,7 @@ fn encode(call: &Call) -> Operation<'_> {
     }
 }
 
-fn decode(result: &[u8]) -> Option<Return> {
+pub(crate) fn decode(result: &[u8]) -> Option<Return> {
     Some(match OperationResult::decode(result)? {
         OperationResult::Done => Return::Done,
         OperationResult::Value(value) => Return::Value(value.map(Text::from)),

@@ -1,0 +1,337 @@
+//! The Paxos engine behind its own client, as in `synod-kv`. This puts the client's logic under test.
+//!
+//! A simulated client talks to one replica, whose [`ClientCore`] takes each operation to the leader.
+//! The client's result decides the reply:
+//!
+//! | result | reply | the checkers then require that the operation |
+//! |---|---|---|
+//! | an answer | `Done` | took effect exactly once |
+//! | failed | [`Refusal::Never`] | never takes effect |
+//! | unknown | [`Refusal::SessionGone`] | takes effect at most once |
+//!
+//! A simulated session stands for a RESP connection, so no other replica or boot knows it.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use synod_adapter::assumptions::Links;
+use synod_adapter::fact::value_hash;
+use synod_adapter::ids::{Client, Node};
+use synod_adapter::kit::client_codec::{PlainCodec, Request, reply, request};
+use synod_adapter::process::{
+    BugInfo, ClientCodec, ClientReply, Input, Now, Output, Process, Refusal, Session, Setup,
+    Subject,
+};
+use synod_engine::client::{Answer, Call, CallError, ClientAction, ClientCore, ClientOptions};
+use synod_engine::codec::request::decode_reply;
+use synod_engine::ids::{ClusterId, NodeId, Slot};
+use synod_engine::read::Freshness;
+use synod_engine::time::{Mono, Span};
+use synod_linearizability::history::operation::Action;
+use synod_port::files::{Bytes, FileName};
+
+use crate::paxos::Synod;
+use crate::paxos::client_codec::{decode, encode};
+
+// The first byte of a message between replicas.
+const ENGINE: u8 = 0;
+const REQUEST: u8 = 1;
+const REPLY: u8 = 2;
+
+/// The client's timeout, in maximum election timeouts. It is short, so that calls do time out.
+const CALL_TIMEOUTS: u64 = 3;
+/// The engine's connection from the replica's own client.
+const LOCAL: Client = Client(0);
+
+/// The Paxos engine and its client library as a system under test.
+pub struct Forwarding;
+
+impl Subject for Forwarding {
+    fn name(&self) -> &'static str {
+        "forwarding"
+    }
+
+    fn files(&self) -> &'static [&'static str] {
+        Synod.files()
+    }
+
+    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
+        Synod.format(setup, node)
+    }
+
+    fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
+        let mut options = ClientOptions::default();
+        options.attempt_timeout = Span(setup.knobs.election_timeout.1.0);
+        options.timeout = Span(CALL_TIMEOUTS * options.attempt_timeout.0);
+        let members = (0..setup.replicas).map(NodeId).collect();
+        let front = FrontEnd {
+            node,
+            cluster: ClusterId(setup.cluster),
+            client: ClientCore::new(options, members, NodeId(node.0)),
+            boot: 0,
+            is_ready: false,
+            connections: BTreeMap::new(),
+            last_connection: LOCAL,
+            sessions: BTreeSet::new(),
+            replies: BTreeMap::new(),
+            local_requests: VecDeque::new(),
+        };
+        Box::new(Replica {
+            engine: Synod.make(setup, node),
+            front,
+        })
+    }
+
+    fn bugs(&self) -> Vec<BugInfo> {
+        Synod.bugs()
+    }
+
+    fn dialect(&self) -> &'static dyn ClientCodec {
+        &PlainCodec::WITH_SESSIONS
+    }
+
+    fn links(&self) -> Links {
+        Links::Sessions
+    }
+
+    fn disk_failures_borne(&self) -> u32 {
+        Synod.disk_failures_borne()
+    }
+
+    fn campaigns_when_asked(&self) -> bool {
+        true
+    }
+
+    fn reads_wall_clock(&self) -> bool {
+        false
+    }
+
+    fn leads(&self, from: Node, bytes: &[u8]) -> Option<(u64, u8)> {
+        Synod.leads(from, bytes.strip_prefix(&[ENGINE])?)
+    }
+
+    fn campaigns(&self, from: Node, bytes: &[u8]) -> Option<(u64, u8)> {
+        Synod.campaigns(from, bytes.strip_prefix(&[ENGINE])?)
+    }
+}
+
+/// A simulated client's request: its client, its session and its sequence number.
+type Tag = (Client, Session, u64);
+
+#[derive(Clone)]
+struct FrontEnd {
+    node: Node,
+    cluster: ClusterId,
+    client: ClientCore<Tag>,
+    /// A random number that identifies this boot.
+    boot: u64,
+    is_ready: bool,
+    /// The engine's connection from the client of each connected peer. None is used twice.
+    connections: BTreeMap<Node, Client>,
+    last_connection: Client,
+    sessions: BTreeSet<Session>,
+    /// The requests of simulated clients, whose links may duplicate them, and their replies.
+    replies: BTreeMap<Tag, Option<Output>>,
+    local_requests: VecDeque<Bytes>,
+}
+
+struct Replica {
+    engine: Box<dyn Process>,
+    front: FrontEnd,
+}
+
+impl Replica {
+    fn step_engine(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
+        let mut outputs = Vec::new();
+        self.engine.step(now, input, &mut outputs);
+        let front = &mut self.front;
+        for output in outputs {
+            match output {
+                Output::Send { to, bytes } => out.push(send(to, ENGINE, &bytes)),
+                Output::Reply { to: LOCAL, bytes } => front.on_reply(now, front.node, &bytes),
+                Output::Reply { to, bytes } => {
+                    let peer = front
+                        .connections
+                        .iter()
+                        .find(|(_, connection)| **connection == to);
+                    out.extend(peer.map(|(peer, _)| send(*peer, REPLY, &bytes)));
+                }
+                Output::Ready => {
+                    front.is_ready = true;
+                    front.client.on_connected(NodeId(front.node.0));
+                    out.push(Output::Ready);
+                }
+                other => out.push(other),
+            }
+        }
+    }
+}
+
+impl Process for Replica {
+    fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
+        let front = &mut self.front;
+        match input {
+            Input::Request { from, bytes } => front.on_request(now, from, bytes, out),
+            Input::Connected { peer, .. } => {
+                front.last_connection.0 = front.last_connection.0.saturating_add(1);
+                front.connections.insert(peer, front.last_connection);
+                front.client.on_connected(NodeId(peer.0));
+            }
+            Input::Disconnected { peer, .. } => {
+                front.connections.remove(&peer);
+                front.client.on_disconnected(Mono(now.mono), NodeId(peer.0));
+            }
+            Input::Message { from, bytes } => {
+                match (bytes.split_first(), front.connections.get(&from)) {
+                    (Some((&ENGINE, rest)), _) => self.step_engine(
+                        now,
+                        Input::Message {
+                            from,
+                            bytes: &rest.into(),
+                        },
+                        out,
+                    ),
+                    (Some((&REQUEST, rest)), Some(&from)) => self.step_engine(
+                        now,
+                        Input::Request {
+                            from,
+                            bytes: &rest.into(),
+                        },
+                        out,
+                    ),
+                    (Some((&REPLY, rest)), _) => front.on_reply(now, from, rest),
+                    _ => {}
+                }
+            }
+            Input::Boot { entropy } => {
+                front.boot = value_hash(&entropy);
+                self.step_engine(now, input, out);
+            }
+            input => self.step_engine(now, input, out),
+        }
+        self.front.poll(now, out);
+        while let Some(bytes) = self.front.local_requests.pop_front() {
+            self.step_engine(
+                now,
+                Input::Request {
+                    from: LOCAL,
+                    bytes: &bytes,
+                },
+                out,
+            );
+            self.front.poll(now, out);
+        }
+        // A process must not act after it has halted.
+        if let Some(halt) = out
+            .iter()
+            .position(|output| matches!(output, Output::Halt { .. }))
+        {
+            out.truncate(halt + 1);
+        }
+    }
+
+    fn deadline(&self) -> Option<u64> {
+        let client = self.front.client.deadline().map(|mono| mono.0);
+        client.into_iter().chain(self.engine.deadline()).min()
+    }
+
+    fn fork(&self) -> Option<Box<dyn Process>> {
+        Some(Box::new(Self {
+            engine: self.engine.fork()?,
+            front: self.front.clone(),
+        }))
+    }
+
+    fn facts(&mut self, _: &mut Vec<synod_adapter::fact::Fact>) {
+        // The engine's events name its own sessions, which no simulated client has.
+        self.engine.facts(&mut Vec::new());
+        self.engine.events(&mut Vec::new());
+    }
+
+    fn bug(&self) -> (u64, u64) {
+        self.engine.bug()
+    }
+}
+
+impl FrontEnd {
+    fn on_request(&mut self, now: Now, from: Client, bytes: &[u8], out: &mut Vec<Output>) {
+        let (session, sequence, call) = match request(bytes).filter(|_| self.is_ready) {
+            None => return,
+            Some(Request::Open(nonce)) => {
+                let origin = [self.boot, from.0.into(), nonce].map(u64::to_le_bytes);
+                let session = Session(value_hash(origin.as_flattened()) | 1);
+                self.sessions.insert(session);
+                return out.push(reply(from, &ClientReply::Registered { nonce, session }));
+            }
+            Some(Request::Call(session, sequence, _, call)) => (session, sequence, call),
+        };
+        let tag = (from, session, sequence);
+        if !self.sessions.contains(&session) {
+            return out.push(reply(
+                from,
+                &ClientReply::refused(session, sequence, Refusal::SessionGone),
+            ));
+        }
+        if let Some(known) = self.replies.get(&tag) {
+            return out.extend(known.clone());
+        }
+        self.replies.insert(tag, None);
+        let mut operation = Vec::new();
+        encode(&call).encode(&mut operation);
+        let (operation, freshness) = (operation.into(), Freshness::Linearizable);
+        let call = match call.action {
+            Action::Get if sequence.is_multiple_of(2) => Call::Read(operation),
+            Action::Get => Call::ReplicaRead {
+                operation,
+                freshness,
+                min_applied: Slot(0),
+            },
+            _ => Call::Write(operation),
+        };
+        self.client.submit(Mono(now.mono), call, tag);
+    }
+
+    fn on_reply(&mut self, now: Now, from: Node, bytes: &[u8]) {
+        if let Ok((_, reply)) = decode_reply(bytes) {
+            self.client.on_reply(Mono(now.mono), NodeId(from.0), reply);
+        }
+    }
+
+    fn poll(&mut self, now: Now, out: &mut Vec<Output>) {
+        while let Some(action) = self.client.poll(Mono(now.mono)) {
+            match action {
+                // The simulator opens connections by itself, so this one cannot be opened now.
+                ClientAction::Connect(node) => self.client.on_disconnected(Mono(now.mono), node),
+                ClientAction::Send { to, frame } => {
+                    let bytes = frame.encode(&mut Vec::new(), self.cluster);
+                    if to.0 == self.node.0 {
+                        self.local_requests.push_back(bytes);
+                    } else {
+                        out.push(send(Node(to.0), REQUEST, &bytes));
+                    }
+                }
+                ClientAction::Complete(tag, result) => {
+                    let output = reply(tag.0, &client_reply(tag, result));
+                    self.replies.insert(tag, Some(output.clone()));
+                    out.push(output);
+                }
+            }
+        }
+    }
+}
+
+fn client_reply((_, session, sequence): Tag, result: Result<Answer, CallError>) -> ClientReply {
+    match result.map(|answer| decode(&answer.result)) {
+        Ok(Some(result)) => ClientReply::done(session, sequence, result),
+        Ok(None) | Err(CallError::Failed(_)) => {
+            ClientReply::refused(session, sequence, Refusal::Never)
+        }
+        Err(CallError::Unknown(_)) => ClientReply::refused(session, sequence, Refusal::SessionGone),
+    }
+}
+
+fn send(to: Node, kind: u8, frame: &[u8]) -> Output {
+    Output::Send {
+        to,
+        bytes: [&[kind], frame].concat().into(),
+    }
+}
