@@ -67,6 +67,10 @@ mod trackers;
 )]
 pub mod world;
 
+// A runner of real processes uses these, so that a plan means the same there.
+pub use clients::workload::{Keys, OperationTemplate};
+pub use network::partition::links_cut_by;
+
 #[cfg(test)]
 pub(crate) mod testing;
 #[cfg(test)]

@@ -13,7 +13,7 @@ use synod_scenario::plan::{Plan, Verb, Workload};
 
 /// The keys of a run.
 #[derive(Clone, Debug)]
-pub(crate) struct Keys {
+pub struct Keys {
     /// Values of puts and compare-and-sets are padded to this many bytes.
     value_size: usize,
     /// All keys, in this order: the plain keys, the append-only keys, the keys that only the script
@@ -27,10 +27,11 @@ pub(crate) struct Keys {
 
 /// A random operation that has no value yet.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct OperationTemplate {
+#[non_exhaustive]
+pub struct OperationTemplate {
     /// The index into [`Keys::names`].
     pub key: usize,
-    pub kind: Kind,
+    pub(crate) kind: Kind,
     /// Whether the first attempt goes to two replicas at once.
     pub duplicate: bool,
     /// Whether the client gives up right after the first attempt.
@@ -47,6 +48,8 @@ pub(crate) enum Kind {
 }
 
 impl Keys {
+    /// Returns the keys of a plan.
+    #[must_use]
     pub fn of(plan: &Plan) -> Self {
         let (mix, keys) = (plan.workload.mix, usize::from(plan.workload.keys));
         let has_other_writes = mix.put + mix.cas + mix.delete > 0;
@@ -192,7 +195,7 @@ impl Keys {
         }
     }
 
-    pub fn index(&self, key: &Text) -> Option<usize> {
+    pub(crate) fn index(&self, key: &Text) -> Option<usize> {
         self.names.iter().position(|name| name == key)
     }
 }

@@ -1,8 +1,9 @@
 //! Computes the links that a partition cuts. Nothing here is random: the plan fixes the order of
 //! the replicas, and the caller supplies the leader.
 
-use synod_adapter::ids::{Client, Node};
-use synod_scenario::fault::PartitionShape;
+use synod_adapter::ids::{Client, Endpoint, Node};
+use synod_scenario::fault::{Partition, PartitionShape, ReplicaTarget};
+use synod_scenario::plan::Plan;
 
 use crate::world::scheduled_event::Port;
 
@@ -16,6 +17,68 @@ pub(crate) struct Parties<'a> {
     /// The number of clients in the workload.
     pub clients: u16,
     pub leader: Option<Node>,
+}
+
+/// Returns the sender and the receiver of each link that `partition` cuts. `resolve` returns the
+/// replicas of a role.
+pub fn links_cut_by(
+    partition: &Partition,
+    plan: &Plan,
+    leader: Option<Node>,
+    resolve: impl FnMut(&ReplicaTarget) -> Vec<Node>,
+) -> Vec<(Endpoint, Endpoint)> {
+    let endpoint = |port: Port| port.endpoint(plan.cluster.replicas.into());
+    let ports = ports_cut_by(
+        partition,
+        (plan.cluster.replicas, plan.workload.clients),
+        leader,
+        resolve,
+    );
+    ports
+        .into_iter()
+        .map(|(from, to)| (endpoint(from), endpoint(to)))
+        .collect()
+}
+
+/// Like [`links_cut_by`], for this many replicas and workload clients.
+pub(crate) fn ports_cut_by(
+    partition: &Partition,
+    (replicas, clients): (u8, u16),
+    leader: Option<Node>,
+    mut resolve: impl FnMut(&ReplicaTarget) -> Vec<Node>,
+) -> Vec<(Port, Port)> {
+    let sides = match partition {
+        Partition::Groups(sides) => sides,
+        Partition::Cut {
+            cut,
+            order,
+            clients: with_leader,
+        } => {
+            return links(
+                *cut,
+                Parties {
+                    order,
+                    with_leader,
+                    clients,
+                    leader,
+                },
+            );
+        }
+    };
+    let mut groups: Vec<Vec<Port>> = Vec::new();
+    for side in sides {
+        let clients = side.clients.iter();
+        let mut group: Vec<Port> = clients.map(|it| Port(u16::from(replicas) + it.0)).collect();
+        for target in &side.replicas {
+            group.extend(resolve(target).into_iter().map(Port::from));
+        }
+        // A port that is on several sides belongs to the first of them.
+        group.retain(|port| !groups.iter().any(|earlier| earlier.contains(port)));
+        group.sort_unstable();
+        group.dedup();
+        groups.push(group);
+    }
+    between(&groups, replicas)
 }
 
 /// Returns the links that the shape `cut` cuts.

@@ -1,10 +1,10 @@
 //! Resolving the roles in faults and script steps, such as `leader`, to replicas and links.
 
-use synod_adapter::ids::{Client, Node};
-use synod_scenario::fault::{Partition, PartitionShape, ReplicaTarget, Side};
+use synod_adapter::ids::Node;
+use synod_scenario::fault::{Partition, PartitionShape, ReplicaTarget};
 
 use super::DynSimulation;
-use crate::world::network::partition::{self, Parties};
+use crate::world::network::partition;
 use crate::world::operator::goal::nodes_of;
 use crate::world::scheduled_event::Port;
 
@@ -109,54 +109,19 @@ impl DynSimulation<'_> {
 
     /// Returns the links that `partition` cuts now.
     pub(super) fn resolve_partition(&mut self, partition: &Partition) -> Vec<(Port, Port)> {
-        match partition {
-            Partition::Groups(sides) => self.resolve_sides(sides),
-            Partition::Cut {
-                cut,
-                order,
-                clients,
-            } => self.resolve_shape(*cut, order, clients),
-        }
-    }
-
-    fn resolve_shape(
-        &mut self,
-        shape: PartitionShape,
-        order: &[Node],
-        with_leader: &[Client],
-    ) -> Vec<(Port, Port)> {
         let leader = self.current_leader();
-        if shape.isolates_leader() {
+        if let Partition::Cut { cut, order, .. } = partition
+            && cut.isolates_leader()
+        {
             // Without a leader, the shape isolates this replica in its place.
-            let substitute = match shape {
+            let substitute = match cut {
                 PartitionShape::Constrained => order.last(),
                 _ => order.first(),
             };
             self.trackers.leaders.named = leader.or(substitute.copied());
         }
-        let parties = Parties {
-            order,
-            with_leader,
-            clients: self.config.plan.workload.clients,
-            leader,
-        };
-        partition::links(shape, parties)
-    }
-
-    fn resolve_sides(&mut self, sides: &[Side]) -> Vec<(Port, Port)> {
-        let mut groups: Vec<Vec<Port>> = Vec::new();
-        for side in sides {
-            let clients = side.clients.iter();
-            let mut group: Vec<Port> = clients.map(|it| self.ctx.client_port(it.0)).collect();
-            for target in &side.replicas {
-                group.extend(self.resolve(target).into_iter().map(Port::from));
-            }
-            // A port that is on several sides belongs to the first of them.
-            group.retain(|port| !groups.iter().any(|earlier| earlier.contains(port)));
-            group.sort_unstable();
-            group.dedup();
-            groups.push(group);
-        }
-        partition::between(&groups, self.config.plan.cluster.replicas)
+        let plan = &self.config.plan;
+        let sizes = (plan.cluster.replicas, plan.workload.clients);
+        partition::ports_cut_by(partition, sizes, leader, |target| self.resolve(target))
     }
 }
