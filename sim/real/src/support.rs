@@ -1,0 +1,103 @@
+//! Names the parts of a plan that real processes cannot reproduce.
+
+use synod_scenario::fault::{CrashTiming, Fault, MessageFault, ReplicaTarget};
+use synod_scenario::plan::{Clock, Plan};
+
+/// Returns why the runner cannot inject `fault`, if it cannot.
+pub fn obstacle(fault: &Fault) -> Option<&'static str> {
+    if fault.trigger().is_some() {
+        return Some("a trigger needs the engine's outputs one by one");
+    }
+    if fault.any_target(is_hidden_role) {
+        return Some("its role needs the engine's messages or files");
+    }
+    match fault {
+        Fault::Messages {
+            aim,
+            fault: MessageFault::Delay(_),
+        } if aim.kinds.is_empty() && aim.nth.is_none() => None,
+        Fault::Messages { .. } => Some("the proxy sees a TCP stream, and not single messages"),
+        Fault::Partition(_)
+        | Fault::Links { .. }
+        | Fault::Kill { .. }
+        | Fault::PowerLoss { .. }
+        | Fault::Pause(_)
+        | Fault::Suspend(_)
+        | Fault::DiskFull(_)
+        | Fault::DiskLoss(_)
+        | Fault::Campaign(_)
+        | Fault::Snapshot(_)
+        | Fault::Transfer(_)
+        | Fault::RaiseVersion(_)
+        | Fault::Reconfigure(_)
+        | Fault::Replace(_) => None,
+        Fault::Upgrade(_) | Fault::Rollback(_) => Some("there is only one build of the server"),
+        _ => Some("the runner has no control over this part of a real machine"),
+    }
+}
+
+pub const fn is_hidden_role(target: &ReplicaTarget) -> bool {
+    target.needs_accept_tracking() || target.needs_storage_inspection()
+}
+
+/// Returns how the real run differs from the plan, apart from the faults that are left out.
+pub fn approximations(plan: &Plan) -> Vec<String> {
+    let has = |matches: fn(&Fault) -> bool| {
+        plan.faults()
+            .any(|fault| obstacle(fault).is_none() && matches(fault))
+    };
+    let in_recovery = |fault: &Fault| {
+        matches!(
+            fault,
+            Fault::Kill {
+                boundary: CrashTiming::InRecovery { .. },
+                ..
+            } | Fault::PowerLoss {
+                boundary: CrashTiming::InRecovery { .. },
+                ..
+            }
+        )
+    };
+    let (network, workload) = (&plan.network, &plan.workload);
+    let differences = [
+        (
+            has(|it| matches!(it, Fault::PowerLoss { .. })),
+            "a power loss is a SIGKILL, so unsynced data survives",
+        ),
+        (has(in_recovery), "a crash in recovery is one SIGKILL"),
+        (
+            has(|it| matches!(it, Fault::Suspend(_))),
+            "a suspension is a SIGSTOP, so the clock keeps running",
+        ),
+        (
+            network.loss + network.duplicate + network.corrupt > 0,
+            "no message is lost, duplicated or corrupted at random",
+        ),
+        (network.bandwidth > 0, "the bandwidth is not limited"),
+        (
+            plan.clocks.iter().any(|it| *it != Clock::default()),
+            "the clocks have no drift or offset",
+        ),
+        (
+            workload.sticky > 0 || workload.duplicate + workload.abandon > 0,
+            "clients do not stick to a replica, duplicate or abandon",
+        ),
+        (
+            workload.reads.mix.position + workload.reads.mix.stale > 0,
+            "weak reads are linearizable reads",
+        ),
+        (
+            plan.cluster.version.is_some() || !plan.cluster.knobs.own.is_empty(),
+            "`cluster.version` and `[subject]` are ignored",
+        ),
+        (
+            !plan.overrides.is_empty() || !plan.strikes.is_empty() || !plan.branches.is_empty(),
+            "overrides, branches and crash points are ignored",
+        ),
+    ];
+    differences
+        .into_iter()
+        .filter(|(applies, _)| *applies)
+        .map(|(_, text)| text.to_owned())
+        .collect()
+}
