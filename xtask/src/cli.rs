@@ -6,8 +6,8 @@ use clap::{Args, Parser};
 
 use crate::cargo::DevBuild;
 use crate::{
-    check_install, ci, compare_profiles, harness_template, mutants, pgo, run_in_workspace,
-    subjects, suite_weights, tidy,
+    bench_server, check_install, ci, compare_profiles, harness_template, mutants, pgo,
+    run_in_workspace, subjects, suite_weights, tidy,
 };
 
 /// Development commands.
@@ -49,6 +49,8 @@ enum Task {
     Subjects(subjects::Arguments),
     /// Measure speed with the profile-guided build and compare it with the goals
     Bench(Forwarded),
+    /// Measure synod-kv: against etcd and Valkey, after a failover, or under a long load
+    BenchServer(Forwarded),
     /// Time each linearizability search on histories with many concurrent operations
     #[command(alias = "pending")]
     BenchSearches(Forwarded),
@@ -56,7 +58,7 @@ enum Task {
     Dist,
 }
 
-/// The arguments of a command that `xtask-sim` parses and runs, including `--help`.
+/// The arguments of a command that another program parses and runs, including `--help`.
 #[derive(Args)]
 #[command(disable_help_flag = true)]
 struct Forwarded {
@@ -76,6 +78,7 @@ pub fn main() -> ExitCode {
         Task::Mutants(arguments) => mutants::run(root, &arguments),
         Task::SuiteWeights(arguments) => suite_weights::run(&arguments),
         Task::Subjects(arguments) => subjects::run(root, &arguments),
+        Task::BenchServer(forwarded) => bench_server::run(&forwarded.arguments),
         Task::Dist => pgo::build().map(|folder| println!("{}", folder.display())),
         Task::Bless(_)
         | Task::CheckIsolation(_)
