@@ -101,6 +101,8 @@ struct Pending<T> {
     numbered: Option<(SessionId, Sequence)>,
     /// The attempts that no node has refused. Each may take effect at any time.
     unrefused: u32,
+    /// Whether the latest attempt acknowledged all earlier replies of its session.
+    acknowledges_all: bool,
     /// When the latest attempt was sent, or `None` while the call waits to be sent.
     sent_at: Option<Mono>,
 }
@@ -260,6 +262,7 @@ impl<T> ClientCore<T> {
             expires: now + self.options.timeout,
             numbered: None,
             unrefused: 0,
+            acknowledges_all: false,
             sent_at: None,
         })
     }
@@ -337,7 +340,10 @@ impl<T> ClientCore<T> {
         }
     }
 
-    /// Moves a write to another session, if no attempt can have executed in the old one.
+    /// Numbers a write again, if no attempt can have executed under its old number.
+    ///
+    /// The session may only have been full of cached replies. It stays in use unless that is ruled
+    /// out, because the cluster would keep the replies of an abandoned session until its eviction.
     fn on_session_gone(&mut self, id: CallId) {
         let Some(pending) = self.pending.get_mut(id) else {
             return;
@@ -345,7 +351,9 @@ impl<T> ClientCore<T> {
         let Some((session, sequence)) = pending.numbered else {
             return;
         };
-        self.sessions.close(session);
+        if pending.acknowledges_all {
+            self.sessions.close(session);
+        }
         if pending.unrefused > 0 {
             return self.fail(id, Cause::SessionExpired);
         }
@@ -408,6 +416,7 @@ impl<T> ClientCore<T> {
             Some(Call::Write(operation)) => {
                 let (session, sequence) = pending.numbered?;
                 let answered_below = self.sessions.answered_below(session)?;
+                pending.acknowledges_all = answered_below == sequence;
                 ClientFrame::Request(Request::Apply {
                     session,
                     sequence,

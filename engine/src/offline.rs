@@ -39,10 +39,8 @@ pub enum OfflineError {
     #[error("the source cannot be used: {0}")]
     Source(Halt),
     /// The source is not a member in the state that it holds, so that state may be far behind.
-    #[error(
-        "the source belongs to {0}, which was removed or has not joined; use a current member, or \
-         `StoredReplica` to take its state anyway"
-    )]
+    /// [`StoredReplica`] can take it anyway.
+    #[error("the source belongs to {0}, which was removed or has not joined; use a current member")]
     NotAMember(MemberId),
     /// The source has a record or a command of a later version.
     #[error(transparent)]

@@ -200,10 +200,10 @@ pub enum HaltCause {
     /// with [`Halt::Foreign`](crate::io::Halt::Foreign).
     #[error("{0} is not a founder; format its disk with `Node::format_new_member`")]
     NotAFounder(NodeId),
-    /// This peer knows the founder by another disk. The node halts with
+    /// This peer has recorded a different disk for the founder. The node halts with
     /// [`Halt::PromiseLost`](crate::io::Halt::PromiseLost).
     #[error(
-        "{0} knows this founder by another disk; a disk that was formatted again must join as a new member"
+        "{0} has recorded a different disk for this founder; a disk that was formatted again must join as a new member"
     )]
     UnknownDisk(NodeId),
     /// A quorum of voters agrees on another state than this node's. The node halts with

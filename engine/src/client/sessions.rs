@@ -10,7 +10,7 @@ struct Session {
     id: SessionId,
     /// The writes that have not ended, by sequence number.
     writes: Window<CallId>,
-    /// Whether a node has refused the session. It gets no new writes, and goes with its last one.
+    /// Whether the cluster has evicted the session. It gets no new writes, and goes with its last one.
     is_closed: bool,
 }
 

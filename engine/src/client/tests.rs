@@ -158,6 +158,16 @@ fn a_write_moves_to_a_new_session_only_if_it_cannot_have_executed() {
 }
 
 #[test]
+fn a_session_that_was_only_full_stays_in_use() {
+    let (mut driver, first) = Driver::writing();
+    driver.write(1);
+    let (_, second) = driver.only();
+    driver.reply(R1, first, done());
+    driver.reply(R1, second, Outcome::SessionGone);
+    assert_eq!(driver.only().1, RequestId::Numbered(SESSION, Sequence(2)));
+}
+
+#[test]
 fn a_session_carries_at_most_256_writes_from_its_oldest_open_one() {
     let (mut driver, first) = Driver::writing();
     (1..300).for_each(|tag| driver.write(tag));
