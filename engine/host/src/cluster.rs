@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Formatter};
 use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use ring::hmac;
@@ -134,6 +135,7 @@ impl Cluster {
         {
             return Err(format!("two founders have the address {}", founders[index]));
         }
+        founders.iter().try_for_each(Address::check_reachable)?;
         if self.secret.0.len() < MIN_SECRET_BYTES {
             return Err(format!(
                 "the secret needs at least {MIN_SECRET_BYTES} characters"
@@ -199,8 +201,12 @@ pub(crate) fn write_new_file<T, E: From<HostError>>(
         return Err(failed(exists).into());
     }
     let parent = parent_of(path);
-    let mut file =
-        tempfile::NamedTempFile::new_in(parent).map_err(|error| failed(error.kind().into()))?;
+    let mut options = std::fs::File::options();
+    options.write(true).create_new(true).mode(0o600);
+    // Unlike `tempfile_in`, this keeps the temporary name out of the error.
+    let mut file = tempfile::Builder::new()
+        .make_in(parent, |name| options.open(name))
+        .map_err(failed)?;
     let written = write(file.as_file_mut())?;
     file.as_file().sync_all().map_err(failed)?;
     file.persist_noclobber(path)

@@ -12,7 +12,7 @@ use synod_port::files::FileName;
 
 use crate::cluster::{Cluster, read_toml, write_new_file, write_toml};
 use crate::error::HostError;
-use crate::names::{Address, NodeName};
+use crate::names::{Address, ClusterName, NodeName};
 
 const MANIFEST: &str = "host.toml";
 
@@ -38,7 +38,10 @@ impl Manifest {
         node: NodeName,
         address: Address,
     ) -> Result<Self, HostError> {
-        cluster.validate().map_err(HostError::Settings)?;
+        cluster
+            .validate()
+            .and(address.check_reachable())
+            .map_err(HostError::Settings)?;
         Ok(Self {
             node,
             address,
@@ -64,7 +67,13 @@ impl Manifest {
         let path = dir.join(MANIFEST);
         let manifest: Self = read_toml(&path).map_err(|error| match error {
             HostError::File { cause, .. } if cause.kind() == ErrorKind::NotFound => {
-                HostError::NotFormatted(dir.to_owned())
+                let mut entries = fs::read_dir(dir).into_iter().flatten().flatten();
+                if entries.any(|it| it.file_name().as_encoded_bytes().starts_with(b"log-")) {
+                    let reason = "it is missing; copy that of another node, and correct its `node` and `address`";
+                    HostError::invalid(&path, reason)
+                } else {
+                    HostError::NotFormatted(dir.to_owned())
+                }
             }
             other => other,
         })?;
@@ -73,6 +82,28 @@ impl Manifest {
             .validate()
             .map_err(|reason| HostError::invalid(&path, reason))?;
         Ok(manifest)
+    }
+
+    /// Checks that the manifest describes the files whose settings are `stored`.
+    ///
+    /// # Errors
+    /// If the node, the cluster, the number of founders or the session limit differs.
+    pub fn check_matches(&self, stored: &Config) -> Result<(), HostError> {
+        let describe = |it: &Config| {
+            format!(
+                "{} of cluster {}, with {} founders and {} sessions",
+                it.node,
+                ClusterName(it.cluster),
+                it.nodes,
+                it.sessions
+            )
+        };
+        match (describe(&self.config()), describe(stored)) {
+            (own, stored) if own == stored => Ok(()),
+            (own, stored) => Err(HostError::Settings(format!(
+                "the files belong to {stored}, but {MANIFEST} says {own}"
+            ))),
+        }
     }
 
     /// Returns the engine's defaults, with the settings that its files record.

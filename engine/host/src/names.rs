@@ -54,6 +54,20 @@ impl Address {
     pub fn as_str(&self) -> &str {
         &self.0
     }
+
+    /// Refuses the addresses on which a node can listen, but to which no peer can connect.
+    pub(crate) fn check_reachable(&self) -> Result<(), String> {
+        let is_wildcard = self
+            .0
+            .parse()
+            .is_ok_and(|it: std::net::SocketAddr| it.ip().is_unspecified());
+        if is_wildcard || self.0.ends_with(":0") {
+            return Err(format!(
+                "peers cannot connect to {self}; give a specific host and port"
+            ));
+        }
+        Ok(())
+    }
 }
 
 impl From<std::net::SocketAddr> for Address {

@@ -92,14 +92,7 @@ pub fn adopt<M: StreamingStateMachine>(
     let stored = with_files(&files, |perform| StoredReplica::open(perform, machine))?.config();
     let mut manifest = Manifest::of_founder(cluster, NodeName(stored.node))?;
     manifest.version = ClusterVersion::FIRST.0;
-    if manifest.config() != stored {
-        return Err(HostError::Settings(format!(
-            "the files belong to cluster {}, with {} founders and {} sessions",
-            ClusterName(stored.cluster),
-            stored.nodes,
-            stored.sessions
-        )));
-    }
+    manifest.check_matches(&stored)?;
     files.dir().write_manifest(&manifest)
 }
 

@@ -63,7 +63,7 @@ pub struct MemberStatus {
     /// Whether it counts towards quorums.
     pub voter: bool,
     /// Whether it answers heartbeats. Only the leader knows.
-    pub answers: Option<bool>,
+    pub reachable: Option<bool>,
     /// The slots by which it is behind. Only the leader knows.
     pub lag: Option<u64>,
 }
@@ -113,7 +113,7 @@ impl NodeStatus {
                 member: MemberName(member),
                 address: address_of(NodeName(member.node)),
                 voter: status.membership.voters.contains(&member),
-                answers: is_leader
+                reachable: is_leader
                     .then(|| peer.is_none_or(|peer| peer.health != PeerHealth::Silent)),
                 lag: peer
                     .map_or(Some(0), |peer| Some(peer.progress?.lag))
@@ -155,7 +155,7 @@ impl NodeStatus {
     /// Whether this node is the leader.
     #[must_use]
     pub fn is_leader(&self) -> bool {
-        self.members.iter().any(|member| member.answers.is_some())
+        self.members.iter().any(|member| member.reachable.is_some())
     }
 
     /// Returns the member that has the name `node`.

@@ -67,12 +67,7 @@ impl Change {
                 let (new, old) = (identify(address)?, leader.member_at(*node));
                 let is_member = leader.members.iter().any(|it| it.member == new);
                 let Some(old) = old else {
-                    // An earlier call may have made the change.
-                    return if is_member {
-                        Ok(())
-                    } else {
-                        refuse(format!("{node} is not a member"))
-                    };
+                    return refuse(format!("{node} is not a member"));
                 };
                 if new.0.generation == synod_engine::membership::Generation::FOUNDER {
                     return refuse(format!(

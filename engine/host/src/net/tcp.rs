@@ -6,7 +6,7 @@ use std::time::Duration;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpListener, TcpStream};
 
-use super::tls::Tls;
+use super::tls::{self, Tls};
 use super::transport::{BoxFuture, Incoming, Listener, Stream, Target, Transport};
 use crate::names::Address;
 
@@ -79,7 +79,9 @@ impl Listener for TcpAcceptor {
             let stream = Box::pin(async move {
                 configure(&socket)?;
                 Ok(match tls {
-                    Some(tls) => Box::new(tls.accept(socket).await?) as Box<dyn Stream>,
+                    Some(tls) => {
+                        Box::new(tls.accept(socket).await.map_err(tls::explain)?) as Box<dyn Stream>
+                    }
                     None => Box::new(socket),
                 })
             });

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tokio::net::TcpStream;
@@ -24,8 +24,9 @@ use crate::names::{ClusterName, NodeName};
 #[derive(Clone, Debug)]
 pub struct Tls {
     client: Arc<ClientConfig>,
-    /// The configuration of a node, and its own certificate.
-    server: Option<(Arc<ServerConfig>, CertificateDer<'static>)>,
+    server: Option<Arc<ServerConfig>>,
+    /// A node's own certificate, or the reason why its peers would reject it.
+    own: Result<CertificateDer<'static>, String>,
 }
 
 impl Tls {
@@ -45,6 +46,7 @@ impl Tls {
         Ok(Self {
             client: Arc::new(client),
             server: None,
+            own: Err("there is no certificate".to_owned()),
         })
     }
 
@@ -70,7 +72,10 @@ impl Tls {
             .allow_unauthenticated()
             .build()
             .map_err(|error| HostError::invalid(authority, error))?;
-        let own = chain[0].clone();
+        let verified = verifier.verify_client_cert(&chain[0], &chain[1..], UnixTime::now());
+        let own = verified
+            .map(|_| chain[0].clone())
+            .map_err(|error| describe(&error));
         let server = ServerConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()
             .and_then(|it| {
@@ -80,21 +85,25 @@ impl Tls {
             .map_err(mismatch)?;
         Ok(Self {
             client: Arc::new(client),
-            server: Some((Arc::new(server), own)),
+            server: Some(Arc::new(server)),
+            own,
         })
     }
 
-    /// Checks that the own certificate has the names of `node`.
+    /// Checks that the own certificate is valid now, comes from a trusted authority, and has the
+    /// names of `node`.
     ///
     /// # Errors
-    /// If it lacks one, or there is no own certificate.
-    pub fn check_names(&self, cluster: ClusterName, node: NodeName) -> Result<(), HostError> {
-        let names = Self::names_of(cluster, node);
-        let own = self.server.as_ref().map(|(_, own)| own);
-        if names
-            .iter()
-            .all(|name| own.is_some_and(|own| has_name(own, name)))
-        {
+    /// If peers or clients would reject it.
+    pub fn check_certificate(&self, cluster: ClusterName, node: NodeName) -> Result<(), HostError> {
+        let invalid = |reason| {
+            HostError::Settings(format!("the certificate of {node} is not usable: {reason}"))
+        };
+        let (own, names) = (
+            self.own.as_ref().map_err(invalid)?,
+            Self::names_of(cluster, node),
+        );
+        if names.iter().all(|name| has_name(own, name)) {
             return Ok(());
         }
         let names = names.join(" and ");
@@ -104,10 +113,7 @@ impl Tls {
     }
 
     pub(super) fn acceptor(&self) -> io::Result<TlsAcceptor> {
-        let server = self
-            .server
-            .as_ref()
-            .map(|(config, _)| config.clone().into());
+        let server = self.server.as_ref().map(|config| config.clone().into());
         server.ok_or_else(|| io::Error::other("a TLS listener needs a certificate and a key"))
     }
 
@@ -120,7 +126,8 @@ impl Tls {
         Ok(Box::new(
             TlsConnector::from(self.client.clone())
                 .connect(name, socket)
-                .await?,
+                .await
+                .map_err(explain)?,
         ))
     }
 }
@@ -140,6 +147,28 @@ impl Stream for server::TlsStream<TcpStream> {
 )]
 fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
+}
+
+/// Replaces the text of a handshake's error by one that names its likely cause.
+pub(super) fn explain(error: io::Error) -> io::Error {
+    match error.get_ref().and_then(|inner| inner.downcast_ref()) {
+        Some(inner) => io::Error::new(error.kind(), describe(inner)),
+        None => error,
+    }
+}
+
+fn describe(error: &rustls::Error) -> String {
+    use rustls::CertificateError::{BadSignature, UnknownIssuer};
+    match error {
+        rustls::Error::InvalidMessage(_) => "the other end does not use TLS".to_owned(),
+        rustls::Error::InvalidCertificate(BadSignature | UnknownIssuer) => {
+            "the certificate is not signed by a trusted authority".to_owned()
+        }
+        rustls::Error::AlertReceived(alert) => {
+            format!("the other end rejected the certificate or the handshake ({alert:?})")
+        }
+        other => other.to_string(),
+    }
 }
 
 fn dns_name(target: Target) -> String {

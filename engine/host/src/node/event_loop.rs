@@ -397,9 +397,11 @@ fn log(notification: &Notification) {
         Notification::MembershipChanged { epoch } => {
             info!("applied the membership of epoch {epoch}")
         }
-        Notification::StandingChanged(standing) => info!("the standing is now {standing:?}"),
+        Notification::StandingChanged(standing) => {
+            info!("the membership state is now {standing:?}")
+        }
         Notification::SnapshotSaved { below } => {
-            info!("the snapshot below slot {below} is durable")
+            info!("saved a snapshot at applied index {below}")
         }
         Notification::SpaceLow => warn!("the disk is full, so the node takes no new commands"),
         Notification::SpaceRestored => info!("the disk has room again"),
@@ -408,7 +410,7 @@ fn log(notification: &Notification) {
         }
         Notification::RepairEnded => info!("the log is repaired"),
         Notification::DigestMismatch { peer, below } => {
-            warn!("the state below slot {below} differs from that of {peer}");
+            warn!("the state at applied index {below} differs from that of {peer}");
         }
         other => debug!("{other:?}"),
     }

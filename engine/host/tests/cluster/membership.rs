@@ -84,6 +84,10 @@ fn unsafe_and_mistaken_changes_are_refused() {
     local.hosts.remove(&name("r3"));
     for (edit, reason) in [
         (MemberEdit::Remove(name("r9")), "r9 is not a member"),
+        (
+            MemberEdit::Replace(name("r9"), local.cluster.founders[0].clone()),
+            "r9 is not a member",
+        ),
         (MemberEdit::Remove(name("r2")), "no quorum without {r3}"),
         (MemberEdit::AddVoter(twin.clone()), "the same name"),
         (MemberEdit::Replace(name("r1"), twin), "r1 still runs"),

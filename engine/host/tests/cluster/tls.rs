@@ -62,10 +62,18 @@ fn a_peer_needs_the_authority_s_certificate_for_its_own_name() {
 
     let of_r2 = own.issue(&cluster, "r2", &own.file);
     assert!(
-        of_r2.check_names(cluster.id, r3).is_err()
-            && of_r2.check_names(cluster.id, name("r2")).is_ok()
+        of_r2.check_certificate(cluster.id, r3).is_err()
+            && of_r2.check_certificate(cluster.id, name("r2")).is_ok()
     );
-    for wrong in [foreign.issue(&cluster, "r3", &own.file), of_r2] {
+    let untrusted = foreign.issue(&cluster, "r3", &own.file);
+    assert!(
+        untrusted
+            .check_certificate(cluster.id, r3)
+            .unwrap_err()
+            .to_string()
+            .contains("trusted authority")
+    );
+    for wrong in [untrusted, of_r2] {
         let before = local.status(name("r1")).counters.refusals;
         start(&mut local, "r3", wrong);
         eventually("two refusals", || {
