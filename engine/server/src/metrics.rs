@@ -213,18 +213,18 @@ fn render(status: &NodeStatus, resp: &RespServer) -> String {
     for member in status
         .members
         .iter()
-        .filter(|member| member.answers.is_some())
+        .filter(|member| member.reachable.is_some())
     {
         let labels = [("member", member.member.node().to_string())];
         answers
             .get_or_create(&labels)
-            .set((member.answers == Some(true)).into());
+            .set((member.reachable == Some(true)).into());
         if let Some(slots) = member.lag {
             lag.get_or_create(&labels).set(slots.cast_signed());
         }
     }
     registry.register(
-        "member_answers",
+        "member_reachable",
         "At the leader, whether a member answers heartbeats",
         answers,
     );

@@ -23,7 +23,7 @@ pub(super) fn status(target: &Target, output: Output) -> Result {
             .iter()
             .filter_map(|(_, status)| Some(status.as_ref().err()?.to_string()))
             .collect();
-        return Err(format!("no node answers:\n  {}", errors.join("\n  ")).into());
+        return Err(format!("no node is reachable:\n  {}", errors.join("\n  ")).into());
     };
     let name_of = |address: &Address| {
         let member = best
@@ -45,7 +45,7 @@ pub(super) fn status(target: &Target, output: Output) -> Result {
 
     let mut rows = vec![
         [
-            "MEMBER", "ADDRESS", "STANDING", "ROLE", "APPLIED", "SNAPSHOT", "NOTE",
+            "MEMBER", "ADDRESS", "STATE", "ROLE", "APPLIED", "SNAPSHOT", "NOTE",
         ]
         .map(String::from)
         .to_vec(),
@@ -86,7 +86,7 @@ pub(super) fn status(target: &Target, output: Output) -> Result {
     output.print(&format!("{head}\n{}", table(&rows)), &json);
     leader
         .map(drop)
-        .ok_or_else(|| Reported("no node that answers is the leader".to_owned()).into())
+        .ok_or_else(|| Reported("no reachable node is the leader".to_owned()).into())
 }
 
 fn describe(status: &NodeStatus) -> [String; 5] {
@@ -241,7 +241,7 @@ impl TransferLeader {
 
 #[derive(clap::Args)]
 pub(super) struct Snapshot {
-    /// The nodes [default: all members that answer the leader]
+    /// The nodes [default: all reachable members]
     #[arg(value_name = "NAME")]
     nodes: Vec<NodeName>,
     #[command(flatten)]
@@ -253,7 +253,10 @@ impl Snapshot {
         let mut admin = self.target.admin()?;
         let (_, leader) = admin.leader()?;
         if self.nodes.is_empty() {
-            let answering = leader.members.iter().filter(|it| it.answers == Some(true));
+            let answering = leader
+                .members
+                .iter()
+                .filter(|it| it.reachable == Some(true));
             self.nodes.extend(answering.map(|it| it.member.node()));
         }
         let (mut lines, mut snapshots) = (Vec::new(), Vec::new());
@@ -262,7 +265,7 @@ impl Snapshot {
                 .snapshot(&address_of(&leader, node)?)?
                 .snapshot_index
                 .unwrap_or(0);
-            lines.push(format!("{node} has a snapshot of the slots below {index}"));
+            lines.push(format!("{node} has a snapshot at applied index {index}"));
             snapshots.push(json!({ "node": node, "snapshot_index": index }));
         }
         output.print(&lines.join("\n"), &json!({ "snapshots": snapshots }));
@@ -291,7 +294,7 @@ impl Backup {
     pub(super) fn run(self, output: Output) -> Result {
         let info = self.target.admin()?.back_up(&self.file)?;
         let text = format!(
-            "wrote the state below slot {} to {}; digest {}",
+            "wrote the state at applied index {} to {}; digest {}",
             info.applied_index,
             self.file.display(),
             info.digest

@@ -104,6 +104,10 @@ impl Arguments {
                 )
                 .into());
             }
+            for address in (0..FOUNDERS).map(|index| loopback(self.port + index)) {
+                TcpListener::bind(address)
+                    .map_err(|error| format!("cannot listen on {address}: {error}"))?;
+            }
             let addresses = (0..FOUNDERS).map(|index| free_address(self.port + index, 1));
             let cluster = Cluster::generate(addresses.collect::<Result<Vec<_>>>()?)?;
             for node in cluster.founder_names() {

@@ -101,7 +101,7 @@ impl Restore {
         let (cluster, _) = load_cluster(&self.cluster)?;
         let source = offline::restore(&self.source, Store::default(), &self.dir, &cluster)?;
         let text = format!(
-            "restored cluster {} below slot {} into {}, as r1 of cluster {}",
+            "restored cluster {} at applied index {} into {}, as r1 of cluster {}",
             source.cluster,
             source.applied_index,
             self.dir.display(),

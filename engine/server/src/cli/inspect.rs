@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 use synod_engine::ids::Slot;
-use synod_engine::offline::Gaps;
+use synod_engine::offline::{Gaps, OfflineError};
 use synod_engine::state_machine::StateMachine;
-use synod_host::{ClusterName, MemberName, offline};
+use synod_host::{ClusterName, Manifest, MemberName, offline};
 
 use super::Result;
 use super::output::{Output, Reported, table};
@@ -19,7 +19,7 @@ pub(super) struct Arguments {
     path: Option<PathBuf>,
     #[arg(long, hide = true, conflicts_with = "path")]
     dir: Option<PathBuf>,
-    /// Replay the slots below this one [default: those that the log marks as committed]
+    /// Replay the slots below this one [default: the whole log]
     #[arg(long, value_name = "SLOT")]
     up_to: Option<u64>,
     /// Show the value of this key after the replay (repeatable)
@@ -54,11 +54,13 @@ impl Arguments {
             .into_iter()
             .chain(corrupt)
             .collect();
-        match replica.replay_to(
-            self.up_to.map_or(replica.committed_below(), Slot),
-            Gaps::Refuse,
-        ) {
+        let manifest = Manifest::load(path).and_then(|it| it.check_matches(&replica.config()));
+        problems.extend(manifest.err().map(|error| error.to_string()));
+        let committed = replica.committed_below();
+        match replica.replay_to(self.up_to.map_or(replica.log_end(), Slot), Gaps::Refuse) {
             Err(error) if self.up_to.is_some() => return Err(error.into()),
+            // A replica may have missed an accept that it has not seen committed.
+            Err(OfflineError::Gap(slot)) if slot >= committed => {}
             result => problems.extend(result.err().map(|error| error.to_string())),
         }
         let membership = replica.membership();
@@ -71,6 +73,7 @@ impl Arguments {
             "commit_index": replica.committed_below().0,
             "log_end": replica.log_end().0,
             "applied_index": replica.applied_below().0,
+            "possibly_uncommitted_slots": replica.applied_below().since(committed),
             "epoch": membership.epoch,
             "voters": names(&membership.voters),
             "learners": names(&membership.learners),

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::value_parser;
+use nix::sys::signal::{SigSet, Signal};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::json;
 use synod_engine::drift::DriftBound;
@@ -14,7 +15,7 @@ use synod_engine::node::Node;
 use synod_engine::probe::Probe;
 use synod_engine::time::Span;
 use synod_host::net::{Listener, Tcp, Tls, Transport};
-use synod_host::{Address, Exit, HostBuilder, HostError, HostHandle, Secret};
+use synod_host::{Address, Exit, HostBuilder, HostError, HostHandle, Manifest, Secret, offline};
 
 use super::Result;
 use super::output::Output;
@@ -85,10 +86,10 @@ struct Security {
     /// A file with the password of RESP and native clients
     #[arg(long, env = "SYNOD_KV_PASSWORD_FILE", value_name = "FILE")]
     password_file: Option<PathBuf>,
-    /// Listen on other addresses than loopback without TLS or without a password
+    /// Listen on non-loopback addresses without TLS or without a password
     #[arg(long)]
     insecure: bool,
-    /// The same for --metrics alone, which shows no keys or values
+    /// Serve --metrics on a non-loopback address. The metrics have no keys or values
     #[arg(long)]
     insecure_metrics: bool,
 }
@@ -120,6 +121,8 @@ struct Tuning {
 
 impl Arguments {
     pub(super) fn run(self, probe: impl Probe + Send + 'static, output: Output) -> Result {
+        // There is nothing to reload, and a logout must not stop a node. Threads inherit the mask.
+        SigSet::from(Signal::SIGHUP).thread_block()?;
         if self.exit_with_stdin {
             std::thread::spawn(|| {
                 let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
@@ -141,7 +144,7 @@ impl Arguments {
         let host = builder.start_with(|config, options| {
             Node::with_options(config, options, Store::default(), probe)
         });
-        let host = host.map_err(explain)?;
+        let host = host.map_err(|error| explain(error, &self.dir))?;
         let handle = host.handle().clone();
         let resp_listener = listen(&handle, &transport, &self.resp)?;
         let http_listener = self
@@ -170,7 +173,7 @@ impl Arguments {
             &format!("{member} has started: pid {pid}, address {address}, RESP {resp_address}{http}"),
             &json!({ "member": member, "pid": pid, "address": address, "resp": resp_address, "metrics": http_address }),
         );
-        match host.wait().map_err(explain)? {
+        match host.wait().map_err(|error| explain(error, &self.dir))? {
             Exit::Removed => tracing::info!(
                 "{member} was removed from the cluster; {} can be deleted",
                 self.dir.display()
@@ -209,7 +212,7 @@ impl Security {
         {
             let manifest = builder.manifest();
             tls.insert(Tls::for_node(authority, certificate, key)?)
-                .check_names(manifest.cluster.id, manifest.node)?;
+                .check_certificate(manifest.cluster.id, manifest.node)?;
         }
         let transport = Tcp::new(tls);
         builder.transport = Arc::new(transport.clone());
@@ -314,8 +317,28 @@ fn shut_down_on_signal(host: HostHandle, resp: Arc<RespServer>) -> Result {
 }
 
 /// Adds the operator's next step to a halt.
-fn explain(error: HostError) -> String {
+fn explain(error: HostError, dir: &Path) -> String {
     match error {
+        HostError::Halted {
+            halt: Halt::Foreign | Halt::Reconfigured { .. },
+            ..
+        } => {
+            let stored = offline::open(dir, Store::default())
+                .ok()
+                .map(|replica| replica.config());
+            let mismatch =
+                stored.and_then(|stored| Manifest::load(dir).ok()?.check_matches(&stored).err());
+            mismatch.unwrap_or(error).to_string()
+        }
+        // The engine names its settings as fields, and this program as flags.
+        HostError::Settings(reason) => ["election_min", "election_max", "heartbeat", "lease"]
+            .iter()
+            .fold(reason, |text, name| {
+                text.replace(
+                    &format!("`{name}`"),
+                    &format!("--{}", name.replace('_', "-")),
+                )
+            }),
         HostError::Halted {
             halt: Halt::PromiseLost | Halt::LogDamaged { .. } | Halt::SnapshotLost,
             ..

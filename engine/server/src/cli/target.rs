@@ -58,7 +58,11 @@ pub(super) fn load_cluster(path: &Path) -> Result<(Cluster, Option<Address>)> {
     if !path.is_dir() {
         return Ok((Cluster::load(path)?, None));
     }
-    if path.join(CLUSTER_FILE).exists() {
+    if path
+        .join(CLUSTER_FILE)
+        .try_exists()
+        .map_err(|error| format!("cannot read {}: {error}", path.display()))?
+    {
         return Ok((Cluster::load(&path.join(CLUSTER_FILE))?, None));
     }
     let manifest = Manifest::load(path)?;

@@ -83,6 +83,9 @@ pub(super) fn interpret<'a>(name: &[u8], arguments: &[&'a [u8]]) -> Result<Reque
             Request::Accepted
         }
         (b"CONFIG", &[action, name]) if is(action, "GET") => Request::ConfigGet(name),
+        (b"CLIENT" | b"CONFIG", [action, ..]) => {
+            return Err(format!("ERR unknown subcommand '{}'", shown(action)));
+        }
         (b"POST" | b"HOST:", _) => Request::Http,
         (
             b"GET" | b"SET" | b"DEL" | b"EXISTS" | b"APPEND" | b"INCR" | b"DECR" | b"INCRBY"

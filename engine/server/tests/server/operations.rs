@@ -43,14 +43,18 @@ fn a_cluster_is_repaired_changed_backed_up_and_restored() {
     assert_eq!(resp(&servers[2].report, "SET colour red"), "+OK");
     assert_eq!(resp(&servers[2].report, "INCR later"), ":1");
     assert_fails(dir, "inspect r2", "in use by another process");
+    signal(&servers[1].report["pid"], Signal::HUP);
+    assert_eq!(resp(&servers[1].report, "GET later"), "$1 1");
     signal(&servers[1].report["pid"], Signal::TERM);
     assert!(servers[1].process.wait().unwrap().success());
     servers.clear();
 
-    let stored = run(dir, "inspect r2");
     let at =
         |slot: &serde_json::Value| run(dir, &format!("inspect r2 --get colour --up-to {slot}"));
-    assert_eq!(at(&stored["log_end"])["values"]["colour"], "red");
+    assert_eq!(
+        run(dir, "inspect r2 --get colour")["values"]["colour"],
+        "red"
+    );
     assert_eq!(at(&backup["applied_index"])["digest"], backup["digest"]);
     assert_eq!(run(dir, "inspect first.backup")["keys"], 51);
 
@@ -98,5 +102,14 @@ fn inspect_reports_each_kind_of_corrupt_file_and_changes_nothing() {
         assert_fails(dir, "inspect r1", "corrupt");
         assert!(fs::read(&path).unwrap() == corrupt);
         fs::write(&path, intact).unwrap();
+    }
+    let manifest = fs::read_to_string(dir.join("r1/host.toml")).unwrap();
+    fs::write(
+        dir.join("r1/host.toml"),
+        manifest.replace("\"r1\"", "\"r2\""),
+    )
+    .unwrap();
+    for command in ["inspect r1", "start --dir r1"] {
+        assert_fails(dir, command, "the files belong to r1");
     }
 }
