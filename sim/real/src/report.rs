@@ -201,7 +201,7 @@ impl Display for Report {
         if !faults.is_empty() {
             writeln!(
                 f,
-                "  injected   {faults}; {kills} processes killed, all at once {outages} times"
+                "  injected   {faults}; killed processes {kills}, total outages {outages}"
             )?;
         }
         for (what, count) in &self.left_out {

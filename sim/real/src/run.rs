@@ -185,11 +185,15 @@ fn start_servers(faults: &mut Faults<'_>, folder: &Path) -> Result {
     let started = Instant::now();
     while lock(&faults.view).statuses.len() < usize::from(faults.plan.cluster.replicas) {
         faults.tick()?;
-        if let Some(halt) = lock(&faults.machines)
+        if let Some(machine) = lock(&faults.machines)
             .iter()
-            .find_map(|machine| machine.halts.first())
+            .find(|machine| machine.has_exited)
         {
-            return Err(format!("a server did not start: {halt}").into());
+            let reason = machine
+                .halts
+                .first()
+                .map_or("it exited with status 0", String::as_str);
+            return Err(format!("a server did not start: {reason}").into());
         }
         if started.elapsed() > PATIENCE {
             return Err(format!(

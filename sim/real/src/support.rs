@@ -6,7 +6,7 @@ use synod_scenario::plan::{Clock, Plan};
 /// Returns why the runner cannot inject `fault`, if it cannot.
 pub fn obstacle(fault: &Fault) -> Option<&'static str> {
     if fault.trigger().is_some() {
-        return Some("a trigger needs the engine's outputs one by one");
+        return Some("the runner cannot stop a process at a chosen message or disk operation");
     }
     if fault.any_target(is_hidden_role) {
         return Some("its role needs the engine's messages or files");
