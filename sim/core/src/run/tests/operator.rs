@@ -56,6 +56,19 @@ fn voter_is_removed_before_the_wipe_only_if_its_disk_is_needed() {
 }
 
 #[test]
+fn spare_that_a_refused_change_names_is_still_replaced() {
+    let steps = "at = '300ms'; partition.groups = [['r1', 'r2', 'r3'], ['r4']]
+        raise-version = 2
+        after = '500ms'; reconfigure.voters = 'r4'
+        after = '100ms'; replace = 'r4'
+        after = '2s'; reconfigure.voters = 'all'
+        heal = 'network'
+        expect.voters = 'all'";
+    let cluster = "replicas = 4\nvoters = ['r1', 'r2', 'r3']";
+    assert_eq!(effects(cluster, steps, ["replace"]), [1]);
+}
+
+#[test]
 fn replacing_all_voters_at_once_keeps_the_data() {
     let steps = "invoke = { client = 'c9', op = 'put', key = 'x', value = '1', expect = 'ok' }
         replace = 'all'

@@ -103,7 +103,9 @@ impl DynSimulation<'_> {
         let log = &self.operator.log;
         let member = |node: &Node| match log.disk(*node) {
             DiskIdentity::Of(member) if log.latest().contains(member) => Some(member),
-            DiskIdentity::Of(member) if !self.operator.awaits_replacement(*node) => Some(member),
+            // An open request may block the wipe of a spare. Only a new epoch ends that request, so
+            // the spare joins with its present disk, and is replaced afterwards.
+            DiskIdentity::Of(member) if !self.needs_new_disk(*node) => Some(member),
             DiskIdentity::Of(_) | DiskIdentity::Pending | DiskIdentity::Void => None,
         };
         let members = |nodes: &[Node]| nodes.iter().map(member).collect::<Option<Vec<_>>>();
