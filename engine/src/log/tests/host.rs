@@ -235,12 +235,19 @@ impl<P: Probe> Host<P> {
         (self.saved, self.saving) = (below, below);
         // Segments that the snapshot covers may have been removed.
         let whole = [&self.base[..], &self.appended].concat();
-        let start = usize::try_from(below.0).expect("the slot is small");
+        let index = |number: u64| usize::try_from(number).expect("the log is short");
+        let durable = self.base.len() + index(self.acked);
         let records = recovered.records.iter();
         let behind: Vec<_> = records.filter(|record| slot_of(record) >= below).collect();
+        // A segment is needed only for its accepts and learned values, so the commit records before
+        // the first such value may be gone.
+        let first = behind.first().map_or(durable, |it| index(slot_of(it).0));
+        let skipped = whole.iter().take(first).skip(index(below.0));
+        let skipped = skipped.take_while(|it| matches!(it, Record::ChosenBelow { .. }));
+        let start = index(below.0) + skipped.count();
         let end = start + behind.len();
         assert!(
-            end as u64 >= self.base.len() as u64 + self.acked,
+            end >= durable,
             "{} records were durable, but {end} of {} were recovered",
             self.acked,
             whole.len()
