@@ -11,7 +11,7 @@ use crate::machines::{Upstream, lock};
 
 const INTERVAL: Duration = Duration::from_millis(30);
 
-/// What the nodes have reported.
+/// The status reports of the nodes.
 #[derive(Default)]
 pub struct View {
     /// The status of each node that answered the last poll.

@@ -27,7 +27,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// The writes that each client must complete after the heal, as in the simulator.
 const FINAL_WRITES: u32 = 5;
 
-/// What happened in a real run.
+/// The outcome of a real run.
 pub struct RealRun {
     /// The history as JSON lines, and the time of each of its events.
     pub history: (String, Vec<Duration>),

@@ -253,7 +253,7 @@ impl Admin {
         Ok(self.leader()?.1)
     }
 
-    /// Sends a request, and returns what `accept` makes of a reply that is not a refusal.
+    /// Sends a request, and converts the reply with `accept` unless it is a refusal.
     fn attempt<T>(
         &self,
         address: &Address,
