@@ -692,7 +692,9 @@ mod injected;
 mod open;
 mod repair;
 mod snapshots;
+#[path = "file_log/space.rs"]
 mod space;
+#[path = "file_log/space_state.rs"]
 mod space_state;
 
 #[cfg(test)]
