@@ -8,6 +8,7 @@
 //! The crate `synod-host` is a host for real files and TCP.
 
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, OpId};
+use synod_port::memory::MemoryOp;
 
 use crate::codec::Malformed;
 use crate::ids::{ClientAddr, NodeId, Slot};
@@ -212,6 +213,19 @@ pub trait Sink {
     /// Receives a change of the node's state, after the outputs of the step that caused it.
     fn notify(&mut self, notification: Notification) {
         drop(notification);
+    }
+
+    /// Whether the host implements [`memory`](Self::memory). If it does not, which is the default, a
+    /// node whose log is on [persistent memory](crate::log::ring) halts with [`Halt::Foreign`].
+    #[inline]
+    fn supports_memory(&self) -> bool {
+        false
+    }
+
+    /// Receives a store or a flush. The host performs it before any later fence; see
+    /// [`synod_port::memory`].
+    fn memory(&mut self, op: MemoryOp) {
+        drop(op);
     }
 }
 

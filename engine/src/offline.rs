@@ -207,7 +207,8 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
         self.member
     }
 
-    /// Returns the corrupt snapshots and copies of the promise. A node can boot without them, unless
+    /// Returns the corrupt snapshots and copies of the promise, and a ring with corruption in a
+    /// redundant part. A node can boot despite them, unless
     /// there is [`damage`](Self::damage) too.
     #[must_use]
     pub fn corrupt_copies(&self) -> &[FileName] {

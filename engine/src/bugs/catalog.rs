@@ -1003,4 +1003,41 @@ bugs! {
         "corruption-handling", "panic", "easy",
         "A restarted replica panics if the leader's commit index is beyond the end of its log.",
         "etcd #10166; Iggy PR#3092";
+    PmemNoFenceBeforeSwitch = "pmem-no-fence-before-switch",
+        "persistent-memory", "durability-loss", "medium",
+        "The switch is stored without waiting for a fence after the batch that it commits.",
+        "Liu et al., PMTest, ASPLOS '19 (missing ordering); synthetic form";
+    PmemUnalignedSwitch = "pmem-unaligned-switch",
+        "persistent-memory", "durability-loss", "medium",
+        "The switch straddles two 8-byte words, so a power loss can tear it.",
+        "synthetic (failure atomicity ends at an aligned word)";
+    PmemStaleLapAccepted = "pmem-stale-lap-accepted",
+        "persistent-memory", "durability-loss", "medium",
+        "Recovery continues past the ring's end while checksums are valid, and so replays batches \
+         of an earlier lap.",
+        "synthetic (reused log space)";
+    PmemNoPayloadChecksum = "pmem-no-payload-checksum",
+        "persistent-memory", "safety-agreement", "medium",
+        "Recovery verifies the position and length of a batch, but not its records.",
+        "Ganesan et al., FAST '17 (corruption propagation); synthetic form";
+    PmemFlushOneLineShort = "pmem-flush-one-line-short",
+        "persistent-memory", "durability-loss", "medium",
+        "The flush of a batch of several cache lines omits the last line.",
+        "Liu et al., PMTest, ASPLOS '19 (missing write-back); synthetic form";
+    PmemAckBeforeSwitchFence = "pmem-ack-before-switch-fence",
+        "persistent-memory", "durability-loss", "easy",
+        "A batch is acknowledged when its switch is stored, before the fence after the switch.",
+        "synthetic (visible but not durable)";
+    PmemHeaderOverwrittenInPlace = "pmem-header-overwritten-in-place",
+        "persistent-memory", "durability-loss", "medium",
+        "A new header is stored over the active one instead of into the other slot.",
+        "synthetic (torn multi-word update)";
+    PmemBootTrustsUnfencedSwitch = "pmem-boot-trusts-unfenced-switch",
+        "persistent-memory", "durability-loss", "hard",
+        "A boot does not fence the switch that it has read before it overwrites the other header.",
+        "Liu et al., XFDetector, ASPLOS '20 (cross-failure race); synthetic form";
+    PmemCorruptionTakenForTornTail = "pmem-corruption-taken-for-torn-tail",
+        "persistent-memory", "durability-loss", "medium",
+        "Recovery ends the log at a corrupt batch, although the switch shows that it was committed.",
+        "Alagappan et al., FAST '18 (truncation); synthetic form";
 }

@@ -2,6 +2,7 @@
 //! obsolete files.
 
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
+use synod_port::memory::MemoryOp;
 
 use crate::io::{Output, Sink};
 use crate::log::backoff::Backoff;
@@ -49,6 +50,16 @@ impl<'a> Disk<'a> {
             what: operation,
         });
         op
+    }
+
+    /// Whether the host performs [`memory`](Self::memory) operations.
+    pub(crate) fn supports_memory(&self) -> bool {
+        self.out.supports_memory()
+    }
+
+    /// Requests a store or a flush, which has no completion.
+    pub(crate) fn memory(&mut self, operation: MemoryOp) {
+        self.out.memory(operation);
     }
 
     /// Removes an obsolete file, retrying until it is gone.
@@ -142,6 +153,12 @@ impl Script {
     /// Returns the operation with index `step`.
     pub(crate) fn operation(&self, step: usize) -> &DiskOp {
         &self.ops[step]
+    }
+
+    /// Continues a failed script with step `step`, which must exist.
+    pub(crate) fn resume_at(&mut self, step: usize, disk: &mut Disk<'_>) {
+        self.at = step;
+        self.op = Some(disk.submit(self.ops[step].clone()));
     }
 
     /// Handles a completion. Returns `None` if `op` does not belong to this script. Removing a file

@@ -1,8 +1,10 @@
-//! An in-memory disk for tests. A power loss may drop any unsynced sector or name operation.
+//! An in-memory disk for tests. A power loss may drop any unsynced sector or name operation, and
+//! any word of a mapped file that was not flushed and fenced.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
+use synod_port::memory::MemoryOp;
 
 use crate::config::SECTOR;
 
@@ -34,6 +36,10 @@ struct File {
     /// The sectors that a failed fsync dropped. They read back as new, but are not durable, and no
     /// later fsync writes them.
     dropped: BTreeSet<usize>,
+    /// Set once the file is mapped: the words that were stored and not flushed since.
+    stored: Option<BTreeSet<usize>>,
+    /// The words that the next fence makes durable.
+    flushed: BTreeSet<usize>,
 }
 
 #[derive(Clone, Debug)]
@@ -59,6 +65,10 @@ pub(crate) struct FakeDisk {
     pub fail_write: bool,
     /// Whether creating and writing files fails with `NoSpace`.
     pub full: bool,
+    /// The number of fences so far.
+    pub fences: u64,
+    /// The bytes of all stores so far.
+    pub stored_bytes: u64,
 }
 
 impl FakeDisk {
@@ -144,6 +154,17 @@ impl FakeDisk {
                 self.pending.push(NameOp::Unlink(*file));
                 Ok(DiskOk::Done)
             }
+            DiskOp::Sync(file) if self.file(*file)?.stored.is_some() => {
+                self.fences += 1;
+                let fail = std::mem::take(&mut self.fail_sync);
+                let file = self.file(*file)?;
+                let flushed = std::mem::take(&mut file.flushed);
+                if fail {
+                    return Err(DiskError::Io);
+                }
+                flushed.into_iter().for_each(|word| file.persist_word(word));
+                Ok(DiskOk::Done)
+            }
             DiskOp::Sync(file) => {
                 let fail = std::mem::take(&mut self.fail_sync);
                 let file = self.file(*file)?;
@@ -164,6 +185,31 @@ impl FakeDisk {
                 pending.into_iter().for_each(|op| self.persist_name(op));
                 Ok(DiskOk::Done)
             }
+        }
+    }
+
+    /// Performs a store or a flush.
+    pub(crate) fn run_memory_op(&mut self, op: &MemoryOp) {
+        match op {
+            MemoryOp::Store { file, offset, data } => {
+                self.stored_bytes += data.len() as u64;
+                let (file, start) = (self.file(*file).expect("the file exists"), *offset as usize);
+                file.visible[start..start + data.len()].copy_from_slice(data);
+                let words = start / 8..(start + data.len()).div_ceil(8);
+                file.stored.get_or_insert_default().extend(words);
+            }
+            MemoryOp::Flush {
+                file,
+                offset,
+                length,
+            } => {
+                let file = self.file(*file).expect("the file exists");
+                let words = *offset as usize / 64 * 8..(offset + length).div_ceil(64) as usize * 8;
+                let stored = file.stored.get_or_insert_default();
+                file.flushed
+                    .extend(words.filter(|word| stored.remove(word)));
+            }
+            _ => panic!("unknown operation {op:?}"),
         }
     }
 
@@ -201,7 +247,16 @@ impl FakeDisk {
                     file.persist(sector);
                 }
             }
+            if file.stored.take().is_some() {
+                for word in 0..file.visible.len() / 8 {
+                    if file.visible[8 * word..][..8] != file.durable[8 * word..][..8] && dice.flip()
+                    {
+                        file.persist_word(word);
+                    }
+                }
+            }
             file.visible = file.durable.clone();
+            file.flushed.clear();
             file.dirty.clear();
             file.dropped.clear();
         }
@@ -271,6 +326,10 @@ impl File {
                 self.durable[end.min(sector * SECTOR)..end].fill(0);
             }
         }
+    }
+
+    fn persist_word(&mut self, word: usize) {
+        self.durable[8 * word..][..8].copy_from_slice(&self.visible[8 * word..][..8]);
     }
 
     /// Makes a sector durable.

@@ -1,7 +1,8 @@
 //! Durable storage: the log, the promise and snapshots.
 //!
 //! This page specifies the on-disk format and recovery. The format is version 4. Versions 2 and 3
-//! are still read.
+//! are still read. A node may keep its log and its promise in a [`ring`] on persistent memory
+//! instead of in files; its snapshots are the same.
 //!
 //! # Conventions
 //!
@@ -250,13 +251,18 @@
 
 mod backoff;
 pub(crate) mod disk;
+mod file_log;
 mod founder_disks;
 pub(crate) mod identity;
+mod interface;
+mod medium;
 mod partial_snapshot;
 pub(crate) mod promise;
 pub(crate) mod recovery;
 mod replay;
 mod reserve;
+pub mod ring;
+mod salvaged_records;
 pub(crate) mod scrub;
 pub(crate) mod scrub_target;
 pub(crate) mod sector;
@@ -266,6 +272,8 @@ pub(crate) mod snapshot_files;
 mod snapshot_reader;
 pub(crate) mod store;
 mod writer;
+
+pub use medium::{LogMedium, RingSize, RingSizeError};
 
 #[cfg(test)]
 pub(crate) mod fake_disk;

@@ -94,7 +94,13 @@ impl PromiseCopy {
         if &bytes[4..8] != sector::PROMISE_MAGIC {
             return sector::has_unknown_magic(bytes).then_some(Err(UnknownFormat));
         }
-        let copy = Self {
+        let copy = Self::fields_of(bytes);
+        (copy.generation == generation).then_some(Ok(copy))
+    }
+
+    /// Decodes the fields of a verified sector.
+    pub(crate) fn fields_of(bytes: &[u8]) -> Self {
+        Self {
             identity: Identity::read(bytes),
             founders: FounderDisks::read(bytes),
             lease: Span(u64_at(bytes, 504)),
@@ -109,8 +115,7 @@ impl PromiseCopy {
                 group: u64_at(bytes, 8),
                 segment: u64_at(bytes, 72),
             },
-        };
-        (copy.generation == generation).then_some(Ok(copy))
+        }
     }
 }
 

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 
+use self::ring_reads::{RingFile, RingRange};
 use crate::bugs::Bug;
 use crate::config::SECTOR;
 use crate::contract;
@@ -21,6 +22,7 @@ use crate::log::partial_snapshot;
 use crate::log::promise::{PromiseCopy, generation_in};
 use crate::log::replay::{REPAIR_GROUP_GAP, Replayed, undecodable_record};
 use crate::log::reserve;
+use crate::log::ring::{self, RecoveredRing};
 use crate::log::segment::{SegmentHeader, log_name, number_in, numbered_name};
 use crate::log::snapshot_file::{READ_BYTES, ScanError, SnapshotFile, SnapshotScan};
 use crate::log::snapshot_files;
@@ -50,6 +52,8 @@ pub(crate) struct RecoveredFiles {
     /// All promise files.
     pub promise_files: Vec<FileName>,
     pub log: Replayed,
+    /// Set if the log is a ring. `log` then has only the records, and whether the tail was torn.
+    pub ring: Option<Box<RecoveredRing>>,
     /// The intact snapshots, oldest first.
     pub snapshots: Vec<SnapshotFile>,
     /// Segments of unfinished boots and repairs. They can be removed once all names are durable.
@@ -87,10 +91,11 @@ impl RecoveredFiles {
 
     /// Whether the directory must be synced before this boot writes or removes anything. The
     /// superseded files are obsolete only because other files exist, and a repair is complete only
-    /// because its snapshot exists, so those names must be durable.
+    /// because its snapshot exists, so those names must be durable. A boot continues in the ring
+    /// that it finds, so the same holds for that name.
     pub(crate) fn needs_durable_names(&self) -> bool {
         let is_new_log = self.log.synced >= self.promise.synced.group + REPAIR_GROUP_GAP;
-        is_new_log || !self.superseded_segments.is_empty()
+        is_new_log || self.ring.is_some() || !self.superseded_segments.is_empty()
     }
 }
 
@@ -106,6 +111,7 @@ pub(crate) struct Recovery {
     failed: Vec<ReadJob>,
     backoff: Backoff,
     segments: BTreeMap<u64, Bytes>,
+    rings: BTreeMap<u64, RingFile>,
     snapshots: BTreeMap<u64, SnapshotFile>,
     /// The snapshots that are not fully read.
     scans: BTreeMap<u64, SnapshotScan>,
@@ -115,7 +121,7 @@ pub(crate) struct Recovery {
     wants_state: bool,
     /// Snapshots that are corrupt, or that are unreadable and treated as corrupt.
     corrupt_snapshots: Vec<FileName>,
-    /// Segments and snapshots that could not be read.
+    /// The segments, snapshots and parts of rings that could not be read.
     unread: Vec<ReadTarget>,
     /// A running test of whether the disk works. An outage of the whole disk must not count as
     /// corruption, which would force a repair. The test includes an fsync, because a cache can
@@ -153,6 +159,9 @@ enum ReadTarget {
     /// Reads a snapshot: its number and the byte offset.
     Snapshot(u64, u64),
     Promise(FileName),
+    /// Queries the length of the ring with this number.
+    RingLength(u64),
+    Ring(RingRange),
 }
 
 impl ReadTarget {
@@ -175,6 +184,7 @@ impl Recovery {
             failed: Vec::new(),
             backoff: Backoff::default(),
             segments: BTreeMap::new(),
+            rings: BTreeMap::new(),
             snapshots: BTreeMap::new(),
             scans: BTreeMap::new(),
             loading: None,
@@ -315,7 +325,7 @@ impl Recovery {
         self.backoff.start(now);
     }
 
-    /// Tests the disk: reads the promise copies that were readable, then writes and syncs a
+    /// Tests the disk: reads the promise copies that were readable or lists the directory, then writes and syncs a
     /// temporary file.
     fn test_disk(&mut self, disk: &mut Disk<'_>) {
         let file = numbered_name("tmp-", self.number);
@@ -334,7 +344,9 @@ impl Recovery {
             DiskOp::Sync(file),
             DiskOp::Remove(file),
         ];
-        self.disk_test = Some(Script::start(readable.chain(ops).collect(), disk));
+        let listing = (!self.rings.is_empty()).then_some(DiskOp::List);
+        let ops = readable.chain(listing).chain(ops);
+        self.disk_test = Some(Script::start(ops.collect(), disk));
     }
 
     /// Retries the failed reads if their backoff has expired.
@@ -353,16 +365,22 @@ impl Recovery {
         self.backoff.until()
     }
 
-    /// Returns the first intact record that this version cannot decode, in the segments read so
+    /// Returns the first intact record that this version cannot decode, in the log as read so
     /// far.
     pub(crate) fn unsupported(&self) -> Option<Unsupported> {
         let mut segments = self.segments.iter();
-        segments.find_map(|(number, bytes)| undecodable_record(*number, bytes))
+        let in_ring =
+            |(number, file): (&u64, &RingFile)| ring::undecodable_record(*number, &file.image);
+        segments
+            .find_map(|(number, bytes)| undecodable_record(*number, bytes))
+            .or_else(|| self.rings.iter().find_map(in_ring))
     }
 
-    /// Returns the bytes of the segments read so far.
+    /// Returns the bytes of the log as read so far.
     pub(crate) fn accounted_bytes(&self) -> u64 {
-        self.segments.values().map(|bytes| bytes.len() as u64).sum()
+        let rings = self.rings.values().map(|file| file.image.len());
+        let segments = self.segments.values().map(|bytes| bytes.len());
+        segments.chain(rings).sum::<usize>() as u64
     }
 
     fn submit(&mut self, disk: &mut Disk<'_>) {
@@ -388,6 +406,8 @@ impl Recovery {
                     offset: 0,
                     length: SECTOR as u32 + 1,
                 },
+                ReadTarget::RingLength(number) => DiskOp::Length(ring::file_name(number)),
+                ReadTarget::Ring(range) => range.read(),
             });
             self.running.push((op, job));
         }
@@ -401,6 +421,7 @@ impl Recovery {
     fn on_read_failed(&mut self, now: Now, job: ReadJob) -> Result<(), Halt> {
         let attempts = job.attempts + 1;
         match job.target {
+            ReadTarget::Ring(range) if self.split_ring_read(range) => Ok(()),
             _ if attempts < ATTEMPTS && self.rereading.is_none() => {
                 self.failed.push(ReadJob { attempts, ..job });
                 if self.backoff.until().is_none() {
@@ -414,7 +435,10 @@ impl Recovery {
                 Ok(())
             }
             // Another snapshot may suffice, and the segment may no longer be needed.
-            ReadTarget::Snapshot(..) | ReadTarget::Segment(..) => {
+            ReadTarget::Snapshot(..)
+            | ReadTarget::Segment(..)
+            | ReadTarget::RingLength(_)
+            | ReadTarget::Ring(_) => {
                 self.unread.push(job.target);
                 Ok(())
             }
@@ -460,6 +484,14 @@ impl Recovery {
                     None => Ok(()),
                 }
             }
+            (ReadTarget::RingLength(number), DiskOk::Length(length)) => {
+                self.on_ring_length(number, length);
+                Ok(())
+            }
+            (ReadTarget::Ring(range), DiskOk::Data(bytes)) => {
+                self.on_ring_read(range, &bytes);
+                Ok(())
+            }
             _ => Err(Halt::Unreadable),
         }
     }
@@ -498,9 +530,12 @@ impl Recovery {
     }
 
     fn on_listed(&mut self, file: FileName, disk: &mut Disk<'_>) {
-        if let Some(number) =
-            number_in(file, "tmp-").or_else(|| number_in(file, snapshot_files::TEMPORARY_PREFIX))
-        {
+        let temporary = [
+            "tmp-",
+            snapshot_files::TEMPORARY_PREFIX,
+            ring::TEMPORARY_PREFIX,
+        ];
+        if let Some(number) = temporary.iter().find_map(|prefix| number_in(file, prefix)) {
             self.number = self.number.max(number + 1);
             disk.remove(file);
         } else if let Some(number) = number_in(file, partial_snapshot::PREFIX) {
@@ -518,6 +553,10 @@ impl Recovery {
             self.number = self.number.max(number + 1);
             self.waiting
                 .push_back(ReadTarget::Segment(number, self.segment_bytes).job());
+        } else if let Some(number) = number_in(file, ring::PREFIX) {
+            self.number = self.number.max(number + 1);
+            self.rings.insert(number, RingFile::default());
+            self.waiting.push_back(ReadTarget::RingLength(number).job());
         } else if let Some(slot) = number_in(file, HALT_PREFIX) {
             self.halted_at = Some(Slot(slot));
         } else if let Some(generation) = generation_in(file) {
@@ -554,4 +593,6 @@ const fn bytes_of(sectors: u32) -> u32 {
 }
 
 mod evaluate;
+mod evaluate_ring;
 mod injected;
+mod ring_reads;

@@ -20,7 +20,7 @@ use crate::probe::Probe;
 use crate::time::{Mono, Span};
 
 /// A file is corrupt after this many consecutive reads of one chunk were invalid or failed.
-const ATTEMPTS: u32 = 5;
+pub(crate) const ATTEMPTS: u32 = 5;
 
 /// Verifies the files one at a time, in endless rounds.
 #[derive(Clone, Debug)]

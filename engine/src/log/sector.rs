@@ -96,6 +96,8 @@ pub(crate) const PROMISE_MAGIC: &[u8; 4] = b"SPR2";
 pub(crate) const SNAPSHOT_MAGIC: &[u8; 4] = b"SSN1";
 /// The magic number of a partly received snapshot.
 pub(crate) const PARTIAL_SNAPSHOT_MAGIC: &[u8; 4] = b"SPT1";
+/// The magic number of a ring's header.
+pub(crate) const RING_MAGIC: &[u8; 4] = b"SRG1";
 
 /// Whether an intact header has a magic number that this version does not know.
 ///
@@ -106,6 +108,7 @@ pub(crate) fn has_unknown_magic(header: &[u8]) -> bool {
         PROMISE_MAGIC,
         SNAPSHOT_MAGIC,
         PARTIAL_SNAPSHOT_MAGIC,
+        RING_MAGIC,
     ];
     let mut known = known.iter().chain(&OLDER_SEGMENT_MAGICS);
     !known.any(|magic| header[4..8] == **magic)

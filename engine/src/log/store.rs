@@ -1,17 +1,14 @@
 //! [`Store`], the node's single interface to its files.
 //!
 //! A boot first reads the files with [`Recovery`]. The store then routes requests and disk
-//! completions to the components that write the log ([`LogWriter`]), the promise ([`PromiseWriter`]),
-//! snapshots ([`SnapshotFiles`]), a partly received snapshot ([`PartialSnapshot`]) and the space reserve
-//! ([`Reserve`]), and to the [`Scrubber`]. The parent module specifies the formats.
+//! completions to the [`Log`], the components that write snapshots ([`SnapshotFiles`]) and a partly
+//! received snapshot ([`PartialSnapshot`]), and the [`Scrubber`]. The parent module specifies the
+//! formats.
 
 use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 
 use self::open::OpenStore;
 use self::repair::Repair;
-use self::space_state::Space;
-pub(crate) use self::space_state::{Compaction, SpaceLevel};
-use crate::bugs::Bug;
 use crate::config::Config;
 use crate::contract;
 use crate::effects::LogRewrite;
@@ -19,19 +16,19 @@ use crate::ids::{Ballot, DiskTag, Incarnation, Lsn, NodeId, Slot};
 use crate::io::{Halt, Unsupported};
 use crate::log::backoff::{Backoff, MAX_DELAY};
 use crate::log::disk::{Disk, DiskResult};
+use crate::log::file_log::FileLog;
 use crate::log::founder_disks::FounderDisks;
 use crate::log::identity::Identity;
+use crate::log::interface::{AnyLog, Log};
+use crate::log::medium::LogMedium;
 use crate::log::partial_snapshot::{self, PartialSnapshot};
-use crate::log::promise::{
-    CopyId, DurablePromise, PromiseCopy, PromiseWriter, SyncedEnd, copy_name,
-};
+use crate::log::promise::{CopyId, PromiseCopy, SyncedEnd, copy_name};
 use crate::log::recovery::{RecoveredFiles, Recovery};
-use crate::log::reserve::Reserve;
+use crate::log::ring::{self, RingLog};
 use crate::log::scrub::Scrubber;
-use crate::log::segment::{GroupAlignment, number_in, numbered_name, segment_sectors};
+use crate::log::segment::{number_in, numbered_name, segment_sectors};
 use crate::log::snapshot_files::SnapshotFiles;
 use crate::log::snapshot_reader::SnapshotReader;
-use crate::log::writer::{LogWriter, WriterStart};
 use crate::probe::Probe;
 use crate::record::Record;
 use crate::recovered::Recovered;
@@ -41,12 +38,7 @@ use crate::time::{Mono, Now, Span, earlier};
 /// Recovers and maintains all files of a node, for one boot.
 #[derive(Clone, Debug)]
 pub(crate) struct Store {
-    identity: Identity,
-    sectors: u32,
-    alignment: GroupAlignment,
-    scrub_interval: Span,
-    scrub_bytes: u32,
-    chunk_bytes: u32,
+    config: Config,
     /// The bytes of a snapshot that the last completion read for the node to load.
     loaded: Option<StateBytes>,
     /// The applied index of a persistent state machine, unless the log does not fit it.
@@ -74,25 +66,39 @@ enum Phase {
         backoff: Backoff,
         found: Box<RecoveredFiles>,
     },
-    /// This boot's first segment and promise pair are being written. The node answers nothing yet.
+    /// The log is being opened. The node answers nothing yet.
     Opening {
         open: OpenStore,
         recovered: Recovered,
         /// The snapshot from which the replica starts.
         snapshot: Option<SnapshotId>,
-        /// Files to remove once the new segment and promise pair are durable.
+        /// Files to remove once the log is open.
         obsolete: Vec<FileName>,
         /// The number of the `part-` file, if there is one.
         part: Option<u64>,
         /// On a full disk, the directory fsync after which the older snapshot can be removed.
         names_sync: Option<OpId>,
-        /// Whether the first segment is durable.
-        is_log_durable: bool,
-        /// Whether the promise pair is durable.
-        is_promise_durable: bool,
     },
     Ready(OpenStore),
     Stopped,
+}
+
+/// Whether the log has room for new commands.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum SpaceLevel {
+    Enough,
+    Low,
+}
+
+/// The part of the replica's state that decides which files can be removed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Compaction {
+    /// The first slot that is not applied.
+    pub applied_below: Slot,
+    /// Whether a snapshot is being serialised or written.
+    pub is_running: bool,
+    /// Whether the replica can take a snapshot on request. It cannot during a repair.
+    pub is_possible: bool,
 }
 
 /// An event that the store reports to the node.
@@ -135,11 +141,15 @@ pub(crate) enum StoreEvent {
 
 /// Returns the initial files of a founder.
 pub(crate) fn format(config: &Config) -> Vec<(FileName, Vec<u8>)> {
-    format_as(config, Incarnation(0))
+    format_as(config, Incarnation(0), LogMedium::Files)
 }
 
-/// Returns the initial files of a node: two copies of the zero promise.
-pub(crate) fn format_as(config: &Config, incarnation: Incarnation) -> Vec<(FileName, Vec<u8>)> {
+/// Returns the initial files of a node: an empty log with the zero promise.
+pub(crate) fn format_as(
+    config: &Config,
+    incarnation: Incarnation,
+    medium: LogMedium,
+) -> Vec<(FileName, Vec<u8>)> {
     let identity = Identity::of(config);
     let copy = PromiseCopy {
         identity,
@@ -151,9 +161,12 @@ pub(crate) fn format_as(config: &Config, incarnation: Incarnation) -> Vec<(FileN
         writes: 1,
         synced: SyncedEnd::default(),
     };
-    [CopyId::A, CopyId::B]
-        .map(|which| (copy_name(which, 0), copy.sector(which).to_vec()))
-        .to_vec()
+    match medium {
+        LogMedium::Files => [CopyId::A, CopyId::B]
+            .map(|which| (copy_name(which, 0), copy.sector(which).to_vec()))
+            .to_vec(),
+        LogMedium::PersistentMemory(size) => vec![ring::format(copy, size)],
+    }
 }
 
 impl Store {
@@ -162,12 +175,7 @@ impl Store {
         let identity = Identity::of(config);
         let sectors = segment_sectors(config);
         Self {
-            identity,
-            sectors,
-            alignment: GroupAlignment::of(config),
-            scrub_interval: config.scrub_interval,
-            scrub_bytes: config.scrub_bytes,
-            chunk_bytes: config.message_bytes,
+            config: config.clone(),
             loaded: None,
             resumes_from: None,
             tag: None,
@@ -202,16 +210,16 @@ impl Store {
 
     /// Lets the next write of the promise record only this boot's lease, because the grants of
     /// earlier boots have ended.
-    pub(crate) const fn forget_earlier_lease(&mut self) {
+    pub(crate) fn forget_earlier_lease(&mut self) {
         if let Phase::Ready(open) = &mut self.phase {
-            open.promises.set_lease(self.lease);
+            open.log.set_lease(self.lease);
         }
     }
 
     /// Returns the disk by which this node knows the founder at `node`.
     pub(crate) fn founder_disk(&self, node: NodeId) -> Option<DiskTag> {
         match &self.phase {
-            Phase::Ready(open) => open.promises.founder_disk(node),
+            Phase::Ready(open) => open.log.founder_disk(node),
             _ => None,
         }
     }
@@ -225,7 +233,7 @@ impl Store {
         probe: &mut P,
     ) {
         if let Phase::Ready(open) = &mut self.phase {
-            open.promises.remember_founder(node, tag, disk, probe);
+            open.log.remember_founder(node, tag, disk, probe);
         }
     }
 
@@ -253,6 +261,10 @@ impl Store {
                     }
                     // A snapshot that is unreadable now must be loaded if it becomes readable.
                     found.reread = found.reread.take().map(|_| Box::new(recovery.clone()));
+                }
+                let needs_memory = result.as_ref().is_ok_and(|found| found.ring.is_some());
+                if needs_memory && !disk.supports_memory() {
+                    result = Err(Halt::Foreign);
                 }
                 match result {
                     Ok(found) if !found.needs_durable_names() => {
@@ -286,8 +298,6 @@ impl Store {
                 open,
                 part,
                 names_sync,
-                is_log_durable,
-                is_promise_durable,
                 obsolete,
                 ..
             } => {
@@ -304,7 +314,9 @@ impl Store {
                     names_sync.get_or_insert_with(|| disk.submit(DiskOp::SyncDir));
                 }
                 if names_sync.take_if(|sync| *sync == op).is_some() && result.is_ok() {
-                    open.keep_newest_snapshot_only(disk);
+                    if let Some(base) = open.snapshots.keep_newest_only(disk) {
+                        open.log.trim(base, disk);
+                    }
                     // The cuts in later segments stay necessary until the new segment is durable.
                     let first = open.snapshots.newest().1.segment;
                     let is_unused = |file: &mut FileName| {
@@ -314,29 +326,14 @@ impl Store {
                         .extract_if(.., is_unused)
                         .for_each(|file| disk.remove(file));
                 }
-                match open.on_disk(now, op, &result, &mut self.loaded, disk, probe)? {
-                    StoreEvent::PromiseDurable(_) => *is_promise_durable = true,
-                    _ => *is_log_durable = true,
-                }
-                let is_ready = *is_log_durable && *is_promise_durable;
-                if probe.flip(Bug::ReadyBeforeLogReopens, is_ready, *is_promise_durable) {
-                    contract!(
-                        probe,
-                        ReadyNeedsDurableSegment,
-                        open.writer.is_idle(),
-                        "the node became ready before the first segment of this boot was durable"
-                    );
+                open.on_disk(now, op, &result, &mut self.loaded, disk, probe);
+                if open.is_log_open {
                     self.become_ready(now, disk)
                 } else {
                     None
                 }
             }
             Phase::Ready(open) => {
-                if result == Err(DiskError::NoSpace) {
-                    // The next `poll` decides whether the log or a snapshot gets the released
-                    // space.
-                    open.writer.pause();
-                }
                 let event = open.on_disk(now, op, &result, &mut self.loaded, disk, probe);
                 if let Some(StoreEvent::Halt(_)) = event {
                     let reread = open.repair.as_mut().and_then(Repair::reread);
@@ -361,13 +358,13 @@ impl Store {
             return None;
         };
         open.finish_repair()
-            .or_else(|| open.manage_space(compaction, disk, probe))
+            .or_else(|| open.log.poll(&mut open.snapshots, compaction, disk, probe))
     }
 
     /// Receives the size of the replica's open slots, in answer to [`StoreEvent::MeasureOpenSlots`].
     pub(crate) fn on_open_bytes(&mut self, bytes: u64) {
         if let Phase::Ready(open) = &mut self.phase {
-            open.plan_rewrite(bytes);
+            open.log.on_open_bytes(bytes, &open.snapshots);
         }
     }
 
@@ -377,10 +374,8 @@ impl Store {
         match &mut self.phase {
             Phase::Reading(recovery) => recovery.on_deadline(now, disk),
             Phase::Opening { open, .. } | Phase::Ready(open) => {
-                open.writer.on_deadline(now, disk, probe);
-                open.promises.on_deadline(now, disk, probe);
+                open.log.on_deadline(now, disk, probe);
                 open.snapshots.on_deadline(now);
-                open.space.reserve.on_deadline(now.mono, disk);
                 open.scrub(now.mono, disk);
                 if let Some(reread) = open.repair.as_mut().and_then(Repair::reread) {
                     reread.on_deadline(now, disk);
@@ -398,8 +393,8 @@ impl Store {
     /// Returns the time at which [`Self::on_deadline`] must next be called.
     #[inline]
     pub(crate) fn deadline(&self) -> Option<Mono> {
-        let [log, promises, snapshots, scrubbing] = self.deadlines();
-        earlier(earlier(log, promises), earlier(snapshots, scrubbing))
+        let [log, snapshots, scrubbing, repair] = self.deadlines();
+        earlier(earlier(log, snapshots), earlier(scrubbing, repair))
     }
 
     #[inline]
@@ -407,13 +402,10 @@ impl Store {
         match &self.phase {
             Phase::Reading(recovery) => [recovery.deadline(), None, None, None],
             Phase::Opening { open, .. } | Phase::Ready(open) => [
-                open.writer.deadline(),
-                open.promises.deadline(),
-                earlier(open.snapshots.deadline(), open.space.reserve.deadline()),
-                earlier(
-                    open.scrubber.deadline(),
-                    open.repair.as_ref().and_then(Repair::deadline),
-                ),
+                open.log.deadline(),
+                open.snapshots.deadline(),
+                open.scrubber.deadline(),
+                open.repair.as_ref().and_then(Repair::deadline),
             ],
             Phase::SyncingDirectory { backoff, .. } => [backoff.until(), None, None, None],
             Phase::Stopped => [None; 4],
@@ -426,7 +418,7 @@ impl Store {
         if !probe.contracts() {
             return;
         }
-        let last = now + Span(MAX_DELAY.0.max(self.scrub_interval.0));
+        let last = now + Span(MAX_DELAY.0.max(self.config.scrub_interval.0));
         let alarms = self.deadlines();
         contract!(
             probe,
@@ -444,15 +436,14 @@ impl Store {
         probe: &mut P,
     ) {
         if let Phase::Ready(open) = &mut self.phase {
-            records.for_each(|record| open.writer.append(record));
-            open.writer.start_next_group(disk, probe);
+            open.log.append(records, disk, probe);
         }
     }
 
     /// Notes that the next records supersede earlier ones. Ignored until recovery has finished.
     pub(crate) fn begin_rewrite(&mut self, rewritten: LogRewrite) {
         if let Phase::Ready(open) = &mut self.phase {
-            open.writer.begin_rewrite(rewritten);
+            open.log.begin_rewrite(rewritten);
         }
     }
 
@@ -467,9 +458,8 @@ impl Store {
         let Phase::Ready(open) = &mut self.phase else {
             return None;
         };
-        open.promises
-            .promise(ballot, open.synced_end(), disk, probe)
-            .map(|DurablePromise(ballot)| StoreEvent::PromiseDurable(ballot))
+        let durable = open.log.promise(ballot, disk, probe);
+        durable.map(StoreEvent::PromiseDurable)
     }
 
     /// Asserts the invariants that hold between steps.
@@ -482,12 +472,7 @@ impl Store {
             }
             Phase::Reading(_) | Phase::SyncingDirectory { .. } | Phase::Stopped => return,
         };
-        open.writer.check_invariants(probe);
-        let begun = open
-            .writer
-            .last_synced_segment_start()
-            .filter(|_| open.repair.is_none());
-        open.promises.check_invariants(begun.unwrap_or(0), probe);
+        open.log.check_invariants(probe);
         open.snapshots.check_invariants(probe);
         contract!(
             probe,
@@ -504,19 +489,10 @@ impl Store {
         let Phase::Ready(open) = &self.phase else {
             return None;
         };
-        let OpenStore {
-            writer,
-            promises: keeper,
-            snapshots: archive,
-            partial_snapshot: fetched,
-            corrupt_files: ruins,
-            space,
-            ..
-        } = open;
-        let files = writer.files().chain(keeper.all_files());
-        let files = files.chain(archive.files()).chain(fetched.file());
-        let files = files.chain(space.reserve.file());
-        Some(files.chain(ruins.iter().copied()).collect())
+        let mut files = open.log.files();
+        files.extend(open.snapshots.files().chain(open.partial_snapshot.file()));
+        files.extend(&open.corrupt_files);
+        Some(files)
     }
 
     /// Returns the record that this version cannot decode, if one stopped recovery.
@@ -526,7 +502,7 @@ impl Store {
 
     /// Whether all requested records and promises are durable.
     pub(crate) fn is_idle(&self) -> bool {
-        matches!(&self.phase, Phase::Ready(open) if open.writer.is_idle() && open.promises.is_idle())
+        matches!(&self.phase, Phase::Ready(open) if open.log.is_idle())
     }
 
     /// Whether a corrupt file awaits a new snapshot, and the replica has been asked to take one.
@@ -547,7 +523,7 @@ impl Store {
             Phase::Opening { open, .. } | Phase::Ready(open) => {
                 let snapshots = open.snapshot_reader.accounted_bytes()
                     + open.partial_snapshot.accounted_bytes();
-                open.writer.accounted_bytes() + snapshots
+                open.log.accounted_bytes() + snapshots
             }
             Phase::SyncingDirectory { .. } | Phase::Stopped => 0,
         }
@@ -567,85 +543,59 @@ impl Store {
         self.open(*found, disk, probe);
     }
 
-    fn open<P: Probe>(&mut self, found: RecoveredFiles, disk: &mut Disk<'_>, probe: &mut P) {
-        let RecoveredFiles {
-            promise: copy,
-            promise_files: promises,
-            log,
-            snapshots,
-            superseded_segments: _,
-            obsolete_files: litter,
-            corrupt_files: ruins,
-            lost,
-            lost_is_chosen,
-            reread,
-            part,
-            reserve,
-            number,
-        } = found;
+    fn open<P: Probe>(&mut self, mut found: RecoveredFiles, disk: &mut Disk<'_>, probe: &mut P) {
+        let (config, copy) = (&self.config, found.promise);
         self.earlier_lease = copy.lease;
         let takes_tag = self.tags_founder || copy.incarnation == Incarnation::NEW_MEMBER;
         let incarnation = copy.incarnation.next_boot(self.tag.filter(|_| takes_tag));
-        let recovered = Recovered {
-            incarnation,
-            promised: copy.promised,
-            snapshot: None,
-            records: log.records,
-            torn: log.torn,
-            lost,
-            lost_is_chosen,
+        let promise = PromiseCopy {
+            incarnation: injected::incarnation_not_kept(incarnation, &copy, probe),
+            founders: self.tag.map_or(FounderDisks::NONE, |_| copy.founders),
+            lease: copy.lease.max(self.lease),
+            ..copy
         };
-        let start = WriterStart {
-            identity: self.identity,
-            sectors: self.sectors,
-            alignment: injected::groups_share_a_block(self.alignment, probe),
-            number,
-            synced: log.synced,
-            cut: log.cut,
-            tail_payload: injected::recovered_tail_not_rewritten(log.tail_payload, probe).into(),
-            // The last boot may have released the reserve, and a full-size segment would take that
-            // room.
-            begins_small: log.segments.len() > 1,
-            segments: log.segments,
-            is_provisional: lost.is_some(),
+        let log = match found.ring.take() {
+            Some(ring) => {
+                AnyLog::Ring(Box::new(RingLog::open(config, *ring, promise, disk, probe)))
+            }
+            None => AnyLog::Files(Box::new(FileLog::open(
+                config, &mut found, promise, disk, probe,
+            ))),
         };
-        let kept = if lost.is_some() { &[] } else { &snapshots[..] };
-        let mut archive = SnapshotFiles::open(self.identity, number, kept);
-        archive.set_salvaged(lost.and(snapshots.last()));
-        let writer = LogWriter::open(start, disk, probe);
-        let old_end = lost.map(|_| copy.synced);
-        let keeper = PromiseWriter::open(
-            PromiseCopy {
-                incarnation: injected::incarnation_not_kept(incarnation, &copy, probe),
-                founders: self.tag.map_or(FounderDisks::NONE, |_| copy.founders),
-                lease: copy.lease.max(self.lease),
-                synced: old_end.unwrap_or_else(|| writer.synced_end()),
-                ..copy
-            },
-            promises,
-            disk,
-            probe,
-        );
+        let (identity, lost, newest) = (Identity::of(config), found.lost, found.snapshots.last());
+        let kept = if lost.is_some() {
+            &[]
+        } else {
+            &found.snapshots[..]
+        };
+        let mut snapshots = SnapshotFiles::open(identity, found.number, kept);
+        snapshots.set_salvaged(lost.and(newest));
+        let reread = found.reread;
         self.phase = Phase::Opening {
             open: OpenStore {
-                writer,
-                promises: keeper,
-                snapshots: archive,
-                snapshot_reader: SnapshotReader::new(self.chunk_bytes),
-                partial_snapshot: PartialSnapshot::new(self.identity, number),
-                scrubber: Scrubber::new(self.scrub_interval, self.scrub_bytes),
+                log,
+                is_log_open: false,
+                snapshots,
+                snapshot_reader: SnapshotReader::new(config.message_bytes),
+                partial_snapshot: PartialSnapshot::new(identity, found.number),
+                scrubber: Scrubber::new(config.scrub_interval, config.scrub_bytes),
                 unreported_corrupt: Vec::new(),
-                corrupt_files: ruins,
-                space: Space::new(Reserve::open(number, reserve)),
-                repair: old_end.map(|old_end| Repair::Provisional { old_end, reread }),
+                corrupt_files: found.corrupt_files,
+                repair: lost.map(|_| Repair::Provisional { reread }),
             },
-            recovered,
-            snapshot: snapshots.last().map(|file| file.id),
-            obsolete: litter,
-            part,
+            recovered: Recovered {
+                incarnation,
+                promised: copy.promised,
+                snapshot: None,
+                records: found.log.records,
+                torn: found.log.torn,
+                lost,
+                lost_is_chosen: found.lost_is_chosen,
+            },
+            snapshot: newest.map(|file| file.id),
+            obsolete: found.obsolete_files,
+            part: found.part,
             names_sync: None,
-            is_log_durable: false,
-            is_promise_durable: false,
         };
     }
 
@@ -692,10 +642,6 @@ mod injected;
 mod open;
 mod repair;
 mod snapshots;
-#[path = "file_log/space.rs"]
-mod space;
-#[path = "file_log/space_state.rs"]
-mod space_state;
 
 #[cfg(test)]
 mod tests {

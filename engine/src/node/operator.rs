@@ -7,7 +7,7 @@ use crate::config::Config;
 use crate::effects::Effects;
 use crate::ids::Incarnation;
 use crate::io::Sink;
-use crate::log::store;
+use crate::log::{LogMedium, store};
 use crate::membership::{
     ChangeError, ChangeProgress, MemberId, Membership, MembershipChange, Standing,
 };
@@ -26,7 +26,19 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// its node with [`with_options`](Self::with_options).
     #[must_use]
     pub fn format_new_member(config: &Config) -> Vec<(FileName, Vec<u8>)> {
-        store::format_as(config, Incarnation::NEW_MEMBER)
+        Self::format_new_member_on(config, LogMedium::Files)
+    }
+
+    /// Like [`format`](Self::format), with the log on `medium`.
+    #[must_use]
+    pub fn format_on(config: &Config, medium: LogMedium) -> Vec<(FileName, Vec<u8>)> {
+        store::format_as(config, Incarnation(0), medium)
+    }
+
+    /// Like [`format_new_member`](Self::format_new_member), with the log on `medium`.
+    #[must_use]
+    pub fn format_new_member_on(config: &Config, medium: LogMedium) -> Vec<(FileName, Vec<u8>)> {
+        store::format_as(config, Incarnation::NEW_MEMBER, medium)
     }
 
     /// Returns this node's identity, or `None` until recovery has finished.

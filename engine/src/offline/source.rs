@@ -9,7 +9,9 @@ use crate::log::disk::{Disk, DiskResult, DiskState};
 use crate::log::identity::Identity;
 use crate::log::promise::{PromiseCopy, generation_in};
 use crate::log::recovery::{RecoveredFiles, Recovery};
-use crate::log::segment::segment_sectors;
+use crate::log::ring;
+use crate::log::ring::layout::{OVERHEAD_BYTES, RingHeader, header_offsets};
+use crate::log::segment::{number_in, segment_sectors};
 use crate::roles::executor::Executor;
 use crate::roles::executor::snapshot_loader::SnapshotLoader;
 use crate::streaming::StreamingStateMachine;
@@ -59,6 +61,11 @@ pub(super) fn read<M: StreamingStateMachine>(
         unsupported.map_or(OfflineError::Source(halt), OfflineError::Unsupported)
     })?;
     corrupt.extend(recovery.corrupt_snapshots());
+    let ring = found
+        .ring
+        .as_ref()
+        .filter(|it| !it.is_usable && found.lost.is_none());
+    corrupt.extend(ring.map(|ring| ring.state.file()));
     if found.snapshots.is_empty() {
         return Ok((found, empty, corrupt));
     }
@@ -76,6 +83,15 @@ fn read_promises(
         Err(DiskError::NotFound) => return Err(OfflineError::NotADataDirectory),
         _ => return Err(OfflineError::Source(Halt::Unreadable)),
     };
+    let rings = names
+        .iter()
+        .filter_map(|file| number_in(*file, ring::PREFIX));
+    if let Some(newest) = rings.max() {
+        return Ok((
+            read_ring_header(source, ring::file_name(newest))?,
+            Vec::new(),
+        ));
+    }
     let mut error = OfflineError::NotADataDirectory;
     let (mut identity, mut corrupt) = (None, Vec::new());
     for file in names
@@ -106,4 +122,37 @@ fn read_promises(
         }
     }
     Ok((identity.ok_or(error)?, corrupt))
+}
+
+/// Returns the identity in any intact header of a ring. Recovery later finds the active one.
+fn read_ring_header(
+    source: &mut impl FnMut(DiskOp) -> DiskResult,
+    file: FileName,
+) -> Result<Identity, OfflineError> {
+    let Ok(DiskOk::Length(length)) = source(DiskOp::Length(file)) else {
+        return Err(OfflineError::Source(Halt::Unreadable));
+    };
+    let capacity = length.saturating_sub(OVERHEAD_BYTES);
+    let mut halt = Halt::PromiseLost;
+    for offset in [0, 1]
+        .into_iter()
+        .flat_map(|slot| header_offsets(capacity, slot))
+    {
+        let length = SECTOR as u32;
+        match source(DiskOp::Read {
+            file,
+            offset,
+            length,
+        }) {
+            Ok(DiskOk::Data(bytes)) => {
+                match RingHeader::decode(&bytes).map(|it| it.map(|it| it.promise.identity)) {
+                    Some(Ok(it)) if it.semantics_version == SEMANTICS_VERSION => return Ok(it),
+                    Some(_) => return Err(OfflineError::Source(Halt::Foreign)),
+                    None => {}
+                }
+            }
+            _ => halt = Halt::Unreadable,
+        }
+    }
+    Err(OfflineError::Source(halt))
 }

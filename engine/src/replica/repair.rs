@@ -10,7 +10,7 @@
 //! snapshot, starts a new log after the snapshot, and deletes the corrupt files.
 //!
 //! If the log is readable after the corruption, it shows which slots the lost accepts can belong to
-//! (see `salvage` in the log). If all of those slots are chosen, any peer that is not corrupt in
+//! (see `salvaged_records` in the log). If all of those slots are chosen, any peer that is not corrupt in
 //! the same place can supply the values. This needs no leader, so a majority of corrupt replicas
 //! can repair each other.
 //!

@@ -15,14 +15,12 @@
 
 use std::ops::ControlFlow;
 
-use synod_port::files::FileName;
-
-use super::StoreEvent;
-use super::open::OpenStore;
-use super::space_state::{Compaction, FullCompaction, SpaceLevel};
+use super::FileLog;
+use super::space_state::FullCompaction;
 use crate::ids::Slot;
 use crate::log::disk::Disk;
-use crate::log::snapshot_files::LogPosition;
+use crate::log::snapshot_files::{LogPosition, SnapshotFiles};
+use crate::log::store::{Compaction, SpaceLevel, StoreEvent};
 use crate::probe::Probe;
 
 /// A node keeps no reserve while its newest snapshot and the log after it are smaller than this.
@@ -34,10 +32,14 @@ const SLACK_BLOCKS: u64 = 16;
 /// Room for new promise copies, a small segment and the sessions of a snapshot.
 const SLACK_BYTES: u64 = 16 << 10;
 
-impl OpenStore {
+impl FileLog {
     /// Handles a `NoSpace` error: marks space as low, and removes the files that nothing depends
     /// on.
     pub(super) fn on_no_space(&mut self, disk: &mut Disk<'_>) {
+        if self.opening.is_none() {
+            // The next `poll` decides whether the log or a snapshot gets the released space.
+            self.writer.pause();
+        }
         self.space.full_compaction = match self.space.full_compaction {
             FullCompaction::NotNeeded if self.space.is_low() => FullCompaction::Due,
             FullCompaction::Reserving { .. } => FullCompaction::Due,
@@ -45,22 +47,7 @@ impl OpenStore {
         };
         self.space.level = SpaceLevel::Low;
         self.space.reserve.release(disk);
-        self.partial_snapshot.remove(disk);
         self.writer.shrink_segments(disk);
-        // A newer snapshot may have been unreadable only briefly, and may be the only copy of the
-        // state.
-        let is_superseded = |file: &mut FileName| self.snapshots.supersedes(*file);
-        self.corrupt_files
-            .extract_if(.., is_superseded)
-            .for_each(|file| disk.remove(file));
-    }
-
-    /// Removes the older snapshot and the log that only it needs. The newest one's name must be
-    /// durable.
-    pub(super) fn keep_newest_snapshot_only(&mut self, disk: &mut Disk<'_>) {
-        if let Some(base) = self.snapshots.keep_newest_only(disk) {
-            self.writer.remove_segments_below(base.segment, disk);
-        }
     }
 
     /// Takes the next step of space management, and returns a request to the replica if there is
@@ -68,15 +55,16 @@ impl OpenStore {
     #[inline]
     pub(super) fn manage_space<P: Probe>(
         &mut self,
+        snapshots: &mut SnapshotFiles,
         compaction: Compaction,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<StoreEvent> {
         if self.space.is_low() {
-            return self.recover_space(compaction, disk, probe);
+            return self.recover_space(snapshots, compaction, disk, probe);
         }
         if self.writer.logged_bytes() >= self.space.check_at {
-            self.top_up_reserve(compaction.applied_below, disk);
+            self.top_up_reserve(snapshots, compaction.applied_below, disk);
         }
         // A rewrite makes the log larger at first, so it waits for a full reserve.
         let reserve = &self.space.reserve;
@@ -91,8 +79,8 @@ impl OpenStore {
     /// The next snapshot is at most the size of the newest one plus the commands since. Segments
     /// with unapplied accepts count in full: a lagging replica can free them only with a peer's
     /// snapshot of unknown size, so it keeps half of its disk for that snapshot.
-    fn needed_bytes(&self, applied_below: Slot) -> u64 {
-        let (snapshot, base) = self.snapshots.newest();
+    fn needed_bytes(&self, snapshots: &SnapshotFiles, applied_below: Slot) -> u64 {
+        let (snapshot, base) = snapshots.newest();
         snapshot + self.writer.usage(base, applied_below).to_reserve + self.slack_bytes()
     }
 
@@ -100,14 +88,22 @@ impl OpenStore {
         SLACK_BYTES + SLACK_BLOCKS * self.writer.block_bytes()
     }
 
-    fn top_up_reserve(&mut self, applied_below: Slot, disk: &mut Disk<'_>) {
-        let (snapshot, base) = self.snapshots.newest();
+    fn top_up_reserve(
+        &mut self,
+        snapshots: &SnapshotFiles,
+        applied_below: Slot,
+        disk: &mut Disk<'_>,
+    ) {
+        let (snapshot, base) = snapshots.newest();
         let written = self.writer.usage(base, applied_below).on_disk;
         let used = snapshot + written.max(self.writer.closed_segment_bytes());
         let headroom = if used < SMALL_BYTES {
             SMALL_BYTES - used
         } else {
-            let (needed, reserve) = (self.needed_bytes(applied_below), &mut self.space.reserve);
+            let (needed, reserve) = (
+                self.needed_bytes(snapshots, applied_below),
+                &mut self.space.reserve,
+            );
             if needed > reserve.target_bytes() {
                 reserve.grow(needed + (needed - snapshot) / 2, disk);
             }
@@ -119,6 +115,7 @@ impl OpenStore {
     #[cold]
     fn recover_space<P: Probe>(
         &mut self,
+        snapshots: &mut SnapshotFiles,
         compaction: Compaction,
         disk: &mut Disk<'_>,
         probe: &mut P,
@@ -127,12 +124,14 @@ impl OpenStore {
             self.space.reported = SpaceLevel::Low;
             return Some(StoreEvent::Space(SpaceLevel::Low));
         }
-        self.keep_newest_snapshot_only(disk);
+        if let Some(base) = snapshots.keep_newest_only(disk) {
+            self.writer.remove_segments_below(base.segment, disk);
+        }
         let applied_below = compaction.applied_below;
         let can_free = compaction.is_possible && self.writer.frees_a_segment(applied_below);
         // A peer's snapshot that does not fit is cancelled, so that a local one can make room for
         // it.
-        if can_free && self.snapshots.cancel_failed_above(applied_below) {
+        if can_free && snapshots.cancel_failed_above(applied_below) {
             return Some(StoreEvent::Compact);
         }
         if compaction.is_running {
@@ -152,7 +151,7 @@ impl OpenStore {
         {
             return request;
         }
-        let needed = self.needed_bytes(applied_below);
+        let needed = self.needed_bytes(snapshots, applied_below);
         if self.space.reserve.held_bytes() < needed {
             self.space.reserve.grow(needed, disk);
             return None;
@@ -215,14 +214,14 @@ impl OpenStore {
     /// Decides whether to copy open slots of `open_bytes` to a new segment. A large copy frees
     /// little, and after a crash it takes the room that a lagging replica needs for a peer's
     /// snapshot.
-    pub(super) fn plan_rewrite(&mut self, open_bytes: u64) {
+    pub(super) fn plan_rewrite(&mut self, open_bytes: u64, snapshots: &SnapshotFiles) {
         let log_bytes = self.writer.usage(LogPosition::default(), Slot(0)).on_disk;
         // Headers and padding take up to two thirds of a small segment.
         let copy_bytes = 3 * open_bytes;
         self.space.full_compaction = if open_bytes == 0 {
             FullCompaction::Reserving { bytes: 0 }
         } else if copy_bytes <= self.slack_bytes().max(log_bytes / 2) {
-            let bytes = copy_bytes + self.snapshots.newest().0 + self.slack_bytes() / 4;
+            let bytes = copy_bytes + snapshots.newest().0 + self.slack_bytes() / 4;
             FullCompaction::Reserving { bytes }
         } else {
             FullCompaction::Ending

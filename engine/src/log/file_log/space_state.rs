@@ -2,24 +2,7 @@
 
 use crate::ids::Slot;
 use crate::log::reserve::Reserve;
-
-/// Whether the disk has room for new commands.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum SpaceLevel {
-    Enough,
-    Low,
-}
-
-/// The part of the replica's state that decides which files can be removed.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Compaction {
-    /// The first slot that is not applied.
-    pub applied_below: Slot,
-    /// Whether a snapshot is being serialised or written.
-    pub is_running: bool,
-    /// Whether the replica can take a snapshot on request. It cannot during a repair.
-    pub is_possible: bool,
-}
+use crate::log::store::SpaceLevel;
 
 /// The progress of a full compaction, which also frees the last segment and segments with open
 /// accepts.

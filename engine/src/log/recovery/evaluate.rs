@@ -21,6 +21,9 @@ use crate::record::Record;
 impl Recovery {
     /// Evaluates the files as they have been read so far.
     pub(super) fn evaluate<P: Probe>(&self, probe: &mut P) -> Result<RecoveredFiles, Halt> {
+        if !self.rings.is_empty() {
+            return self.evaluate_ring(probe);
+        }
         let copy = self.merge_promises(probe)?;
         let mut files = self.clone();
         let abandoned = files.take_abandoned_segments();
@@ -65,7 +68,7 @@ impl Recovery {
 
     /// Treats unreadable snapshots as corrupt. Halts instead if the newest snapshot is unreadable
     /// and the whole disk may be failing.
-    fn mark_unread_snapshots_corrupt(&mut self) -> Result<(), Halt> {
+    pub(super) fn mark_unread_snapshots_corrupt(&mut self) -> Result<(), Halt> {
         let newest = self.snapshots.last_key_value().map(|(number, _)| *number);
         for target in &self.unread {
             if let ReadTarget::Snapshot(number, _) = target {
@@ -98,6 +101,7 @@ impl Recovery {
         let salvaged = self.salvage(base, copy.synced.group, probe);
         RecoveredFiles {
             promise: copy,
+            ring: None,
             lost: Some(cause),
             lost_is_chosen: salvaged.is_some(),
             reread: None,
@@ -172,28 +176,11 @@ impl Recovery {
         let snapshots: Vec<SnapshotFile> =
             std::mem::take(&mut self.snapshots).into_values().collect();
         let base = self.replay_start(&snapshots, probe)?;
-        // An older snapshot is useful only if the log after it exists.
-        let newest = snapshots.last().map(|newest| newest.number);
-        let (mut snapshots, mut useless): (Vec<_>, Vec<_>) = snapshots
-            .into_iter()
-            .partition(|filed| Some(filed.number) == newest || self.has_log(filed.base));
-        // A power loss can undo the removal of a snapshot, and the disk may have no room for an
-        // extra one.
-        let older = snapshots
-            .len()
-            .saturating_sub(snapshot_files::RETAINED_SNAPSHOTS);
-        useless.extend(snapshots.drain(..older));
+        let (snapshots, useless) = select_snapshots(snapshots, |base| self.has_log(base));
         let segments = self.segments.split_off(&base.segment);
         let segments: Vec<_> = segments.into_iter().collect();
         let mut log = replay(self.identity, &segments, base, copy.synced.group, probe)?;
-        // The values in a peer's snapshot are in no local log, unless every quorum includes this
-        // node, which has then accepted them all.
-        let known = snapshots.last().map_or(Slot(0), |newest| newest.id.below);
-        let lost = |record: &Record| matches!(record, Record::Installed { slot } if *slot > known);
-        let lost = self.others_may_form_quorum() && log.records.iter().any(lost);
-        if probe.flip(Bug::CorruptSnapshotMeansEmpty, lost, false) {
-            return Err(Halt::SnapshotLost);
-        }
+        self.check_installed(&log.records, &snapshots, probe)?;
         // Earlier segments that the older snapshot needs stay until that snapshot is removed.
         let needed = snapshot_files::needed_from(snapshots.iter().map(|filed| filed.base));
         let older = self.segments.split_off(&needed.segment);
@@ -214,11 +201,7 @@ impl Recovery {
         // repeats the cuts of such segments, so they can be removed, unless a snapshot names them.
         // A snapshot that seems corrupt may name any segment, and may be readable at the next boot.
         let has_all_snapshots = self.corrupt_snapshots.is_empty();
-        let newest = newest.map(|newest| numbered_name(snapshot_files::PREFIX, newest));
-        if newest.is_some_and(|newest| self.corrupt_snapshots.iter().any(|ruined| *ruined > newest))
-        {
-            probe.fact(|| Fact::FellBack);
-        }
+        self.report_fallback(&snapshots, probe);
         let named = |extent: &SegmentSummary| {
             let mut bases = snapshots.iter().map(|filed| filed.base.segment);
             bases.any(|segment| segment == extent.start.segment)
@@ -249,6 +232,7 @@ impl Recovery {
             promise: copy,
             promise_files: std::mem::take(&mut self.promises),
             log,
+            ring: None,
             snapshots,
             superseded_segments: spent.iter().map(file).collect(),
             obsolete_files: litter,
@@ -262,9 +246,37 @@ impl Recovery {
         })
     }
 
+    /// Fails if the log continues from a snapshot that is newer than the intact `snapshots`.
+    ///
+    /// The values in a peer's snapshot are in no local log, unless every quorum includes this node,
+    /// which has then accepted them all.
+    pub(super) fn check_installed(
+        &self,
+        records: &[Record],
+        snapshots: &[SnapshotFile],
+        probe: &mut impl Probe,
+    ) -> Result<(), Halt> {
+        let known = snapshots.last().map_or(Slot(0), |newest| newest.id.below);
+        let lost = |record: &Record| matches!(record, Record::Installed { slot } if *slot > known);
+        let lost = self.others_may_form_quorum() && records.iter().any(lost);
+        if probe.flip(Bug::CorruptSnapshotMeansEmpty, lost, false) {
+            return Err(Halt::SnapshotLost);
+        }
+        Ok(())
+    }
+
+    /// Tells the probe if a corrupt snapshot is newer than the intact `snapshots`.
+    pub(super) fn report_fallback(&self, snapshots: &[SnapshotFile], probe: &mut impl Probe) {
+        let newest = snapshots.last().map(SnapshotFile::name);
+        if newest.is_some_and(|newest| self.corrupt_snapshots.iter().any(|ruined| *ruined > newest))
+        {
+            probe.fact(|| Fact::FellBack);
+        }
+    }
+
     /// Whether the other nodes form a quorum without this node, or may do so after a membership
     /// change. One or two founders cannot make a change without each promising in a later era.
-    fn others_may_form_quorum(&self) -> bool {
+    pub(super) fn others_may_form_quorum(&self) -> bool {
         let may_have_changed = |copy: &PromiseCopy| {
             copy.promised.era() > Era::FOUNDING
                 || copy.incarnation.generation() != Generation::FOUNDER
@@ -374,4 +386,23 @@ impl Recovery {
             synced: synced.unwrap_or_default(),
         })
     }
+}
+
+/// Splits the intact snapshots, oldest first, into those to keep and those to remove. An older
+/// snapshot is useful only if the node `has_log` from its position on.
+pub(super) fn select_snapshots(
+    snapshots: Vec<SnapshotFile>,
+    has_log: impl Fn(LogPosition) -> bool,
+) -> (Vec<SnapshotFile>, Vec<SnapshotFile>) {
+    let newest = snapshots.last().map(|newest| newest.number);
+    let (mut snapshots, mut useless): (Vec<_>, Vec<_>) = snapshots
+        .into_iter()
+        .partition(|filed| Some(filed.number) == newest || has_log(filed.base));
+    // A power loss can undo the removal of a snapshot, and the disk may have no room for an
+    // extra one.
+    let older = snapshots
+        .len()
+        .saturating_sub(snapshot_files::RETAINED_SNAPSHOTS);
+    useless.extend(snapshots.drain(..older));
+    (snapshots, useless)
 }

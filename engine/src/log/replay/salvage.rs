@@ -1,21 +1,12 @@
-//! Salvages the records of a corrupt log that can still be trusted.
-//!
-//! The content of a lost group is unknown, but the [`Record::ChosenBelow`] records around it bound
-//! its slots. They are at or above the `slot` of the preceding one, since lower slots were already
-//! chosen, and below the `end` of the following one. A lost record may have superseded an earlier
-//! record for a slot in that range, so those earlier records are dropped.
-//!
-//! If the log shows that all slots in the range are chosen, the node can learn them again from any
-//! peer that has them. Otherwise no record of the log is trusted.
+//! Finds the intact and the lost groups of a corrupt log in files, for [`SalvagedRecords`].
 
 use synod_port::files::Bytes;
 
 use super::{REPAIR_GROUP_GAP, Segment, complete_group_end, decode_bodies, decode_header};
-use crate::bugs::Bug;
 use crate::codec::record;
 use crate::config::SECTOR;
-use crate::ids::Slot;
 use crate::log::identity::Identity;
+use crate::log::salvaged_records::SalvagedRecords;
 use crate::log::sector::{Sector, u64_at};
 use crate::log::segment::SegmentHeader;
 use crate::log::snapshot_files::LogPosition;
@@ -36,12 +27,10 @@ pub(crate) fn salvage<P: Probe>(
 ) -> Option<Vec<Record>> {
     let mut salvage = Salvage {
         next: base.group,
-        chosen: Slot(0),
-        lost_below: Slot(0),
         has_corrupt_tail: segments
             .first()
             .is_none_or(|(first, _)| *first != base.segment),
-        records: Vec::new(),
+        records: SalvagedRecords::default(),
     };
     let with_headers = segments.iter().rev().map(|(number, bytes)| {
         let header = decode_header(identity, *number, bytes).ok();
@@ -63,7 +52,7 @@ pub(crate) fn salvage<P: Probe>(
     let is_end_known = !salvage.has_corrupt_tail
         && salvage.next > synced
         && !has_misdirected_sector(segments, salvage.next);
-    (is_end_known && salvage.lost_below <= salvage.chosen).then_some(salvage.records)
+    salvage.records.finish().filter(|_| is_end_known)
 }
 
 /// Whether any invalid sector may be a misdirected write of `group`.
@@ -97,13 +86,9 @@ fn assume_strictest_cuts(segments: &mut [Segment<'_>], base: LogPosition) {
 struct Salvage {
     /// The next expected group.
     next: u64,
-    /// The records so far show that all slots below this one are chosen.
-    chosen: Slot,
-    /// Every record lost so far was for a slot below this one.
-    lost_below: Slot,
     /// Whether corruption follows the last valid group.
     has_corrupt_tail: bool,
-    records: Vec<Record>,
+    records: SalvagedRecords,
 }
 
 impl Salvage {
@@ -122,52 +107,19 @@ impl Salvage {
                 continue;
             };
             if group > self.next {
-                self.on_lost_groups(probe);
+                self.records.on_lost_groups(probe);
             }
             self.has_corrupt_tail = false;
             self.next = group + 1;
             for record in record::records(&segment.payload(at..end)) {
                 match record {
-                    Ok(record) => self.take(record),
-                    Err(_) => self.on_lost_groups(probe),
+                    Ok(record) => self.records.take(record),
+                    Err(_) => self.records.on_lost_groups(probe),
                 }
             }
             at = end;
         }
         // Without a header the length is unknown, so later groups, or all of them, may be missing.
         self.has_corrupt_tail |= segment.header.is_unknown();
-    }
-
-    /// Accounts for one or more lost groups.
-    fn on_lost_groups<P: Probe>(&mut self, probe: &mut P) {
-        let chosen = self.chosen;
-        self.lost_below = Slot::MAX;
-        if probe.flip(Bug::OverruledVotesAreLeft, true, false) {
-            self.retain_slots(|slot| slot < chosen);
-        }
-    }
-
-    /// Keeps only the accepts and learned values whose slot satisfies `is_trusted`.
-    fn retain_slots(&mut self, is_trusted: impl Fn(Slot) -> bool) {
-        self.records.retain(|record| match record {
-            Record::Vote { slot, .. } | Record::Learned { slot, .. } => is_trusted(*slot),
-            Record::ChosenBelow { .. } | Record::Installed { .. } => true,
-        });
-    }
-
-    fn take(&mut self, record: Record) {
-        match &record {
-            Record::Vote { .. } | Record::Learned { .. } => {}
-            Record::ChosenBelow { slot, end } => {
-                self.chosen = self.chosen.max(*slot);
-                self.lost_below = self.lost_below.min(*end);
-            }
-            // Only the snapshot has the chosen values of the slots below.
-            Record::Installed { slot: below } => {
-                self.chosen = self.chosen.max(*below);
-                self.retain_slots(|slot| slot >= *below);
-            }
-        }
-        self.records.push(record);
     }
 }

@@ -3,21 +3,19 @@
 
 use synod_port::files::{DiskError, FileName, OpId};
 
+use super::StoreEvent;
 use super::repair::Repair;
-use super::space_state::Space;
-use super::{StoreEvent, injected};
 use crate::contract;
 use crate::fact::Fact;
-use crate::ids::Lsn;
+use crate::ids::Slot;
 use crate::log::disk::{Disk, DiskResult};
+use crate::log::interface::{AnyLog, Log, LogEvent, Remedy};
 use crate::log::partial_snapshot::PartialSnapshot;
-use crate::log::promise::{DurablePromise, PromiseWriter, SyncedEnd};
 use crate::log::recovery::RecoveredFiles;
 use crate::log::scrub::Scrubber;
 use crate::log::scrub_target::{ExpectedContent, ScrubTarget};
 use crate::log::snapshot_files::{SnapshotFiles, scrub_target};
 use crate::log::snapshot_reader::SnapshotReader;
-use crate::log::writer::{LogWriter, WriterEvent};
 use crate::probe::Probe;
 use crate::snapshot::StateBytes;
 use crate::time::{Mono, Now};
@@ -25,8 +23,9 @@ use crate::time::{Mono, Now};
 /// The components of a store that has read its files.
 #[derive(Clone, Debug)]
 pub(super) struct OpenStore {
-    pub(super) writer: LogWriter,
-    pub(super) promises: PromiseWriter,
+    pub(super) log: AnyLog,
+    /// Whether the log has reported [`LogEvent::Opened`].
+    pub(super) is_log_open: bool,
     pub(super) snapshots: SnapshotFiles,
     pub(super) snapshot_reader: SnapshotReader,
     pub(super) partial_snapshot: PartialSnapshot,
@@ -37,7 +36,6 @@ pub(super) struct OpenStore {
     /// durable.
     pub(super) corrupt_files: Vec<FileName>,
     pub(super) repair: Option<Repair>,
-    pub(super) space: Space,
 }
 
 impl OpenStore {
@@ -50,31 +48,17 @@ impl OpenStore {
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<StoreEvent> {
-        // These two components go first. `on_no_space` removes their files, and would wait forever
-        // for an operation that has just completed.
+        // This component goes first. `on_no_space` removes its file, and would wait forever for an
+        // operation that has just completed.
         if let Some(saved) = self.partial_snapshot.on_disk(op, result, disk) {
             return Some(StoreEvent::PartialSnapshot(saved));
         }
-        self.space.reserve.on_disk(now.mono, op, result, disk);
         if *result == Err(DiskError::NoSpace) {
             self.on_no_space(disk);
         }
-        if let Some(written) = self.writer.on_disk(now, op, result, disk, probe) {
-            // Only the promise can reveal the loss of the last segment.
-            if self.writer.take_new_synced_segment() {
-                self.space.check_at = 0;
-                self.promises.record_log_end(self.synced_end(), disk, probe);
-            }
-            return Some(match written {
-                WriterEvent::Opened => StoreEvent::Durable(Lsn(0)),
-                WriterEvent::Durable(lsn) => {
-                    self.writer.finish_rewrite(lsn);
-                    StoreEvent::Durable(lsn)
-                }
-            });
-        }
-        if let Some(DurablePromise(ballot)) = self.promises.on_disk(now, op, result, disk, probe) {
-            return Some(StoreEvent::PromiseDurable(ballot));
+        if let Some(event) = self.log.on_disk(now, op, result, disk, probe) {
+            self.is_log_open |= event == LogEvent::Opened;
+            return event.for_node();
         }
         if let Some(cold) = self.scrubber.on_disk(now.mono, op, result) {
             return self.replace_corrupt_file(cold, disk, probe);
@@ -94,18 +78,16 @@ impl OpenStore {
         let Some(archived) = self.snapshots.on_disk(now, op, result, disk, probe) else {
             return self.report_corruption();
         };
-        self.space.check_at = 0;
         self.partial_snapshot
             .on_snapshot_durable(archived.below, disk);
-        self.writer
-            .remove_segments_below(archived.base.segment, disk);
+        self.log.trim(archived.base, disk);
         let oldest = self.snapshots.oldest();
         contract!(
             probe,
             LogCoversEverySnapshot,
-            self.writer.log_start() <= oldest,
+            self.log.start() <= oldest,
             "the log starts at {:?}, but the oldest snapshot needs it from {oldest:?} onwards",
-            self.writer.log_start()
+            self.log.start()
         );
         for file in self.corrupt_files.drain(..) {
             disk.remove(file);
@@ -114,11 +96,20 @@ impl OpenStore {
         let Some(repair) = &mut self.repair else {
             return Some(StoreEvent::Saved(below));
         };
-        let new_end = self.writer.synced_end();
-        self.writer.confirm();
-        self.promises.record_log_end(new_end, disk, probe);
-        *repair = Repair::Confirming { below, new_end };
+        self.log.confirm(disk, probe);
+        *repair = Repair::Confirming { below };
         None
+    }
+
+    /// Removes the files that nothing depends on, because the disk is full.
+    fn on_no_space(&mut self, disk: &mut Disk<'_>) {
+        self.partial_snapshot.remove(disk);
+        // A newer snapshot may have been unreadable only briefly, and may be the only copy of the
+        // state.
+        let is_superseded = |file: &mut FileName| self.snapshots.supersedes(*file);
+        self.corrupt_files
+            .extract_if(.., is_superseded)
+            .for_each(|file| disk.remove(file));
     }
 
     /// Reports the old log of a repair, whose files have become readable.
@@ -131,87 +122,53 @@ impl OpenStore {
         }
     }
 
-    /// Returns the end of the log that the promise must record.
-    pub(super) fn synced_end(&self) -> SyncedEnd {
-        let old_end = self.repair.as_ref().and_then(Repair::old_end);
-        old_end.unwrap_or_else(|| self.writer.synced_end())
-    }
-
     /// Reports the repair's snapshot as saved, once the repair is complete.
     pub(super) fn finish_repair(&mut self) -> Option<StoreEvent> {
-        let below = self.repair.as_ref()?.completed(&self.promises)?;
+        let below = self.repair.as_ref()?.saved_below();
+        let below = below.filter(|_| self.log.is_confirmed())?;
         self.repair = None;
         Some(StoreEvent::Saved(below))
     }
 
     /// Submits the scrubber's next read if it is due.
     pub(super) fn scrub(&mut self, now: Mono, disk: &mut Disk<'_>) {
-        let (writer, keeper, archive) = (&self.writer, &self.promises, &self.snapshots);
-        let all = || {
-            let files = writer.scrub_targets().chain(archive.scrub_targets());
-            files.chain(keeper.scrub_targets()).collect()
-        };
+        let all = || self.log.scrub_targets(self.snapshots.scrub_targets());
         self.scrubber.on_deadline(now, all, disk);
     }
 
     /// Starts to replace a file that was found corrupt, unless it is no longer in use.
     fn replace_corrupt_file<P: Probe>(
         &mut self,
-        ScrubTarget {
-            file,
-            content: holds,
-        }: ScrubTarget,
+        target: ScrubTarget,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<StoreEvent> {
-        let is_in_use = match holds {
-            ExpectedContent::Promise(writes) => self.promises.replace(file, writes, disk, probe),
-            ExpectedContent::Segment(..) if self.writer.replace_spare(file, disk, probe) => true,
-            ExpectedContent::Segment(..) => {
-                let is_in_use = self.writer.leave_segment(file, disk, probe);
-                if is_in_use {
-                    self.mark_corrupt(file);
-                }
-                injected::damaged_segment_goes_first(file, is_in_use, disk, probe);
-                is_in_use
+        let file = target.file;
+        let remedy = match target.content {
+            ExpectedContent::Snapshot(..) if self.snapshots.discard_corrupt(file) => {
+                self.corrupt_files.push(file);
+                Remedy::Snapshot
             }
-            ExpectedContent::Snapshot(..) => {
-                let is_in_use = self.snapshots.discard_corrupt(file);
-                if is_in_use {
-                    self.mark_corrupt(file);
-                }
-                self.corrupt_files.extend(is_in_use.then_some(file));
-                is_in_use
-            }
+            ExpectedContent::Snapshot(..) => Remedy::None,
+            _ => self.log.on_corrupt(&target, disk, probe),
         };
-        if is_in_use {
+        if remedy == Remedy::Snapshot && !self.unreported_corrupt.contains(&file) {
+            self.unreported_corrupt.push(file);
+        }
+        if remedy != Remedy::None {
             probe.fact(|| Fact::FoundDamage(file));
         }
         self.report_corruption()
     }
 
-    /// Notes that `file` needs a snapshot to replace it.
-    fn mark_corrupt(&mut self, file: FileName) {
-        if !self.unreported_corrupt.contains(&file) {
-            self.unreported_corrupt.push(file);
-        }
-    }
-
     /// Requests a snapshot that makes the corrupt files unnecessary. Waits until the log has left a
     /// corrupt segment, because an earlier snapshot would still depend on that segment.
     fn report_corruption(&mut self) -> Option<StoreEvent> {
-        let writer = &self.writer;
-        if self
-            .unreported_corrupt
-            .iter()
-            .any(|file| writer.is_last_segment(*file))
-        {
-            return None;
+        let mut below: Option<Slot> = None;
+        for file in &self.unreported_corrupt {
+            below = below.max(Some(self.log.covering_slot(*file)?));
         }
-        let ends = self
-            .unreported_corrupt
-            .drain(..)
-            .map(|file| writer.covering_slot(file));
-        ends.max().map(StoreEvent::Corruption)
+        self.unreported_corrupt.clear();
+        below.map(StoreEvent::Corruption)
     }
 }

@@ -4,6 +4,7 @@
 use super::{Phase, Store};
 use crate::ids::{NodeId, Slot};
 use crate::log::disk::Disk;
+use crate::log::interface::Log;
 use crate::log::snapshot_file::SnapshotFile;
 use crate::probe::Probe;
 use crate::snapshot::{SnapshotChunk, SnapshotId, StateBytes};
@@ -60,7 +61,7 @@ impl Store {
         probe: &mut impl Probe,
     ) {
         if let Phase::Ready(open) = &mut self.phase {
-            let last = last.map(|id| (id, open.writer.replay_start(id.below, probe)));
+            let last = last.map(|id| (id, open.log.replay_start(id.below, probe)));
             open.snapshots.write_group(state, last, disk);
         }
     }
@@ -104,7 +105,7 @@ impl Store {
     /// Stores a chunk of a peer's snapshot, unless disk space is low.
     pub(crate) fn save_chunk(&mut self, part: &SnapshotChunk, disk: &mut Disk<'_>) {
         if let Phase::Ready(open) = &mut self.phase
-            && !open.space.is_low()
+            && !open.log.is_disk_full()
         {
             open.partial_snapshot.append(part, disk);
         }

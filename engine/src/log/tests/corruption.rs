@@ -1,7 +1,6 @@
 //! Tests that recovery either detects corruption or returns the complete state. It must never
 //! return a part of the state, and never panic.
 
-use proptest::prelude::*;
 use synod_port::files::{DiskError, DiskOp, FileName};
 
 use crate::config::{Config, SECTOR};
@@ -10,21 +9,24 @@ use crate::io::Halt;
 use crate::log::fake_disk::{FakeDisk, TestRng};
 use crate::log::store;
 use crate::log::tests::host::{
-    Host, Step, boot, boot_twice, config, disk_after, disk_after_final_promise,
-    peak_segments_in_crash_loop, run, steps,
+    Host, Step, boot, boot_twice, config, disk_after, disk_after_final_promise, run,
 };
 use crate::probe::FullProbe;
 use crate::recovered::Recovered;
 
 /// Asserts that recovery either failed or returned all records and the promise.
-fn assert_complete_or_failed(found: &Result<Recovered, Halt>, whole: &Recovered, case: &str) {
+pub(super) fn assert_complete_or_failed(
+    found: &Result<Recovered, Halt>,
+    whole: &Recovered,
+    case: &str,
+) {
     if let Ok(found) = found {
         assert_eq!(found.records, whole.records, "{case}");
         assert_eq!(found.promised, whole.promised, "{case}");
     }
 }
 
-fn example_steps() -> Vec<Step> {
+pub(super) fn example_steps() -> Vec<Step> {
     use Step::{Append, Complete, CutPower, FailSync, Promise, Settle};
     let mut life = vec![
         Settle,
@@ -87,42 +89,6 @@ fn loss_of_groups_synced_before_the_last_promise_is_detected() {
         let mut bad = files.clone();
         bad[last].1[from * SECTOR..].fill(0);
         assert!(boot(bad).is_err(), "zeros from sector {from} on");
-    }
-}
-
-#[test]
-fn truncation_at_any_byte_is_detected_or_harmless() {
-    let (disk, whole) = disk_after(2, &example_steps());
-    let files = disk.image();
-    for file in 0..files.len() {
-        for length in 0..files[file].1.len() {
-            let mut bad = files.clone();
-            bad[file].1.truncate(length);
-            assert_complete_or_failed(
-                &boot(bad),
-                &whole,
-                &format!("{} truncated to {length}", files[file].0),
-            );
-        }
-    }
-}
-
-#[test]
-fn trailing_bytes_are_detected_or_harmless() {
-    let (disk, whole) = disk_after(2, &example_steps());
-    let files = disk.image();
-    for file in 0..files.len() {
-        for more in [1, SECTOR, 8 * SECTOR] {
-            for byte in [0, 1] {
-                let mut bad = files.clone();
-                bad[file].1.resize(files[file].1.len() + more, byte);
-                assert_complete_or_failed(
-                    &boot_twice(bad, &whole),
-                    &whole,
-                    &format!("{} grown by {more}", files[file].0),
-                );
-            }
-        }
     }
 }
 
@@ -350,29 +316,6 @@ fn losing_both_promise_copies_halts() {
 }
 
 #[test]
-fn files_of_another_node_are_rejected() {
-    let other = Config {
-        node: NodeId(2),
-        ..config()
-    };
-    assert_eq!(boot(store::format(&other)), Err(Halt::Foreign));
-}
-
-#[test]
-fn unreadable_disk_halts_after_retries() {
-    let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
-    for _ in 0..100 {
-        if let Some((op, _)) = host.running.pop_front() {
-            let now = host.now;
-            host.with(|store, disk, probe| store.on_disk(now, op, Err(DiskError::Io), disk, probe));
-        } else {
-            host.complete();
-        }
-    }
-    assert_eq!(host.halted, Some(Halt::Unreadable));
-}
-
-#[test]
 fn unreadable_segment_is_corrupt_only_if_the_rest_of_the_disk_works() {
     let (disk, whole) = disk_after(3, &example_steps());
     let damaged = Halt::LogDamaged {
@@ -515,110 +458,5 @@ fn boots_without_writes_leak_no_files() {
         host.restart(true);
         host.run_until_idle();
         assert_eq!(host.disk.image().len(), files);
-    }
-}
-
-proptest! {
-    #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
-
-    #[test]
-    fn random_corruption_is_detected_or_harmless(
-        seed in any::<u64>(),
-        steps in steps(true),
-        bytes in prop::collection::vec((any::<usize>(), any::<usize>(), 1u8..), 1..4),
-    ) {
-        let (disk, whole) = disk_after(seed, &steps);
-        let mut files = disk.image();
-        for (file, at, mask) in bytes {
-            let file = file % files.len();
-            let at = at % files[file].1.len().max(1);
-            if let Some(byte) = files[file].1.get_mut(at) {
-                // Only flip bits. Zeroing a whole sector can look like a torn write.
-                *byte ^= mask;
-            }
-        }
-        assert_complete_or_failed(&boot_twice(files, &whole), &whole, "flipped bytes");
-    }
-}
-
-/// Boots, and returns whether the log is corrupt. If so, the host continues as a node under repair.
-fn boot_into_repair(host: &mut Host<()>, whole: &Recovered) -> bool {
-    host.requested = whole.promised;
-    host.base.clear();
-    host.appended.clone_from(&whole.records);
-    host.acked = 0;
-    host.run_until_idle();
-    let lost = matches!(
-        host.halted.take(),
-        Some(Halt::LogDamaged { .. } | Halt::SnapshotLost)
-    );
-    host.ready |= lost;
-    lost
-}
-
-#[test]
-fn every_boot_detects_a_corrupt_log_until_a_snapshot_ends_the_repair() {
-    let (disk, whole) = disk_after(1, &example_steps());
-    let files = disk.image();
-    let mut lost = 0;
-    for file in 0..files.len() {
-        for at in (0..files[file].1.len()).step_by(97) {
-            let mut bad = files.clone();
-            bad[file].1[at] ^= 1;
-            let mut host = Host::new(config(), FakeDisk::with(bad), at as u64, ());
-            if !boot_into_repair(&mut host, &whole) {
-                continue;
-            }
-            lost += 1;
-            for _ in 0..2 {
-                (0..9).for_each(|_| host.append(300));
-                host.run_until_idle();
-                host.restart(true);
-                assert!(
-                    boot_into_repair(&mut host, &whole),
-                    "the provisional log must not hide the corruption"
-                );
-            }
-            host.append(300);
-            host.save();
-            host.run_until_idle();
-            host.restart(true);
-            host.run_until_idle();
-            assert_eq!(host.halted, None, "{} byte {at}", files[file].0);
-            host.append(300);
-            host.save();
-            host.run_until_idle();
-            let number_of = |prefix: &str| {
-                let files = host.disk.image();
-                let named = files
-                    .iter()
-                    .filter(|file| file.0.as_str().starts_with(prefix));
-                named.count()
-            };
-            assert_eq!((number_of("log-"), number_of("snap-")), (2, 2));
-        }
-    }
-    assert!(lost > 10, "{lost}");
-}
-
-#[test]
-fn crash_loop_during_a_repair_leaves_a_bounded_number_of_segments() {
-    let (disk, whole) = disk_after(1, &example_steps());
-    let mut files = disk.image();
-    let log = files
-        .iter_mut()
-        .find(|file| file.0.as_str().starts_with("log-"));
-    log.expect("a segment exists").1[SECTOR + 9] ^= 1;
-    let before = files.len();
-    for operations in 0..60 {
-        let mut host = Host::new(config(), FakeDisk::with(files.clone()), operations, ());
-        assert!(boot_into_repair(&mut host, &whole));
-        let most = peak_segments_in_crash_loop(&mut host, operations);
-        assert!(most < before + 7, "{most} segments, of {before} files");
-        host.restart(true);
-        assert!(
-            boot_into_repair(&mut host, &whole),
-            "the log is still corrupt"
-        );
     }
 }

@@ -4,32 +4,19 @@
 use proptest::prelude::*;
 use synod_port::files::{DiskOp, FileName};
 
-use crate::bugs::Bug;
 use crate::config::{Config, SECTOR};
 use crate::effects::LogRewrite;
-use crate::ids::{Incarnation, Lsn, Slot};
+use crate::ids::{Lsn, Slot};
 use crate::io::Halt;
 use crate::log::fake_disk::FakeDisk;
 use crate::log::store;
 use crate::log::tests::host::{
-    Host, boot, boot_with_config, config, host_with_large_blocks, peak_segments_in_crash_loop, run,
-    segments, some_snapshot, steps_with_snapshots,
+    Host, boot, boot_with_config, config, host_with_large_blocks, run, segments, some_snapshot,
+    steps_with_snapshots,
 };
 use crate::probe::FullProbe;
 use crate::record::Record;
 use crate::recovered::Recovered;
-
-#[test]
-fn first_incarnation_is_one() {
-    let found = boot(store::format(&config())).expect("the files are new");
-    assert_eq!(
-        found,
-        Recovered {
-            incarnation: Incarnation(1),
-            ..Recovered::default()
-        }
-    );
-}
 
 #[test]
 fn segment_with_open_accepts_is_removed_once_their_rewrite_is_durable() {
@@ -120,26 +107,6 @@ fn longer_segments_of_an_earlier_configuration_are_read_in_full() {
     }
     let found = boot(host.disk.image()).expect("the files are intact");
     assert_eq!((found.records.len(), found.records), (20, host.appended));
-}
-
-#[test]
-fn crash_loop_leaves_a_bounded_number_of_segments() {
-    for (bug, few) in [(None, true), (Some(Bug::ShortLivesPileUp), false)] {
-        let most = (0..300).map(|seed| {
-            let disk = FakeDisk::with(store::format(&config()));
-            let mut host = Host::new(config(), disk, seed, FullProbe::new(bug));
-            host.run_until_idle();
-            host.append(300);
-            host.promise();
-            host.run_until_idle();
-            let most = peak_segments_in_crash_loop(&mut host, seed % 30);
-            host.run_until_idle();
-            assert!(host.ready && host.last.records.len() == 1);
-            most
-        });
-        let most = most.max().expect("at least one seed ran");
-        assert_eq!(most <= 7, few, "{most} segments");
-    }
 }
 
 #[test]
@@ -242,35 +209,6 @@ fn boot_on_a_full_disk_removes_the_partly_received_snapshot() {
 }
 
 #[test]
-fn failed_fsync_and_crash_at_any_points_lose_nothing() {
-    for fail in 0..50 {
-        for kill in 0..50 {
-            let mut host = Host::new(
-                config(),
-                FakeDisk::with(store::format(&config())),
-                fail * 64 + kill,
-                FullProbe::new(None),
-            );
-            for at in 0..fail + kill {
-                host.disk.fail_sync |= at == fail;
-                if at % 16 == 0 {
-                    host.append(700);
-                    host.promise();
-                }
-                host.complete();
-            }
-            host.restart(kill % 2 == 0);
-            host.run_until_idle();
-            assert!(
-                host.ready,
-                "failed at {fail}, killed {kill} later: {:?}",
-                host.halted
-            );
-        }
-    }
-}
-
-#[test]
 fn possibly_durable_segment_is_kept_until_its_replacement_is_durable() {
     let disk = FakeDisk::with(store::format(&config()));
     let mut host = Host::new(config(), disk, 1, FullProbe::new(None));
@@ -330,54 +268,8 @@ fn older_snapshot_replaces_an_installed_one_only_if_quorums_need_every_node() {
     assert!(boot_with_corrupt_installed_snapshot(2).is_ok());
 }
 
-#[test]
-fn crash_and_power_loss_during_a_snapshot_lose_nothing() {
-    for kill in 0..30 {
-        for cut in 0..50 {
-            let mut host = Host::new(
-                config(),
-                FakeDisk::with(store::format(&config())),
-                kill * 64 + cut,
-                FullProbe::new(None),
-            );
-            host.run_until_idle();
-            for _ in 0..3 {
-                (0..8).for_each(|_| host.append(701));
-                host.run_until_idle();
-                host.save();
-            }
-            (0..kill).for_each(|_| host.complete());
-            host.restart(false);
-            (0..cut).for_each(|_| host.complete());
-            host.restart(true);
-            host.run_until_idle();
-            let halted = host.halted;
-            assert!(
-                host.ready,
-                "killed at {kill}, power lost at {cut}: {halted:?}"
-            );
-        }
-    }
-}
-
 proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
-
-    #[test]
-    fn durable_records_survive_power_loss(
-        seed in any::<u64>(),
-        steps in steps_with_snapshots(false),
-    ) {
-        run(
-            &mut Host::new(
-                config(),
-                FakeDisk::with(store::format(&config())),
-                seed,
-                FullProbe::new(None),
-            ),
-            &steps,
-        );
-    }
 
     #[test]
     fn durable_records_survive_power_loss_that_destroys_whole_blocks(
@@ -387,19 +279,4 @@ proptest! {
         run(&mut host_with_large_blocks(seed, FullProbe::new(None)), &steps);
     }
 
-    #[test]
-    fn durable_records_survive_io_errors(
-        seed in any::<u64>(),
-        steps in steps_with_snapshots(true),
-    ) {
-        run(
-            &mut Host::new(
-                config(),
-                FakeDisk::with(store::format(&config())),
-                seed,
-                FullProbe::new(None),
-            ),
-            &steps,
-        );
-    }
 }

@@ -5,15 +5,17 @@ use std::collections::VecDeque;
 
 use proptest::prelude::*;
 use synod_port::files::{DiskOp, FileName, OpId};
+use synod_port::memory::MemoryOp;
 
 use crate::command::Value;
 use crate::config::{Config, SECTOR};
-use crate::ids::{Ballot, ClusterId, Lsn, NodeId, Slot};
-use crate::io::{Halt, Output, Outputs};
+use crate::ids::{Ballot, ClusterId, Incarnation, Lsn, NodeId, Slot};
+use crate::io::{Halt, Output, Outputs, Sink};
 use crate::log::disk::{Disk, DiskState};
 use crate::log::fake_disk::{FakeDisk, TestRng};
 use crate::log::snapshot_file::GROUP_BYTES;
 use crate::log::store::{self, Compaction, Store, StoreEvent};
+use crate::log::{LogMedium, RingSize};
 use crate::probe::{FullProbe, Probe};
 use crate::record::Record;
 use crate::recovered::Recovered;
@@ -26,6 +28,41 @@ pub(super) fn config() -> Config {
         block_bytes: SECTOR as u32,
         scrub_interval: Span(0),
         ..Config::new(ClusterId(7), NodeId(1), 3)
+    }
+}
+
+/// Returns the medium of a ring with `kib` KiB.
+pub(super) fn ring_of(kib: u64) -> LogMedium {
+    LogMedium::PersistentMemory(RingSize::from_bytes(kib << 10).expect("the size is valid"))
+}
+
+/// Returns the disk of a founder that has never booted.
+pub(super) fn formatted(config: &Config, medium: LogMedium) -> FakeDisk {
+    FakeDisk::with(store::format_as(config, Incarnation(0), medium))
+}
+
+/// Returns a new store with the default settings of these tests.
+pub(super) fn new_host<P: Probe>(medium: LogMedium, seed: u64, probe: P) -> Host<P> {
+    Host::new(config(), formatted(&config(), medium), seed, probe)
+}
+
+#[derive(Default)]
+struct HostSink {
+    outputs: Outputs,
+    memory: Vec<MemoryOp>,
+}
+
+impl Sink for HostSink {
+    fn push(&mut self, output: Output) {
+        self.outputs.push(output);
+    }
+
+    fn supports_memory(&self) -> bool {
+        true
+    }
+
+    fn memory(&mut self, op: MemoryOp) {
+        self.memory.push(op);
     }
 }
 
@@ -78,7 +115,7 @@ pub(super) struct Host<P: Probe> {
 
 impl<P: Probe> Host<P> {
     pub(super) fn new(config: Config, disk: FakeDisk, seed: u64, probe: P) -> Self {
-        let (mut ops, mut out) = (DiskState::default(), Outputs::new());
+        let (mut ops, mut out) = (DiskState::default(), HostSink::default());
         let store = Store::boot(&config, &mut Disk::new(&mut ops, &mut out));
         let mut host = Self {
             config,
@@ -112,8 +149,9 @@ impl<P: Probe> Host<P> {
         host
     }
 
-    pub(super) fn collect(&mut self, out: Outputs) {
-        for output in out {
+    fn collect(&mut self, out: HostSink) {
+        out.memory.iter().for_each(|op| self.disk.run_memory_op(op));
+        for output in out.outputs {
             let Output::Disk { op, what } = output else {
                 panic!("expected only disk operations");
             };
@@ -125,7 +163,7 @@ impl<P: Probe> Host<P> {
         &mut self,
         act: impl FnOnce(&mut Store, &mut Disk<'_>, &mut P) -> Option<StoreEvent>,
     ) {
-        let mut out = Outputs::new();
+        let mut out = HostSink::default();
         let event = act(
             &mut self.store,
             &mut Disk::new(&mut self.ops, &mut out),
@@ -155,7 +193,7 @@ impl<P: Probe> Host<P> {
             is_possible: false,
         };
         loop {
-            let mut out = Outputs::new();
+            let mut out = HostSink::default();
             let mut disk = Disk::new(&mut self.ops, &mut out);
             let polled = self.store.poll(compaction, &mut disk, &mut self.probe);
             self.collect(out);
@@ -290,6 +328,19 @@ impl<P: Probe> Host<P> {
             });
         }
         let at = self.dice.below(self.running.len() as u64) as usize;
+        self.complete_at(at);
+    }
+
+    /// Like [`complete`](Self::complete), for the oldest running operation.
+    pub(super) fn complete_oldest(&mut self) {
+        if self.running.is_empty() {
+            self.complete();
+        } else {
+            self.complete_at(0);
+        }
+    }
+
+    fn complete_at(&mut self, at: usize) {
         let (op, what) = self.running.remove(at).expect("the index is in range");
         let (result, now) = (self.disk.run(&what), self.now);
         self.with(|store, disk, probe| store.on_disk(now, op, result, disk, probe));
@@ -372,7 +423,7 @@ impl<P: Probe> Host<P> {
         }
         let sectors = 8 << self.dice.below(4);
         self.config.segment_bytes = sectors * SECTOR as u32;
-        let mut out = Outputs::new();
+        let mut out = HostSink::default();
         self.ops = DiskState::default();
         self.ready = false;
         self.store = Store::boot(&self.config, &mut Disk::new(&mut self.ops, &mut out));
@@ -439,9 +490,9 @@ pub(super) fn steps(faults: bool) -> impl Strategy<Value = Vec<Step>> {
 }
 
 pub(super) fn run<P: Probe>(host: &mut Host<P>, steps: &[Step]) {
-    // A power loss can bring back a snapshot that was removed on a full disk, without its log. The
-    // store then requests a replacement.
-    let mut was_full = false;
+    // A power loss can bring back a snapshot that was removed on a full disk or for a full ring,
+    // without its log. The store then requests a replacement.
+    let mut was_full = host.disk.image()[0].0.as_str().starts_with("log-pmem-");
     for step in steps {
         was_full |= host.disk.full;
         match *step {
@@ -493,26 +544,26 @@ pub(super) fn peak_segments_in_crash_loop<P: Probe>(host: &mut Host<P>, operatio
 /// Runs `steps`, and then appends two records and a promise. Returns the disk and the state that
 /// recovery must find on it.
 pub(super) fn disk_after(seed: u64, steps: &[Step]) -> (FakeDisk, Recovered) {
-    let mut host = host_after(seed, steps);
+    medium_after(LogMedium::Files, seed, steps)
+}
+
+/// Like [`disk_after`], with the log on `medium`.
+pub(super) fn medium_after(medium: LogMedium, seed: u64, steps: &[Step]) -> (FakeDisk, Recovered) {
+    let mut host = host_after(medium, seed, steps);
     host.promise();
     finish(host)
 }
 
 /// Like [`disk_after`], but the last promise is written after the whole log is synced.
 pub(super) fn disk_after_final_promise(seed: u64, steps: &[Step]) -> (FakeDisk, Recovered) {
-    let mut host = host_after(seed, steps);
+    let mut host = host_after(LogMedium::Files, seed, steps);
     host.run_until_idle();
     host.promise();
     finish(host)
 }
 
-fn host_after(seed: u64, steps: &[Step]) -> Host<FullProbe> {
-    let mut host = Host::new(
-        config(),
-        FakeDisk::with(store::format(&config())),
-        seed,
-        FullProbe::new(None),
-    );
+fn host_after(medium: LogMedium, seed: u64, steps: &[Step]) -> Host<FullProbe> {
+    let mut host = new_host(medium, seed, FullProbe::new(None));
     run(&mut host, steps);
     host.append(1301);
     host.append(41);
@@ -593,7 +644,7 @@ pub(super) fn recover(
             panic!("the store is idle, but neither ready nor halted");
         };
         let (result, now) = (host.disk.run(&what), host.now);
-        let mut out = Outputs::new();
+        let mut out = HostSink::default();
         let event = host.store.on_disk(
             now,
             op,

@@ -9,10 +9,10 @@ use crate::bugs::Bug;
 use crate::command::Value;
 use crate::config::SECTOR;
 use crate::ids::{Ballot, NodeId, Slot};
-use crate::log::fake_disk::{FakeDisk, TestRng};
-use crate::log::store;
+use crate::log::LogMedium;
+use crate::log::fake_disk::TestRng;
 use crate::log::tests::corruption::last_used;
-use crate::log::tests::host::{Host, config, recover};
+use crate::log::tests::host::{config, new_host, recover};
 use crate::probe::FullProbe;
 use crate::record::Record;
 
@@ -74,9 +74,13 @@ fn latest_records(records: &[Record]) -> BTreeMap<Slot, &Record> {
 
 /// Returns the files of a node that has logged `records`, three per group, and then a promise if
 /// `promises` is set.
-fn logged(seed: u64, records: &[Record], promises: bool) -> Vec<(FileName, Vec<u8>)> {
-    let files = FakeDisk::with(store::format(&config()));
-    let mut host = Host::new(config(), files, seed, FullProbe::new(None));
+fn logged(
+    medium: LogMedium,
+    seed: u64,
+    records: &[Record],
+    promises: bool,
+) -> Vec<(FileName, Vec<u8>)> {
+    let mut host = new_host(medium, seed, FullProbe::new(None));
     host.run_until_idle();
     for group in records.chunks(3) {
         host.with(|store, disk, probe| {
@@ -95,7 +99,7 @@ fn logged(seed: u64, records: &[Record], promises: bool) -> Vec<(FileName, Vec<u
 #[test]
 fn misdirected_last_write_prevents_salvage() {
     let records = some_records(&mut TestRng(1));
-    let files = logged(1, &records, false);
+    let files = logged(LogMedium::Files, 1, &records, false);
     let last = last_used(&files);
     let last = files.iter().position(|(name, _)| *name == last);
     let last = last.expect("the segment exists");
@@ -122,12 +126,12 @@ fn misdirected_last_write_prevents_salvage() {
 
 /// Corrupts random logs, and returns the number of salvaged records that a lost record had
 /// superseded.
-fn count_superseded(bug: Option<Bug>) -> usize {
+pub(super) fn count_superseded(medium: LogMedium, bug: Option<Bug>) -> usize {
     let (mut salvaged, mut lost, mut kept, mut wrong) = (0, 0, 0, 0);
     for seed in 0..300 {
         let mut dice = TestRng(seed);
         let records = some_records(&mut dice);
-        let mut files = logged(seed, &records, true);
+        let mut files = logged(medium, seed, &records, true);
         for _ in 0..=dice.below(3) {
             let file = dice.below(files.len() as u64) as usize;
             let (name, bytes) = &mut files[file];
@@ -166,10 +170,4 @@ fn count_superseded(bug: Option<Bug>) -> usize {
         "{salvaged} of {lost}, {kept}"
     );
     wrong
-}
-
-#[test]
-fn salvage_returns_no_record_that_a_lost_record_superseded() {
-    assert_eq!(count_superseded(None), 0);
-    assert!(count_superseded(Some(Bug::OverruledVotesAreLeft)) > 0);
 }

@@ -1,0 +1,117 @@
+//! Keeps room in the ring. The parent module lists the conditions and their actions.
+
+use super::writer::RingWriter;
+use crate::ids::Slot;
+use crate::log::disk::Disk;
+use crate::log::snapshot_files::SnapshotFiles;
+use crate::log::store::{Compaction, SpaceLevel, StoreEvent};
+
+/// The state of a ring's space management.
+#[derive(Clone, Debug, Default)]
+pub(super) struct RingSpace {
+    /// Whether a file operation has failed for lack of disk space since the last call of `manage`.
+    pub has_hit_full_disk: bool,
+    /// Whether the replica was told to take no new commands.
+    is_low: bool,
+    /// The end of the ring and the applied index when the open slots were last measured.
+    measured_at: (u64, Slot),
+    is_rewrite_due: bool,
+}
+
+/// Returns the bytes that were written since the position of the newest snapshot.
+fn bytes_since_snapshot(writer: &RingWriter, snapshots: &SnapshotFiles) -> u64 {
+    let state = writer.state();
+    state.end - snapshots.newest().1.group.max(state.header.tail)
+}
+
+impl RingSpace {
+    /// Takes the next step of space management, and returns a request to the replica if there is
+    /// one. The caller must then let the writer advance.
+    #[inline]
+    pub(super) fn manage(
+        &mut self,
+        writer: &mut RingWriter,
+        snapshots: &mut SnapshotFiles,
+        compaction: Compaction,
+        disk: &mut Disk<'_>,
+    ) -> Option<StoreEvent> {
+        let capacity = writer.state().header.capacity;
+        let is_crowded = |writer: &RingWriter| writer.used_bytes() > capacity / 4 * 3;
+        if (std::mem::take(&mut self.has_hit_full_disk) || is_crowded(writer))
+            && let Some(base) = snapshots.keep_newest_only(disk)
+        {
+            writer.trim(base.group);
+        }
+        if self.is_low != is_crowded(writer) {
+            self.is_low = !self.is_low;
+            let level = if self.is_low {
+                SpaceLevel::Low
+            } else {
+                SpaceLevel::Enough
+            };
+            return Some(StoreEvent::Space(level));
+        }
+        if compaction.is_running {
+            return None;
+        }
+        let request = compaction.is_possible.then_some(compaction.applied_below);
+        let request =
+            request.and_then(|applied| self.compaction_request(writer, snapshots, applied));
+        if request.is_none() && writer.is_blocked() {
+            writer.grow();
+        }
+        request
+    }
+
+    /// Returns a request for a snapshot or for its preparation, if one is due.
+    fn compaction_request(
+        &mut self,
+        writer: &RingWriter,
+        snapshots: &SnapshotFiles,
+        applied_below: Slot,
+    ) -> Option<StoreEvent> {
+        let (end, capacity) = (writer.state().end, writer.state().header.capacity);
+        let written = bytes_since_snapshot(writer, snapshots);
+        if written <= capacity / 3 && !self.is_low {
+            return None;
+        }
+        // While there is room, a snapshot that frees little is not worth its cost.
+        let freed = writer
+            .replay_start(applied_below)
+            .saturating_sub(end - written);
+        if freed > if self.is_low { 0 } else { capacity / 8 } {
+            return Some(StoreEvent::Compact);
+        }
+        if std::mem::take(&mut self.is_rewrite_due) {
+            return Some(StoreEvent::RewriteDue);
+        }
+        // Measuring takes time linear in the open slots, so it waits for a change.
+        let is_due = if self.is_low {
+            self.measured_at != (end, applied_below)
+        } else {
+            written > capacity / 2 && end >= self.measured_at.0 + capacity / 16
+        };
+        if !is_due || writer.is_rewriting() {
+            return None;
+        }
+        self.measured_at = (end, applied_below);
+        Some(StoreEvent::MeasureOpenSlots)
+    }
+
+    /// Decides to copy open slots of `open_bytes` to the end of the ring, if they fit and if that
+    /// frees at least twice their size.
+    pub(super) fn plan_rewrite(
+        &mut self,
+        open_bytes: u64,
+        writer: &RingWriter,
+        snapshots: &SnapshotFiles,
+    ) {
+        let free = writer
+            .state()
+            .header
+            .capacity
+            .saturating_sub(writer.used_bytes());
+        let limit = free.min(bytes_since_snapshot(writer, snapshots) / 2);
+        self.is_rewrite_due = (1..=limit).contains(&open_bytes);
+    }
+}
