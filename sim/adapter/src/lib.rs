@@ -113,3 +113,4 @@ pub use crate::settings::{EngineSettings, SubjectOption};
 pub use crate::time::Span;
 pub use synod_linearizability::history::operation::{Action, Call, Return};
 pub use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
+pub use synod_port::memory::{self, MemoryOp};

@@ -12,6 +12,7 @@ use std::ops::RangeInclusive;
 
 use synod_linearizability::history::operation::{Action, Call, Return};
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
+use synod_port::memory::MemoryOp;
 
 use crate::assumptions::{Clocks, Disks, Links, majorities};
 use crate::event::Event;
@@ -171,6 +172,12 @@ pub trait Process {
     /// The simulator calls this between steps to fork a run. With `None`, it re-runs the prefix or
     /// reboots replicas from their disks instead, and skips `fencing-audit` and branching.
     fn fork(&self) -> Option<Box<dyn Process>>;
+
+    /// Moves the stores and flushes of the last step to the given vector, oldest first.
+    ///
+    /// The simulator calls this after every step, and performs them before the step's outputs. A
+    /// [fence](synod_port::memory::fence) is an [`Output::Disk`]. See [`synod_port::memory`].
+    fn memory_ops(&mut self, _into: &mut Vec<MemoryOp>) {}
 
     /// Moves the instrumentation events since the last call to the given vector, oldest first.
     ///
@@ -389,6 +396,12 @@ pub trait Subject: Sync {
     /// [`ReadSettings::lease`](crate::reads::ReadSettings::lease) is set. Scenarios that need leases
     /// do not apply otherwise.
     fn has_leases(&self) -> bool {
+        false
+    }
+
+    /// Returns whether the engine keeps its log on persistent memory if
+    /// [`EngineSettings::ring`] is set. Scenarios with `log = "pmem"` do not apply otherwise.
+    fn has_persistent_memory_log(&self) -> bool {
         false
     }
 

@@ -23,6 +23,8 @@ pub struct EngineSettings {
     /// The segment size in bytes from a replica's second boot on, to simulate a changed
     /// configuration. With 0, the size does not change.
     pub segment_after_restart: u32,
+    /// The bytes of persistent memory that hold the log, or `None` for a log in files.
+    pub ring: Option<u32>,
     /// The maximum number of value bytes in one message.
     pub message: u32,
     /// The maximum number of client sessions that a replica keeps.
@@ -58,6 +60,7 @@ impl Default for EngineSettings {
             backlog: 4096,
             segment: 1 << 14,
             segment_after_restart: 0,
+            ring: None,
             message: 1 << 14,
             sessions: 64,
             snapshot: 64,

@@ -11,6 +11,7 @@ use crate::choices::Strategy;
 use crate::choices::crash_point::CrashPoint;
 use crate::fault::{FaultBudget, NonCoreFault};
 use crate::fault_form::form;
+use crate::log_medium::LogMedium;
 use crate::overrides::OverrideForm;
 use crate::reads::{LeaderReads, ReadMix};
 use crate::select::{Clients, Replicas};
@@ -125,6 +126,10 @@ section!(
         segment: Ranged<Size>,
         /// The size of a log segment after a replica has restarted.
         segment_after_restart: Ranged<Size>,
+        /// The medium of the log.
+        log: Choice<LogMedium>,
+        /// The size of a log on persistent memory.
+        ring: Ranged<Size>,
         /// The maximum payload of a message.
         message: Ranged<Size>,
         /// The maximum number of client sessions.

@@ -88,6 +88,7 @@ pub const ROOT_FILE: &str = file!();
 
 #[cfg(test)]
 mod generated;
+pub mod log_medium;
 pub mod reads;
 #[cfg(test)]
 mod reference;

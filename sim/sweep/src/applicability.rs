@@ -48,7 +48,7 @@ pub fn scenarios_for_other_engines<'s>(
 /// - The scenario violates the engine's assumptions, but `subject` declares none.
 /// - The scenario uses an option, an operation or a cluster size that `subject` does not support.
 /// - The scenario changes members or versions in a way that `subject` does not support.
-/// - The scenario needs leases or reads at any replica, and `subject` has none.
+/// - The scenario needs leases, reads at any replica or persistent memory, and `subject` has none.
 /// - A generic script assumes majority quorums, but some majority is not a quorum of `subject`.
 /// - An expectation depends on a fault whose target cannot be identified in `subject`.
 #[must_use]
@@ -69,6 +69,13 @@ pub fn why_inapplicable(
     }
     if let Some(reason) = reads::unsupported(subject, scenario) {
         return Some(format!("{} {reason}", scenario.name));
+    }
+    if scenario.engine.may_use_persistent_memory() && !subject.has_persistent_memory_log() {
+        return Some(format!(
+            "{} sets `engine.log = \"pmem\"`, but `{}` has no log on persistent memory",
+            scenario.name,
+            subject.name()
+        ));
     }
     let beyond = scenario.network.beyond_contract.as_ref();
     if beyond.is_some_and(|beyond| *beyond.get_ref()) && !reads::has_assumptions(subject, scenario)

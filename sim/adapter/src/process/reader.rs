@@ -226,7 +226,8 @@ pub trait Reader: Sync {
 /// newly durable promise, accept, learned value or snapshot to `found`.
 pub trait StorageReader {
     /// Called when sectors of a file become durable: through an fsync, even a failed one, or by
-    /// surviving a power loss unsynced.
+    /// surviving a power loss unsynced. In a mapped file, these are the sectors in which a fence or a
+    /// power loss has made words durable, with their durable content.
     ///
     /// `sectors` holds the index and content of each 512-byte sector, in ascending order. `file` is
     /// the file's current name, which may not be durable yet.

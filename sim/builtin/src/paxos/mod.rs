@@ -31,12 +31,14 @@ use synod_engine::fact::Fact as EngineFact;
 use synod_engine::ids::{Ballot, ClientAddr, ClusterId, NodeId};
 use synod_engine::io;
 use synod_engine::key_value::KeyValue;
+use synod_engine::log::{LogMedium, RingSize};
 use synod_engine::membership::ClusterVersion;
 use synod_engine::node::Node as EngineNode;
 use synod_engine::options::Options;
 use synod_engine::probe::Probe;
 use synod_engine::time::{Mono, Now as EngineNow, Span, Wall};
 use synod_port::files::FileName;
+use synod_port::memory::MemoryOp;
 
 use machine::SimMachine;
 use probe::SimProbe;
@@ -74,7 +76,7 @@ impl Subject for Synod {
         node: Node,
         deployment: &Deployment,
     ) -> Vec<(FileName, Vec<u8>)> {
-        EngineNode::<KeyValue, ()>::format(&config(setup, node, deployment))
+        EngineNode::<KeyValue, ()>::format_on(&config(setup, node, deployment), medium(setup))
     }
 
     fn format_new_member(
@@ -83,7 +85,10 @@ impl Subject for Synod {
         node: Node,
         deployment: &Deployment,
     ) -> Vec<(FileName, Vec<u8>)> {
-        EngineNode::<KeyValue, ()>::format_new_member(&config(setup, node, deployment))
+        EngineNode::<KeyValue, ()>::format_new_member_on(
+            &config(setup, node, deployment),
+            medium(setup),
+        )
     }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
@@ -165,6 +170,10 @@ impl Subject for Synod {
         true
     }
 
+    fn has_persistent_memory_log(&self) -> bool {
+        true
+    }
+
     fn reconfigures(&self) -> bool {
         true
     }
@@ -220,6 +229,13 @@ fn default_deployment(setup: &Setup) -> Deployment {
         (0..setup.replicas).map(Node).collect(),
         ClusterVersion::LATEST.0.into(),
     )
+}
+
+fn medium(setup: &Setup) -> LogMedium {
+    setup.knobs.ring.map_or(LogMedium::Files, |bytes| {
+        let size = RingSize::from_bytes(bytes.into());
+        LogMedium::PersistentMemory(size.expect("the scenario's engine settings are valid"))
+    })
 }
 
 fn options(setup: &Setup, deployment: &Deployment) -> Options {
@@ -293,6 +309,8 @@ struct EngineProcess<P: FactSource> {
     state_file: Option<StateFile>,
     /// The client of each connection number. Numbering restarts at every boot.
     connections: Vec<Client>,
+    /// The stores and flushes that the simulator has not collected yet.
+    memory: Vec<MemoryOp>,
 }
 
 fn new_process<P: FactSource>(
@@ -312,6 +330,7 @@ fn new_process<P: FactSource>(
         state_file: is_persistent.then(StateFile::new),
         node: node.expect("the scenario's engine settings are valid"),
         connections: Vec::new(),
+        memory: Vec::new(),
     })
 }
 
@@ -344,12 +363,16 @@ impl<P: FactSource> EngineProcess<P> {
             Input::Campaign => io::Input::Campaign,
             Input::Snapshot => io::Input::Snapshot,
             Input::Operator(command) => {
-                let connections = &self.connections;
+                let (connections, memory) = (&self.connections, &mut self.memory);
                 return operator::execute(
                     &mut self.node,
                     now,
                     command,
-                    &mut OutputSink { out, connections },
+                    &mut OutputSink {
+                        out,
+                        connections,
+                        memory,
+                    },
                 );
             }
             Input::Deadline => io::Input::Deadline,
@@ -357,9 +380,16 @@ impl<P: FactSource> EngineProcess<P> {
             // The engine uses datagrams, so it gets no connection events.
             _ => return,
         };
-        let connections = &self.connections;
-        self.node
-            .step(now, input, &mut OutputSink { out, connections });
+        let (connections, memory) = (&self.connections, &mut self.memory);
+        self.node.step(
+            now,
+            input,
+            &mut OutputSink {
+                out,
+                connections,
+                memory,
+            },
+        );
         divergence::explain_halt(&self.node, out);
     }
 }
@@ -390,6 +420,13 @@ impl<P: FactSource> Process for EngineProcess<P> {
 
     fn fork(&self) -> Option<Box<dyn Process>> {
         Some(Box::new(self.clone()))
+    }
+
+    fn memory_ops(&mut self, into: &mut Vec<MemoryOp>) {
+        // Most steps have none.
+        if !self.memory.is_empty() {
+            into.append(&mut self.memory);
+        }
     }
 
     fn facts(&mut self, into: &mut Vec<Fact>) {
@@ -432,9 +469,18 @@ impl<P: FactSource> Process for EngineProcess<P> {
 struct OutputSink<'a> {
     out: &'a mut Vec<Output>,
     connections: &'a [Client],
+    memory: &'a mut Vec<MemoryOp>,
 }
 
 impl io::Sink for OutputSink<'_> {
+    fn supports_memory(&self) -> bool {
+        true
+    }
+
+    fn memory(&mut self, op: MemoryOp) {
+        self.memory.push(op);
+    }
+
     #[inline]
     fn push(&mut self, output: io::Output) {
         match output {

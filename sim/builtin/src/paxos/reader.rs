@@ -21,6 +21,7 @@
 mod headers;
 pub mod media;
 mod membership;
+mod rings;
 mod sectors;
 mod snapshots;
 

@@ -134,6 +134,8 @@ counted! {
         Override = "override",
         /// A write stayed in flight after its process was killed.
         LateWrites = "late-writes",
+        /// A power loss discarded a word of persistent memory that was not durable.
+        LostWords = "lost-words",
     }
 }
 

@@ -31,6 +31,7 @@ pub(super) enum DigestTag {
     Connected,
     Disconnected,
     Operator,
+    Memory,
 }
 
 /// The digest of the events so far.

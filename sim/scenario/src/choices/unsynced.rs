@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `log-00000002#7` | sector 7, written but not synced |
 //! | `log-00000002#7+` | sector 7, in a write that is still in flight |
+//! | `log-pmem-00000001#w7` | the eighth 8-byte word of a mapped file, stored but not durable |
 //! | `log-00000002#length` | the file's new length |
 //! | `log-00000002#length+` | a truncation that is still in flight |
 //! | `log-00000002#create`, `#rename`, `#remove` | a directory operation on this name |
@@ -29,7 +30,7 @@ pub struct UnsyncedItem {
 /// An unsynced part of a file.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum UnsyncedPart {
-    /// A sector of a completed write.
+    /// A sector of a completed write, or a [word](Self::word) of a mapped file.
     Sector(u32),
     /// A sector of a write in flight.
     Landing(u32),
@@ -45,7 +46,26 @@ pub enum UnsyncedPart {
     Remove,
 }
 
+/// Marks the index of a word. No file has this many sectors, and a variant for words would break
+/// programs that match the enum.
+const WORD_FLAG: u32 = 1 << 31;
+
 impl UnsyncedPart {
+    /// Returns the aligned 8-byte word of a mapped file with this index.
+    #[must_use]
+    pub const fn word(index: u32) -> Self {
+        Self::Sector(WORD_FLAG | index)
+    }
+
+    /// Returns the index of the word, if this is one.
+    #[must_use]
+    pub const fn as_word(self) -> Option<u32> {
+        match self {
+            Self::Sector(index) if index >= WORD_FLAG => Some(index - WORD_FLAG),
+            _ => None,
+        }
+    }
+
     /// Returns whether this part survives if `listed` is to survive. An in-flight operation becomes
     /// unsynced state when it completes, so listing the operation covers that state too.
     #[inline]
@@ -63,7 +83,7 @@ impl UnsyncedPart {
     #[must_use]
     pub const fn in_blocks_of(self, sectors: u32) -> Self {
         match self {
-            Self::Sector(sector) => Self::Sector(sector / sectors),
+            Self::Sector(sector) if sector < WORD_FLAG => Self::Sector(sector / sectors),
             Self::Landing(sector) => Self::Landing(sector / sectors),
             other => other,
         }
@@ -78,6 +98,9 @@ impl fmt::Display for UnsyncedItem {
 
 impl fmt::Display for UnsyncedPart {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(word) = self.as_word() {
+            return write!(f, "w{word}");
+        }
         match self {
             Self::Sector(sector) => write!(f, "{sector}"),
             Self::Landing(sector) => write!(f, "{sector}+"),
@@ -108,6 +131,7 @@ impl TryFrom<String> for UnsyncedItem {
                 "create" => UnsyncedPart::Create,
                 "rename" => UnsyncedPart::Rename,
                 "remove" => UnsyncedPart::Remove,
+                word if word.starts_with('w') => UnsyncedPart::word(word[1..].parse().ok()?),
                 number => match number.strip_suffix('+') {
                     Some(landing) => UnsyncedPart::Landing(landing.parse().ok()?),
                     None => UnsyncedPart::Sector(number.parse().ok()?),
@@ -119,7 +143,8 @@ impl TryFrom<String> for UnsyncedItem {
         read().ok_or_else(|| {
             format!(
                 "`{text}` is not a name of unsynced data: write FILE#7 for a sector, FILE#7+ for a \
-                 sector of a write in flight, or FILE#length, FILE#create, FILE#rename, FILE#remove"
+                 sector of a write in flight, FILE#w7 for a word of a mapped file, or FILE#length, \
+                 FILE#create, FILE#rename, FILE#remove"
             )
         })
     }
@@ -134,6 +159,7 @@ mod tests {
         for text in [
             "log-00000002#7",
             "log-00000002#7+",
+            "a#w7",
             "a#length",
             "a#length+",
             "a#create",

@@ -6,6 +6,7 @@ use super::{COUNT, HOUR, MS, RATE, SECOND, SIZE, TIME, TIME_MAX, quantity};
 use crate::constants::VERSION_MAX;
 use crate::fault::NonCoreFault;
 use crate::key_types::{Table, UnitInfo, ValueKind, keys, keywords};
+use crate::log_medium::LogMedium;
 use crate::names::NameCategory;
 use crate::reads::LeaderReads;
 use crate::select::CLIENTS_MAX;
@@ -90,6 +91,20 @@ pub static ENGINE: Table = Table::new(
         ///
         /// Default: the value of `segment`
         "segment-after-restart": SIZE, bounded(4 << 10, 16 << 20, "a segment has 4KiB to 16MiB");
+
+        /// The medium of the log.
+        ///
+        /// - `files`: Files that are made durable with fsync.
+        /// - `pmem`: Persistent memory. A fence takes the time in `disk.sync`, and faults and
+        ///   triggers treat it as an fsync. `bit-rot` and `unreadable` hit one 64-byte line.
+        ///
+        /// Default: `"files"`
+        "log": ValueKind::Words(keywords!(LogMedium));
+
+        /// The size of a log on persistent memory, rounded up to a multiple of 4KiB.
+        ///
+        /// Default: `"32KiB"`
+        "ring": SIZE, bounded(4 << 10, 16 << 20, "a ring has 4KiB to 16MiB");
 
         /// The maximum payload of one message. Larger transfers, such as snapshots and catch-up,
         /// are split into chunks of this size.

@@ -31,6 +31,7 @@ pub(super) fn apply(file: &mut FileForm, source: &Source) -> Vec<Problem> {
         warnings.extend(scrub_milestone_without_scrub(file));
         warnings.extend(too_many_sticky_clients(file));
         warnings.extend(crate::reads::ineffective_keys(file));
+        warnings.extend(crate::log_medium::ineffective_ring(file));
         warnings.extend(nemesis_without_faults(file));
         warnings.extend(
             file.overrides

@@ -242,6 +242,7 @@ fn engine_settings(scenario: &Scenario, dice: &mut PlanRng) -> EngineSettings {
         backlog: draw_u32(&engine.backlog, PlanKey::Backlog, defaults.backlog, dice),
         segment,
         segment_after_restart,
+        ring: crate::log_medium::draw_ring(engine, dice),
         message: draw_u32(&engine.message, PlanKey::Message, defaults.message, dice),
         sessions: draw_u32(&engine.sessions, PlanKey::Sessions, defaults.sessions, dice),
         snapshot: draw_u32(&engine.snapshot, PlanKey::Snapshot, defaults.snapshot, dice),

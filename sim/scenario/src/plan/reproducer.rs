@@ -251,6 +251,7 @@ fn write_settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
         let bytes = unit::<Size>(knobs.snapshot_bytes.into());
         writeln!(out, "snapshot-bytes = {bytes}")?;
     }
+    crate::log_medium::write_settings(out, knobs.ring)?;
     reads::write_settings(out, &knobs.reads)?;
     if knobs.scrub.0 > 0 {
         writeln!(out, "scrub = {}", span(knobs.scrub))?;

@@ -83,6 +83,8 @@ pub enum PlanKey {
     LeaseAfterRestart = 122,
     MaxDrift = 123,
     Staleness = 124,
+    Log = 140,
+    Ring = 141,
     /// Whether swarm testing omits a fault. The ordinal is the fault's position in the file.
     Swarm = 63,
     /// Whether swarm testing omits a kind of operation. The ordinal is the kind.

@@ -20,6 +20,7 @@ use synod_port::files::FileName;
 
 use super::headers::Headers;
 use super::membership::{decode_stop, generation_of};
+use super::rings::{Rings, ring_number};
 use super::sectors::{SECTOR, at, has_valid_checksum, parse_decimal, u16_at, u64_at};
 use super::snapshots::Snapshots;
 
@@ -98,6 +99,7 @@ pub struct SynodStorageReader {
     promised: Option<(u64, u8)>,
     snapshots: Snapshots,
     headers: Headers,
+    rings: Rings,
     /// The distinct stops that were decoded and not collected yet.
     stops: Vec<Stop>,
     /// The member's generation, from the intact promise copy that was synced last.
@@ -106,6 +108,10 @@ pub struct SynodStorageReader {
 
 impl StorageReader for SynodStorageReader {
     fn synced(&mut self, file: FileName, sectors: &[(u32, &[u8])], found: &mut Vec<DurableRecord>) {
+        if let Some(number) = ring_number(file) {
+            self.rings.synced(file, number, sectors);
+            return self.rings.report(found, &mut self.stops);
+        }
         let role = FileKind::of(file);
         match role {
             Some(FileKind::Segment(segment) | FileKind::Prepared(segment)) => {
@@ -158,9 +164,14 @@ impl StorageReader for SynodStorageReader {
         self.tracks_names = true;
         let first = found.len();
         self.snapshots.on_names_durable(names, found);
+        self.rings.on_names_durable(names);
+        let mut confirmed = Vec::new();
         if found.len() > first {
-            found.splice(first..first, self.headers.confirm());
+            confirmed = self.headers.confirm();
+            self.rings.on_snapshot_durable();
         }
+        self.rings.report(&mut confirmed, &mut self.stops);
+        found.splice(first..first, confirmed);
         let mut segments = Vec::with_capacity(names.len());
         let mut copies = Vec::new();
         for name in names {
@@ -218,7 +229,7 @@ impl StorageReader for SynodStorageReader {
     }
 
     fn generation(&self) -> Option<u64> {
-        self.generation
+        self.generation.or(self.rings.generation)
     }
 
     fn fork(&self) -> Box<dyn StorageReader> {
@@ -331,7 +342,11 @@ impl SynodStorageReader {
 
 /// Decodes the accepts and learned values in a group's payload. Each record has a u32 length
 /// prefix. Accepted values that are stops are also added to `stops`.
-fn decode_records(mut payload: &[u8], found: &mut Vec<DurableRecord>, stops: &mut Vec<Stop>) {
+pub(super) fn decode_records(
+    mut payload: &[u8],
+    found: &mut Vec<DurableRecord>,
+    stops: &mut Vec<Stop>,
+) {
     while let Some((length, rest)) = payload.split_first_chunk::<4>() {
         let length = usize::try_from(u32::from_le_bytes(*length)).unwrap_or(usize::MAX);
         let Some((record, rest)) = rest.split_at_checked(length) else {

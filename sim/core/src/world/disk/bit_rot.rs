@@ -1,5 +1,6 @@
 //! Injects corruption into synced data: bit rot and latent sector errors.
 
+use std::ops::Range;
 use std::rc::Rc;
 
 use synod_port::files::FileName;
@@ -8,7 +9,12 @@ use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamK
 use super::Disk;
 use super::corruption::{CorruptedSector, CorruptionKind, CorruptionRequest};
 use super::directory::FileId;
-use super::sector::{CorruptionId, CorruptionMark, SECTOR, Sector, SectorData, ZEROS, bytes_of};
+use super::file::File;
+use super::file::mapped::LINES_PER_SECTOR;
+use super::memory::{LINE, WORD};
+use super::sector::{
+    CorruptionId, CorruptionMark, SECTOR, Sector, SectorData, ZEROS, bytes_of, words_in,
+};
 
 /// The number of non-zero sectors that form the tail of a file.
 const TAIL_SECTORS: usize = 4;
@@ -28,7 +34,8 @@ impl Disk {
     ///
     /// The candidates are the synced, uncorrupted sectors of files with a durable name. One fault
     /// in 16 targets unused sectors instead of written sectors, since a host may have filled them
-    /// with zeros. Bytes beyond the end of a file are never corrupted.
+    /// with zeros. Bytes beyond the end of a file are never corrupted. In a mapped file, only one line
+    /// of the sector is hit, and an unreadable line is *poisoned*.
     pub fn corrupt(
         &mut self,
         rot: &CorruptionRequest<'_>,
@@ -56,19 +63,20 @@ impl Disk {
                 damage => damage,
             };
             let file = self.file(place.file);
-            let (old, extent) = (
-                *bytes_of(file.durable_sector(place.sector)),
-                file.extent(place.sector),
-            );
-            if extent == 0 {
+            let old = *bytes_of(file.durable_sector(place.sector));
+            let hit = bytes_to_hit(file, place.sector, choices, label);
+            if hit.is_empty() {
                 continue;
             }
-            let mut bytes = match damage {
-                CorruptionKind::Bit => flipped(old, choices.draw(label, 8 * extent as u64)),
+            let changed = match damage {
+                CorruptionKind::Bit => flipped(
+                    old,
+                    8 * hit.start as u64 + choices.draw(label, 8 * hit.len() as u64),
+                ),
                 CorruptionKind::Byte => {
-                    let (at, by) = (choices.pick(label, extent), choices.draw(label, 255) + 1);
+                    let (at, by) = (choices.pick(label, hit.len()), choices.draw(label, 255) + 1);
                     let mut bytes = old;
-                    bytes[at] ^= u8::try_from(by).expect("at most 255");
+                    bytes[hit.start + at] ^= u8::try_from(by).expect("at most 255");
                     bytes
                 }
                 CorruptionKind::Noise => noise(choices.draw(label, u64::MAX)),
@@ -82,11 +90,21 @@ impl Disk {
                 | CorruptionKind::Unwritten
                 | CorruptionKind::Outdated => old,
             };
-            bytes[extent..].fill(0);
+            let mut bytes = old;
+            bytes[hit.clone()].copy_from_slice(&changed[hit.clone()]);
+            bytes[file.extent(place.sector)..].fill(0);
             let unreadable = damage == CorruptionKind::Unreadable;
             if bytes == old && !unreadable {
                 continue;
             }
+            let words = match file.cache() {
+                None => u64::MAX,
+                Some(_) if unreadable => words_in(hit),
+                Some(_) => {
+                    let changed = hit.filter(|at| bytes[*at] != old[*at]);
+                    changed.fold(0, |words, at| words | 1 << (at / WORD))
+                }
+            };
             let flaw = CorruptionId(self.flaws);
             self.flaws += 1;
             let block = SectorData {
@@ -94,6 +112,7 @@ impl Disk {
                 corruption: Some(CorruptionMark {
                     id: flaw,
                     unreadable,
+                    words,
                 }),
             };
             self.file_mut(place.file)
@@ -110,11 +129,16 @@ impl Disk {
     }
 
     /// Keeps only the last [`TAIL_SECTORS`] non-zero sectors of the non-empty file whose name sorts last.
+    /// If that file is mapped, keeps the sectors that became durable last.
     fn retain_tail(&self, places: &mut Vec<SectorLocation>) {
         places
             .retain(|place| *bytes_of(self.file(place.file).durable_sector(place.sector)) != ZEROS);
         let last = places.iter().map(|place| place.name).max();
         places.retain(|place| Some(place.name) == last);
+        places.retain(|place| {
+            let file = self.file(place.file);
+            file.cache().is_none() || file.is_newest(place.sector)
+        });
         places.sort_unstable_by_key(|place| place.sector);
         places.drain(..places.len().saturating_sub(TAIL_SECTORS));
     }
@@ -171,6 +195,33 @@ impl Disk {
         };
         files.flat_map(sound).collect()
     }
+}
+
+/// Returns the bytes of a sector that one corruption may change. In a mapped file, that is a line
+/// without pending stores, and one that is not all zeros if there is such a line.
+fn bytes_to_hit(
+    file: &File,
+    sector: u32,
+    choices: &mut dyn DecisionSource,
+    label: StreamKey,
+) -> Range<usize> {
+    let extent = file.extent(sector);
+    let Some(cache) = file.cache() else {
+        return 0..extent;
+    };
+    let first = sector * LINES_PER_SECTOR;
+    let mut lines: Vec<u32> = (first..first + LINES_PER_SECTOR)
+        .filter(|line| !cache.has_line(*line))
+        .collect();
+    let is_used = |line: &u32| *file.durable_line(*line) != [0; LINE];
+    if lines.iter().any(is_used) {
+        lines.retain(is_used);
+    }
+    if lines.is_empty() {
+        return 0..0;
+    }
+    let start = (lines[choices.pick(label, lines.len())] - first) as usize * LINE;
+    start..extent.min(start + LINE)
 }
 
 fn corruption_of(sector: &Sector) -> Option<CorruptionMark> {

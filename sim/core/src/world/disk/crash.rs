@@ -36,6 +36,7 @@ impl Disk {
         let report =
             self.end_in_flight(kept, &names, choices, StreamKey::fault(Topic::KillKeep, by));
         self.in_flight = detached;
+        self.forget_flushes();
         self.cancel_pending_misdirection();
         self.free_unreferenced_files();
         report
@@ -91,6 +92,20 @@ impl Disk {
             {
                 let file = File::make_mut(file);
                 let name = named(&names, FileId(at));
+                if file.cache().is_some() {
+                    let words = file.words_at_risk().count();
+                    let mut survival = Survival::of(kept, words, choices, sectors);
+                    let cover = file.lose_cache(|part| {
+                        let survives = survival.keeps((name, part), choices, sectors);
+                        let lost = name.filter(|_| !survives);
+                        report
+                            .sectors
+                            .extend(lost.map(|file| UnsyncedItem { file, part }));
+                        survives
+                    });
+                    survived.extend((!cover.is_empty()).then_some((FileId(at), cover)));
+                    continue;
+                }
                 if self.block_sectors > 1
                     && self.atomic_sectors == 1
                     && kept == UnsyncedSurvival::Any.into()
@@ -251,6 +266,11 @@ impl Disk {
                 .map(UnsyncedPart::Landing)
                 .collect(),
             (_, SyncTarget::File(cover)) => cover.parts().collect(),
+            (_, SyncTarget::Flushes(flushes)) => operation.file.map_or_else(Vec::new, |file| {
+                let file = self.file(file);
+                let covered = file.cache().into_iter().flat_map(|it| it.covered(*flushes));
+                file.changed_words(covered).collect()
+            }),
             _ => Vec::new(),
         };
         parts.dedup_by_key(|part| part.in_blocks_of(self.atomic_sectors));

@@ -16,6 +16,8 @@
 //! An fsync covers the versions that were visible when it was submitted. Each change to the disk
 //! has its own version number, a [`Stamp`].
 
+pub(super) mod mapped;
+
 use std::cell::OnceCell;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -25,6 +27,7 @@ use synod_port::files::{Bytes, FileName};
 use synod_scenario::choices::unsynced::UnsyncedPart;
 use synod_scenario::choices::{DecisionSource, StreamKey};
 
+use super::memory::CpuCache;
 use super::report::PowerReport;
 use super::sector::{
     SECTOR, SECTOR_BYTES, Sector, ZEROS, bytes_of, patched, sector_from_bytes, sectors_in,
@@ -60,6 +63,8 @@ pub(super) struct File {
     /// A cache of the whole visible content, cleared by any change. Recovery reads whole files, and
     /// audits recover from the same files many times.
     image: OnceCell<Bytes>,
+    /// Set once the file has been mapped. Its stores are not part of `sectors` until they are durable.
+    cache: Option<Box<CpuCache>>,
 }
 
 impl File {
@@ -101,7 +106,12 @@ impl File {
     }
 
     /// Whether a power loss could change the file.
-    pub const fn is_unsynced(&self) -> bool {
+    pub fn is_unsynced(&self) -> bool {
+        self.has_unsynced_writes() || self.cache().is_some_and(|it| it.lines().next().is_some())
+    }
+
+    /// Whether a power loss could undo a write or a truncation.
+    pub const fn has_unsynced_writes(&self) -> bool {
         !self.unsynced.is_empty() || self.length_dirty.is_some() || self.length != self.media_length
     }
 
@@ -142,14 +152,18 @@ impl File {
         while at < held {
             let (sector, within) = split_offset(offset + at as u64);
             let size = (SECTOR - within).min(held - at);
-            if let Some(content @ Some(block)) = self.sectors.get(sector as usize) {
-                if unreadable(content) {
+            if let Some(Some(block)) = self.sectors.get(sector as usize) {
+                if block
+                    .corruption
+                    .is_some_and(|it| it.fails_read(within..within + size))
+                {
                     return None;
                 }
                 buffer[at..at + size].copy_from_slice(&block.bytes[within..within + size]);
             }
             at += size;
         }
+        self.overlay_stores(offset, buffer);
         Some(bytes)
     }
 
@@ -440,6 +454,7 @@ impl File {
         parts.extend(
             (changed || end > self.length.max(self.media_length)).then_some(UnsyncedPart::Length),
         );
+        parts.extend(self.words_at_risk());
         parts
     }
 

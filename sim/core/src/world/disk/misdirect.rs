@@ -184,6 +184,7 @@ impl Disk {
                 corruption: Some(CorruptionMark {
                     id: flaw,
                     unreadable: false,
+                    words: u64::MAX,
                 }),
             };
             self.file_mut(place.file)

@@ -11,6 +11,9 @@
 //! - After a failed fsync, any subset of the covered changes is durable. The others read as either
 //!   new or old data, and no later fsync covers them (Rebello et al., ATC '20).
 //!
+//! A file that gets a store is persistent memory from then on, with the model in
+//! [`synod_port::memory`]. Its fsyncs are fences, and corruption hits one of its lines.
+//!
 //! A system under test can declare that it needs stronger guarantees; see [`Disks`].
 //!
 //! # Division of work
@@ -28,6 +31,8 @@ mod corruption;
 mod crash;
 mod directory;
 mod file;
+mod mapped;
+mod memory;
 mod misdirect;
 mod report;
 mod sector;
@@ -54,6 +59,7 @@ use self::sector::{SECTOR_BYTES, sectors_in};
 use self::survival::Survival;
 use self::sync_set::{SyncSet, Version};
 use synod_adapter::assumptions::Disks;
+use synod_adapter::process::MISUSE_PREFIX;
 use synod_scenario::choices::unsynced::{UnsyncedItem, UnsyncedPart};
 use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 use synod_scenario::fault::UnsyncedSurvival;
@@ -79,6 +85,8 @@ struct InFlightOp {
 enum SyncTarget {
     Nothing,
     File(SyncSet),
+    /// A fence, with the number of the mapped file's flushes that precede it.
+    Flushes(u64),
     Names(u64),
 }
 
@@ -181,6 +189,9 @@ impl Disk {
 
     /// Starts an operation, which has no effect until [`complete`](Self::complete). An fsync covers
     /// the changes that have completed by now.
+    ///
+    /// # Panics
+    /// If the operation writes to or truncates a mapped file.
     pub fn submit(&mut self, op: DiskOp) -> Ticket {
         let name = match &op {
             DiskOp::Length(file) | DiskOp::Sync(file) => Some(*file),
@@ -195,7 +206,16 @@ impl Disk {
         };
         let file = name.and_then(|name| self.directory.find(name));
         let covers = match (&op, file) {
-            (DiskOp::Sync(_), Some(file)) => SyncTarget::File(self.file(file).sync_set()),
+            (DiskOp::Sync(_), Some(file)) => match self.file(file).cache() {
+                Some(cache) => SyncTarget::Flushes(cache.flushes()),
+                None => SyncTarget::File(self.file(file).sync_set()),
+            },
+            (
+                DiskOp::Write { file: name, .. } | DiskOp::Truncate { file: name, .. },
+                Some(file),
+            ) if self.file(file).cache().is_some() => {
+                panic!("{MISUSE_PREFIX}{name} is mapped, so only stores may change it")
+            }
             (DiskOp::SyncDir, _) => SyncTarget::Names(self.directory.sequence()),
             _ => SyncTarget::Nothing,
         };
@@ -259,6 +279,10 @@ impl Disk {
                     self.free_unreferenced_files();
                 }
                 completion
+            }
+            (DiskOp::Sync(name), SyncTarget::Flushes(flushes)) => {
+                let file = operation.file.expect("a fence has a file");
+                self.end_fence((name, file), flushes, (fate, lands), (choices, by))
             }
             (op @ DiskOp::Write { .. }, _) if fate == DeviceOutcome::Fail(DiskError::Io) => {
                 self.fail_write(&op, operation.file, lands, (choices, by))

@@ -115,7 +115,7 @@ pub struct PowerReport {
     pub lost_names: u32,
     /// The number of names that came back after a removal, a replacement or a rename.
     pub returned_names: u32,
-    /// The lost sectors, sorted.
+    /// The lost sectors, and the lost words of mapped files, sorted.
     pub sectors: Vec<UnsyncedItem>,
     /// The undone name operations, in their original order.
     pub names: Vec<UnsyncedItem>,
@@ -156,7 +156,10 @@ impl Display for DisplayLost<'_> {
             if index > 0 {
                 f.write_str("; ")?;
             }
+            let is_word = group[0].part.as_word().is_some();
             let (mut before, separator) = match group {
+                [_] if is_word => ("word ", ""),
+                _ if is_word => ("words ", ", "),
                 [only] if is_sector(only) => ("sector ", ""),
                 [first, ..] if is_sector(first) => ("sectors ", ", "),
                 _ => ("the ", " and "),

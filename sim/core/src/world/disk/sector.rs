@@ -3,6 +3,7 @@
 //! Contents are immutable, and are shared between the visible state, the durable state, in-flight
 //! fsyncs and clones of the disk.
 
+use std::ops::Range;
 use std::rc::Rc;
 
 /// The size of a sector in bytes. A sector becomes durable atomically.
@@ -24,6 +25,20 @@ pub(super) struct CorruptionMark {
     pub id: CorruptionId,
     /// Whether reads fail until the whole sector is overwritten.
     pub unreadable: bool,
+    /// A bit for each affected 8-byte word. Only in a mapped file are these fewer than all.
+    pub words: u64,
+}
+
+impl CorruptionMark {
+    /// Whether a read of these bytes of the sector fails. The range must not be empty.
+    pub const fn fails_read(&self, bytes: Range<usize>) -> bool {
+        self.unreadable && self.words & words_in(bytes) != 0
+    }
+}
+
+/// Returns a bit for each 8-byte word of a sector that overlaps `bytes`, which must not be empty.
+pub(super) const fn words_in(bytes: Range<usize>) -> u64 {
+    (u64::MAX << (bytes.start / 8)) & (u64::MAX >> (64 - bytes.end.div_ceil(8)))
 }
 
 /// The content of a sector that is not sparse.

@@ -7,6 +7,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::{Output, Process};
 use synod_adapter::time::Instant;
 use synod_check::panics::catch_panic;
+use synod_port::memory::MemoryOp;
 use synod_scenario::choices::{DecisionSource, FaultSite};
 use synod_scenario::fault::UnsyncedSurvival;
 use synod_scenario::plan;
@@ -40,6 +41,8 @@ pub(crate) struct Machines {
     pub past_bug_counts: BugCounts,
     /// Reused for the outputs of every step. Empty between steps.
     pub output_buffer: Vec<Output>,
+    /// The same for the stores and flushes of every step.
+    pub memory_buffer: Vec<MemoryOp>,
 }
 
 impl Index<Node> for Machines {
@@ -64,7 +67,17 @@ impl Machines {
             machines,
             past_bug_counts: BugCounts::default(),
             output_buffer: Vec::new(),
+            memory_buffer: Vec::new(),
         }
+    }
+
+    /// Returns the machine of `node`, and the buffer for its stores and flushes.
+    #[inline]
+    pub fn with_memory_buffer(&mut self, node: Node) -> (&mut Machine, &mut Vec<MemoryOp>) {
+        (
+            &mut self.machines[usize::from(node.0)],
+            &mut self.memory_buffer,
+        )
     }
 
     /// Creates machines with freshly formatted disks.

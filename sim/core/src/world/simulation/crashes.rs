@@ -109,6 +109,24 @@ impl DynSimulation<'_> {
         Some(crash)
     }
 
+    /// Returns how many of a step's `count` stores and flushes precede `crash`, which comes before
+    /// the step's first output.
+    pub(super) fn memory_ops_before(
+        &mut self,
+        node: Node,
+        crash: TriggeredCrash,
+        count: usize,
+    ) -> usize {
+        if crash.effect != Effect::DiedInStep {
+            return count;
+        }
+        let source = FaultSite::node(crash.fault, node.0.into());
+        self.ctx.choices.about(DecisionTarget::Fault(source));
+        self.ctx
+            .choices
+            .pick(StreamKey::fault(Topic::DeathInStep, source), count + 1)
+    }
+
     pub(super) fn crash_in_step(&mut self, node: Node, crash: TriggeredCrash) {
         self.ctx.count_effect(crash.effect, node);
         let pending = &mut self.machines[node].pending_crashes;
@@ -184,7 +202,9 @@ impl DynSimulation<'_> {
                 let report = self.apply_power_loss(node, surviving, source);
                 if was_running {
                     self.ctx.count_effect(Effect::PowerLoss, node);
-                } else if report.lost_sectors + report.lost_names + report.returned_names > 0 {
+                } else if report.lost_sectors + report.lost_names + report.returned_names > 0
+                    || !report.sectors.is_empty()
+                {
                     self.ctx.fault_counts.credit(fault);
                 }
                 self.count_lost_data(node, &report);
@@ -272,9 +292,17 @@ impl DynSimulation<'_> {
     /// Counts and traces the data that a power loss has destroyed.
     pub(super) fn count_lost_data(&mut self, node: Node, report: &PowerReport) {
         self.count_torn_writes(node, report.torn_writes + report.under_way.torn_writes);
-        let sectors: &dyn Display = match report.sectors[..] {
+        let lost = report.sectors.iter();
+        let (words, sectors): (Vec<_>, Vec<_>) = lost.partition(|it| it.part.as_word().is_some());
+        let (count, words) = (
+            u32::try_from(words.len()).unwrap_or(u32::MAX),
+            DisplayLost(&words),
+        );
+        let words = format_args!("the power loss discards unfenced {words}");
+        self.count_losses(Effect::LostWords, node, count, &words);
+        let sectors: &dyn Display = match sectors[..] {
             [] => &"sectors of a removed file",
-            _ => &DisplayLost(&report.sectors),
+            _ => &DisplayLost(&sectors),
         };
         let sectors = format_args!("the power loss discards unsynced {sectors}");
         self.count_losses(Effect::LostSectors, node, report.lost_sectors, &sectors);

@@ -5,10 +5,12 @@ use synod_adapter::process::Input;
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
+use synod_port::memory::MemoryOp;
 use synod_scenario::choices::overrides::DiskOverride;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 
 use super::DynSimulation;
+use super::crashes::TriggeredCrash;
 use crate::world::counters::Effect;
 use crate::world::digest::{Digest, DigestTag};
 use crate::world::disk::{DeviceOutcome, DurableChanges};
@@ -38,6 +40,26 @@ impl DynSimulation<'_> {
         }
         let latency = self.decide_disk_latency(&op);
         self.ctx.schedule_after(latency, ScheduledEvent::Disk(op));
+    }
+
+    /// Performs the buffered stores and flushes of a step of `node`, up to a `crash` that precedes
+    /// the step's outputs.
+    pub(super) fn perform_memory_ops(&mut self, node: Node, crash: Option<TriggeredCrash>) {
+        let mut ops = std::mem::take(&mut self.machines.memory_buffer);
+        if let Some(crash) = crash {
+            ops.truncate(self.memory_ops_before(node, crash, ops.len()));
+        }
+        for op in ops.drain(..) {
+            let content = match &op {
+                MemoryOp::Store { offset, data, .. } => offset ^ Digest::content(data),
+                MemoryOp::Flush { offset, length, .. } => offset ^ length << 40,
+                _ => 0,
+            };
+            self.ctx
+                .mix_digest(DigestTag::Memory, node.0.into(), content);
+            self.machines[node].disk.perform_memory_op(&op);
+        }
+        self.machines.memory_buffer = ops;
     }
 
     /// Draws the latency of `op`, and applies `slow-disk` faults and overrides.

@@ -31,9 +31,15 @@ impl DynSimulation<'_> {
         let has_proposed = is_observed && self.read_member_status(node);
         let had_outputs = !outputs.is_empty();
         if self.crash_points.on_step(node, &mut outputs) {
+            if outputs.is_empty() {
+                self.machines.memory_buffer.clear();
+            }
             self.crash_points.fencing_sample = self.sample_last_output(node, &outputs);
         }
         let crash = self.truncate_at_pending_crash(node, &mut outputs);
+        if !self.machines.memory_buffer.is_empty() {
+            self.perform_memory_ops(node, crash.filter(|_| outputs.is_empty()));
+        }
         let interruption = self.execute_outputs(node, &mut outputs);
         self.machines.output_buffer = outputs;
         if is_observed && crash.is_none() && interruption.is_none() {
@@ -50,7 +56,7 @@ impl DynSimulation<'_> {
     /// Runs the engine's code for one step, and collects its outputs and instrumentation events.
     #[inline]
     fn call_process(&mut self, node: Node, input: Input<'_>, outputs: &mut Vec<Output>) {
-        let machine = &mut self.machines[node];
+        let (machine, memory_ops) = self.machines.with_memory_buffer(node);
         let now = machine.read_clocks(&mut self.ctx, self.config.subject, node);
         let command = match input {
             Input::Campaign => Some(Effect::Campaign),
@@ -70,6 +76,7 @@ impl DynSimulation<'_> {
         let watchdog = watchdog::begin_step(node.0, self.ctx.next_trace_number);
         let old_deadline = command.map(|_| process.deadline());
         process.step(now, input, outputs);
+        process.memory_ops(memory_ops);
         // With a busy disk, a moved deadline may be the only visible reaction to a command.
         let reacted =
             !outputs.is_empty() || old_deadline.is_some_and(|it| it != process.deadline());
