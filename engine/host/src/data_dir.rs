@@ -12,6 +12,7 @@ use synod_port::files::FileName;
 
 use crate::cluster::{Cluster, read_toml, write_new_file, write_toml};
 use crate::error::HostError;
+use crate::log_storage::Flush;
 use crate::names::{Address, ClusterName, NodeName};
 
 const MANIFEST: &str = "host.toml";
@@ -28,6 +29,9 @@ pub struct Manifest {
     /// The cluster version of the build that formatted the directory. No rollback can go below it,
     /// so the leader raises the cluster to this version by itself.
     pub version: u16,
+    /// How the stores to a ring become durable. `None` if the log is in files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub flush: Option<Flush>,
     /// The node's cluster.
     pub cluster: Cluster,
 }
@@ -46,6 +50,7 @@ impl Manifest {
             node,
             address,
             version: ClusterVersion::LATEST.0,
+            flush: None,
             cluster: cluster.clone(),
         })
     }
@@ -175,6 +180,9 @@ impl DataDir {
         manifest: &Manifest,
         files: Vec<(FileName, Vec<u8>)>,
     ) -> Result<(), HostError> {
+        if let Some(flush) = manifest.flush {
+            flush.check_supported(&self.path)?;
+        }
         for (name, bytes) in files {
             let path = self.path.join(name.as_str());
             write_new_file(&path, |file| {

@@ -42,6 +42,18 @@ pub enum HostError {
     /// The directory to format has files.
     #[error("{} is not empty, and formatting never overwrites data", .0.display())]
     NotEmpty(PathBuf),
+    /// The log was to use cache-line flushes, which would not make it durable here.
+    #[error(
+        "cannot use {} as persistent memory: {reason}; choose the msync fallback, with `format --msync` \
+         or with `flush = \"msync\"` in an existing host.toml",
+        path.display()
+    )]
+    NoPersistentMemory {
+        /// The data directory or the ring's file.
+        path: PathBuf,
+        /// The cause.
+        reason: String,
+    },
     /// The cluster has no founder of this name.
     #[error("{0} is not a founder of the cluster; format it as a new member")]
     NotAFounder(NodeName),

@@ -22,6 +22,7 @@ use crate::cluster::{Cluster, Secret};
 use crate::data_dir::{DataDir, Manifest};
 use crate::disk::{DiskThreads, Files};
 use crate::error::HostError;
+use crate::log_storage::LogStorage;
 use crate::names::{Address, ClusterName, MemberName, NodeName};
 use crate::net::envelope::OVERHEAD_BYTES;
 use crate::net::handshake::Gate;
@@ -65,8 +66,22 @@ impl Host {
         cluster: &Cluster,
         node: NodeName,
     ) -> Result<(), HostError> {
-        let manifest = Manifest::of_founder(cluster, node)?;
-        let files = Node::<KeyValue, ()>::format(&manifest.config());
+        Self::format_with(dir, cluster, node, LogStorage::Files)
+    }
+
+    /// Like [`format`](Self::format), with a choice of log. Members may differ in it.
+    ///
+    /// # Errors
+    /// As for `format`, and if `dir` cannot provide the requested [`Flush`](crate::Flush).
+    pub fn format_with(
+        dir: impl AsRef<Path>,
+        cluster: &Cluster,
+        node: NodeName,
+        log: LogStorage,
+    ) -> Result<(), HostError> {
+        let mut manifest = Manifest::of_founder(cluster, node)?;
+        manifest.flush = log.flush();
+        let files = Node::<KeyValue, ()>::format_on(&manifest.config(), log.medium());
         DataDir::create(dir.as_ref())?.format(&manifest, files)
     }
 
@@ -81,8 +96,23 @@ impl Host {
         node: NodeName,
         address: Address,
     ) -> Result<(), HostError> {
-        let manifest = Manifest::new(cluster, node, address)?;
-        let files = Node::<KeyValue, ()>::format_new_member(&manifest.config());
+        Self::format_new_member_with(dir, cluster, node, address, LogStorage::Files)
+    }
+
+    /// Like [`format_new_member`](Self::format_new_member), with a choice of log.
+    ///
+    /// # Errors
+    /// As for `format_new_member`, and if `dir` cannot provide the requested [`Flush`](crate::Flush).
+    pub fn format_new_member_with(
+        dir: impl AsRef<Path>,
+        cluster: &Cluster,
+        node: NodeName,
+        address: Address,
+        log: LogStorage,
+    ) -> Result<(), HostError> {
+        let mut manifest = Manifest::new(cluster, node, address)?;
+        manifest.flush = log.flush();
+        let files = Node::<KeyValue, ()>::format_new_member_on(&manifest.config(), log.medium());
         DataDir::create(dir.as_ref())?.format(&manifest, files)
     }
 
@@ -381,7 +411,8 @@ impl HostBuilder {
             peers: peer_sender,
             clients: client_sender,
         });
-        let threads = DiskThreads::start(Files::new(self.dir), &done)?;
+        let files = Files::new(self.dir).with_flush(manifest.flush.unwrap_or_default());
+        let threads = DiskThreads::start(files, &done)?;
         let mut event_loop = EventLoop::new(
             (node, self.options.policy),
             manifest.clone(),

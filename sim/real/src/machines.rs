@@ -10,7 +10,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use synod_adapter::ids::Node;
 use synod_adapter::settings::EngineSettings;
 use synod_engine::ids::NodeId;
-use synod_host::{Address, Cluster, Host, NodeName};
+use synod_host::{Address, Cluster, Flush, Host, LogStorage, NodeName, RingSize};
 
 use crate::Result;
 use crate::disks::SmallDisk;
@@ -106,11 +106,29 @@ impl Machine {
             halts: Vec::new(),
         };
         if usize::from(node.0) < cluster.founders.len() {
-            Host::format(&machine.dir, cluster, name(node))?;
+            Host::format_with(&machine.dir, cluster, name(node), machine.log_storage()?)?;
         } else {
-            Host::format_new_member(&machine.dir, cluster, name(node), machine.address.clone())?;
+            machine.format_new_member()?;
         }
         Ok(machine)
+    }
+
+    fn log_storage(&self) -> Result<LogStorage> {
+        Ok(match self.settings.ring {
+            Some(bytes) => LogStorage::Ring(RingSize::from_bytes(bytes.into())?, Flush::Msync),
+            None => LogStorage::Files,
+        })
+    }
+
+    fn format_new_member(&self) -> Result {
+        let (node, address, log) = (name(self.node), self.address.clone(), self.log_storage()?);
+        Ok(Host::format_new_member_with(
+            &self.dir,
+            &self.cluster,
+            node,
+            address,
+            log,
+        )?)
     }
 
     pub const fn can_fill(&self) -> bool {
@@ -187,12 +205,7 @@ impl Machine {
     /// Wipes the disk, and formats it as a new member.
     pub fn renew(&mut self) -> Result {
         self.wipe()?;
-        Ok(Host::format_new_member(
-            &self.dir,
-            &self.cluster,
-            name(self.node),
-            self.address.clone(),
-        )?)
+        self.format_new_member()
     }
 
     fn kill(&mut self) {

@@ -73,6 +73,10 @@ pub fn approximations(plan: &Plan) -> Vec<String> {
             network.loss + network.duplicate + network.corrupt > 0,
             "no message is lost, duplicated or corrupted at random",
         ),
+        (
+            plan.cluster.knobs.ring.is_some(),
+            "the ring is in an ordinary file, with msync",
+        ),
         (network.bandwidth > 0, "the bandwidth is not limited"),
         (
             plan.clocks.iter().any(|it| *it != Clock::default()),

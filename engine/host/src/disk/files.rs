@@ -9,10 +9,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rustix::io::Errno;
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
+use synod_port::memory::MemoryOp;
 
+use super::mapped::MappedFiles;
 use super::uncached;
 use crate::data_dir::DataDir;
 use crate::error::HostError;
+use crate::log_storage::Flush;
 
 pub(crate) type DiskResult = Result<DiskOk, DiskError>;
 
@@ -23,6 +26,7 @@ pub(crate) struct Files {
     /// A file stays open from its first write until its removal. If it were closed between a write
     /// and the fsync, the kernel might never report that the write was lost.
     open: Mutex<HashMap<FileName, Arc<File>>>,
+    mapped: MappedFiles,
 }
 
 impl Files {
@@ -30,7 +34,19 @@ impl Files {
         Self {
             dir,
             open: Mutex::default(),
+            mapped: MappedFiles::default(),
         }
+    }
+
+    /// Sets how the stores to mapped files become durable.
+    pub(crate) const fn with_flush(mut self, flush: Flush) -> Self {
+        self.mapped.flush = flush;
+        self
+    }
+
+    /// Performs a store or a flush. After an error, the process must stop.
+    pub(crate) fn perform_memory_op(&self, op: &MemoryOp) -> Result<(), HostError> {
+        self.mapped.perform(self.dir.path(), op)
     }
 
     pub(crate) const fn dir(&self) -> &DataDir {
@@ -102,9 +118,13 @@ impl Files {
                 // Closing frees the blocks, which is slow, so the lock is released first.
                 let removed = self.open_files().remove(&file);
                 drop(removed);
+                self.mapped.forget(file);
             }
             // On macOS, the standard library implements both with `F_FULLFSYNC`.
-            DiskOp::Sync(file) => self.file(file)?.sync_data()?,
+            DiskOp::Sync(file) => match self.mapped.fence(file) {
+                Some(fenced) => fenced?,
+                None => self.file(file)?.sync_data()?,
+            },
             DiskOp::SyncDir => self.dir.handle().sync_all()?,
         }
         Ok(DiskOk::Done)

@@ -1,6 +1,7 @@
 //! Performs the engine's disk operations on a real file system.
 
 mod files;
+mod mapped;
 mod threads;
 mod uncached;
 

@@ -1,6 +1,6 @@
 //! The threads that perform disk operations, so that the event loop never waits for one.
 //!
-//! One thread writes and syncs the log. The other does everything else, so a snapshot or the
+//! One thread writes and syncs the log, or stores, flushes and fences it. The other does everything else, so a snapshot or the
 //! preparation of a segment never queues ahead of a commit. Group commit is the engine's: it keeps
 //! one group in flight, and the records that arrive meanwhile form the next.
 
@@ -9,6 +9,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use synod_port::files::{DiskOp, OpId};
+use synod_port::memory::MemoryOp;
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::files::{DiskResult, Files};
@@ -22,10 +23,15 @@ pub(crate) struct Completion {
     pub result: Result<DiskResult, HostError>,
 }
 
+enum Job {
+    Disk(OpId, DiskOp),
+    Memory(MemoryOp),
+}
+
 /// The two threads of one node. The engine bounds the number of its operations in flight.
 pub(crate) struct DiskThreads {
     /// The queues of the log's thread and of the other.
-    queues: Vec<mpsc::Sender<(OpId, DiskOp)>>,
+    queues: Vec<mpsc::Sender<Job>>,
     threads: Vec<JoinHandle<()>>,
 }
 
@@ -40,12 +46,22 @@ impl DiskThreads {
             threads: Vec::new(),
         };
         for name in ["synod-log", "synod-disk"] {
-            let (queue, ops) = mpsc::channel::<(OpId, DiskOp)>();
+            let (queue, jobs) = mpsc::channel::<Job>();
             let (files, done) = (files.clone(), done.clone());
             let work = move || {
-                for (id, op) in ops {
+                // A store has no completion, so the fence after it reports its error.
+                let mut stored = Ok(());
+                for job in jobs {
+                    let (id, op) = match job {
+                        Job::Disk(id, op) => (id, op),
+                        Job::Memory(op) => {
+                            stored = stored.and_then(|()| files.perform_memory_op(&op));
+                            continue;
+                        }
+                    };
                     let started = Instant::now();
-                    let result = files.perform(&op);
+                    let result =
+                        std::mem::replace(&mut stored, Ok(())).and_then(|()| files.perform(&op));
                     if done
                         .send(Completion {
                             id,
@@ -72,7 +88,12 @@ impl DiskThreads {
             _ => false,
         };
         // A thread ends only after the event loop has.
-        let _ = self.queues[usize::from(!is_log)].send((id, op));
+        let _ = self.queues[usize::from(!is_log)].send(Job::Disk(id, op));
+    }
+
+    /// Queues a store or a flush for the log's thread, which also performs the fences.
+    pub(crate) fn submit_memory_op(&self, op: MemoryOp) {
+        let _ = self.queues[0].send(Job::Memory(op));
     }
 }
 

@@ -12,6 +12,7 @@ use synod_engine::probe::Probe;
 use synod_engine::streaming::StreamingStateMachine;
 use synod_engine::time::Now;
 use synod_port::files::{DiskError, DiskOp};
+use synod_port::memory::MemoryOp;
 use tokio::sync::{mpsc, oneshot};
 
 use super::address_book::is_replaced;
@@ -92,6 +93,17 @@ impl Sink for Router {
             Output::Ready => {}
             Output::Halt(halt) => self.halt = Some(halt),
         }
+    }
+
+    fn supports_memory(&self) -> bool {
+        true
+    }
+
+    fn memory(&mut self, op: MemoryOp) {
+        if let MemoryOp::Store { data, .. } = &op {
+            self.counters.bytes_written += data.len() as u64;
+        }
+        self.disk.submit_memory_op(op);
     }
 
     fn wants_notifications(&self) -> bool {

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use serde_json::json;
 use synod_host::net::Tls;
-use synod_host::{Address, Cluster, Host, NodeName, offline};
+use synod_host::{Address, Cluster, Flush, Host, LogStorage, NodeName, RingSize, offline};
 
 use super::Result;
 use super::output::Output;
@@ -58,16 +58,58 @@ pub(super) struct Format {
     /// the node is a founder, which must never be formatted a second time
     #[arg(long, value_name = "HOST:PORT")]
     join_at: Option<Address>,
+    /// Where to keep the log. Snapshots are always in files
+    #[arg(long, value_enum, default_value_t = Log::Files)]
+    log: Log,
+    /// With `--log pmem`: the size of the ring, a multiple of 4096 [default: 268435456]
+    #[arg(long, value_name = "BYTES", value_parser = parse_ring_size)]
+    ring_bytes: Option<RingSize>,
+    /// With `--log pmem`: use msync instead of cache-line flushes. This works on any file system,
+    /// but is slower than `--log files`
+    #[arg(long)]
+    msync: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum Log {
+    /// Segment files
+    Files,
+    /// A ring in persistent memory. The directory must be on a DAX file system
+    Pmem,
+}
+
+const DEFAULT_RING_BYTES: u64 = 256 << 20;
+
+fn parse_ring_size(text: &str) -> std::result::Result<RingSize, String> {
+    let bytes = text.parse().map_err(|_| "write a number of bytes")?;
+    RingSize::from_bytes(bytes).map_err(|error| error.to_string())
 }
 
 impl Format {
+    fn log_storage(&self) -> Result<LogStorage> {
+        let flush = if self.msync {
+            Flush::Msync
+        } else {
+            Flush::CacheLines
+        };
+        match (self.log, self.ring_bytes) {
+            (Log::Pmem, Some(size)) => Ok(LogStorage::Ring(size, flush)),
+            (Log::Pmem, None) => Ok(LogStorage::Ring(
+                RingSize::from_bytes(DEFAULT_RING_BYTES)?,
+                flush,
+            )),
+            (Log::Files, None) if !self.msync => Ok(LogStorage::Files),
+            (Log::Files, _) => Err("--ring-bytes and --msync need --log pmem".into()),
+        }
+    }
+
     pub(super) fn run(self, output: Output) -> Result {
         let ((cluster, _), node) = (load_cluster(&self.cluster)?, self.node);
+        let log = self.log_storage()?;
         let kind = match self.join_at {
-            Some(address) => {
-                Host::format_new_member(&self.dir, &cluster, node, address).map(|()| "new member")
-            }
-            None => Host::format(&self.dir, &cluster, node).map(|()| "founder"),
+            Some(address) => Host::format_new_member_with(&self.dir, &cluster, node, address, log)
+                .map(|()| "new member"),
+            None => Host::format_with(&self.dir, &cluster, node, log).map(|()| "founder"),
         }?;
         let text = format!(
             "formatted {} as the {kind} {node} of cluster {}",
