@@ -178,6 +178,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                     store.resume_from(below);
                 }
                 let store = store.with_lease(self.options.lease.unwrap_or_default());
+                let store = store.with_salt(u64::from_le_bytes(entropy.as_chunks().0[0]));
                 let tag = DiskTag::draw(TimeoutRng::new(entropy).word());
                 let tag = self.options.has_controls().then_some(tag);
                 self.store = Some(store.with_tag(tag, self.options.tags_founder_disk));
@@ -270,7 +271,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
 
     /// Whether the disk is so full that the node takes no new commands. This lasts until the node
     /// again holds room for its next snapshot, after it has compacted its log or an operator has
-    /// freed space.
+    /// freed space. A log on persistent memory reports a full ring in the same way.
     #[must_use]
     pub fn is_low_on_space(&self) -> bool {
         self.replica.as_ref().is_some_and(Replica::is_low_on_space)

@@ -71,7 +71,7 @@ pub enum Notification {
         /// The first slot that is not in the snapshot.
         below: Slot,
     },
-    /// The disk is so full that the node takes no new commands.
+    /// The disk or the ring is so full that the node takes no new commands.
     SpaceLow,
     /// The node again holds room for its next snapshot.
     SpaceRestored,

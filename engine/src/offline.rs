@@ -32,8 +32,8 @@ use crate::time::Mono;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum OfflineError {
-    /// The source has no promise file.
-    #[error("the source is not the data directory of a replica: it has no promise file")]
+    /// The source has neither a promise file nor a ring.
+    #[error("the source is not the data directory of a replica: it has no promise file or ring")]
     NotADataDirectory,
     /// A node would halt or start a repair on these files, for this reason.
     #[error("the source cannot be used: {0}")]

@@ -36,6 +36,7 @@
 //! | 40..48 | sequence number, whose lowest bit is the slot |
 //! | 72..80 | capacity |
 //! | 80..88 | during a repair, the number of the ring that is being replaced, else 0 |
+//! | 88..96 | salt |
 //!
 //! A **batch** is padded with zeros to whole 64-byte lines, and may wrap around:
 //!
@@ -43,8 +44,12 @@
 //! |---|---|
 //! | 0..4 | checksum from byte 4 to the end of the records |
 //! | 4..8 | length of the records |
-//! | 8..16 | the batch's position |
+//! | 8..16 | the batch's position XOR the salt |
 //! | 16.. | [records](super#records) |
+//!
+//! Salvage looks for batches in the lines that follow a corrupt one, and those lines hold client
+//! data. The *salt* keeps a value from passing for a batch. It is 0 in a new ring, and the first
+//! boot draws it from its entropy.
 //!
 //! # Commits
 //!

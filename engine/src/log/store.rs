@@ -47,6 +47,8 @@ pub(crate) struct Store {
     tag: Option<DiskTag>,
     /// Whether a founder's disk takes `tag` too. The disk of a new member always does.
     tags_founder: bool,
+    /// The salt that a new ring takes.
+    salt: u64,
     /// The length of the leases that this boot grants.
     lease: Span,
     /// The longest lease that an earlier boot may have granted.
@@ -180,6 +182,7 @@ impl Store {
             resumes_from: None,
             tag: None,
             tags_founder: false,
+            salt: 0,
             lease: Span(0),
             earlier_lease: Span(0),
             phase: Phase::Reading(Recovery::start(identity, sectors, disk)),
@@ -195,6 +198,11 @@ impl Store {
             tags_founder,
             ..self
         }
+    }
+
+    /// Sets the random number that a new ring takes as its salt.
+    pub(crate) fn with_salt(self, salt: u64) -> Self {
+        Self { salt, ..self }
     }
 
     /// Sets the length of the leases that this boot grants. It is durable before the node is ready, so
@@ -555,7 +563,8 @@ impl Store {
             ..copy
         };
         let log = match found.ring.take() {
-            Some(ring) => {
+            Some(mut ring) => {
+                ring.state.offer_salt(self.salt);
                 AnyLog::Ring(Box::new(RingLog::open(config, *ring, promise, disk, probe)))
             }
             None => AnyLog::Files(Box::new(FileLog::open(

@@ -99,6 +99,8 @@ pub(crate) struct RingHeader {
     pub tail: u64,
     /// While the ring is provisional, the ring that a repair is replacing. Otherwise 0.
     pub replaces: u64,
+    /// Masks the position in each batch, so that clients cannot predict it.
+    pub salt: u64,
 }
 
 impl RingHeader {
@@ -115,6 +117,7 @@ impl RingHeader {
             (40, self.sequence),
             (72, self.capacity),
             (80, self.replaces),
+            (88, self.salt),
         ] {
             bytes[at..at + 8].copy_from_slice(&field.to_le_bytes());
         }
@@ -142,6 +145,7 @@ impl RingHeader {
             sequence: u64_at(bytes, 40),
             capacity: u64_at(bytes, 72),
             replaces: u64_at(bytes, 80),
+            salt: u64_at(bytes, 88),
         };
         let is_aligned = (header.tail | header.capacity).is_multiple_of(LINE_BYTES);
         let is_in_range = (1..=MAX_CAPACITY).contains(&header.capacity)
@@ -159,11 +163,11 @@ pub(crate) const fn batch_bytes(record_bytes: u64) -> u64 {
     (BATCH_HEAD_BYTES + record_bytes).next_multiple_of(LINE_BYTES)
 }
 
-/// Appends the padded batch with `records` at `position` to `out`.
-pub(crate) fn put_batch(out: &mut Vec<u8>, position: u64, records: &[Record]) {
+/// Appends the padded batch with `records` to `out`.
+pub(crate) fn put_batch(out: &mut Vec<u8>, salted_position: u64, records: &[Record]) {
     let start = out.len();
     out.extend_from_slice(&[0; 8]);
-    out.extend_from_slice(&position.to_le_bytes());
+    out.extend_from_slice(&salted_position.to_le_bytes());
     records.iter().for_each(|it| record::put(out, it));
     let batch = &mut out[start..];
     let length = batch.len() as u64 - BATCH_HEAD_BYTES;

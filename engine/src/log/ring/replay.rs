@@ -125,7 +125,7 @@ impl<'a> RingImage<'a> {
         let bytes = batch_bytes(length);
         let content = (position + bytes <= limit).then(|| read(BATCH_HEAD_BYTES + length))?;
         Some(StoredBatch {
-            position: u64_at(&head, 8),
+            position: u64_at(&head, 8) ^ header.salt,
             bytes,
             is_intact: length > 0 && crc32_iscsi(&content[4..]).to_le_bytes() == content[..4],
             content,
@@ -136,7 +136,7 @@ impl<'a> RingImage<'a> {
     fn claims_position(self, header: &RingHeader, position: u64) -> bool {
         let line = file_ranges(header.capacity, position..position + LINE_BYTES).next();
         let line = self.slice(line.unwrap_or_default());
-        !line.is_empty() && u64_at(line, 8) == position && u64_at(line, 0) != 0
+        !line.is_empty() && u64_at(line, 8) ^ header.salt == position && u64_at(line, 0) != 0
     }
 
     /// Returns the batches at `positions` in order, with `Err` for each line of a corrupt one.

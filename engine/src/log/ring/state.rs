@@ -61,6 +61,7 @@ pub(crate) fn format(promise: PromiseCopy, size: RingSize) -> (FileName, Vec<u8>
         capacity: size.bytes(),
         tail: 0,
         replaces: 0,
+        salt: 0,
     });
     (state.file(), state.image())
 }
@@ -82,6 +83,13 @@ impl RingState {
             replaces: corrupt,
             ..newest
         })
+    }
+
+    /// Takes `salt` if the ring has neither a salt nor a batch.
+    pub(crate) fn offer_salt(&mut self, salt: u64) {
+        if self.header.salt == 0 && self.batches.is_empty() {
+            self.header.salt = salt;
+        }
     }
 
     pub(crate) fn file(&self) -> FileName {
@@ -157,7 +165,8 @@ impl RingState {
         let batches = self.batches_from(positions.start);
         for batch in batches.take_while(|batch| batch.positions.start < positions.end) {
             skipped.get_or_insert_with(|| positions.start - batch.positions.start);
-            put_batch(&mut bytes, batch.positions.start, &batch.records);
+            let salted_position = batch.positions.start ^ self.header.salt;
+            put_batch(&mut bytes, salted_position, &batch.records);
         }
         let skipped = skipped.unwrap_or(0);
         let wanted = indices(skipped..skipped + positions.end - positions.start);

@@ -22,6 +22,9 @@ use crate::recovered::Recovered;
 use crate::snapshot::{Snapshot, SnapshotId};
 use crate::time::{Mono, Now, Span, Wall};
 
+/// The salt of every ring in these tests.
+pub(super) const SALT: u64 = 0x5a17_0123_4567_89ab;
+
 pub(super) fn config() -> Config {
     Config {
         segment_bytes: 8 * SECTOR as u32,
@@ -116,7 +119,7 @@ pub(super) struct Host<P: Probe> {
 impl<P: Probe> Host<P> {
     pub(super) fn new(config: Config, disk: FakeDisk, seed: u64, probe: P) -> Self {
         let (mut ops, mut out) = (DiskState::default(), HostSink::default());
-        let store = Store::boot(&config, &mut Disk::new(&mut ops, &mut out));
+        let store = Store::boot(&config, &mut Disk::new(&mut ops, &mut out)).with_salt(SALT);
         let mut host = Self {
             config,
             disk,
@@ -426,7 +429,8 @@ impl<P: Probe> Host<P> {
         let mut out = HostSink::default();
         self.ops = DiskState::default();
         self.ready = false;
-        self.store = Store::boot(&self.config, &mut Disk::new(&mut self.ops, &mut out));
+        let store = Store::boot(&self.config, &mut Disk::new(&mut self.ops, &mut out));
+        self.store = store.with_salt(SALT);
         self.collect(out);
     }
 }

@@ -6,18 +6,21 @@ use synod_port::files::{DiskError, DiskOp, FileName};
 
 use super::corruption::example_steps;
 use super::host::{
-    Host, boot, boot_with_probe, config, formatted, medium_after, new_host, ring_of, run,
-    steps_with_snapshots,
+    Host, SALT, boot, boot_with_probe, config, formatted, medium_after, new_host, recover, ring_of,
+    run, steps_with_snapshots,
 };
 use crate::bugs::Bug;
+use crate::command::Value;
 use crate::config::Config;
 use crate::fact::Fact;
+use crate::ids::{Ballot, Slot};
 use crate::io::{Halt, Output, Outputs};
 use crate::log::disk::{Disk, DiskState};
 use crate::log::fake_disk::FakeDisk;
-use crate::log::ring::layout::{DATA_OFFSET, OVERHEAD_BYTES, header_offsets};
+use crate::log::ring::layout::{DATA_OFFSET, OVERHEAD_BYTES, header_offsets, put_batch};
 use crate::log::store::{Store, StoreEvent};
 use crate::probe::{BugInjector, FullProbe, Probe};
+use crate::record::Record;
 use crate::time::{Now, Span};
 
 const DATA: usize = DATA_OFFSET as usize;
@@ -102,6 +105,34 @@ fn last_batch_that_reads_as_an_earlier_lap_or_as_zeros_is_corruption() {
         files[0].1[line.clone()].copy_from_slice(&content);
         assert!(matches!(boot(files), Err(Halt::LogDamaged { .. })));
     }
+}
+
+#[test]
+fn salvage_does_not_take_a_value_for_a_batch() {
+    let is_salvaged = |guessed_salt: u64| {
+        // The head of the real batch and of its accept take 38 bytes of the first line.
+        let (mut value, slot) = (vec![0; 64 - 38], Slot(1));
+        let forged = [Record::ChosenBelow { slot, end: slot }];
+        put_batch(&mut value, 64 ^ guessed_salt, &forged);
+        let accept = Record::Vote {
+            slot: Slot(0),
+            ballot: Ballot::default(),
+            value: Value(value.into_iter().collect()),
+        };
+        let mut host = open_host(4, ());
+        host.appended.push(accept.clone());
+        host.with(|store, disk, probe| {
+            store.append(std::iter::once(accept), disk, probe);
+            None
+        });
+        host.run_until_idle();
+        let mut files = host.disk.image();
+        files[0].1[DATA] ^= 1;
+        let found = recover(config(), files, ()).expect("the promise is intact");
+        found.lost_is_chosen
+    };
+    assert!(!is_salvaged(0));
+    assert!(is_salvaged(SALT), "only the salt prevents the forgery");
 }
 
 #[test]

@@ -30,6 +30,7 @@ struct Header {
     incarnation: u64,
     ballot: (u64, u8),
     is_provisional: bool,
+    salt: u64,
 }
 
 /// The durable content of one ring's file.
@@ -169,6 +170,7 @@ impl Ring {
             incarnation: u64_at(first, 24),
             ballot: (u64_at(first, 32), first[48]),
             is_provisional: u64_at(first, 80) != 0,
+            salt: u64_at(first, 88),
         };
         let second = self.sector(FIRST_DATA_SECTOR + header.capacity / SECTOR as u64 + slot);
         let is_intact = first == second
@@ -193,7 +195,7 @@ impl Ring {
     fn batch(&self, header: &Header, position: u64, end: u64) -> Option<Vec<u8>> {
         let head = (position < end).then(|| self.read(header, position, BATCH_HEAD))?;
         let length = BATCH_HEAD as u64 + (u64_at(&head, 0) >> 32);
-        if u64_at(&head, 8) != position || position + length > end {
+        if u64_at(&head, 8) ^ header.salt != position || position + length > end {
             return None;
         }
         let batch = self.read(header, position, usize::try_from(length).ok()?);
