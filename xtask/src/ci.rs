@@ -201,6 +201,7 @@ fn full_steps(build: &DevBuild) -> Vec<Step> {
             "crash-points-snapshots",
             "crash-points storage/crash-points-snapshots",
         ),
+        synod_step(build, "crash-points-pmem", "crash-points pmem/crash-points"),
         xtask("compare-profiles"),
         xtask("harness-template"),
         xtask("check-install"),

@@ -40,7 +40,7 @@ pub struct NodeStatus {
     pub snapshot_index: Option<u64>,
     /// Whether the node is repairing a corrupt log.
     pub repairing: bool,
-    /// Whether the disk is so full that the node takes no new commands.
+    /// Whether the disk or the ring is so full that the node takes no new commands.
     pub low_on_space: bool,
     /// The commands and reads that wait for their reply.
     pub pending_requests: u64,

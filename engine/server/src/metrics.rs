@@ -103,7 +103,7 @@ fn render(status: &NodeStatus, resp: &RespServer) -> String {
         ),
         (
             "low_on_space",
-            "Whether the disk is too full for new commands",
+            "Whether the disk or the ring is too full for new commands",
             status.low_on_space.into(),
         ),
         ("epoch", "The number of membership changes", status.epoch),

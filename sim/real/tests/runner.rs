@@ -23,7 +23,16 @@ fn run(arguments: &str) -> (i32, Value) {
 
 #[test]
 fn sigkills_under_load_lose_no_acknowledged_write() {
-    let (status, report) = run("scenarios/kill-cycles.toml --strict");
+    assert_survives_kill_cycles("");
+}
+
+#[test]
+fn sigkills_under_load_lose_no_acknowledged_write_of_a_ring() {
+    assert_survives_kill_cycles(" --set engine.log=pmem");
+}
+
+fn assert_survives_kill_cycles(flags: &str) {
+    let (status, report) = run(&format!("scenarios/kill-cycles.toml --strict{flags}"));
     assert_eq!(status, 0, "{report}");
     assert!(
         report["injected"]["kill"].as_u64() >= Some(15)

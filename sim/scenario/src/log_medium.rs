@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Write};
 
+use crate::constants::SEGMENT_UNIT;
 use crate::form::{EngineForm, FileForm};
 use crate::plan::reproducer_values::unit;
 use crate::plan::rng::{PlanKey, PlanRng};
@@ -11,8 +12,6 @@ use crate::value::Keyword;
 
 /// The default of `engine.ring`, in bytes.
 const DEFAULT_RING: i64 = 32 << 10;
-/// A ring's size is a multiple of this many bytes.
-const RING_UNIT: i64 = 4 << 10;
 
 /// The value of `engine.log`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -48,7 +47,7 @@ pub(crate) fn draw_ring(engine: &EngineForm, dice: &mut PlanRng) -> Option<u32> 
     (log == LogMedium::PersistentMemory).then(|| {
         let bytes = engine.ring.as_ref().map_or(DEFAULT_RING, |ring| {
             dice.stream(PlanKey::Ring, 0)
-                .multiple(ring.get_ref(), RING_UNIT)
+                .multiple(ring.get_ref(), SEGMENT_UNIT)
         });
         u32::try_from(bytes).expect("a validated ring size fits in a u32")
     })

@@ -107,6 +107,9 @@ impl Files {
             DiskOp::Truncate { file, length } => set_length(&*self.file(file)?, length)?,
             DiskOp::Rename { from, to } => {
                 fs::rename(self.path(from), self.path(to))?;
+                if to.as_str().starts_with("log-pmem-") {
+                    tracing::info!("moved the log to a new ring, {to}");
+                }
                 let mut open = self.open_files();
                 match open.remove(&from) {
                     Some(file) => open.insert(to, file),

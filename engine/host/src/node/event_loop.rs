@@ -415,8 +415,10 @@ fn log(notification: &Notification) {
         Notification::SnapshotSaved { below } => {
             info!("saved a snapshot at applied index {below}")
         }
-        Notification::SpaceLow => warn!("the disk is full, so the node takes no new commands"),
-        Notification::SpaceRestored => info!("the disk has room again"),
+        Notification::SpaceLow => {
+            warn!("the disk or the ring is full, so the node takes no new commands")
+        }
+        Notification::SpaceRestored => info!("the node has room for new commands again"),
         Notification::RepairStarted => {
             warn!("the log is corrupt, so the node repairs it from its peers")
         }

@@ -92,7 +92,7 @@ pub(super) fn status(target: &Target, output: Output) -> Result {
 fn describe(status: &NodeStatus) -> [String; 5] {
     let notes = [
         (status.repairing, "repairing"),
-        (status.low_on_space, "disk full"),
+        (status.low_on_space, "low on space"),
         (!status.ready, "not ready"),
     ];
     let notes: Vec<_> = notes

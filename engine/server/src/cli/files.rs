@@ -74,7 +74,7 @@ pub(super) struct Format {
 enum Log {
     /// Segment files
     Files,
-    /// A ring in persistent memory. The directory must be on a DAX file system
+    /// A ring in persistent memory. The directory must be on a DAX file system, unless `--msync` is given
     Pmem,
 }
 

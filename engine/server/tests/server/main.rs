@@ -4,4 +4,5 @@
 mod dev;
 mod harness;
 mod operations;
+mod persistent_memory;
 mod refusals;

@@ -19,10 +19,15 @@ const WEIGHT_MAX: u32 = 1_000_000;
 
 pub(super) fn apply(file: &mut FileForm, warnings: &mut Vec<Problem>) {
     let engine = &mut file.engine;
+    let rounded = |bytes: i64| (bytes + SEGMENT_UNIT - 1) / SEGMENT_UNIT * SEGMENT_UNIT;
     for segment in [&mut engine.segment, &mut engine.segment_after_restart] {
-        let rounded = |bytes: i64| (bytes + SEGMENT_UNIT - 1) / SEGMENT_UNIT * SEGMENT_UNIT;
         warnings.extend(replace(segment, rounded, "a segment is a multiple of 4KiB"));
     }
+    warnings.extend(replace(
+        &mut engine.ring,
+        rounded,
+        "a ring is a multiple of 4KiB",
+    ));
     if let Some(workload) = &mut file.workload {
         let size = &mut workload.get_mut().value_size;
         let segment = engine.segment.as_ref().map(|it| it.get_ref().min());

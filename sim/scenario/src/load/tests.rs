@@ -3,6 +3,7 @@
 mod extending;
 mod faults;
 mod length;
+mod log_medium;
 mod matrix;
 mod membership;
 mod names;

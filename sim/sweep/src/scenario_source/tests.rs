@@ -245,7 +245,7 @@ fn scenarios_that_need_unsupported_features_are_skipped() {
     let [ours, abd] =
         ["synod", "abd"].map(|subject| of(subject, &[]).expect("the default suite loads").names);
     let is_engine_feature = |name: &&String| {
-        let folders = ["membership/", "operations/", "reads/", "upgrade/"];
+        let folders = ["membership/", "operations/", "pmem/", "reads/", "upgrade/"];
         folders.iter().any(|folder| name.starts_with(folder))
     };
     // A nemesis leaves out the faults that an engine does not support.

@@ -79,7 +79,7 @@ pub const TRAINING: Size = Size {
 
 /// The minimum percentage of runs of the default suite in which each fault kind must take effect.
 /// Wall-clock jumps are not listed, because the built-in engine does not read the wall clock.
-const MIN_RATES: [(&str, f64); 46] = [
+const MIN_RATES: [(&str, f64); 47] = [
     ("bit-rot", 15.0),
     ("campaign", 0.3),
     ("clock-drift", 15.0),
@@ -100,6 +100,7 @@ const MIN_RATES: [(&str, f64); 46] = [
     ("lose", 17.0),
     ("lost-names", 12.0),
     ("lost-sectors", 25.0),
+    ("lost-words", 1.0),
     ("misdirected-write", 0.3),
     ("network.corrupt", 14.0),
     ("network.duplicate", 17.0),

@@ -45,7 +45,12 @@ fn survey(spec: &RunSpec, forks: u64) -> CrashSearchReport {
 /// Asserts that `bug` passes without a crash, and that the search makes it fail `check`.
 #[track_caller]
 fn finds(bug: &str, check: &str) {
-    let spec = by_audits(Some(bug));
+    finds_in(by_audits(Some(bug)), check);
+}
+
+#[track_caller]
+fn finds_in(spec: RunSpec, check: &str) {
+    let bug = spec.bug.clone().expect("a bug is injected");
     assert_eq!(
         run(&spec).record.verdict,
         Verdict::Pass,
@@ -68,6 +73,15 @@ fn finds(bug: &str, check: &str) {
 #[test]
 fn finds_an_accept_sent_before_its_fsync() {
     finds("accepted-before-fsync", LAST_QUORUM_AUDIT);
+}
+
+#[test]
+fn finds_torn_words_of_persistent_memory() {
+    let mut spec = by_audits(Some("pmem-unaligned-switch"));
+    spec.plan.cluster.knobs.ring = Some(4096);
+    spec.jury = CheckFilter::only(["unexplained-halt"]);
+    spec.probe = ProbeLevel::Facts;
+    finds_in(spec, "unexplained-halt");
 }
 
 #[test]

@@ -55,6 +55,10 @@ fn read_keys_without_effect_are_reported() {
             "the engine uses no leases",
         ),
         (
+            "[workload]\n[engine]\nring = \"8KiB\"\n",
+            "the log is not on persistent memory",
+        ),
+        (
             "[workload]\nstaleness = \"1s\"\n",
             "no get has a staleness bound",
         ),
