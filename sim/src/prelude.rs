@@ -5,6 +5,7 @@ pub use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 pub use synod_adapter::assumptions::{Clocks, Disks, Links};
 pub use synod_adapter::fact::Fact;
 pub use synod_adapter::ids::{Client, Node};
+pub use synod_adapter::kit::batching::BATCHING;
 pub use synod_adapter::kit::client_codec::{self as dialect, PlainCodec, Request};
 pub use synod_adapter::kit::durable_blob::{BlobEvent, DurableBlob};
 pub use synod_adapter::kit::frame;

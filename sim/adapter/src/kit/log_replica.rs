@@ -15,6 +15,7 @@ use crate::assumptions::{Clocks, Links, majorities};
 use crate::fact::Fact;
 use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
+use crate::kit::batching::Batching;
 use crate::kit::bugs::{MESSAGES_BEFORE_SYNC, READS_ASK_NOBODY};
 use crate::kit::client_codec::{Request, reply, request};
 use crate::kit::durable_blob::{BlobEvent, DurableBlob};
@@ -35,6 +36,8 @@ use crate::settings::SubjectOption;
 /// 2. It calls [`settle`](Self::settle), where the engine sends messages and applies entries.
 /// 3. If no write is in progress, it calls [`store`](Self::store) and writes the result. A later
 ///    step calls [`on_stored`](Self::on_stored) when the write is durable.
+///
+/// With [`batching`](crate::kit::batching), parts 2 and 3 follow only the last of several inputs.
 ///
 /// The [crate documentation](crate) has an example.
 pub trait ReplicatedLog: Sized + 'static {
@@ -223,6 +226,7 @@ pub struct LogReplica<L> {
     /// The tick interval in nanoseconds.
     tick: u64,
     next_tick: u64,
+    batching: Batching,
     /// The id of the last proposal. The low byte is the replica, and the rest starts at a random
     /// value in each boot, so that ids do not repeat.
     last_proposal: u64,
@@ -255,6 +259,7 @@ impl<L: ReplicatedLog> LogReplica<L> {
             is_ready: false,
             tick,
             next_tick: 0,
+            batching: Batching::default(),
             last_proposal: 0,
             host: Host {
                 kinds: L::KINDS,
@@ -268,6 +273,7 @@ impl<L: ReplicatedLog> LogReplica<L> {
 
     fn on_boot(&mut self, entropy: [u8; 32]) {
         self.boot_info.entropy = entropy;
+        self.batching = Batching::draw(&self.boot_info.setup, &entropy, self.tick);
         let [a, b, c, d, e, f, ..] = entropy;
         self.last_proposal = u64::from_le_bytes([self.boot_info.node.0, a, b, c, d, e, f, 0]);
         self.host.last_read = self.last_proposal;
@@ -363,7 +369,9 @@ impl<L: ReplicatedLog> LogReplica<L> {
     /// that need not wait for the disk.
     fn finish_step(&mut self, out: &mut Vec<Output>) {
         let host = &mut self.host;
-        if let Some(log) = self.log.as_mut().filter(|_| self.is_ready) {
+        if let Some(log) = self.log.as_mut().filter(|_| self.is_ready)
+            && self.batching.ends_batch(host.clock)
+        {
             log.settle(host);
             host.answer_reads();
             if self.blob.is_idle() {
@@ -429,7 +437,8 @@ impl<L: ReplicatedLog> Process for LogReplica<L> {
     }
 
     fn deadline(&self) -> Option<u64> {
-        self.is_ready.then_some(self.next_tick)
+        let batch_end = self.batching.ends_at.unwrap_or(u64::MAX);
+        self.is_ready.then_some(self.next_tick.min(batch_end))
     }
 
     fn fork(&self) -> Option<Box<dyn Process>> {
@@ -524,27 +533,34 @@ mod tests {
     /// A process and its disk operations in flight.
     struct World(Box<dyn Process>, Vec<OpId>);
 
+    fn setup(bug: Option<&str>) -> Setup {
+        Setup {
+            cluster: 1,
+            replicas: 1,
+            knobs: crate::settings::EngineSettings::default(),
+            bug: bug.map(str::to_owned),
+            probe: crate::process::ProbeLevel::Full,
+        }
+    }
+
     impl World {
         fn new(bug: Option<&str>) -> Self {
-            let setup = Setup {
-                cluster: 1,
-                replicas: 1,
-                knobs: crate::settings::EngineSettings::default(),
-                bug: bug.map(str::to_owned),
-                probe: crate::process::ProbeLevel::Full,
-            };
+            Self::booted(&setup(bug), [7; 32])
+        }
+
+        fn booted(setup: &Setup, entropy: [u8; 32]) -> Self {
             let mut world = Self(
-                Box::new(LogReplica::<Alone>::new(&setup, Node(0))),
+                Box::new(LogReplica::<Alone>::new(setup, Node(0))),
                 Vec::new(),
             );
-            assert_eq!(world.step(Input::Boot { entropy: [7; 32] }), []);
+            assert_eq!(world.step(Input::Boot { entropy }), []);
             assert_eq!(
                 world.disk(Ok(DiskOk::Names(vec![
-                    LogReplica::<Alone>::format(&setup).0
+                    LogReplica::<Alone>::format(setup).0
                 ]))),
                 []
             );
-            let file = LogReplica::<Alone>::format(&setup).1;
+            let file = LogReplica::<Alone>::format(setup).1;
             assert_eq!(world.disk(Ok(DiskOk::Data(file.into()))), []);
             assert_eq!(world.until_stored(), [Output::Ready]);
             world
@@ -608,6 +624,34 @@ mod tests {
 
     fn append() -> Action {
         Action::Append(b"x"[..].into())
+    }
+
+    #[test]
+    fn batching_collects_the_outputs_of_several_inputs_at_a_deadline() {
+        let mut setup = setup(None);
+        let option = crate::kit::batching::BATCHING.name.to_owned();
+        setup.knobs.own = [(option, "seeded".to_owned())].into();
+        let worlds = (0..16).map(|byte| World::booted(&setup, [byte; 32]));
+        let mut batched = 0;
+        for mut world in worlds {
+            assert_eq!(world.ask(0, append()), []);
+            if !world.1.is_empty() {
+                continue;
+            }
+            assert_eq!(world.ask(1, append()), []);
+            let mut out = Vec::new();
+            while !out.iter().any(|it| matches!(it, Output::Disk { .. })) {
+                let mono = world.0.deadline().expect("the replica is ready");
+                assert!(mono < 100_000_000, "a batch ends within four ticks");
+                let now = Now {
+                    mono,
+                    ..Now::default()
+                };
+                world.0.step(now, Input::Deadline, &mut out);
+            }
+            batched += 1;
+        }
+        assert!((8..16).contains(&batched), "{batched}");
     }
 
     #[test]

@@ -25,6 +25,7 @@
 //! | [`durable_blob`] | a crash-safe byte string that can be replaced or appended to |
 //! | [`frame`] | a minimal binary encoding with a checksum |
 
+pub mod batching;
 pub mod bugs;
 pub mod client_codec;
 pub mod durable_blob;

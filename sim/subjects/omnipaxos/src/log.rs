@@ -162,7 +162,7 @@ impl<const S: bool> ReplicatedLog for Log<S> {
     const REPLICAS: std::ops::RangeInclusive<u8> = 2..=9;
     /// The engine sends a heartbeat on every tick.
     const TICKS: u64 = 1;
-    const SETTINGS: &'static [SubjectOption] = &[SNAPSHOTS, CONFIGURATIONS];
+    const SETTINGS: &'static [SubjectOption] = &[SNAPSHOTS, CONFIGURATIONS, BATCHING];
 
     fn make(setup: &Setup, node: Node) -> Box<dyn Process> {
         match (

@@ -113,7 +113,8 @@ impl ReplicatedLog for Log {
     const KINDS: &'static [&'static str] = &[
         "prepare", "accept", "heartbeat", "catch-up-reply", "promise", "accepted", "snapshot-taken",
     ];
-    const SETTINGS: &'static [SubjectOption] = &[COMMITTED, SNAPSHOTS, INSTALLATION, VOTERS];
+    const SETTINGS: &'static [SubjectOption] =
+        &[COMMITTED, SNAPSHOTS, INSTALLATION, VOTERS, BATCHING];
 
     fn format(setup: &Setup) -> Vec<u8> {
         Store::format(IDS.all(setup).collect())

@@ -111,7 +111,7 @@ impl ReplicatedLog for Raft {
     const NAME: &'static str = "raft";
     const KINDS: &'static [&'static str] = &KINDS;
     const BUGS: &'static [BugInfo] = &BUGS;
-    const SETTINGS: &'static [SubjectOption] = &[VOTERS];
+    const SETTINGS: &'static [SubjectOption] = &[VOTERS, BATCHING];
     const CAMPAIGNS_WHEN_ASKED: bool = true;
 
     fn start(start: &BootInfo, stored: &[u8], host: &mut Host) -> Self {
