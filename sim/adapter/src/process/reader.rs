@@ -252,6 +252,14 @@ pub trait StorageReader {
     /// reported no later than a [`DurableRecord::Vote`] for it, and may be reported repeatedly.
     fn stops(&mut self, _into: &mut Vec<Stop>) {}
 
+    /// Describes a durable field that is false, if one was decoded since the last call. Examples are a
+    /// log's own record of its highest slot, or of how much of it is synced.
+    ///
+    /// The `ghost` check fails with this text, unless the disk was corrupted or lost.
+    fn take_contradiction(&mut self) -> Option<String> {
+        None
+    }
+
     /// Returns the [generation](crate::membership::Member::generation) of the member that owns the
     /// disk. Called when a replica that is not a founder becomes ready.
     fn generation(&self) -> Option<u64> {

@@ -24,6 +24,7 @@ mod membership;
 mod rings;
 mod sectors;
 mod snapshots;
+mod summaries;
 
 use crc_fast::crc32_iscsi;
 use synod_adapter::fact::value_hash;

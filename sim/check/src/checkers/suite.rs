@@ -86,6 +86,8 @@ pub struct Suite {
     replicas: u8,
     reader: Option<&'static dyn Reader>,
     disk_readers: Vec<Box<dyn StorageReader>>,
+    /// A bit for each replica whose engine may find other data on its disk than its reader has seen.
+    corrupted_disks: u16,
     model: ReferenceModel,
     checkers: Checkers,
     /// The enabled checks, which may report a violation: one bit per entry of [`Self::NAMES`].
@@ -164,6 +166,7 @@ impl Suite {
             replicas,
             reader,
             disk_readers: media,
+            corrupted_disks: 0,
             model,
             checkers: Checkers::new(replicas),
             enabled: judging,
@@ -209,6 +212,7 @@ impl Suite {
             replicas: self.replicas,
             reader: None,
             disk_readers: Vec::new(),
+            corrupted_disks: 0,
             model: ReferenceModel::new(self.replicas, false),
             checkers: self.checkers.black_box_copy(self.replicas),
             enabled: self.listening & Checkers::client_visible(),
@@ -280,6 +284,7 @@ impl Suite {
             && let Some(blank) = self.reader.and_then(Reader::media)
         {
             *media = blank;
+            self.corrupted_disks &= !(1 << node.0);
         }
         if self.uses_model {
             let finding = self.model.on_notice(notice, self.reader);
@@ -302,6 +307,16 @@ impl Suite {
         };
         let mut found = std::mem::take(&mut self.record_buffer);
         decode(&mut **media, &mut found);
+        if let Some(contradiction) = media.take_contradiction()
+            && self.enabled & MODEL_BIT != 0
+            && self.corrupted_disks >> node.0 & 1 == 0
+        {
+            self.violation = Some(Violation {
+                check: reference_model::NAME,
+                message: format!("{node} wrote {contradiction}"),
+            });
+            return ControlFlow::Break(());
+        }
         if self.model.epochs().can_change() {
             let mut stops: Vec<Stop> = Vec::new();
             media.stops(&mut stops);
@@ -432,6 +447,14 @@ impl Observer for Suite {
                 process, outcome, ..
             } => Signal::Learned(process, outcome),
             Event::Lull => Signal::Lull,
+            Event::Effect {
+                node,
+                kind: "bit-rot" | "sector-error" | "misdirected-write" | "disk-loss",
+                ..
+            } => {
+                self.corrupted_disks |= 1 << node.0;
+                return ControlFlow::Continue(());
+            }
             Event::Delivered { .. }
             | Event::Sent { .. }
             | Event::Killed(_)

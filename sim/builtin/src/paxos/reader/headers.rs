@@ -7,8 +7,10 @@ use crc_fast::crc32_iscsi;
 use synod_adapter::process::DurableRecord;
 
 use super::sectors::{SECTOR, u64_at};
+use super::summaries::Summaries;
 
 /// The offsets of the header fields that this module reads.
+const SYNCED: usize = 32;
 const CUT: usize = 40;
 const PROVISIONAL_SINCE: usize = 80;
 
@@ -37,10 +39,14 @@ pub(super) struct Headers {
 
 impl Headers {
     /// Records a segment's header, which has become durable. A corrupt header is ignored.
-    pub(super) fn synced(&mut self, segment: u64, header: &[u8]) {
+    pub(super) fn synced(&mut self, segment: u64, header: &[u8], summaries: &mut Summaries) {
         if header.len() != SECTOR || crc32_iscsi(&header[4..]).to_le_bytes() != header[..4] {
             return;
         }
+        summaries.on_header(
+            u64_at(header, SYNCED),
+            u64_at(header, PROVISIONAL_SINCE) != 0,
+        );
         let cuts = Rc::make_mut(&mut self.cuts);
         // A boot reuses the numbers of removed segments.
         cuts.retain(|cut| cut.segment < segment);

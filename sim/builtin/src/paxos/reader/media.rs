@@ -23,8 +23,11 @@ use super::membership::{decode_stop, generation_of};
 use super::rings::{Rings, ring_number};
 use super::sectors::{SECTOR, at, has_valid_checksum, parse_decimal, u16_at, u64_at};
 use super::snapshots::Snapshots;
+use super::summaries::Summaries;
 
 const PROMISE_MAGIC: &[u8] = b"SPR2";
+/// The offset of the highest synced group in a promise file.
+const PROMISE_SYNCED: usize = 8;
 /// The offset of the incarnation in a promise file.
 const PROMISE_INCARNATION: usize = 24;
 
@@ -100,6 +103,7 @@ pub struct SynodStorageReader {
     snapshots: Snapshots,
     headers: Headers,
     rings: Rings,
+    summaries: Summaries,
     /// The distinct stops that were decoded and not collected yet.
     stops: Vec<Stop>,
     /// The member's generation, from the intact promise copy that was synced last.
@@ -119,7 +123,7 @@ impl StorageReader for SynodStorageReader {
                     || (matches!(role, Some(FileKind::Segment(_)))
                         && self.segments.binary_search(&segment).is_ok());
                 if !named && let Some((0, header)) = sectors.first() {
-                    self.headers.synced(segment, header);
+                    self.headers.synced(segment, header, &mut self.summaries);
                     // A new header replaces any earlier file that was prepared under this number.
                     Rc::make_mut(&mut self.waiting).retain(|(other, _)| *other != segment);
                 }
@@ -142,6 +146,8 @@ impl StorageReader for SynodStorageReader {
                     };
                     if promise.ballot.is_some() {
                         self.generation = Some(generation_of(u64_at(sector, PROMISE_INCARNATION)));
+                        self.summaries
+                            .check_watermark(u64_at(sector, PROMISE_SYNCED), "a promise");
                     }
                     match self
                         .promises
@@ -154,9 +160,14 @@ impl StorageReader for SynodStorageReader {
                 }
                 self.report_promise(found);
             }
-            None => self
-                .snapshots
-                .synced(file, sectors, self.tracks_names, found),
+            None => {
+                // The snapshot may get a name that a boot sees before the name is durable.
+                if file.as_bytes().starts_with(b"new-") {
+                    self.summaries.on_snapshot();
+                }
+                self.snapshots
+                    .synced(file, sectors, self.tracks_names, found);
+            }
         }
     }
 
@@ -228,6 +239,10 @@ impl StorageReader for SynodStorageReader {
         into.append(&mut self.stops);
     }
 
+    fn take_contradiction(&mut self) -> Option<String> {
+        self.summaries.contradiction.take()
+    }
+
     fn generation(&self) -> Option<u64> {
         self.generation.or(self.rings.generation)
     }
@@ -267,7 +282,10 @@ impl SynodStorageReader {
         if self.headers.is_void(segment, group) {
             return;
         }
+        self.summaries
+            .check_watermark(u64_at(sector, at::SYNCED), "a log sector");
         if count == 1 {
+            self.summaries.on_group(group, records(payload));
             return decode_records(payload, found, &mut self.stops);
         }
         let partial = &mut self.partial;
@@ -282,6 +300,7 @@ impl SynodStorageReader {
             partial.payload.extend_from_slice(payload);
             partial.next += 1;
             if partial.next == count {
+                self.summaries.on_group(group, records(&partial.payload));
                 decode_records(&partial.payload, found, &mut self.stops);
                 *partial = PartialGroup::default();
             }
@@ -340,19 +359,25 @@ impl SynodStorageReader {
     }
 }
 
-/// Decodes the accepts and learned values in a group's payload. Each record has a u32 length
-/// prefix. Accepted values that are stops are also added to `stops`.
+/// Splits a group's payload into its records, each of which has a u32 length prefix.
+fn records(mut payload: &[u8]) -> impl Iterator<Item = &[u8]> {
+    std::iter::from_fn(move || {
+        let (length, rest) = payload.split_first_chunk::<4>()?;
+        let length = usize::try_from(u32::from_le_bytes(*length)).ok()?;
+        let (record, rest) = rest.split_at_checked(length)?;
+        payload = rest;
+        Some(record)
+    })
+}
+
+/// Decodes the accepts and learned values in a group's payload. Accepted values that are stops are
+/// also added to `stops`.
 pub(super) fn decode_records(
-    mut payload: &[u8],
+    payload: &[u8],
     found: &mut Vec<DurableRecord>,
     stops: &mut Vec<Stop>,
 ) {
-    while let Some((length, rest)) = payload.split_first_chunk::<4>() {
-        let length = usize::try_from(u32::from_le_bytes(*length)).unwrap_or(usize::MAX);
-        let Some((record, rest)) = rest.split_at_checked(length) else {
-            return;
-        };
-        payload = rest;
+    for record in records(payload) {
         if let Some((head, value)) = record.split_first_chunk::<ACCEPT_HEADER_BYTES>()
             && head[0] == ACCEPT_RECORD
         {

@@ -9,6 +9,7 @@ pub(super) const PAYLOAD_MAX: usize = SECTOR - at::PAYLOAD;
 /// The offsets of the fields in a sector of a group.
 pub(super) mod at {
     pub const GROUP: usize = 4;
+    pub const SYNCED: usize = 12;
     pub const INDEX: usize = 20;
     pub const COUNT: usize = 22;
     pub const USED: usize = 24;

@@ -203,6 +203,29 @@ fn message_sent_before_fsync_ends_the_run() {
 }
 
 #[test]
+fn false_summary_in_a_log_fails_unless_the_disk_was_corrupted() {
+    let commit_below_slot_0 = [&17_u32.to_le_bytes()[..], &[3], &[0; 16]].concat();
+    let records = [
+        test_files::accept_record(0, (1, 0), b"v"),
+        commit_below_slot_0,
+    ];
+    let group = test_files::group(1, 1, 1, &records);
+    let mut suite = led(Some("ghost"));
+    let mut corrupted = suite.clone();
+    assert!(sync(&mut suite, 1, FILES[0], &group).is_break());
+    let message = &suite.violation().unwrap().message;
+    assert!(message.starts_with("r2 wrote a commit record"), "{message}");
+
+    let rot = Event::Effect {
+        node: Node(1),
+        kind: "bit-rot",
+        harm: None,
+    };
+    assert!(on(&mut corrupted, &rot).is_continue());
+    assert!(sync(&mut corrupted, 1, FILES[0], &group).is_continue());
+}
+
+#[test]
 fn filter_enables_a_single_check() {
     let illegal = Fact::Chosen { slot: 0, value: 7 };
     let chosen = |suite: &mut Suite, fact: &Fact| {
