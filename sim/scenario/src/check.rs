@@ -110,6 +110,8 @@ fn checked(
         .nemesis
         .take()
         .and_then(|nemesis| converter.nemesis(nemesis));
+    let conditions = std::mem::take(&mut file.condition).into_iter();
+    let conditions = conditions.map(|it| converter.condition(it)).collect();
     problems.append(&mut converter.problems);
     let largest = converter.largest;
     let mut overrides = Vec::new();
@@ -146,6 +148,7 @@ fn checked(
         workload: file.workload.map(Spanned::into_inner),
         steps,
         nemesis,
+        conditions,
         overrides,
         budget,
         heal: file.heal,

@@ -139,6 +139,8 @@ pub enum Topic {
     Timer,
     /// When the operator polls, and which needless commands it sends.
     Operator,
+    /// The length of a written value, and whether it repeats an earlier one. `a` is the client.
+    Value,
 }
 
 impl Topic {

@@ -281,6 +281,7 @@ mod tests {
         for (name, text) in crate::embedded::files() {
             let mut document = DeTable::parse(text).unwrap();
             document.get_mut().remove(crate::matrix::KEY);
+            crate::qualifiers::lift(document.get_mut());
             let root = Spanned::new(document.span(), DeValue::Table(document.get_ref().clone()));
             let actual = deserialize::<FileForm>(&root).unwrap();
             let expected = FileForm::deserialize(toml::de::Deserializer::from(document)).unwrap();

@@ -49,6 +49,16 @@ impl FileSource {
     }
 }
 
+/// Returns the built-in scenario with the folder and the name of `path`, if no such file exists. A
+/// copy of a built-in scenario therefore loads anywhere.
+fn built_in(path: &Path) -> Option<String> {
+    let name = crate::load::name_of(path);
+    let found = embedded::files().iter().find(|(other, _)| *other == name);
+    found
+        .filter(|_| !path.exists())
+        .map(|(_, text)| (*text).to_owned())
+}
+
 /// Reads the text of a scenario file.
 ///
 /// # Errors
@@ -127,7 +137,7 @@ pub fn read_chain(
                 "extend a file further down the chain, or copy its keys here".to_owned(),
             );
         }
-        let text = match shelf.text(&next) {
+        let text = match shelf.text(&next).or_else(|why| built_in(&next).ok_or(why)) {
             Ok(text) => text,
             Err(why) => {
                 let help = format!(

@@ -530,8 +530,8 @@ pub enum Fault {
         /// The new rate error, in parts per million of true time.
         ppm: i32,
     },
-    /// A partition or link fault that starts when any replica fires the trigger. It ends when its
-    /// hold expires, even if the trigger never fired.
+    /// A fault that starts when the trigger fires; see [`Fault::triggering_replicas`]. It ends when
+    /// its hold expires, even if the trigger never fired. A crash has [`CrashTiming::Before`] instead.
     Before(Trigger, Box<Self>),
     /// Lets writes that are in flight at a kill land later, possibly after the restarted process
     /// has read the file. Without this fault they land at the kill or never.
@@ -541,6 +541,21 @@ pub enum Fault {
         /// The longest time from the kill until a write lands.
         by: Span,
     },
+    /// A slow, stalled or failing disk, restricted to the files whose name has this prefix.
+    OnFiles(String, Box<Self>),
+    /// Makes the workload's clients invoke extra operations without a pause.
+    Burst(Burst),
+}
+
+/// Extra operations of the workload.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Burst {
+    /// The number of operations.
+    pub operations: u32,
+    /// The number of them that are open at a time.
+    pub concurrency: u32,
+    /// Whether they all go to the hot key.
+    pub hot: bool,
 }
 
 impl Fault {
@@ -579,12 +594,32 @@ impl Fault {
         }
     }
 
+    /// Returns the fault inside [`Fault::OnFiles`] with its prefix, or else `self` with an empty one.
+    #[must_use]
+    pub const fn split_files(&self) -> (&Self, &str) {
+        match self {
+            Self::OnFiles(files, fault) => (fault, files.as_str()),
+            other => (other, ""),
+        }
+    }
+
+    /// Returns the replicas of a [`Fault::Before`] that each get the fault when they fire its
+    /// trigger. With `None`, the whole fault starts when any replica does.
+    #[must_use]
+    pub const fn triggering_replicas(&self) -> Option<&ReplicaTarget> {
+        match self.without_trigger() {
+            // The target of a transfer is not the replica that acts.
+            Self::Transfer(_) => None,
+            fault => fault.target(),
+        }
+    }
+
     /// Returns the message kinds that the fault or its trigger names. The slice is empty if the
     /// fault matches every kind or does not involve messages.
     #[must_use]
     pub fn message_kinds(&self) -> &[String] {
-        match (self, self.trigger()) {
-            (Self::Messages { aim, .. }, _) => &aim.kinds,
+        match (self.without_trigger(), self.trigger()) {
+            (Self::Messages { aim, .. }, _) if !aim.kinds.is_empty() => &aim.kinds,
             (_, Some(Trigger::Send(kinds))) => kinds,
             _ => &[],
         }
@@ -594,9 +629,10 @@ impl Fault {
     /// fault matches every file or does not involve files.
     #[must_use]
     pub fn file_prefix(&self) -> &str {
-        match (self, self.trigger()) {
+        match (self.without_trigger(), self.trigger()) {
+            (_, Some(Trigger::Sync(files) | Trigger::Disk(_, files))) if !files.is_empty() => files,
             (Self::BitRot { spots, .. } | Self::SectorError { spots, .. }, _) => &spots.files,
-            (_, Some(Trigger::Sync(files) | Trigger::Disk(_, files))) => files,
+            (Self::OnFiles(files, _), _) => files,
             _ => "",
         }
     }
@@ -611,7 +647,9 @@ impl Fault {
             | Self::Messages { .. }
             | Self::Reconfigure(_)
             | Self::RaiseVersion(_)
+            | Self::Burst(_)
             | Self::Before(..) => None,
+            Self::OnFiles(_, fault) => fault.target(),
             Self::Kill { who, .. }
             | Self::PowerLoss { who, .. }
             | Self::Campaign(who)
@@ -660,7 +698,8 @@ impl Fault {
     #[must_use]
     pub const fn kind(&self) -> &'static str {
         match self {
-            Self::Before(_, fault) => fault.kind(),
+            Self::Before(_, fault) | Self::OnFiles(_, fault) => fault.kind(),
+            Self::Burst(_) => "burst",
             Self::Partition(_) => "partition",
             Self::Links {
                 fault: LinkFault::Clog,

@@ -349,6 +349,19 @@ form!(
     }
 );
 form!(
+    /// The table of `burst`.
+    BurstForm {
+        /// The number of extra operations.
+        operations: Ranged<Count>,
+        /// The number of them that are open at a time.
+        #[serde(default = "one")]
+        concurrency: Ranged<Count>,
+        /// Whether they all go to the hot key.
+        #[serde(default = "disabled")]
+        hot: Choice<bool>,
+    }
+);
+form!(
     /// The table of `clog`.
     ClogForm {
         /// The senders.

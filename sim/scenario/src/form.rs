@@ -9,6 +9,7 @@ use toml::Spanned;
 use crate::choices::Branch;
 use crate::choices::Strategy;
 use crate::choices::crash_point::CrashPoint;
+use crate::conditions::ConditionForm;
 use crate::fault::{FaultBudget, NonCoreFault};
 use crate::fault_form::form;
 use crate::log_medium::LogMedium;
@@ -69,6 +70,9 @@ form!(
         overrides: Vec<Spanned<OverrideForm>>,
         /// The `[nemesis]` section.
         nemesis: Maybe<NemesisForm>,
+        /// The `[[condition]]` entries.
+        #[serde(default)]
+        condition: Vec<Spanned<ConditionForm>>,
         /// The `[heal]` section.
         #[serde(default)]
         heal: HealForm,
@@ -232,6 +236,10 @@ section!(
         abandon: Ranged<Rate>,
         /// The size to which written values are padded.
         value_size: Ranged<Size>,
+        /// The share of written values whose length is near a boundary.
+        boundaries: Ranged<Rate>,
+        /// The share of puts that write a value again.
+        repeats: Ranged<Rate>,
     }
 );
 

@@ -56,6 +56,7 @@ pub static FILE: Table = Table::new(
         /// The path of a scenario to inherit from, relative to this file's folder. Sections are
         /// merged key by key; a value or a list such as `[[step]]` replaces the inherited one.
         /// `format`, `title`, `why` and `[repro]` are not inherited. A chain has at most 8 files.
+        /// If the file does not exist, the built-in scenario with its folder and name is used.
         ///
         /// ```toml
         /// extends = "../safety/weather-3.toml"
@@ -214,6 +215,24 @@ pub static FILE: Table = Table::new(
         /// partition = "halves"
         /// ```
         "nemesis": ValueKind::Table(&events::NEMESIS);
+
+        /// Further random faults that only a share of the seeds have.
+        ///
+        /// Each condition is drawn independently of the others and of the rest of the scenario, so
+        /// conditions occur in every combination. To share them between scenarios, put them in a file
+        /// that the scenarios extend. `condition = []` removes inherited ones. A fault of a
+        /// condition that never takes effect does not make a sweep vacuous.
+        ///
+        /// ```toml
+        /// [[condition]]
+        /// chance = "20%"
+        /// every = "1s..5s"
+        ///
+        /// [[condition.fault]]
+        /// hold = "2s..10s"
+        /// lose = { kind = "accept", rate = "10%..50%" }
+        /// ```
+        "condition": ValueKind::Tables(&events::CONDITION);
 
         /// The end of the fault phase, and the deadlines for progress after it.
         ///

@@ -44,6 +44,7 @@ mod check;
 pub mod choices;
 pub mod client_step_form;
 mod client_steps;
+pub mod conditions;
 mod constants;
 mod content_hash;
 pub mod default_suite;
@@ -68,6 +69,7 @@ mod overrides;
 pub mod plan;
 pub mod problem;
 mod prune;
+mod qualifiers;
 #[doc(hidden)]
 pub mod released;
 pub mod schema;

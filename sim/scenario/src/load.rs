@@ -21,6 +21,7 @@ use crate::model::Scenario;
 use crate::names::Names;
 use crate::problem::{LoadError, Problem, Source, Warning, sort_by_position};
 use crate::prune;
+use crate::qualifiers;
 use crate::validate_keys;
 
 /// A scenario with its file and its warnings.
@@ -254,7 +255,8 @@ fn read_cell<'i>(
     Err(problems)
 }
 
-fn deserialize_file(document: Spanned<DeTable<'_>>) -> Result<FileForm, Problem> {
+pub(crate) fn deserialize_file(mut document: Spanned<DeTable<'_>>) -> Result<FileForm, Problem> {
+    qualifiers::lift(document.get_mut());
     let span = document.span();
     deserialize(&Spanned::new(span, DeValue::Table(document.into_inner())))
 }

@@ -5,6 +5,7 @@ use synod_adapter::ids::{Client, FaultNumber, Node};
 use crate::choices::Strategy;
 use crate::choices::overrides::Override;
 use crate::client_step_form::{AllowedOutcome, SlotRange};
+use crate::conditions::RandomCondition;
 use crate::constants::DEFAULT_REPLICAS;
 use crate::fault::FaultBudget;
 use crate::form::{
@@ -57,6 +58,8 @@ pub struct Scenario {
     pub steps: Vec<Step>,
     /// The random faults.
     pub nemesis: Option<Nemesis>,
+    /// The further sources of faults that some seeds have.
+    pub conditions: Vec<RandomCondition>,
     /// The forced outcomes of single messages and disk operations.
     pub overrides: Vec<Override>,
     /// The limit on corruption and disk loss, for both the nemesis and the script.
@@ -116,7 +119,7 @@ impl Scenario {
         }
     }
 
-    /// Returns the faults of the script, then those of the nemesis.
+    /// Returns the faults of the script, then those of the nemesis, without their qualifiers.
     pub fn faults(&self) -> impl Iterator<Item = &FaultForm> {
         let steps = self.steps.iter().filter_map(|step| {
             if let Verb::Fault(fault) = &step.verb {
@@ -125,11 +128,13 @@ impl Scenario {
                 None
             }
         });
-        steps.chain(
-            self.nemesis
-                .iter()
-                .flat_map(|nemesis| nemesis.faults.iter().map(|fault| &fault.fault)),
-        )
+        steps
+            .chain(
+                self.nemesis
+                    .iter()
+                    .flat_map(|nemesis| nemesis.faults.iter().map(|fault| &fault.fault)),
+            )
+            .map(FaultForm::unqualified)
     }
 }
 

@@ -16,16 +16,19 @@ use crate::units::{Count, Size, Time, Unit};
 const INTRODUCTION: &str = include_str!("reference/introduction.md");
 
 const FAULTS: &str = "\
-A fault is the action of a `[[step]]` or of a `[[nemesis.fault]]`, and is written the same way in
-both. It lasts for the entry's `hold`, unless it is instantaneous. If `replicas` is a fault's only
+A fault is the action of a `[[step]]`, a `[[nemesis.fault]]` or a `[[condition.fault]]`, and is written the same
+way in each. It lasts for the entry's `hold`, unless it is instantaneous. If `replicas` is a fault's only
 required key, `kill = \"leader\"` is short for `kill = { replicas = \"leader\" }`. A pick needs the
 long form: `kill = { replicas = { pick = [\"leader\", 1] } }`.";
 
 const TRIGGERS: &str = "\
-A `when` table starts a crash or a network fault just before a replica performs an action. Write
-exactly one of `sends`, `between`, `disk` and `moment`. The step completes at once, and `hold`
-counts from the start of the step: if the trigger has not fired when `hold` expires, the fault never
-happens.
+A `when` table delays a fault until a replica is about to perform an action. Every fault with a table
+takes one. Write exactly one of `sends`, `between`, `disk` and `moment`. The step completes at once,
+and `hold` counts from the start of the step, even for an instantaneous fault: if the trigger has not
+fired when `hold` expires, the fault never happens.
+
+Crashes, network faults and faults of disk operations start just before the action. Any other fault
+starts once the replica has finished handling its current input.
 
 ```toml
 [[step]]

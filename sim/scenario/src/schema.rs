@@ -7,11 +7,16 @@ use synod_adapter::ids::REPLICAS_MAX;
 use crate::client_step_form::AllowedOutcome;
 use crate::fault_form::ClientShare;
 use crate::key_types::{Bounds, Key, Table, UnitInfo, ValueKind, keywords};
+use crate::keys::faults::WHEN;
 use crate::keys::{DISTRIBUTION, FILE};
 use crate::message_kinds::ANY;
 use crate::names::{NameCategory, Names};
 use crate::select::{PARTITION_ROLES, ROLES};
+use crate::step_form::FAULT_KEYS;
 use crate::units::Time;
+
+/// The name of the definition of the `when` table. The other definitions are the faults.
+const TRIGGER: &str = "when";
 
 /// Returns the schema. `scenarios/schema/scenario-v1.json` is a committed copy.
 #[must_use]
@@ -24,6 +29,11 @@ pub fn schema(names: &Names) -> Value {
         "$schema".into(),
         json!("http://json-schema.org/draft-07/schema#"),
     );
+    let faults = FAULT_KEYS
+        .iter()
+        .map(|key| (key.name.to_owned(), property(key, names)));
+    let trigger = (TRIGGER.to_owned(), table(&WHEN, names));
+    root.insert("definitions".into(), faults.chain([trigger]).collect());
     root.insert("$id".into(), json!("urn:synod:scenario:1"));
     root.insert("title".into(), json!("Synod scenario, format 1"));
     schema
@@ -39,7 +49,15 @@ fn table(table: &Table, names: &Names) -> Value {
     let properties: serde_json::Map<String, Value> = table
         .keys
         .iter()
-        .map(|key| (key.name.to_owned(), property(key, names)))
+        .map(|key| {
+            let is_fault = key.verb && FAULT_KEYS.iter().any(|fault| fault.name == key.name);
+            let schema = if is_fault {
+                reference(key.name)
+            } else {
+                property(key, names)
+            };
+            (key.name.to_owned(), schema)
+        })
         .collect();
     let required: Vec<&str> = table
         .keys
@@ -60,6 +78,10 @@ fn table(table: &Table, names: &Names) -> Value {
             .collect();
     }
     schema
+}
+
+fn reference(definition: &str) -> Value {
+    json!({ "$ref": format!("#/definitions/{definition}") })
 }
 
 fn property(key: &Key, names: &Names) -> Value {
@@ -193,6 +215,10 @@ fn kind(value_kind: ValueKind, names: &Names) -> Value {
         }
         ValueKind::Options => json!({ "type": "array", "minItems": 1 }),
         ValueKind::Matrix => json!({ "type": "object", "minProperties": 1 }),
+        // A `$ref` would hide the description next to it.
+        ValueKind::Table(nested) if std::ptr::eq(nested, &raw const WHEN) => {
+            json!({ "anyOf": [reference(TRIGGER)] })
+        }
         ValueKind::Table(nested) => table(nested, names),
         ValueKind::Tables(nested) => json!({ "type": "array", "items": table(nested, names) }),
         ValueKind::ReplicasOr(nested) => json!({ "anyOf": [replicas(), table(nested, names)] }),
@@ -337,7 +363,12 @@ mod tests {
         }
     }
 
+    static SCHEMA: std::sync::LazyLock<Value> = std::sync::LazyLock::new(|| schema(&names()));
+
     fn alternatives(schema: &Value) -> Vec<&Value> {
+        if let Some(reference) = schema["$ref"].as_str() {
+            return alternatives(SCHEMA.pointer(&reference[1..]).expect(reference));
+        }
         let inner = schema
             .get("anyOf")
             .and_then(Value::as_array)
@@ -351,9 +382,8 @@ mod tests {
 
     #[test]
     fn schema_has_every_key_of_the_built_in_scenarios() {
-        let schema = schema(&names());
         for (name, text) in crate::embedded::files() {
-            assert_covered(&toml::Value::Table(text.parse().unwrap()), &schema, name);
+            assert_covered(&toml::Value::Table(text.parse().unwrap()), &SCHEMA, name);
             assert!(
                 text.starts_with("#:schema "),
                 "{name} must start with a `#:schema` line"

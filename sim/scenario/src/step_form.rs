@@ -11,8 +11,9 @@ use toml::Spanned;
 
 use crate::client_step_form::{ExpectForm, InvokeForm};
 use crate::fault_form::{
-    BitRotForm, ClockDriftForm, ClockJumpForm, ClogForm, FailureForm, KillForm, PartitionValue,
-    PauseForm, PowerLossForm, ReconfigureForm, ShortForm, SlowForm, SlowLinkForm, TargetForm,
+    BitRotForm, BurstForm, ClockDriftForm, ClockJumpForm, ClogForm, FailureForm, KillForm,
+    PartitionValue, PauseForm, PowerLossForm, ReconfigureForm, ShortForm, SlowForm, SlowLinkForm,
+    TargetForm,
 };
 use crate::key_types::{Key, ValueKind};
 use crate::keys::SHAPES;
@@ -21,6 +22,7 @@ use crate::message_fault_form::{
     DelayForm, DuplicateForm, HoldBackForm, MessageFilterForm, MessageRateForm,
 };
 use crate::message_kinds::MessageKinds;
+use crate::qualifiers::Qualifiers;
 use crate::select::{ReplicaSelection, SideMember};
 use crate::units::{Count, Time};
 use crate::value::{Keyword, Ranged};
@@ -37,7 +39,11 @@ macro_rules! fault_verbs {
 
         /// A fault with its raw table.
         #[derive(Clone, PartialEq, Eq, Debug)]
-        pub enum FaultForm { $($(#[doc = $doc])+ $variant($form),)* }
+        pub enum FaultForm {
+            $($(#[doc = $doc])+ $variant($form),)*
+            /// Another fault, with a `when` or `files` for which its own struct has no field.
+            Qualified(Box<Self>, Box<Qualifiers>),
+        }
 
         /// A raw `[[step]]`. Every action is optional here; validation requires exactly one.
         #[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize)]
@@ -65,6 +71,8 @@ macro_rules! fault_verbs {
             pub resume: Option<Spanned<ShortForm<TargetForm>>>,
             /// Waits for a fixed time.
             pub sleep: Option<Spanned<Ranged<Time>>>,
+            /// The `when` and `files` that were written in the fault's table.
+            pub qualifiers: Option<Qualifiers>,
             $(
                 #[doc = concat!("The `", $name, "` fault.")]
                 pub $field: Option<Spanned<$form>>,
@@ -79,6 +87,8 @@ macro_rules! fault_verbs {
             pub weight: Option<Spanned<u32>>,
             /// The fault's duration.
             pub hold: Option<Spanned<Ranged<Time>>>,
+            /// The `when` and `files` that were written in the fault's table.
+            pub qualifiers: Option<Qualifiers>,
             $(
                 #[doc = concat!("The `", $name, "` fault.")]
                 pub $field: Option<Spanned<$form>>,
@@ -89,7 +99,10 @@ macro_rules! fault_verbs {
             /// Returns the key that selects this fault in a file, such as `power-loss`.
             #[must_use]
             pub const fn verb(&self) -> &'static str {
-                match self { $(Self::$variant(_) => $name,)* }
+                match self {
+                    $(Self::$variant(_) => $name,)*
+                    Self::Qualified(fault, _) => fault.verb(),
+                }
             }
         }
 
@@ -266,7 +279,7 @@ fault_verbs! {
     /// campaign = "follower"
     /// ```
     campaign "campaign" => Campaign(ShortForm<TargetForm>),
-        ValueKind::ReplicasOr(&tables::TARGET), ["elect", "election", "timeout-now"];
+        ValueKind::ReplicasOr(&tables::FAULT_TARGET), ["elect", "election", "timeout-now"];
 
     /// Tells replicas to take an extra snapshot. Instantaneous.
     ///
@@ -279,7 +292,7 @@ fault_verbs! {
     /// snapshot = "all"
     /// ```
     snapshot "snapshot" => Snapshot(ShortForm<TargetForm>),
-        ValueKind::ReplicasOr(&tables::TARGET), ["checkpoint", "compact"];
+        ValueKind::ReplicasOr(&tables::FAULT_TARGET), ["checkpoint", "compact"];
 
     /// Makes the operator change the members of the cluster. Instantaneous.
     ///
@@ -315,7 +328,7 @@ fault_verbs! {
     /// replace = "r2"
     /// ```
     replace "replace" => Replace(ShortForm<TargetForm>),
-        ValueKind::ReplicasOr(&tables::TARGET), ["rejoin", "replace-member"];
+        ValueKind::ReplicasOr(&tables::FAULT_TARGET), ["rejoin", "replace-member"];
 
     /// Restarts replicas with the newest version of the software. Instantaneous.
     ///
@@ -330,7 +343,7 @@ fault_verbs! {
     /// upgrade = "r1"
     /// ```
     upgrade "upgrade" => Upgrade(ShortForm<TargetForm>),
-        ValueKind::ReplicasOr(&tables::TARGET), ["update", "deploy"];
+        ValueKind::ReplicasOr(&tables::FAULT_TARGET), ["update", "deploy"];
 
     /// Restarts initial voters with the software of the current cluster version. Instantaneous.
     ///
@@ -343,7 +356,7 @@ fault_verbs! {
     /// rollback = "leader"
     /// ```
     rollback "rollback" => Rollback(ShortForm<TargetForm>),
-        ValueKind::ReplicasOr(&tables::TARGET), ["downgrade", "roll-back"];
+        ValueKind::ReplicasOr(&tables::FAULT_TARGET), ["downgrade", "roll-back"];
 
     /// Makes the operator raise the cluster version to the given value. Instantaneous.
     ///
@@ -368,7 +381,7 @@ fault_verbs! {
     /// transfer = "follower"
     /// ```
     transfer "transfer" => Transfer(ShortForm<TargetForm>),
-        ValueKind::ReplicasOr(&tables::TARGET), ["transfer-leader", "hand-over", "step-down"];
+        ValueKind::ReplicasOr(&tables::TRANSFER), ["transfer-leader", "hand-over", "step-down"];
 
     /// Makes fsyncs fail with an I/O error.
     ///
@@ -424,7 +437,7 @@ fault_verbs! {
     /// disk-full = "leader"
     /// ```
     disk_full "disk-full" => DiskFull(ShortForm<TargetForm>),
-        ValueKind::ReplicasOr(&tables::TARGET), ["full-disk", "no-space", "enospc"];
+        ValueKind::ReplicasOr(&tables::FAULT_TARGET), ["full-disk", "no-space", "enospc"];
 
     /// Adds latency to every disk operation.
     ///
@@ -445,7 +458,7 @@ fault_verbs! {
     /// disk-stall = "leader"
     /// ```
     disk_stall "disk-stall" => DiskStall(ShortForm<TargetForm>),
-        ValueKind::ReplicasOr(&tables::TARGET), ["stall", "hang", "disk-hang"];
+        ValueKind::ReplicasOr(&tables::DISK_STALL), ["stall", "hang", "disk-hang"];
 
     /// Lets writes that are in flight at a kill land later, as with asynchronous I/O or a network
     /// disk.
@@ -563,15 +576,46 @@ fault_verbs! {
     /// ```
     clock_drift "clock-drift" => ClockDrift(ClockDriftForm),
         ValueKind::Table(&tables::CLOCK_DRIFT), ["drift", "skew"];
+
+    /// Makes the workload's clients invoke extra operations without a pause. Instantaneous.
+    ///
+    /// The operations follow `workload.mix`, and are in addition to `workload.operations`. With
+    /// `when`, they meet the engine in the middle of other work.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// burst = { operations = 40, concurrency = 4, hot = true }
+    /// ```
+    burst "burst" => Burst(BurstForm),
+        ValueKind::Table(&tables::BURST), ["load", "spike", "flood"];
 }
 
 impl FaultForm {
-    /// Returns whether the fault is instantaneous, so that `hold` has no effect.
+    /// Attaches `qualifiers` to the fault, if there are any.
+    pub(crate) fn qualified(self, qualifiers: Option<Qualifiers>) -> Self {
+        match qualifiers {
+            Some(qualifiers) => Self::Qualified(Box::new(self), Box::new(qualifiers)),
+            None => self,
+        }
+    }
+
+    /// Returns the fault inside [`FaultForm::Qualified`], or else `self`.
+    #[must_use]
+    pub const fn unqualified(&self) -> &Self {
+        match self {
+            Self::Qualified(fault, _) => fault,
+            other => other,
+        }
+    }
+
+    /// Returns whether the fault is instantaneous and has no trigger, so that `hold` has no effect.
     #[must_use]
     pub const fn is_instant(&self) -> bool {
         matches!(
             self,
-            Self::Campaign(_)
+            Self::Burst(_)
+                | Self::Campaign(_)
                 | Self::Snapshot(_)
                 | Self::Reconfigure(_)
                 | Self::Replace(_)
@@ -592,7 +636,7 @@ impl FaultForm {
     #[must_use]
     pub const fn destroys_data(&self) -> bool {
         matches!(
-            self,
+            self.unqualified(),
             Self::BitRot(_)
                 | Self::SectorError(_)
                 | Self::MisdirectedWrite(_)
@@ -605,7 +649,7 @@ impl FaultForm {
     /// Returns the message selection of a message fault.
     #[must_use]
     pub const fn message_filter(&self) -> Option<MessageFilterForm<'_>> {
-        match self {
+        match self.unqualified() {
             Self::Lose(form) | Self::Corrupt(form) => Some(form.aim()),
             Self::Duplicate(form) => Some(form.aim()),
             Self::Delay(form) => Some(form.aim()),
@@ -623,6 +667,7 @@ impl FaultForm {
             | Self::Duplicate(DuplicateForm { kind, .. })
             | Self::Delay(DelayForm { kind, .. })
             | Self::HoldBack(HoldBackForm { kind, .. }) => Some(kind),
+            Self::Qualified(fault, _) => fault.kinds_mut(),
             _ => None,
         }
     }
@@ -642,7 +687,8 @@ impl FaultForm {
             Self::PowerLoss(form) => form.0.replicas.each(visit),
             Self::Pause(form) => form.0.replicas.each(visit),
             Self::Reconfigure(form) => form.selections().for_each(|select| select.each(visit)),
-            Self::RaiseVersion(_) => {}
+            Self::RaiseVersion(_) | Self::Burst(_) => {}
+            Self::Qualified(fault, _) => fault.for_each_selection(visit),
             Self::Campaign(form)
             | Self::Snapshot(form)
             | Self::Replace(form)

@@ -126,6 +126,7 @@ impl StepConverter<'_> {
         let mut form = spanned.into_inner();
         let mut verbs: Vec<(&'static str, Range<usize>, Option<Verb>)> = Vec::new();
         for (name, at, fault) in form.take_faults() {
+            let fault = fault.qualified(form.qualifiers.take());
             self.check_fault(&fault, &at);
             verbs.push((name, at, Some(Verb::Fault(fault))));
         }
@@ -218,6 +219,10 @@ impl StepConverter<'_> {
     }
 
     fn check_fault(&mut self, fault: &FaultForm, place: &Range<usize>) {
+        if let FaultForm::Qualified(fault, qualifiers) = fault {
+            self.check_trigger(qualifiers.when.as_ref(), place);
+            return self.check_fault(fault, place);
+        }
         let mut selects = Vec::new();
         fault.for_each_selection(&mut |select| selects.push(select.clone()));
         for select in &selects {
@@ -490,11 +495,15 @@ impl StepConverter<'_> {
         })
     }
 
-    fn nemesis_fault(&mut self, spanned: Spanned<NemesisFaultForm>) -> Option<NemesisFault> {
+    pub(super) fn nemesis_fault(
+        &mut self,
+        spanned: Spanned<NemesisFaultForm>,
+    ) -> Option<NemesisFault> {
         let place = spanned.span();
         let mut form = spanned.into_inner();
         let verbs = form.take_faults();
         let (_, at, fault) = self.single_action(verbs, &place, "fault")?;
+        let fault = fault.qualified(form.qualifiers);
         self.check_fault(&fault, &at);
         let weight = form.weight.map_or(1, Spanned::into_inner);
         let hold = form.hold.map_or_else(

@@ -1,4 +1,4 @@
-//! Validates the `boundary` key of crashes and the `when` trigger of crashes and network faults.
+//! Validates the `boundary` key of crashes and the `when` trigger of any fault.
 
 use std::ops::Range;
 

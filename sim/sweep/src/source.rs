@@ -18,6 +18,7 @@ use synod_core::world::counters::{Effect, Milestone};
 use synod_core::world::script_cursor::is_client_visible;
 use synod_reports::summary::ScenarioRequirements;
 use synod_scenario::choices::{PPM_CERTAIN, Strategy};
+use synod_scenario::conditions;
 use synod_scenario::fault::{Fault, ReplicaTarget, Trigger};
 use synod_scenario::plan::{Distribution, EntryDraw, Network, Plan, Verb};
 
@@ -221,7 +222,12 @@ pub fn planned_fault_kinds(
 fn fault_kinds(plan: &Plan, subject: Option<&dyn Subject>) -> impl Iterator<Item = &'static str> {
     let can_affect = fault_can_affect(subject, plan);
     let script_is_timed = subject.is_none_or(|subject| exposes_awaited_conditions(plan, subject));
-    nemesis_faults(plan)
+    // Conditions are shared between scenarios, so one may have nothing to act on.
+    let own = plan
+        .nemesis
+        .iter()
+        .filter(|it| it.number <= conditions::NUMBER_BASE);
+    own.map(|it| &it.fault)
         .chain(scripted_faults(plan).filter(move |_| script_is_timed))
         .filter(move |fault| can_affect(fault))
         .map(Fault::kind)
@@ -247,7 +253,7 @@ pub(super) fn fault_can_affect(
     let assumed = assumed.unwrap_or_default();
     let files = subject.map(Subject::files);
     move |fault| {
-        let is_noop = match fault {
+        let is_noop = match fault.without_trigger() {
             // The fault takes effect at the file's next fsync, and the kit's durable blob syncs
             // each file only once.
             Fault::MisdirectedWrite(_) => files == Some(&durable_blob::FILE_PREFIXES),
@@ -293,7 +299,7 @@ pub fn fault_has_target(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> boo
     move |fault| {
         let needs_reader =
             |who: &ReplicaTarget| who.needs_accept_tracking() || who.needs_storage_inspection();
-        let is_unsupported = match fault {
+        let is_unsupported = match fault.without_trigger() {
             Fault::Campaign(_) => !can_campaign,
             Fault::Diverge(_) => !can_diverge,
             Fault::Snapshot(_) => !can_snapshot,
@@ -405,6 +411,11 @@ mod tests {
             (300, 100, Fault::Pause(ReplicaTarget::All)),
         ]);
         assert_eq!(planned_fault_kinds(&plan, None, 1_000_000), ["pause"]);
+        let mut of_a_condition = plan.clone();
+        for timed in &mut of_a_condition.nemesis {
+            timed.number.0 += conditions::NUMBER_BASE.0;
+        }
+        assert!(planned_fault_kinds(&of_a_condition, None, 0).is_empty());
         (plan.network.loss, plan.network.duplicate) = (1000, 10);
         assert_eq!(planned_fault_kinds(&plan, None, 999), ["pause"]);
         assert_eq!(

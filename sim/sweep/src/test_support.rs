@@ -207,6 +207,8 @@ pub fn plan(scenario: &str, seed: u64) -> Plan {
             abandon: 0,
             reads: Default::default(),
             value_size: 0,
+            boundaries: 0,
+            repeats: 0,
         },
         script: Vec::new(),
         nemesis: Vec::new(),

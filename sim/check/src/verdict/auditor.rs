@@ -29,8 +29,9 @@ pub struct Auditor {
     suite: Suite,
     /// The history before the fork.
     before: Rc<RefCell<FinalReadChecker>>,
-    /// The process and key of each pending read.
-    pending: Vec<(u32, Text)>,
+    /// The process of each pending operation, with its key if it is a read. A fork writes only after
+    /// its reads.
+    pending: Vec<(u32, Option<Text>)>,
     reads: Vec<Read>,
 }
 
@@ -59,7 +60,7 @@ impl Auditor {
             .position(|(open, _)| *open == process)
             .expect("a completed operation was invoked");
         let (_, key) = self.pending.swap_remove(at);
-        let Outcome::Ok { result, place } = outcome else {
+        let (Some(key), Outcome::Ok { result, place }) = (key, outcome) else {
             return;
         };
         assert!(
@@ -99,8 +100,8 @@ impl Observer for Auditor {
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
         match event {
             Event::Invoked { process, call, .. } => {
-                assert!(call.action == Action::Get, "an audit invokes only reads");
-                self.pending.push((*process, call.key.clone()));
+                let key = (call.action == Action::Get).then(|| call.key.clone());
+                self.pending.push((*process, key));
             }
             Event::Returned {
                 process, outcome, ..
@@ -152,7 +153,7 @@ mod tests {
                 jury: CheckFilter::default(),
             });
             let mut auditor = Auditor::new(suite, FinalReadChecker::new(&OnlineChecker::new()));
-            auditor.pending.push((1, Text::from(&b"k"[..])));
+            auditor.pending.push((1, Some(Text::from(&b"k"[..]))));
             auditor.returned(
                 1,
                 &Outcome::Ok {

@@ -32,8 +32,8 @@ fn first_failure_from(first_seed: u64, scenario: &str, bug: Option<&str>) -> Job
         };
         execute(source.as_mut(), &settings, &item, &mut |_| ()).expect("the seed has a plan")
     };
-    let seed =
-        (first_seed..40).find(|seed| run(*seed, Artifacts::Line).line.record.verdict.is_failure());
+    let seed = (first_seed..first_seed + 40)
+        .find(|seed| run(*seed, Artifacts::Line).line.record.verdict.is_failure());
     let seed = seed.unwrap_or_else(|| panic!("{scenario} does not fail with {bug:?}"));
     run(seed, Artifacts::Story)
 }
@@ -158,7 +158,7 @@ fn session_failure_shows_the_requests_and_the_slot_being_applied() {
 fn duplicate_delivery_is_marked() {
     // Earlier seeds fail in an audit, whose first line names the duplicate.
     let bug = Some("promise-counted-twice");
-    let report = first_failure_from(23, "safety/promises-held-back", bug);
+    let report = first_failure_from(40, "safety/promises-held-back", bug);
     let summary = failure_summary_of(&report, "synod replay x");
     let events = rows_of(&summary, "Events that led to the failure").concat();
     assert!(events.contains(") is duplicated"), "{summary}");

@@ -19,6 +19,23 @@ use crate::world::world::World;
 /// The time that an audited quorum has to answer, in maximum election timeouts.
 const AUDIT_TIMEOUT_ELECTIONS: u64 = 20;
 
+/// A power loss of all replicas in a last-quorum audit.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Outage {
+    First,
+    /// The loss after a quorum has answered the reads that follow the first.
+    Second,
+}
+
+/// Runs the recoveries of `fork`, reads every key and then writes once.
+fn serve_after_second_outage<O: Observer>(fork: &mut World<O>, within: Span) -> QuorumReadResult {
+    fork.run_recoveries();
+    match fork.read_all_keys(within) {
+        QuorumReadResult::All => fork.write_once(within),
+        unanswered => unanswered,
+    }
+}
+
 impl<J: TestOracle> Run<J> {
     /// Advances the fault phase, which ends once the script is done and the heal time has come.
     pub(super) fn advance_fault_phase(&mut self) -> StepResult {
@@ -65,38 +82,48 @@ impl<J: TestOracle> Run<J> {
         let mut recovered = self.world.fork_with_outage(&all, auditor);
         let description = "all replicas lost power";
         self.in_fork(&mut recovered, (0, 0), description, World::run_recoveries)
-            .inspect_err(|_| self.record_quorum_audit(&all, within))?;
+            .inspect_err(|_| self.record_quorum_audit(&all, within, Outage::First))?;
         // Continue after a stalled quorum, so that a stall cannot hide another quorum's lost write.
         let mut failed = None;
-        for quorum in self.world.quorums() {
-            match self.audit_quorum(&quorum, &recovered, within) {
+        let quorums = self.world.quorums();
+        let further = self
+            .world
+            .quorum_to_audit_further(&quorums, self.world.events());
+        for (index, quorum) in quorums.into_iter().enumerate() {
+            let last = if further == Some(index) {
+                Outage::Second
+            } else {
+                Outage::First
+            };
+            match self.audit_quorum(&quorum, &recovered, within, last) {
                 Ok(()) => {}
-                Err(failure) if failure.class == Verdict::Safety => {
-                    failed = Some((quorum, failure));
+                Err((outage, failure)) if failure.class == Verdict::Safety => {
+                    failed = Some((quorum, outage, failure));
                     break;
                 }
-                Err(failure) => failed = failed.or(Some((quorum, failure))),
+                Err((outage, failure)) => failed = failed.or(Some((quorum, outage, failure))),
             }
         }
-        let Some((quorum, failure)) = failed else {
+        let Some((quorum, outage, failure)) = failed else {
             return Ok(());
         };
         if failure.class != Verdict::Inconclusive {
-            self.record_quorum_audit(&quorum, within);
+            self.record_quorum_audit(&quorum, within, outage);
         }
         Err(failure)
     }
 
     /// Removes all replicas except `quorum` from a copy of `recovered`, and reads every key. If
-    /// the engine cannot be copied, boots the quorum from its disks again instead.
+    /// the engine cannot be copied, boots the quorum from its disks again instead. Continues up to
+    /// the `last` outage, and returns a failure with the outage that it followed.
     fn audit_quorum(
         &mut self,
         quorum: &[Node],
         recovered: &World<J::Auditor>,
         within: Span,
-    ) -> StepResult {
-        let owed = self.world.required_availability(quorum);
-        if owed == RequiredAvailability::Nothing {
+        last: Outage,
+    ) -> Result<(), (Outage, Failure)> {
+        if self.world.required_availability(quorum) == RequiredAvailability::Nothing {
             return Ok(());
         }
         self.quorum_audits += 1;
@@ -115,20 +142,52 @@ impl<J: TestOracle> Run<J> {
             fork.close_clients();
             answered
         });
+        let continues = last == Outage::Second && matches!(answered, Ok(QuorumReadResult::All));
+        self.judge_quorum(quorum, &mut fork, answered, within, Outage::First)
+            .map_err(|failure| (Outage::First, failure))?;
+        if !continues {
+            return Ok(());
+        }
+        let auditor = self.world.observer().0.auditor(&self.world.sent());
+        let mut fork = fork.fork_with_outage(quorum, auditor);
+        let description = format!("{} and lost power again", describe_survivors(quorum));
+        let answered = self.in_fork(&mut fork, (0, 0), &description, |fork| {
+            let answered = serve_after_second_outage(fork, within);
+            fork.close_clients();
+            answered
+        });
+        self.judge_quorum(quorum, &mut fork, answered, within, Outage::Second)
+            .map_err(|failure| (Outage::Second, failure))
+    }
+
+    /// Checks what `quorum` has `answered` in `fork` after `outage`.
+    fn judge_quorum(
+        &mut self,
+        quorum: &[Node],
+        fork: &mut World<J::Auditor>,
+        answered: Result<QuorumReadResult, Failure>,
+        within: Span,
+        outage: Outage,
+    ) -> StepResult {
+        let owed = self.world.required_availability(quorum);
+        let (cause, requests) = match outage {
+            Outage::First => ("a power loss", "every read"),
+            Outage::Second => ("two power losses", "every read and a write"),
+        };
         let members = format_nodes(quorum);
         let failure = |class, message| Failure::new(class, LAST_QUORUM_AUDIT, message);
         match check_fork(fork.observer_mut(), &answered) {
             FinalCheck::Passed => {}
             FinalCheck::Failed(Violation { check, message }) => {
                 let message = format!(
-                    "after a power loss on all replicas, the quorum {members} on its own returned \
+                    "after {cause} on all replicas, the quorum {members} on its own returned \
                      a wrong result ({check}): {message}"
                 );
                 return Err(failure(Verdict::Safety, message));
             }
             FinalCheck::Unknown { check, message } => {
                 let message = format!(
-                    "the results of the quorum {members} after a power loss could not be verified \
+                    "the results of the quorum {members} after {cause} could not be verified \
                      ({check}): {message}"
                 );
                 self.inconclusive_audit
@@ -150,8 +209,8 @@ impl<J: TestOracle> Run<J> {
                     symptoms.join(", ")
                 };
                 let message = format!(
-                    "after a power loss on all replicas, the quorum {members} on its own did not \
-                     answer every read within {within}: {symptoms}"
+                    "after {cause} on all replicas, the quorum {members} on its own did not \
+                     answer {requests} within {within}: {symptoms}"
                 );
                 Err(failure(
                     Verdict::Liveness,
@@ -164,7 +223,7 @@ impl<J: TestOracle> Run<J> {
 
     /// Appends the failed audit of `quorum` to the recorded artifacts, if there are any. Audits run
     /// without recorders, so this repeats the audit.
-    fn record_quorum_audit(&mut self, quorum: &[Node], within: Span) {
+    fn record_quorum_audit(&mut self, quorum: &[Node], within: Span, last: Outage) {
         let Some(mut recorders) = self.world.observer().1.clone() else {
             return;
         };
@@ -191,6 +250,11 @@ impl<J: TestOracle> Run<J> {
                 fork.run_recoveries();
             }
             fork.read_all_keys(within);
+            if last == Outage::Second {
+                let recorders = fork.observer_mut().1.take();
+                fork = fork.fork_with_outage(quorum, (observers().0, recorders));
+                serve_after_second_outage(&mut fork, within);
+            }
         });
         self.world.observer_mut().1 = fork.observer_mut().1.take();
         fork.drop_poisoned_processes();

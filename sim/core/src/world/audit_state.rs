@@ -2,7 +2,7 @@
 
 use synod_adapter::assumptions::Links;
 use synod_adapter::fact::BallotPair;
-use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::ids::{FaultNumber, Node, REPLICAS_MAX};
 use synod_adapter::process::{Claim, Reader};
 use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 use synod_scenario::plan::Plan;
@@ -16,14 +16,28 @@ const TARGETED_PROMISE_ONE_IN: u64 = 4;
 /// The same for accepts, which are far more numerous and mostly repeat one ballot.
 const TARGETED_ACCEPT_ONE_IN: u64 = 36;
 
+/// The number of directory fsyncs that are audited after a replica has read a corrupt sector.
+const STAGES_AFTER_CORRUPTION: u8 = 4;
+/// The most such audits of one replica in a run.
+const CORRUPTION_AUDITS_MAX: u8 = 12;
+
+/// The audits of one replica's reaction to corruption.
+#[derive(Clone, Copy, Debug, Default)]
+struct CorruptionAudits {
+    /// The number of coming directory fsyncs that are audited.
+    due: u8,
+    done: u8,
+}
+
 /// How the points for audits are chosen.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) enum AuditSampling {
     /// A small random sample of acknowledgements and promises.
     #[default]
     Random,
-    /// Also every acknowledgement that no quorum has on disk, more promises, and accepts. Used
-    /// with black-box checks, which would otherwise see an internal error late or never.
+    /// Also every acknowledgement that no quorum has on disk, the stages of a repair, more promises,
+    /// and accepts. Used with black-box checks, which would otherwise see an internal error late or
+    /// never.
     Targeted,
 }
 
@@ -56,6 +70,7 @@ pub(super) struct AuditState {
     /// The message that was picked for the fencing audit.
     pub fencing_sample: Option<FencingSample>,
     fence: Option<Fence>,
+    corruption: [CorruptionAudits; REPLICAS_MAX as usize],
 }
 
 impl AuditState {
@@ -69,6 +84,21 @@ impl AuditState {
 
     pub fn is_targeted(&self) -> bool {
         self.sampling == AuditSampling::Targeted
+    }
+
+    /// Notes that `node` reads a corrupt sector.
+    pub fn on_corruption_found(&mut self, node: Node) {
+        self.corruption[usize::from(node.0)].due = STAGES_AFTER_CORRUPTION;
+    }
+
+    /// Makes a last-quorum audit due if `node` is reacting to corruption, or `is_repaired` now.
+    pub fn on_directory_synced(&mut self, node: Node, is_repaired: bool) {
+        let audits = &mut self.corruption[usize::from(node.0)];
+        if is_repaired || audits.due > 0 && audits.done < CORRUPTION_AUDITS_MAX {
+            self.quorum_audit_due = true;
+            audits.due = if is_repaired { 1 } else { audits.due - 1 };
+            audits.done = audits.done.saturating_add(1);
+        }
     }
 
     /// Prepares a fork to test that `acceptor` rejects ballots below `ballot`.
@@ -134,5 +164,27 @@ impl AuditState {
                 faults
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_stages_after_a_corrupt_read_and_the_end_of_a_repair_are_audited() {
+        let audited = |state: &mut AuditState, is_repaired: &[bool]| -> Vec<bool> {
+            let sync = |is_repaired: &bool| {
+                state.on_directory_synced(Node(1), *is_repaired);
+                std::mem::take(&mut state.quorum_audit_due)
+            };
+            is_repaired.iter().map(sync).collect()
+        };
+        let state = &mut AuditState::default();
+        state.on_corruption_found(Node(0));
+        assert_eq!(audited(state, &[false]), [false]);
+        state.on_corruption_found(Node(1));
+        assert_eq!(audited(state, &[false; 5]), [true, true, true, true, false]);
+        assert_eq!(audited(state, &[true, false, false]), [true, true, false]);
     }
 }

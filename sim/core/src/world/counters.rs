@@ -136,6 +136,8 @@ counted! {
         LateWrites = "late-writes",
         /// A power loss discarded a word of persistent memory that was not durable.
         LostWords = "lost-words",
+        /// A client started an extra operation.
+        Burst = "burst",
     }
 }
 

@@ -75,7 +75,8 @@ impl FencingFault {
     /// Returns the faults that stay within the kinds of fault in `plan` and the guarantees of
     /// `links`. The order matters, because a random draw indexes the list.
     pub(super) fn within(plan: &Plan, links: Links) -> Vec<Self> {
-        let has = |is_kind: fn(&Fault) -> bool| plan.faults().any(is_kind);
+        let has =
+            |is_kind: fn(&Fault) -> bool| plan.faults().map(Fault::without_trigger).any(is_kind);
         let mut faults = vec![Self::PowerLoss, Self::Succession, Self::Time, Self::Bridge];
         if has(|fault| matches!(fault, Fault::DiskLoss(_))) {
             faults.push(Self::DiskLoss);

@@ -5,6 +5,9 @@
 //! disk, clock and network faults end. Only the quorum stays up, on a perfect network, and a fresh
 //! client reads every key. The fork starts new processes, so the audit also works for an engine
 //! whose processes cannot be copied.
+//!
+//! Under black-box checks, the quorum that lags most then loses power a second time. It must serve the
+//! reads again, and commit a write, which needs every one of its replicas.
 
 use synod_adapter::ids::Node;
 use synod_adapter::time::Span;

@@ -1,7 +1,7 @@
 //! The entries of the event queue: messages in flight, disk operations, timers and faults.
 
 use synod_adapter::ids::{Client, Endpoint, FaultNumber, Node};
-use synod_port::files::{Bytes, OpId};
+use synod_port::files::{Bytes, FileName, OpId};
 use synod_scenario::choices::overrides::DiskOpKind;
 
 use super::disk::Ticket;
@@ -126,6 +126,8 @@ pub(super) struct PendingDiskOp {
     /// The process's handle for the operation.
     pub id: OpId,
     pub kind: OpKind,
+    /// The file, or the old name of a rename. `None` for an operation on the directory.
+    pub file: Option<FileName>,
 }
 
 /// A scheduled change of a session between two replicas.
@@ -168,6 +170,8 @@ pub(super) enum ScheduledEvent {
     Client(u16),
     /// The fault at this index of `Plan::nemesis` starts.
     Nemesis(u32),
+    /// The faults whose trigger has fired in an earlier step start.
+    TriggeredFaults,
     /// A fault's hold time expires.
     FaultEnds(FaultNumber),
     /// The script re-evaluates its current step.

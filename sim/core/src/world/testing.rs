@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use synod_adapter::process::{ProbeLevel, Setup, Subject};
+use synod_adapter::process::{CLUSTER_ID, ProbeLevel, Setup, Subject};
 use synod_builtin::primary_copy::PrimaryCopy;
 use synod_check::trace::observer::Observer;
 use synod_scenario::choices::SeededSource;
@@ -19,7 +19,7 @@ pub(super) fn world<O: Observer>(plan: Plan, observer: O) -> World<O> {
 /// Returns the settings for the replicas of `plan`, with no injected bug.
 pub(super) fn setup(plan: &Plan, probe: ProbeLevel) -> Setup {
     Setup {
-        cluster: 1,
+        cluster: CLUSTER_ID,
         replicas: plan.cluster.replicas,
         knobs: plan.cluster.knobs.clone(),
         bug: None,

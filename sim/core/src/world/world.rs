@@ -603,6 +603,21 @@ impl<O: Observer> World<O> {
         self.sim_mut().read_all_keys(timeout)
     }
 
+    /// Has the client of [`World::read_all_keys`] write once, and runs until the write succeeds or
+    /// `timeout` passes.
+    pub(crate) fn write_once(&mut self, timeout: Span) -> QuorumReadResult {
+        self.sim_mut().write_once(timeout)
+    }
+
+    /// Returns the index of the quorum that an audit restarts a second time, if any.
+    pub(crate) fn quorum_to_audit_further(
+        &self,
+        quorums: &[Vec<Node>],
+        turn: u64,
+    ) -> Option<usize> {
+        self.sim().quorum_to_audit_further(quorums, turn)
+    }
+
     /// Adds the injected-bug counts of `fork` to this world. `before` is the result of
     /// [`World::bug`] at the start of the fork.
     pub fn count_audit<A: Observer>(&mut self, fork: &World<A>, before: (u64, u64)) {

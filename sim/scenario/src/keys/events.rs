@@ -269,6 +269,22 @@ pub static NEMESIS: Table = Table::new(
     },
 );
 
+pub static CONDITION: Table = Table::new(
+    "a key of `[[condition]]`",
+    keys! {
+        /// The share of seeds that have the condition.
+        "chance": super::RATE, required();
+
+        /// The interval between the starts of two faults, drawn again for each fault.
+        "every": TIME, required(), bounded(MS, TIME_MAX, "faults are at least 1ms apart");
+
+        /// The faults to draw from, written as in the nemesis.
+        ///
+        /// A fault here may not destroy data, or change the members or the versions of the cluster.
+        "fault": ValueKind::Tables(&NEMESIS_FAULT);
+    },
+);
+
 static NEMESIS_FAULT: Table = Table::new(
     "a key of `[[nemesis.fault]]`",
     concat_keys![NEMESIS_FAULT_KEYS, FAULT_KEYS],

@@ -50,16 +50,52 @@ pub static WHEN: Table = Table::new(
     },
 );
 
-const NETWORK_TRIGGER: &[Key] = keys! {
+const CLUSTER_TRIGGER: &[Key] = keys! {
     /// Delays the start of the fault until any replica fires this trigger.
     ///
     /// Default: the fault starts at once
     "when": ValueKind::Table(&WHEN);
 };
 
+const REPLICA_TRIGGER: &[Key] = keys! {
+    /// Delays the fault on each selected replica until that replica fires this trigger.
+    ///
+    /// Default: the fault starts at once
+    "when": ValueKind::Table(&WHEN);
+};
+
+const FILES: &[Key] = keys! {
+    /// Restricts the fault to operations on files whose name starts with this prefix. Listing and
+    /// fsyncing the directory are then not affected.
+    ///
+    /// Default: the whole disk
+    "files": ValueKind::FilePrefix;
+};
+
+pub static BURST: Table = Table::new(
+    "a key of `burst`",
+    concat_keys![
+        keys! {
+            /// The number of extra operations.
+            "operations": COUNT, required(), bounded(1, 10_000, "a burst has 1 to 10,000 operations");
+
+            /// The number of operations that are open at a time, spread over the clients.
+            ///
+            /// Default: `1`
+            "concurrency": COUNT, bounded(1, 64, "a burst has 1 to 64 open operations");
+
+            /// Whether every operation goes to the first key that supports it.
+            ///
+            /// Default: `false`
+            "hot": ValueKind::Flag;
+        },
+        CLUSTER_TRIGGER
+    ],
+);
+
 pub static PARTITION: Table = Table::new(
     "a key of `partition`",
-    concat_keys![PARTITION_KEYS, NETWORK_TRIGGER],
+    concat_keys![PARTITION_KEYS, CLUSTER_TRIGGER],
 );
 
 const PARTITION_KEYS: &[Key] = keys! {
@@ -117,11 +153,11 @@ const EXTRA_DELAY: &[Key] = keys! {
     "by": TIME, required();
 };
 
-pub static CLOG: Table = Table::new("a key of `clog`", concat_keys![LINK_ENDS, NETWORK_TRIGGER]);
+pub static CLOG: Table = Table::new("a key of `clog`", concat_keys![LINK_ENDS, CLUSTER_TRIGGER]);
 
 pub static SLOW_LINK: Table = Table::new(
     "a key of `slow-link`",
-    concat_keys![LINK_ENDS, EXTRA_DELAY, NETWORK_TRIGGER],
+    concat_keys![LINK_ENDS, EXTRA_DELAY, CLUSTER_TRIGGER],
 );
 
 const MESSAGE_FILTER: &[Key] = concat_keys![
@@ -148,7 +184,7 @@ const MESSAGE_RATE: &[Key] = keys! {
 
 pub static LOSE_OR_CORRUPT: Table = Table::new(
     "a key of this fault",
-    concat_keys![MESSAGE_FILTER, MESSAGE_RATE],
+    concat_keys![MESSAGE_FILTER, MESSAGE_RATE, CLUSTER_TRIGGER],
 );
 
 pub static DUPLICATE: Table = Table::new(
@@ -161,13 +197,14 @@ pub static DUPLICATE: Table = Table::new(
             ///
             /// Default: `"1ms..20ms"`
             "later": TIME;
-        }
+        },
+        CLUSTER_TRIGGER
     ],
 );
 
 pub static DELAY: Table = Table::new(
     "a key of `delay`",
-    concat_keys![MESSAGE_FILTER, EXTRA_DELAY],
+    concat_keys![MESSAGE_FILTER, EXTRA_DELAY, CLUSTER_TRIGGER],
 );
 
 pub static HOLD_BACK: Table = Table::new(
@@ -187,7 +224,8 @@ pub static HOLD_BACK: Table = Table::new(
             ///
             /// Default: `"end"`
             "until": ValueKind::Words(keywords!(ReleaseEvent));
-        }
+        },
+        CLUSTER_TRIGGER
     ],
 );
 
@@ -198,34 +236,51 @@ const REPLICAS: &[Key] = keys! {
 
 pub static TARGET: Table = Table::new("a key of this action", REPLICAS);
 
+pub static FAULT_TARGET: Table = Table::new(
+    "a key of this action",
+    concat_keys![REPLICAS, REPLICA_TRIGGER],
+);
+
+pub static TRANSFER: Table = Table::new(
+    "a key of `transfer`",
+    concat_keys![REPLICAS, CLUSTER_TRIGGER],
+);
+
+pub static DISK_STALL: Table = Table::new(
+    "a key of `disk-stall`",
+    concat_keys![REPLICAS, FILES, REPLICA_TRIGGER],
+);
+
 pub static RECONFIGURE: Table = Table::new(
     "a key of `reconfigure`",
-    keys! {
-        /// The new voters.
-        ///
-        /// Default: the voters that the operator last asked for
-        "voters": ValueKind::Replicas;
-        /// The new learners, or `[]` for none. A voter that is selected here is demoted, unless
-        /// `voters` or `add` selects it too.
-        ///
-        /// Default: none if `voters` is set, and otherwise the learners that the operator last
-        /// asked for
-        "learners": ValueKind::Replicas;
-        /// Spares to add as voters, or learners to promote.
-        "add": ValueKind::Replicas;
-        /// Voters or learners to remove. A change that would leave no voter is skipped.
-        "remove": ValueKind::Replicas;
-        /// Whether the engine must make the change even if the new voters have no reachable quorum.
-        ///
-        /// Default: `false`
-        "force": ValueKind::Flag;
-        /// Whether the operator powers off the removed machines as soon as the engine reports the
-        /// change as complete. They stay off, also after the heal, unless they are added again.
-        ///
-        /// Default: `false`
-        "shut-down": ValueKind::Flag;
-    },
+    concat_keys![RECONFIGURE_KEYS, CLUSTER_TRIGGER],
 );
+
+const RECONFIGURE_KEYS: &[Key] = keys! {
+    /// The new voters.
+    ///
+    /// Default: the voters that the operator last asked for
+    "voters": ValueKind::Replicas;
+    /// The new learners, or `[]` for none. A voter that is selected here is demoted, unless
+    /// `voters` or `add` selects it too.
+    ///
+    /// Default: none if `voters` is set, and otherwise the learners that the operator last
+    /// asked for
+    "learners": ValueKind::Replicas;
+    /// Spares to add as voters, or learners to promote.
+    "add": ValueKind::Replicas;
+    /// Voters or learners to remove. A change that would leave no voter is skipped.
+    "remove": ValueKind::Replicas;
+    /// Whether the engine must make the change even if the new voters have no reachable quorum.
+    ///
+    /// Default: `false`
+    "force": ValueKind::Flag;
+    /// Whether the operator powers off the removed machines as soon as the engine reports the
+    /// change as complete. They stay off, also after the heal, unless they are added again.
+    ///
+    /// Default: `false`
+    "shut-down": ValueKind::Flag;
+};
 
 const CRASH_POINT: &[Key] = keys! {
     /// The point in the replica's execution at which it crashes. Cannot be combined with `when`.
@@ -280,7 +335,8 @@ pub static PAUSE: Table = Table::new(
             ///
             /// Default: `false`
             "suspended": ValueKind::Flag;
-        }
+        },
+        REPLICA_TRIGGER
     ],
 );
 
@@ -293,7 +349,8 @@ pub static SLOW_CPU: Table = Table::new(
             ///
             /// Default: `"1ms..20ms"`
             "by": TIME;
-        }
+        },
+        REPLICA_TRIGGER
     ],
 );
 
@@ -306,7 +363,9 @@ pub static IO_FAILURE: Table = Table::new(
             ///
             /// Default: `"100%"`
             "rate": RATE;
-        }
+        },
+        FILES,
+        REPLICA_TRIGGER
     ],
 );
 
@@ -319,7 +378,9 @@ pub static SLOW_DISK: Table = Table::new(
             ///
             /// Default: `"1ms..20ms"`
             "by": TIME;
-        }
+        },
+        FILES,
+        REPLICA_TRIGGER
     ],
 );
 
@@ -332,7 +393,8 @@ pub static LATE_WRITES: Table = Table::new(
             ///
             /// Default: `"1ms..20ms"`
             "by": TIME;
-        }
+        },
+        REPLICA_TRIGGER
     ],
 );
 
@@ -342,7 +404,10 @@ const BUDGETED_REPLICAS: &[Key] = keys! {
     "replicas": ValueKind::Replicas, required();
 };
 
-pub static BUDGETED_TARGET: Table = Table::new("a key of this fault", BUDGETED_REPLICAS);
+pub static BUDGETED_TARGET: Table = Table::new(
+    "a key of this fault",
+    concat_keys![BUDGETED_REPLICAS, REPLICA_TRIGGER],
+);
 
 pub static SECTORS: Table = Table::new(
     "a key of this fault",
@@ -365,7 +430,8 @@ pub static SECTORS: Table = Table::new(
             ///
             /// Default: `false`
             "tail": ValueKind::Flag;
-        }
+        },
+        REPLICA_TRIGGER
     ],
 );
 
@@ -376,7 +442,8 @@ pub static CLOCK_JUMP: Table = Table::new(
         keys! {
             /// The size of the jump. A negative time sets the clock back.
             "by": quantity::<Offset>(), required();
-        }
+        },
+        REPLICA_TRIGGER
     ],
 );
 
@@ -388,6 +455,7 @@ pub static CLOCK_DRIFT: Table = Table::new(
             /// The rate error, which replaces `clock.drift`. A positive value makes the clocks run
             /// fast.
             "rate": quantity::<Drift>(), required();
-        }
+        },
+        REPLICA_TRIGGER
     ],
 );

@@ -358,6 +358,20 @@ pub static WORKLOAD: Table = Table::new(
         ///
         /// Default: `"0B"`
         "value-size": SIZE;
+
+        /// The share of the values of `put` and `cas` whose length is drawn near a boundary: a multiple
+        /// of 64 bytes, a sector, `disk.block`, `engine.message` or 4KiB. Half of the lengths are
+        /// exact or one off. The others are up to 127 bytes shorter, so that the value and the
+        /// engine's framing together meet the boundary. The cap of `value-size` applies.
+        ///
+        /// Default: `"0%"`
+        "boundaries": RATE;
+
+        /// The share of `put` operations that write the value which their client last read or wrote
+        /// for the key. All other written values are unique.
+        ///
+        /// Default: `"0%"`
+        "repeats": RATE;
     },
 );
 

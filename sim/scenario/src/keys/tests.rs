@@ -7,7 +7,6 @@ use toml::de::DeValue;
 
 use super::{DISTRIBUTION, FILE, STEP};
 use crate::client_step_form::AllowedOutcome;
-use crate::deserializer::deserialize;
 use crate::fault_form::ClientShare;
 use crate::form::FileForm;
 use crate::key_types::{Key, Table, ValueKind, keywords};
@@ -19,7 +18,7 @@ use crate::problem::{LoadError, Problem, Source};
 use crate::select::{PARTITION_ROLES, ROLES};
 use crate::step_form::FAULT_KEYS;
 use crate::test_names::names;
-use crate::{matrix, validate_keys};
+use crate::{matrix, qualifiers, validate_keys};
 
 /// The keys that lead from the top level to a table, each with the table that contains it.
 #[derive(Clone, Default)]
@@ -151,7 +150,9 @@ fn samples(key: &Key) -> Vec<String> {
 }
 
 fn deserialize_file(text: &str) -> Result<FileForm, Problem> {
-    deserialize(&DeValue::parse(text).unwrap())
+    let file = DeValue::parse(text).unwrap();
+    let table = file.get_ref().as_table().unwrap().clone();
+    crate::load::deserialize_file(toml::Spanned::new(file.span(), table))
 }
 
 #[test]
@@ -164,6 +165,10 @@ fn serde_structs_have_exactly_the_declared_keys() {
         assert_eq!(keys.len(), table.keys.len(), "{path:?} has a key twice");
         // The matrix is expanded before deserialization.
         keys.remove(matrix::KEY);
+        if let Some((_, parent)) = path.0.last() {
+            keys.retain(|key| !qualifiers::lifted_keys(parent.name).contains(key));
+        }
+        keys.extend(table.verbs.then_some(qualifiers::KEY));
         assert_eq!(fields, keys, "{path:?}");
     }
 }
@@ -198,7 +203,7 @@ fn serde_structs_and_validation_accept_the_declared_values() {
                 let document = file.get_ref().as_table().unwrap();
                 let errors = validate_keys::check(document, &names, &Source::default());
                 assert_eq!(errors, [], "{text}");
-                assert_eq!(deserialize::<FileForm>(&file).err(), None, "{text}");
+                assert_eq!(deserialize_file(&text).err(), None, "{text}");
             }
         }
     }
@@ -331,8 +336,8 @@ fn stating_a_documented_default_does_not_change_the_plan() {
         .map(|example| Value::Table(complete(&example).parse().unwrap()))
         .collect();
     for (path, table) in all_tables() {
-        // The nemesis shares the tables of its faults with the script.
-        if path.0.len() > 2 && path.0[0].1.name == "nemesis" {
+        // The nemesis and the conditions share the tables of their faults with the script.
+        if path.0.len() > 2 && ["nemesis", "condition"].contains(&path.0[0].1.name) {
             continue;
         }
         for key in table.keys {

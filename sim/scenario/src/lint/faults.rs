@@ -21,18 +21,27 @@ pub(super) struct WrittenFault<'a> {
     pub fault: FaultForm,
     pub place: Range<usize>,
     hold: &'a Maybe<Ranged<Time>>,
+    /// The trigger, unless the struct of `fault` has a field for it.
+    when: Option<&'a WhenForm>,
 }
 
 /// Returns all faults of a file.
 pub(super) fn written(file: &FileForm) -> Vec<WrittenFault<'_>> {
     let steps = file.step.iter().map(Spanned::get_ref);
-    let steps = steps.map(|step| (step.clone().take_faults(), &step.hold));
+    let steps = steps.map(|step| (step.clone().take_faults(), &step.hold, &step.qualifiers));
     let random = file.nemesis.iter().flat_map(|it| &it.get_ref().fault);
-    let random = random.map(Spanned::get_ref);
-    let random = random.map(|entry| (entry.clone().take_faults(), &entry.hold));
-    let each = steps.chain(random).flat_map(|(faults, hold)| {
+    let conditions = file.condition.iter().flat_map(|it| &it.get_ref().fault);
+    let random = random.chain(conditions).map(Spanned::get_ref);
+    let random = random.map(|entry| (entry.clone().take_faults(), &entry.hold, &entry.qualifiers));
+    let each = steps.chain(random).flat_map(|(faults, hold, qualifiers)| {
+        let when = qualifiers.as_ref().and_then(|it| it.when.as_ref());
         let faults = faults.into_iter();
-        faults.map(move |(_, place, fault)| WrittenFault { fault, place, hold })
+        faults.map(move |(_, place, fault)| WrittenFault {
+            fault,
+            place,
+            hold,
+            when,
+        })
     });
     each.collect()
 }
@@ -53,6 +62,7 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
         };
         lint.targets(&written.fault);
         lint.parameters(&written.fault);
+        lint.trigger(written.when);
         lint.hold(&written.fault, written.hold);
     }
 }

@@ -71,7 +71,7 @@ fn times(file: &FileForm, warnings: &mut Vec<Problem>) {
 fn ignored_hold(step: &StepForm, source: &Source) -> Option<Problem> {
     let hold = step.hold.as_ref()?;
     let (title, help) = match step.clone().take_faults().first() {
-        Some((_, _, fault)) if !fault.is_instant() => return None,
+        Some((_, _, fault)) if !fault.is_instant() || step.qualifiers.is_some() => return None,
         Some((verb, ..)) => (
             format!("`{verb}` is instantaneous, so `hold` is ignored"),
             "remove `hold`",

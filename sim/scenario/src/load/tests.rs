@@ -1,5 +1,6 @@
 //! Tests of loading whole files: the resulting scenarios, errors and warnings.
 
+mod conditions;
 mod extending;
 mod faults;
 mod length;
@@ -8,6 +9,7 @@ mod matrix;
 mod membership;
 mod names;
 mod overrides;
+mod qualifiers;
 mod reads;
 mod selectors;
 mod subject;
@@ -77,8 +79,7 @@ fn unknown_action_is_underlined_with_a_suggestion() {
 7 | crsh = { replicas = \"r1\" }
   | ^^^^ not a key of `[[step]]`
   |
-  = help: did you mean `kill`? actions: bit-rot, campaign, clock-drift, clock-jump, clog, corrupt, delay, \
-                   disk-full, disk-loss, disk-stall, diverge, duplicate, expect, heal, hold-back, invoke, kill,";
+  = help: did you mean `kill`? actions: bit-rot, burst, campaign, clock-drift, clock-jump,";
     assert!(message.starts_with(expected), "{message}");
 }
 

@@ -68,6 +68,7 @@ fn draw_with_nemesis_entries(scenario: &Scenario, seed: u64) -> (Plan, Vec<(Faul
     });
     let (mut nemesis, entries) = random.unwrap_or_default();
     steps(scenario, &targets, heal.at, dice, &mut script, &mut nemesis);
+    crate::conditions::draw(scenario, &targets, heal.at, dice, &mut nemesis);
     nemesis.sort_by_key(|timed| timed.at);
     let (knobs, network, disk) = (
         engine_settings(scenario, dice),
@@ -415,6 +416,8 @@ fn workload(scenario: &Scenario, heal: Instant, dice: &mut PlanRng) -> Workload 
         duplicate: draw_u32(&form.duplicate, PlanKey::DuplicateRequest, 0, dice),
         abandon: draw_u32(&form.abandon, PlanKey::Abandon, 0, dice),
         value_size: draw_u32(&form.value_size, PlanKey::ValueSize, 0, dice),
+        boundaries: draw_u32(&form.boundaries, PlanKey::Boundaries, 0, dice),
+        repeats: draw_u32(&form.repeats, PlanKey::Repeats, 0, dice),
     }
 }
 

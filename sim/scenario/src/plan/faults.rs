@@ -8,7 +8,7 @@ use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::ids::{Client, Node};
 
 use crate::fault::{
-    CrashTiming, DiskTriggerOp, Fault, LinkFault, MessageFault, MessageFilter, Partition,
+    Burst, CrashTiming, DiskTriggerOp, Fault, LinkFault, MessageFault, MessageFilter, Partition,
     PartitionShape, Reconfiguration, ReplicaTarget, SectorSelection, Side, Trigger,
 };
 use crate::fault_form::{
@@ -41,7 +41,7 @@ impl Targets<'_> {
         // A cluster of one or two has an empty minority, which a reproducer cannot express.
         let is_empty =
             |who: &ReplicaTarget| matches!(who, ReplicaTarget::Nodes(nodes) if nodes.is_empty());
-        let has_targets = |fault: &Fault| match fault {
+        let has_targets = |fault: &Fault| match fault.without_trigger() {
             Fault::Reconfigure(change) => change
                 .selectors()
                 .all(|(key, who)| key == "learners" || !is_empty(who)),
@@ -52,6 +52,22 @@ impl Targets<'_> {
 
     fn fault(&self, form: &FaultForm, die: &mut PlanStream<'_>) -> Option<Fault> {
         Some(match form {
+            FaultForm::Qualified(form, qualifiers) => {
+                let mut fault = self.fault(form, die)?;
+                if !qualifiers.files.is_empty() {
+                    fault = Fault::OnFiles(qualifiers.files.clone(), Box::new(fault));
+                }
+                with_trigger(qualifiers.when.as_ref(), fault, die)
+            }
+            FaultForm::Burst(form) => {
+                let mut count =
+                    |it| u32::try_from(die.value(it)).expect("a validated count fits in a u32");
+                Fault::Burst(Burst {
+                    operations: count(&form.operations),
+                    concurrency: count(&form.concurrency),
+                    hot: die.choice(&form.hot),
+                })
+            }
             FaultForm::Partition(form) => {
                 let cut = Fault::Partition(self.partition(&form.0, die)?);
                 with_trigger(form.0.when.as_ref(), cut, die)

@@ -125,7 +125,12 @@ impl Plan {
     /// be replaced.
     #[must_use]
     pub fn changes_membership(&self) -> bool {
-        let is_change = |fault: &Fault| matches!(fault, Fault::Reconfigure(_) | Fault::Replace(_));
+        let is_change = |fault: &Fault| {
+            matches!(
+                fault.without_trigger(),
+                Fault::Reconfigure(_) | Fault::Replace(_)
+            )
+        };
         self.cluster.founders().len() < usize::from(self.cluster.replicas)
             || self.faults().any(is_change)
     }
@@ -143,7 +148,7 @@ impl Plan {
     pub fn uses_operator(&self) -> bool {
         let needs_status = |fault: &Fault| {
             matches!(
-                fault,
+                fault.without_trigger(),
                 Fault::Reformat(_)
                     | Fault::Upgrade(_)
                     | Fault::Rollback(_)
@@ -325,6 +330,10 @@ pub struct Workload {
     pub abandon: u32,
     /// The size in bytes to which put and compare-and-set values are padded. At most 1,024.
     pub value_size: u32,
+    /// The share of those values, in parts per million, whose length is near a boundary instead.
+    pub boundaries: u32,
+    /// The share of puts, in parts per million, that write the value which their client saw last.
+    pub repeats: u32,
 }
 
 /// Relative weights of the operations.

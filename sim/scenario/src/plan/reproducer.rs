@@ -370,6 +370,13 @@ fn write_workload(out: &mut String, plan: &Plan) -> std::fmt::Result {
         unit::<Rate>(workload.duplicate.into()),
         unit::<Rate>(workload.abandon.into())
     )?;
+    let shares = [
+        ("boundaries", workload.boundaries),
+        ("repeats", workload.repeats),
+    ];
+    for (key, ppm) in shares.into_iter().filter(|(_, ppm)| *ppm > 0) {
+        writeln!(out, "{key} = {}", unit::<Rate>(ppm.into()))?;
+    }
     writeln!(
         out,
         "value-size = {}",

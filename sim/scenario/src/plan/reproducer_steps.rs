@@ -97,13 +97,14 @@ pub(super) fn script_step(out: &mut String, step: &Step) -> std::fmt::Result {
 /// Formats a fault as a TOML key and value.
 pub(super) fn format_fault(fault: &Fault) -> String {
     let value = match fault {
-        Fault::Before(moment, fault) => {
-            let verb = format_fault(fault);
-            let table = verb
-                .strip_suffix(" }")
-                .expect("a fault is written as an inline table");
-            return format!("{table}, {} }}", format_trigger(moment));
+        Fault::Before(moment, fault) => return with_key(fault, &format_trigger(moment)),
+        Fault::OnFiles(files, fault) => {
+            return with_key(fault, &format!("files = {}", quoted(files)));
         }
+        Fault::Burst(burst) => format!(
+            "{{ operations = {}, concurrency = {}, hot = {} }}",
+            burst.operations, burst.concurrency, burst.hot
+        ),
         Fault::Partition(partition) => format_partition(partition),
         Fault::Links { from, to, fault } => {
             let more = match fault {
@@ -195,6 +196,15 @@ pub(super) fn format_fault(fault: &Fault) -> String {
         }
     };
     format!("{} = {value}", fault.kind())
+}
+
+/// Formats a fault with one more `entry` in its table.
+fn with_key(fault: &Fault, entry: &str) -> String {
+    let text = format_fault(fault);
+    let table = text
+        .strip_suffix(" }")
+        .expect("a fault is written as an inline table");
+    format!("{table}, {entry} }}")
 }
 
 fn format_message_filter(aim: &MessageFilter) -> String {

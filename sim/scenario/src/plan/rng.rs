@@ -85,6 +85,10 @@ pub enum PlanKey {
     Staleness = 124,
     Log = 140,
     Ring = 141,
+    Boundaries = 150,
+    Repeats = 151,
+    /// Whether a seed has a condition, and the seed of its faults. The ordinal is its position.
+    Condition = 152,
     /// Whether swarm testing omits a fault. The ordinal is the fault's position in the file.
     Swarm = 63,
     /// Whether swarm testing omits a kind of operation. The ordinal is the kind.

@@ -63,6 +63,8 @@ pub fn plan(replicas: u8) -> Plan {
             abandon: 0,
             reads: Default::default(),
             value_size: 0,
+            boundaries: 0,
+            repeats: 0,
         },
         script: Vec::new(),
         nemesis: Vec::new(),

@@ -256,7 +256,7 @@ fn a_network_fault_with_a_trigger_round_trips() {
 fn editing_one_key_changes_no_other_part_of_the_plan() {
     let (name, text) = embedded::files()
         .iter()
-        .find(|(name, _)| *name == "safety/weather-5")
+        .find(|(name, _)| *name == "safety/weather-3")
         .unwrap();
     let plan = draw(&parse(name, text, &[], &names()).unwrap(), 42);
     let with = |set: &str| draw(&parse(name, text, &[set.to_owned()], &names()).unwrap(), 42);

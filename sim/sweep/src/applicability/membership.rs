@@ -27,7 +27,7 @@ pub(super) fn unsupported(
     // A nemesis has other faults to draw, so only a script depends on a transfer.
     let mut verbs = scenario.steps.iter().map(|step| &step.verb);
     let transfers = scenario.repro.is_none()
-        && verbs.any(|it| matches!(it, Verb::Fault(FaultForm::Transfer(_))));
+        && verbs.any(|it| matches!(it, Verb::Fault(fault) if matches!(fault.unqualified(), FaultForm::Transfer(_))));
     let versions = subject.versions();
     let needs = [
         (

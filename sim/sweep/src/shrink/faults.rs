@@ -2,7 +2,7 @@
 //! whole faults.
 
 use synod_scenario::fault::{
-    CrashTiming, Fault, LinkFault, MessageFault, MessageFilter, Partition, Reconfiguration,
+    Burst, CrashTiming, Fault, LinkFault, MessageFault, MessageFilter, Partition, Reconfiguration,
     ReplicaTarget, Side, UnsyncedSurvival,
 };
 use synod_scenario::plan::{Plan, Verb};
@@ -16,7 +16,9 @@ pub const fn target_mut(fault: &mut Fault) -> Option<&mut ReplicaTarget> {
         | Fault::Messages { .. }
         | Fault::Reconfigure(_)
         | Fault::RaiseVersion(_)
+        | Fault::Burst(_)
         | Fault::Before(..) => None,
+        Fault::OnFiles(_, fault) => target_mut(fault),
         Fault::Kill { who, .. }
         | Fault::PowerLoss { who, .. }
         | Fault::Campaign(who)
@@ -104,6 +106,24 @@ fn simpler(fault: &Fault) -> Vec<Fault> {
         Fault::Reconfigure(change) => {
             let changes = simpler_changes(change).into_iter();
             all.extend(changes.map(|change| Fault::Reconfigure(Box::new(change))));
+        }
+        Fault::Burst(burst) => {
+            let halves = [
+                Burst {
+                    operations: burst.operations.div_ceil(2),
+                    ..*burst
+                },
+                Burst {
+                    concurrency: burst.concurrency.div_ceil(2),
+                    ..*burst
+                },
+            ];
+            all.extend(
+                halves
+                    .into_iter()
+                    .filter(|it| it != burst)
+                    .map(Fault::Burst),
+            );
         }
         Fault::Before(moment, fault) => {
             all.push((**fault).clone());

@@ -79,8 +79,9 @@ pub const TRAINING: Size = Size {
 
 /// The minimum percentage of runs of the default suite in which each fault kind must take effect.
 /// Wall-clock jumps are not listed, because the built-in engine does not read the wall clock.
-const MIN_RATES: [(&str, f64); 47] = [
+const MIN_RATES: [(&str, f64); 48] = [
     ("bit-rot", 15.0),
+    ("burst", 10.0),
     ("campaign", 0.3),
     ("clock-drift", 15.0),
     ("clog", 25.0),

@@ -120,7 +120,7 @@ fn verdicts(subject: &'static dyn Subject, sectors: u8) -> BTreeSet<(String, Str
 #[test]
 fn halting_passes_and_answering_wrongly_fails() {
     let pass = ("pass".to_owned(), String::new());
-    let wrong_answer = ("safety".to_owned(), "linearizability".to_owned());
+    let wrong_answer = ("safety".to_owned(), "last-quorum-audit".to_owned());
     for undamaged in [&Abd as &'static dyn Subject, &Forgetful] {
         assert_eq!(verdicts(undamaged, 0), BTreeSet::from([pass.clone()]));
     }

@@ -89,6 +89,18 @@ impl ClientChecks {
         keys.len()
     }
 
+    /// Starts a round in which the client of [`Self::start_reads`] writes once.
+    pub fn start_audit_write(
+        &mut self,
+        ctx: &mut Context<'_>,
+        network: &mut Network,
+        clients: &mut Clients,
+        timeout: Span,
+    ) {
+        self.finished.clear();
+        clients.submit_write(ctx, network, self.audit_reader(), timeout);
+    }
+
     /// Repeats the requests of this round that ended without success, as after a lost session.
     pub fn retry_unsuccessful(
         &mut self,

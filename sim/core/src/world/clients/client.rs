@@ -15,6 +15,8 @@ use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::{Outcome, Stamp};
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 
+use super::bursts::BurstShare;
+
 /// The minimum delay before a retry, except after a redirect.
 pub(crate) const BACKOFF: Span = Span::from_millis(5);
 
@@ -117,6 +119,8 @@ pub(crate) struct Request {
     /// 32 random bits that decide whether the acknowledgement is audited.
     pub audit: u64,
     pub on_refusal: OnRefusal,
+    /// Whether the request belongs to a burst, and so occupies no lane.
+    pub is_extra: bool,
     /// The first acknowledgement that a replica sent, whether or not it will arrive.
     pub sent: Option<Outcome>,
 }
@@ -149,6 +153,7 @@ impl Request {
             abandon: false,
             audit: u64::from(u32::MAX),
             on_refusal: spec.on_refusal,
+            is_extra: false,
             sent: None,
         }
     }
@@ -232,6 +237,7 @@ pub(crate) struct ClientState {
     /// For each idle lane, the time at which it starts a workload request. A closed loop has one
     /// lane for each request in its pipeline, and an open loop has a single lane.
     pub lanes: Vec<Instant>,
+    pub burst: BurstShare,
     /// The time of the pending timer.
     pub wake: Option<Instant>,
 }
@@ -252,6 +258,7 @@ impl ClientState {
             seen: vec![None; keys],
             favourite: None,
             lanes: Vec::new(),
+            burst: BurstShare::default(),
             wake: None,
         }
     }

@@ -93,7 +93,7 @@ impl Clients {
                 call: request.call,
                 outcome,
             });
-        } else if !self.workload.open {
+        } else if !self.workload.open && !request.is_extra {
             let think = draw_think_time(ctx, &self.workload, client);
             state.lanes.push(ctx.now + think);
         }

@@ -64,21 +64,30 @@ impl Clients {
                 // A closed loop gets the lane back when the request ends.
                 state.lanes.swap_remove(lane);
             }
-            match self.draw_request(ctx, client) {
-                Some(request) => self.each[usize::from(client)].requests.push(request),
-                None => self.stop(),
-            }
+            let Some(request) = self.draw_request(ctx, client, false) else {
+                return self.stop();
+            };
+            self.begun += 1;
+            self.each[usize::from(client)].requests.push(request);
         }
     }
 
-    /// Draws the next request of `client`. Returns `None` if the workload has no keys or no
-    /// operations with a weight.
-    fn draw_request(&mut self, ctx: &mut Context<'_>, client: u16) -> Option<Request> {
+    /// Draws the next request of `client`, on the hot key if `hot` is set. Returns `None` if the
+    /// workload has no keys or no operations with a weight.
+    pub(super) fn draw_request(
+        &mut self,
+        ctx: &mut Context<'_>,
+        client: u16,
+        hot: bool,
+    ) -> Option<Request> {
         let number = self.each[usize::from(client)].next_of_workload();
         let label = |topic| StreamKey::of(topic, client);
         let choices = &mut *ctx.choices;
         choices.about(DecisionTarget::Request(client, number));
-        let drawn = self.keys.draw(&self.workload, client, choices)?;
+        let mut drawn = self.keys.draw(&self.workload, client, choices)?;
+        if hot {
+            drawn.key = self.keys.hot_key(drawn.key);
+        }
         let on_refusal = if choices.chance(label(Topic::Refusal), FAIL_ON_REFUSAL_PPM) {
             OnRefusal::Fail
         } else {
@@ -90,11 +99,13 @@ impl Clients {
         let read_mode = self.draw_read_mode(choices, client);
         let process = self.process(client);
         self.values += 1;
-        self.begun += 1;
         let last_seen = self.each[usize::from(client)].seen[drawn.key].as_ref();
+        let mut call = self.keys.call(drawn, process, self.values, last_seen);
+        self.variations
+            .apply(&mut call.action, last_seen, client, choices);
         let spec = RequestParameters {
             client: Client(client),
-            call: self.keys.call(drawn, process, self.values, last_seen),
+            call,
             purpose: Purpose::Workload,
             patience: self.workload.patience,
             on_refusal,

@@ -1,6 +1,7 @@
 //! The simulated clients, which run the workload and produce the operation history.
 
 mod attempts;
+mod bursts;
 pub(super) mod checks;
 pub(super) mod client;
 mod completion;
@@ -8,6 +9,7 @@ mod generator;
 mod replica_reads;
 mod replies;
 mod service;
+mod values;
 pub(super) mod workload;
 
 use std::collections::BTreeMap;
@@ -24,6 +26,7 @@ use self::client::{ClientState, Finished, OnRefusal, Purpose, Request, RequestPa
 use self::replica_reads::WeakReads;
 pub(super) use self::replies::{Acknowledgement, Completion};
 use self::service::ServiceStats;
+use self::values::ValueVariations;
 use self::workload::Keys;
 use super::config::RunConfig;
 use super::context::Context;
@@ -48,6 +51,7 @@ pub(super) struct Clients {
     asked_for: u32,
     workload: Workload,
     pub keys: Keys,
+    variations: ValueVariations,
     each: Vec<ClientState>,
     /// Whether the workload may start requests.
     working: bool,
@@ -86,6 +90,7 @@ impl Clients {
             workload: config.plan.workload.clone(),
             each: (0..count).map(client).collect(),
             keys,
+            variations: ValueVariations::of(&config.plan),
             working: false,
             retry_order: RetryOrder::Random,
             unlisted: 0,
@@ -103,7 +108,11 @@ impl Clients {
     }
 
     /// Continues the process numbers and the session count of the run that this fork audits.
-    pub const fn number_from(&mut self, original: &Self) {
+    pub fn number_from(&mut self, original: &Self) {
+        // The last client is the audit's own, and has made requests if `original` is a fork too.
+        if let (Some(reader), Some(earlier)) = (self.each.last_mut(), original.each.last()) {
+            (reader.sequence, reader.registrations) = (earlier.sequence, earlier.registrations);
+        }
         self.processes = original.processes;
         self.asked_for = original.asked_for;
     }
@@ -188,6 +197,7 @@ impl Clients {
     fn work(&mut self, ctx: &mut Context<'_>, network: &mut Network, client: u16) {
         self.give_up(ctx, client);
         self.begin_requests(ctx, client);
+        self.continue_burst(ctx, client);
         self.open_session(ctx, network, client);
         if self.each[usize::from(client)].open().is_some() {
             self.send_due_requests(ctx, network, client);

@@ -150,6 +150,11 @@ impl Keys {
         })
     }
 
+    /// Returns the first key that takes the same operations as `key`.
+    pub(crate) const fn hot_key(&self, key: usize) -> usize {
+        if key < self.plain { 0 } else { self.plain }
+    }
+
     /// Completes `drawn` with a unique value. A compare-and-set expects `last_seen`.
     pub fn call(
         &self,

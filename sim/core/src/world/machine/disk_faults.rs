@@ -1,6 +1,6 @@
 //! The faults that act on a replica's disk operations, and the decision whether an operation fails.
 
-use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::ids::FaultNumber;
 use synod_adapter::time::{Instant, Span};
 use synod_port::files::DiskError;
 use synod_scenario::choices::{DecisionTarget, FaultSite, StreamKey, Topic};
@@ -17,18 +17,44 @@ pub(crate) struct DiskFaults {
     pub write: Vec<FailureRate>,
     pub read: Vec<FailureRate>,
     pub full: bool,
-    /// The latency added to every operation.
-    pub slow: Span,
-    /// Whether no operation completes.
-    pub stalled: bool,
+    /// The latencies that are added to operations.
+    pub slow: Vec<(FileClass, Span)>,
+    /// The files on which no operation completes.
+    pub stalled: Vec<FileClass>,
     pub late_writes: Option<LateWrites>,
 }
 
+impl DiskFaults {
+    /// Returns the latency that is added to `op`.
+    pub fn slowdown(&self, op: &PendingDiskOp) -> Span {
+        let slow = self.slow.iter().filter(|(files, _)| files.includes(op));
+        slow.fold(Span(0), |sum, (_, by)| sum + *by)
+    }
+
+    pub fn stalls(&self, op: &PendingDiskOp) -> bool {
+        self.stalled.iter().any(|files| files.includes(op))
+    }
+}
+
+/// The prefix of the files that a fault affects. An empty one stands for the whole disk.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct FileClass(pub String);
+
+impl FileClass {
+    fn includes(&self, op: &PendingDiskOp) -> bool {
+        self.0.is_empty()
+            || op
+                .file
+                .is_some_and(|file| file.as_str().starts_with(&self.0))
+    }
+}
+
 /// A fault that fails each operation of one kind with a probability of `ppm` parts per million.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct FailureRate {
     pub fault: FaultNumber,
     pub ppm: u32,
+    pub files: FileClass,
 }
 
 /// An active `late-writes` fault.
@@ -83,7 +109,7 @@ impl DiskFaultState {
         op: &PendingDiskOp,
     ) -> (DeviceOutcome, FaultSite) {
         // Draw even for a forced result, so that later draws do not shift.
-        let failed_by = self.draw_failure(ctx, op.node, op.kind);
+        let failed_by = self.draw_failure(ctx, op);
         let position = self.forced.iter().position(|it| it.ticket == op.ticket);
         let forced = position.map(|index| self.forced.swap_remove(index).fails);
         let no_fault = FaultSite::no_fault(op.node.0.into());
@@ -97,18 +123,18 @@ impl DiskFaultState {
         }
     }
 
-    /// Returns the first fault that fails an operation of `kind`. Every applicable fault draws, so
-    /// that removing one fault from the plan does not change the decisions of the others.
+    /// Returns the first fault that fails `op`. Every applicable fault draws, so that
+    /// removing one fault from the plan does not change the decisions of the others.
     #[inline]
-    fn draw_failure(&self, ctx: &mut Context<'_>, node: Node, kind: OpKind) -> Option<FaultSite> {
-        let (topic, rates) = match kind {
+    fn draw_failure(&self, ctx: &mut Context<'_>, op: &PendingDiskOp) -> Option<FaultSite> {
+        let (topic, rates) = match op.kind {
             OpKind::Sync | OpKind::SyncNames => (Topic::SyncFailure, &self.faults.sync),
             OpKind::Write | OpKind::Name => (Topic::WriteFailure, &self.faults.write),
             OpKind::Read | OpKind::List => (Topic::ReadFailure, &self.faults.read),
         };
         let mut first = None;
-        for rate in rates {
-            let source = FaultSite::node(rate.fault, node.0.into());
+        for rate in rates.iter().filter(|rate| rate.files.includes(op)) {
+            let source = FaultSite::node(rate.fault, op.node.0.into());
             ctx.choices.about(DecisionTarget::Fault(source));
             if ctx
                 .choices

@@ -21,6 +21,8 @@ pub(crate) struct ActiveFault {
     pub to: Vec<Port>,
     /// The links that a partition cuts.
     pub cuts: Vec<(Port, Port)>,
+    /// Whether the trigger of a [`Fault::Before`] has fired, so that the fault is about to start.
+    pub has_fired: bool,
 }
 
 impl ActiveFault {
@@ -33,6 +35,7 @@ impl ActiveFault {
             from: Vec::new(),
             to: Vec::new(),
             cuts: Vec::new(),
+            has_fired: false,
         }
     }
 
@@ -44,7 +47,7 @@ impl ActiveFault {
             let links = from.flat_map(|from| self.to.iter().map(|to| Site::Link(*from, *to)));
             links.collect()
         };
-        let (effect, sites) = match &self.fault {
+        let (effect, sites) = match self.fault.split_files().0 {
             Fault::Partition(_) => {
                 let cuts = self.cuts.iter().map(|(from, to)| Site::Link(*from, *to));
                 (Effect::Partition, cuts.collect())
@@ -87,6 +90,8 @@ impl ActiveFault {
             | Fault::SectorError { .. }
             | Fault::DiskLoss(_)
             | Fault::Diverge(_)
+            | Fault::Burst(_)
+            | Fault::OnFiles(..)
             | Fault::Before(..) => return,
         };
         counts.open(self.number, effect, sites, Lifetime::Fault);

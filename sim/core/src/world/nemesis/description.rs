@@ -36,7 +36,12 @@ impl Display for FaultDescription<'_> {
         let list = |ports: &[Port]| list(ports, *replicas);
         let ends = || format!(" from{} to{}", list(&it.from), list(&it.to));
         let whom = || -> String { it.nodes.iter().map(|node| format!(" {node}")).collect() };
-        let (whom, how) = match &it.fault {
+        let (effect, files) = it.fault.split_files();
+        let (whom, how) = match effect {
+            Fault::Burst(burst) => (
+                String::new(),
+                format!(" of {} operations", burst.operations),
+            ),
             Fault::Partition(_) => (sides(&it.cuts, *replicas), String::new()),
             Fault::Links { fault, .. } => match fault {
                 LinkFault::Clog => (ends(), String::new()),
@@ -92,9 +97,13 @@ impl Display for FaultDescription<'_> {
             | Fault::MisdirectedWrite(_)
             | Fault::DiskLoss(_)
             | Fault::Diverge(_)
+            | Fault::OnFiles(..)
             | Fault::Before(..) => (whom(), String::new()),
         };
         write!(f, "{}{whom}{how}", it.fault.kind())?;
+        if !files.is_empty() {
+            write!(f, " (files: {files}*)")?;
+        }
         match it.fault.trigger() {
             Some(trigger) => write!(f, " (trigger: {})", describe_trigger(trigger)),
             None => Ok(()),

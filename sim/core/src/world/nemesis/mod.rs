@@ -12,7 +12,7 @@ use synod_scenario::fault::{Fault, LinkFault};
 use synod_scenario::plan::HealScope;
 
 pub(super) use self::active::ActiveFault;
-use super::machine::{DiskFaults, FailureRate, LateWrites};
+use super::machine::{DiskFaults, FailureRate, FileClass, LateWrites};
 use super::scheduled_event::Port;
 
 // Reserved fault numbers. Random streams are keyed by fault number, so each cause of a crash or a
@@ -56,7 +56,7 @@ impl Nemesis {
         Some(self.active.remove(index))
     }
 
-    /// Returns whether a network fault waits for a trigger.
+    /// Returns whether a fault other than a crash waits for a trigger.
     #[inline]
     pub fn has_armed_trigger(&self) -> bool {
         let is_armed = |active: &ActiveFault| matches!(active.fault, Fault::Before(..));
@@ -93,16 +93,23 @@ impl Nemesis {
         let mut combined = DiskFaults::default();
         for active in self.on(node) {
             let fault = active.number;
-            match active.fault {
-                Fault::SyncFailure { ppm, .. } => combined.sync.push(FailureRate { fault, ppm }),
-                Fault::WriteFailure { ppm, .. } => combined.write.push(FailureRate { fault, ppm }),
-                Fault::ReadFailure { ppm, .. } => combined.read.push(FailureRate { fault, ppm }),
+            let (effect, prefix) = active.fault.split_files();
+            let files = || FileClass(prefix.to_owned());
+            let rate = |ppm| FailureRate {
+                fault,
+                ppm,
+                files: files(),
+            };
+            match *effect {
+                Fault::SyncFailure { ppm, .. } => combined.sync.push(rate(ppm)),
+                Fault::WriteFailure { ppm, .. } => combined.write.push(rate(ppm)),
+                Fault::ReadFailure { ppm, .. } => combined.read.push(rate(ppm)),
                 Fault::DiskFull(_) => combined.full = true,
-                Fault::SlowDisk { by, .. } => combined.slow = combined.slow + by,
+                Fault::SlowDisk { by, .. } => combined.slow.push((files(), by)),
                 Fault::LateWrites { by: max_delay, .. } => {
                     combined.late_writes = Some(LateWrites { fault, max_delay });
                 }
-                Fault::DiskStall(_) => combined.stalled = true,
+                Fault::DiskStall(_) => combined.stalled.push(files()),
                 _ => {}
             }
         }
@@ -136,7 +143,8 @@ impl Nemesis {
 pub(super) const fn is_instantaneous(fault: &Fault) -> bool {
     matches!(
         fault,
-        Fault::Campaign(_)
+        Fault::Burst(_)
+            | Fault::Campaign(_)
             | Fault::Snapshot(_)
             | Fault::Reconfigure(_)
             | Fault::Replace(_)
@@ -155,7 +163,7 @@ pub(super) const fn is_instantaneous(fault: &Fault) -> bool {
 /// Returns whether `fault` contributes to [`DiskFaults`] while it is active.
 pub(super) const fn affects_disk_operations(fault: &Fault) -> bool {
     matches!(
-        fault,
+        fault.split_files().0,
         Fault::SyncFailure { .. }
             | Fault::WriteFailure { .. }
             | Fault::ReadFailure { .. }

@@ -27,9 +27,13 @@ impl DynSimulation<'_> {
         if let Some(windows) = &mut self.crash_points.windows {
             windows.submitted(node, id, &request);
         }
+        if self.audits.is_targeted() {
+            self.watch_for_corrupt_read(node, &request);
+        }
         let machine = &mut self.machines[node];
         let op = PendingDiskOp {
             node,
+            file: file_of(&request),
             boot: machine.boot,
             ticket: machine.disk.submit(request),
             id,
@@ -72,7 +76,7 @@ impl DynSimulation<'_> {
         };
         let disk = op.node.0.into();
         self.ctx.choices.about(DecisionTarget::Disk(disk));
-        let slowdown = self.machines[op.node].io.faults.slow;
+        let slowdown = self.machines[op.node].io.faults.slowdown(op);
         let latency = self.ctx.draw_span(StreamKey::of(topic, disk), distribution) + slowdown;
         if let Some(forced) = self.apply_disk_override(op, latency) {
             return forced;
@@ -110,7 +114,7 @@ impl DynSimulation<'_> {
         if machine.boot != op.boot || !machine.runs() {
             return;
         }
-        if machine.io.faults.stalled {
+        if machine.io.faults.stalls(&op) {
             machine.io.stalled.push(op);
             return self.ctx.count_effect(Effect::DiskStall, node);
         }
@@ -158,7 +162,12 @@ impl DynSimulation<'_> {
             _ => false,
         };
         match completion.result {
-            Ok(_) if syncs_names => self.publish_durable_names(node),
+            Ok(_) if syncs_names => {
+                self.publish_durable_names(node);
+                if self.audits.is_targeted() {
+                    self.audit_reaction_to_corruption(node);
+                }
+            }
             Err(error @ (DiskError::Io | DiskError::NoSpace)) => {
                 self.record_disk_error(op, error, fate);
             }
@@ -211,6 +220,20 @@ impl DynSimulation<'_> {
             node,
             names: &names,
         });
+    }
+}
+
+const fn file_of(request: &DiskOp) -> Option<FileName> {
+    match request {
+        DiskOp::List | DiskOp::SyncDir => None,
+        DiskOp::Length(file)
+        | DiskOp::Create(file)
+        | DiskOp::Remove(file)
+        | DiskOp::Sync(file)
+        | DiskOp::Read { file, .. }
+        | DiskOp::Write { file, .. }
+        | DiskOp::Truncate { file, .. }
+        | DiskOp::Rename { from: file, .. } => Some(*file),
     }
 }
 

@@ -44,12 +44,28 @@ impl DynSimulation<'_> {
         fault: &Fault,
         hold: Option<Span>,
     ) -> Vec<Node> {
+        let target = match fault {
+            Fault::Before(..) => fault.triggering_replicas(),
+            _ => fault.target(),
+        };
+        let nodes = target.map_or_else(Vec::new, |it| self.resolve(it));
+        self.start_fault_on(&nodes, number, fault, hold);
+        nodes
+    }
+
+    /// Starts a fault whose target is already resolved to `nodes`.
+    pub(super) fn start_fault_on(
+        &mut self,
+        nodes: &[Node],
+        number: FaultNumber,
+        fault: &Fault,
+        hold: Option<Span>,
+    ) {
         let kind = Digest::content(fault.kind().as_bytes());
         self.ctx.mix_digest(DigestTag::Fault, number.0.into(), kind);
-        let nodes = fault.target().map_or_else(Vec::new, |it| self.resolve(it));
-        let mut active = ActiveFault::new(number, fault.clone(), nodes.clone());
+        let mut active = ActiveFault::new(number, fault.clone(), nodes.to_vec());
         self.start_network_fault(&mut active);
-        for node in &nodes {
+        for node in nodes {
             self.start_replica_fault(*node, number, fault, hold);
         }
         active.open_scopes(&mut self.ctx.fault_counts);
@@ -74,8 +90,11 @@ impl DynSimulation<'_> {
         if is_instantaneous {
             self.nemesis.active.pop();
         }
-        self.start_operator_fault(number, fault, &nodes);
-        nodes
+        self.start_operator_fault(number, fault, nodes);
+        if let Fault::Burst(burst) = fault {
+            self.clients
+                .start_burst(&mut self.ctx, &mut self.network, number, *burst);
+        }
     }
 
     /// Resolves the links of a network fault, and starts the fault. Ignores other faults.
@@ -173,6 +192,7 @@ impl DynSimulation<'_> {
             | Fault::SlowDisk { .. }
             | Fault::LateWrites { .. }
             | Fault::DiskStall(_)
+            | Fault::OnFiles(..)
             | Fault::SlowCpu { .. } => {}
             // `start_operator_fault` applies these.
             Fault::Reconfigure(_)
@@ -181,8 +201,9 @@ impl DynSimulation<'_> {
             | Fault::Rollback(_)
             | Fault::RaiseVersion(_)
             | Fault::Transfer(_) => {}
-            // These affect links and messages.
+            // These affect no replica, or not yet.
             Fault::Partition(_)
+            | Fault::Burst(_)
             | Fault::Links { .. }
             | Fault::Messages { .. }
             | Fault::Before(..) => {}
@@ -191,16 +212,23 @@ impl DynSimulation<'_> {
 
     /// Ends the fault `number`, if it is still active.
     pub(super) fn end_fault(&mut self, number: FaultNumber) {
-        let Some(ended) = self.nemesis.remove(number) else {
-            return;
-        };
+        // A fault with a trigger has one entry for each replica that has fired it.
+        while let Some(ended) = self.nemesis.remove(number) {
+            self.end_active_fault(&ended);
+        }
+    }
+
+    fn end_active_fault(&mut self, ended: &ActiveFault) {
+        let number = ended.number;
         self.ctx.fault_counts.close(number);
         self.ctx.mix_digest(DigestTag::Healed, number.0.into(), 0);
         let is_still_armed = |node: &Node| {
             let pending = &self.machines[*node].pending_crashes;
             pending.iter().any(|crash| crash.fault == number)
         };
-        let never_fired = ended.fault.trigger().is_some() && ended.nodes.iter().all(is_still_armed);
+        let is_waiting = matches!(ended.fault, Fault::Before(..));
+        let never_fired =
+            is_waiting || ended.fault.trigger().is_some() && ended.nodes.iter().all(is_still_armed);
         self.ctx.emit(&Event::Fault {
             kind: if never_fired { "never came" } else { "ends" },
             detail: format_args!("{}", ended.describe(self.ctx.replicas)),
@@ -214,7 +242,7 @@ impl DynSimulation<'_> {
         if !ended.cuts.is_empty() || matches!(ended.fault, Fault::Links { .. }) {
             self.network.aimed.on_heal(&mut self.ctx);
         }
-        for node in &ended.nodes {
+        for node in ended.nodes.iter().filter(|_| !is_waiting) {
             self.end_replica_fault(*node, number, &ended.fault);
             self.restart_after_fault(*node, number);
         }
@@ -281,10 +309,8 @@ impl DynSimulation<'_> {
         if machine.io.faults.full != faults.full {
             machine.disk.set_full(faults.full);
         }
-        if !faults.stalled {
-            for op in machine.io.stalled.drain(..) {
-                self.ctx.schedule_after(Span(0), ScheduledEvent::Disk(op));
-            }
+        for op in machine.io.stalled.extract_if(.., |op| !faults.stalls(op)) {
+            self.ctx.schedule_after(Span(0), ScheduledEvent::Disk(op));
         }
         machine.io.faults = faults;
     }

@@ -215,6 +215,7 @@ impl DynSimulation<'_> {
                     .on_wake(&mut self.ctx, &mut self.network, client)
             }
             ScheduledEvent::Nemesis(index) => self.on_scheduled_fault(index as usize),
+            ScheduledEvent::TriggeredFaults => self.start_fired_faults(|_| true),
             ScheduledEvent::FaultEnds(number) => self.end_fault(number),
             ScheduledEvent::Script => self.script.tick = true,
         }

@@ -2,7 +2,8 @@
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::Acknowledgement;
-use synod_adapter::time::Span;
+use synod_adapter::time::{Instant, Span};
+use synod_port::files::DiskOp;
 
 use super::{DynSimulation, Simulation};
 use crate::world::audit_state::AuditSampling;
@@ -34,6 +35,56 @@ impl DynSimulation<'_> {
             Some(Acknowledgement::Registered { .. }) | None => None,
         };
         slot.is_some_and(|slot| !durability.is_chosen(slot))
+    }
+
+    /// Notes that `node` is about to find corruption, if `request` reads a corrupt sector.
+    pub(super) fn watch_for_corrupt_read(&mut self, node: Node, request: &DiskOp) {
+        let DiskOp::Read {
+            file,
+            offset,
+            length,
+        } = *request
+        else {
+            return;
+        };
+        let sectors = offset / 512..(offset + u64::from(length)).div_ceil(512);
+        let mut corrupt = self.storage_checks.injected.damage(node).iter();
+        if corrupt
+            .any(|it| !it.mended && it.hit.file == file && sectors.contains(&it.hit.sector.into()))
+        {
+            self.audits.on_corruption_found(node);
+        }
+    }
+
+    /// Handles an fsync of the directory of `node`. An engine commits each stage of its reaction to
+    /// corruption that way, and the last stage removes the corruption.
+    pub(super) fn audit_reaction_to_corruption(&mut self, node: Node) {
+        let checks = &mut self.storage_checks;
+        let was_corrupt = checks.injected.has_damage(node);
+        checks.refresh(node, &self.machines[node].disk);
+        let is_repaired = was_corrupt && !checks.injected.has_damage(node);
+        if self.clients.acknowledged > 0 {
+            self.audits.on_directory_synced(node, is_repaired);
+        }
+    }
+
+    /// Returns the index of the quorum that is audited beyond its first reads, if any is: the one
+    /// that lags most, and among equals a different one for each `turn`.
+    pub fn quorum_to_audit_further(&self, quorums: &[Vec<Node>], turn: u64) -> Option<usize> {
+        let lag = |quorum: &[Node]| {
+            quorum
+                .iter()
+                .filter_map(|it| self.trackers.lag(*it))
+                .sum::<u64>()
+        };
+        let rank = |index: &usize| {
+            (
+                lag(&quorums[*index]),
+                (*index as u64 + turn) % quorums.len() as u64,
+            )
+        };
+        let indices = (0..quorums.len()).filter(|_| self.audits.is_targeted());
+        indices.max_by_key(rank)
     }
 
     /// Returns the salt for a fork at the current event that involves `nodes`.
@@ -115,8 +166,21 @@ impl DynSimulation<'_> {
     pub fn read_all_keys(&mut self, timeout: Span) -> QuorumReadResult {
         let end = self.ctx.now + timeout;
         let keys = self.start_reads(timeout);
+        self.await_success(keys, end)
+    }
+
+    /// Has that client write once, and runs until the write succeeds or `timeout` passes.
+    pub fn write_once(&mut self, timeout: Span) -> QuorumReadResult {
+        let (ctx, network) = (&mut self.ctx, &mut self.network);
+        self.client_checks
+            .start_audit_write(ctx, network, &mut self.clients, timeout);
+        self.await_success(1, self.ctx.now + timeout)
+    }
+
+    /// Runs until the `requests` of this round have succeeded, and retries them until `end`.
+    fn await_success(&mut self, requests: usize, end: Instant) -> QuorumReadResult {
         loop {
-            if self.client_checks.succeeded() == keys {
+            if self.client_checks.succeeded() == requests {
                 return QuorumReadResult::All;
             }
             if self.client_checks.unsuccessful() > 0 && self.ctx.now < end {
@@ -169,6 +233,21 @@ mod tests {
     use synod_adapter::ids::Node;
     use synod_adapter::process::ProbeLevel;
     use synod_builtin::paxos::Synod;
+
+    #[test]
+    fn a_write_after_a_second_outage_needs_a_whole_quorum() {
+        let mut world = world_of(&Synod, plan(3), ());
+        world.run_until(super::Instant(1_000_000_000));
+        let (quorum, within) = ([Node(0), Node(2)], super::Span::from_secs(3));
+        let mut first = world.after_power_loss(&quorum, ());
+        assert_eq!(first.read_all_keys(within), super::QuorumReadResult::All);
+        let writes = |nodes: &[Node]| first.after_power_loss(nodes, ()).write_once(within);
+        assert_eq!(writes(&quorum), super::QuorumReadResult::All);
+        assert!(matches!(
+            writes(&quorum[1..]),
+            super::QuorumReadResult::TooFew(_)
+        ));
+    }
 
     #[test]
     fn only_a_probe_independent_engine_is_audited_without_its_probe() {

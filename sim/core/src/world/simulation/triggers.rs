@@ -1,26 +1,64 @@
-//! Triggers: outputs of a process just before which a crash or a network fault occurs.
+//! Triggers: outputs of a process at which a fault starts.
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::{ClientReply, Output};
+use synod_adapter::time::Span;
 use synod_port::files::{DiskOp, FileName};
 use synod_scenario::fault::{DiskTriggerOp, Fault, Trigger};
 use synod_scenario::message_kinds::includes_kind;
 
 use super::DynSimulation;
+use crate::world::nemesis::{ActiveFault, affects_disk_operations};
+use crate::world::scheduled_event::ScheduledEvent;
 
 impl DynSimulation<'_> {
-    /// Starts the network faults whose trigger matches the `output` that `node` is about to execute.
+    /// Fires the triggers that match the `output` that `node` is about to execute.
+    ///
+    /// A fault that acts on that output starts at once. Any other could end the process or give it
+    /// an input, and so starts after the step.
     pub(super) fn start_triggered_faults(&mut self, node: Node, output: &Output) {
-        let mut index = 0;
-        while let Some(active) = self.nemesis.active.get(index) {
-            match &active.fault {
-                Fault::Before(trigger, fault) if self.matches_trigger(node, output, trigger) => {
-                    let (number, fault) = (active.number, fault.clone());
-                    self.nemesis.active.remove(index);
-                    // The end is already scheduled under the same number.
-                    self.start_unscripted_fault(number, &fault, None);
-                }
-                _ => index += 1,
+        let mut has_fired = false;
+        // Backwards, because entries are inserted.
+        for index in (0..self.nemesis.active.len()).rev() {
+            let active = &self.nemesis.active[index];
+            let Fault::Before(trigger, _) = &active.fault else {
+                continue;
+            };
+            let is_eligible =
+                active.nodes.contains(&node) || active.fault.triggering_replicas().is_none();
+            if active.has_fired || !is_eligible || !self.matches_trigger(node, output, trigger) {
+                continue;
+            }
+            has_fired = true;
+            let active = &mut self.nemesis.active[index];
+            if active.nodes.len() > 1 {
+                let mut others = active.clone();
+                others.nodes.retain(|other| *other != node);
+                active.nodes = vec![node];
+                self.nemesis.active.insert(index + 1, others);
+            }
+            self.nemesis.active[index].has_fired = true;
+        }
+        if has_fired {
+            self.start_fired_faults(acts_on_outputs);
+            if self.nemesis.active.iter().any(|active| active.has_fired) {
+                self.ctx
+                    .schedule_after(Span(0), ScheduledEvent::TriggeredFaults);
+            }
+        }
+    }
+
+    /// Starts those of the faults whose trigger has fired that satisfy `is_due`.
+    pub(super) fn start_fired_faults(&mut self, is_due: fn(&Fault) -> bool) {
+        let is_next = |it: &ActiveFault| it.has_fired && is_due(it.fault.without_trigger());
+        while let Some(index) = self.nemesis.active.iter().position(is_next) {
+            let fired = self.nemesis.active.remove(index);
+            // The end is already scheduled under the same number.
+            let (number, fault) = (fired.number, fired.fault.without_trigger());
+            if fired.nodes.is_empty() {
+                self.start_unscripted_fault(number, fault, None);
+            } else {
+                self.start_fault_on(&fired.nodes, number, fault, None);
             }
         }
     }
@@ -61,6 +99,15 @@ impl DynSimulation<'_> {
         self.trackers.leaders.is_unheard(node)
             && matches!(decoded(), Some(ClientReply::Done { .. }))
     }
+}
+
+/// Returns whether `fault` affects messages or disk operations, and not the process.
+const fn acts_on_outputs(fault: &Fault) -> bool {
+    affects_disk_operations(fault)
+        || matches!(
+            fault,
+            Fault::Partition(_) | Fault::Links { .. } | Fault::Messages { .. }
+        )
 }
 
 /// Returns whether `op` is of `kind` and acts on a file whose name starts with `prefix`.

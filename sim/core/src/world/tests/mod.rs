@@ -25,6 +25,7 @@ mod links;
 mod losses;
 mod overlaps;
 mod pauses;
+mod qualified_faults;
 
 /// Runs `plan` for three seconds.
 fn run_plan(plan: Plan) -> World<()> {

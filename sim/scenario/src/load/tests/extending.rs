@@ -211,3 +211,11 @@ fn own_key_overrides_an_inherited_matrix_axis() {
         found[0].name
     );
 }
+
+#[test]
+fn a_missing_file_falls_back_to_the_built_in_scenario_of_its_name() {
+    let copy = ("mine/a.toml", "extends = \"../base/conditions.toml\"\n");
+    assert!(!load_valid(&[copy], &[]).conditions.is_empty());
+    let own = ("base/conditions.toml", "[workload]\n");
+    assert_eq!(load_valid(&[copy, own], &[]).conditions, []);
+}

@@ -8,9 +8,10 @@ use crate::plan::reproducer::to_toml;
 
 #[test]
 fn ring_is_rounded_up_and_survives_in_a_reproducer() {
-    let scenario = load_valid(
-        "[workload]\n[engine]\nlog = { pick = [\"files\", \"pmem\"] }\nring = \"5KiB\"\n",
-    );
+    let body = "[workload]\n[engine]\nlog = { pick = [\"files\", \"pmem\"] }\nring = \"5KiB\"\n";
+    let (mut found, warnings) = load_with_rendered_warnings(body);
+    assert_contains(&warnings, &["5KiB is replaced by 8KiB"]);
+    let scenario = found.remove(0).scenario;
     let rings = (0..16).map(|seed| {
         let plan = draw(&scenario, seed);
         let repro = Repro {
