@@ -96,7 +96,7 @@
 //! | A third of the ring was written since the newest snapshot. | A snapshot is taken. |
 //! | Half was, and uncommitted slots keep a snapshot from freeing it. | They are copied to the end first. |
 //! | Three quarters are in use. | The older snapshot is given up. If that is not enough, the node takes no new commands. |
-//! | A record does not fit, and no snapshot can make room. | The log is relocated to a ring of twice the capacity. |
+//! | No snapshot can make room, and a record does not fit or uncommitted slots crowd the ring. | The log is relocated to a ring of twice the capacity. |
 
 use synod_port::files::{DiskError, FileName, OpId};
 

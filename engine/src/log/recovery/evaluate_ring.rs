@@ -101,6 +101,7 @@ impl Recovery {
             Ok(whole) if whole.0.end >= start => whole,
             _ => image.replay(head, start, probe)?,
         };
+        state.start_replay_at(start);
         let snapshots = self.snapshots.values().copied().collect();
         let (snapshots, useless) = select_snapshots(snapshots, |base| {
             (state.header.tail..=start).contains(&base.group)

@@ -16,6 +16,8 @@ pub(super) struct RingSpace {
     /// The end of the ring and the applied index when the open slots were last measured.
     measured_at: (u64, Slot),
     is_rewrite_due: bool,
+    /// Whether open slots that cannot be rewritten keep the ring crowded.
+    is_too_small: bool,
 }
 
 /// Returns the bytes that were written since the position of the newest snapshot.
@@ -57,7 +59,11 @@ impl RingSpace {
         let request = compaction.is_possible.then_some(compaction.applied_below);
         let request =
             request.and_then(|applied| self.compaction_request(writer, snapshots, applied));
-        if request.is_none() && writer.is_blocked() {
+        self.is_too_small &= self.is_low && request.is_none();
+        if request.is_none() && writer.is_blocked()
+            || self.is_too_small && writer.is_between_commits()
+        {
+            self.is_too_small = false;
             writer.grow();
         }
         request
@@ -100,18 +106,19 @@ impl RingSpace {
 
     /// Decides to copy open slots of `open_bytes` to the end of the ring, if they fit and if that
     /// frees at least twice their size.
+    ///
+    /// Otherwise a crowded ring must grow. A replica that takes no accepts until those slots are
+    /// committed may be the one that the quorum needs.
     pub(super) fn plan_rewrite(
         &mut self,
         open_bytes: u64,
         writer: &RingWriter,
         snapshots: &SnapshotFiles,
     ) {
-        let free = writer
-            .state()
-            .header
-            .capacity
-            .saturating_sub(writer.used_bytes());
+        let capacity = writer.state().header.capacity;
+        let free = capacity.saturating_sub(writer.used_bytes());
         let limit = free.min(bytes_since_snapshot(writer, snapshots) / 2);
         self.is_rewrite_due = (1..=limit).contains(&open_bytes);
+        self.is_too_small = !self.is_rewrite_due && open_bytes > capacity / 8;
     }
 }

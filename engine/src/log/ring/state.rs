@@ -150,6 +150,16 @@ impl RingState {
         }
     }
 
+    /// Notes that replay starts at `position` after the newest snapshot. No later snapshot may then
+    /// start before it. The records alone do not show that, because a boot cannot see which of them
+    /// were rewritten.
+    pub(crate) fn start_replay_at(&mut self, position: u64) {
+        let earlier = self.batches.iter_mut();
+        for batch in earlier.take_while(|batch| batch.positions.end <= position) {
+            batch.needed_below = Slot(0);
+        }
+    }
+
     /// Moves the tail to `position`, which must be the start of a batch or the end.
     pub(super) fn trim(&mut self, position: u64) {
         let obsolete = self

@@ -39,8 +39,10 @@ struct Ring {
     number: u64,
     /// `None` stands for zeros.
     sectors: Vec<Option<Rc<[u8]>>>,
-    /// The position up to which the records were reported.
-    reported: u64,
+    /// The position up to which the records were decoded.
+    decoded: u64,
+    /// The records of a provisional ring. They are decoded at once, before corruption can hit them.
+    withheld: Vec<DurableRecord>,
 }
 
 /// The rings of one replica.
@@ -130,16 +132,21 @@ impl Rings {
         if self.promised.replace(header.ballot) != Some(header.ballot) {
             found.push(DurableRecord::Promise(header.ballot));
         }
-        if header.is_provisional && self.confirmed_tail != Some(header.tail) {
-            return;
+        let is_withheld = header.is_provisional && self.confirmed_tail != Some(header.tail);
+        if !is_withheld && !ring.withheld.is_empty() {
+            found.append(&mut Rc::make_mut(ring).withheld);
         }
-        let mut position = ring.reported.max(header.tail);
+        let (first, mut position) = (found.len(), ring.decoded.max(header.tail));
         while let Some(batch) = ring.batch(&header, position, end) {
             decode_records(&batch[BATCH_HEAD..], found, stops);
             position += (batch.len() as u64).next_multiple_of(LINE);
         }
-        if position != ring.reported {
-            Rc::make_mut(ring).reported = position;
+        if position != ring.decoded {
+            let ring = Rc::make_mut(ring);
+            ring.decoded = position;
+            if is_withheld {
+                ring.withheld.extend(found.drain(first..));
+            }
         }
     }
 }
