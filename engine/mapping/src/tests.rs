@@ -1,3 +1,5 @@
+//! Tests of mapping a file, and of making its stores durable.
+
 use std::os::unix::fs::FileExt;
 
 use super::*;
