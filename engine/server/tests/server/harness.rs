@@ -58,6 +58,18 @@ pub fn run(dir: &Path, arguments: &str) -> Value {
     json
 }
 
+/// Repeats `status` until the cluster has a leader. On a busy machine, a leader may resign at any
+/// time because its disk is slow.
+pub fn status_with_leader(dir: &Path, arguments: &str) -> Value {
+    let mut status = Value::Null;
+    eventually("the cluster has a leader", || {
+        let has_leader;
+        (has_leader, status) = try_run(dir, &format!("status {arguments}"));
+        has_leader
+    });
+    status
+}
+
 pub fn assert_fails(dir: &Path, arguments: &str, reason: &str) {
     let (succeeded, json) = try_run(dir, arguments);
     assert!(

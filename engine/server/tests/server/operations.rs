@@ -4,7 +4,9 @@ use std::fs;
 
 use rustix::process::Signal;
 
-use crate::harness::{Server, assert_fails, format_cluster, free_port, resp, run, signal};
+use crate::harness::{
+    Server, assert_fails, format_cluster, free_port, resp, run, signal, status_with_leader,
+};
 
 #[test]
 fn a_cluster_is_repaired_changed_backed_up_and_restored() {
@@ -34,7 +36,7 @@ fn a_cluster_is_repaired_changed_backed_up_and_restored() {
     servers.push(Server::start(dir, "r3", ""));
     let members = run(dir, "member replace r3 --cluster cluster.toml")["members"].clone();
     assert_eq!(members[2]["member"], servers[2].report["member"]);
-    assert_eq!(run(dir, "status --cluster r1")["epoch"], 1);
+    assert_eq!(status_with_leader(dir, "--cluster r1")["epoch"], 1);
     run(dir, "member remove r1 --cluster cluster.toml");
     assert!(servers[0].process.wait().unwrap().success());
 

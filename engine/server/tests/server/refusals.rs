@@ -11,6 +11,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::harness::{
     Server, assert_fails, connect, eventually, exchange, format_cluster, http, resp, run, signal,
+    status_with_leader,
 };
 
 #[test]
@@ -155,7 +156,7 @@ fn other_addresses_than_loopback_need_tls_and_a_password() {
         "-NOAUTH Authentication required.\r\n+OK\r\n:1\r\n+OK\r\n"
     );
 
-    run(dir, "status --cluster cluster.toml --tls-ca ca.pem");
+    status_with_leader(dir, "--cluster cluster.toml --tls-ca ca.pem");
     let file = fs::read_to_string(dir.join("cluster.toml")).unwrap();
     fs::write(
         dir.join("guess.toml"),
