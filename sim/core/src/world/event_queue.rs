@@ -67,8 +67,13 @@ impl<T> EventQueue<T> {
             self.push_heap(key);
             return;
         }
-        let place = self.soon.partition_point(|other| *other > key);
-        self.soon.insert(place, key);
+        let mut place = self.soon.len();
+        self.soon.push(key);
+        while place > 0 && self.soon[place - 1] < key {
+            self.soon[place] = self.soon[place - 1];
+            place -= 1;
+        }
+        self.soon[place] = key;
         if self.soon.len() > SORTED_MAX {
             let last = self.soon.remove(0);
             self.push_heap(last);
