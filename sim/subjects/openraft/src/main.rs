@@ -1,5 +1,6 @@
 //! The Synod command line for the `openraft` crate. Start with `cargo run --release -- sweep`.
 
+mod executor;
 mod log;
 mod network;
 mod runtime;
