@@ -18,9 +18,10 @@ const FIVE_REPLICAS: &str = include_str!("five-replicas.toml");
 
 /// The third-party adapters and their sweep options. With snapshots, a known bug of omnipaxos ends
 /// most of its runs early.
-pub const SUBJECTS: [(&str, &[&str]); 3] = [
+pub const SUBJECTS: [(&str, &[&str]); 4] = [
     ("omnipaxos", &["--set", "subject.snapshots=off"]),
     ("openraft", &[]),
+    ("openraft-0-10", &[]),
     ("raft", &[]),
 ];
 

@@ -1,0 +1,239 @@
+//! openraft as a [`ReplicatedLog`]. After each input, its tasks run until all of them are blocked.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use futures::executor::LocalPool;
+use openraft::async_runtime::WatchReceiver;
+use openraft::{AsyncRuntime, Config, ReadPolicy, SnapshotPolicy};
+use serde_bytes::ByteBuf;
+use synod_sim::{adapter::kit::host::CommandOutcome, prelude::*};
+
+use crate::executor::Runtime;
+use crate::network::{IDS, Message, Network, Request, Response};
+use crate::runtime::Simulated;
+use crate::store::{Applied, Command, MachineOp, Snapshot, Store, Types};
+use crate::wake_order::waking_in_order;
+
+type Raft = openraft::Raft<Types, Store>;
+
+const ELECTIONS: SubjectOption = SubjectOption {
+    name: "elections",
+    values: &["guarded", "default"],
+    doc: "Whether pre-votes and `quorum_loss_probe_interval` are on. openraft's default has neither.",
+};
+
+pub struct Log {
+    id: u64,
+    runtime: Rc<Runtime>,
+    pool: LocalPool,
+    raft: Raft,
+    store: Store,
+    network: Network,
+    /// The results of `client_write` that have not been sent to clients yet.
+    written: Rc<RefCell<Vec<CommandOutcome>>>,
+    /// The confirmed reads, as (read id, read index). The read index is exclusive.
+    reads: Rc<RefCell<Vec<(u64, u64)>>>,
+}
+
+impl Log {
+    /// Spawns a background task on this replica's executor.
+    fn spawn(&self, task: impl Future<Output = ()> + 'static) {
+        self.runtime.within(|| drop(Simulated::spawn(task)));
+    }
+
+    /// Fails with a redirect to the leader, if known, unless this replica is the leader.
+    fn require_leader(&self) -> Result<(), Refusal> {
+        let leader = self.raft.metrics().borrow_watched().current_leader;
+        if leader == Some(self.id) {
+            return Ok(());
+        }
+        Err(Refusal::Retry(leader.and_then(|leader| IDS.node(leader))))
+    }
+}
+
+/// Runs openraft's tasks and serves their state machine requests until all tasks are blocked.
+fn run(runtime: &Rc<Runtime>, pool: &mut LocalPool, store: &Store, host: &mut Host) {
+    runtime.within(|| {
+        loop {
+            pool.run_until_stalled();
+            let machine_ops = store.machine_ops();
+            if machine_ops.is_empty() {
+                break;
+            }
+            for op in machine_ops {
+                match op {
+                    MachineOp::Apply(commands, reply) => {
+                        let execute = |(index, command): (u64, ByteBuf)| {
+                            assert!(index == host.applied(), "not the next entry");
+                            let outcome = host.execute(&command);
+                            Applied { outcome }
+                        };
+                        // The requesting task may have ended.
+                        drop(reply.send(commands.into_iter().map(execute).collect()));
+                    }
+                    MachineOp::Restore(applied, bytes) => {
+                        let state = ReplicatedState::read(&bytes).expect("the snapshot is intact");
+                        host.restore(applied, state);
+                    }
+                    MachineOp::Serialize(reply) => drop(reply.send(host.machine().bytes())),
+                }
+            }
+        }
+    });
+}
+
+async fn handle(raft: Raft, rpc: Request) -> Option<Response> {
+    Some(match rpc {
+        Request::PreVote(request) => Response::PreVote(raft.pre_vote(request).await.ok()?),
+        Request::Vote(request) => Response::Vote(raft.vote(request).await.ok()?),
+        Request::Append(request) => {
+            Response::Append(raft.append_entries(request).await.ok()?.into())
+        }
+        Request::Snapshot(vote, meta, snapshot) => {
+            let taken = raft.install_full_snapshot(vote, Snapshot { meta, snapshot });
+            Response::Snapshot(taken.await.ok()?)
+        }
+    })
+}
+
+impl ReplicatedLog for Log {
+    const NAME: &'static str = "openraft-0-10";
+    #[rustfmt::skip]
+    const KINDS: &'static [&'static str] = &[
+        "prepare", "accept", "heartbeat", "catch-up-reply", "promise", "accepted", "snapshot-taken",
+        "canvass", "canvass-reply",
+    ];
+    const SETTINGS: &'static [SubjectOption] = &[ELECTIONS, VOTERS, BATCHING];
+
+    fn format(setup: &Setup) -> Vec<u8> {
+        Store::format(IDS.all(setup).collect())
+    }
+
+    fn start(start: &BootInfo, stored: &[u8], host: &mut Host) -> Self {
+        let knobs = &start.setup.knobs;
+        let milliseconds = |time: u64| (time / 1_000_000).max(1);
+        let is_guarded = start.setup.option(ELECTIONS.name) != Some("default");
+        let longest = milliseconds(knobs.election_timeout.1.0) + 1;
+        let config = Config {
+            enable_pre_vote: Some(is_guarded),
+            // The shortest allowed interval: the leader lease plus the longest election timeout.
+            quorum_loss_probe_interval: is_guarded.then_some(2 * longest),
+            // A third, as in openraft's defaults.
+            heartbeat_interval: milliseconds(knobs.election_timeout.0.0 / 3),
+            election_timeout_min: milliseconds(knobs.election_timeout.0.0),
+            election_timeout_max: longest,
+            // The time allowed to send, install and store a snapshot.
+            install_snapshot_timeout: milliseconds(knobs.election_timeout.1.0 * 10),
+            snapshot_policy: SnapshotPolicy::LogsSinceLast(24),
+            max_in_snapshot_log_to_keep: 8,
+            ..Config::default()
+        };
+        let config = Arc::new(config.validate().expect("the configuration is valid"));
+        let (store, network) = (Store::read(stored), Network::new(start.entropy));
+        if let Some((applied, bytes)) = store.snapshot() {
+            let state = ReplicatedState::read(&bytes).expect("an intact snapshot");
+            host.restore(applied, state);
+        }
+        let id = IDS.of(start.node);
+        let mut pool = LocalPool::new();
+        let runtime = Runtime::new(start.entropy, pool.spawner());
+        let raft = Raft::new(id, config, network.clone(), store.clone(), store.clone());
+        let mut started = runtime.within(|| Simulated::spawn(raft));
+        run(&runtime, &mut pool, &store, host);
+        let started = started.try_recv().expect("`Raft::new` does not panic");
+        let raft = started
+            .expect("what its log has forgotten is in a snapshot")
+            .expect("its log is intact");
+        Self {
+            id,
+            runtime,
+            pool,
+            raft,
+            store,
+            network,
+            written: Rc::default(),
+            reads: Rc::default(),
+        }
+    }
+
+    fn on_message(&mut self, from: Node, bytes: &[u8]) {
+        let Ok(message) = bincode::deserialize::<Message>(bytes) else {
+            return;
+        };
+        match message.body {
+            Err(answer) => self.network.on_response(message.number, answer),
+            Ok(rpc) => {
+                let (raft, network) = (self.raft.clone(), self.network.clone());
+                self.spawn(async move {
+                    if let Some(answer) = handle(raft, rpc).await {
+                        let (number, body) = (message.number, Err(answer));
+                        network.send(from, Message { number, body });
+                    }
+                });
+            }
+        }
+    }
+
+    /// Changes the voters through a joint configuration. Removed voters stay as learners.
+    fn on_voters(&mut self, voters: &[Node]) {
+        let ids: BTreeSet<u64> = voters.iter().map(|voter| IDS.of(*voter)).collect();
+        let raft = self.raft.clone();
+        self.spawn(async move { drop(raft.change_membership(ids, true).await) });
+    }
+
+    /// The client gets the result of `client_write`, or no reply if that call fails.
+    fn propose(&mut self, command: Vec<u8>) -> Result<(), Refusal> {
+        self.require_leader()?;
+        let (raft, written) = (self.raft.clone(), Rc::clone(&self.written));
+        self.spawn(async move {
+            if let Ok(response) = raft.client_write(Command(command.into())).await {
+                written.borrow_mut().extend(response.data.outcome);
+            }
+        });
+        Ok(())
+    }
+
+    fn on_read(&mut self, read: u64, _: &mut Host) -> Option<Result<(), Refusal>> {
+        if let Err(refusal) = self.require_leader() {
+            return Some(Err(refusal));
+        }
+        let (raft, reads) = (self.raft.clone(), Rc::clone(&self.reads));
+        self.spawn(async move {
+            if let Ok(linearizer) = raft.get_read_linearizer(ReadPolicy::ReadIndex).await {
+                let below = linearizer.read_log_id().index() + 1;
+                reads.borrow_mut().push((read, below));
+            }
+        });
+        Some(Ok(()))
+    }
+
+    fn settle(&mut self, host: &mut Host) {
+        self.runtime.advance_to(host.clock());
+        run(&self.runtime, &mut self.pool, &self.store, host);
+        if let Err(error) = &self.raft.metrics().borrow_watched().running_state {
+            panic!("openraft has ended: {error}");
+        }
+        for (to, message) in self.network.out() {
+            let bytes = bincode::serialize(&message).expect("serialising cannot fail");
+            host.send(to, message.label(), &bytes, SendPolicy::AtOnce);
+        }
+        for outcome in self.written.take() {
+            host.answer(&outcome, SendPolicy::AtOnce);
+        }
+        for (read, below) in self.reads.take() {
+            host.confirm_read(read, below, SendPolicy::AtOnce);
+        }
+    }
+
+    fn store(&mut self, whole: bool) -> Option<Vec<u8>> {
+        self.store.take(whole)
+    }
+
+    fn on_stored(&mut self) {
+        self.runtime
+            .within(|| waking_in_order(|| self.store.on_stored()));
+    }
+}

@@ -1,0 +1,33 @@
+//! The Synod command line for `openraft` 0.10. Start with `cargo run --release -- sweep`.
+
+#[path = "../../openraft/src/executor.rs"]
+mod executor;
+mod log;
+mod network;
+mod runtime;
+mod store;
+mod wake_order;
+
+use synod_sim::prelude::LogSubject;
+
+synod_sim::main!(&LogSubject::<log::Log>::SUBJECT);
+
+#[cfg(test)]
+mod tests {
+    use synod_sim::prelude::LogSubject;
+
+    const OPENRAFT: LogSubject<crate::log::Log> = LogSubject::SUBJECT;
+
+    synod_sim::test!(
+        healthy,
+        "smoke/healthy-3",
+        seeds = 0..3,
+        subject = &OPENRAFT
+    );
+    synod_sim::test!(
+        power_loss,
+        "storage/power-loss-everywhere",
+        seeds = 0..10,
+        subject = &OPENRAFT
+    );
+}
