@@ -30,7 +30,7 @@ pub fn find_program(programs: &[PathBuf], name: &str) -> Result<PathBuf, String>
 }
 
 /// The workspace's programs in the dev profile, which optimises the simulation crates.
-pub struct DevBuild {
+pub(crate) struct DevBuild {
     pub synod: PathBuf,
     pub xtask: PathBuf,
     pub xtask_sim: PathBuf,

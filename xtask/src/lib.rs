@@ -5,7 +5,7 @@
 //! package `xtask-sim`, which also uses the public items of this library.
 
 mod bench_server;
-mod cargo;
+pub mod cargo;
 mod check_install;
 mod ci;
 mod cli;
@@ -13,7 +13,7 @@ mod compare_profiles;
 mod harness_template;
 mod mutants;
 pub mod pgo;
-mod process;
+pub mod process;
 pub mod subjects;
 mod suite_weights;
 mod tidy;

@@ -1,6 +1,7 @@
 //! `bench`: measures speed and compares each figure with its goal.
 //!
-//! [`workload`] fixes the seeds, sizes and fault rates, and [`goals`] has the floors and aims. The
+//! [`workload`] fixes the seeds, sizes and fault rates, and [`goals`] has the floors and aims. A speed
+//! has a goal only as a ratio to a [`baseline`]. The
 //! simulator's figures are measured by `synod_sweep::bench`, those of the engine alone by
 //! [`engine`], and those of the linearizability checker by [`histories`].
 
@@ -17,6 +18,7 @@ use synod_sweep::worker_process::RETAIN_MEMORY_ENV;
 
 use xtask::{pgo, subjects};
 
+mod baseline;
 mod engine;
 mod goals;
 pub mod histories;
@@ -36,6 +38,10 @@ pub struct Arguments {
     /// Measure the third-party adapters instead, each in the release build of its own package
     #[arg(long)]
     subjects: bool,
+    /// Compare the speed of a plain release build with that of this git revision instead [default
+    /// revision: release 0.1.0]
+    #[arg(long, value_name = "REVISION", num_args = 0..=1, default_missing_value = baseline::RELEASE, conflicts_with = "subjects")]
+    baseline: Option<String>,
     /// The output format
     #[arg(long, value_enum, default_value_t)]
     format: output::Format,
@@ -55,7 +61,7 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     if arguments.train {
         return measure(arguments, 1, &workload::TRAINING).map(drop);
     }
-    if !arguments.subjects && !pgo::is_running_pgo_build()? {
+    if !arguments.subjects && arguments.baseline.is_none() && !pgo::is_running_pgo_build()? {
         return rerun_in_pgo_build();
     }
     let times = arguments
@@ -67,7 +73,11 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     } else {
         workload::FULL
     };
-    let (figures, notes) = if arguments.subjects {
+    let (figures, notes) = if let Some(revision) = &arguments.baseline {
+        let mut figures = baseline::measure(root, revision, times, &size)?;
+        figures.retain(|figure| figure.name.contains(&arguments.only));
+        (figures, vec![format!("the baseline is {revision}")])
+    } else if arguments.subjects {
         (
             measure_subjects(root, times, &size, &arguments.only)?,
             Vec::new(),

@@ -1,4 +1,8 @@
 //! The floor and the aim of each figure. The names here must equal those of the measured figures.
+//!
+//! Times depend on the machine and on its load, so only their ratios have goals.
+
+use synod_reports::measurement::Measurement;
 
 use super::workload::{ALL_KINDS, KINDS};
 
@@ -74,40 +78,41 @@ const fn less(name: &'static str, floor: f64, aim: f64) -> Goal {
     }
 }
 
-const GOALS: [Goal; 24] = [
-    more(SINGLE_THREAD[0], 6e6, 10e6),
-    more(SINGLE_THREAD[1], 0.85e6, 1.5e6),
-    more(SINGLE_THREAD[2], 25_000.0, 60_000.0),
-    less(SINGLE_THREAD[4], 40.0, 10.0),
-    more(COMMANDS[0], 3e6, 5e6),
-    more(COMMANDS[1], 0.7e6, 1e6),
-    more(COMMANDS[2], 1.2e6, 2e6),
-    less(BOOT, 4.0, 2.0),
-    more(SUITE[0], 3_600.0, 6_000.0),
+/// The figures of `synod bench` that are compared with a baseline.
+pub const SPEEDS: [(&str, Better); 5] = [
+    (SUITE[0], Better::More),
+    (SINGLE_THREAD[0], Better::More),
+    (SINGLE_THREAD[1], Better::More),
+    (SINGLE_THREAD[2], Better::More),
+    (SINGLE_THREAD[4], Better::Less),
+];
+
+/// The unit of a comparison with a baseline.
+pub const SPEEDUP: &str = "times as fast as the baseline";
+
+/// The goal of every comparison with a baseline. Its floor allows for noise.
+const SPEEDUP_GOAL: Goal = more(SPEEDUP, 0.95, 2.0);
+
+const GOALS: [Goal; 7] = [
     more(SUITE[3], 10_000.0, 10_000.0),
     more(SUITE[6], 50.0, 50.0),
     less(SUITE[9], 4e6, 1e6),
     more(SUITE[10], 1.8, 1.95),
     more(KINDS, ALL_KINDS, ALL_KINDS),
-    less("etcd logs", 50.0, 50.0),
-    less("key-value logs", 10.0, 10.0),
-    less("1 M operations, 5 clients, witnesses", 300.0, 300.0),
-    less("1 M operations, 5 clients, zones", 500.0, 500.0),
-    less("1 M operations, 5 clients, search", 2_000.0, 2_000.0),
     less("1 M operations, 5 clients, search: memory", 150e6, 150e6),
-    less("1 M operations, 5 clients, few values", 2_000.0, 2_000.0),
     less(
         "1 M operations, 5 clients, few values: memory",
         150e6,
         150e6,
     ),
-    less("30 k operations, 15 clients", 2_000.0, 2_000.0),
-    less("10 k operations, 100 unknown writes", 200.0, 200.0),
 ];
 
-/// Returns the goal of the figure `name`, if it has one.
-pub fn of(name: &str) -> Option<&'static Goal> {
-    GOALS.iter().find(|goal| goal.name == name)
+/// Returns the goal of `figure`, if it has one.
+pub fn of(figure: &Measurement) -> Option<&'static Goal> {
+    if figure.unit == SPEEDUP {
+        return Some(&SPEEDUP_GOAL);
+    }
+    GOALS.iter().find(|goal| goal.name == figure.name)
 }
 
 /// The result of comparing a figure with its goal.
@@ -143,11 +148,14 @@ mod tests {
 
     #[test]
     fn goals_apply_in_both_directions() {
-        let compare = |name: &str, value: f64| of(name).unwrap().compare(value);
-        assert_eq!(compare("seeds of the mix", 3_599.0), Standing::Missed);
-        assert_eq!(compare("seeds of the mix", 3_600.0), Standing::Met);
-        assert_eq!(compare("accounted memory of a run", 5e6), Standing::Missed);
-        assert_eq!(compare("accounted memory of a run", 0.9e6), Standing::Aim);
-        assert!(of("something else").is_none());
+        let compare = |name: &str, unit: &str, value: f64| {
+            of(&Measurement::new(name, unit, &[value])).map(|goal| goal.compare(value))
+        };
+        let memory = "accounted memory of a run";
+        assert_eq!(compare(SUITE[0], SPEEDUP, 0.94), Some(Standing::Missed));
+        assert_eq!(compare(SUITE[0], SPEEDUP, 0.95), Some(Standing::Met));
+        assert_eq!(compare(SUITE[0], "seeds per CPU minute", 1.0), None);
+        assert_eq!(compare(memory, "bytes", 5e6), Some(Standing::Missed));
+        assert_eq!(compare(memory, "bytes", 0.9e6), Some(Standing::Aim));
     }
 }

@@ -322,12 +322,12 @@ mod tests {
     #[test]
     fn goals_name_measured_histories() {
         for name in [
-            "1 M operations, 5 clients, witnesses",
+            "1 M operations, 5 clients, search",
             "1 M operations, 5 clients, few values",
-            "30 k operations, 15 clients",
         ] {
+            let memory = Measurement::new(&format!("{name}: memory"), "bytes", &[1.0]);
             assert!(
-                goals::of(name).is_some() && GENERATED.iter().any(|spec| spec.name == name),
+                goals::of(&memory).is_some() && GENERATED.iter().any(|spec| spec.name == name),
                 "{name}"
             );
         }

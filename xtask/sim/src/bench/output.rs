@@ -51,7 +51,7 @@ struct Line<'a> {
 
 impl<'a> Line<'a> {
     fn new(figure: &'a Measurement) -> Self {
-        let goal = goals::of(&figure.name);
+        let goal = goals::of(figure);
         let standing = match goal.map(|goal| goal.compare(figure.median)) {
             None => "no goal",
             Some(Standing::Missed) => "missed",
@@ -68,7 +68,7 @@ impl<'a> Line<'a> {
 }
 
 fn row(figure: &Measurement) -> Vec<String> {
-    let goal = goals::of(&figure.name);
+    let goal = goals::of(figure);
     let mark = |value: Option<f64>| value.map(rounded).unwrap_or_default();
     vec![
         figure.name.clone(),
@@ -105,8 +105,8 @@ mod tests {
     #[test]
     fn a_row_shows_by_how_much_a_floor_is_missed() {
         let last = |name: &str, value: f64| row(&Measurement::new(name, "", &[value]))[6].clone();
-        assert_eq!(last("seeds of the mix", 2_880.0), "MISSED by 20 %");
-        assert_eq!(last("seeds of the mix", 3_600.0), "met");
+        assert_eq!(last("messages of a run", 8_000.0), "MISSED by 20 %");
+        assert_eq!(last("two workers against one", 1.8), "met");
         assert_eq!(last("accounted memory of a run", 5e6), "MISSED by 25 %");
         assert_eq!(last("something else", 1.0), "");
     }
