@@ -8,7 +8,7 @@
 //! durable, the replica takes a snapshot that needs no earlier segment.
 
 use super::Replica;
-use crate::bugs::Bug;
+use crate::bugs::{Bug, return_if};
 use crate::effects::{Effects, LogRewrite};
 use crate::ids::{Lsn, Slot};
 use crate::probe::Probe;
@@ -51,6 +51,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if self.repair.is_some() || self.superseded.last_rewritten_record.is_some() {
             return;
         }
+        return_if!(self.probe.flip(Bug::OverruledVotesPileUp, false, true));
         self.superseded.reset();
         self.superseded.last_rewritten_record = self.rewrite_uncommitted(fx);
         let from = self.executor.applied_below();
@@ -75,7 +76,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             .is_some()
         {
             self.take_snapshot(fx);
-        } else if self.probe.flip(Bug::OverruledVotesPileUp, is_due, false) {
+        } else if is_due {
             self.clean_log(fx);
         }
     }
