@@ -1,5 +1,7 @@
 //! One step of a process, and the timer for its deadline.
 
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Input, Output};
 use synod_check::trace::event::Event;
@@ -75,7 +77,11 @@ impl DynSimulation<'_> {
 
         let watchdog = watchdog::begin_step(node.0, self.ctx.next_trace_number);
         let old_deadline = command.map(|_| process.deadline());
-        process.step(now, input, outputs);
+        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| process.step(now, input, outputs))) {
+            // The last lines that the engine logged often explain its panic.
+            self.ctx.emit_engine_logs(node);
+            resume_unwind(panic);
+        }
         process.memory_ops(memory_ops);
         // With a busy disk, a moved deadline may be the only visible reaction to a command.
         let reacted =
