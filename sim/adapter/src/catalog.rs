@@ -58,6 +58,25 @@ pub fn register(subjects: &[&'static dyn Subject]) -> Result<(), String> {
     Ok(())
 }
 
+/// Adds a third-party engine to the registry, ahead of all others.
+///
+/// # Errors
+/// Fails as [`register`] does, and if a third-party engine has the same name.
+pub fn register_as_default(subject: &'static dyn Subject) -> Result<(), String> {
+    if find(subject.name()).is_some() {
+        return Err(format!(
+            "an engine named `{}` already exists",
+            subject.name()
+        ));
+    }
+    register(&[subject])?;
+    let mut known = EXTERNAL_SUBJECTS
+        .write()
+        .unwrap_or_else(PoisonError::into_inner);
+    known.sort_by_key(|other| other.name() != subject.name());
+    Ok(())
+}
+
 /// Returns the registered third-party engines, in order of registration.
 #[must_use]
 pub fn external() -> Vec<&'static dyn Subject> {

@@ -33,6 +33,10 @@ pub use reader::{
 /// replica that does not exist. The run ends at once and fails the `port` check.
 pub const MISUSE_PREFIX: &str = "port: ";
 
+/// The prefix of a panic message that reports a replica which does not finish its step. The run ends
+/// at once and fails the `hang` check.
+pub const HANG_PREFIX: &str = "hang: ";
+
 /// The cluster id of every simulated cluster.
 pub const CLUSTER_ID: u64 = 0x53_796e_6f64;
 
@@ -370,6 +374,26 @@ pub trait Subject: Sync {
 
     /// Returns the codec with which simulated clients encode requests and decode replies.
     fn dialect(&self) -> &'static dyn ClientCodec;
+
+    /// Returns whether a request takes effect at most once, however often and wherever it arrives.
+    ///
+    /// If not, client links never duplicate a message, and a client repeats a write only after a
+    /// replica has refused it. A write that times out ends with an unknown outcome.
+    fn deduplicates(&self) -> bool {
+        true
+    }
+
+    /// Returns whether the engine is too slow for the default suite. A sweep that names no scenario
+    /// then draws from those in `short/`.
+    fn is_slow(&self) -> bool {
+        false
+    }
+
+    /// Returns the shell command that starts a replica, if replicas are child processes. Reproducers
+    /// record it.
+    fn command(&self) -> Option<&'static str> {
+        None
+    }
 
     /// Returns the engine's assumptions about the links between replicas.
     fn links(&self) -> Links {

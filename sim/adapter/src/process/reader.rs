@@ -140,6 +140,12 @@ pub trait Reader: Sync {
         None
     }
 
+    /// Returns the content of a message between replicas as one short line, which the event log adds
+    /// to the [description](Self::describe).
+    fn content(&self, _bytes: &[u8]) -> Option<String> {
+        None
+    }
+
     /// Returns the names of all kinds of message between replicas, or an empty list if the reader
     /// does not classify messages.
     fn kinds(&self) -> &'static [&'static str] {

@@ -139,7 +139,11 @@ impl OperationNames {
             (_, Endpoint::Client(client)) => {
                 Some(self.describe_reply(client, &subject.dialect().reply(bytes)?))
             }
-            _ => Some(describe_message(&subject.reader()?.describe(bytes)?)),
+            _ => {
+                let reader = subject.reader()?;
+                let content = reader.content(bytes).map(|text| format!(" {text}"));
+                Some(describe_message(&reader.describe(bytes)?) + &content.unwrap_or_default())
+            }
         });
         decoded.unwrap_or_else(|| format!("{} bytes", bytes.len()))
     }

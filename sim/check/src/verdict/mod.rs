@@ -11,7 +11,7 @@ mod visited_states;
 use std::collections::BTreeMap;
 
 use synod_adapter::ids::Node;
-use synod_adapter::process::MISUSE_PREFIX;
+use synod_adapter::process::{HANG_PREFIX, MISUSE_PREFIX};
 use synod_reports::record::{Cells, Deliveries, Verdict};
 
 use crate::checkers::registry::Violation;
@@ -80,6 +80,9 @@ impl Failure {
     pub fn of_panic(panic: &CaughtPanic) -> Self {
         if let Some(misuse) = panic.message.strip_prefix(MISUSE_PREFIX) {
             return Self::new(Verdict::Panic, PORT, misuse);
+        }
+        if let Some(hang) = panic.message.strip_prefix(HANG_PREFIX) {
+            return Self::new(Verdict::Lost, HANG, hang);
         }
         let (class, check) = if panic.message.starts_with("contract ") {
             (Verdict::Safety, "contract")

@@ -1,5 +1,6 @@
 //! Sending registrations and requests, and choosing the replica for each attempt.
 
+use synod_adapter::Action;
 use synod_adapter::ids::Node;
 use synod_adapter::process::Session;
 use synod_check::trace::event::{Event, Outcome};
@@ -83,7 +84,14 @@ impl Clients {
         index: usize,
     ) -> Option<Outcome> {
         let target = self.choose_target(ctx, client, index);
-        let is_first = self.each[usize::from(client)].requests[index].attempts == 0;
+        let state = &mut self.each[usize::from(client)];
+        let request = &state.requests[index];
+        let is_first = request.attempts == 0;
+        let may_repeat = self.repeats_writes || request.call.action == Action::Get;
+        if !is_first && !may_repeat && !request.refused {
+            state.favourite = Some(target);
+            return Some(Outcome::Unknown);
+        }
         if is_first {
             self.record_invocation(ctx, client, index);
         } else {
@@ -114,7 +122,7 @@ impl Clients {
             .unwrap_or_else(|| dialect.request(session, sequence, ended_below, call));
         let port = ctx.client_port(client);
         request.copied |= network.send(ctx, port, 0, target.into(), bytes.clone()) == Sent::Twice;
-        if is_first && request.duplicate && ctx.replicas > 1 {
+        if is_first && may_repeat && request.duplicate && ctx.replicas > 1 {
             let second = nth_other(ctx.replicas, request.second, Some(target));
             network.send(ctx, port, 0, second.into(), bytes);
             ctx.count_milestone(Milestone::ClientDuplicated);

@@ -45,6 +45,8 @@ enum RetryOrder {
 #[derive(Clone)]
 pub(super) struct Clients {
     dialect: &'static dyn ClientCodec,
+    /// Whether a write may be sent again while an earlier copy can still take effect.
+    repeats_writes: bool,
     /// The number of sessions that the engine promises to keep open, if it makes that promise.
     kept: Option<u32>,
     /// The number of registration messages so far: an upper bound on the sessions opened.
@@ -85,6 +87,7 @@ impl Clients {
         let client = |number| ClientState::new(Client(number), keys.names.len());
         Self {
             dialect: config.subject.dialect(),
+            repeats_writes: config.subject.deduplicates(),
             kept: config.subject.keeps_sessions().then_some(session_limit),
             asked_for: 0,
             workload: config.plan.workload.clone(),

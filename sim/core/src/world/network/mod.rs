@@ -63,6 +63,8 @@ pub(super) struct Network {
     weather: plan::Network,
     /// The guarantees of the links between replicas.
     keeps: Links,
+    /// Whether the links of clients may duplicate a message.
+    duplicates_requests: bool,
     held: Vec<BlockedPacket>,
     /// The active faults that target messages.
     pub aimed: MessageFilters,
@@ -88,6 +90,7 @@ impl Network {
             } else {
                 expected
             },
+            duplicates_requests: config.subject.deduplicates(),
             held: Vec::new(),
             aimed: MessageFilters::default(),
             sessions: (expected == Links::Sessions).then(|| Box::new(Sessions::new(replicas))),

@@ -43,6 +43,9 @@ impl Network {
         if guarantees != Links::Datagrams {
             transit.discard_duplicate_and_corruption();
         }
+        if !self.duplicates_requests && usize::from(from.0.max(to.0)) >= self.replicas {
+            transit.duplicate = None;
+        }
         let is_session = guarantees == Links::Sessions;
         if is_session && transit.loss == Some(Effect::NetworkLoss) {
             ctx.count_message_effect(MessageFate::Late, Effect::NetworkLoss, &packet);
