@@ -14,6 +14,9 @@ use crate::problem::LoadError;
 /// The folders that are excluded from the default suite.
 pub const EXCLUDED_FOLDERS: [&str; 2] = ["negative/", "regressions/"];
 
+/// The folder of the suite for slow engines.
+pub const SHORT_FOLDER: &str = "short/";
+
 /// The scenarios of the default suite.
 #[derive(Clone, Debug)]
 pub struct DefaultSuite {
@@ -27,18 +30,44 @@ impl DefaultSuite {
     /// # Errors
     /// Fails if a scenario or an entry of `sets` is invalid.
     pub fn of(library: &Library, sets: &[String]) -> Result<Self, LoadError> {
-        let names = library.names().into_iter().filter(|name| {
+        let mut suite = Self::of_files(library, sets, |name| {
             !EXCLUDED_FOLDERS
                 .iter()
                 .any(|folder| name.starts_with(folder))
-        });
+        })?;
+        suite.retain(|scenario| scenario.weight > 0);
+        Ok(suite)
+    }
+
+    /// Loads the suite for slow engines: the scenarios in [`SHORT_FOLDER`], or the default suite if
+    /// the library has none there. A weight of 0, which keeps a scenario out of the default suite,
+    /// counts as 1 here.
+    ///
+    /// # Errors
+    /// Fails if a scenario or an entry of `sets` is invalid.
+    pub fn short(library: &Library, sets: &[String]) -> Result<Self, LoadError> {
+        let mut short = Self::of_files(library, sets, |name| name.starts_with(SHORT_FOLDER))?;
+        if short.scenarios.is_empty() {
+            return Self::of(library, sets);
+        }
+        short
+            .scenarios
+            .iter_mut()
+            .for_each(|scenario| scenario.weight = scenario.weight.max(1));
+        Ok(short)
+    }
+
+    fn of_files(
+        library: &Library,
+        sets: &[String],
+        is_member: fn(&str) -> bool,
+    ) -> Result<Self, LoadError> {
+        let names = library.names().into_iter().filter(|name| is_member(name));
         let (mut scenarios, mut content_hashes) = (Vec::new(), BTreeMap::new());
         for name in names {
             for loaded in library.load(name, sets)? {
-                if loaded.scenario.weight > 0 {
-                    content_hashes.insert(loaded.scenario.name.clone(), loaded.content_hash);
-                    scenarios.push(loaded.scenario);
-                }
+                content_hashes.insert(loaded.scenario.name.clone(), loaded.content_hash);
+                scenarios.push(loaded.scenario);
             }
         }
         Ok(Self {
