@@ -1,0 +1,94 @@
+//! The ways in which a child can fail, and the check that each of them fails.
+
+use std::fmt::Display;
+use std::time::Duration;
+
+use synod_adapter::process::{HANG_PREFIX, MISUSE_PREFIX};
+
+/// The most characters of a child's output that a message quotes.
+const QUOTED_CHARS_MAX: usize = 300;
+
+/// A failure of a child. Its text is a verb phrase whose subject is the child.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ChildError {
+    #[error("could not be started: {0}")]
+    Start(std::io::Error),
+    /// Holds the exit status, and the line of standard error that explains it best.
+    #[error("ended with {status}{}", .cause.as_ref().map_or(String::new(), |it| format!(": {it}")))]
+    Exited {
+        status: String,
+        cause: Option<String>,
+    },
+    #[error(
+        "did not answer within {0:?}; if it is not stuck, make it flush its standard output, or \
+         raise --step-timeout"
+    )]
+    Hung(Duration),
+    #[error("wrote more than {0} in one step")]
+    Flooded(&'static str),
+    #[error("wrote an invalid line ({problem}): {line}")]
+    Invalid { problem: String, line: String },
+}
+
+impl ChildError {
+    pub fn invalid(problem: impl Display, line: &[u8]) -> Self {
+        Self::Invalid {
+            problem: problem.to_string(),
+            line: quoted(&String::from_utf8_lossy(line)),
+        }
+    }
+
+    /// Ends the run with this failure of `culprit`, under the check `hang`, `port` or `panic`.
+    pub fn end_run(&self, culprit: impl Display) -> ! {
+        let prefix = match self {
+            Self::Hung(_) => HANG_PREFIX,
+            Self::Flooded(_) | Self::Invalid { .. } => MISUSE_PREFIX,
+            Self::Start(_) | Self::Exited { .. } => "",
+        };
+        // `panic!` would add a location in this crate, which is not to blame.
+        std::panic::resume_unwind(Box::new(format!("{prefix}{culprit} {self}")))
+    }
+}
+
+/// Returns the start of `text`, with control characters escaped.
+pub(crate) fn quoted(text: &str) -> String {
+    let (mut shown, mut chars) = (String::new(), text.trim_end().chars());
+    for char in chars.by_ref().take(QUOTED_CHARS_MAX) {
+        if char.is_control() {
+            shown.extend(char.escape_default());
+        } else {
+            shown.push(char);
+        }
+    }
+    shown + chars.next().map_or("", |_| "…")
+}
+
+/// Returns the line of a crashed program's standard error that names the cause. Go and Java print
+/// it before the stack trace, and Python and shells print it last.
+pub(crate) fn cause_of_crash(stderr: &[String]) -> Option<String> {
+    const HEADINGS: [&str; 3] = ["panic: ", "fatal error: ", "Exception in thread "];
+    let is_heading = |line: &&String| HEADINGS.iter().any(|start| line.starts_with(start));
+    let line = stderr.iter().find(is_heading).or(stderr.last())?;
+    Some(quoted(line))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_cause_of_a_crash_is_found_before_or_after_the_stack_trace() {
+        let cause = |text: &str| cause_of_crash(&text.lines().map(Into::into).collect::<Vec<_>>());
+        let go = "starting\npanic: no log\ngoroutine 1 [running]:\nmain.main()";
+        assert_eq!(cause(go).unwrap(), "panic: no log");
+        let python = "Traceback (most recent call last):\n  File \"node.py\"\nKeyError: 'x'";
+        assert_eq!(cause(python).unwrap(), "KeyError: 'x'");
+        assert_eq!(cause(""), None);
+    }
+
+    #[test]
+    fn quoted_output_is_short_and_has_no_control_characters() {
+        assert_eq!(quoted("a\u{1b}[2J\n"), "a\\u{1b}[2J");
+        assert_eq!(quoted(&"é".repeat(999)), "é".repeat(300) + "…");
+    }
+}

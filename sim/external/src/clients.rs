@@ -1,0 +1,232 @@
+//! Translates between the simulator's clients and the bodies of Maelstrom's `lin-kv` workload.
+//!
+//! A `msg_id` encodes the request's sequence number and its operation. The meaning of an error
+//! depends on the operation, and the replica that answers may never have seen the request.
+
+use std::borrow::Cow;
+
+use serde::{Deserialize, Serialize};
+use synod_adapter::kit::client_codec::PlainCodec;
+use synod_adapter::{
+    Action, Bytes, Call, ClientCodec, ClientReply, Node, Refusal, Return, Session,
+};
+
+use crate::handshake::{Handshake, Operation};
+
+/// The distance between the `msg_id`s of consecutive requests.
+const ID_STRIDE: u64 = 8;
+
+const OPERATIONS: [Operation; 5] = [
+    Operation::Read,
+    Operation::Write,
+    Operation::Append,
+    Operation::Cas,
+    Operation::Delete,
+];
+
+// Maelstrom's error codes.
+const TEMPORARILY_UNAVAILABLE: u32 = 11;
+const KEY_DOES_NOT_EXIST: u32 = 20;
+const PRECONDITION_FAILED: u32 = 22;
+/// The other codes which promise that the request has no effect.
+const DEFINITE_FAILURES: [u32; 6] = [1, 10, 12, 14, 21, 30];
+
+/// The kit's client protocol, with the operations that the handshake declares.
+pub(crate) struct Codec(pub &'static Handshake);
+
+impl ClientCodec for Codec {
+    fn register(&self, _: u64) -> Option<Bytes> {
+        None
+    }
+
+    fn offers(&self, action: &Action) -> bool {
+        self.0.offers(operation_of(action))
+    }
+
+    fn request(&self, session: Session, sequence: u64, answered_below: u64, call: &Call) -> Bytes {
+        PlainCodec::WITHOUT_SESSIONS.request(session, sequence, answered_below, call)
+    }
+
+    fn reply(&self, bytes: &[u8]) -> Option<ClientReply> {
+        PlainCodec::WITHOUT_SESSIONS.reply(bytes)
+    }
+
+    fn asked(&self, bytes: &[u8]) -> Option<(Session, u64)> {
+        PlainCodec::WITHOUT_SESSIONS.asked(bytes)
+    }
+}
+
+const fn operation_of(action: &Action) -> Operation {
+    match action {
+        Action::Get => Operation::Read,
+        Action::Put(_) => Operation::Write,
+        Action::Append(_) => Operation::Append,
+        Action::Cas { .. } => Operation::Cas,
+        Action::Delete => Operation::Delete,
+    }
+}
+
+/// A request from a client.
+#[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Request<'a> {
+    #[serde(flatten)]
+    operation: RequestOperation<'a>,
+    key: Cow<'a, str>,
+    /// Increases with each request of the client, and stays the same in a retry.
+    msg_id: u64,
+    /// The client will not retry a request with a lower `msg_id`.
+    answered_below: u64,
+}
+
+#[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum RequestOperation<'a> {
+    Read,
+    Write {
+        value: Cow<'a, str>,
+    },
+    /// Appends to the value, or to an empty one if the key does not exist.
+    Append {
+        value: Cow<'a, str>,
+    },
+    Cas {
+        /// Null if the key must not exist.
+        from: Option<Cow<'a, str>>,
+        to: Cow<'a, str>,
+        /// True exactly if `from` is null.
+        create_if_not_exists: bool,
+    },
+    Delete,
+}
+
+impl<'a> Request<'a> {
+    pub fn new(sequence: u64, answered_below: u64, call: &'a Call) -> Self {
+        let text = |bytes: &'a [u8]| String::from_utf8_lossy(bytes);
+        let operation = match &call.action {
+            Action::Get => RequestOperation::Read,
+            Action::Put(value) => RequestOperation::Write { value: text(value) },
+            Action::Append(value) => RequestOperation::Append { value: text(value) },
+            Action::Cas { expected, new } => RequestOperation::Cas {
+                from: expected.as_ref().map(|old| text(old)),
+                to: text(new),
+                create_if_not_exists: expected.is_none(),
+            },
+            Action::Delete => RequestOperation::Delete,
+        };
+        Self {
+            operation,
+            key: text(&call.key),
+            // Maelstrom's libraries take an id of 0 for none.
+            msg_id: sequence * ID_STRIDE + 1 + operation_of(&call.action) as u64,
+            answered_below: answered_below * ID_STRIDE,
+        }
+    }
+}
+
+/// A reply to a client.
+#[derive(Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Reply {
+    #[serde(rename = "type")]
+    kind: ReplyKind,
+    in_reply_to: u64,
+    /// In `read_ok`, the value, or null if there is none. In error 22, optionally the value found.
+    value: Option<String>,
+    /// In `error`, one of Maelstrom's codes.
+    code: Option<u32>,
+    /// In error 11, optionally the replica to try next.
+    leader: Option<String>,
+}
+
+#[derive(Deserialize, Clone, Copy)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+enum ReplyKind {
+    ReadOk,
+    WriteOk,
+    AppendOk,
+    CasOk,
+    DeleteOk,
+    Error,
+}
+
+impl Reply {
+    /// Returns what the client learns, or `None` if the outcome stays unknown. `replica` resolves a
+    /// replica's name.
+    pub fn decode(
+        self,
+        replica: impl Fn(&str) -> Option<Node>,
+    ) -> Result<Option<ClientReply>, &'static str> {
+        let (sequence, tag) = (self.in_reply_to / ID_STRIDE, self.in_reply_to % ID_STRIDE);
+        let operation = OPERATIONS.into_iter().find(|it| *it as u64 + 1 == tag);
+        let operation = operation.ok_or("`in_reply_to` is not the `msg_id` of a request")?;
+        let done = |result| Some(ClientReply::done(Session(0), sequence, result));
+        let refused = |refusal| Some(ClientReply::refused(Session(0), sequence, refusal));
+        let value = self.value.map(|value| value.as_bytes().into());
+        Ok(match (self.kind, operation) {
+            (ReplyKind::ReadOk, Operation::Read) => done(Return::Value(value)),
+            (ReplyKind::WriteOk, Operation::Write)
+            | (ReplyKind::AppendOk, Operation::Append)
+            | (ReplyKind::CasOk, Operation::Cas)
+            | (ReplyKind::DeleteOk, Operation::Delete) => done(Return::Done),
+            (ReplyKind::Error, _) => match (self.code.ok_or("missing field `code`")?, operation) {
+                (TEMPORARILY_UNAVAILABLE, _) => {
+                    refused(Refusal::Retry(self.leader.as_deref().and_then(replica)))
+                }
+                (KEY_DOES_NOT_EXIST, Operation::Read) => done(Return::Value(None)),
+                (KEY_DOES_NOT_EXIST, Operation::Cas) => done(Return::Mismatch(None)),
+                (PRECONDITION_FAILED, Operation::Cas) if value.is_some() => {
+                    done(Return::Mismatch(value))
+                }
+                (KEY_DOES_NOT_EXIST | PRECONDITION_FAILED, _) => refused(Refusal::Never),
+                (code, _) if DEFINITE_FAILURES.contains(&code) => refused(Refusal::Never),
+                _ => None,
+            },
+            _ => return Err("its `type` does not fit the request that it answers"),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn answer(action: Action, mut reply: Value) -> Result<Option<ClientReply>, &'static str> {
+        let call = Call {
+            key: b"k"[..].into(),
+            action,
+        };
+        reply["in_reply_to"] = Request::new(5, 0, &call).msg_id.into();
+        let reply: Reply = serde_json::from_value(reply).unwrap();
+        reply.decode(|name| (name == "r2").then_some(Node(1)))
+    }
+
+    #[test]
+    fn an_error_means_what_its_code_and_the_operation_say() {
+        let done = |result| Ok(Some(ClientReply::done(Session(0), 5, result)));
+        let refused = |refusal| Ok(Some(ClientReply::refused(Session(0), 5, refusal)));
+        let cas = || Action::Cas {
+            expected: None,
+            new: b"v"[..].into(),
+        };
+        let error = |code: u32| json!({"type": "error", "code": code, "leader": "r2"});
+        assert_eq!(answer(Action::Get, error(20)), done(Return::Value(None)));
+        assert_eq!(answer(cas(), error(20)), done(Return::Mismatch(None)));
+        assert_eq!(answer(cas(), error(22)), refused(Refusal::Never));
+        assert_eq!(
+            answer(cas(), json!({"type": "error", "code": 22, "value": "w"})),
+            done(Return::Mismatch(Some(b"w"[..].into())))
+        );
+        assert_eq!(
+            answer(cas(), error(11)),
+            refused(Refusal::Retry(Some(Node(1))))
+        );
+        assert_eq!(answer(cas(), error(13)), Ok(None));
+        assert_eq!(answer(cas(), json!({"type": "cas_ok"})), done(Return::Done));
+        assert!(answer(cas(), json!({"type": "write_ok"})).is_err());
+    }
+}

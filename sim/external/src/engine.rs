@@ -1,0 +1,227 @@
+//! The [`Subject`] that a command's handshake describes.
+
+use std::ops::RangeInclusive;
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use synod_adapter::kit::durable_blob::{DurableBlob, FILE_PREFIXES};
+use synod_adapter::{
+    BugInfo, ClientCodec, Clocks, Disks, FileName, Links, Node, Process, Reader, Setup, Span,
+    Subject, SubjectOption, catalog,
+};
+
+use crate::clients::Codec;
+use crate::handshake::{self, Handshake, Storage, Suite};
+use crate::peer_messages::{PeerFrames, Role, ballot_as};
+use crate::pool::Pool;
+use crate::replica::Replica;
+
+/// The engine that this process tests, if it is an external one.
+static INSTALLED: OnceLock<&Engine> = OnceLock::new();
+
+/// The reason why an engine cannot be tested.
+#[derive(Debug, thiserror::Error)]
+#[error("the command `{command}` {problem}")]
+pub struct StartError {
+    command: String,
+    problem: String,
+}
+
+/// An engine whose replicas are child processes.
+pub struct Engine(&'static Declared);
+
+/// What an engine has declared. It is never freed, because a [`Subject`] hands out static data.
+pub(crate) struct Declared {
+    pub handshake: &'static Handshake,
+    pub pool: Pool,
+    pub frames: PeerFrames,
+    codec: Codec,
+    options: Vec<SubjectOption>,
+}
+
+impl Engine {
+    /// Runs `command` in a shell and performs the handshake. A step of a child that takes longer than
+    /// `step_timeout` fails the run as a hang.
+    ///
+    /// # Errors
+    /// Fails if the command ends, hangs or sends an invalid handshake.
+    pub fn start(command: &str, step_timeout: Duration) -> Result<Self, StartError> {
+        let pool = Pool::new(command, step_timeout);
+        let (child, handshake) = pool.spawn().map_err(|error| StartError {
+            command: command.to_owned(),
+            problem: format!("failed the handshake: it {error}"),
+        })?;
+        pool.idle().push(child);
+        let handshake: &'static Handshake = Box::leak(Box::new(handshake));
+        let names =
+            |names: &'static [String]| &*Vec::leak(names.iter().map(String::as_str).collect());
+        let options = handshake
+            .options
+            .iter()
+            .map(|(name, values)| SubjectOption {
+                name,
+                values: names(values),
+                doc: "An option that the engine's handshake declares.",
+            });
+        Ok(Self(Box::leak(Box::new(Declared {
+            handshake,
+            pool,
+            frames: PeerFrames(names(&handshake.kinds)),
+            codec: Codec(handshake),
+            options: options.collect(),
+        }))))
+    }
+
+    /// Makes this the default engine of the process.
+    ///
+    /// # Errors
+    /// Fails if its name is invalid or taken, or if another command is installed.
+    pub fn install(self) -> Result<(), StartError> {
+        let engine: &'static Self = Box::leak(Box::new(self));
+        let registered = match Self::installed() {
+            None => catalog::register_as_default(engine),
+            Some(_) => Err("another command is already under test".to_owned()),
+        };
+        registered.map_err(|reason| {
+            engine.stop_idle_children();
+            StartError {
+                command: engine.0.pool.command.clone(),
+                problem: format!("cannot be tested: {reason}"),
+            }
+        })?;
+        INSTALLED.get_or_init(|| engine);
+        Ok(())
+    }
+
+    /// Returns the engine that was [installed](Self::install), if any.
+    #[must_use]
+    pub fn installed() -> Option<&'static Self> {
+        INSTALLED.get().copied()
+    }
+
+    /// Returns the time limit of a step.
+    #[must_use]
+    pub const fn step_timeout(&self) -> Duration {
+        self.0.pool.step_timeout
+    }
+
+    /// Returns the process ids of the children that wait for their next boot.
+    #[must_use]
+    pub fn idle_children(&self) -> Vec<u32> {
+        self.0.pool.idle().iter().map(|child| child.id()).collect()
+    }
+
+    /// Kills the idle children and waits for them, which adds their CPU time to that of this process.
+    pub fn stop_idle_children(&self) {
+        self.0.pool.idle().clear();
+    }
+}
+
+impl Subject for Engine {
+    fn name(&self) -> &'static str {
+        &self.0.handshake.name
+    }
+
+    fn command(&self) -> Option<&'static str> {
+        Some(&self.0.pool.command)
+    }
+
+    fn format(&self, _: &Setup, _: Node) -> Vec<(FileName, Vec<u8>)> {
+        let files = self.0.handshake.format.iter();
+        match self.0.handshake.storage {
+            Storage::Records => vec![DurableBlob::format(&[])],
+            Storage::Files => files.map(|(name, data)| (name.0, data.0.clone())).collect(),
+        }
+    }
+
+    fn files(&self) -> &'static [&'static str] {
+        match self.0.handshake.storage {
+            Storage::Records => &FILE_PREFIXES,
+            Storage::Files => &[],
+        }
+    }
+
+    fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
+        Box::new(Replica::new(self.0, setup, node))
+    }
+
+    fn bugs(&self) -> Vec<BugInfo> {
+        let bugs = self.0.handshake.bugs.iter();
+        let bugs = bugs.map(|(name, behaviour)| BugInfo {
+            name,
+            component: "engine",
+            class: "unknown",
+            difficulty: "medium",
+            behaviour,
+            source: "the engine's handshake",
+        });
+        bugs.collect()
+    }
+
+    fn settings(&self) -> &'static [SubjectOption] {
+        &self.0.options
+    }
+
+    fn dialect(&self) -> &'static dyn ClientCodec {
+        &self.0.codec
+    }
+
+    fn deduplicates(&self) -> bool {
+        self.0.handshake.deduplicates
+    }
+
+    fn is_slow(&self) -> bool {
+        self.0.handshake.suite == Suite::Short
+    }
+
+    fn links(&self) -> Links {
+        match self.0.handshake.links {
+            handshake::Links::Datagrams => Links::Datagrams,
+            handshake::Links::Fifo => Links::Fifo,
+            handshake::Links::Sessions => Links::Sessions,
+        }
+    }
+
+    fn disks(&self) -> Disks {
+        Disks {
+            atomic: self
+                .0
+                .handshake
+                .atomic_write_bytes
+                .unwrap_or(Disks::ANY.atomic),
+            journaled: self.0.handshake.journaled,
+        }
+    }
+
+    fn clocks(&self) -> Clocks {
+        Clocks {
+            drift: self.0.handshake.max_clock_drift_ppm,
+            wall: self.0.handshake.max_clock_offset_ns.map(Span),
+        }
+    }
+
+    fn replicas(&self) -> RangeInclusive<u8> {
+        let (fewest, most) = self.0.handshake.replica_range();
+        fewest..=most
+    }
+
+    fn patience(&self) -> u32 {
+        self.0.handshake.patience.unwrap_or(1)
+    }
+
+    fn has_leader(&self) -> bool {
+        self.0.handshake.leader
+    }
+
+    fn reader(&self) -> Option<&'static dyn Reader> {
+        Some(&self.0.frames)
+    }
+
+    fn leads(&self, _: Node, bytes: &[u8]) -> Option<(u64, u8)> {
+        ballot_as(Role::Leader, bytes)
+    }
+
+    fn campaigns(&self, _: Node, bytes: &[u8]) -> Option<(u64, u8)> {
+        ballot_as(Role::Candidate, bytes)
+    }
+}

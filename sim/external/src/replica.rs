@@ -1,0 +1,251 @@
+//! One boot of a replica: turns each input into a line for the child, and its lines into outputs.
+
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+
+use serde::Serialize;
+use serde_json::value::RawValue;
+use synod_adapter::kit::client_codec;
+use synod_adapter::{Client, Input, Node, Now, OpId, Output, Process, Setup};
+
+use crate::child::Child;
+use crate::clients::{Reply, Request};
+use crate::engine::Declared;
+use crate::handshake::Storage;
+use crate::peer_messages;
+use crate::protocol::{Command, Envelope, Notice, ReplicaLine, SIMULATOR, parse_body};
+use crate::records::{Change, RecordStore};
+
+/// A replica whose logic runs in a child process.
+pub(crate) struct Replica {
+    engine: &'static Declared,
+    setup: Setup,
+    node: Node,
+    name: String,
+    entropy: [u8; 32],
+    /// `None` before `init`, during a step, and after the child has failed.
+    child: Option<Child>,
+    /// `None` with `files` storage.
+    records: Option<RecordStore>,
+    deadline: Option<u64>,
+    is_ready: bool,
+    /// The number of steps whose outcome the injected bug has changed.
+    bug_triggers: u64,
+    /// The line for the child. It is kept to save an allocation per step.
+    line: Vec<u8>,
+}
+
+impl Replica {
+    pub fn new(engine: &'static Declared, setup: &Setup, node: Node) -> Self {
+        Self {
+            engine,
+            setup: setup.clone(),
+            node,
+            name: node.to_string(),
+            entropy: [0; 32],
+            child: None,
+            records: (engine.handshake.storage == Storage::Records).then(RecordStore::recover),
+            deadline: None,
+            is_ready: false,
+            bug_triggers: 0,
+            line: Vec::new(),
+        }
+    }
+
+    /// Gets a child, and sends it `init`.
+    fn init(&mut self, now: Now, out: &mut Vec<Output>) {
+        let child = self.engine.pool.take();
+        self.child = Some(child.unwrap_or_else(|error| error.end_run(self.node)));
+        let (setup, no_files) = (&self.setup, BTreeMap::new());
+        let (shortest, longest) = setup.knobs.election_timeout;
+        let options = self.engine.handshake.options.iter();
+        let init = Notice::Init {
+            msg_id: 1,
+            node_id: &self.name,
+            node_ids: (0..setup.replicas).map(|it| Node(it).to_string()).collect(),
+            entropy: self.entropy.map(|byte| format!("{byte:02x}")).concat(),
+            election_timeout: [shortest.0, longest.0],
+            heartbeat: setup.knobs.heartbeat.0,
+            options: options
+                .map(|(name, values)| (&name[..], setup.option(name).unwrap_or(&values[0])))
+                .collect(),
+            bug: setup.bug.as_deref(),
+            files: self.records.as_ref().map_or(&no_files, RecordStore::files),
+        };
+        Envelope::new(SIMULATOR, &self.name, now, init).write(&mut self.line);
+        if self.records.is_some() {
+            self.report_ready(out);
+        }
+        self.exchange(out);
+    }
+
+    /// Runs a step of the child with this input. Inputs before `init` are dropped.
+    fn send(&mut self, src: &str, now: Now, body: impl Serialize, out: &mut Vec<Output>) {
+        Envelope::new(src, &self.name, now, body).write(&mut self.line);
+        self.exchange(out);
+    }
+
+    fn exchange(&mut self, out: &mut Vec<Output>) {
+        let Some(mut child) = self.child.take() else {
+            return;
+        };
+        let (line, timeout) = (
+            std::mem::take(&mut self.line),
+            self.engine.pool.step_timeout,
+        );
+        if let Err(error) = child.exchange(&line, timeout, &mut |line| self.on_line(line, out)) {
+            drop(child);
+            error.end_run(self.node);
+        }
+        (self.child, self.line) = (Some(child), line);
+    }
+
+    fn on_line(&mut self, line: &[u8], out: &mut Vec<Output>) -> Result<ControlFlow<()>, String> {
+        let ReplicaLine { dest, body } = ReplicaLine::parse(line)?;
+        if dest == SIMULATOR {
+            return self.on_command(body, out);
+        }
+        if let Some(to) = self.replica_named(&dest) {
+            let bytes = self.engine.frames.encode(self.node, body)?;
+            self.emit(Output::Send { to, bytes }, out);
+        } else if let Some(client) = number_after('c', &dest) {
+            let reply = parse_body::<Reply>(body)?.decode(|name| self.replica_named(name))?;
+            if let Some(reply) = reply {
+                self.emit(client_codec::reply(Client(client), &reply), out);
+            }
+        } else {
+            return Err("`dest` is neither `synod`, one of `node_ids` nor a client".to_owned());
+        }
+        Ok(ControlFlow::Continue(()))
+    }
+
+    fn on_command(
+        &mut self,
+        body: &RawValue,
+        out: &mut Vec<Output>,
+    ) -> Result<ControlFlow<()>, String> {
+        match (parse_body(body)?, &mut self.records) {
+            (
+                Command::Done {
+                    deadline,
+                    bug_triggered,
+                },
+                _,
+            ) => {
+                self.deadline = deadline;
+                self.bug_triggers += u64::from(bug_triggered);
+                return Ok(ControlFlow::Break(()));
+            }
+            (Command::InitOk, _) => self.report_ready(out),
+            (Command::Halt { reason, damaged }, _) => {
+                self.emit(Output::Halt { reason, damaged }, out);
+            }
+            (Command::Append { file, records }, Some(store)) => {
+                store.change(Change::Append(file, records));
+            }
+            (Command::Replace { file, records }, Some(store)) => {
+                store.change(Change::Replace(file, records));
+            }
+            (Command::Sync, Some(store)) => store.sync(),
+            (Command::Disk { msg_id, operation }, None) => out.push(Output::Disk {
+                op: OpId(msg_id),
+                what: operation.try_into()?,
+            }),
+            _ => return Err("the handshake declares the other kind of `storage`".to_owned()),
+        }
+        Ok(ControlFlow::Continue(()))
+    }
+
+    fn report_ready(&mut self, out: &mut Vec<Output>) {
+        if !std::mem::replace(&mut self.is_ready, true) {
+            self.emit(Output::Ready, out);
+        }
+    }
+
+    fn emit(&mut self, output: Output, out: &mut Vec<Output>) {
+        match &mut self.records {
+            Some(store) => store.push(output),
+            None => out.push(output),
+        }
+    }
+
+    fn replica_named(&self, name: &str) -> Option<Node> {
+        let index = u8::try_from(number_after('r', name)?).ok()?;
+        (index < self.setup.replicas).then_some(Node(index))
+    }
+}
+
+/// Parses a name such as `r1` or `c1`, and returns its index from 0.
+fn number_after(prefix: char, name: &str) -> Option<u16> {
+    name.strip_prefix(prefix)?
+        .parse::<u16>()
+        .ok()?
+        .checked_sub(1)
+}
+
+impl Process for Replica {
+    fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
+        match input {
+            Input::Boot { entropy } => {
+                self.entropy = entropy;
+                if self.records.is_none() {
+                    self.init(now, out);
+                }
+            }
+            Input::Message { from, bytes } => {
+                if let Some(body) = peer_messages::body(bytes) {
+                    self.send(&from.to_string(), now, body, out);
+                }
+            }
+            Input::Request { from, bytes } => {
+                if let Some(client_codec::Request::Call(_, sequence, answered_below, call)) =
+                    client_codec::request(bytes)
+                {
+                    let request = Request::new(sequence, answered_below, &call);
+                    self.send(&from.to_string(), now, request, out);
+                }
+            }
+            Input::Connected { peer, .. } => {
+                let peer = peer.to_string();
+                self.send(SIMULATOR, now, Notice::Connected { peer }, out);
+            }
+            Input::Disconnected { peer, .. } => {
+                let peer = peer.to_string();
+                self.send(SIMULATOR, now, Notice::Disconnected { peer }, out);
+            }
+            Input::Deadline => self.send(SIMULATOR, now, Notice::Timer, out),
+            Input::Disk { op, result } => match &mut self.records {
+                None => self.send(SIMULATOR, now, Notice::of_disk(op.0, result), out),
+                Some(store) => {
+                    if store.on_disk(result, out) {
+                        self.init(now, out);
+                    }
+                }
+            },
+            _ => {}
+        }
+        if let Some(store) = &mut self.records {
+            store.pump(out);
+        }
+    }
+
+    fn deadline(&self) -> Option<u64> {
+        self.deadline
+    }
+
+    fn fork(&self) -> Option<Box<dyn Process>> {
+        None
+    }
+
+    fn bug(&self) -> (u64, u64) {
+        (self.bug_triggers, self.bug_triggers)
+    }
+}
+
+impl Drop for Replica {
+    fn drop(&mut self) {
+        if let Some(child) = self.child.take_if(|_| self.engine.handshake.resets) {
+            self.engine.pool.idle().push(child);
+        }
+    }
+}
