@@ -24,7 +24,7 @@
 //! | measure the harness | `bugs`, `hunt`, [`mod@bench`] |
 //! | check a recorded history | [`check_history`] |
 //! | run scenarios from `cargo test` | [`testing`] |
-//! | shared arguments | `options`, `profile`, `units`, `run_selector` |
+//! | shared arguments | `options`, `exec`, `profile`, `units`, `run_selector` |
 //! | shared output | `terminal`, `summary`, `failure_summary`, [`exit`] |
 //!
 //! # Conventions
@@ -46,7 +46,8 @@ use std::process::ExitCode;
 use std::sync::LazyLock;
 
 use clap::error::ErrorKind;
-use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use synod_external::Engine;
 use synod_sweep::build::{self, BuildInfo};
 
 mod bench;
@@ -56,6 +57,7 @@ mod crash_points;
 mod diff;
 mod environment;
 mod event_filter;
+mod exec;
 pub mod exit;
 mod explain;
 mod failure_summary;
@@ -84,6 +86,7 @@ mod triage;
 mod try_scenario;
 mod units;
 
+use exec::ExecOptions;
 use options::GlobalOptions;
 
 use synod_adapter::catalog;
@@ -108,6 +111,7 @@ Examples:
   synod sweep --bug accept-below-promise        inject a bug and see the checks catch it
   synod replay safety/stale-read --seed 7 -v    print the event log of one run
   synod new-harness my-engine                   start testing your own engine
+  synod sweep --exec 'python3 node.py'          test an engine in any language
 
 Exit status:
   0    passed
@@ -157,9 +161,9 @@ pub enum Command {
     Diff(diff::DiffArgs),
     /// Write a bug report for each distinct failure of a sweep
     Triage(triage::TriageArgs),
-    /// Generate a Cargo package for testing your own engine
+    /// Generate a project for testing your own engine, in Rust, Python or Go
     NewHarness(new_harness::NewHarnessArgs),
-    /// Print the JSON Schema of a result file or of scenario files
+    /// Print the JSON Schema of a result file, of scenario files or of the step protocol
     Schema(schema::SchemaArgs),
     /// Measure the simulator's speed
     Bench(bench::BenchArgs),
@@ -205,7 +209,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
             // `clap` also returns `--help` and `--version` as errors. Those go to standard output.
             if error.use_stderr() {
                 let _ = error.print();
-                environment::report_invalid_variables(&error, Cli::command(), &arguments);
+                environment::report_invalid_variables(&error, definition(), &arguments);
                 return exit::USAGE;
             }
             terminal::print(&error.render().ansi().to_string());
@@ -217,6 +221,10 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
         return terminal::fail(exit::USAGE, message);
     }
     terminal::init(&cli.global);
+    let exec = ExecOptions::from_arg_matches(&matches).map_err(|error| error.to_string());
+    if let Err(message) = exec.and_then(|exec| exec.install()) {
+        return terminal::fail(exit::USAGE, &message);
+    }
     let status = match cli.command {
         Command::Sweep(arguments) => sweep::run(&arguments, &cli.global),
         Command::Replay(arguments) => replay::run(&arguments, &cli.global),
@@ -236,18 +244,24 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
         Command::Bench(arguments) => bench::run(&arguments, &cli.global),
         Command::Completions { shell } => {
             let mut script = Vec::new();
-            clap_complete::generate(shell, &mut Cli::command(), "synod", &mut script);
+            clap_complete::generate(shell, &mut definition(), "synod", &mut script);
             terminal::print(&String::from_utf8_lossy(&script));
             exit::PASSED
         }
         Command::Man => man(),
         Command::Worker => synod_sweep::worker::work(),
     };
+    Engine::installed().inspect(|engine| engine.stop_idle_children());
     terminal::final_status(status)
 }
 
+/// Returns the definition of the whole command line.
+fn definition() -> clap::Command {
+    ExecOptions::augment_args(Cli::command())
+}
+
 fn parse(arguments: &[OsString]) -> Result<(Cli, clap::ArgMatches), clap::Error> {
-    let mut command = Cli::command();
+    let mut command = definition();
     let matches = command.try_get_matches_from_mut(arguments)?;
     if let Some(("sweep", sweep)) = matches.subcommand()
         && let Some(message) = sweep::resume_conflict(sweep)
@@ -277,7 +291,7 @@ fn version() -> &'static str {
 /// Prints one manual page that covers the command and all its subcommands.
 fn man() -> u8 {
     let mut page = Vec::new();
-    let mut command = Cli::command();
+    let mut command = definition();
     command.build();
     let mut written = clap_mangen::Man::new(command.clone()).render(&mut page);
     for subcommand in command
@@ -306,12 +320,12 @@ mod tests {
 
     #[test]
     fn argument_definitions_are_consistent() {
-        Cli::command().debug_assert();
+        definition().debug_assert();
     }
 
     #[test]
     fn every_command_shows_an_example() {
-        for command in Cli::command()
+        for command in definition()
             .get_subcommands()
             .filter(|command| !command.is_hide_set())
         {
@@ -333,7 +347,7 @@ mod tests {
     /// `clap` wraps help to the terminal's width, so a manual line break would leave ragged lines.
     #[test]
     fn help_paragraphs_have_no_manual_line_breaks() {
-        for command in with_subcommands(&Cli::command()) {
+        for command in with_subcommands(&definition()) {
             let help = command.get_after_help().map(ToString::to_string);
             let help = help.unwrap_or_default();
             let lines: Vec<&str> = help.lines().collect();
@@ -351,7 +365,7 @@ mod tests {
 
     #[test]
     fn every_sweep_flag_has_an_environment_variable() {
-        let command = Cli::command();
+        let command = definition();
         let sweep = command
             .find_subcommand("sweep")
             .expect("`sweep` is a subcommand");

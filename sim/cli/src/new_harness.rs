@@ -1,9 +1,9 @@
-//! `synod new-harness`: generates a Cargo package for testing a user's own engine.
+//! `synod new-harness`: generates a project for testing a user's own engine.
 
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use synod_adapter::catalog;
 use synod_sweep::build;
 use synod_sweep::outputs::resolve;
@@ -17,13 +17,17 @@ use crate::terminal::{fail, print, print_stderr, shell_quote};
 Examples:
   synod new-harness my-engine                         create ./my-engine
   synod new-harness my-engine -o ../tests/simulated
+  synod new-harness my-engine --lang python           a program for `synod sweep --exec`
 
-The package contains a small working engine with one injectable bug, two scenarios and tests. \
-Replace the engine in src/engine.rs with your own.")]
+The project contains a small working engine with one injectable bug. Replace the engine in \
+src/engine.rs, node.py or main.go with your own.")]
 pub struct NewHarnessArgs {
     /// The name of the package and of the engine: lowercase letters, digits and hyphens, starting
     /// with a letter
     name: String,
+    /// The language of the engine
+    #[arg(long, value_enum, default_value = "rust")]
+    lang: Language,
     /// The folder to create, which must not exist [default: ./NAME]
     #[arg(short, long, value_name = "DIR")]
     output: Option<PathBuf>,
@@ -33,8 +37,51 @@ pub struct NewHarnessArgs {
     sources: Option<PathBuf>,
 }
 
+/// The language of a new project.
+#[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
+enum Language {
+    /// A Cargo package that links the simulator
+    Rust,
+    /// A Python program that speaks the step protocol
+    Python,
+    /// A Go program that speaks the step protocol
+    Go,
+}
+
+/// A project whose engine runs as a child process.
+struct ExternalTemplate {
+    /// The path and template of each file except the README.
+    files: &'static [(&'static str, &'static str)],
+    /// The commands that prepare a sweep, each followed by `&&`.
+    build: &'static str,
+    /// The argument of `--exec`.
+    exec: &'static str,
+}
+
+const PYTHON: ExternalTemplate = ExternalTemplate {
+    files: &[
+        ("node.py", include_str!("../template/python/node.py")),
+        (".gitignore", "/target\n"),
+    ],
+    build: "",
+    exec: "'python3 node.py'",
+};
+
+const GO: ExternalTemplate = ExternalTemplate {
+    files: &[
+        ("main.go", include_str!("../template/go/main.go")),
+        ("go.mod", include_str!("../template/go/go.mod")),
+        (".gitignore", "/node\n/target\n"),
+    ],
+    build: "go build -o node && ",
+    exec: "./node",
+};
+
+/// The README of an [`ExternalTemplate`].
+const EXTERNAL_GUIDE: &str = include_str!("../template/external-guide.md");
+
 /// Names that Cargo reserves, and the names of Synod's own packages.
-const RESERVED: [&str; 17] = [
+const RESERVED: [&str; 18] = [
     "build",
     "deps",
     "examples",
@@ -46,6 +93,7 @@ const RESERVED: [&str; 17] = [
     "synod-cli",
     "synod-core",
     "synod-engine",
+    "synod-external",
     "synod-linearizability",
     "synod-port",
     "synod-reports",
@@ -78,13 +126,10 @@ const FILES: [(&str, &str); 8] = [
 pub fn run(arguments: &NewHarnessArgs) -> u8 {
     match generate(arguments) {
         Err(message) => fail(exit::USAGE, &message),
-        Ok((folder, dependency)) => {
-            if matches!(dependency, Dependency::Path(_)) {
-                print_stderr(&format!("note: {}", portability_hint().join("\n      ")));
-            }
+        Ok((folder, sweep)) => {
             let shown = folder.display().to_string();
             print_stderr(&format!(
-                "Try it with: cd {} && cargo run --release -- sweep",
+                "Try it with: cd {} && {sweep}",
                 shell_quote(&shown)
             ));
             print(&format!("{shown}\n"));
@@ -183,7 +228,19 @@ fn relative(from: &Path, to: &Path) -> PathBuf {
     up.chain(to.components().skip(shared)).collect()
 }
 
-fn generate(arguments: &NewHarnessArgs) -> Result<(PathBuf, Dependency), String> {
+/// Writes the project. Returns its folder, and the command that sweeps it there.
+fn generate(arguments: &NewHarnessArgs) -> Result<(PathBuf, String), String> {
+    let folder = new_folder(arguments)?;
+    let sweep = match arguments.lang {
+        Language::Rust => generate_package(arguments, &folder),
+        Language::Python => generate_program(&arguments.name, &PYTHON, &folder),
+        Language::Go => generate_program(&arguments.name, &GO, &folder),
+    }?;
+    Ok((folder, sweep))
+}
+
+/// Checks the name, and returns the folder to create.
+fn new_folder(arguments: &NewHarnessArgs) -> Result<PathBuf, String> {
     let name = &*arguments.name;
     let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     if !name.starts_with(|first: char| first.is_ascii_lowercase()) || !name.bytes().all(is_plain) {
@@ -212,14 +269,42 @@ fn generate(arguments: &NewHarnessArgs) -> Result<(PathBuf, Dependency), String>
             folder.display()
         ));
     }
-    let sources = arguments.sources.as_deref();
-    let dependency = Dependency::choose(sources, build::info().built_from, &folder)?;
+    Ok(folder)
+}
+
+/// Writes a project for `--exec`, and returns the command that sweeps it.
+fn generate_program(
+    name: &str,
+    template: &ExternalTemplate,
+    folder: &Path,
+) -> Result<String, String> {
+    let ExternalTemplate { files, build, exec } = template;
+    for (file, text) in *files {
+        write(&folder.join(file), &text.replace("NAME", name))?;
+    }
+    let guide = EXTERNAL_GUIDE
+        .replace("NAME", name)
+        .replace("SOURCE", files[0].0);
+    write(
+        &folder.join("README.md"),
+        &guide.replace("BUILD", build).replace("COMMAND", exec),
+    )?;
+    Ok(format!("{build}synod sweep --exec {exec} --seeds 0..100"))
+}
+
+/// Writes a Cargo package, and returns the command that sweeps it.
+fn generate_package(arguments: &NewHarnessArgs, folder: &Path) -> Result<String, String> {
+    let (name, sources) = (&arguments.name, arguments.sources.as_deref());
+    let dependency = Dependency::choose(sources, build::info().built_from, folder)?;
     let synod = dependency.to_toml();
     for (file, text) in FILES {
         let text = text.replace("NAME", name).replace("SYNOD", &synod);
         write(&folder.join(file), &text)?;
     }
-    Ok((folder, dependency))
+    if matches!(dependency, Dependency::Path(_)) {
+        print_stderr(&format!("note: {}", portability_hint().join("\n      ")));
+    }
+    Ok("cargo run --release -- sweep".to_owned())
 }
 
 fn write(path: &Path, text: &str) -> Result<(), String> {
@@ -238,6 +323,7 @@ mod tests {
     fn arguments(name: &str, output: PathBuf) -> NewHarnessArgs {
         NewHarnessArgs {
             name: name.to_owned(),
+            lang: Language::Rust,
             output: Some(output),
             sources: Some(concat!(env!("CARGO_MANIFEST_DIR"), "/..").into()),
         }

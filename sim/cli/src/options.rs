@@ -208,7 +208,8 @@ impl WorkerOptions {
         let program: PathBuf = std::env::current_exe().map_err(|error| {
             format!("cannot find this executable to start workers ({error}); use --in-process")
         })?;
-        Ok(Executor::Children(program, vec!["worker".to_owned()]))
+        let arguments = [crate::exec::arguments(), vec!["worker".to_owned()]];
+        Ok(Executor::Children(program, arguments.concat()))
     }
 }
 

@@ -9,6 +9,7 @@ use serde::Serialize;
 use synod_check::checkers::filter::CheckFilter;
 use synod_check::trace::event_log::{Line, LogDepth, text_of};
 use synod_check::verdict::OUT_OF_MEMORY;
+use synod_external::Engine;
 use synod_reports::record::{NO_DIGEST, RunRecord, Verdict};
 use synod_reports::table::{duration, grouped};
 use synod_scenario::plan::run_length;
@@ -310,7 +311,8 @@ fn compared(report: &JobReport, options: &RunOptions) -> Option<DigestComparison
     Some(compare(origin, &report.line.record, options))
 }
 
-/// Digests are compared only for the same build and the same run.
+/// Digests are compared only for the same build and the same run. A difference proves nothing for
+/// an external engine, whose code may have changed unnoticed.
 fn compare(origin: &ReproMetadata, record: &RunRecord, options: &RunOptions) -> DigestComparison {
     match obstacle(origin, options) {
         Some(_) => DigestComparison::Incomparable,
@@ -320,6 +322,7 @@ fn compare(origin: &ReproMetadata, record: &RunRecord, options: &RunOptions) -> 
         {
             DigestComparison::Same
         }
+        None if Engine::installed().is_some() => DigestComparison::Incomparable,
         None => DigestComparison::Other,
     }
 }
@@ -395,7 +398,11 @@ fn header(
         Some(DigestComparison::Other) => " (NOT the reproducer's)",
         Some(DigestComparison::Incomparable) => {
             let why = origin.and_then(|origin| obstacle(origin, options));
-            &format!(" (not compared: {})", why.unwrap_or_default())
+            &why.map_or(
+                " (not the reproducer's: the engine has changed, or is not deterministic)"
+                    .to_owned(),
+                |why| format!(" (not compared: {why})"),
+            )
         }
     };
     out.push_str(&format!("  digest   {}{digest}\n", record.digest));

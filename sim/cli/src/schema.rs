@@ -1,4 +1,4 @@
-//! `synod schema`: prints the JSON Schemas of result files and scenario files.
+//! `synod schema`: prints the JSON Schemas of result files, scenario files and the step protocol.
 
 use clap::{Args, ValueEnum};
 use synod_core::known_names::names;
@@ -33,6 +33,8 @@ enum Document {
     Events,
     /// A scenario file (the same as `scenario schema`)
     Scenario,
+    /// A line of the step protocol, which `--exec` uses
+    Protocol,
 }
 
 /// Runs `synod schema` and returns the exit status.
@@ -42,6 +44,7 @@ pub fn run(arguments: &SchemaArgs) -> u8 {
         Document::Summary => print(SUMMARY),
         Document::Results => print(RESULTS),
         Document::Events => print(EVENTS),
+        Document::Protocol => print(synod_external::SCHEMA),
         Document::Scenario => print(&schema::text(&names())),
     }
     exit::PASSED

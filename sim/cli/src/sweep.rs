@@ -56,7 +56,7 @@ Examples:
 
 With scenario arguments, every seed runs in every scenario. Without them, each seed picks one \
 scenario by weight from the default suite, which is the whole library except negative/ and \
-regressions/. The library is ./scenarios if that folder exists, and otherwise built in.
+regressions/. With --exec it is short/. The library is ./scenarios if that folder exists, and otherwise built in.
 
 Results go to target/synod/<run-id>/, and target/synod/latest links to the newest folder. Failures \
 with the same fingerprint (check, normalised message and panic site) are reported once, with a \

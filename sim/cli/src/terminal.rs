@@ -203,6 +203,13 @@ pub fn progress(global: &GlobalOptions, length: Option<u64>) -> ProgressBar {
 /// resolves to it through `PATH`, and otherwise the program's path.
 #[must_use]
 pub fn invocation() -> String {
+    let exec = crate::exec::arguments().into_iter();
+    exec.fold(program_invocation(), |line, word| {
+        format!("{line} {}", shell_quote(&word))
+    })
+}
+
+fn program_invocation() -> String {
     let Ok(program) = std::env::current_exe() else {
         return "synod".to_owned();
     };

@@ -55,6 +55,20 @@ pub(super) fn check_with_warnings(
         problems: Vec::new(),
         warnings: Vec::new(),
     };
+    if let Some(command) = repro.and_then(|repro| repro.get("exec"))
+        && let Some(subject) = &speller.subject
+        && names.subjects.iter().all(|known| known.name != subject)
+    {
+        let problem = Problem::at(
+            command.span(),
+            format!(
+                "`{subject}` is an external engine, and Synod never runs a command from a file"
+            ),
+            "the recorded command",
+            "if you trust this command, pass it with --exec",
+        );
+        return (vec![problem], Vec::new());
+    }
     speller.check_table(document, &FILE, None);
     let mut problems = speller.problems;
     sort_by_position(&mut problems);

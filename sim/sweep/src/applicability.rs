@@ -49,6 +49,7 @@ pub fn scenarios_for_other_engines<'s>(
 /// - The scenario uses an option, an operation or a cluster size that `subject` does not support.
 /// - The scenario changes members or versions in a way that `subject` does not support.
 /// - The scenario needs leases, reads at any replica or persistent memory, and `subject` has none.
+/// - A built-in script invokes operations, and `subject` cannot take retries of them.
 /// - A generic script assumes majority quorums, but some majority is not a quorum of `subject`.
 /// - An expectation depends on a fault whose target cannot be identified in `subject`.
 #[must_use]
@@ -116,6 +117,18 @@ pub fn why_inapplicable(
             subject.name()
         ));
     }
+    let relies_on_retries = |step: &&Step| matches!(step.verb, Verb::Invoke(_));
+    if let Some(step) = scenario.steps.iter().find(relies_on_retries)
+        && !subject.deduplicates()
+        && is_built_in(scenario)
+    {
+        return Some(format!(
+            "{}: line {} may need to be retried, but `{}` does not deduplicate requests",
+            scenario.name,
+            step.line,
+            subject.name()
+        ));
+    }
     let (fewest, most) = (*subject.replicas().start(), *subject.replicas().end());
     let replicas = scenario.replicas();
     if replicas.min() < fewest.into() || replicas.max() > most.into() {
@@ -148,6 +161,13 @@ pub fn why_inapplicable(
         scenario.name,
         subject.name()
     ))
+}
+
+/// Whether `scenario` has the name of a scenario in the built-in library.
+pub(crate) fn is_built_in(scenario: &Scenario) -> bool {
+    let file = synod_scenario::library::split_cell(&scenario.name).0;
+    let mut files = synod_scenario::embedded::files().iter();
+    files.any(|(name, _)| *name == file)
 }
 
 /// Whether the script has an expectation after a fault, and some majority is not a quorum.

@@ -1,8 +1,10 @@
 //! The version and identity of the running build.
 
+use std::path::Path;
 use std::sync::OnceLock;
 
-use synod_adapter::catalog;
+use synod_adapter::{Subject, catalog};
+use synod_external::Engine;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Facts about the build that only the top crate's build script knows.
@@ -38,10 +40,27 @@ pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Returns the build's identity. Digests are comparable only between builds of equal identity.
 ///
 /// This is the hash of Synod's sources. If third-party engines are linked in, their sources are
-/// unknown, so it is the hash of the executable instead.
+/// unknown, so it is the hash of the executable instead. With an external engine, it also covers
+/// the command and the files that the command names, but nothing that those files load.
 #[must_use]
 pub fn identity() -> &'static str {
     static EXECUTABLE_HASH: OnceLock<String> = OnceLock::new();
+    static COMMAND_HASH: OnceLock<String> = OnceLock::new();
+    if let Some(command) = Engine::installed().and_then(Subject::command) {
+        return COMMAND_HASH.get_or_init(|| {
+            let words = command
+                .split_whitespace()
+                .map(|word| word.trim_matches(['\'', '"']));
+            let files = words.filter(|word| Path::new(word).is_file());
+            let mut bytes = [info().source_hash, command].concat().into_bytes();
+            bytes.extend(
+                files
+                    .flat_map(std::fs::read)
+                    .flat_map(|file| xxh3_64(&file).to_le_bytes()),
+            );
+            format!("{:016x}", xxh3_64(&bytes))
+        });
+    }
     if catalog::external().is_empty() {
         return info().source_hash;
     }

@@ -18,7 +18,7 @@ use crate::build;
 use crate::entry_counts;
 use crate::lost_run;
 use crate::page::run as page;
-use crate::resource_usage::own_cpu_time;
+use crate::resource_usage::cpu_time_of_runs;
 use crate::settings::{Artifacts, CheckScope, Job, Settings};
 use crate::shrink::trial_runner::TargetFailure;
 use crate::shrink_job::{ShrinkResult, shrink_run};
@@ -103,7 +103,7 @@ pub fn execute(
     item: &Job,
     announce: &mut dyn FnMut(&str),
 ) -> Result<JobReport, String> {
-    let started = own_cpu_time();
+    let started = cpu_time_of_runs();
     let scenario = source.scenario(&item.target)?;
     announce(&scenario);
     let drawn = source.plan(&item.target)?;
@@ -180,7 +180,7 @@ pub fn execute(
         }
     }
     report.origin = origin;
-    report.cpu_ns = match (started, own_cpu_time()) {
+    report.cpu_ns = match (started, cpu_time_of_runs()) {
         (Some(started), Some(ended)) => {
             u64::try_from(ended.saturating_sub(started).as_nanos()).unwrap_or(u64::MAX)
         }

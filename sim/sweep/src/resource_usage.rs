@@ -39,6 +39,19 @@ pub fn own_cpu_time() -> Option<Duration> {
     None
 }
 
+/// Returns the CPU time of this process and of the replicas that it has run as children. Call this
+/// between runs.
+pub(crate) fn cpu_time_of_runs() -> Option<Duration> {
+    let Some(engine) = synod_external::Engine::installed() else {
+        return own_cpu_time();
+    };
+    let idle = engine
+        .idle_children()
+        .into_iter()
+        .filter_map(process_cpu_time);
+    Some(cpu_time_with_children()? + idle.sum::<Duration>())
+}
+
 /// Returns the CPU time so far of the process with this id. Linux only.
 #[must_use]
 pub fn process_cpu_time(process: u32) -> Option<Duration> {

@@ -22,7 +22,7 @@ use synod_scenario::plan::reproducer;
 use synod_scenario::plan::{EntryDraw, Plan};
 use synod_scenario::problem::LoadError;
 
-use crate::applicability::{scenarios_for_other_engines, why_inapplicable};
+use crate::applicability::{is_built_in, scenarios_for_other_engines, why_inapplicable};
 use crate::injectable_bugs::{bugs, unknown_bug_message};
 use crate::settings::{CheckScope, Settings, Target};
 use crate::source::{LoadedPlan, PlanSource, ReproMetadata, Selection, sweep_requirements};
@@ -191,13 +191,16 @@ fn check_hashes(settings: &Settings, scenarios: &[Hashed]) -> Result<(), String>
 
 /// Loads the scenarios of the default suite that apply to the system under test.
 fn load_default_suite(settings: &Settings) -> Result<DefaultSuite, String> {
-    let mut mix = DefaultSuite::of(
-        &Library::standard(&names()).map_err(error_text)?,
-        &settings.set,
-    )
-    .map_err(error_text)?;
-    let mut first_reason = None;
+    let library = Library::standard(&names()).map_err(error_text)?;
     let asked = settings.subject.as_deref();
+    let is_slow = catalog::find(asked.unwrap_or(default_subject())).is_some_and(Subject::is_slow);
+    let load = if is_slow {
+        DefaultSuite::short
+    } else {
+        DefaultSuite::of
+    };
+    let mut mix = load(&library, &settings.set).map_err(error_text)?;
+    let mut first_reason = None;
     let others = scenarios_for_other_engines(asked, default_subject(), mix.scenarios());
     mix.retain(|scenario| !others.contains(&scenario.name));
     mix.retain(|scenario| {
@@ -436,10 +439,9 @@ impl PlanSource for ScenarioSource {
             return Vec::new();
         };
         // The built-in scenarios have triggers that only the built-in engine is sure to reach.
-        let file = split_cell(&scenario.name).0;
         let is_borrowed = scenario.subject.is_none()
             && Some(subject) != embedded::subject()
-            && embedded::files().iter().any(|(name, _)| *name == file);
+            && is_built_in(scenario);
         if is_borrowed || scenario.repro.is_some() {
             return Vec::new();
         }

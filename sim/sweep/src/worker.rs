@@ -17,6 +17,7 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use synod_core::watchdog;
+use synod_external::Engine;
 use synod_scenario::plan::run_length;
 
 use crate::job::execute;
@@ -101,6 +102,7 @@ pub fn work_from(
             }
         }
         // The coordinator has finished or died.
+        Engine::installed().inspect(|engine| engine.stop_idle_children());
         std::process::exit(0);
     });
     std::thread::spawn(watch_for_hung_step);

@@ -8,6 +8,7 @@ mod diff;
 mod disk_model;
 mod disk_vs_folder;
 mod explain;
+mod external;
 mod fuzz_histories;
 mod fuzz_scenarios;
 mod golden;

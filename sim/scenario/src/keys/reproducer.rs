@@ -121,6 +121,10 @@ pub static REPRO: Table = Table::new(
         /// The system under test that the run used.
         "subject": ValueKind::Named(NameCategory::Subject);
 
+        /// The command that was given to `--exec`. It is only a record: Synod never runs a command
+        /// from a file.
+        "exec": ValueKind::Text;
+
         /// The bug that was injected with `--bug`.
         "bug": ValueKind::Named(NameCategory::Bug);
 

@@ -6,6 +6,7 @@
 
 use std::fmt::{Display, Write};
 
+use synod_adapter::catalog;
 use synod_adapter::settings::EngineSettings;
 
 use crate::choices::Branch;
@@ -96,6 +97,10 @@ fn write(
     }
     if repro.digest.is_some() {
         writeln!(out, "plan = {}", quoted(&fingerprint(plan, repro)))?;
+        let subject = repro.subject.as_deref().and_then(catalog::find);
+        if let Some(command) = subject.and_then(|subject| subject.command()) {
+            writeln!(out, "exec = {}", quoted(command))?;
+        }
     }
     if let Some(only) = &repro.only {
         writeln!(

@@ -1,0 +1,202 @@
+//! `--exec`, with shell scripts as replicas that misbehave in each possible way.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use tempfile::TempDir;
+
+use crate::run_binary::{CommandOutput, assert_rejected, folder, run_with};
+
+const EXEC: &str = "sh node.sh";
+
+/// Creates a folder with a replica that runs `step` for each `$line`, and then ends the step.
+fn replica(step: &str) -> TempDir {
+    let script = format!(
+        r#"read -r line
+echo '{{"dest":"synod","body":{{"type":"hello_ok","protocol":1,"name":"script"}}}}'
+while read -r line; do
+  {step}
+  echo '{{"dest":"synod","body":{{"type":"done","deadline":null}}}}'
+done"#
+    );
+    let temp = folder();
+    fs::write(temp.path().join("node.sh"), script).expect("the folder is writable");
+    temp
+}
+
+fn synod(temp: &TempDir, words: &str) -> CommandOutput {
+    let words: Vec<&str> = words.split(' ').chain(["--exec", EXEC]).collect();
+    run_with(temp.path(), &words, &[])
+}
+
+fn assert_reports(result: &CommandOutput, status: i32, parts: &[&str]) {
+    let text = format!("{}{}", result.stdout, result.stderr);
+    assert_eq!(result.status, Some(status), "{text}");
+    for part in parts {
+        assert!(text.contains(part), "no `{part}` in:\n{text}");
+    }
+}
+
+fn only_reproducer(results: &Path) -> PathBuf {
+    let mut failures = fs::read_dir(results.join("failures")).expect("a run has failed");
+    let failure = failures.next().and_then(Result::ok);
+    failure.expect("a run has failed").path().join("repro.toml")
+}
+
+#[test]
+fn each_misbehaviour_of_a_child_fails_its_own_check() {
+    let send = |dest: &str, body: &str| format!(r#"echo '{{"dest":"{dest}","body":{body}}}'"#);
+    for (step, check, message) in [
+        (
+            "echo starting".to_owned(),
+            "port",
+            "log to standard error instead): starting",
+        ),
+        (send("r9", r#"{"type":"x"}"#), "port", "`dest` is neither"),
+        (
+            send("synod", r#"{"type":"done"}"#),
+            "port",
+            "missing field `deadline`",
+        ),
+        (
+            send("c1", r#"{"type":"read_ok"}"#),
+            "port",
+            "missing field `in_reply_to`",
+        ),
+        (
+            send("synod", r#"{"type":"disk","msg_id":1,"op":"list"}"#),
+            "port",
+            "other kind of `storage`",
+        ),
+        (
+            "yes ''".to_owned(),
+            "port",
+            "more than 100,000 lines in one step",
+        ),
+        (
+            "echo 'no memory' >&2; exit 3".to_owned(),
+            "panic",
+            "ended with exit status: 3: no memory",
+        ),
+    ] {
+        let result = synod(&replica(&step), "replay short/crashes --seed 0");
+        assert_reports(&result, 1, &[&format!("check    {check}"), message]);
+    }
+    let hung = synod(
+        &replica("sleep 100"),
+        "replay short/crashes --seed 0 --step-timeout 2s",
+    );
+    assert_reports(&hung, 1, &["check    hang", "did not answer within 2s"]);
+}
+
+#[test]
+fn standard_error_of_a_crashing_step_is_in_the_event_log() {
+    let temp = replica("echo first >&2; echo second >&2; exit 1");
+    let result = synod(&temp, "replay short/crashes --seed 0 -v");
+    assert_reports(&result, 1, &["logs: first", "logs: second"]);
+}
+
+#[test]
+fn a_command_that_fails_the_handshake_is_a_usage_error() {
+    let temp = folder();
+    let sweep = |command| run_with(temp.path(), &["sweep", "--exec", command], &[]);
+    assert_rejected(
+        &sweep("./missing"),
+        2,
+        &["`./missing` failed the handshake", "127"],
+    );
+    assert_rejected(&sweep("cat"), 2, &["expected `hello_ok`"]);
+}
+
+#[test]
+fn nondeterminism_is_reported_with_the_first_differing_message() {
+    let temp = replica(
+        r#"case $line in *'"init"'*) echo '{"dest":"r2","body":{"type":"hi","pid":'$$'}}';; esac"#,
+    );
+    let result = synod(&temp, "sweep short/partitions --seeds 0..1 --shrink 0");
+    assert_reports(
+        &result,
+        5,
+        &["two more runs diverge", r#"message {"type":"hi","pid":"#],
+    );
+}
+
+#[test]
+fn a_reproducer_records_its_command_but_never_runs_it() {
+    let temp = replica("touch ran; exit 1");
+    let result = synod(&temp, "sweep --seeds 0..1 --shrink 0 --out out");
+    assert_reports(&result, 1, &["first short/", "--exec 'sh node.sh' replay"]);
+    let path = only_reproducer(&temp.path().join("out"));
+    let text = fs::read_to_string(&path).expect("the reproducer exists");
+    assert!(text.contains("exec = \"sh node.sh\""), "{text}");
+    let (path, trace) = (path.display().to_string(), temp.path().join("ran"));
+    fs::remove_file(&trace).expect("the sweep ran the command");
+    for command in ["replay", "shrink", "explain", "sweep"] {
+        let refused = run_with(temp.path(), &[command, &path], &[]);
+        assert_rejected(&refused, 2, &["never runs a command from a file", "--exec"]);
+    }
+    assert!(!trace.exists());
+    let replayed = run_with(temp.path(), &["replay", &path, "--exec", EXEC], &[]);
+    assert_reports(&replayed, 1, &["(the reproducer's)"]);
+}
+
+#[test]
+fn a_write_reaches_an_engine_without_deduplication_at_most_once() {
+    let temp =
+        replica(r#"case $line in *'"write"'*) echo "${line%%,*} ${line#*body}" >>writes;; esac"#);
+    let flags = "--set network.duplicate=50% --set workload.duplicate=50%";
+    let result = synod(&temp, &format!("replay short/messages --seed 0 {flags}"));
+    assert_reports(&result, 1, &["liveness"]);
+    let writes = fs::read_to_string(temp.path().join("writes")).expect("clients have written");
+    let mut requests: Vec<&str> = writes.lines().collect();
+    let count = requests.len();
+    requests.sort_unstable();
+    requests.dedup();
+    assert!(count > 5 && requests.len() == count, "{writes}");
+}
+
+#[test]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the test waits for real processes"
+)]
+fn no_descendant_outlives_a_killed_command() {
+    let eventually = |what: &str, holds: &dyn Fn() -> bool| {
+        let mut polls = (0..3000).inspect(|_| std::thread::sleep(Duration::from_millis(20)));
+        assert!(polls.any(|_| holds()), "never happened: {what}");
+    };
+    let temp = replica("sleep 100 & echo $! >pid.new; mv pid.new pid; wait");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_synod"))
+        .args([
+            "sweep",
+            "--jobs",
+            "1",
+            "--step-timeout",
+            "90s",
+            "--exec",
+            EXEC,
+        ])
+        .current_dir(&temp)
+        .stdout(Stdio::null())
+        .spawn()
+        .expect("synod starts");
+    let file = temp.path().join("pid");
+    eventually("a replica hangs", &|| file.exists());
+    let pid = fs::read_to_string(&file).expect("the file exists");
+    let is_running = || {
+        let ps = Command::new("ps")
+            .args(["-o", "stat=", "-p", pid.trim()])
+            .output();
+        let state = ps.expect("ps runs").stdout;
+        state
+            .trim_ascii()
+            .first()
+            .is_some_and(|state| *state != b'Z')
+    };
+    assert!(is_running());
+    command.kill().expect("synod is running");
+    command.wait().expect("synod has ended");
+    eventually("the replica's child ends", &|| !is_running());
+}
