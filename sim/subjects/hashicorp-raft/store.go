@@ -1,0 +1,1 @@
+../etcd-raft/store.go

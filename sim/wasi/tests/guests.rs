@@ -1,0 +1,105 @@
+//! Runs small guests against a scripted simulator.
+
+use std::io::Write;
+use std::process::{Command, Stdio};
+
+use serde_json::{Value, json};
+
+const IMPORTS: &str = r#"
+  (import "wasi_snapshot_preview1" "path_open" (func $open (param i32 i32 i32 i32 i32 i64 i64 i32 i32) (result i32)))
+  (import "wasi_snapshot_preview1" "fd_write" (func $write (param i32 i32 i32 i32) (result i32)))
+  (import "wasi_snapshot_preview1" "fd_sync" (func $sync (param i32) (result i32)))
+  (import "wasi_snapshot_preview1" "poll_oneoff" (func $poll (param i32 i32 i32 i32) (result i32)))
+  (import "wasi_snapshot_preview1" "sock_accept" (func $accept (param i32 i32 i32) (result i32)))
+  (import "wasi_snapshot_preview1" "proc_exit" (func $exit (param i32)))
+  (memory (export "memory") 1)
+  (data (i32.const 0) "log")
+  (data (i32.const 8) "/etc/passwd")
+  (data (i32.const 24) "\00\00\00\00\03\00\00\00")"#;
+
+/// Boots a guest whose `_start` is `code`, and then sends it `inputs`. Returns the bodies that the
+/// host wrote after the boot's own disk operation, and its standard error.
+fn run(code: &str, inputs: &[Value]) -> (Vec<Value>, String) {
+    let folder = tempfile::tempdir().unwrap();
+    let module = format!(r#"(module {IMPORTS} (func (export "_start") {code}))"#);
+    std::fs::write(folder.path().join("guest.wat"), module).unwrap();
+    let mut host = Command::new(env!("CARGO_BIN_EXE_synod-wasi"))
+        .args(["guest.wat", "--cache", "cache", "--fuel", "100000"])
+        .current_dir(&folder)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let boot = [
+        json!({"type": "hello"}),
+        json!({"type": "init", "entropy": "00".repeat(32)}),
+        disk_ok(),
+    ];
+    let line = |body| json!({"src": "synod", "now": 5, "wall": 0, "body": body}).to_string() + "\n";
+    let lines: String = boot.iter().chain(inputs).map(line).collect();
+    host.stdin
+        .take()
+        .unwrap()
+        .write_all(lines.as_bytes())
+        .unwrap();
+    let output = host.wait_with_output().unwrap();
+    let lines = serde_json::Deserializer::from_slice(&output.stdout).into_iter::<Value>();
+    let bodies = lines.skip(3).map(|line| line.unwrap()["body"].take());
+    (bodies.collect(), String::from_utf8(output.stderr).unwrap())
+}
+
+fn disk_ok() -> Value {
+    json!({"type": "disk_ok"})
+}
+
+/// Code that opens or creates the path at this address, and leaves the `errno`.
+fn open(address: u32, length: u32) -> String {
+    format!(
+        "(call $open (i32.const 3) (i32.const 0) (i32.const {address}) (i32.const {length}) \
+         (i32.const 1) (i64.const 0) (i64.const 0) (i32.const 0) (i32.const 100))"
+    )
+}
+
+#[test]
+fn file_operations_go_to_the_simulator_and_an_exit_after_a_failed_fsync_is_a_halt() {
+    let code = open(0, 3)
+        + " drop (drop (call $write (i32.const 4) (i32.const 24) (i32.const 1) (i32.const 100)))
+            (call $exit (call $sync (i32.const 4)))";
+    let failure = json!({"type": "disk_error", "error": "io"});
+    let (bodies, stderr) = run(&code, &[disk_ok(), disk_ok(), failure]);
+    let operations: Vec<_> = bodies
+        .iter()
+        .filter_map(|body| body["op"].as_str())
+        .collect();
+    assert_eq!(operations, ["create", "write", "sync"], "{stderr}");
+    assert_eq!(bodies[2]["data"], "bG9n");
+    assert_eq!(
+        bodies[6]["reason"],
+        "the program exited with status 29 after a disk error"
+    );
+}
+
+#[test]
+fn a_sleep_ends_the_step_with_its_deadline() {
+    let code = "(i64.store (i32.const 224) (i64.const 70))
+        (drop (call $poll (i32.const 200) (i32.const 300) (i32.const 1) (i32.const 100)))";
+    assert_eq!(run(code, &[]).0[0]["deadline"], 75);
+}
+
+#[test]
+fn a_guest_has_no_real_files_and_no_sockets() {
+    let (_, stderr) = run(&(open(8, 11) + " call $exit"), &[]);
+    assert!(stderr.contains("exited with status 44"), "{stderr}");
+    let (_, stderr) = run(
+        "(call $exit (call $accept (i32.const 3) (i32.const 0) (i32.const 0)))",
+        &[],
+    );
+    assert!(stderr.contains("exited with status 52"), "{stderr}");
+}
+
+#[test]
+fn an_endless_step_runs_out_of_fuel() {
+    let (_, stderr) = run("(loop br 0)", &[]);
+    assert!(stderr.contains("raise --fuel"), "{stderr}");
+}
