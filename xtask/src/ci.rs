@@ -205,6 +205,11 @@ fn full_steps(build: &DevBuild) -> Vec<Step> {
         xtask("compare-profiles"),
         xtask("harness-template"),
         xtask("check-install"),
+        Step::new(
+            "wasi",
+            cargo::command(),
+            "test --quiet --manifest-path sim/wasi/Cargo.toml",
+        ),
         Step::new("rustdoc", rustdoc, "doc --quiet --workspace --no-deps"),
     ]
 }
@@ -250,5 +255,7 @@ fn standalone_clippy_step(root: &Path) -> Result<Step, String> {
 fn standalone_packages(root: &Path) -> Result<Vec<PathBuf>, String> {
     let adapters = subjects::package_names(root)?.into_iter();
     let adapters = adapters.map(|name| root.join(subjects::FOLDER).join(name));
-    Ok(adapters.chain([root.join("sim/fuzz")]).collect())
+    Ok(adapters
+        .chain([root.join("sim/fuzz"), root.join("sim/wasi")])
+        .collect())
 }
