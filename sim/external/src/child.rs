@@ -184,7 +184,7 @@ impl Child {
         let status = loop {
             self.stderr.fill();
             match self.process.try_wait() {
-                Ok(Some(status)) => break status.to_string(),
+                Ok(Some(status)) => break status.to_string().replacen(": ", " ", 1),
                 Ok(None) if started.elapsed() < EXIT_TIMEOUT => {
                     std::thread::sleep(Duration::from_millis(1));
                 }

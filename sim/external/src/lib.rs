@@ -38,6 +38,8 @@ mod pool;
 mod protocol;
 mod records;
 mod replica;
+mod transcript;
 
 pub use engine::{Engine, StartError};
 pub use protocol::SCHEMA;
+pub use transcript::first_differing_line;

@@ -15,6 +15,7 @@ use crate::handshake::Storage;
 use crate::peer_messages;
 use crate::protocol::{Command, Envelope, Notice, ReplicaLine, SIMULATOR, parse_body};
 use crate::records::{Change, RecordStore};
+use crate::transcript::{self, Line};
 
 /// A replica whose logic runs in a child process.
 pub(crate) struct Replica {
@@ -28,6 +29,8 @@ pub(crate) struct Replica {
     /// `None` with `files` storage.
     records: Option<RecordStore>,
     deadline: Option<u64>,
+    /// The time of the running step, if that handles `timer`.
+    timer_at: Option<u64>,
     is_ready: bool,
     /// The number of steps whose outcome the injected bug has changed.
     bug_triggers: u64,
@@ -46,6 +49,7 @@ impl Replica {
             child: None,
             records: (engine.handshake.storage == Storage::Records).then(RecordStore::recover),
             deadline: None,
+            timer_at: None,
             is_ready: false,
             bug_triggers: 0,
             line: Vec::new(),
@@ -93,6 +97,7 @@ impl Replica {
             std::mem::take(&mut self.line),
             self.engine.pool.step_timeout,
         );
+        transcript::record(|| Line::Input(line.clone()));
         if let Err(error) = child.exchange(&line, timeout, &mut |line| self.on_line(line, out)) {
             drop(child);
             error.end_run(self.node);
@@ -101,6 +106,7 @@ impl Replica {
     }
 
     fn on_line(&mut self, line: &[u8], out: &mut Vec<Output>) -> Result<ControlFlow<()>, String> {
+        transcript::record(|| Line::Output(line.to_vec()));
         let ReplicaLine { dest, body } = ReplicaLine::parse(line)?;
         if dest == SIMULATOR {
             return self.on_command(body, out);
@@ -132,6 +138,14 @@ impl Replica {
                 },
                 _,
             ) => {
+                if deadline
+                    .zip(self.timer_at.take())
+                    .is_some_and(|(next, now)| next <= now)
+                {
+                    return Err(
+                        "after `timer`, `deadline` must be null or later than `now`".to_owned()
+                    );
+                }
                 self.deadline = deadline;
                 self.bug_triggers += u64::from(bug_triggered);
                 return Ok(ControlFlow::Break(()));
@@ -213,7 +227,10 @@ impl Process for Replica {
                 let peer = peer.to_string();
                 self.send(SIMULATOR, now, Notice::Disconnected { peer }, out);
             }
-            Input::Deadline => self.send(SIMULATOR, now, Notice::Timer, out),
+            Input::Deadline => {
+                self.timer_at = Some(now.mono);
+                self.send(SIMULATOR, now, Notice::Timer, out);
+            }
             Input::Disk { op, result } => match &mut self.records {
                 None => self.send(SIMULATOR, now, Notice::of_disk(op.0, result), out),
                 Some(store) => {

@@ -7,10 +7,11 @@ use synod_adapter::catalog::{self, default_subject};
 use synod_check::trace::event_log::Line;
 use synod_core::run::final_verdict::{self, Rerun};
 use synod_core::run::{Recording, RunSpec};
+use synod_external::{Engine, first_differing_line};
 use synod_reports::line::ResultLine;
 use synod_reports::page::html::html;
 use synod_reports::page::model::Page;
-use synod_reports::record::RunRecord;
+use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::value::name;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -139,7 +140,16 @@ pub fn execute(
             None => source.run_counting(spec, effects.insert(BTreeMap::new())),
             Some(_) => source.run(spec),
         });
-        let (outcome, effects) = (decided.outcome, effects.unwrap_or_default());
+        let (mut outcome, effects) = (decided.outcome, effects.unwrap_or_default());
+        if outcome.record.verdict == Verdict::Nondeterministic
+            && Engine::installed().is_some()
+            && let Some(difference) = first_differing_line(|| drop(source.run(&spec)))
+        {
+            outcome.record.message = Some(format!(
+                "the run is not deterministic: {difference}; a replica must depend only on the lines \
+                 that it has read since `init`, and write nothing after `done`"
+            ));
+        }
         spec.plan.branches.extend_from_slice(&outcome.branches);
         let mut line = ResultLine::new(outcome.record);
         line.strategy = Some(name(spec.plan.strategy).to_owned());

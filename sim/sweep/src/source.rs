@@ -214,6 +214,11 @@ pub fn planned_fault_kinds(
             messages,
         ))
         .collect();
+    // Neither the links between replicas nor those of clients can then duplicate a message.
+    if subject.is_some_and(|subject| subject.links() > Links::Datagrams && !subject.deduplicates())
+    {
+        kinds.retain(|kind| *kind != Effect::NetworkDuplicate.name());
+    }
     kinds.sort_unstable();
     kinds.dedup();
     kinds.into_iter().map(str::to_owned).collect()

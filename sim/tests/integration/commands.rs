@@ -121,7 +121,11 @@ fn anchor(heading: &str) -> String {
 fn every_command_in_the_manual_parses() {
     let mut count = 0;
     for path in pages() {
-        for command in commands(&read(&path)) {
+        for mut command in commands(&read(&path)) {
+            // Every subcommand takes `--exec COMMAND`, which is not a field of `Cli`.
+            if let Some(at) = command.iter().position(|word| word == "--exec") {
+                command.drain(at..at + 2);
+            }
             let words = std::iter::once("synod").chain(command.iter().map(String::as_str));
             if let Err(error) = Cli::try_parse_from(words) {
                 panic!("{}: {command:?}: {error}", path.display());

@@ -71,6 +71,11 @@ fn each_misbehaviour_of_a_child_fails_its_own_check() {
             "other kind of `storage`",
         ),
         (
+            send("synod", r#"{"type":"done","deadline":1}"#) + "; continue",
+            "port",
+            "later than `now`",
+        ),
+        (
             "yes ''".to_owned(),
             "port",
             "more than 100,000 lines in one step",
@@ -78,7 +83,7 @@ fn each_misbehaviour_of_a_child_fails_its_own_check() {
         (
             "echo 'no memory' >&2; exit 3".to_owned(),
             "panic",
-            "ended with exit status: 3: no memory",
+            "ended with exit status 3: no memory",
         ),
     ] {
         let result = synod(&replica(&step), "replay short/crashes --seed 0");
@@ -119,7 +124,10 @@ fn nondeterminism_is_reported_with_the_first_differing_message() {
     assert_reports(
         &result,
         5,
-        &["two more runs diverge", r#"message {"type":"hi","pid":"#],
+        &[
+            r#""type":"init""#,
+            r#"` with `{"dest":"r2","body":{"type":"hi","pid":"#,
+        ],
     );
 }
 

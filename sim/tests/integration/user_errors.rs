@@ -246,7 +246,7 @@ fn invalid_scenarios_are_reported_with_locations() {
 fn edited_reproducers_are_validated() {
     let temp = folder();
     let sweep = "sweep safety/weather-3 --bug accept-below-promise --seeds 0..10 --max-fail 1 \
-                 --jobs 1 --out swept";
+                 --jobs 1 --shrink 0 --out swept";
     assert_eq!(run(temp.path(), sweep).status, Some(1));
     let failures = temp.path().join("swept/failures");
     let failure = std::fs::read_dir(failures)
