@@ -5,7 +5,6 @@
 //! is killed.
 
 use std::io::{self, ErrorKind, Read, Write};
-use std::ops::ControlFlow;
 use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
 use std::process::{self, ChildStderr, ChildStdin, ChildStdout, Command, Stdio};
@@ -19,6 +18,7 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 
 use crate::child_error::{ChildError, cause_of_crash, quoted};
+use crate::protocol::LineHandler;
 
 /// The most bytes that a child may write in one step, to both streams together.
 const STEP_BYTES_MAX: (usize, &str) = (64 << 20, "64 MiB");
@@ -95,7 +95,7 @@ impl Child {
         &mut self,
         input: &[u8],
         timeout: Duration,
-        on_line: &mut dyn FnMut(&[u8]) -> Result<ControlFlow<()>, String>,
+        on_line: &mut LineHandler<'_>,
     ) -> Result<(), ChildError> {
         let result = self.converse(input, timeout, on_line);
         if self.logs {
@@ -113,7 +113,7 @@ impl Child {
         &mut self,
         mut input: &[u8],
         timeout: Duration,
-        on_line: &mut dyn FnMut(&[u8]) -> Result<ControlFlow<()>, String>,
+        on_line: &mut LineHandler<'_>,
     ) -> Result<(), ChildError> {
         let (started, mut line_start, mut lines) = (Instant::now(), 0, 0);
         loop {

@@ -1,10 +1,10 @@
 //! The child process on systems other than Unix, where it cannot be started.
 
 use std::io::ErrorKind;
-use std::ops::ControlFlow;
 use std::time::Duration;
 
 use crate::child_error::ChildError;
+use crate::protocol::LineHandler;
 
 pub(crate) enum Child {}
 
@@ -21,7 +21,7 @@ impl Child {
         &mut self,
         _input: &[u8],
         _timeout: Duration,
-        _on_line: &mut dyn FnMut(&[u8]) -> Result<ControlFlow<()>, String>,
+        _on_line: &mut LineHandler<'_>,
     ) -> Result<(), ChildError> {
         match *self {}
     }

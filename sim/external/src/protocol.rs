@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -18,6 +19,9 @@ pub(crate) const VERSION: u32 = 1;
 
 /// The simulator's name in `src` and `dest`.
 pub(crate) const SIMULATOR: &str = "synod";
+
+/// Takes a line from a replica, and returns whether the step goes on, or what is wrong with the line.
+pub(crate) type LineHandler<'a> = dyn FnMut(&[u8]) -> Result<ControlFlow<()>, String> + 'a;
 
 /// A line for a replica, which starts a step.
 #[derive(Serialize)]
@@ -342,9 +346,9 @@ mod tests {
     #[schemars(untagged)]
     #[expect(dead_code, reason = "only the schema is used")]
     enum InputBody<'a> {
-        FromSimulator(Notice<'a>),
-        FromClient(Request<'a>),
-        FromPeer(PeerBody<'a>),
+        Notice(Notice<'a>),
+        Request(Request<'a>),
+        Peer(PeerBody<'a>),
     }
 
     #[derive(JsonSchema)]
