@@ -165,6 +165,8 @@ fn serde_structs_have_exactly_the_declared_keys() {
         assert_eq!(keys.len(), table.keys.len(), "{path:?} has a key twice");
         // The matrix is expanded before deserialization.
         keys.remove(matrix::KEY);
+        // The loader drops a reproducer's command.
+        keys.remove("exec");
         if let Some((_, parent)) = path.0.last() {
             keys.retain(|key| !qualifiers::lifted_keys(parent.name).contains(key));
         }
