@@ -3,20 +3,24 @@ package main
 import (
 	"math/rand"
 	"sync"
-	_ "unsafe" // For go:linkname.
+	"unsafe"
 )
 
 // The raft package draws election timeouts from a private generator that the real clock seeds, and
-// has no setting for it. This declaration mirrors that variable.
+// has no setting for it. Go 1.19 cannot link this declaration if it has a type of this package.
 //
 //go:linkname globalRand go.etcd.io/etcd/raft.globalRand
-var globalRand *struct {
+var globalRand unsafe.Pointer
+
+// lockedRand mirrors the type of that generator.
+type lockedRand struct {
 	mu   sync.Mutex
 	rand *rand.Rand
 }
 
 func seedRaft(seed int64) {
-	globalRand.mu.Lock()
-	defer globalRand.mu.Unlock()
-	globalRand.rand.Seed(seed)
+	generator := (*lockedRand)(globalRand)
+	generator.mu.Lock()
+	defer generator.mu.Unlock()
+	generator.rand.Seed(seed)
 }
