@@ -1,6 +1,6 @@
 //! `synod bench`: measures the simulator's speed on the current scenario library.
 //!
-//! `cargo xtask bench` is the regression test: it compares a frozen workload with fixed minimums.
+//! `cargo xtask bench` is the regression test: it compares builds on a frozen workload.
 
 use std::num::NonZero;
 

@@ -1,9 +1,9 @@
 //! `bench`: measures speed and compares each figure with its goal.
 //!
 //! [`workload`] fixes the seeds, sizes and fault rates, and [`goals`] has the floors and aims. A speed
-//! has a goal only as a ratio to a [`baseline`]. The
-//! simulator's figures are measured by `synod_sweep::bench`, those of the engine alone by
-//! [`engine`], and those of the linearizability checker by [`histories`].
+//! has a goal only as a ratio to a [`baseline`]. The simulator's figures are measured by
+//! `synod_sweep::bench`, those of the engine alone by [`engine`], and those of the linearizability
+//! checker by [`histories`].
 
 use std::path::Path;
 use std::process::Command;
