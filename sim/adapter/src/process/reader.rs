@@ -202,6 +202,14 @@ pub trait Reader: Sync {
         None
     }
 
+    /// Decodes the stops among the values that a promise reports.
+    ///
+    /// Called for every [`Claim::Promise`] in a run that can change its membership. An engine needs
+    /// it only if a leader may accept its own stop without sending it.
+    fn reported_stops(&self, _bytes: &[u8]) -> Vec<Stop> {
+        Vec::new()
+    }
+
     /// Returns whether a message is a promise.
     ///
     /// Called for every delivered message. Override it if that can be done faster than

@@ -181,7 +181,7 @@ impl Reader for SynodReader {
     fn claim(&self, bytes: &[u8]) -> Claim {
         match bytes.get(at::KIND) {
             Some(&kind::PROMISE) if bytes[at::CLASS] == CLASS_PEER => {
-                decode_promise(bytes).map_or(Claim::Nothing, Claim::Promise)
+                decode_promise(bytes, |_| {}).map_or(Claim::Nothing, Claim::Promise)
             }
             Some(&kind::ACCEPTED) if bytes[at::CLASS] == CLASS_PEER => {
                 decode_accepted(bytes).unwrap_or_default()
@@ -201,6 +201,12 @@ impl Reader for SynodReader {
         let is_accept =
             bytes.get(at::KIND) == Some(&kind::ACCEPT) && bytes[at::CLASS] == CLASS_PEER;
         membership::decode_stop(bytes.get(ACCEPT_VALUE..).filter(|_| is_accept)?)
+    }
+
+    fn reported_stops(&self, bytes: &[u8]) -> Vec<Stop> {
+        let mut stops = Vec::new();
+        decode_promise(bytes, |value| stops.extend(membership::decode_stop(value)));
+        stops
     }
 
     fn is_promise(&self, bytes: &[u8]) -> bool {
@@ -266,7 +272,8 @@ fn decode_accept(bytes: &[u8]) -> Option<Claim> {
 /// slot of that chunk, first slot not known to be chosen, count (u32), entries.
 ///
 /// Each entry has: slot, ballot, whether the value is chosen (u8), length (u32), value.
-fn decode_promise(bytes: &[u8]) -> Option<Promise> {
+/// `on_value` is called with the value of each entry.
+fn decode_promise(bytes: &[u8], mut on_value: impl FnMut(&[u8])) -> Option<Promise> {
     const FROM: usize = at::BODY + BALLOT;
     const MORE: usize = FROM + 8;
     const NEXT: usize = MORE + 1;
@@ -279,6 +286,7 @@ fn decode_promise(bytes: &[u8]) -> Option<Promise> {
         let (head, tail) = rest.split_at_checked(REPORT)?;
         let value = usize::try_from(u32_at(head, REPORT - 4)?).ok()?;
         let (value, tail) = tail.split_at_checked(value)?;
+        on_value(value);
         reports.push(PromiseEntry {
             slot: u64_at(head, 0)?,
             ballot: ballot_at(head, 8)?,
@@ -333,6 +341,11 @@ mod tests {
 
     /// A promise chunk for ballot 6.r2 that covers the slots 40..50 and reports two accepts.
     fn promise_chunk() -> Vec<u8> {
+        promise_of(b"abc")
+    }
+
+    /// Like [`promise_chunk`], with `last` as the value of the second accept.
+    fn promise_of(last: &[u8]) -> Vec<u8> {
         let report = |slot: u64, node: u8, chosen: u8, value: &[u8]| {
             let length = u32::try_from(value.len()).unwrap().to_le_bytes();
             [&n(slot)[..], &n(5), &[node, chosen], &length, value].concat()
@@ -349,9 +362,17 @@ mod tests {
                 &n(41),
                 &2u32.to_le_bytes(),
                 &report(41, 0, 1, b""),
-                &report(43, 2, 0, b"abc"),
+                &report(43, 2, 0, last),
             ],
         )
+    }
+
+    #[test]
+    fn stop_in_a_promise_is_decoded() {
+        let change = membership::tests::change(5);
+        let stop = membership::decode_stop(&change).unwrap();
+        assert_eq!(SynodReader.reported_stops(&promise_of(&change)), [stop]);
+        assert_eq!(SynodReader.reported_stops(&promise_chunk()), []);
     }
 
     #[test]

@@ -217,6 +217,8 @@ impl PromiseChecker {
 
 #[cfg(test)]
 mod tests {
+    use synod_adapter::fact::Fact;
+
     use super::*;
 
     const R1: Node = Node(0);
@@ -301,6 +303,31 @@ mod tests {
     }
 
     #[test]
+    fn leader_may_report_its_own_accept_that_it_neither_sent_nor_synced() {
+        let mut fixture = Fixture::new();
+        let (slot, ballot, value) = (7, (2, 0), 5);
+        for node in 0..2 {
+            let promise = DurableRecord::Promise(ballot);
+            fixture
+                .hear(&Signal::Durable(Node(node), &promise))
+                .unwrap();
+        }
+        fixture.hear(&Signal::Fact(R1, &Fact::Led(ballot))).unwrap();
+        let (four, six) = (report(4, (2, 1), 7), report(6, (1, 0), 9));
+        let reports = [four, six, report(slot, ballot, value)];
+        fixture.promise(None, &reports).unwrap_err();
+        let accepted = Fact::Voted {
+            slot,
+            ballot,
+            value,
+        };
+        fixture.hear(&Signal::Fact(R1, &accepted)).unwrap();
+        fixture.promise(None, &reports).unwrap();
+        let forged = [four, six, report(slot, ballot, 6)];
+        fixture.promise(None, &forged).unwrap_err();
+    }
+
+    #[test]
     fn omitted_or_lowered_accept_fails() {
         let (four, six) = (report(4, (2, 1), 7), report(6, (1, 0), 9));
         let error = |reports: &[PromiseEntry]| Fixture::new().promise(None, reports).unwrap_err();
@@ -369,7 +396,7 @@ mod tests {
     fn accept_lost_in_a_repair_may_reappear_only_at_a_power_loss() {
         let mut fixture = Fixture::new();
         let (ballot, below) = ((3, 1), 3);
-        let repaired = synod_adapter::fact::Fact::Repaired { ballot, below };
+        let repaired = Fact::Repaired { ballot, below };
         fixture.hear(&Signal::Ready(R1)).unwrap();
         fixture.hear(&Signal::Fact(R1, &repaired)).unwrap();
         fixture.promise(None, &[]).unwrap();

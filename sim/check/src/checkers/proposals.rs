@@ -389,6 +389,29 @@ mod tests {
     }
 
     #[test]
+    fn reelected_leader_may_repeat_its_own_accept_that_it_neither_sent_nor_synced() {
+        let mut fixture = Fixture::new();
+        let (slot, ballot, value) = (5, (2, 0), 7);
+        for node in 1..3 {
+            fixture.feed(&Signal::Durable(
+                Node(node),
+                &DurableRecord::Promise(ballot),
+            ));
+            fixture.promise(node, None, &[report(slot, (1, 1), 8)]);
+        }
+        fixture.proposes(slot, value).unwrap_err();
+        let accepted = Fact::Voted {
+            slot,
+            ballot,
+            value,
+        };
+        fixture.feed(&Signal::Fact(Node(0), &Fact::Led(ballot)));
+        fixture.feed(&Signal::Fact(Node(0), &accepted));
+        fixture.proposes(slot, value).unwrap();
+        fixture.proposes(slot, 9).unwrap_err();
+    }
+
+    #[test]
     fn proposal_must_match_the_highest_accept_of_some_majority() {
         let mut fixture = Fixture::new();
         fixture.promise(1, None, &[report(5, (2, 1), 7)]);

@@ -17,7 +17,8 @@
 //!
 //! **Needs:** a disk reader, which shares no code with the engine. A message reader adds the
 //! promises and proposals that were sent. Instrumentation events are checked but never trusted:
-//! none of them makes a value proposed, accepted or chosen.
+//! none of them makes a value accepted or chosen. A leader's report of its own accept binds it as
+//! a proposal, because the leader may withhold the message and not sync the record for a long time.
 //!
 //! **Exceptions:** An accept made before a higher promise may reach the disk after that promise.
 //! The model therefore compares the order of the two on disk only across restarts, and the
@@ -733,6 +734,11 @@ impl ReferenceModel {
                 "{node} accepted slot {slot} at ballot {ballot}, but no replica had become leader \
                  at that ballot"
             ));
+        }
+        if ballot.owner() == node {
+            return self
+                .propose(node, "accepted", slot, ballot, value)
+                .map(drop);
         }
         self.checked += 1;
         self.check_against_chosen(node, "accepted", slot, ballot, value)?;

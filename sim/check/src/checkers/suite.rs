@@ -338,11 +338,8 @@ impl Suite {
                 match reader.claim(bytes) {
                     Claim::Nothing => ControlFlow::Continue(()),
                     claim => {
-                        if self.model.epochs().can_change()
-                            && matches!(claim, Claim::Proposal { .. })
-                            && let Some(stop) = reader.proposed_stop(bytes)
-                        {
-                            self.model.add_stop(stop);
+                        if self.model.epochs().can_change() {
+                            self.add_stops(reader, &claim, bytes);
                         }
                         self.dispatch(&Signal::Claim(node, &claim))
                     }
@@ -357,6 +354,16 @@ impl Suite {
                 }
             }
             _ => ControlFlow::Continue(()),
+        }
+    }
+
+    /// Tells the model which of the values in a message are stops.
+    fn add_stops(&mut self, reader: &dyn Reader, claim: &Claim, bytes: &[u8]) {
+        let add = |stop| self.model.add_stop(stop);
+        match claim {
+            Claim::Proposal { .. } => reader.proposed_stop(bytes).into_iter().for_each(add),
+            Claim::Promise(_) => reader.reported_stops(bytes).into_iter().for_each(add),
+            Claim::Nothing | Claim::Votes(..) => {}
         }
     }
 

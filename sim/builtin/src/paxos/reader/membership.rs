@@ -59,11 +59,11 @@ fn decode_members(bytes: &[u8]) -> Option<(Vec<Member>, &[u8])> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
 
     /// A command that makes r1 and a later member on r4 the voters, and r2 a learner.
-    fn change(epoch: u64) -> Vec<u8> {
+    pub fn change(epoch: u64) -> Vec<u8> {
         let fields: [&[u8]; 9] = [
             &[CHANGE],
             &epoch.to_le_bytes(),
