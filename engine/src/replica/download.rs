@@ -48,9 +48,15 @@ impl<M> Download<M> {
     }
 
     /// Whether the download has stalled: each of the `peers` peers was asked repeatedly without
-    /// result.
+    /// result. The last retry asks each peer only once, because every dead peer costs a timeout
+    /// while a quorum may be waiting for this replica.
     pub(super) fn is_stalled(&self, peers: usize) -> bool {
-        self.unanswered >= MAX_UNANSWERED_REQUESTS.max(2 * peers)
+        let limit = if self.is_last_chance {
+            peers
+        } else {
+            MAX_UNANSWERED_REQUESTS.max(2 * peers)
+        };
+        self.unanswered >= limit
     }
 
     /// Gives up the requests in flight, and returns the request for the next chunk alone.

@@ -89,10 +89,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         // space first.
         let takes_precedence =
             |awaited: Slot| self.repair.is_some() || self.is_low_on_space() || awaited > chosen;
-        if below <= chosen || self.pending_snapshot_index().is_some_and(takes_precedence) {
+        if self.pending_snapshot_index().is_some_and(takes_precedence) {
             return;
         }
         let name = SnapshotId { below, length, sum };
+        let is_obsolete = below <= chosen;
         let peers = self.catch_up_sources().len();
         let download = &mut self.snapshots.download;
         let other = download.as_ref().filter(|known| known.name != name);
@@ -109,6 +110,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 self.chosen_log.skip_source(now);
                 return self.request_catch_up(now, fx);
             }
+            if is_obsolete {
+                return;
+            }
             // The peers may have been unreachable. Ask this peer for the rest before giving up.
             if let Some(partial) = download.as_mut().filter(|partial| !partial.is_last_chance) {
                 (partial.unanswered, partial.is_last_chance) = (0, true);
@@ -118,7 +122,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             *download = None;
         }
         // A late chunk of a finished or abandoned download starts none.
-        if at > 0 && download.is_none() {
+        if is_obsolete || (at > 0 && download.is_none()) {
             return;
         }
         let partial = download.get_or_insert_with(|| Box::new(Download::new(name, Some(from))));

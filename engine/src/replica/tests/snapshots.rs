@@ -2,6 +2,17 @@
 
 use super::*;
 
+/// Returns the first 10 of the 100 bytes of a snapshot of the slots below `below`.
+fn first_chunk(below: u64) -> Message {
+    Message::SnapshotPart {
+        below: Slot(below),
+        length: 100,
+        sum: 0,
+        at: 0,
+        bytes: [0; 10].into(),
+    }
+}
+
 #[test]
 fn corruption_triggers_a_snapshot_once_enough_is_applied() {
     let (mut replica, mut fx) = replica(None);
@@ -206,6 +217,37 @@ fn stalled_download_is_retried_before_switching_snapshots() {
 }
 
 #[test]
+fn last_retry_of_a_download_asks_each_peer_once() {
+    let (mut replica, mut fx) = replica(None);
+    let retries = |replica: &mut Replica<KeyValue, FullProbe>| {
+        std::iter::repeat_with(|| replica.snapshots.next_request(Slot(0), 2))
+            .take_while(|request| matches!(request, Message::FetchSnapshot { .. }))
+            .count()
+    };
+    replica.chosen_log.on_peer_commit_index(Slot(20), NodeId(1));
+    replica.on_message(CLOCKS, NodeId(1), first_chunk(9), &mut fx);
+    assert_eq!(retries(&mut replica), 7);
+    replica.on_message(CLOCKS, NodeId(1), first_chunk(12), &mut fx);
+    assert_eq!(retries(&mut replica), 1, "the sender was asked at once");
+}
+
+#[test]
+fn source_with_only_an_obsolete_snapshot_is_skipped_at_once() {
+    let (mut replica, mut fx) = replica(None);
+    replica.learn(NOW, Slot(0), Value::noop(), &mut fx);
+    replica.apply_chosen(NOW, &mut fx);
+    replica.chosen_log.on_peer_commit_index(Slot(20), NodeId(1));
+    replica.on_message(CLOCKS, NodeId(1), first_chunk(9), &mut fx);
+    fx.sends.clear();
+    replica.on_message(CLOCKS, NodeId(1), first_chunk(1), &mut fx);
+    let request = Message::FetchSnapshot {
+        below: Slot(9),
+        at: 10,
+    };
+    assert_eq!(fx.sends, [(Destination::One(NodeId(2)), request)]);
+}
+
+#[test]
 fn undecodable_snapshot_halts_the_replica() {
     let (mut replica, mut fx) = replica(None);
     let snapshot = Snapshot::new(Slot(9), vec![7; 5]);
@@ -242,14 +284,7 @@ fn request_for_compacted_slots_is_offered_the_newest_snapshot() {
 #[test]
 fn download_is_dropped_once_catch_up_has_passed_it() {
     let (mut replica, mut fx) = replica(None);
-    let part = Message::SnapshotPart {
-        below: Slot(2),
-        length: 100,
-        sum: 0,
-        at: 0,
-        bytes: [0; 10].into(),
-    };
-    replica.on_message(CLOCKS, NodeId(1), part, &mut fx);
+    replica.on_message(CLOCKS, NodeId(1), first_chunk(2), &mut fx);
     for (slot, is_needed) in [(0, true), (1, false)] {
         replica.learn(NOW, Slot(slot), Value::noop(), &mut fx);
         replica.apply_chosen(NOW, &mut fx);
