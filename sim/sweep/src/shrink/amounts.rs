@@ -65,8 +65,11 @@ impl Amount {
     #[must_use]
     pub fn all(brief: &ReproFile) -> Vec<Self> {
         let mut all = Vec::new();
-        for (line, (_, text)) in brief.settings.iter().enumerate() {
-            all.extend(Self::of_line(text, false, line));
+        for (line, ((section, _), text)) in brief.settings.iter().enumerate() {
+            // An engine's own options are choices from a list, even if they look like numbers.
+            if section != "subject" {
+                all.extend(Self::of_line(text, false, line));
+            }
         }
         for (line, text) in brief.lists.iter().enumerate() {
             all.extend(Self::of_line(text, true, line));
@@ -273,7 +276,9 @@ fn amount(word: &str) -> Option<(AmountUnit, i64)> {
     let Some(inner) = word.strip_prefix('"') else {
         return word.parse().ok().map(|value| (AmountUnit::Count, value));
     };
-    let inner = inner.strip_suffix('"')?;
+    // Amounts are written with a unit, so a string that ends in a digit is text.
+    let inner =
+        (inner.strip_suffix('"')).filter(|it| !it.ends_with(|c: char| c.is_ascii_digit()))?;
     fn as_of<U: Unit>(kind: AmountUnit, text: &str) -> Option<(AmountUnit, i64)> {
         parse::<U>(text).ok().map(|value| (kind, value))
     }
@@ -327,10 +332,13 @@ mod tests {
 
     #[test]
     fn user_text_has_no_amounts() {
-        let brief = brief(&[
+        let mut brief = brief(&[
+            r#"bit-rot = { files = "12" }"#,
             r#"invoke = { client = "c1", key = "12", op = "put", value = "5s" }"#,
             r#"bit-rot = { files = "a\" 12 \\" }"#,
         ]);
+        let option = ("subject".to_owned(), "delay".to_owned());
+        brief.settings.push((option, r#"delay = "5ms""#.to_owned()));
         assert_eq!(Amount::all(&brief), []);
     }
 
