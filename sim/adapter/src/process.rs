@@ -34,8 +34,8 @@ pub use reader::{
 pub const MISUSE_PREFIX: &str = "port: ";
 
 /// The prefix of a panic message that reports a replica which does not finish its step. The run ends
-/// at once and fails the `hang` check.
-pub const HANG_PREFIX: &str = "hang: ";
+/// at once and fails the `hang` check. It names Synod, so that an engine's own panic does not match.
+pub const HANG_PREFIX: &str = "synod hang: ";
 
 /// The cluster id of every simulated cluster.
 pub const CLUSTER_ID: u64 = 0x53_796e_6f64;
