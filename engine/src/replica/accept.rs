@@ -39,7 +39,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if ballot >= self.acceptor.promised() {
             self.follow(now, from, ballot, fx);
         }
-        self.process_accept(now, from, ballot, slot, value, fx);
+        if !self.saves_space_for_catch_up(ballot, chosen_below) {
+            self.process_accept(now, from, ballot, slot, value, fx);
+        }
         if ballot >= self.acceptor.promised() {
             self.on_leader_commit_index(now, from, ballot, chosen_below, fx);
             self.reply_if_silent(now, ballot, fx);

@@ -1,12 +1,12 @@
 //! A replica whose disk is nearly full stops the growth of its log until it has compacted it.
 //!
 //! A leader answers writes with `Busy`, and resigns if the shortage lasts. A follower ignores
-//! accepts for new slots. It still catches up, but in memory only: a snapshot then makes those
-//! slots durable.
+//! accepts for new slots, and all accepts while it lags. It still catches up, but in memory only: a
+//! snapshot then makes those slots durable.
 
 use super::{Replica, SLOW_DISK_TIMEOUTS};
 use crate::effects::Effects;
-use crate::ids::Slot;
+use crate::ids::{Ballot, Slot};
 use crate::log::store::{Compaction, SpaceLevel};
 use crate::probe::Probe;
 use crate::record::Record;
@@ -64,6 +64,17 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// may, since the log cannot be compacted before those slots are chosen.
     pub(super) fn has_space_for(&self, slot: Slot) -> bool {
         !self.is_low_on_space() || slot < self.acceptor.end()
+    }
+
+    /// Whether this follower ignores the accepts of the leader of `ballot`, whose commit index is
+    /// `committed`, until it has caught up. Only catching up lets it compact its log, and that needs
+    /// no vote of its own. Further accepts could take the room for the snapshot, and for a boot.
+    #[inline]
+    pub(super) fn saves_space_for_catch_up(&self, ballot: Ballot, committed: Slot) -> bool {
+        let next = self.learner.chosen_below();
+        self.is_low_on_space()
+            && next < committed
+            && (self.acceptor.accepted(next)).is_none_or(|accept| accept.ballot != ballot)
     }
 
     /// Whether this leader has been short of space for so long that another replica should lead.

@@ -20,6 +20,7 @@ use crate::time::{Span, Wall};
 
 mod bugs;
 mod invariants;
+mod low_space;
 mod repairs;
 mod rewrites;
 mod snapshots;
