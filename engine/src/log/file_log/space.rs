@@ -46,6 +46,8 @@ impl FileLog {
             state => state,
         };
         self.space.level = SpaceLevel::Low;
+        // From here on, only a full compaction copies the open slots, and only if they fit.
+        self.writer.has_too_many_segments = false;
         self.space.reserve.release(disk);
         self.writer.shrink_segments(disk);
     }
@@ -63,10 +65,11 @@ impl FileLog {
         if self.space.is_low() {
             return self.recover_space(snapshots, compaction, disk, probe);
         }
-        if self.writer.logged_bytes() >= self.space.check_at {
+        if self.writer.logged_bytes() >= self.space.check_at || self.writer.has_too_many_segments {
             self.top_up_reserve(snapshots, compaction.applied_below, disk);
         }
-        // A rewrite makes the log larger at first, so it waits for a full reserve.
+        // A rewrite makes the log larger at first, so it waits for a reserve that also has room
+        // for the copy. A lagging replica would otherwise spend the room for a snapshot on it.
         let reserve = &self.space.reserve;
         let is_due =
             self.writer.has_too_many_segments && reserve.held_bytes() >= reserve.target_bytes();
@@ -95,15 +98,15 @@ impl FileLog {
         disk: &mut Disk<'_>,
     ) {
         let (snapshot, base) = snapshots.newest();
-        let written = self.writer.usage(base, applied_below).on_disk;
-        let used = snapshot + written.max(self.writer.closed_segment_bytes());
+        let usage = self.writer.usage(base, applied_below);
+        let used = snapshot + usage.on_disk.max(self.writer.closed_segment_bytes());
         let headroom = if used < SMALL_BYTES {
             SMALL_BYTES - used
         } else {
-            let (needed, reserve) = (
-                self.needed_bytes(snapshots, applied_below),
-                &mut self.space.reserve,
-            );
+            let is_rewrite_due = self.writer.has_too_many_segments;
+            let copy = if is_rewrite_due { usage.pinned } else { 0 };
+            let needed = self.needed_bytes(snapshots, applied_below) + copy;
+            let reserve = &mut self.space.reserve;
             if needed > reserve.target_bytes() {
                 reserve.grow(needed + (needed - snapshot) / 2, disk);
             }

@@ -26,6 +26,8 @@ pub(crate) struct Usage {
     /// The log's share of the reserve. Segments that a snapshot cannot free yet count as in
     /// `on_disk`; of the others, only the records count.
     pub to_reserve: u64,
+    /// The part of `on_disk` that a snapshot cannot free yet. It bounds a copy of the open slots.
+    pub pinned: u64,
 }
 
 impl LogWriter {
@@ -58,6 +60,7 @@ impl LogWriter {
             is_pinned |= extent.end > applied_below;
             usage.on_disk += padded;
             usage.to_reserve += if is_pinned { padded } else { records };
+            usage.pinned += if is_pinned { padded } else { 0 };
         }
         usage
     }
