@@ -281,6 +281,7 @@ fn scenarios_that_need_unsupported_features_are_skipped() {
         "storage/reads-fail-at-boot",
         "storage/rot-behind-overruled-votes",
         "storage/tight-disks",
+        "storage/undersized-disks",
     ];
     assert_eq!(missing, skipped);
     let refused =
