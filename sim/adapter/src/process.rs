@@ -384,7 +384,7 @@ pub trait Subject: Sync {
     }
 
     /// Returns whether the engine is too slow for the default suite. A sweep that names no scenario
-    /// then draws from those in `short/`.
+    /// then draws from those in `short/`, and shrinking gets a smaller budget by default.
     fn is_slow(&self) -> bool {
         false
     }

@@ -18,12 +18,13 @@ use synod_sweep::explain::divergence::{Divergence, closest_passing_run};
 use synod_sweep::explain::provenance;
 use synod_sweep::shrink::search::round_trip_and_run;
 use synod_sweep::shrink::trial_runner::{TrialRunner, WorkDone};
-use synod_sweep::shrink_job::trial_runner_for;
+use synod_sweep::shrink_job::{event_budget, trial_runner_for};
 
 use crate::exit;
 use crate::failure_summary::filter_for_message;
 use crate::options::{Format, GlobalOptions, RunOptions, jobs, json_document};
 use crate::run_selector::{FailingRun, RunSelector};
+use crate::shrink::USUAL_BUDGET;
 use crate::terminal::{self, fail, invocation, print, print_stderr};
 use crate::units;
 
@@ -51,15 +52,15 @@ Exit status: 0 if the run was explained, 4 if it does not fail.")]
 pub struct ExplainArgs {
     #[command(flatten)]
     which: RunSelector,
-    /// The maximum number of events in all trial runs together, in millions
+    /// The maximum number of events in all trial runs together, in millions [default: 60, or 1 for a
+    /// slow engine such as one under --exec]
     #[arg(
         long,
         env = "SYNOD_BUDGET",
         value_name = "MILLIONS",
-        default_value_t = 60,
         value_parser = units::count::<u64>(1..1_000_000),
     )]
-    budget: u64,
+    budget: Option<u64>,
     /// The number of threads [default: one per core]
     #[arg(long, short, env = "SYNOD_JOBS", value_name = "N", value_parser = units::workers)]
     jobs: Option<NonZero<usize>>,
@@ -98,7 +99,7 @@ pub fn run(arguments: &ExplainArgs, global: &GlobalOptions) -> u8 {
     };
     let interrupted = terminal::interrupt_flag();
     let halt = || interrupted.load(Ordering::Relaxed);
-    let budget = arguments.budget * 1_000_000;
+    let budget = event_budget(arguments.budget, USUAL_BUDGET, &spec.subject);
     let case = trial_runner_for(
         spec.clone(),
         &origin,

@@ -12,13 +12,16 @@ use synod_sweep::outputs::OutputGuard;
 use synod_sweep::resource_usage::own_cpu_time;
 use synod_sweep::shrink::edits::entry_count;
 use synod_sweep::shrink::search::{Shrunk, shrink};
-use synod_sweep::shrink_job::trial_runner_for;
+use synod_sweep::shrink_job::{event_budget, trial_runner_for};
 
 use crate::exit;
 use crate::options::{Format, GlobalOptions, RunOptions, jobs};
 use crate::run_selector::{FailingRun, RunSelector};
 use crate::terminal::{self, fail, invocation, print, print_stderr, shell_quote};
 use crate::units;
+
+/// The default `--budget` of `shrink` and `explain`, in millions of events.
+pub(crate) const USUAL_BUDGET: u64 = 60;
 
 /// Arguments of `shrink`.
 #[derive(Args, Clone, Debug)]
@@ -42,15 +45,15 @@ pub struct ShrinkArgs {
     /// target/synod/shrunk/SCENARIO-SEED.toml]
     #[arg(long, short, env = "SYNOD_OUT", value_name = "FILE")]
     out: Option<PathBuf>,
-    /// The maximum number of events in all trial runs together, in millions
+    /// The maximum number of events in all trial runs together, in millions [default: 60, or 1 for a
+    /// slow engine such as one under --exec]
     #[arg(
         long,
         env = "SYNOD_BUDGET",
         value_name = "MILLIONS",
-        default_value_t = 60,
         value_parser = units::count::<u64>(1..1_000_000),
     )]
-    budget: u64,
+    budget: Option<u64>,
     /// Stop after this much wall-clock time and keep the best result so far
     #[arg(long, env = "SYNOD_TIME", value_name = "TIME", value_parser = units::duration)]
     time: Option<Duration>,
@@ -97,7 +100,7 @@ pub fn run(arguments: &ShrinkArgs, global: &GlobalOptions) -> u8 {
             || until.is_some_and(|until| Instant::now() >= until)
     };
     let bar = terminal::progress(global, None);
-    let budget = arguments.budget * 1_000_000;
+    let budget = event_budget(arguments.budget, USUAL_BUDGET, &spec.subject);
     let case = trial_runner_for(spec, &origin, goal, jobs(arguments.jobs), budget, &halt);
     if let Err(error) = write_file(&out, &case.scribe.minimal_file(&plan).text()) {
         return fail(exit::HARNESS, &format!("{}: {error}", out.display()));

@@ -10,6 +10,7 @@ use std::time::Duration;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args};
 use indicatif::ProgressBar;
+use synod_adapter::catalog::default_subject;
 use synod_check::trace::log_capture::LOG_TARGET;
 use synod_check::verdict::PANIC;
 use synod_core::run;
@@ -28,6 +29,7 @@ use synod_sweep::run_index::RunIndex;
 use synod_sweep::scenario_source;
 use synod_sweep::seeds::{Seeds, SeedsArgument, Shard};
 use synod_sweep::shrink_failures::shrink_failures;
+use synod_sweep::shrink_job::event_budget;
 
 use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions};
 use crate::profile::Profile;
@@ -109,7 +111,7 @@ pub struct SweepArgs {
     )]
     keep_runs: usize,
     /// After the sweep, shrink each of the first five failures within this many million simulated
-    /// events; 0 disables shrinking [default: 20]
+    /// events; 0 disables shrinking [default: 20, or 1 for a slow engine such as one under --exec]
     #[arg(
         long,
         env = "SYNOD_SHRINK",
@@ -265,7 +267,9 @@ fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, String> {
         selection,
     );
     info.time = arguments.time.or(profile.time());
-    info.shrink = arguments.shrink.unwrap_or(profile.shrink()) * 1_000_000;
+    let subject = info.settings.subject.as_deref();
+    let subject = subject.unwrap_or(default_subject());
+    info.shrink = event_budget(arguments.shrink, profile.shrink(), subject);
     if let Some(file) = &arguments.known {
         let (known, expired) = known_failures::read(file)?;
         let checks: Vec<_> = run::checks().chain([PANIC]).collect();

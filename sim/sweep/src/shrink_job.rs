@@ -1,6 +1,8 @@
 //! Sets up the shrinker for one failing run, and runs it as a worker's job.
 
 use serde::{Deserialize, Serialize};
+use synod_adapter::catalog;
+use synod_adapter::process::Subject;
 use synod_core::run::RunSpec;
 use synod_scenario::form::Repro;
 
@@ -19,6 +21,15 @@ pub struct ShrinkResult {
     pub decisions: usize,
     /// Whether the search finished before its budget ran out.
     pub is_done: bool,
+}
+
+/// Returns the number of events for shrinking or explaining a run of `subject`. The user's `asked`
+/// budget and the command's `usual` one are in millions. A slow engine gets at most one million
+/// unless the user asks for more, because the usual budget would take it hours.
+#[must_use]
+pub fn event_budget(asked: Option<u64>, usual: u64, subject: &str) -> u64 {
+    let is_slow = catalog::find(subject).is_some_and(Subject::is_slow);
+    asked.unwrap_or(if is_slow { usual.min(1) } else { usual }) * 1_000_000
 }
 
 /// Creates the [`TrialRunner`] for a run that fails with `goal`. `budget` is in events.

@@ -151,6 +151,20 @@ fn a_reproducer_records_its_command_but_never_runs_it() {
 }
 
 #[test]
+fn a_child_gets_a_small_shrinking_budget_unless_the_user_asks_for_more() {
+    let temp = replica("exit 1");
+    let budget = |options: &str| {
+        let out = format!("out{}", options.len());
+        synod(&temp, &format!("sweep --seeds 0..1 --out {out}{options}"));
+        let info = fs::read(temp.path().join(out).join("run.json")).expect("the sweep ran");
+        serde_json::from_slice::<serde_json::Value>(&info).expect("it is JSON")["shrink"].take()
+    };
+    assert_eq!(budget(""), 1_000_000);
+    assert_eq!(budget(" --shrink 3"), 3_000_000);
+    assert_eq!(budget(" --profile pr"), 0);
+}
+
+#[test]
 fn a_write_reaches_an_engine_without_deduplication_at_most_once() {
     let temp =
         replica(r#"case $line in *'"write"'*) echo "${line%%,*} ${line#*body}" >>writes;; esac"#);
