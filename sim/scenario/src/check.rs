@@ -501,7 +501,8 @@ fn check_not_vacuous(scenario: &Scenario, problems: &mut Vec<Problem>) {
     if !has_workload && !has_invoke && scenario.repro.is_none() {
         problems.push(Problem::whole_file(
             "the scenario has no client operations",
-            "add a [workload] or an `invoke` step: a run without operations checks nothing",
+            "add a [workload] with clients and operations, or an `invoke` step: a run without \
+             operations checks nothing",
         ));
     }
     if let (Some(least), None) = (&scenario.checks.at_least, &scenario.checks.fails) {

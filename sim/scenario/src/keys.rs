@@ -19,6 +19,7 @@ mod settings;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub(crate) use self::events::NEMESIS_FAULT;
 pub use self::events::STEP;
 pub use self::faults::SHAPES;
 use crate::choices::Strategy;

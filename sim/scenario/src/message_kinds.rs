@@ -53,7 +53,7 @@ impl<'de> Deserialize<'de> for MessageKinds {
                     names.push(name);
                 }
                 if names.is_empty() {
-                    let help = "name a message kind, or write kind = \"any\"";
+                    let help = "name a message kind, or write \"any\"";
                     return Err(A::Error::custom(Diagnostic::new(
                         "the list of message kinds is empty",
                         "empty list",

@@ -10,7 +10,8 @@ use toml::Spanned;
 use crate::fault::PartitionShape;
 use crate::fault_form::{ClientAssignment, PartitionForm};
 use crate::form::NemesisForm;
-use crate::keys::STEP;
+use crate::key_types::Table;
+use crate::keys::{NEMESIS_FAULT, STEP};
 use crate::model::{Nemesis, NemesisFault, Step, Verb, When};
 use crate::problem::{Problem, Source};
 use crate::select::{ALL, Clients, ReplicaSelection, Replicas, SideMember, client};
@@ -161,7 +162,7 @@ impl StepConverter<'_> {
         if let Some(form) = form.sleep {
             verbs.push(("sleep", form.span(), Some(Verb::Sleep(form.into_inner()))));
         }
-        let (_, at, verb) = self.single_action(verbs, &place, "step")?;
+        let (_, at, verb) = self.single_action(verbs, &place, ("step", &STEP))?;
         let line = form.line.unwrap_or_else(|| self.source.line(&at));
         let apart = self.pinned && form.line.is_none() && form.at.is_some() && form.hold.is_some();
         if let (Some(at), Some(_)) = (&form.at, &form.after) {
@@ -192,7 +193,7 @@ impl StepConverter<'_> {
         &mut self,
         mut verbs: Vec<(&'static str, Range<usize>, T)>,
         place: &Range<usize>,
-        entry: &str,
+        (entry, keys): (&str, &Table),
     ) -> Option<(&'static str, Range<usize>, T)> {
         verbs.sort_by_key(|(_, at, _)| at.start);
         let names: Vec<_> = verbs.iter().map(|(name, ..)| format!("`{name}`")).collect();
@@ -207,7 +208,7 @@ impl StepConverter<'_> {
             return None;
         }
         if verbs.is_empty() {
-            let verbs = STEP.names(true).join(", ");
+            let verbs = keys.names(true).join(", ");
             self.report(
                 place.clone(),
                 format!("a {entry} has no action"),
@@ -502,7 +503,7 @@ impl StepConverter<'_> {
         let place = spanned.span();
         let mut form = spanned.into_inner();
         let verbs = form.take_faults();
-        let (_, at, fault) = self.single_action(verbs, &place, "fault")?;
+        let (_, at, fault) = self.single_action(verbs, &place, ("fault", &NEMESIS_FAULT))?;
         let fault = fault.qualified(form.qualifiers);
         self.check_fault(&fault, &at);
         let weight = form.weight.map_or(1, Spanned::into_inner);

@@ -444,7 +444,9 @@ impl KeyValidator<'_> {
     /// Returns a problem if no file of the system under test has this name or prefix.
     fn unknown_file_prefix(&self, prefix: &str, place: Range<usize>) -> Option<Problem> {
         let known = self.names.files(self.subject.as_deref());
-        let fits = |known: &str| known.starts_with(prefix) || prefix.starts_with(known);
+        let is_pattern = prefix.contains(['*', '?']);
+        let fits =
+            |known: &str| known.starts_with(prefix) || (prefix.starts_with(known) && !is_pattern);
         // A scenario that names no system may be a built-in one, written for another engine.
         let is_generic = self.is_reproducer || self.subject.is_none();
         let library = self.names.files.iter().filter(|_| is_generic);
@@ -561,11 +563,18 @@ fn implied_percent(value: &Spanned<DeValue<'_>>) -> Option<Problem> {
     ))
 }
 
+/// Keys of a fault's own table that users tend to write beside the fault.
+const FAULT_QUALIFIERS: [&str; 2] = ["when", "files"];
+
 fn unknown_key(name: &Spanned<std::borrow::Cow<'_, str>>, known: &Table) -> Problem {
     let text = name.get_ref();
     let hint = did_you_mean(known.suggestion(text));
     let keys = known.names(false).join(", ");
-    let allowed = if known.verbs {
+    let allowed = if known.verbs && FAULT_QUALIFIERS.contains(&&**text) {
+        format!(
+            "move `{text}` into the fault's table, as in kill = {{ replicas = 1, when = {{ ... }} }}"
+        )
+    } else if known.verbs {
         format!(
             "actions: {}; other keys: {keys}",
             known.names(true).join(", ")

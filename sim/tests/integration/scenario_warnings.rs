@@ -66,6 +66,10 @@ workload.sticky = 9 => `sticky` is 9, but the workload has 4 clients
 workload.operations = 100;end.events = 150 => 100 operations do not fit in 150 events
 nemesis.every = '1s' => the nemesis has no faults
 nemesis.every = '1s';[[nemesis.fault]];weight = 0;kill = 1 => the nemesis has no faults
+[[condition]];chance = '50%';every = '1s';[[condition.fault]];weight = 0;kill = 1 => the condition has no faults
+workload.repeats = '50%';workload.mix = { get = 1, cas = 1 } => no `put` for this key
+workload.boundaries = '50%';workload.mix = { get = 1, append = 1 } => no `put` or `cas` for this key
+[[step]];slow-disk = { replicas = 1, files = 'log-*' } => no file of this engine starts with `log-*`
 [[override]];message = { from = 'r1', to = 'r2' } => the override changes nothing
 [[override]];message = { from = 'r1', to = 'r2' };lost = true;delay = '1ms' => never arrives
 engine.segment = '4608B' => 4608B is replaced by 8KiB

@@ -285,8 +285,8 @@ pub static CONDITION: Table = Table::new(
     },
 );
 
-static NEMESIS_FAULT: Table = Table::new(
-    "a key of `[[nemesis.fault]]`",
+pub static NEMESIS_FAULT: Table = Table::new(
+    "a key of `[[nemesis.fault]]` or `[[condition.fault]]`",
     concat_keys![NEMESIS_FAULT_KEYS, FAULT_KEYS],
 );
 

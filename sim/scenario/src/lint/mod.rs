@@ -8,11 +8,15 @@ mod faults;
 mod membership;
 mod script;
 
+use std::ops::Range;
+
 use toml::Spanned;
 
+use crate::conditions::ConditionForm;
 use crate::constants::EVENTS;
 use crate::form::FileForm;
 use crate::problem::{Problem, Source};
+use crate::step_form::NemesisFaultForm;
 use crate::workload;
 
 /// The fewest events of one client operation: its request and its reply.
@@ -33,6 +37,8 @@ pub(super) fn apply(file: &mut FileForm, source: &Source) -> Vec<Problem> {
         warnings.extend(crate::reads::ineffective_keys(file));
         warnings.extend(crate::log_medium::ineffective_ring(file));
         warnings.extend(nemesis_without_faults(file));
+        warnings.extend(file.condition.iter().filter_map(condition_without_faults));
+        warnings.extend(shares_without_writes(file));
         warnings.extend(
             file.overrides
                 .iter()
@@ -92,14 +98,55 @@ fn too_many_sticky_clients(file: &FileForm) -> Option<Problem> {
 fn nemesis_without_faults(file: &FileForm) -> Option<Problem> {
     let nemesis = file.nemesis.as_ref()?;
     nemesis.get_ref().every.as_ref()?;
-    let faults = nemesis.get_ref().fault.iter().map(Spanned::get_ref);
+    without_faults("nemesis", nemesis.span(), &nemesis.get_ref().fault)
+}
+
+fn condition_without_faults(condition: &Spanned<ConditionForm>) -> Option<Problem> {
+    // An empty list is an error.
+    let faults = Some(&condition.get_ref().fault).filter(|it| !it.is_empty())?;
+    without_faults("condition", condition.span(), faults)
+}
+
+/// Warns if `section` can draw none of its `faults`.
+fn without_faults(
+    section: &str,
+    place: Range<usize>,
+    faults: &[Spanned<NemesisFaultForm>],
+) -> Option<Problem> {
+    let faults = faults.iter().map(Spanned::get_ref);
     let mut weights = faults.map(|fault| fault.weight.as_ref().map_or(1, |it| *it.get_ref()));
     weights.all(|weight| weight == 0).then(|| {
         Problem::at(
-            nemesis.span(),
-            "the nemesis has no faults",
+            place,
+            format!("the {section} has no faults"),
             "no effect",
-            "add a [[nemesis.fault]] with a weight above 0",
+            format!("add a [[{section}.fault]] with a weight above 0"),
         )
+    })
+}
+
+/// Warns about shares of written values that the mix has no operation for. A share that may be 0 is
+/// exempt, because scenarios inherit such shares whatever their mix.
+fn shares_without_writes(file: &FileForm) -> Option<Problem> {
+    let workload = file.workload.as_ref()?.get_ref();
+    let mix = workload.mix.as_ref()?.get_ref();
+    let shares = [
+        (&workload.repeats, mix.put > 0, "`put`"),
+        (
+            &workload.boundaries,
+            mix.put > 0 || mix.cas > 0,
+            "`put` or `cas`",
+        ),
+    ];
+    shares.into_iter().find_map(|(share, applies, operations)| {
+        let share = share
+            .as_ref()
+            .filter(|it| !applies && it.get_ref().min() > 0)?;
+        Some(Problem::at(
+            share.span(),
+            format!("the workload has no {operations} for this key to change"),
+            "no effect",
+            format!("give {operations} a weight in `mix`"),
+        ))
     })
 }

@@ -39,6 +39,21 @@ fn a_condition_needs_faults_that_stay_outside_the_budget() {
 }
 
 #[test]
+fn errors_in_a_fault_say_what_belongs_there() {
+    let body = |fault| format!("[workload]\n{}", condition("50%", fault));
+    assert_reports(
+        &body(""),
+        &["a fault has no action", "duplicate, hold-back"],
+    );
+    assert_reports(
+        &body("sleep = \"1s\""),
+        &["unknown key", "[[condition.fault]]"],
+    );
+    let beside = body("kill = 1\nwhen = { disk = \"write\" }");
+    assert_reports(&beside, &["move `when` into the fault's table"]);
+}
+
+#[test]
 fn inherited_conditions_can_be_removed() {
     let text = format!("{HEAD}extends = \"../base/conditions.toml\"\n");
     let count = |sets: &[String]| {

@@ -145,7 +145,7 @@ fn message_kinds_may_be_a_name_a_list_any_or_a_pick() {
     );
     assert_contains(
         &errors(&body("[]")),
-        &["the list of message kinds is empty", "kind = \"any\""],
+        &["the list of message kinds is empty", "or write \"any\""],
     );
     assert_contains(&errors(&body("{ pick = [] }")), &["`pick` has no options"]);
 }
