@@ -42,7 +42,7 @@ Examples:
   synod scenario try storage/torn-tail --format json
 
 Each seed first runs with no injected bug. It then runs again once per kind of fault, with that \
-kind removed; if the result is identical, the fault had no effect. Finally each bug is injected \
+kind removed; if the counts of messages, operations, checks and milestones are identical, the fault did not change the run. Finally each bug is injected \
 into the first few seeds, until a check catches it. A missed bug may still be caught with more \
 seeds, which `synod hunt --scenario` measures.
 
@@ -244,7 +244,7 @@ fn status(all: &Evaluation, halted: bool, arguments: &TryArgs) -> u8 {
         fail(exit::VACUOUS, &message)
     } else if !ineffective.is_empty() {
         let message = format!(
-            "these faults had no effect in any run: {}; make them last longer, or target a \
+            "these faults changed no run: {}; make them last longer, or target a \
              replica, link or file that is in use",
             ineffective.join(", ")
         );

@@ -17,8 +17,14 @@ use synod_reports::record::Verdict;
 
 use crate::batch::{BatchRunner, failed_a_check, lacks_fault_kind};
 use crate::pool::HarnessError;
+use crate::scenario_source;
 use crate::seeds::Seeds;
 use crate::settings::{Settings, Target};
+use crate::source::fault_kinds_of_conditions;
+
+/// Follows a fault kind in [`Evaluation::faults`], for the runs in which only conditions have it.
+/// Scenarios share conditions, so such a fault is reported but need not take effect.
+const OF_CONDITIONS: &str = " (conditions)";
 
 /// The options of a scenario evaluation.
 #[derive(Clone, Debug)]
@@ -58,7 +64,8 @@ pub struct Evaluation {
     pub failed: Vec<FailedRun>,
     /// The baseline runs that were inconclusive.
     pub undecided: Vec<FailedRun>,
-    /// The effects of each kind of fault and background rate, and of each [`FaultEntry`].
+    /// The effects of each kind of fault and background rate, of each [`FaultEntry`], and of each
+    /// kind that conditions add, under a key such as `pause (conditions)`.
     pub faults: BTreeMap<String, FaultEffect>,
     /// The fault kinds that cannot affect the system under test. They are not in `faults`.
     pub out_of_reach: Vec<String>,
@@ -131,7 +138,9 @@ impl Evaluation {
     #[must_use]
     pub fn ineffective_faults(&self) -> Vec<&str> {
         let idle = self.faults.iter().filter(|(key, effect)| {
-            if FaultEntry::is_key(key) {
+            if key.ends_with(OF_CONDITIONS) {
+                false
+            } else if FaultEntry::is_key(key) {
                 effect.took_effect == 0 && FaultEntry::had_a_fair_chance(effect.runs, self.runs)
             } else {
                 effect.compared > 0 && effect.changed == 0
@@ -167,6 +176,7 @@ pub fn evaluate(
         .collect();
     let baseline = trials.collect_results(&plan.settings, &targets)?;
     count_baseline(plan, &baseline, &mut report);
+    count_conditions(plan, &targets, &baseline, &mut report).map_err(HarnessError)?;
     compare_without_each_fault(plan, trials, &targets, &baseline, &mut report)?;
     for bug in &plan.bugs {
         let late = plan.until.is_some_and(|until| until <= Instant::now());
@@ -207,13 +217,35 @@ fn count_baseline(plan: &EvaluationOptions, baseline: &[ResultLine], report: &mu
             *report.milestones.entry(name.clone()).or_default() += 1;
         }
         for kind in &line.planned {
-            let effect = report.faults.entry(kind.clone()).or_default();
-            let times = record.faults.get(kind).copied().unwrap_or(0);
-            effect.runs += 1;
-            effect.took_effect += u64::from(times > 0);
-            effect.times += times;
+            count_effects(report.faults.entry(kind.clone()).or_default(), line, kind);
         }
     }
+}
+
+/// Counts the effects of the fault kinds that a baseline run has only through conditions.
+fn count_conditions(
+    plan: &EvaluationOptions,
+    targets: &[Target],
+    baseline: &[ResultLine],
+    report: &mut Evaluation,
+) -> Result<(), String> {
+    let mut source = scenario_source::open(&plan.settings)?;
+    for (target, line) in targets.iter().zip(baseline) {
+        let kinds = fault_kinds_of_conditions(&source.plan(target)?.plan);
+        for kind in kinds.into_iter().filter(|it| lacks_fault_kind(line, it)) {
+            let key = format!("{kind}{OF_CONDITIONS}");
+            count_effects(report.faults.entry(key).or_default(), line, kind);
+        }
+    }
+    Ok(())
+}
+
+/// Adds a run that has the fault `key` to `effect`.
+fn count_effects(effect: &mut FaultEffect, line: &ResultLine, key: &str) {
+    let times = line.record.faults.get(key).copied().unwrap_or(0);
+    effect.runs += 1;
+    effect.took_effect += u64::from(times > 0);
+    effect.times += times;
 }
 
 /// Repeats each run without each of its fault kinds, and counts the changed outcomes.

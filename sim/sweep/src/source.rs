@@ -1,7 +1,7 @@
 //! The [`PlanSource`] trait, which supplies and runs a sweep's plans, and queries about which faults
 //! and milestones a plan can produce in a given system under test.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use synod_adapter::assumptions::Links;
@@ -236,6 +236,13 @@ fn fault_kinds(plan: &Plan, subject: Option<&dyn Subject>) -> impl Iterator<Item
         .chain(scripted_faults(plan).filter(move |_| script_is_timed))
         .filter(move |fault| can_affect(fault))
         .map(Fault::kind)
+}
+
+/// Returns the kinds of the faults that `[[condition]]` sections added to `plan`.
+pub(crate) fn fault_kinds_of_conditions(plan: &Plan) -> BTreeSet<&'static str> {
+    let faults = plan.nemesis.iter();
+    let added = faults.filter(|it| it.number > conditions::NUMBER_BASE);
+    added.map(|it| it.fault.kind()).collect()
 }
 
 /// Whether `subject` exposes every condition that the script waits for. If not, such a step ends

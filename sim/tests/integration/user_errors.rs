@@ -519,7 +519,7 @@ fn new_scenario_passes_scenario_try() {
     );
     assert_eq!(idle.status, Some(4), "{} {}", idle.stderr, idle.stdout);
     assert!(
-        idle.stderr.contains("had no effect in any run: disk-full"),
+        idle.stderr.contains("changed no run: disk-full"),
         "{}",
         idle.stderr
     );

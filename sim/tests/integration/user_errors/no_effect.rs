@@ -37,6 +37,21 @@ fn every_command_warns_once_and_continues() {
 }
 
 #[test]
+fn try_lists_the_faults_of_conditions_without_requiring_an_effect() {
+    let condition = "[[condition]];chance = '100%';every = '300ms';[[condition.fault]]";
+    let never = "kill = { replicas = 'r1', when.sends = 'fetch-snapshot' }";
+    let body = format!("{condition};hold = '50ms';power-loss = 'r2';{condition};{never}");
+    let command = "scenario try x.toml --seeds 0..3 --bugs none --format json";
+    let tried = with_scenario(&body, command);
+    assert_eq!(tried.status, Some(0), "{}", tried.stderr);
+    let report: serde_json::Value = serde_json::from_str(&tried.stdout).expect("it is JSON");
+    for (key, runs_with_effect) in [("power-loss (conditions)", 3), ("kill (conditions)", 0)] {
+        assert_eq!(report["faults"][key]["runs"], 3, "{key}");
+        assert_eq!(report["faults"][key]["took_effect"], runs_with_effect);
+    }
+}
+
+#[test]
 fn fault_that_never_fires_is_not_hidden_by_another_of_its_kind() {
     let never = "kill = { replicas = 'r1', when.sends = 'fetch-snapshot' }";
     let script = format!("[[step]];at = '1s';hold = '100ms';kill = 'r2';[[step]];{never}");
