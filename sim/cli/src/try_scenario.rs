@@ -8,7 +8,7 @@ use synod_adapter::catalog;
 use synod_reports::FaultEntry;
 use synod_reports::table::{self, count, grouped};
 use synod_sweep::batch::BatchRunner;
-use synod_sweep::evaluation::{Evaluation, EvaluationOptions, evaluate};
+use synod_sweep::evaluation::{Evaluation, EvaluationOptions, evaluate_with_conditions};
 use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
 use synod_sweep::pool::{Executor, HarnessError};
 use synod_sweep::scenario_source;
@@ -113,6 +113,10 @@ pub fn run(arguments: &TryArgs, global: &GlobalOptions) -> u8 {
         Ok(plan) => plan,
         Err(message) => return fail(exit::USAGE, &message),
     };
+    let mut source = match scenario_source::open(&plan.settings) {
+        Ok(source) => source,
+        Err(message) => return fail(exit::USAGE, &message),
+    };
     let halt = terminal::interrupt_flag();
     let mut place = |settings: &Settings| -> Result<Executor<'static>, String> {
         // With `--in-process`, the source must live until the command ends.
@@ -126,7 +130,7 @@ pub fn run(arguments: &TryArgs, global: &GlobalOptions) -> u8 {
         known: &[],
         place: &mut place,
     };
-    let all = match evaluate(&plan, &mut trials) {
+    let all = match evaluate_with_conditions(&plan, Some(&mut *source), &mut trials) {
         Ok(all) => all,
         Err(HarnessError(reason)) => return fail(exit::HARNESS, &reason),
     };

@@ -17,10 +17,9 @@ use synod_reports::record::Verdict;
 
 use crate::batch::{BatchRunner, failed_a_check, lacks_fault_kind};
 use crate::pool::HarnessError;
-use crate::scenario_source;
 use crate::seeds::Seeds;
 use crate::settings::{Settings, Target};
-use crate::source::fault_kinds_of_conditions;
+use crate::source::{PlanSource, fault_kinds_of_conditions};
 
 /// Follows a fault kind in [`Evaluation::faults`], for the runs in which only conditions have it.
 /// Scenarios share conditions, so such a fault is reported but need not take effect.
@@ -165,6 +164,19 @@ pub fn evaluate(
     plan: &EvaluationOptions,
     trials: &mut BatchRunner<'_, '_>,
 ) -> Result<Evaluation, HarnessError> {
+    evaluate_with_conditions(plan, None, trials)
+}
+
+/// Like [`evaluate`], and also reports the faults of conditions. Results do not list those, so they
+/// are looked up in the plans of `source`.
+///
+/// # Errors
+/// Fails if the harness itself fails.
+pub fn evaluate_with_conditions(
+    plan: &EvaluationOptions,
+    source: Option<&mut dyn PlanSource>,
+    trials: &mut BatchRunner<'_, '_>,
+) -> Result<Evaluation, HarnessError> {
     let mut report = Evaluation {
         scenario: plan.scenario.clone(),
         first_seed: plan.seeds.start,
@@ -176,7 +188,9 @@ pub fn evaluate(
         .collect();
     let baseline = trials.collect_results(&plan.settings, &targets)?;
     count_baseline(plan, &baseline, &mut report);
-    count_conditions(plan, &targets, &baseline, &mut report).map_err(HarnessError)?;
+    if let Some(source) = source {
+        count_conditions(source, &targets, &baseline, &mut report).map_err(HarnessError)?;
+    }
     compare_without_each_fault(plan, trials, &targets, &baseline, &mut report)?;
     for bug in &plan.bugs {
         let late = plan.until.is_some_and(|until| until <= Instant::now());
@@ -224,12 +238,11 @@ fn count_baseline(plan: &EvaluationOptions, baseline: &[ResultLine], report: &mu
 
 /// Counts the effects of the fault kinds that a baseline run has only through conditions.
 fn count_conditions(
-    plan: &EvaluationOptions,
+    source: &mut dyn PlanSource,
     targets: &[Target],
     baseline: &[ResultLine],
     report: &mut Evaluation,
 ) -> Result<(), String> {
-    let mut source = scenario_source::open(&plan.settings)?;
     for (target, line) in targets.iter().zip(baseline) {
         let kinds = fault_kinds_of_conditions(&source.plan(target)?.plan);
         for kind in kinds.into_iter().filter(|it| lacks_fault_kind(line, it)) {
