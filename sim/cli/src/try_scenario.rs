@@ -42,7 +42,8 @@ Examples:
   synod scenario try storage/torn-tail --format json
 
 Each seed first runs with no injected bug. It then runs again once per kind of fault, with that \
-kind removed; if the counts of messages, operations, checks and milestones are identical, the fault did not change the run. Finally each bug is injected \
+kind removed; if the counts of messages, operations, checks and milestones are identical, the \
+fault did not change the run. Finally each bug is injected \
 into the first few seeds, until a check catches it. A missed bug may still be caught with more \
 seeds, which `synod hunt --scenario` measures.
 

@@ -21,7 +21,7 @@ use crate::seeds::Seeds;
 use crate::settings::{Settings, Target};
 use crate::source::{PlanSource, fault_kinds_of_conditions};
 
-/// Follows a fault kind in [`Evaluation::faults`], for the runs in which only conditions have it.
+/// The suffix of a key in [`Evaluation::faults`] for a fault kind that only conditions inject.
 /// Scenarios share conditions, so such a fault is reported but need not take effect.
 const OF_CONDITIONS: &str = " (conditions)";
 

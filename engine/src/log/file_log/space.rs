@@ -46,7 +46,7 @@ impl FileLog {
             state => state,
         };
         self.space.level = SpaceLevel::Low;
-        // From here on, only a full compaction copies the open slots, and only if they fit.
+        // Cancel a due rewrite. While space is low, only a full compaction copies the open slots.
         self.writer.has_too_many_segments = false;
         self.space.reserve.release(disk);
         self.writer.shrink_segments(disk);

@@ -17,8 +17,8 @@
 //!
 //! **Needs:** a disk reader, which shares no code with the engine. A message reader adds the
 //! promises and proposals that were sent. Instrumentation events are checked but never trusted:
-//! none of them makes a value accepted or chosen. A leader's report of its own accept binds it as
-//! a proposal, because the leader may withhold the message and not sync the record for a long time.
+//! none of them makes a value accepted or chosen. When a leader reports its own accept, the model
+//! checks and records the value as a proposal, because the message and the fsync may both be late.
 //!
 //! **Exceptions:** An accept made before a higher promise may reach the disk after that promise.
 //! The model therefore compares the order of the two on disk only across restarts, and the

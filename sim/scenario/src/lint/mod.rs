@@ -102,7 +102,7 @@ fn nemesis_without_faults(file: &FileForm) -> Option<Problem> {
 }
 
 fn condition_without_faults(condition: &Spanned<ConditionForm>) -> Option<Problem> {
-    // An empty list is an error.
+    // An empty list is already reported as an error.
     let faults = Some(&condition.get_ref().fault).filter(|it| !it.is_empty())?;
     without_faults("condition", condition.span(), faults)
 }
@@ -125,8 +125,8 @@ fn without_faults(
     })
 }
 
-/// Warns about shares of written values that the mix has no operation for. A share that may be 0 is
-/// exempt, because scenarios inherit such shares whatever their mix.
+/// Warns if `workload.repeats` or `workload.boundaries` is set, but `mix` has no operation that the
+/// key affects. A rate that may be 0 is exempt, because scenarios with any mix inherit such rates.
 fn shares_without_writes(file: &FileForm) -> Option<Problem> {
     let workload = file.workload.as_ref()?.get_ref();
     let mix = workload.mix.as_ref()?.get_ref();
