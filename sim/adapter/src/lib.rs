@@ -77,6 +77,7 @@
 
 pub mod assumptions;
 pub mod catalog;
+pub mod data_loss;
 pub mod event;
 pub mod fact;
 pub mod fault_model;

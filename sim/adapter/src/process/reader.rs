@@ -2,7 +2,8 @@
 
 use synod_port::files::FileName;
 
-use crate::membership::Configuration;
+use crate::data_loss::{DataLoss, StoredFile};
+use crate::membership::{Configuration, Deployment};
 use crate::process::MISUSE_PREFIX;
 
 /// A decoded summary of a message between replicas.
@@ -130,6 +131,7 @@ pub enum Acknowledgement {
 /// | [`media`](Self::media) | the full reference model (`ghost`), which otherwise has only instrumentation events; `lag` expectations; the `last-holder` role |
 /// | [`claim`](Self::claim) and `media` | `before-durable`, `promises` and `proposals` |
 /// | [`acknowledged`](Self::acknowledged) | `exactly-once` by log position; with `media`, `durability` |
+/// | [`data_loss`](Self::data_loss) | `unexplained-halt` and `progress` for a replica whose corrupt data is redundant |
 /// | [`epoch`](Self::epoch), [`proposed_stop`](Self::proposed_stop), [`StorageReader::stops`] and [`StorageReader::generation`] | all of the above under membership changes. An engine that changes its membership and has `media` must implement them. |
 pub trait Reader: Sync {
     /// Decodes a message between replicas, or returns `None` if it is corrupt.
@@ -231,6 +233,14 @@ pub trait Reader: Sync {
     /// Called for each replica at the start of a run.
     fn media(&self) -> Option<Box<dyn StorageReader>> {
         None
+    }
+
+    /// Returns the data that a replica with these files has lost, or `None` if it must recover without
+    /// help, for example from a second copy. At least one of the files is corrupt.
+    ///
+    /// The default lets any corruption excuse a halt of the replica, and a stall of its quorums.
+    fn data_loss(&self, _files: &[StoredFile], _deployment: &Deployment) -> Option<DataLoss> {
+        Some(DataLoss::UNKNOWN)
     }
 }
 

@@ -18,6 +18,7 @@
 //!
 //! A ballot is a round (u64) and a node (u8). [`media`] decodes the files.
 
+mod data_loss;
 mod headers;
 pub mod media;
 mod membership;
@@ -27,7 +28,9 @@ mod snapshots;
 mod summaries;
 
 use crc_fast::crc32_iscsi;
+use synod_adapter::data_loss::{DataLoss, StoredFile};
 use synod_adapter::fact::value_hash;
+use synod_adapter::membership::Deployment;
 use synod_adapter::process::{
     Acknowledgement, Claim, MessageInfo, Promise, PromiseEntry, Reader, Stop, StorageReader,
 };
@@ -235,6 +238,10 @@ impl Reader for SynodReader {
             }),
             _ => None,
         }
+    }
+
+    fn data_loss(&self, files: &[StoredFile], deployment: &Deployment) -> Option<DataLoss> {
+        data_loss::assess(files, deployment.founders.len())
     }
 
     fn media(&self) -> Option<Box<dyn StorageReader>> {

@@ -33,8 +33,7 @@ impl<J: TestOracle> Run<J> {
         self.fault_phase_events = self.world.events();
         self.world.observer_mut().0.enter(verdict::Phase::Recovery);
         self.healed = self.world.choose_core();
-        self.lacks_intact_quorum =
-            self.plan.follows_membership() && !self.world.has_intact_quorums(&self.healed);
+        self.lacks_intact_quorum = !self.world.has_intact_quorums(&self.healed);
         self.world.heal_core(&self.healed);
         let end = self.world.now() + self.plan.heal.progress_within;
         self.world.wait_until(end + Span(1));

@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use synod_adapter::assumptions::{majorities, missing_for_quorum};
 use synod_adapter::ids::Node;
 use synod_adapter::time::Instant;
 use synod_check::checkers::checker::Checker;
@@ -132,8 +131,7 @@ pub(super) struct Run<J: TestOracle> {
     pub(super) fault_phase_events: u64,
     /// The replicas that the heal has restarted. Empty before the heal.
     pub(super) healed: Vec<Node>,
-    /// Whether `healed` had no intact quorum of some configuration at the heal. Always false with a
-    /// fixed membership.
+    /// Whether `healed` had no intact quorum of some configuration at the heal.
     pub(super) lacks_intact_quorum: bool,
     /// The result of [`Self::converging_replicas`] when the current round or phase began.
     pub(super) core: Vec<Node>,
@@ -534,7 +532,9 @@ impl<J: TestOracle> Run<J> {
             return Ok(());
         }
         let UnexplainedHalt { node, reason, .. } = halt;
-        let message = if halt.damaged {
+        let message = if self.world.injected_faults().copy_lost(*node) {
+            format!("{node} halted, but it can recover from the corruption on its disk: {reason}")
+        } else if halt.damaged {
             format!("{node} reported corruption, but its disk has no injected corruption: {reason}")
         } else {
             format!("{node} halted, but no injected fault explains the halt: {reason}")
@@ -543,55 +543,40 @@ impl<J: TestOracle> Run<J> {
     }
 
     /// Whether a disk was corrupted or lost in a scenario with no corruption budget, or a
-    /// divergence has spread. The cluster may then stop answering, but must not answer wrongly.
+    /// divergence has spread. Lost data is then expected to stall the cluster.
     pub(super) fn is_past_corruption_budget(&self) -> bool {
         (self.corruption_budget == FaultBudget::None && self.world.was_damaged())
             || self.world.injected_faults().has_spread_divergence()
     }
 
-    /// Whether corruption may explain a slow core: the run is past its budget, or the core needs
-    /// a replica whose disk was corrupted or lost.
+    /// Whether corruption may explain a slow core: it needs a replica that was corrupt at the heal, or
+    /// a divergence has spread.
     pub(super) fn is_core_impaired(&self) -> bool {
-        let is_victim = |node: &Node| self.world.had_disk_fault(*node);
-        let is_enlarged = self.plan.budget == FaultBudget::None && !self.plan.follows_membership();
-        self.is_past_corruption_budget()
-            || self.lacks_intact_quorum
-            || is_enlarged && self.healed.iter().any(is_victim)
-    }
-
-    /// Whether the core has a quorum without the replicas that have halted on corruption or are
-    /// repairing their logs.
-    fn has_healthy_quorum(&self) -> bool {
-        let mut healthy = self.not_halted_on_corruption(&self.healed);
-        healthy.retain(|node| !self.world.repairs(*node));
-        if self.plan.follows_membership() {
-            return self.world.has_intact_quorums(&healthy);
-        }
-        let mut quorums = self.world.quorums();
-        if quorums.is_empty() {
-            quorums = majorities(self.plan.cluster.replicas);
-        }
-        missing_for_quorum(&quorums, &healthy).is_empty()
+        self.lacks_intact_quorum || self.world.injected_faults().has_spread_divergence()
     }
 
     /// Reports a missed liveness deadline, with `symptoms` as the message.
     ///
-    /// The stall is excused if corruption impairs the core or leaves it without a quorum. The run
-    /// continues if `check` is disabled or the run is past its corruption budget.
-    pub(super) fn report_stall(&self, check: &str, symptoms: &[String]) -> StepResult {
-        if self.is_past_corruption_budget() || !self.check_filter.is_enabled(check) {
+    /// The stall is excused only if lost data leaves the core without a quorum. Past its corruption
+    /// budget, the run then continues, because it must still give no wrong answer. It also continues
+    /// if `check` is disabled.
+    pub(super) fn report_stall(&mut self, check: &str, symptoms: &[String]) -> StepResult {
+        if !self.check_filter.is_enabled(check) {
             return Ok(());
         }
-        let excused = (self.is_core_impaired() || !self.has_healthy_quorum())
-            && self.world.unexplained_halt().is_none();
-        Err(Failure::new(
-            if excused {
-                Verdict::Excused
-            } else {
-                Verdict::Liveness
-            },
-            check,
-            symptoms.join("; "),
-        ))
+        let symptoms = symptoms.join("; ");
+        let excuse = self.world.excuse_for_stall(&self.healed);
+        match excuse.filter(|_| self.world.unexplained_halt().is_none()) {
+            None => Err(Failure::new(Verdict::Liveness, check, symptoms)),
+            Some(excuse) if self.is_past_corruption_budget() => {
+                self.world.log_excused_stall(&excuse);
+                Ok(())
+            }
+            Some(excuse) => Err(Failure::new(
+                Verdict::Excused,
+                check,
+                format!("{excuse}; {symptoms}"),
+            )),
+        }
     }
 }

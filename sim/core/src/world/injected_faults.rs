@@ -10,6 +10,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::time::Instant;
 
 use crate::world::disk::{CorruptedSector, CorruptionId, CorruptionKind};
+use crate::world::lost_data::LostData;
 
 /// The guarantee that a quorum must give when all other replicas are down, from weakest to
 /// strongest.
@@ -175,8 +176,7 @@ impl InjectedFaultLog {
         self.record(node).is_targeted = true;
     }
 
-    /// Returns whether the current disk of `node` counts against the fault budget. It does so from
-    /// the first fault that is aimed at its data until it is formatted for a new member.
+    /// Returns whether a fault that destroys data has ever been aimed at the current disk of `node`.
     #[must_use]
     pub fn is_victim(&self, node: Node) -> bool {
         self.of(node).is_some_and(|record| {
@@ -221,12 +221,11 @@ impl InjectedFaultLog {
         self.of(node).map_or(&[], |record| &record.damaged)
     }
 
-    /// Returns whether `node` may halt: its disk is corrupt or lost, or has had more I/O errors in
-    /// this boot than the engine must tolerate.
+    /// Returns whether a fault can have caused a halt of `node`: its disk is corrupt or lost, or has
+    /// had more I/O errors in this boot than the engine must tolerate.
     #[must_use]
     pub fn excuses_halt(&self, node: Node) -> bool {
-        let failed = |record: &ReplicaFaults| record.failures > self.borne;
-        self.copy_lost(node) || self.of(node).is_some_and(failed)
+        self.copy_lost(node) || self.io_kept_failing(node)
     }
 
     /// Returns whether a running `node` may report a file as corrupt: its disk is corrupt or lost,
@@ -272,6 +271,33 @@ impl InjectedFaultLog {
             .map(guarantee)
             .min()
             .unwrap_or(RequiredAvailability::Answers)
+    }
+
+    /// Returns the loss of `node` that lasts until its disk is replaced, whatever its files hold.
+    pub(super) fn permanent_loss(&self, node: Node) -> Option<LostData> {
+        let record = self.of(node)?;
+        if record.lost.is_some() {
+            return Some(LostData::irreparable(node, "its disk", None));
+        }
+        if record.has_diverged || self.has_spread {
+            return Some(LostData::irreparable(
+                node,
+                "a state that agrees with its peers",
+                None,
+            ));
+        }
+        let outdated = record.damaged.iter().find(|sector| sector.misleads())?;
+        Some(LostData::irreparable(
+            node,
+            "a synced write",
+            Some(outdated.hit.to_string()),
+        ))
+    }
+
+    /// Returns whether `node` has had more I/O errors in this boot than the engine must tolerate.
+    pub(super) fn io_kept_failing(&self, node: Node) -> bool {
+        self.of(node)
+            .is_some_and(|record| record.failures > self.borne)
     }
 
     fn of(&self, node: Node) -> Option<&ReplicaFaults> {

@@ -47,6 +47,7 @@ pub(crate) mod injected_faults;
 mod instrumentation;
 pub mod io_windows;
 pub(crate) mod leaked_files;
+mod lost_data;
 mod machine;
 mod nemesis;
 mod network;

@@ -62,13 +62,6 @@ impl JointQuorums {
         self.configurations.iter().all(has_quorum)
     }
 
-    /// Returns whether every configuration that has `node` in a quorum has another without it.
-    pub fn can_spare(&self, node: Node) -> bool {
-        self.configurations.iter().all(|quorums| {
-            quorums.is_empty() || quorums.iter().any(|quorum| !quorum.contains(node))
-        })
-    }
-
     /// Returns the sufficient sets from which no machine can be removed.
     pub fn minimal_sets(&self) -> impl Iterator<Item = MachineSet> {
         let is_minimal = |set: &MachineSet| {
@@ -125,12 +118,5 @@ mod tests {
         assert_eq!(smallest(&[5], &[0, 3]), Some(set(&[0, 2, 3, 5])));
         let lost = JointQuorums::new(3, vec![Vec::new()]);
         assert_eq!(lost.smallest_set(set(&[]), set(&[])), None);
-    }
-
-    #[test]
-    fn machine_in_every_quorum_of_a_configuration_cannot_be_spared() {
-        let quorums = JointQuorums::new(4, vec![vec![set(&[0, 1]), set(&[0, 2])], Vec::new()]);
-        let spared = [0, 1, 3].map(|node| quorums.can_spare(Node(node)));
-        assert_eq!(spared, [false, true, true]);
     }
 }

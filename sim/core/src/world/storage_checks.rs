@@ -47,15 +47,10 @@ impl StorageChecks {
         }
     }
 
-    /// Checks that an injected fault explains a halt. A halt that blames corruption (`damaged`)
-    /// needs injected corruption. Any other halt may also follow from I/O errors.
-    pub fn check_halt(&mut self, node: Node, reason: &str, damaged: bool) {
-        let is_explained = if damaged {
-            self.injected.copy_lost(node)
-        } else {
-            self.injected.excuses_halt(node)
-        };
-        if !is_explained {
+    /// Checks a halt that no lost data forces. Only I/O errors can explain it, and only if it does
+    /// not blame corruption (`damaged`).
+    pub fn check_unforced_halt(&mut self, node: Node, reason: &str, damaged: bool) {
+        if damaged || !self.injected.io_kept_failing(node) {
             self.record_unexplained(node, reason, damaged);
         }
     }
@@ -68,8 +63,10 @@ impl StorageChecks {
                 self.record_unexplained(node, &format!("it found corruption in {file}"), true);
             }
             // No replica can tell a bad sector from read errors that outlast its retries.
-            Fact::Repairs { .. } if !self.injected.reads_kept_failing(node) => {
-                self.check_halt(node, "it started to repair its log", true);
+            Fact::Repairs { .. }
+                if !self.injected.reads_kept_failing(node) && !self.injected.copy_lost(node) =>
+            {
+                self.record_unexplained(node, "it started to repair its log", true);
             }
             _ => {}
         }

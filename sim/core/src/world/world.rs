@@ -476,8 +476,8 @@ impl<O: Observer> World<O> {
 
     /// Returns the first halt that no injected fault explained at the time.
     ///
-    /// Injected corruption explains any halt. I/O errors in the same boot, beyond the number that
-    /// the engine tolerates, explain a halt that does not blame corruption.
+    /// An irreparable loss of data explains any halt. I/O errors in the same boot, beyond the number
+    /// that the engine tolerates, explain a halt that does not blame corruption.
     #[must_use]
     pub const fn unexplained_halt(&self) -> Option<&UnexplainedHalt> {
         self.sim.storage_checks.unexplained_halt.as_ref()
@@ -512,11 +512,24 @@ impl<O: Observer> World<O> {
         self.sim().has_intact_quorums(nodes)
     }
 
-    /// Returns whether `node` must catch up if it is healed. If the membership can change, only the
-    /// intact members of the latest configuration must.
+    /// Returns whether `node` must catch up if it is healed. The members of the latest configuration
+    /// must, unless they have lost data that peers cannot restore.
     #[must_use]
     pub fn must_converge(&self, node: Node) -> bool {
         self.sim().must_converge(node)
+    }
+
+    /// Names the lost data that leaves the `healed` replicas without a quorum, if any does.
+    pub(crate) fn excuse_for_stall(&self, healed: &[Node]) -> Option<String> {
+        self.sim().excuse_for_stall(healed)
+    }
+
+    /// Writes to the event log that the run continues after a stall, which has this `excuse`.
+    pub(crate) fn log_excused_stall(&mut self, excuse: &str) {
+        self.sim_mut().ctx.emit(&Event::Fault {
+            kind: "happens",
+            detail: format_args!("excused stall: {excuse}"),
+        });
     }
 
     /// Returns whether any disk was ever corrupted or lost.

@@ -13,7 +13,7 @@ use super::{u32_at, u64_at};
 /// The first byte of a value that installs a configuration.
 const CHANGE: u8 = 3;
 /// The number of rounds in one era.
-const ERA_ROUNDS: u64 = 10_000_000_000;
+pub(super) const ERA_ROUNDS: u64 = 10_000_000_000;
 /// The offsets of the fields of such a value.
 const EPOCH: usize = 1;
 const VERSION: usize = 9;

@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::rc::Rc;
 
+use synod_adapter::data_loss::StoredFile;
 use synod_port::files::FileName;
 use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 
@@ -172,6 +173,22 @@ impl Disk {
         flaws.sort_unstable();
         flaws.dedup();
         flaws
+    }
+
+    /// Returns the visible files, with their durable content and their corrupt sectors.
+    pub(crate) fn stored_files(&self) -> Vec<StoredFile> {
+        let describe = |(name, file)| {
+            let file = self.file(file);
+            let corrupt = file
+                .durable_sectors()
+                .filter(|(_, sector)| corruption_of(sector).is_some());
+            StoredFile::new(
+                name,
+                file.durable_bytes(),
+                corrupt.map(|(index, _)| index).collect(),
+            )
+        };
+        self.directory.visible.iter().map(describe).collect()
     }
 
     /// Returns the synced, uncorrupted sectors that satisfy `which`, in the files whose durable

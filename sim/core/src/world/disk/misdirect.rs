@@ -52,7 +52,7 @@ impl Disk {
     }
 
     /// Returns the active misdirected-write fault.
-    fn misdirecting(&self) -> Option<FaultNumber> {
+    pub(crate) fn misdirecting(&self) -> Option<FaultNumber> {
         match self.misdirection {
             Misdirection::Nothing => None,
             Misdirection::Armed(fault) | Misdirection::Pending(fault, _) => Some(fault),

@@ -101,7 +101,7 @@ impl MembershipLog {
 
     /// Returns each set of voters on which the cluster may depend now or after an open request.
     pub fn possible(&self) -> impl Iterator<Item = &[Member]> {
-        let needed = self.configurations[self.complete..].iter();
+        let needed = self.needed().iter();
         let requested = self.open_requests().map(|it| &it.voters[..]);
         needed.map(|it| &it.voters[..]).chain(requested)
     }
@@ -121,9 +121,12 @@ impl MembershipLog {
     /// Returns whether `member` belongs to the complete configuration or to a later one.
     #[must_use]
     pub fn is_needed(&self, member: Member) -> bool {
-        self.configurations[self.complete..]
-            .iter()
-            .any(|it| it.contains(member))
+        self.needed().iter().any(|it| it.contains(member))
+    }
+
+    /// Returns the complete configuration and all later ones.
+    pub(crate) fn needed(&self) -> &[Configuration] {
+        &self.configurations[self.complete..]
     }
 
     /// Returns whether the operator has powered off `node` after its removal.

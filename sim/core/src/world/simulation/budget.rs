@@ -17,26 +17,34 @@ use crate::world::injected_faults::RequiredAvailability;
 use crate::world::quorums::{JointQuorums, MachineSet};
 
 impl DynSimulation<'_> {
+    /// Returns the minimal quorums of n `voters`: those that the engine declares for n replicas.
+    pub(super) fn quorums_of(&self, voters: &[Member]) -> Vec<Vec<Member>> {
+        let replicas = u8::try_from(voters.len()).expect("at most 9 replicas");
+        let setup = Setup {
+            replicas,
+            ..Setup::clone(&self.config.setup)
+        };
+        let mut quorums = self.config.subject.quorums(&setup);
+        if quorums.is_empty() {
+            quorums = majorities(replicas);
+        }
+        let voter = |position: &Node| voters.get(usize::from(position.0)).copied();
+        let members = |quorum: &Vec<Node>| quorum.iter().map(voter).collect();
+        quorums.iter().filter_map(members).collect()
+    }
+
     /// Returns the quorums, of the configurations that still matter, whose members all satisfy
-    /// `is_usable`. A configuration of n voters has the quorums that the engine declares for n
-    /// replicas.
-    fn joint_quorums(&self, is_usable: impl Fn(Member) -> bool) -> JointQuorums {
+    /// `is_usable`.
+    pub(super) fn joint_quorums(&self, is_usable: impl Fn(Member) -> bool) -> JointQuorums {
         let of_configuration = |voters: &[Member]| {
-            let replicas = u8::try_from(voters.len()).expect("at most 9 replicas");
-            let setup = Setup {
-                replicas,
-                ..Setup::clone(&self.config.setup)
-            };
-            let mut quorums = self.config.subject.quorums(&setup);
-            if quorums.is_empty() {
-                quorums = majorities(replicas);
-            }
-            let usable = |position: &Node| {
-                let voter = *voters.get(usize::from(position.0))?;
-                is_usable(voter).then_some(voter.node)
-            };
-            let machines = |quorum: &Vec<Node>| quorum.iter().map(usable).collect();
-            quorums.iter().filter_map(machines).collect()
+            let usable = voters.iter().filter(|voter| is_usable(**voter));
+            let usable: MachineSet = usable.map(|voter| voter.node).collect();
+            let machine = |voter: &Member| usable.contains(voter.node).then_some(voter.node);
+            let machines = |quorum: &Vec<Member>| quorum.iter().map(machine).collect();
+            self.quorums_of(voters)
+                .iter()
+                .filter_map(machines)
+                .collect()
         };
         let configurations = self.operator.log.possible().map(of_configuration);
         JointQuorums::new(self.config.plan.cluster.replicas, configurations.collect())
@@ -47,15 +55,32 @@ impl DynSimulation<'_> {
         self.operator.log.holds(member) && !self.operator.log.is_shut_down(member.node)
     }
 
-    /// Returns whether `member` is present, and no fault has been aimed at the data on its disk.
-    pub(super) fn is_intact(&self, member: Member) -> bool {
-        self.is_present(member) && !self.storage_checks.injected.is_victim(member.node)
+    /// Returns whether `node` counts against the fault budget: its disk is corrupt, is about to be, or
+    /// has lost data for good. This reads the disk, because audits affect when the record is updated.
+    pub(super) fn is_victim(&self, node: Node) -> bool {
+        let (injected, disk) = (&self.storage_checks.injected, &self.machines[node].disk);
+        injected.is_victim(node)
+            && (injected.permanent_loss(node).is_some()
+                || disk.misdirecting().is_some()
+                || !disk.corruptions().is_empty())
     }
 
-    /// Returns whether every configuration that has an intact quorum keeps one without `node`.
+    /// Returns whether `member` is present and not a victim.
+    pub(super) fn is_intact(&self, member: Member) -> bool {
+        self.is_present(member) && !self.is_victim(member.node)
+    }
+
+    /// Returns whether every configuration in which `node` votes has an intact quorum without it.
     pub(super) fn can_spare_disk(&self, node: Node) -> bool {
-        let intact = self.joint_quorums(|member| self.is_intact(member));
-        intact.can_spare(node)
+        let is_affected = |voter: &Member| voter.node == node && self.is_present(*voter);
+        let remains = |voter: &Member| voter.node != node && self.is_intact(*voter);
+        self.operator.log.possible().all(|voters| {
+            !voters.iter().any(is_affected)
+                || self
+                    .quorums_of(voters)
+                    .iter()
+                    .any(|quorum| quorum.iter().all(remains))
+        })
     }
 
     /// Returns whether a fault may destroy data on `node`, and if so makes `node` a victim. With a
@@ -82,8 +107,8 @@ impl DynSimulation<'_> {
     ///
     /// They are the fewest that include a quorum of every configuration that still matters, because
     /// some liveness bugs disappear with every further replica. The plan's core breaks ties, or is
-    /// healed in full if it is more than a majority of the machines. A victim is needed only if the
-    /// run has exceeded its budget.
+    /// healed in full if it is more than a majority of the machines. If some configuration has no
+    /// intact quorum, every machine is healed, so that the heal itself withholds no data.
     pub fn choose_core(&self) -> Vec<Node> {
         let planned = &self.config.plan.heal.core;
         if !self.config.follows_membership {
@@ -97,15 +122,9 @@ impl DynSimulation<'_> {
         } else {
             MachineSet::default()
         };
-        let with_fewest_victims = || {
-            let is_spared = |node: &Node| !self.storage_checks.injected.is_victim(*node);
-            let spared = self.config.replicas().filter(is_spared).collect();
-            let present = self.joint_quorums(|member| self.is_present(member));
-            present.smallest_set(required, spared)
-        };
+
         self.joint_quorums(|member| self.is_intact(member))
             .smallest_set(required, preferred)
-            .or_else(with_fewest_victims)
             .unwrap_or_else(|| self.config.replicas().filter(is_on).collect())
             .nodes()
             .collect()
@@ -118,14 +137,12 @@ impl DynSimulation<'_> {
         intact.is_sufficient(nodes.iter().copied().collect())
     }
 
-    /// Returns whether `node` must catch up after the heal: it holds an intact member of the latest
-    /// configuration, and no divergence can make it halt.
+    /// Returns whether `node` must catch up after the heal: it holds a member of the latest
+    /// configuration, and has lost nothing that lets it halt.
     pub fn must_converge(&self, node: Node) -> bool {
         let member = self.operator.log.latest().member_at(node);
-        let is_intact = member.is_some_and(|member| self.is_intact(member));
-        let injected = &self.storage_checks.injected;
-        let may_halt = injected.has_diverged(node) || injected.has_spread_divergence();
-        (!self.config.follows_membership || is_intact) && !may_halt
+        member.is_some_and(|member| self.is_present(member))
+            && !self.lost_data(node).is_some_and(|lost| lost.permits_halt())
     }
 
     /// Returns the sets of machines that the last-quorum audit runs on their own. They include sets

@@ -93,7 +93,7 @@ impl DynSimulation<'_> {
         let injected = &self.storage_checks.injected;
         let all: Vec<Node> = self.config.replicas().collect();
         if fault.loses_data() && self.config.follows_membership {
-            return !injected.is_victim(sample.from) && self.can_spare_disk(sample.from);
+            return !self.is_victim(sample.from) && self.can_spare_disk(sample.from);
         }
         if fault.loses_data() {
             let corrupt = all.iter().filter(|node| injected.copy_lost(**node)).count();

@@ -97,7 +97,7 @@ impl DynSimulation<'_> {
 
     /// Handles a process that stops itself. `damaged` means that it blames corruption of its disk.
     pub(super) fn halt(&mut self, node: Node, reason: &str, damaged: bool) {
-        self.storage_checks.check_halt(node, reason, damaged);
+        self.check_halt(node, reason, damaged);
         let restarts = self.machines[node].comes_back
             && !damaged
             && self.storage_checks.injected.excuses_halt(node);

@@ -13,6 +13,7 @@ mod crash_points;
 mod crashes;
 mod disk_io;
 mod divergence;
+mod excuses;
 mod faults;
 mod features;
 mod fencing_audit;
