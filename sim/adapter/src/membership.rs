@@ -135,6 +135,19 @@ pub enum OperatorCommand {
     TransferLeadership(Node),
 }
 
+/// A replica's answer to an [`OperatorCommand`]. The `operator` check compares it with the
+/// configurations that are chosen.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum CommandResult {
+    /// This call has no effect. An earlier call may still take effect.
+    Refused,
+    /// The command may take effect at any time.
+    InProgress,
+    /// The command has taken effect, and no earlier call can undo it.
+    Complete,
+}
+
 /// The relation of a replica to the configuration that it knows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]

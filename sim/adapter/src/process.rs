@@ -19,7 +19,7 @@ use crate::event::Event;
 use crate::fact::Fact;
 use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
-use crate::membership::{Deployment, MemberStatus, OperatorCommand};
+use crate::membership::{CommandResult, Deployment, MemberStatus, OperatorCommand};
 use crate::reads::ReadMode;
 use crate::settings::EngineSettings;
 use crate::settings::SubjectOption;
@@ -234,6 +234,16 @@ pub trait Process {
     /// of a run that uses either. The result steers the run, so it must not depend on the
     /// [`ProbeLevel`].
     fn membership(&self) -> Option<MemberStatus> {
+        None
+    }
+
+    /// Returns the answer to the membership change or version raise of the last step, or `None` to
+    /// skip the `operator` check.
+    ///
+    /// The simulator calls this after each [`Input::Operator`]. If an engine answers, the operator
+    /// also cancels a change by requesting the current members. The result must therefore not depend
+    /// on the [`ProbeLevel`].
+    fn command_result(&self) -> Option<CommandResult> {
         None
     }
 

@@ -21,7 +21,7 @@ use synod_check::checkers::checker::Checker;
 use synod_check::checkers::convergence::ConvergenceChecker;
 use synod_check::checkers::filter::{
     CLOSING_AUDIT, CONTRACT, CheckFilter, EXPECTATION, FENCING_AUDIT, FILE_LEAK, LAST_QUORUM_AUDIT,
-    RECOVERY_TIME, RUN_LEVEL_CHECKS, UNEXPLAINED_HALT,
+    OPERATOR, RECOVERY_TIME, RUN_LEVEL_CHECKS, UNEXPLAINED_HALT,
 };
 use synod_check::checkers::prefix::PrefixChecker;
 use synod_check::checkers::proposals::ProposalChecker;
@@ -193,7 +193,9 @@ impl RunOutcome {
 /// Returns the names of all checks: first the trace checkers, then the checks that the run driver
 /// performs itself.
 pub fn checks() -> impl Iterator<Item = &'static str> {
-    RunChecker::names().chain(RUN_LEVEL_CHECKS)
+    RunChecker::names()
+        .chain(RUN_LEVEL_CHECKS)
+        .chain([OPERATOR])
 }
 
 /// Whether `check` is a black-box check, and so runs under [`Checks::Client`].
@@ -402,6 +404,7 @@ impl<J: TestOracle> Run<J> {
     /// count of zero marks a vacuous check. Assertions run inside the engine and are not counted.
     fn comparison_counts(&self) -> BTreeMap<String, u64> {
         let expectations = self.world.expectations_checked();
+        let results = self.world.command_results().checked();
         let driver_checks = [
             (
                 CLOSING_AUDIT,
@@ -421,6 +424,7 @@ impl<J: TestOracle> Run<J> {
                 self.latencies.first.len() as u64,
                 !self.is_core_impaired(),
             ),
+            (OPERATOR, results, results > 0),
             (UNEXPLAINED_HALT, self.world.halts(), self.world.halts() > 0),
         ];
         let driver_checks = driver_checks

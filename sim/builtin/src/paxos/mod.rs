@@ -18,7 +18,7 @@ use synod_adapter::assumptions::Clocks;
 use synod_adapter::event::Event;
 use synod_adapter::fact::{Fact, value_hash};
 use synod_adapter::ids::{Client, Node};
-use synod_adapter::membership::{Deployment, MemberStatus};
+use synod_adapter::membership::{CommandResult, Deployment, MemberStatus};
 use synod_adapter::process::{
     BugInfo, ClientCodec, FactLevel, Input, Now, Output, ProbeLevel, Process, Reader, Setup,
     Subject,
@@ -311,6 +311,8 @@ struct EngineProcess<P: FactSource> {
     connections: Vec<Client>,
     /// The stores and flushes that the simulator has not collected yet.
     memory: Vec<MemoryOp>,
+    /// The answer to the operator's last command.
+    command_result: Option<CommandResult>,
 }
 
 fn new_process<P: FactSource>(
@@ -331,6 +333,7 @@ fn new_process<P: FactSource>(
         node: node.expect("the scenario's engine settings are valid"),
         connections: Vec::new(),
         memory: Vec::new(),
+        command_result: None,
     })
 }
 
@@ -364,7 +367,7 @@ impl<P: FactSource> EngineProcess<P> {
             Input::Snapshot => io::Input::Snapshot,
             Input::Operator(command) => {
                 let (connections, memory) = (&self.connections, &mut self.memory);
-                return operator::execute(
+                self.command_result = operator::execute(
                     &mut self.node,
                     now,
                     command,
@@ -374,6 +377,7 @@ impl<P: FactSource> EngineProcess<P> {
                         memory,
                     },
                 );
+                return;
             }
             Input::Deadline => io::Input::Deadline,
             Input::Disk { op, result } => io::Input::Disk { op, result },
@@ -458,6 +462,10 @@ impl<P: FactSource> Process for EngineProcess<P> {
 
     fn membership(&self) -> Option<MemberStatus> {
         operator::status(&self.node)
+    }
+
+    fn command_result(&self) -> Option<CommandResult> {
+        self.command_result
     }
 
     fn accounted_bytes(&self) -> u64 {

@@ -2,7 +2,9 @@
 //! operator.
 
 use synod_adapter::ids::Node;
-use synod_adapter::membership::{Configuration, Member, MemberStatus, OperatorCommand, Standing};
+use synod_adapter::membership::{
+    CommandResult, Configuration, Member, MemberStatus, OperatorCommand, Standing,
+};
 use synod_engine::ids::NodeId;
 use synod_engine::io::Sink;
 use synod_engine::membership::{self as engine, ChangeProgress, Generation, MemberId};
@@ -11,31 +13,37 @@ use synod_engine::probe::Probe;
 use synod_engine::streaming::StreamingStateMachine;
 use synod_engine::time::Now;
 
-/// Passes `command` to `node`. The result is dropped, because the operator polls [`status`].
+/// Passes `command` to `node`. Returns the result of a membership change or a version raise.
 pub(super) fn execute<M: StreamingStateMachine, P: Probe>(
     node: &mut EngineNode<M, P>,
     now: Now,
     command: &OperatorCommand,
     out: &mut impl Sink,
-) {
-    match command {
+) -> Option<CommandResult> {
+    let progress = match command {
         OperatorCommand::Reconfigure(request) => {
             let mut change =
                 engine::MembershipChange::new(request.epoch, request.voters.iter().map(member_id));
             change.learners = request.learners.iter().map(member_id).collect();
             change.force = request.force;
-            let _ = node.reconfigure(now, &change, out);
+            node.reconfigure(now, &change, out)
         }
         OperatorCommand::RaiseVersion(version)
             if *version == u32::from(engine::ClusterVersion::LATEST.0) =>
         {
-            let _ = node.raise_version(now, out);
+            node.raise_version(now, out)
         }
         OperatorCommand::TransferLeadership(to) => {
             let _ = node.transfer_leadership(now, Some(NodeId(to.0)), out);
+            return None;
         }
-        _ => {}
-    }
+        _ => return None,
+    };
+    Some(match progress {
+        Ok(ChangeProgress::Complete) => CommandResult::Complete,
+        Ok(_) => CommandResult::InProgress,
+        Err(_) => CommandResult::Refused,
+    })
 }
 
 pub(super) fn status<M: StreamingStateMachine, P: Probe>(

@@ -34,6 +34,9 @@ pub const FILE_LEAK: &str = "file-leak";
 /// After a power loss on all replicas, each minimal quorum alone can serve every acknowledged
 /// write. Sampled acknowledgements are tested in forks of the run.
 pub const LAST_QUORUM_AUDIT: &str = "last-quorum-audit";
+/// The results of the operator's commands agree with the configurations that are chosen. The run
+/// loop performs this check too, but the length of [`RUN_LEVEL_CHECKS`] is part of its type.
+pub const OPERATOR: &str = "operator";
 /// After the faults are healed, every client gets its first reply within
 /// `heal.first-answer-within`.
 pub const RECOVERY_TIME: &str = "recovery-time";

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use synod_adapter::ids::Node;
 use synod_adapter::time::Instant;
 use synod_check::checkers::checker::Checker;
-use synod_check::checkers::filter::{CheckFilter, UNEXPLAINED_HALT};
+use synod_check::checkers::filter::{CheckFilter, OPERATOR, UNEXPLAINED_HALT};
 use synod_check::checkers::progress::ProgressChecker;
 use synod_check::panics::{CaughtPanic, catch_panic};
 use synod_check::trace::event_log::EventLogRecorder;
@@ -457,7 +457,7 @@ impl<J: TestOracle> Run<J> {
     pub(super) fn check_for_failure(&self) -> StepResult {
         self.check_halts()?;
         if !self.world.has_ended() {
-            return Ok(());
+            return self.check_command_results();
         }
         if let Some(failure) = self.world.failure() {
             return Err(failure.clone());
@@ -468,6 +468,15 @@ impl<J: TestOracle> Run<J> {
                 InconclusiveReason::Observer,
                 "an observer stopped the run without reporting a violation",
             )),
+        }
+    }
+
+    fn check_command_results(&self) -> StepResult {
+        match self.world.command_results().violation() {
+            Some(wrong) if self.check_filter.is_enabled(OPERATOR) => {
+                Err(Failure::new(Verdict::Safety, OPERATOR, wrong))
+            }
+            _ => Ok(()),
         }
     }
 

@@ -27,6 +27,7 @@ use super::injected_faults::{InjectedFaultLog, RequiredAvailability};
 use super::io_windows::IoWindowTracker;
 use super::leaked_files::LeakedFiles;
 use super::operator::log::MembershipLog;
+use super::operator::result_checker::ResultChecker;
 use super::quorum_audit::QuorumReadResult;
 use super::script_cursor::ExpectationFilter;
 use super::simulation::{DynSimulation, Simulation};
@@ -237,6 +238,10 @@ impl<O: Observer> World<O> {
     #[must_use]
     pub const fn membership(&self) -> &MembershipLog {
         &self.sim.operator.log
+    }
+
+    pub(crate) const fn command_results(&self) -> &ResultChecker {
+        &self.sim.operator.results
     }
 
     /// Returns whether the fault phase is over.

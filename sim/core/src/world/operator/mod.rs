@@ -6,6 +6,7 @@
 
 pub(super) mod goal;
 pub mod log;
+pub(super) mod result_checker;
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::membership::{MemberStatus, OperatorCommand};
@@ -13,6 +14,7 @@ use synod_adapter::time::Instant;
 
 use self::goal::Goal;
 use self::log::MembershipLog;
+use self::result_checker::ResultChecker;
 use super::config::RunConfig;
 
 /// The operator's knowledge of one machine.
@@ -40,6 +42,7 @@ pub(super) struct Operator {
     /// Whether the plan uses the operator. If not, no status is read.
     pub is_active: bool,
     pub log: MembershipLog,
+    pub results: ResultChecker,
     pub replicas: Vec<ReplicaView>,
     pub goal: Option<Goal>,
     /// The machines that are to be wiped, each with the fault that asked for it.
@@ -68,6 +71,7 @@ impl Operator {
         Self {
             is_active: config.plan.uses_operator(),
             log: MembershipLog::new(config),
+            results: ResultChecker::default(),
             replicas: config.replicas().map(view).collect(),
             goal: None,
             replacements: Vec::new(),

@@ -78,7 +78,12 @@ impl DynSimulation<'_> {
             if !self.operator.log.is_complete() {
                 return Some(goal.fault);
             }
-            change = self.removal_before_replacement(change)?;
+            // A request for the current members cancels the changes that the operator has abandoned.
+            if !self.operator.results.has_undecided_request()
+                || !self.operator.replacements.is_empty()
+            {
+                change = self.removal_before_replacement(change)?;
+            }
         }
         self.prepare_software_for(&change, goal.fault);
         self.poll_leader(OperatorCommand::Reconfigure(change), goal.fault);

@@ -138,7 +138,16 @@ impl DynSimulation<'_> {
             }
             _ => {}
         }
+        let epoch = self.operator.log.latest().epoch;
+        let was_new = self.operator.results.on_command(&command, epoch);
         self.step(node, Input::Operator(&command));
+        let process = self.machines[node].process.as_ref();
+        if let Some(result) = process.and_then(|process| process.command_result()) {
+            let chosen = self.operator.log.configurations();
+            self.operator
+                .results
+                .on_result((node, &command, was_new), result, chosen);
+        }
     }
 
     fn transfer_leadership(&mut self, candidates: &[Node], fault: FaultNumber) {

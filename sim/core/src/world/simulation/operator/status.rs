@@ -68,6 +68,7 @@ impl DynSimulation<'_> {
         }
         if new.epoch > old.epoch {
             self.trackers.on_configuration(new);
+            self.operator.results.on_configuration(new);
             let detail = format_args!("the cluster enters {new}");
             self.ctx
                 .count_storage_effect(Effect::Reconfigure, node, detail);
