@@ -61,6 +61,9 @@ impl<J: TestOracle> Run<J> {
         if self.world.take_audit() {
             self.last_quorum_audit()?;
         }
+        if let Some(core) = self.world.take_recovery_audit() {
+            self.recovery_audit(&core)?;
+        }
         match self.world.take_fencing_sample() {
             Some(pledge) => self.fencing_audit(&pledge),
             None => Ok(()),

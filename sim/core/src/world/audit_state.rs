@@ -67,6 +67,8 @@ pub(super) struct AuditState {
     pub sampling: AuditSampling,
     /// Whether an acknowledgement was picked for the last-quorum audit.
     pub quorum_audit_due: bool,
+    /// Whether the end of a fault was picked for the recovery audit.
+    pub recovery_audit_due: bool,
     /// The message that was picked for the fencing audit.
     pub fencing_sample: Option<FencingSample>,
     fence: Option<Fence>,

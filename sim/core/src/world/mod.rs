@@ -56,6 +56,7 @@ mod overrides;
 pub mod ping_benchmark;
 pub(crate) mod quorum_audit;
 mod quorums;
+pub(crate) mod recovery_audit;
 mod scheduled_event;
 pub mod script_cursor;
 mod script_messages;

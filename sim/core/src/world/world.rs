@@ -29,6 +29,7 @@ use super::leaked_files::LeakedFiles;
 use super::operator::log::MembershipLog;
 use super::operator::result_checker::ResultChecker;
 use super::quorum_audit::QuorumReadResult;
+use super::recovery_audit::RecoveryStall;
 use super::script_cursor::ExpectationFilter;
 use super::simulation::{DynSimulation, Simulation};
 pub use super::storage_checks::UnexplainedHalt;
@@ -109,7 +110,8 @@ impl<O: Observer> World<O> {
     /// and the replicas of `core` restart. The other replicas stay down or partitioned for the rest
     /// of the run, as the plan specifies.
     pub fn heal_core(&mut self, core: &[Node]) {
-        self.sim_mut().end_fault_phase(core);
+        let others = self.sim.config.plan.heal.others;
+        self.sim_mut().end_fault_phase(core, others);
     }
 
     /// Tells the observer that the cluster has been free of faults for a long time.
@@ -643,6 +645,26 @@ impl<O: Observer> World<O> {
         let counts = &mut self.sim.machines.past_bug_counts;
         counts.reached += reached - before.0;
         counts.triggered += triggered - before.1;
+    }
+}
+
+/// The [recovery audit](super::recovery_audit).
+impl<O: Observer> World<O> {
+    /// Returns the core to heal, if the last event was picked for an audit. A running script is not
+    /// audited, because the scenario's deadlines apply to the state at its end.
+    pub(crate) fn take_recovery_audit(&mut self) -> Option<Vec<Node>> {
+        let is_due = std::mem::take(&mut self.sim.audits.recovery_audit_due);
+        (is_due && self.script_is_done()).then(|| self.sim().draw_audited_core())?
+    }
+
+    /// Heals `core` in this fork, and writes until it has recovered or `within` has passed.
+    pub(crate) fn recover_under_load(
+        &mut self,
+        core: &[Node],
+        description: &str,
+        within: Span,
+    ) -> Option<RecoveryStall> {
+        self.sim_mut().recover_under_load(core, description, within)
     }
 }
 

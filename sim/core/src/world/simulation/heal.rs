@@ -38,8 +38,8 @@ impl DynSimulation<'_> {
         }
     }
 
-    /// Ends all faults and restarts the `core`. The other replicas stay impaired as the plan says.
-    pub fn end_fault_phase(&mut self, core: &[Node]) {
+    /// Ends all faults and restarts the `core`. The other replicas keep the fault `others`.
+    pub fn end_fault_phase(&mut self, core: &[Node], others: NonCoreFault) {
         if self.config.follows_membership {
             self.ctx.emit(&Event::Fault {
                 kind: "begins",
@@ -54,7 +54,7 @@ impl DynSimulation<'_> {
         }
         let mut outsiders: Vec<Node> = self.config.replicas().collect();
         outsiders.retain(|node| !core.contains(node));
-        if self.config.plan.heal.others == NonCoreFault::Gone {
+        if others == NonCoreFault::Gone {
             for node in &outsiders {
                 self.machines[*node].pending_crashes.clear();
                 self.machines[*node].banished = true;
@@ -66,15 +66,20 @@ impl DynSimulation<'_> {
         self.ctx.choices.calm();
         let outsiders = Port::of_replicas(&outsiders);
         for outsider in &outsiders {
-            let links = self.links_to_cut(*outsider, &outsiders);
+            let links = self.links_to_cut(*outsider, &outsiders, others);
             self.network.cut(&links);
         }
         self.on_connectivity_change();
     }
 
     /// Returns the links of `outsider`, a replica outside the core, that stay cut after the heal.
-    fn links_to_cut(&self, outsider: Port, outsiders: &[Port]) -> Vec<(Port, Port)> {
-        match self.config.plan.heal.others {
+    fn links_to_cut(
+        &self,
+        outsider: Port,
+        outsiders: &[Port],
+        fault: NonCoreFault,
+    ) -> Vec<(Port, Port)> {
+        match fault {
             NonCoreFault::Gone => Vec::new(),
             NonCoreFault::Deaf => self.network.links_to(outsider),
             NonCoreFault::Mute => self.network.links_from(outsider),

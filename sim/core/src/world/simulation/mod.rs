@@ -25,6 +25,7 @@ mod outputs;
 mod queries;
 mod quorum_audit;
 mod reads;
+mod recovery_audit;
 mod reformat;
 mod script;
 mod step;
@@ -217,7 +218,10 @@ impl DynSimulation<'_> {
             }
             ScheduledEvent::Nemesis(index) => self.on_scheduled_fault(index as usize),
             ScheduledEvent::TriggeredFaults => self.start_fired_faults(|_| true),
-            ScheduledEvent::FaultEnds(number) => self.end_fault(number),
+            ScheduledEvent::FaultEnds(number) => {
+                self.end_fault(number);
+                self.sample_for_recovery_audit();
+            }
             ScheduledEvent::Script => self.script.tick = true,
         }
         if !self.clients.finished.is_empty() {

@@ -75,7 +75,7 @@ impl DynSimulation<'_> {
             u16::from(to.0) < replicas,
             "{MISUSE_PREFIX}{node} sends to {to}, but the cluster has {replicas} replicas"
         );
-        self.track_message(node, &bytes);
+        self.track_message(node, to, &bytes);
         self.sample_for_fencing(node, to, &bytes);
         if !self.network.can_send(node, to) {
             return self.ctx.emit(&Event::Effect {
@@ -135,7 +135,7 @@ impl DynSimulation<'_> {
 
     /// Updates the trackers with a message that `node` sends to another replica.
     #[inline]
-    fn track_message(&mut self, node: Node, message: &[u8]) {
+    fn track_message(&mut self, node: Node, to: Node, message: &[u8]) {
         if let Some(ballot) = self.config.subject.leads(node, message) {
             self.track_leader_message(node, ballot);
         }
@@ -146,6 +146,11 @@ impl DynSimulation<'_> {
         }
         if let Some(accepts) = &mut self.trackers.accepts {
             accepts.sent(node, message);
+        }
+        if let Some(participation) = &mut self.trackers.participation
+            && let Some(reader) = self.config.subject.reader()
+        {
+            participation.on_message(node, to, &reader.claim(message));
         }
     }
 

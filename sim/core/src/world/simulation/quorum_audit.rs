@@ -171,10 +171,14 @@ impl DynSimulation<'_> {
 
     /// Has that client write once, and runs until the write succeeds or `timeout` passes.
     pub fn write_once(&mut self, timeout: Span) -> QuorumReadResult {
+        self.start_audit_write(timeout);
+        self.await_success(1, self.ctx.now + timeout)
+    }
+
+    pub(super) fn start_audit_write(&mut self, timeout: Span) {
         let (ctx, network) = (&mut self.ctx, &mut self.network);
         self.client_checks
             .start_audit_write(ctx, network, &mut self.clients, timeout);
-        self.await_success(1, self.ctx.now + timeout)
     }
 
     /// Runs until the `requests` of this round have succeeded, and retries them until `end`.

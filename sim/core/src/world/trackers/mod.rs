@@ -18,6 +18,7 @@ use self::leaders::LeaderTracker;
 use self::voters::BallotVoters;
 use super::config::RunConfig;
 use super::machine::Machines;
+use super::recovery_audit::Participation;
 
 /// The trackers of a run. The costly ones exist only if something uses them.
 #[derive(Clone)]
@@ -30,6 +31,8 @@ pub(super) struct Trackers {
     /// Present if a fault, a script step or a targeted audit depends on durable slots, and the
     /// engine's adapter can decode its files.
     pub durability: Option<Box<DurabilityTracker>>,
+    /// Present in the fork of a recovery audit.
+    pub participation: Option<Box<Participation>>,
 }
 
 impl Trackers {
@@ -42,6 +45,7 @@ impl Trackers {
             leaders: LeaderTracker::new(replicas.into(), config.max_election_timeout()),
             accepts: None,
             durability: None,
+            participation: None,
         };
         if config.plan.depends_on_accepts() {
             trackers.enable_accepts(config);
