@@ -165,8 +165,8 @@ pub enum DiskError {
     NotFound,
     /// A file with that name already exists.
     Exists,
-    /// The disk is full. A write may have stored a prefix of its data; any other operation had no
-    /// effect.
+    /// The disk is full. A write may have stored a prefix of its data, and an fsync has failed as with
+    /// [`Io`](Self::Io). Any other operation had no effect.
     NoSpace,
     /// Any other error. A write may be partly done. After a failed fsync, the data that it covered
     /// may or may not be durable.

@@ -177,8 +177,8 @@ impl Disk {
         self.full = full;
     }
 
-    /// Returns the bytes in use. The result can exceed the capacity, because creating a file never
-    /// fails for lack of space, and a power loss can bring removed files back.
+    /// Returns the bytes in use. The result can exceed the capacity, because creating a file may
+    /// succeed without space, and a power loss can bring removed files back.
     #[must_use]
     pub fn used_bytes(&self) -> u64 {
         let files = self.directory.visible.iter();
@@ -587,6 +587,19 @@ impl Disk {
             spoiled,
             misdirected: Vec::new(),
         }
+    }
+
+    /// Returns whether a file system may refuse this operation for lack of space, although it writes no
+    /// data itself. A name can need a directory block, and an fsync can need blocks because of delayed
+    /// allocation or copy-on-write.
+    pub(crate) fn may_lack_space(&self, ticket: Ticket) -> bool {
+        let operation = self.in_flight.iter().find(|it| it.ticket == ticket);
+        operation.is_some_and(|it| match (&it.op, &it.covers) {
+            (DiskOp::Create(_) | DiskOp::Rename { .. }, _) => self.full || self.free_sectors() == 0,
+            (DiskOp::Sync(_), SyncTarget::File(changes)) => self.full && !changes.is_empty(),
+            (DiskOp::SyncDir, _) => self.full,
+            _ => false,
+        })
     }
 
     /// Checks that there is space for the file to reach `length` bytes. Sectors that the file

@@ -17,6 +17,9 @@ use crate::world::disk::{DeviceOutcome, DurableChanges};
 use crate::world::machine::{QueuedInput, State};
 use crate::world::scheduled_event::{OpKind, PendingDiskOp, ScheduledEvent};
 
+/// A full disk refuses one in this many of the fsyncs and name operations that may need space.
+const NO_SPACE_ONE_IN: u64 = 4;
+
 impl DynSimulation<'_> {
     /// Submits an operation to the disk of `node`, and schedules its completion.
     pub(super) fn submit_disk_op(&mut self, node: Node, id: OpId, request: DiskOp) {
@@ -138,8 +141,15 @@ impl DynSimulation<'_> {
             windows.completed(node, op.id);
         }
         let machine = &mut self.machines[node];
-        let (fate, source) = machine.io.decide(&mut self.ctx, op);
+        let (mut fate, source) = machine.io.decide(&mut self.ctx, op);
         let choices = &mut *self.ctx.choices;
+        if fate == DeviceOutcome::Ok && machine.disk.may_lack_space(op.ticket) {
+            choices.about(DecisionTarget::Disk(node.0.into()));
+            let label = StreamKey::of(Topic::FullPart, node.0.into());
+            if choices.draw(label, NO_SPACE_ONE_IN) == 0 {
+                fate = DeviceOutcome::Fail(DiskError::NoSpace);
+            }
+        }
         let completion = machine.disk.complete(op.ticket, fate, choices, source);
         let content = match &completion.result {
             // The data follows from the writes and the corruption, which the digest already has.
