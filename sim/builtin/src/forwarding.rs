@@ -10,6 +10,10 @@
 //! | unknown | [`Refusal::SessionGone`] | takes effect at most once |
 //!
 //! A simulated session stands for a RESP connection, so no other replica or boot knows it.
+//!
+//! A call that times out although the cluster is healthy fails the `contract` check.
+
+mod health;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -18,10 +22,12 @@ use synod_adapter::fact::value_hash;
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::kit::client_codec::{PlainCodec, Request, reply, request};
 use synod_adapter::process::{
-    BugInfo, ClientCodec, ClientReply, Input, Now, Output, Process, Refusal, Session, Setup,
-    Subject,
+    BugInfo, ClientCodec, ClientReply, Input, Now, Output, ProbeLevel, Process, Refusal, Session,
+    Setup, Subject,
 };
-use synod_engine::client::{Answer, Call, CallError, ClientAction, ClientCore, ClientOptions};
+use synod_engine::client::{
+    Answer, Call, CallError, Cause, ClientAction, ClientCore, ClientOptions,
+};
 use synod_engine::codec::request::decode_reply;
 use synod_engine::ids::{ClusterId, NodeId, Slot};
 use synod_engine::read::Freshness;
@@ -29,6 +35,7 @@ use synod_engine::time::{Mono, Span};
 use synod_linearizability::history::operation::Action;
 use synod_port::files::{Bytes, FileName};
 
+use self::health::HealthMonitor;
 use crate::paxos::Synod;
 use crate::paxos::client_codec::{decode, encode};
 
@@ -67,6 +74,8 @@ impl Subject for Forwarding {
             node,
             cluster: ClusterId(setup.cluster),
             client: ClientCore::new(options, members, NodeId(node.0)),
+            health: HealthMonitor::new(options.timeout),
+            checks_timeouts: setup.probe == ProbeLevel::Full,
             boot: 0,
             is_ready: false,
             connections: BTreeMap::new(),
@@ -122,6 +131,8 @@ struct FrontEnd {
     node: Node,
     cluster: ClusterId,
     client: ClientCore<Tag>,
+    health: HealthMonitor,
+    checks_timeouts: bool,
     /// A random number that identifies this boot.
     boot: u64,
     is_ready: bool,
@@ -169,6 +180,7 @@ impl Replica {
 impl Process for Replica {
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         let front = &mut self.front;
+        front.health.on_step(Mono(now.mono));
         match input {
             Input::Request { from, bytes } => front.on_request(now, from, bytes, out),
             Input::Connected { peer, .. } => {
@@ -292,16 +304,30 @@ impl FrontEnd {
 
     fn on_reply(&mut self, now: Now, from: Node, bytes: &[u8]) {
         if let Ok((_, reply)) = decode_reply(bytes) {
+            self.health.on_reply(Mono(now.mono), &reply);
             self.client.on_reply(Mono(now.mono), NodeId(from.0), reply);
         }
+    }
+
+    fn check_timeout(&self, now: Now) {
+        assert!(
+            !self.checks_timeouts || self.health.explains_timeout(Mono(now.mono)),
+            "contract HealthyClusterServesCalls: a call of the client at {} timed out, although the leader \
+             answered every request promptly",
+            self.node
+        );
     }
 
     fn poll(&mut self, now: Now, out: &mut Vec<Output>) {
         while let Some(action) = self.client.poll(Mono(now.mono)) {
             match action {
                 // The simulator opens connections by itself, so this one cannot be opened now.
-                ClientAction::Connect(node) => self.client.on_disconnected(Mono(now.mono), node),
+                ClientAction::Connect(node) => {
+                    self.health.disturb(Mono(now.mono));
+                    self.client.on_disconnected(Mono(now.mono), node);
+                }
                 ClientAction::Send { to, frame } => {
+                    self.health.on_request(Mono(now.mono), frame.id());
                     let bytes = frame.encode(&mut Vec::new(), self.cluster);
                     if to.0 == self.node.0 {
                         self.local_requests.push_back(bytes);
@@ -310,6 +336,12 @@ impl FrontEnd {
                     }
                 }
                 ClientAction::Complete(tag, result) => {
+                    if let Err(
+                        CallError::Failed(Cause::TimedOut) | CallError::Unknown(Cause::TimedOut),
+                    ) = result
+                    {
+                        self.check_timeout(now);
+                    }
                     let output = reply(tag.0, &client_reply(tag, result));
                     self.replies.insert(tag, Some(output.clone()));
                     out.push(output);

@@ -203,6 +203,11 @@ fn load_default_suite(settings: &Settings) -> Result<DefaultSuite, String> {
     let mut first_reason = None;
     let others = scenarios_for_other_engines(asked, default_subject(), mix.scenarios());
     mix.retain(|scenario| !others.contains(&scenario.name));
+    // The default suite of a third-party harness spends no seeds on the built-in engines.
+    let is_built_in = |name: &str| catalog::built_in().any(|subject| subject.name() == name);
+    if !is_built_in(asked.unwrap_or(default_subject())) {
+        mix.retain(|scenario| !scenario.subject.as_deref().is_some_and(is_built_in));
+    }
     mix.retain(|scenario| {
         let why = why_skipped(settings, scenario);
         first_reason = first_reason.take().or(why.clone());
