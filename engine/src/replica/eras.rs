@@ -158,6 +158,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             self.on_stale_peer(from, fx);
             return false;
         }
+        // A pre-vote has no commit index to catch up to, but the answer to a greeting does.
+        if ballot.era() > self.members.era() && matches!(message, Message::Canvass { .. }) {
+            self.greet(from);
+        }
         if matches!(message, Message::Prepare { .. }) {
             self.eras.early_prepare = self.eras.early_prepare.max(Some((ballot, chosen_below)));
         }

@@ -1,8 +1,8 @@
 //! Greetings: replicas exchange [`Hello`] messages at boot and in each new era.
 //!
 //! A greeting advertises versions, makes new members fetch the state, and tells removed members
-//! that they may stop. It is retransmitted until the peer answers from the same era, so a change
-//! that one running replica has applied reaches all the others, with or without a leader.
+//! that they may stop. It is retransmitted until the peer answers from the same era and that era
+//! has a leader, so a change that one running replica has applied reaches all the others.
 
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
@@ -89,15 +89,17 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         }
     }
 
-    /// Whether `peer` may still be in an earlier era, or can tell this replica when it may leave.
+    /// Whether `peer` may be in an earlier era, or can tell this replica that its era has a leader.
+    ///
+    /// An answer from this era is not final: a power loss or corruption can take the change from the
+    /// peer, and a joining member then knows nobody to ask.
     fn needs_answer_from(&self, peer: NodeId) -> bool {
-        let is_leaving = self.members.standing == Standing::Leaving;
         let is_member = self.members.peer_set().contains(peer);
         self.greetings
             .of(peer)
             .is_none_or(|ReceivedHello { hello, .. }| {
                 let is_behind = hello.era < self.members.era() && (is_member || !hello.is_removed);
-                is_behind || (is_leaving && is_member)
+                is_behind || (is_member && !self.is_established())
             })
     }
 
