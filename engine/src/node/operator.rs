@@ -73,7 +73,8 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// The call is idempotent. Repeat it at the leader until it returns
     /// [`ChangeProgress::Complete`]. The leader first lets new voters catch up, and raises the
     /// cluster version if that has not been done. A later call with another change replaces one that
-    /// is not proposed yet.
+    /// is not proposed yet. To cancel earlier changes, request the current members: that also starts a
+    /// new epoch.
     ///
     /// # Errors
     /// If the change is invalid, names another epoch, or would leave the cluster without a quorum,

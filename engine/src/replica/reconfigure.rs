@@ -3,6 +3,9 @@
 //! The leader first surveys the members by greeting them once per heartbeat interval, which also makes new
 //! members fetch the state. It proposes the change once the cluster can continue after it. The
 //! survey is not replicated: if the leader changes, the operator repeats the command.
+//!
+//! A request for the current members is a change like any other. Only a chosen stop shows that the
+//! leader is current, and keeps the stop of an abandoned request from being chosen later.
 
 use super::Replica;
 use super::greeting::ReceivedHello;
@@ -20,10 +23,19 @@ use crate::time::{Mono, Now, Span};
 /// A member counts as unreachable after this many maximum election timeouts without a greeting.
 const SILENT_TIMEOUTS: u64 = 4;
 
+/// The result that an operator's command asks for.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Goal {
+    LatestVersion,
+    /// A new epoch, which needs the latest version first.
+    NextEpoch,
+}
+
 /// A command that the leader has admitted and not yet proposed.
 #[derive(Clone, Hash, Debug)]
 pub(super) struct PendingChange {
-    /// The requested members. If they are the current ones, only the version is raised.
+    goal: Goal,
+    /// The members that the cluster should have afterwards.
     change: MembershipChange,
     since: Mono,
     /// When the leader last greeted the members.
@@ -86,8 +98,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         change.validate()?;
         let current = self.members.current().clone();
         let expected = change.expected_epoch;
-        let is_satisfied = current.satisfies(change);
-        if is_satisfied && current.epoch.checked_sub(1) == Some(expected) {
+        if current.satisfies(change) && current.epoch.checked_sub(1) == Some(expected) {
             return Ok(self.progress_of_applied_change());
         }
         if current.epoch <= expected {
@@ -100,11 +111,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if let Some(member) = change.members().find(|member| current.is_retired(*member)) {
             return Err(ChangeError::Retired(member));
         }
-        if is_satisfied && !self.is_stopping() {
-            self.pending_change = None;
-            return Ok(ChangeProgress::Complete);
-        }
-        self.request_change(now.mono, change, fx)
+        self.request_change(now.mono, Goal::NextEpoch, change, fx)
     }
 
     /// Starts or continues to raise the cluster version. See
@@ -123,11 +130,16 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.require_leader()?;
         // A pending membership change raises the version too, and must not be cancelled.
         let pending = self.pending_change.as_ref().filter(|it| !it.is_refused);
-        let change = pending.map_or_else(
-            || MembershipChange::of(self.members.current()),
-            |pending| pending.change.clone(),
+        let (goal, change) = pending.map_or_else(
+            || {
+                (
+                    Goal::LatestVersion,
+                    MembershipChange::of(self.members.current()),
+                )
+            },
+            |pending| (pending.goal, pending.change.clone()),
         );
-        self.request_change(now.mono, &change, fx)
+        self.request_change(now.mono, goal, &change, fx)
     }
 
     /// See [`Node::change_progress`](crate::node::Node::change_progress).
@@ -161,6 +173,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     fn request_change(
         &mut self,
         now: Mono,
+        goal: Goal,
         change: &MembershipChange,
         fx: &mut Effects,
     ) -> Result<ChangeProgress, ChangeError> {
@@ -183,10 +196,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             Some(refused) if refused.is_refused => {
                 return Err(refused.obstacles.refusal().unwrap_or(ChangeError::NotReady));
             }
-            Some(pending) => self.pending_change = Some(pending),
+            Some(pending) => self.pending_change = Some(PendingChange { goal, ..pending }),
             None => {
                 let chosen_below = self.learner.chosen_below();
                 self.pending_change = Some(PendingChange {
+                    goal,
                     change: change.clone(),
                     since: now,
                     surveyed_at: now,
@@ -277,7 +291,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         } else if current.version < ClusterVersion::LATEST {
             self.pending_change = Some(pending);
             self.propose_change(now, Membership::with_latest_version, fx);
-        } else if !current.satisfies(&pending.change) {
+        } else if pending.goal == Goal::NextEpoch {
             self.propose_change(now, |old, slot| old.changed(&pending.change, slot), fx);
         }
     }

@@ -91,12 +91,6 @@ impl Change {
         }
     }
 
-    /// Whether the change has the members that `leader` reports.
-    pub(super) fn is_current(&self, leader: &NodeStatus) -> bool {
-        let current = Self::keeping(leader, false);
-        (&self.voters, &self.learners) == (&current.voters, &current.learners)
-    }
-
     fn add(
         &mut self,
         member: MemberName,

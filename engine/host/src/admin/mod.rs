@@ -130,6 +130,8 @@ impl Admin {
     /// the new voters holds the state. New members must be running. With `force`, the leader does
     /// not check that the new voters have a quorum.
     ///
+    /// Edits that change nothing start a new epoch too, which cancels any change that has timed out.
+    ///
     /// # Errors
     /// If an edit is invalid, the change would lose the quorum, or another change came first.
     pub fn change_members(
@@ -142,9 +144,7 @@ impl Admin {
         for edit in edits {
             change.edit(&leader, edit, |address| Ok(self.status_of(address)?.member))?;
         }
-        if change.is_current(&leader) {
-            return Ok(leader);
-        }
+
         self.settings
             .seeds
             .extend(change.addresses.values().cloned());
