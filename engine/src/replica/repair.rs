@@ -14,6 +14,9 @@
 //! the same place can supply the values. This needs no leader, so a majority of corrupt replicas
 //! can repair each other.
 //!
+//! Nor does a repair need a leader if the replica has never promised, or once it has applied the stop
+//! that ends the epoch of its promise. It has then lost no accept that can still matter.
+//!
 //! The principle that a lost accept is unknown rather than absent is from Alagappan et al.,
 //! *Protocol-Aware Recovery for Consensus-Based Storage*, FAST '18.
 
@@ -23,7 +26,7 @@ use crate::bugs::Bug;
 use crate::contract::OrNothing;
 use crate::effects::Effects;
 use crate::fact::Fact;
-use crate::ids::{Ballot, Lsn, Slot};
+use crate::ids::{Ballot, Era, Lsn, Slot};
 use crate::outbox::AfterPromise;
 use crate::probe::Probe;
 use crate::safety_contract;
@@ -84,6 +87,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Starts the snapshot that ends the repair, once every slot that can depend on a lost accept
     /// is applied. This needs no leader, since there may be none until this replica accepts again.
     pub(super) fn start_repair_snapshot(&mut self, fx: &mut Effects) {
+        self.bound_repair_by_promise();
         let Some(RepairState {
             target: Some((_, end)),
             last_copied_record: rewritten,
@@ -99,6 +103,18 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let is_caught_up = self.bug_repair_ends_one_early(end, is_caught_up);
         if is_caught_up && !self.awaits_snapshot() {
             self.start_snapshot(fx);
+        }
+    }
+
+    /// Lets the repair end in the current era, if the promise rules out a lost accept in its epoch.
+    fn bound_repair_by_promise(&mut self) {
+        let Some(repair) = &mut self.repair else {
+            return;
+        };
+        // The first version raise is not a stop, so the first two eras are one epoch.
+        let last_era = repair.max_lost_ballot.era().max(Era::FOUNDING.next());
+        if repair.max_lost_ballot == Ballot::ZERO || last_era < self.members.era() {
+            repair.target = Some((Ballot::ZERO, self.members.current().first_slot));
         }
     }
 

@@ -9,7 +9,7 @@ pub(super) struct RepairState {
     pub max_lost_ballot: Ballot,
     /// The applied index that the repair must reach, once known, with the ballot of the leader that
     /// reported it. That ballot is above `at_most`, or [`Ballot::ZERO`] if the index comes from the
-    /// salvaged log.
+    /// salvaged log or from the promise.
     pub target: Option<(Ballot, Slot)>,
     /// The last record that was copied to the new log. It must be durable before the repair ends,
     /// because the old log is deleted then.
