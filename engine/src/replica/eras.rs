@@ -295,7 +295,13 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             Activation::Durable => {}
             // The log of a repair is provisional.
             _ if self.repair.is_some() => {}
-            Activation::Unlogged if self.has_unlogged_values() => self.take_snapshot(fx),
+            // Later slots must not count: under load, each snapshot would make another one due.
+            Activation::Unlogged
+                if self.has_unlogged_values()
+                    && self.logged_chosen < self.members.current().first_slot =>
+            {
+                self.take_snapshot(fx)
+            }
             Activation::Unlogged => {
                 self.log_commit_index(self.learner.chosen_below(), fx);
                 self.eras.activation = Activation::Logging(self.outbox.last_record());
