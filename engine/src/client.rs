@@ -36,7 +36,7 @@ use std::collections::VecDeque;
 
 pub use call::{Answer, Call, CallError, Cause, ClientFrame};
 use route::{Route, RouteStep};
-use sessions::Sessions;
+use sessions::{SessionState, Sessions};
 use window::Window;
 
 use crate::ids::{NodeId, NodeSet, Sequence, SessionId};
@@ -211,6 +211,9 @@ impl<T> ClientCore<T> {
                 return self.on_refusal(now, id, is_current, &refusal);
             }
         };
+        if let Some((session, _)) = pending.numbered {
+            self.sessions.set_state(session, SessionState::Open);
+        }
         if is_current {
             self.routes[route].on_progress(now);
         }
@@ -351,9 +354,12 @@ impl<T> ClientCore<T> {
         let Some((session, sequence)) = pending.numbered else {
             return;
         };
-        if pending.acknowledges_all {
-            self.sessions.close(session);
-        }
+        let state = if pending.acknowledges_all {
+            SessionState::Evicted
+        } else {
+            SessionState::InDoubt
+        };
+        self.sessions.set_state(session, state);
         if pending.unrefused > 0 {
             return self.fail(id, Cause::SessionExpired);
         }

@@ -5,13 +5,33 @@ use super::window::Window;
 use crate::ids::{Sequence, SessionId};
 use crate::roles::executor::MAX_CACHED_REPLIES;
 
+/// What the replies so far show about a session.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum SessionState {
+    Open,
+    /// The session is full of cached replies, or evicted. It carries one write at a time, because only
+    /// the reply to a write that acknowledges all earlier ones tells which.
+    InDoubt,
+    /// The session gets no new writes, and goes with its last one.
+    Evicted,
+}
+
 #[derive(Clone, Debug)]
 struct Session {
     id: SessionId,
     /// The writes that have not ended, by sequence number.
     writes: Window<CallId>,
-    /// Whether the cluster has evicted the session. It gets no new writes, and goes with its last one.
-    is_closed: bool,
+    state: SessionState,
+}
+
+impl Session {
+    fn has_room(&self) -> bool {
+        match self.state {
+            SessionState::Open => self.writes.span() < MAX_CACHED_REPLIES,
+            SessionState::InDoubt => self.writes.span() == 0,
+            SessionState::Evicted => false,
+        }
+    }
 }
 
 /// The sessions of one client, oldest first.
@@ -31,20 +51,21 @@ impl Sessions {
         self.0.push(Session {
             id,
             writes: Window::default(),
-            is_closed: false,
+            state: SessionState::Open,
         });
     }
 
-    pub(super) fn close(&mut self, id: SessionId) {
-        if let Some(session) = self.0.iter_mut().find(|session| session.id == id) {
-            session.is_closed = true;
+    /// Records what a reply shows. An eviction is final, whatever a late reply says.
+    pub(super) fn set_state(&mut self, id: SessionId, state: SessionState) {
+        let session = self.0.iter_mut().find(|session| session.id == id);
+        if let Some(session) = session.filter(|it| it.state != SessionState::Evicted) {
+            session.state = state;
         }
     }
 
     /// Numbers a write in the first session whose replies the cluster can still cache.
     pub(super) fn assign(&mut self, call: CallId) -> Option<(SessionId, Sequence)> {
-        let has_room = |it: &&mut Session| !it.is_closed && it.writes.span() < MAX_CACHED_REPLIES;
-        let session = self.0.iter_mut().find(has_room)?;
+        let session = self.0.iter_mut().find(|session| session.has_room())?;
         Some((session.id, Sequence(session.writes.push(call))))
     }
 
@@ -55,7 +76,7 @@ impl Sessions {
         };
         let session = &mut self.0[index];
         session.writes.remove(sequence.0);
-        if session.is_closed && session.writes.span() == 0 {
+        if session.state == SessionState::Evicted && session.writes.span() == 0 {
             self.0.remove(index);
         }
     }

@@ -1,5 +1,6 @@
 //! Tests of whole clusters that use only the public API.
 
+mod client;
 mod directory;
 mod far_accepts;
 mod full_disks;
