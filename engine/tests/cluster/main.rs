@@ -5,6 +5,7 @@ mod directory;
 mod far_accepts;
 mod full_disks;
 mod harness;
+mod interrupted_changes;
 mod large_state;
 mod membership;
 mod offline;
