@@ -78,10 +78,15 @@ impl DynSimulation<'_> {
         let mut intact: Vec<Member> = self.operator.log.possible().flatten().copied().collect();
         intact.retain(|voter| core.contains(&voter.node) && self.is_intact(*voter));
         let space_errors = |sim: &Self| sim.ctx.counters.effects[Effect::DiskFull as usize];
-        let (end, earlier_space_errors) = (self.ctx.now + within, space_errors(self));
+        let (mut end, earlier_space_errors) = (self.ctx.now + within, space_errors(self));
+        let mut acknowledged = self.clients.acknowledged;
 
         let (mut has_written, mut next_write) = (false, self.ctx.now);
         while self.ctx.now < end {
+            // The first write may queue behind the requests of an overloading workload.
+            if !has_written && self.clients.acknowledged > acknowledged {
+                (acknowledged, end) = (self.clients.acknowledged, self.ctx.now + within);
+            }
             has_written |= self.client_checks.succeeded() > 0;
             if has_written {
                 self.silent_voter(&intact)?;
