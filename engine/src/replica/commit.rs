@@ -132,7 +132,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             let is_due = self.count_for_snapshot(&value);
             self.chosen_log.push(slot, value, &mut self.probe);
             self.take_digest_if_due(now, is_due, fx);
-            let is_due = is_due && self.options.policy.takes_snapshots;
+            let is_due =
+                is_due && self.options.policy.takes_snapshots && !self.skips_periodic_snapshot();
             self.follow_applied_era(now, fx);
             if is_due && !self.bug_leader_takes_no_snapshots() {
                 self.take_snapshot(fx);

@@ -35,9 +35,17 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// The disk has run out of space, or has enough again.
     pub(crate) fn on_space(&mut self, now: Mono, level: SpaceLevel, fx: &mut Effects) {
         self.low_space_since = (level == SpaceLevel::Low).then_some(now);
+        self.snapshots.due_in_shortage = 0;
         if level == SpaceLevel::Enough && self.has_unlogged_values() {
             self.on_corruption(self.unlogged_below, fx);
         }
+    }
+
+    /// Counts a periodic snapshot that is due, and returns whether to skip it. During a shortage the
+    /// interval doubles each time, because the store can test for free space only between snapshots.
+    pub(super) fn skips_periodic_snapshot(&mut self) -> bool {
+        self.snapshots.due_in_shortage += u64::from(self.is_low_on_space());
+        self.is_low_on_space() && !self.snapshots.due_in_shortage.is_power_of_two()
     }
 
     /// Takes a snapshot to free disk space. A peer's snapshot that did not fit is fetched again

@@ -34,6 +34,8 @@ pub(super) struct Snapshots<M> {
     pub(super) replacement_index: Option<Slot>,
     /// The bytes of the values that were applied since a snapshot was last due.
     pub(super) applied_bytes: u64,
+    /// The periodic snapshots that have been due since disk space became low.
+    pub(super) due_in_shortage: u64,
 }
 
 impl<M> Default for Snapshots<M> {
@@ -45,6 +47,7 @@ impl<M> Default for Snapshots<M> {
             download: None,
             replacement_index: None,
             applied_bytes: 0,
+            due_in_shortage: 0,
         }
     }
 }

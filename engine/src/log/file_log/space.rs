@@ -46,6 +46,7 @@ impl FileLog {
             state => state,
         };
         self.space.level = SpaceLevel::Low;
+        self.space.has_failed_since_compaction = true;
         // Cancel a due rewrite. While space is low, only a full compaction copies the open slots.
         self.writer.has_too_many_segments = false;
         self.space.reserve.release(disk);
@@ -190,6 +191,10 @@ impl FileLog {
         match space.full_compaction {
             FullCompaction::NotNeeded => ControlFlow::Continue(()),
             state if state == done => ControlFlow::Continue(()),
+            // Under load there is always more to compact, so first see whether the reserve fits now.
+            FullCompaction::Done { .. } if !space.has_failed_since_compaction => {
+                ControlFlow::Continue(())
+            }
             FullCompaction::Due | FullCompaction::Done { .. } => {
                 space.reserve.release(disk);
                 ControlFlow::Break(Some(StoreEvent::MeasureOpenSlots))
@@ -209,6 +214,7 @@ impl FileLog {
             }
             FullCompaction::Rotating { .. } | FullCompaction::Ending => {
                 space.full_compaction = done;
+                space.has_failed_since_compaction = false;
                 ControlFlow::Continue(())
             }
         }

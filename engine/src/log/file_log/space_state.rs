@@ -39,6 +39,8 @@ pub(super) struct Space {
     /// The number of bytes logged in this boot at which the reserve's size must be checked again.
     pub check_at: u64,
     pub full_compaction: FullCompaction,
+    /// Whether an operation has lacked space since the last full compaction ended.
+    pub has_failed_since_compaction: bool,
 }
 
 impl Space {
@@ -49,6 +51,7 @@ impl Space {
             reported: SpaceLevel::Enough,
             check_at: 0,
             full_compaction: FullCompaction::NotNeeded,
+            has_failed_since_compaction: false,
         }
     }
 
