@@ -142,6 +142,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             self.dismiss(now, fx);
         }
         self.on_established(now, hello.established, fx);
+        // A peer greets unasked when it has booted, or has disk space again.
+        if wants_reply && hello.is_healthy && self.members.peer_set().contains(from) {
+            self.proposer.end_backoff(now);
+        }
         let received = ReceivedHello { hello, at: now };
         self.greetings.latest.insert(from, received);
         // Within its own era, a member learns the commit index from the leader.

@@ -39,6 +39,14 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if level == SpaceLevel::Enough && self.has_unlogged_values() {
             self.on_corruption(self.unlogged_below, fx);
         }
+        // The leader has backed off from the accepts that this replica ignored.
+        if let Some(leader) = self
+            .elector
+            .followed()
+            .filter(|_| level == SpaceLevel::Enough)
+        {
+            self.greet(leader.node);
+        }
     }
 
     /// Counts a periodic snapshot that is due, and returns whether to skip it. During a shortage the

@@ -131,6 +131,16 @@ impl Proposer {
         }
     }
 
+    /// Makes every proposal in flight overdue after the shortest retransmission timeout.
+    pub(crate) fn end_backoff(&mut self, now: Mono) {
+        if let Phase::Leading(lead) = &mut self.phase {
+            for (_, proposal) in lead.in_flight.iter_mut() {
+                proposal.resend_at = proposal.resend_at.min(now + self.resend);
+                lead.resend_at = lead.resend_at.min(proposal.resend_at);
+            }
+        }
+    }
+
     /// Notes that the heartbeats of `round` were sent, after all proposals now in flight.
     pub const fn on_heartbeat(&mut self, round: u64) {
         if let Phase::Leading(lead) = &mut self.phase {
