@@ -7,6 +7,7 @@ use std::num::NonZero;
 use clap::Args;
 use synod_adapter::time::Span;
 use synod_core::known_names::names;
+use synod_external::Engine;
 use synod_reports::measurement::{self, Measurement};
 use synod_scenario::library::Library;
 use synod_sweep::bench::default_suite;
@@ -55,6 +56,11 @@ pub struct BenchArgs {
 /// Runs `synod bench` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &BenchArgs, global: &GlobalOptions) -> u8 {
+    if Engine::installed().is_some() {
+        let message = "`bench` copies runs, so it cannot measure child processes: remove --exec, \
+                       or unset SYNOD_EXEC. `sweep` reports the speed of any engine";
+        return fail(exit::USAGE, message);
+    }
     if cfg!(debug_assertions) {
         warn("this is a debug build, so the figures are not representative; use --release");
     }

@@ -21,15 +21,9 @@ Examples:
 An injected bug is a deliberate mistake in an engine that is off unless --bug names it. It shows \
 whether the scenarios and checks would catch such a mistake.")]
 pub struct BugsArgs {
-    /// The engine whose bugs to show
-    #[arg(
-        long,
-        env = "SYNOD_SUBJECT",
-        value_name = "ENGINE",
-        default_value_t = default_subject().to_owned(),
-        global = true,
-    )]
-    subject: String,
+    /// The engine whose bugs to show [default: the engine that `sweep` tests]
+    #[arg(long, env = "SYNOD_SUBJECT", value_name = "ENGINE", global = true)]
+    subject: Option<String>,
     /// The output format
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t, global = true)]
     format: Format,
@@ -51,7 +45,7 @@ enum Action {
 /// Runs `synod bugs` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &BugsArgs) -> u8 {
-    let subject = &arguments.subject;
+    let subject = arguments.subject.as_deref().unwrap_or(default_subject());
     if let Err(message) = check_subject(subject) {
         return fail(exit::USAGE, &message);
     }

@@ -5,12 +5,13 @@
 
 use std::time::Duration;
 
-use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Args};
 use synod_adapter::Subject;
 use synod_external::Engine;
 
-use crate::units;
+use crate::{Command, terminal, units};
 
 /// The default of `--step-timeout`.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -37,6 +38,32 @@ impl ExecOptions {
             .and_then(Engine::install)
             .map_err(|error| error.to_string())
     }
+}
+
+/// Warns if `command` will not run the engine of `--exec`.
+pub(crate) fn warn_if_unused(command: &Command, matches: &ArgMatches) {
+    let Some(name) = Engine::installed().map(Subject::name) else {
+        return;
+    };
+    let mut own = matches;
+    while let Some((_, nested)) = own.subcommand() {
+        own = nested;
+    }
+    let value = |id| own.try_get_one::<String>(id).ok().flatten();
+    let is_side = |id| value(id).is_some_and(|side| side.split('+').next() == Some(name));
+    // `SYNOD_EXEC` is often set for a whole shell.
+    let is_explicit = matches.value_source("exec") == Some(ValueSource::CommandLine);
+    let reason = match (command, value("subject")) {
+        (Command::Diff(_), _) if is_explicit && !is_side("a") && !is_side("b") => {
+            format!("neither side is `{name}`")
+        }
+        (Command::CheckHistory(_) | Command::NewHarness(_), _) if is_explicit => {
+            "this command runs no engine".to_owned()
+        }
+        (_, Some(other)) if other != name => format!("--subject selects `{other}`, not `{name}`"),
+        _ => return,
+    };
+    terminal::warn(&format!("--exec has no effect, because {reason}"));
 }
 
 /// Returns the arguments with which another `synod` process tests the same engine.

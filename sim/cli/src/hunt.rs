@@ -114,14 +114,9 @@ pub struct HuntArgs {
         value_delimiter = ';'
     )]
     scenario: Vec<String>,
-    /// The engine to test
-    #[arg(
-        long,
-        env = "SYNOD_SUBJECT",
-        value_name = "ENGINE",
-        default_value_t = default_subject().to_owned(),
-    )]
-    subject: String,
+    /// The engine to test [default: the engine that `sweep` tests]
+    #[arg(long, env = "SYNOD_SUBJECT", value_name = "ENGINE")]
+    subject: Option<String>,
     /// A file of failures that occur without an injected bug, as for `sweep`; they are ignored
     #[arg(long, env = "SYNOD_KNOWN", value_name = "FILE")]
     known: Option<PathBuf>,
@@ -153,7 +148,8 @@ struct JsonRow {
 /// Runs `synod hunt` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> u8 {
-    let cards = match select(arguments) {
+    let subject = arguments.subject.as_deref().unwrap_or(default_subject());
+    let cards = match select(arguments, subject) {
         Ok(cards) => cards,
         Err(message) => return fail(exit::USAGE, &message),
     };
@@ -166,7 +162,7 @@ pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> u8 {
         .map_or(range, |seeds| seeds.resolve(FIRST_SEED << 16));
     let base = Settings {
         scenarios: arguments.scenario.clone(),
-        subject: Some(arguments.subject.clone()),
+        subject: Some(subject.to_owned()),
         judges: Some(arguments.checks),
         only: CheckFilter::only(&arguments.only),
         strategy: arguments.strategy,
@@ -319,11 +315,11 @@ fn note(bug: &str, hunted: &HuntResult) -> Option<String> {
     }
 }
 
-fn select(arguments: &HuntArgs) -> Result<Vec<HuntedBug>, String> {
-    let all = bugs(&arguments.subject);
+fn select(arguments: &HuntArgs, subject: &str) -> Result<Vec<HuntedBug>, String> {
+    let all = bugs(subject);
     if arguments.bugs.is_empty() {
         return if all.is_empty() {
-            Err(unknown_bug_message(&arguments.subject, ""))
+            Err(unknown_bug_message(subject, ""))
         } else {
             Ok(all)
         };
@@ -332,7 +328,7 @@ fn select(arguments: &HuntArgs) -> Result<Vec<HuntedBug>, String> {
         all.iter()
             .find(|card| card.name == *name)
             .cloned()
-            .ok_or_else(|| unknown_bug_message(&arguments.subject, name))
+            .ok_or_else(|| unknown_bug_message(subject, name))
     };
     arguments.bugs.iter().map(named).collect()
 }

@@ -225,6 +225,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
     if let Err(message) = exec.and_then(|exec| exec.install()) {
         return terminal::fail(exit::USAGE, &message);
     }
+    exec::warn_if_unused(&cli.command, &matches);
     let status = match cli.command {
         Command::Sweep(arguments) => sweep::run(&arguments, &cli.global),
         Command::Replay(arguments) => replay::run(&arguments, &cli.global),

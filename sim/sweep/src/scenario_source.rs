@@ -9,6 +9,7 @@ use synod_adapter::process::Subject;
 use synod_check::checkers::filter::CheckFilter;
 use synod_core::known_names::names;
 use synod_core::run::{RunOutcome, RunSpec, checks, run_with_effect_counts};
+use synod_external::Engine;
 use synod_reports::record::NO_DIGEST;
 use synod_scenario::default_suite::DefaultSuite;
 use synod_scenario::embedded;
@@ -305,11 +306,18 @@ pub fn subject_name(settings: &Settings, scenario: &str) -> Result<&'static str,
 
 /// Returns the reason why `scenario` does not apply to its system under test, if there is one.
 fn why_skipped(settings: &Settings, scenario: &Scenario) -> Option<String> {
-    why_inapplicable(
-        subject_of(settings, scenario)?,
-        settings.bug.as_ref(),
-        scenario,
-    )
+    let subject = subject_of(settings, scenario)?;
+    if let Some(started) = Engine::installed().map(Subject::name)
+        && settings.subject.is_none()
+        && subject.name() != started
+    {
+        return Some(format!(
+            "{} is written for `{}`, but --exec starts `{started}`: choose one with --subject",
+            scenario.name,
+            subject.name()
+        ));
+    }
+    why_inapplicable(subject, settings.bug.as_ref(), scenario)
 }
 
 impl ScenarioSource {

@@ -13,9 +13,14 @@ const EXEC: &str = "sh node.sh";
 
 /// Creates a folder with a replica that runs `step` for each `$line`, and then ends the step.
 fn replica(step: &str) -> TempDir {
+    declaring("", step)
+}
+
+/// As [`replica`], with more `fields` in the handshake. Each is followed by a comma.
+fn declaring(fields: &str, step: &str) -> TempDir {
     let script = format!(
         r#"read -r line
-echo '{{"dest":"synod","body":{{"type":"hello_ok","protocol":1,"name":"script"}}}}'
+echo '{{"dest":"synod","body":{{"type":"hello_ok","protocol":1,{fields}"name":"script"}}}}'
 while read -r line; do
   {step}
   echo '{{"dest":"synod","body":{{"type":"done","deadline":null}}}}'
@@ -221,4 +226,33 @@ fn no_descendant_outlives_a_killed_command() {
     command.kill().expect("synod is running");
     command.wait().expect("synod has ended");
     eventually("the replica's child ends", &|| !is_running());
+}
+
+#[test]
+fn no_command_silently_runs_another_engine() {
+    let temp = declaring(r#""bugs":{"own-bug":"Exits."},"#, "exit 1");
+    for (words, status, part) in [
+        ("bugs list", 0, "own-bug"),
+        ("bugs show own-bug", 0, "Exits."),
+        ("hunt --runs 1 --up-to 0", 1, "own-bug"),
+        ("bugs list --subject abd", 0, "--exec has no effect"),
+        (
+            "diff abd abd smoke/healthy-3 --seeds 0..1",
+            0,
+            "neither side is `script`",
+        ),
+        (
+            "sweep liveness/hung-disk-hands-over --seeds 0..1",
+            2,
+            "--exec starts `script`",
+        ),
+        (
+            "replay negative/primary-copy-paused --seed 0",
+            2,
+            "--exec starts `script`",
+        ),
+        ("bench", 2, "remove --exec"),
+    ] {
+        assert_reports(&synod(&temp, words), status, &[part]);
+    }
 }
