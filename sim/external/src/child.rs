@@ -17,7 +17,8 @@ use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 
-use crate::child_error::{ChildError, cause_of_crash, quoted};
+use crate::child_error::{ChildError, quoted};
+use crate::crash_report::cause_of_crash;
 use crate::protocol::LineHandler;
 
 /// The most bytes that a child may write in one step, to both streams together.
@@ -28,6 +29,8 @@ const STEP_LINES_MAX: (usize, &str) = (100_000, "100,000 lines");
 const LOGGED_LINES_MAX: usize = 200;
 /// How long a child that has closed its output has to exit.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
+/// How often a slow step checks for an exit. A subprocess may keep the child's output open.
+const EXIT_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A running child. Dropping it kills its process group.
 pub(crate) struct Child {
@@ -125,11 +128,21 @@ impl Child {
                     Err(_) => &[],
                 };
             }
-            let left = timeout.checked_sub(started.elapsed());
-            let left = left.ok_or(ChildError::Hung(timeout))?;
+            let elapsed = started.elapsed();
+            // This precedes the read, so that no output of an exited child is missed.
+            let exit = if elapsed < EXIT_CHECK_INTERVAL.min(timeout) {
+                None
+            } else {
+                self.process.try_wait().ok().flatten()
+            };
+            let Some(left) = timeout.checked_sub(elapsed) else {
+                return Err(exit.map_or(ChildError::Hung(timeout), |_| self.describe_exit()));
+            };
             let mut scanned = self.stdout.bytes.len();
-            self.wait_and_read(!input.is_empty(), left);
+            self.wait_and_read(!input.is_empty(), left.min(EXIT_CHECK_INTERVAL));
             let bytes = &self.stdout.bytes;
+            // After a successful exit, the subprocess may be the replica that a launcher started.
+            let has_failed = bytes.len() == scanned && exit.is_some_and(|it| !it.success());
             while let Some(length) = bytes[scanned..].iter().position(|byte| *byte == b'\n') {
                 let line = bytes[line_start..scanned + length].trim_ascii();
                 scanned += length + 1;
@@ -149,7 +162,7 @@ impl Child {
             if bytes.len() + self.stderr.bytes.len() > STEP_BYTES_MAX.0 {
                 return Err(ChildError::Flooded(STEP_BYTES_MAX.1));
             }
-            if self.stdout.is_closed {
+            if self.stdout.is_closed || has_failed {
                 return Err(self.describe_exit());
             }
         }
@@ -193,7 +206,7 @@ impl Child {
         };
         self.stderr.fill();
         self.logs = true;
-        let cause = cause_of_crash(&self.stderr_lines());
+        let cause = cause_of_crash(&String::from_utf8_lossy(&self.stderr.bytes));
         ChildError::Exited { status, cause }
     }
 

@@ -63,28 +63,9 @@ pub(crate) fn quoted(text: &str) -> String {
     shown + chars.next().map_or("", |_| "…")
 }
 
-/// Returns the line of a crashed program's standard error that names the cause. Go and Java print
-/// it before the stack trace, and Python and shells print it last.
-pub(crate) fn cause_of_crash(stderr: &[String]) -> Option<String> {
-    const HEADINGS: [&str; 3] = ["panic: ", "fatal error: ", "Exception in thread "];
-    let is_heading = |line: &&String| HEADINGS.iter().any(|start| line.starts_with(start));
-    let line = stderr.iter().find(is_heading).or(stderr.last())?;
-    Some(quoted(line))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_cause_of_a_crash_is_found_before_or_after_the_stack_trace() {
-        let cause = |text: &str| cause_of_crash(&text.lines().map(Into::into).collect::<Vec<_>>());
-        let go = "starting\npanic: no log\ngoroutine 1 [running]:\nmain.main()";
-        assert_eq!(cause(go).unwrap(), "panic: no log");
-        let python = "Traceback (most recent call last):\n  File \"node.py\"\nKeyError: 'x'";
-        assert_eq!(cause(python).unwrap(), "KeyError: 'x'");
-        assert_eq!(cause(""), None);
-    }
 
     #[test]
     fn quoted_output_is_short_and_has_no_control_characters() {

@@ -31,6 +31,8 @@ mod child;
 mod child;
 mod child_error;
 mod clients;
+#[cfg(unix)]
+mod crash_report;
 mod engine;
 mod handshake;
 mod peer_messages;

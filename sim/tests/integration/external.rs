@@ -256,3 +256,13 @@ fn no_command_silently_runs_another_engine() {
         assert_reports(&synod(&temp, words), status, &[part]);
     }
 }
+
+#[test]
+fn an_exit_is_not_a_hang_if_a_subprocess_holds_the_output() {
+    for (status, timeout) in [(3, "50s"), (0, "2s")] {
+        let temp = replica(&format!("sleep 100 & echo broken >&2; exit {status}"));
+        let words = format!("replay short/crashes --seed 0 --step-timeout {timeout}");
+        let message = format!("ended with exit status {status}: broken");
+        assert_reports(&synod(&temp, &words), 1, &["check    panic", &message]);
+    }
+}
