@@ -16,7 +16,7 @@ use synod_scenario::choices::crash_point::CrashKind;
 use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::job::{repro_metadata, run_spec};
 use synod_sweep::outputs::OutputGuard;
-use synod_sweep::resource_usage::own_cpu_time;
+use synod_sweep::resource_usage::cpu_time_of_runs;
 use synod_sweep::result_folder::REPRO_FILE;
 use synod_sweep::scenario_source;
 use synod_sweep::settings::{CheckScope, Settings, Target};
@@ -128,7 +128,7 @@ pub fn run(arguments: &CrashPointsArgs, global: &GlobalOptions) -> u8 {
         forks: arguments.limit,
         failures: arguments.max_fail,
     };
-    let began = own_cpu_time();
+    let began = cpu_time_of_runs();
     let bar = terminal::progress(global, None);
     let survey = crash_points(&spec, bounds, &mut |survey| bar.set_position(survey.forks));
     bar.finish_and_clear();
@@ -138,7 +138,7 @@ pub fn run(arguments: &CrashPointsArgs, global: &GlobalOptions) -> u8 {
             &format!("there is no engine named {:?}", spec.subject),
         );
     };
-    let spent = own_cpu_time()
+    let spent = cpu_time_of_runs()
         .zip(began)
         .map(|(now, then)| now.saturating_sub(then).as_secs_f64());
     let seconds = spent.unwrap_or_default();

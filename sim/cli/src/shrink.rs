@@ -9,7 +9,7 @@ use synod_reports::table::{count, grouped};
 use synod_scenario::plan::Plan;
 use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::outputs::OutputGuard;
-use synod_sweep::resource_usage::own_cpu_time;
+use synod_sweep::resource_usage::cpu_time_of_runs;
 use synod_sweep::shrink::edits::entry_count;
 use synod_sweep::shrink::search::{Shrunk, shrink};
 use synod_sweep::shrink_job::{event_budget, trial_runner_for};
@@ -70,7 +70,7 @@ pub struct ShrinkArgs {
 /// Runs the command.
 #[must_use]
 pub fn run(arguments: &ShrinkArgs, global: &GlobalOptions) -> u8 {
-    let began = own_cpu_time();
+    let began = cpu_time_of_runs();
     let mut guard = OutputGuard::new(arguments.which.input_files(&arguments.run));
     if let Some(out) = &arguments.out
         && let Err(message) = guard.file_with_parents("--out", out)
@@ -119,7 +119,7 @@ pub fn run(arguments: &ShrinkArgs, global: &GlobalOptions) -> u8 {
     if let Err(error) = write_file(&out, &shrunk.file) {
         return fail(exit::HARNESS, &format!("{}: {error}", out.display()));
     }
-    let spent = own_cpu_time().zip(began);
+    let spent = cpu_time_of_runs().zip(began);
     let seconds = spent.map_or(0.0, |(now, then)| now.saturating_sub(then).as_secs_f64());
     match arguments.format {
         Format::Human => print(&text(&plan, &shrunk, seconds)),

@@ -19,6 +19,7 @@ use nix::unistd::Pid;
 
 use crate::child_error::{ChildError, quoted};
 use crate::crash_report::cause_of_crash;
+use crate::process_tree::record_orphans;
 use crate::protocol::LineHandler;
 
 /// The most bytes that a child may write in one step, to both streams together.
@@ -225,6 +226,9 @@ impl Child {
 
 impl Drop for Child {
     fn drop(&mut self) {
+        if matches!(self.process.try_wait(), Ok(None)) {
+            record_orphans(self.id());
+        }
         self.reaper.kill_group();
         // The child may have left the group.
         let _ = self.process.kill();

@@ -37,11 +37,13 @@ mod engine;
 mod handshake;
 mod peer_messages;
 mod pool;
+mod process_tree;
 mod protocol;
 mod records;
 mod replica;
 mod transcript;
 
 pub use engine::{Engine, StartError};
+pub use process_tree::{record_orphans, unreaped_cpu_time};
 pub use protocol::SCHEMA;
 pub use transcript::first_differing_line;

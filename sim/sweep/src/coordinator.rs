@@ -20,7 +20,7 @@ use crate::measured_cost::{MeasuredCost, SAVE_INTERVAL};
 use crate::pool::{Executor, HarnessError, WorkerPool};
 use crate::reorder::ReorderBuffer;
 use crate::reruns::{self, FailureReruns, RerunQueue};
-use crate::resource_usage::{cpu_time_with_children, own_peak_rss};
+use crate::resource_usage::{cpu_time_with_descendants, own_peak_rss};
 use crate::result_folder::{ResultFolder, RunInfo};
 use crate::results::IndexedResult;
 use crate::run_index::RunIndex;
@@ -75,7 +75,7 @@ pub fn sweep(
     folder: Option<&mut ResultFolder>,
     audience: &mut dyn ProgressListener,
 ) -> SweepResult {
-    let (began, cpu_before) = (Instant::now(), cpu_time_with_children());
+    let (began, cpu_before) = (Instant::now(), cpu_time_with_descendants());
     let mut broken = Vec::new();
     let read_error = RefCell::new(None);
     let read = |line: IndexedResult| line.map_err(|error| read_error.replace(Some(error))).ok();
@@ -164,6 +164,7 @@ pub fn sweep(
         while repeats.request_unfinished(&recorder.tally) {
             let mut next = || reruns::next(&waiting);
             let worked = again.work(place_of_work, &mut next, &mut |report| {
+                spent.cost.cpu_seconds += Duration::from_nanos(report.cpu_ns).as_secs_f64();
                 recorder.save_rerun(&mut repeats, &report);
                 ControlFlow::Continue(())
             });
@@ -180,9 +181,11 @@ pub fn sweep(
         error,
         ..
     } = recorder;
-    // Unlike the sum over runs, this includes the coordinator and the start of each worker.
-    if let (Some(start), Some(end)) = (cpu_before, cpu_time_with_children()) {
-        spent.cost.cpu_seconds = before.cpu_seconds + end.saturating_sub(start).as_secs_f64();
+    // Unlike the sum over runs, this includes the coordinator and the start of each worker. It
+    // omits the subprocesses of replicas that a worker has killed, so either may be the larger.
+    if let (Some(start), Some(end)) = (cpu_before, cpu_time_with_descendants()) {
+        let by_system = before.cpu_seconds + end.saturating_sub(start).as_secs_f64();
+        spent.cost.cpu_seconds = spent.cost.cpu_seconds.max(by_system);
     }
     spent.cost.wall_seconds = before.wall_seconds + began.elapsed().as_secs_f64();
     let cost = spent.extrapolated_to(seen.0);

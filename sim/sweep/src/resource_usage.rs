@@ -41,15 +41,17 @@ pub fn own_cpu_time() -> Option<Duration> {
 
 /// Returns the CPU time of this process and of the replicas that it has run as children. Call this
 /// between runs.
-pub(crate) fn cpu_time_of_runs() -> Option<Duration> {
-    let Some(engine) = synod_external::Engine::installed() else {
-        return own_cpu_time();
-    };
-    let idle = engine
-        .idle_children()
-        .into_iter()
-        .filter_map(process_cpu_time);
-    Some(cpu_time_with_children()? + idle.sum::<Duration>())
+#[must_use]
+pub fn cpu_time_of_runs() -> Option<Duration> {
+    match synod_external::Engine::installed() {
+        Some(_) => cpu_time_with_descendants(),
+        None => own_cpu_time(),
+    }
+}
+
+/// Returns [`cpu_time_with_children`], plus the time of replicas that are idle or were orphaned.
+pub(crate) fn cpu_time_with_descendants() -> Option<Duration> {
+    Some(cpu_time_with_children()? + synod_external::unreaped_cpu_time())
 }
 
 /// Returns the CPU time so far of the process with this id. Linux only.

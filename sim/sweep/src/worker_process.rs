@@ -193,6 +193,7 @@ impl WorkerProcess {
 
     /// Kills the worker.
     pub fn kill(&mut self) {
+        synod_external::record_orphans(self.process.id());
         let _ = self.process.kill();
         self.wait();
     }

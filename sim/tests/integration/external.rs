@@ -237,7 +237,7 @@ fn no_command_silently_runs_another_engine() {
         ("hunt --runs 1 --up-to 0", 1, "own-bug"),
         ("bugs list --subject abd", 0, "--exec has no effect"),
         (
-            "diff abd abd smoke/healthy-3 --seeds 0..1",
+            "diff abd abd short/partitions --seeds 0..1",
             0,
             "neither side is `script`",
         ),
@@ -264,5 +264,35 @@ fn an_exit_is_not_a_hang_if_a_subprocess_holds_the_output() {
         let words = format!("replay short/crashes --seed 0 --step-timeout {timeout}");
         let message = format!("ended with exit status {status}: broken");
         assert_reports(&synod(&temp, &words), 1, &["check    panic", &message]);
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn cpu_times_include_replicas_and_their_subprocesses() {
+    // The first step uses one second of CPU time, and the halt fails the run.
+    let step = r#"[ -e spent ] || (touch spent
+        while read -r stat </proc/self/stat; set -- $stat; [ $((${14} + ${15})) -lt 100 ]
+        do :; done)
+      echo '{"dest":"synod","body":{"type":"halt","reason":"no"}}'"#;
+    let sweep = "sweep short/partitions --seeds 0..50 --max-fail 1 --shrink 0 --jobs 1";
+    let nested = "sh node.sh; exit";
+    for (fields, exec, words) in [
+        (r#""resets":true,"#, EXEC, sweep),
+        ("", nested, sweep),
+        (
+            r#""resets":true,"#,
+            nested,
+            "shrink short/partitions --seed 0",
+        ),
+        ("", nested, "crash-points short/partitions --limit 1"),
+    ] {
+        let temp = declaring(fields, step);
+        let options = ["--format", "json", "--exec", exec];
+        let words: Vec<&str> = words.split(' ').chain(options).collect();
+        let result = run_with(temp.path(), &words, &[]);
+        let report: serde_json::Value = serde_json::from_str(&result.stdout).expect(&result.stderr);
+        let seconds = report["cpu_seconds"].as_f64();
+        assert!(seconds > Some(0.9), "{words:?}: {seconds:?}");
     }
 }
