@@ -393,6 +393,12 @@ pub trait Subject: Sync {
         true
     }
 
+    /// Returns whether a replica keeps its state across a restart. If not, crashes and disk faults
+    /// are not injected, and [`quorums`](Self::quorums) must be empty.
+    fn has_storage(&self) -> bool {
+        true
+    }
+
     /// Returns whether the engine is too slow for the default suite. A sweep that names no scenario
     /// then draws from those in `short/`, and shrinking gets a smaller budget by default.
     fn is_slow(&self) -> bool {
@@ -692,6 +698,21 @@ pub trait ClientCodec: Sync {
 
     /// Decodes the bytes of an [`Output::Reply`], or returns `None` if they are corrupt.
     fn reply(&self, bytes: &[u8]) -> Option<ClientReply>;
+
+    /// Returns whether every reply passes through [`resolve_reply`](Self::resolve_reply). Only a
+    /// protocol without sessions may ask for this.
+    fn resolves_replies(&self) -> bool {
+        false
+    }
+
+    /// Checks the bytes of an [`Output::Reply`] against the operations that its client has invoked,
+    /// which are indexed by sequence number. Returns the bytes to send, if any.
+    ///
+    /// # Errors
+    /// Returns a clause that says why the reply fits no request. The run then fails `port`.
+    fn resolve_reply(&self, bytes: Bytes, _invoked: &[Action]) -> Result<Option<Bytes>, String> {
+        Ok(Some(bytes))
+    }
 
     /// Decodes the session and sequence number of a request, to label it in the event log.
     ///

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::{Value, json};
+use synod_adapter::catalog;
 use synod_core::run::RunSpec;
 use synod_core::run::crash_points::{
     ALL_SUBSETS_UP_TO, CrashFailure, CrashSearchLimits, CrashSearchReport, WindowCoverage,
@@ -209,6 +210,12 @@ fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, 
     let mut source = scenario_source::open(settings)?;
     let drawn = source.plan(&Target::Scenario(name.clone(), arguments.seed))?;
     let (spec, judges) = run_spec(settings, drawn);
+    if catalog::find(&spec.subject).is_some_and(|subject| !subject.has_storage()) {
+        return Err(format!(
+            "`{}` has no storage, so it cannot recover from a crash",
+            spec.subject
+        ));
+    }
     if let Some(check) = required_failure(&spec.plan, &spec.jury, spec.checks) {
         return Err(format!(
             "`{name}` is expected to fail `{check}`, but crash points need a passing run: use a \

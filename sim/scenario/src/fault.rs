@@ -594,6 +594,31 @@ impl Fault {
         }
     }
 
+    /// Returns whether the fault affects a disk, or restarts a replica from its disk.
+    #[must_use]
+    pub const fn needs_storage(&self) -> bool {
+        matches!(
+            self.without_trigger(),
+            Self::Kill { .. }
+                | Self::PowerLoss { .. }
+                | Self::SyncFailure { .. }
+                | Self::WriteFailure { .. }
+                | Self::ReadFailure { .. }
+                | Self::SlowDisk { .. }
+                | Self::LateWrites { .. }
+                | Self::BitRot { .. }
+                | Self::SectorError { .. }
+                | Self::DiskFull(_)
+                | Self::DiskStall(_)
+                | Self::DiskLoss(_)
+                | Self::MisdirectedWrite(_)
+                | Self::Reformat(_)
+                | Self::Upgrade(_)
+                | Self::Rollback(_)
+                | Self::OnFiles(..)
+        )
+    }
+
     /// Returns the fault inside [`Fault::OnFiles`] with its prefix, or else `self` with an empty one.
     #[must_use]
     pub const fn split_files(&self) -> (&Self, &str) {

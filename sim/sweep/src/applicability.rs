@@ -2,6 +2,7 @@
 
 mod membership;
 mod reads;
+mod storage;
 
 use std::collections::BTreeSet;
 
@@ -49,6 +50,7 @@ pub fn scenarios_for_other_engines<'s>(
 /// - The scenario uses an option, an operation or a cluster size that `subject` does not support.
 /// - The scenario changes members or versions in a way that `subject` does not support.
 /// - The scenario needs leases, reads at any replica or persistent memory, and `subject` has none.
+/// - The scenario depends on crashes or disk faults, and `subject` has no storage.
 /// - A built-in script invokes operations, and `subject` cannot take retries of them.
 /// - A generic script assumes majority quorums, but some majority is not a quorum of `subject`.
 /// - An expectation depends on a fault whose target cannot be identified in `subject`.
@@ -86,6 +88,9 @@ pub fn why_inapplicable(
             scenario.name,
             subject.name()
         ));
+    }
+    if let Some(reason) = storage::unsupported(subject, scenario) {
+        return Some(format!("{} {reason}", scenario.name));
     }
     let own = subject.settings();
     let is_known = |name: &str, value: &String| {

@@ -308,6 +308,7 @@ pub fn fault_has_target(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> boo
     let can_transfer = subject.is_none_or(Subject::transfers_leadership);
     let reconfigures = subject.is_none_or(Subject::reconfigures);
     let has_leader = subject.is_none_or(Subject::has_leader);
+    let has_storage = subject.is_none_or(Subject::has_storage);
     move |fault| {
         let needs_reader =
             |who: &ReplicaTarget| who.needs_accept_tracking() || who.needs_storage_inspection();
@@ -316,7 +317,7 @@ pub fn fault_has_target(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> boo
             Fault::Diverge(_) => !can_diverge,
             Fault::Snapshot(_) => !can_snapshot,
             Fault::Transfer(_) => !can_transfer,
-            _ => false,
+            other => other.needs_storage() && !has_storage,
         };
         let never_triggers = match fault.trigger() {
             Some(Trigger::CompletesQuorum) => hides_storage,

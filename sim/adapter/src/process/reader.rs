@@ -242,6 +242,12 @@ pub trait Reader: Sync {
     fn data_loss(&self, _files: &[StoredFile], _deployment: &Deployment) -> Option<DataLoss> {
         Some(DataLoss::UNKNOWN)
     }
+
+    /// Returns whether a message between replicas forwards a client's request. The network
+    /// duplicates such a message only if the engine [deduplicates](crate::Subject::deduplicates).
+    fn forwards_request(&self, _bytes: &[u8]) -> bool {
+        false
+    }
 }
 
 /// Tracks the protocol state that is durable on one replica's disk.

@@ -178,6 +178,9 @@ impl Clients {
         request.sequence = state.sequence;
         request.since = ctx.stamp();
         state.sequence += 1;
+        if self.dialect.resolves_replies() {
+            state.invoked.push(request.call.action.clone());
+        }
         if let Some(mode) = request.weak_mode() {
             ctx.mix_digest(DigestTag::Invoked, client.into(), request.process.into());
             return self.weak_reads.on_invoked(state.number, request, mode);

@@ -228,6 +228,8 @@ pub(crate) struct ClientState {
     pub lost: bool,
     pub requests: Vec<Request>,
     pub past: Vec<EndedRequest>,
+    /// All operations by sequence number, if the codec resolves replies.
+    pub invoked: Vec<Action>,
     /// The client's history processes that have no open operation.
     pub processes: Vec<u32>,
     /// The last value that the client read or wrote, by key index. A compare-and-set expects it.
@@ -254,6 +256,7 @@ impl ClientState {
             lost: false,
             requests: Vec::new(),
             past: Vec::new(),
+            invoked: Vec::new(),
             processes: Vec::new(),
             seen: vec![None; keys],
             favourite: None,

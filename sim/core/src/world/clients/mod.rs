@@ -116,6 +116,10 @@ impl Clients {
         if let (Some(reader), Some(earlier)) = (self.each.last_mut(), original.each.last()) {
             (reader.sequence, reader.registrations) = (earlier.sequence, earlier.registrations);
         }
+        // A recovering replica may answer the requests in its log again.
+        for (client, earlier) in self.each.iter_mut().zip(&original.each) {
+            client.invoked.clone_from(&earlier.invoked);
+        }
         self.processes = original.processes;
         self.asked_for = original.asked_for;
     }

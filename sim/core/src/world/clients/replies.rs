@@ -5,6 +5,7 @@ use synod_adapter::process::{ClientReply, Refusal, Session};
 use synod_adapter::time::Span;
 use synod_check::trace::event::{Event, InFlightReply, Outcome, Stamp};
 use synod_linearizability::history::operation::Return;
+use synod_port::files::Bytes;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 
 use super::Clients;
@@ -49,6 +50,16 @@ pub(crate) enum Completion {
 }
 
 impl Clients {
+    /// Returns the bytes to send for a replica's reply to `client`, or why it fits no request.
+    #[inline]
+    pub fn resolve_reply(&self, client: u16, bytes: Bytes) -> Result<Option<Bytes>, String> {
+        if !self.dialect.resolves_replies() {
+            return Ok(Some(bytes));
+        }
+        self.dialect
+            .resolve_reply(bytes, &self.each[usize::from(client)].invoked)
+    }
+
     /// Records a reply at the time that a replica sends it. For audits, the first acknowledgement
     /// of a request counts from this time, even if it never arrives.
     pub fn on_sent(&mut self, ctx: &mut Context<'_>, client: u16, bytes: &[u8]) -> Acknowledgement {

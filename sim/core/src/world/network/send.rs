@@ -43,7 +43,12 @@ impl Network {
         if guarantees != Links::Datagrams {
             transit.discard_duplicate_and_corruption();
         }
-        if !self.duplicates_requests && usize::from(from.0.max(to.0)) >= self.replicas {
+        if !self.duplicates_requests
+            && (usize::from(from.0.max(to.0)) >= self.replicas
+                || self
+                    .reader
+                    .is_some_and(|it| it.forwards_request(&packet.bytes)))
+        {
             transit.duplicate = None;
         }
         let is_session = guarantees == Links::Sessions;

@@ -61,6 +61,9 @@ impl DynSimulation<'_> {
         fault: &Fault,
         hold: Option<Span>,
     ) {
+        if fault.needs_storage() && !self.config.subject.has_storage() {
+            return;
+        }
         let kind = Digest::content(fault.kind().as_bytes());
         self.ctx.mix_digest(DigestTag::Fault, number.0.into(), kind);
         let mut active = ActiveFault::new(number, fault.clone(), nodes.to_vec());

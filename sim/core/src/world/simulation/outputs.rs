@@ -104,6 +104,11 @@ impl DynSimulation<'_> {
             usize::from(to.0) < self.clients.count(),
             "{MISUSE_PREFIX}{node} replies to {to}, but no such client exists"
         );
+        let bytes = match self.clients.resolve_reply(to.0, bytes) {
+            Ok(Some(bytes)) => bytes,
+            Ok(None) => return,
+            Err(problem) => panic!("{MISUSE_PREFIX}{node} replies to {to}, but {problem}"),
+        };
         self.audits.quorum_audit_due |= match self.clients.on_sent(&mut self.ctx, to.0, &bytes) {
             Acknowledgement::Sampled => true,
             Acknowledgement::Eligible => self.audits.is_targeted() && self.is_premature_ack(&bytes),
