@@ -1,12 +1,15 @@
 //! Translates between the simulator's clients and the bodies of Maelstrom's `lin-kv` workload.
 //!
 //! A `msg_id` encodes the request's sequence number and its operation. The meaning of an error
-//! depends on the operation, and the replica that answers may never have seen the request.
+//! depends on the operation, and the replica that answers may never have seen the request. So a
+//! replica's output is the encoded reply followed by its `in_reply_to`, which
+//! [`Codec::resolve_reply`] checks against the client's requests and removes.
 
 use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
-use synod_adapter::kit::client_codec::PlainCodec;
+use serde_json::Value;
+use synod_adapter::kit::client_codec::{PlainCodec, encode_reply};
 use synod_adapter::{
     Action, Bytes, Call, ClientCodec, ClientReply, Node, Refusal, Return, Session,
 };
@@ -25,6 +28,7 @@ const OPERATIONS: [Operation; 5] = [
 ];
 
 // Maelstrom's error codes.
+const TIMEOUT: u32 = 0;
 const TEMPORARILY_UNAVAILABLE: u32 = 11;
 const KEY_DOES_NOT_EXIST: u32 = 20;
 const PRECONDITION_FAILED: u32 = 22;
@@ -48,12 +52,50 @@ impl ClientCodec for Codec {
     }
 
     fn reply(&self, bytes: &[u8]) -> Option<ClientReply> {
-        PlainCodec::WITHOUT_SESSIONS.reply(bytes)
+        let decode = |frame| PlainCodec::WITHOUT_SESSIONS.reply(frame);
+        // The triggers of faults see a reply before it is resolved.
+        decode(bytes).or_else(|| decode(split_id(bytes)?.0))
+    }
+
+    fn resolves_replies(&self) -> bool {
+        true
+    }
+
+    fn resolve_reply(&self, bytes: Bytes, invoked: &[Action]) -> Result<Option<Bytes>, String> {
+        let (frame, id) = split_id(&bytes).ok_or("the reply has no `in_reply_to`")?;
+        let sequence = id / ID_STRIDE;
+        let action = usize::try_from(sequence)
+            .ok()
+            .and_then(|index| invoked.get(index))
+            .filter(|action| msg_id(sequence, action) == id)
+            .ok_or_else(|| format!("that client has sent no request with `msg_id` {id}"))?;
+        // Error 20 then says that the engine does not create keys, and not that the values differ.
+        let may_refuse =
+            !self.0.cas_creates && matches!(action, Action::Cas { expected: None, .. });
+        let reply = self.reply(frame).map(|reply| match reply {
+            ClientReply::Done {
+                result: Return::Mismatch(None),
+                ..
+            } if may_refuse => ClientReply::refused(Session(0), sequence, Refusal::Never),
+            reply => reply,
+        });
+        Ok(reply.as_ref().map(encode_reply))
     }
 
     fn asked(&self, bytes: &[u8]) -> Option<(Session, u64)> {
         PlainCodec::WITHOUT_SESSIONS.asked(bytes)
     }
+}
+
+/// Splits the result of [`Reply::encode`] into the frame and `in_reply_to`.
+fn split_id(bytes: &[u8]) -> Option<(&[u8], u64)> {
+    let (frame, id) = bytes.split_last_chunk()?;
+    Some((frame, u64::from_le_bytes(*id)))
+}
+
+const fn msg_id(sequence: u64, action: &Action) -> u64 {
+    // Maelstrom's libraries take an id of 0 for none.
+    sequence * ID_STRIDE + 1 + operation_of(action) as u64
 }
 
 const fn operation_of(action: &Action) -> Operation {
@@ -118,8 +160,7 @@ impl<'a> Request<'a> {
         Self {
             operation,
             key: text(&call.key),
-            // Maelstrom's libraries take an id of 0 for none.
-            msg_id: sequence * ID_STRIDE + 1 + operation_of(&call.action) as u64,
+            msg_id: msg_id(sequence, &call.action),
             answered_below: answered_below * ID_STRIDE,
         }
     }
@@ -134,10 +175,11 @@ pub(crate) struct Reply {
     in_reply_to: u64,
     /// In `read_ok`, the value, or null if there is none. In error 22, optionally the value found.
     value: Option<String>,
-    /// In `error`, one of Maelstrom's codes.
+    /// In `error`, one of Maelstrom's codes. By default 0, which its Go library omits.
     code: Option<u32>,
-    /// In error 11, optionally the replica to try next.
-    leader: Option<String>,
+    /// In error 11, optionally the replica to try next. Any other value is ignored.
+    #[serde(default)]
+    leader: Value,
 }
 
 #[derive(Deserialize, Clone, Copy)]
@@ -153,9 +195,15 @@ enum ReplyKind {
 }
 
 impl Reply {
-    /// Returns what the client learns, or `None` if the outcome stays unknown. `replica` resolves a
-    /// replica's name.
-    pub fn decode(
+    /// Returns the bytes of the replica's output. `replica` resolves a replica's name.
+    pub fn encode(self, replica: impl Fn(&str) -> Option<Node>) -> Result<Bytes, &'static str> {
+        let id = self.in_reply_to.to_le_bytes();
+        let frame = self.decode(replica)?.as_ref().map(encode_reply);
+        Ok([frame.as_deref().unwrap_or_default(), &id].concat().into())
+    }
+
+    /// Returns what the client learns, or `None` if the outcome stays unknown.
+    fn decode(
         self,
         replica: impl Fn(&str) -> Option<Node>,
     ) -> Result<Option<ClientReply>, &'static str> {
@@ -171,9 +219,9 @@ impl Reply {
             | (ReplyKind::AppendOk, Operation::Append)
             | (ReplyKind::CasOk, Operation::Cas)
             | (ReplyKind::DeleteOk, Operation::Delete) => done(Return::Done),
-            (ReplyKind::Error, _) => match (self.code.ok_or("missing field `code`")?, operation) {
+            (ReplyKind::Error, _) => match (self.code.unwrap_or(TIMEOUT), operation) {
                 (TEMPORARILY_UNAVAILABLE, _) => {
-                    refused(Refusal::Retry(self.leader.as_deref().and_then(replica)))
+                    refused(Refusal::Retry(self.leader.as_str().and_then(replica)))
                 }
                 (KEY_DOES_NOT_EXIST, Operation::Read) => done(Return::Value(None)),
                 (KEY_DOES_NOT_EXIST, Operation::Cas) => done(Return::Mismatch(None)),
@@ -191,7 +239,7 @@ impl Reply {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::*;
 
@@ -224,6 +272,10 @@ mod tests {
         assert_eq!(
             answer(cas(), error(11)),
             refused(Refusal::Retry(Some(Node(1))))
+        );
+        assert_eq!(
+            answer(cas(), json!({"type": "error", "leader": 2})),
+            Ok(None)
         );
         assert_eq!(answer(cas(), error(13)), Ok(None));
         assert_eq!(answer(cas(), json!({"type": "cas_ok"})), done(Return::Done));

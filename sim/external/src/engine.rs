@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use synod_adapter::assumptions::majorities;
 use synod_adapter::kit::durable_blob::{DurableBlob, FILE_PREFIXES};
 use synod_adapter::{
     BugInfo, ClientCodec, Clocks, Disks, FileName, Links, Node, Process, Reader, Setup, Span,
@@ -131,13 +132,14 @@ impl Subject for Engine {
         match self.0.handshake.storage {
             Storage::Records => vec![DurableBlob::format(&[])],
             Storage::Files => files.map(|(name, data)| (name.0, data.0.clone())).collect(),
+            Storage::None => Vec::new(),
         }
     }
 
     fn files(&self) -> &'static [&'static str] {
         match self.0.handshake.storage {
             Storage::Records => &FILE_PREFIXES,
-            Storage::Files => &[],
+            Storage::Files | Storage::None => &[],
         }
     }
 
@@ -168,6 +170,18 @@ impl Subject for Engine {
 
     fn deduplicates(&self) -> bool {
         self.0.handshake.deduplicates
+    }
+
+    fn has_storage(&self) -> bool {
+        self.0.handshake.storage != Storage::None
+    }
+
+    fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {
+        if self.has_storage() {
+            majorities(setup.replicas)
+        } else {
+            Vec::new()
+        }
     }
 
     fn is_slow(&self) -> bool {

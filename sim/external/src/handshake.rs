@@ -17,6 +17,9 @@ pub(crate) struct Handshake {
     /// Ignored. Maelstrom's libraries add it to every reply.
     #[serde(rename = "in_reply_to")]
     _in_reply_to: Option<u64>,
+    /// Ignored. Some of Maelstrom's libraries add it to every message.
+    #[serde(rename = "msg_id")]
+    _msg_id: Option<u64>,
     /// The version of the protocol, which must be 1.
     #[serde(rename = "protocol")]
     _protocol: u32,
@@ -33,6 +36,10 @@ pub(crate) struct Handshake {
     pub resets: bool,
     /// The supported operations. By default, `read`, `write` and `cas`.
     pub operations: Option<Vec<Operation>>,
+    /// Whether a `cas` with a null `from` must create a missing key. Otherwise it may fail with
+    /// error 20, as in Maelstrom's `lin-kv` workload.
+    #[serde(default)]
+    pub cas_creates: bool,
     /// Whether a request that arrives several times, at any replicas, takes effect only once.
     #[serde(default)]
     pub deduplicates: bool,
@@ -85,6 +92,8 @@ pub(crate) enum Storage {
     Records,
     /// Asynchronous operations on the bytes of files.
     Files,
+    /// All state is in memory, so a replica is never restarted.
+    None,
 }
 
 #[derive(Deserialize, Clone, Copy, PartialEq, Eq, Debug)]
@@ -194,7 +203,7 @@ mod tests {
         let parse = |fields: &str| {
             Handshake::parse(&format!(r#"{{"type": "hello_ok", "name": "x", {fields}}}"#))
         };
-        assert!(parse(r#""protocol": 1, "in_reply_to": 1"#).is_ok());
+        assert!(parse(r#""protocol": 1, "in_reply_to": 1, "msg_id": 1"#).is_ok());
         for (fields, message) in [
             (r#""protocol": 2, "new": 1"#, "speaks protocol 1, not 2"),
             (r#""resets": true"#, "missing field `protocol`"),

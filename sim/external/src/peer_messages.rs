@@ -6,10 +6,11 @@
 use std::borrow::Cow;
 
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 use synod_adapter::kit::frame::{Packed, pack, strip_checksum, unpack, with_checksum};
 use synod_adapter::process::MessageInfo;
-use synod_adapter::{Bytes, Node, Reader};
+use synod_adapter::{Bytes, Client, Node, Reader};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::child_error::quoted;
@@ -19,13 +20,33 @@ use crate::protocol::parse_body;
 #[derive(Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct PeerBody<'a> {
-    #[serde(rename = "type", borrow)]
+    /// Required if the handshake declares `kinds`.
+    #[serde(rename = "type", borrow, default)]
     kind: Cow<'a, str>,
     /// The term or ballot in which the sender leads.
     leads: Option<u64>,
     /// The term or ballot for which the sender asks for votes.
     campaigns: Option<u64>,
+    #[cfg_attr(test, schemars(skip))]
+    msg_id: Option<IgnoredAny>,
+    #[cfg_attr(test, schemars(skip))]
+    answered_below: Option<IgnoredAny>,
 }
+
+impl PeerBody<'_> {
+    /// Whether this is a client's request: it either keeps its `client` as `src`, or has a field
+    /// that shows the body to be a copy.
+    fn is_request(&self, client: Option<Client>) -> bool {
+        REQUEST_TYPES.contains(&&*self.kind)
+            && self.msg_id.is_some()
+            && (client.is_some() || self.answered_below.is_some())
+    }
+}
+
+const REQUEST_TYPES: [&str; 5] = ["read", "write", "append", "cas", "delete"];
+
+/// The kind of a forwarded request whose `type` is not among the declared kinds.
+const UNDECLARED_KIND: u8 = u8::MAX;
 
 /// What a message shows about its sender.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -41,18 +62,28 @@ struct Label {
     kind: u8,
     role: Role,
     ballot: (u64, u8),
+    is_request: bool,
+    /// The client that the receiver sees as `src`.
+    client: Option<Client>,
 }
 
 /// The frames of an engine with these kinds of message, or with undeclared kinds if empty.
 pub(crate) struct PeerFrames(pub &'static [&'static str]);
 
 impl PeerFrames {
-    /// Returns the frame of a message from `sender`.
-    pub fn encode(&self, sender: Node, body: &RawValue) -> Result<Bytes, String> {
+    /// Returns the frame of a message from `sender`, whose `src` may name a `client`.
+    pub fn encode(
+        &self,
+        sender: Node,
+        client: Option<Client>,
+        body: &RawValue,
+    ) -> Result<Bytes, String> {
         let fields: PeerBody<'_> = parse_body(body)?;
+        let is_request = fields.is_request(client);
         let kind = match self.0.iter().position(|kind| *kind == fields.kind) {
             Some(kind) => kind as u64,
             None if self.0.is_empty() => 0,
+            None if is_request => UNDECLARED_KIND.into(),
             None => return Err("its `type` is not among the handshake's `kinds`".to_owned()),
         };
         let (role, term) = match (fields.leads, fields.campaigns) {
@@ -61,7 +92,14 @@ impl PeerFrames {
             (None, None) => (Role::Unknown, 0),
         };
         let mut frame = Vec::with_capacity(body.get().len() + 24);
-        let packed = kind | (role as u64) << 8 | u64::from(sender.0) << 16;
+        let client = client
+            .filter(|_| is_request)
+            .map_or(0, |it| u64::from(it.0) + 1);
+        let packed = kind
+            | (role as u64) << 8
+            | u64::from(sender.0) << 16
+            | u64::from(is_request) << 24
+            | client << 32;
         pack(&[packed, term], &[], &mut frame);
         frame.extend_from_slice(body.get().as_bytes());
         Ok(with_checksum(frame).into())
@@ -71,6 +109,11 @@ impl PeerFrames {
 /// Returns the body of a frame, or `None` if the frame is corrupt.
 pub(crate) fn body(frame: &[u8]) -> Option<&RawValue> {
     serde_json::from_slice(unpack::<2, 0>(strip_checksum(frame)?)?.rest).ok()
+}
+
+/// Returns the client in whose name the frame forwards a request.
+pub(crate) fn client(frame: &[u8]) -> Option<Client> {
+    label(frame)?.client
 }
 
 /// Returns the sender's ballot, if the frame shows the sender in `role`.
@@ -84,11 +127,13 @@ fn label(frame: &[u8]) -> Option<Label> {
         words: [packed, term],
         ..
     } = unpack::<2, 0>(frame)?;
-    let [kind, role, sender, ..] = packed.to_le_bytes();
+    let [kind, role, sender, is_request, low, high, ..] = packed.to_le_bytes();
     Some(Label {
         kind,
         role: *[Role::Unknown, Role::Leader, Role::Candidate].get(usize::from(role))?,
         ballot: (term, sender),
+        is_request: is_request != 0,
+        client: u16::from_le_bytes([low, high]).checked_sub(1).map(Client),
     })
 }
 
@@ -113,6 +158,10 @@ impl Reader for PeerFrames {
         })
     }
 
+    fn forwards_request(&self, frame: &[u8]) -> bool {
+        label(frame).is_some_and(|label| label.is_request)
+    }
+
     fn kinds(&self) -> &'static [&'static str] {
         self.0
     }
@@ -127,9 +176,34 @@ mod tests {
     use super::*;
 
     #[test]
+    fn only_a_forwarded_request_keeps_its_client() {
+        let (frames, c1) = (PeerFrames(&[]), Some(Client(0)));
+        for (src, text, expected) in [
+            (c1, r#"{"type":"cas","msg_id":4}"#, (true, c1)),
+            (
+                None,
+                r#"{"type":"cas","msg_id":1,"answered_below":0}"#,
+                (true, None),
+            ),
+            (None, r#"{"type":"write","msg_id":1}"#, (false, None)),
+            (c1, r#"{"type":"vote","msg_id":1}"#, (false, None)),
+            (None, "{}", (false, None)),
+        ] {
+            let frame = frames
+                .encode(Node(2), src, serde_json::from_str(text).unwrap())
+                .unwrap();
+            assert_eq!(
+                (frames.forwards_request(&frame), client(&frame)),
+                expected,
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
     fn a_frame_keeps_the_body_and_shows_its_kind_and_leader_unless_it_is_corrupt() {
         let frames = PeerFrames(&["vote", "accept"]);
-        let encode = |text: &str| frames.encode(Node(2), serde_json::from_str(text).unwrap());
+        let encode = |text: &str| frames.encode(Node(2), None, serde_json::from_str(text).unwrap());
         let text = r#"{"type": "accept", "leads": 7, "x": 1.10}"#;
         let frame = encode(text).unwrap();
         assert_eq!(body(&frame).unwrap().get(), text);

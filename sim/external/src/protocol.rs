@@ -56,9 +56,12 @@ impl<'a, B: Serialize> Envelope<'a, B> {
     }
 }
 
-/// A line from a replica. Its `src` is ignored.
+/// A line from a replica.
 #[derive(Deserialize)]
 pub(crate) struct ReplicaLine<'a> {
+    /// Any value. It matters only if it names the client of a forwarded request.
+    #[serde(default)]
+    pub src: Value,
     #[serde(borrow)]
     pub dest: Cow<'a, str>,
     #[serde(borrow)]

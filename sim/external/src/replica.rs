@@ -26,7 +26,7 @@ pub(crate) struct Replica {
     entropy: [u8; 32],
     /// `None` before `init`, during a step, and after the child has failed.
     child: Option<Child>,
-    /// `None` with `files` storage.
+    /// Present only with `records` storage.
     records: Option<RecordStore>,
     deadline: Option<u64>,
     /// The time of the running step, if that handles `timer`.
@@ -77,7 +77,7 @@ impl Replica {
             files: self.records.as_ref().map_or(&no_files, RecordStore::files),
         };
         Envelope::new(SIMULATOR, &self.name, now, init).write(&mut self.line);
-        if self.records.is_some() {
+        if self.engine.handshake.storage != Storage::Files {
             self.report_ready(out);
         }
         self.exchange(out);
@@ -107,18 +107,21 @@ impl Replica {
 
     fn on_line(&mut self, line: &[u8], out: &mut Vec<Output>) -> Result<ControlFlow<()>, String> {
         transcript::record(|| Line::Output(line.to_vec()));
-        let ReplicaLine { dest, body } = ReplicaLine::parse(line)?;
+        let ReplicaLine { src, dest, body } = ReplicaLine::parse(line)?;
         if dest == SIMULATOR {
             return self.on_command(body, out);
         }
         if let Some(to) = self.replica_named(&dest) {
-            let bytes = self.engine.frames.encode(self.node, body)?;
+            let client = src.as_str().and_then(|src| number_after('c', src));
+            let bytes = self
+                .engine
+                .frames
+                .encode(self.node, client.map(Client), body)?;
             self.emit(Output::Send { to, bytes }, out);
         } else if let Some(client) = number_after('c', &dest) {
-            let reply = parse_body::<Reply>(body)?.decode(|name| self.replica_named(name))?;
-            if let Some(reply) = reply {
-                self.emit(client_codec::reply(Client(client), &reply), out);
-            }
+            let bytes = parse_body::<Reply>(body)?.encode(|name| self.replica_named(name))?;
+            let to = Client(client);
+            self.emit(Output::Reply { to, bytes }, out);
         } else {
             return Err("`dest` is neither `synod`, one of `node_ids` nor a client".to_owned());
         }
@@ -130,6 +133,7 @@ impl Replica {
         body: &RawValue,
         out: &mut Vec<Output>,
     ) -> Result<ControlFlow<()>, String> {
+        let storage = self.engine.handshake.storage;
         match (parse_body(body)?, &mut self.records) {
             (
                 Command::Done {
@@ -153,6 +157,9 @@ impl Replica {
             (Command::InitOk, _) => self.report_ready(out),
             (Command::Halt { reason, damaged }, _) => {
                 self.emit(Output::Halt { reason, damaged }, out);
+            }
+            _ if storage == Storage::None => {
+                return Err("the handshake declares no `storage`".to_owned());
             }
             (Command::Append { file, records }, Some(store)) => {
                 store.change(Change::Append(file, records));
@@ -208,7 +215,9 @@ impl Process for Replica {
             }
             Input::Message { from, bytes } => {
                 if let Some(body) = peer_messages::body(bytes) {
-                    self.send(&from.to_string(), now, body, out);
+                    let client = peer_messages::client(bytes);
+                    let src = client.map_or_else(|| from.to_string(), |it| it.to_string());
+                    self.send(&src, now, body, out);
                 }
             }
             Input::Request { from, bytes } => {

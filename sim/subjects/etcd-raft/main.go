@@ -11,13 +11,14 @@ import (
 type object = map[string]any
 
 var handshake = object{
-	"type":     "hello_ok",
-	"protocol": 1,
-	"name":     "etcd-raft",
-	"resets":   true,
-	"leader":   true,
-	"kinds":    messageKinds(),
-	"bugs":     object{"no-log-sync": "The write-ahead log is synced for a new term or vote, but not for new entries."},
+	"type":        "hello_ok",
+	"protocol":    1,
+	"name":        "etcd-raft",
+	"resets":      true,
+	"leader":      true,
+	"cas_creates": true,
+	"kinds":       messageKinds(),
+	"bugs":        object{"no-log-sync": "The write-ahead log is synced for a new term or vote, but not for new entries."},
 }
 
 var stdout = bufio.NewWriter(os.Stdout)

@@ -25,6 +25,7 @@ HANDSHAKE: Json = {
     "name": "pysyncobj",
     "resets": True,
     "leader": True,
+    "cas_creates": True,
     "links": "sessions",
     "kinds": [
         "request_vote",

@@ -296,3 +296,59 @@ fn cpu_times_include_replicas_and_their_subprocesses() {
         assert!(seconds > Some(0.9), "{words:?}: {seconds:?}");
     }
 }
+
+/// A step of a `lin-kv` node without storage. `r1` has all data, and the others forward to it.
+const LIN_KV: &str = r#"
+  field() { rest=${line#*\"$1\":}; rest=${rest%%[,\}]*}; eval "$1=$rest"; }
+  reply() { echo '{"dest":"'$src'","body":{"in_reply_to":'$msg_id',"type":'"$1}}"; }
+  case $line in
+  '{"src":"synod"'*) ;;
+  *'"dest":"r1"'*)
+    field src; field type; field key; field msg_id; eval "old=\$data_$key"
+    case $type,$old in
+    write,*) field value; eval "data_$key=\$value"; reply '"write_ok"';;
+    *,) reply '"error","code":20';;
+    read,*) reply '"read_ok","value":"'$old'"';;
+    *) field from; field to
+      if [ "$from" = "$old" ]; then eval "data_$key=\$to"; reply '"cas_ok"'
+      else reply '"error","code":22'; fi;;
+    esac;;
+  *) echo "${line%%,*}"',"dest":"r1","body"'"${line#*\"body\"}";;
+  esac"#;
+const NO_STORAGE: &str = r#""storage":"none","kinds":["unused"],"#;
+const LIN_KV_SWEEP: &str = "sweep --seeds 0..12 --shrink 0 --set heal.core=all \
+                            --set workload.mix.cas=6 --set network.duplicate=30%";
+
+#[test]
+fn a_lin_kv_node_that_forwards_and_has_no_storage_passes() {
+    let temp = declaring(NO_STORAGE, LIN_KV);
+    assert_reports(&synod(&temp, LIN_KV_SWEEP), 0, &[]);
+    for words in ["sweep short/crashes", "crash-points short/partitions"] {
+        assert_reports(&synod(&temp, words), 2, &["`script` has no storage"]);
+    }
+}
+
+#[test]
+fn a_lin_kv_node_fails_if_it_is_wrong_or_declares_too_much() {
+    let creates = format!(r#"{NO_STORAGE}"cas_creates":true,"#);
+    let never_compares = LIN_KV.replace(r#"[ "$from" = "$old" ]"#, "true");
+    for (fields, step) in [(&creates[..], LIN_KV), (NO_STORAGE, &never_compares)] {
+        let result = synod(&declaring(fields, step), LIN_KV_SWEEP);
+        assert_reports(&result, 1, &["safety"]);
+    }
+}
+
+#[test]
+fn a_reply_to_a_request_that_was_never_sent_is_a_misuse() {
+    // The workload has no `delete`, whose first `msg_id` would be 5.
+    for fields in [
+        r#""type":"write_ok","in_reply_to":8002"#,
+        r#""type":"error","code":13,"in_reply_to":8002"#,
+        r#""type":"error","code":11,"in_reply_to":5"#,
+    ] {
+        let step =
+            format!(r#"case $line in *'"c1"'*) echo '{{"dest":"c1","body":{{{fields}}}}}';; esac"#);
+        let result = synod(&replica(&step), "replay short/partitions --seed 0");
+        assert_reports(&result, 1, &["check    port", "has sent no request with"]);
+    }
+}

@@ -158,7 +158,9 @@ pub fn reply(to: Client, answer: &ClientReply) -> Output {
     Output::Reply { to, bytes }
 }
 
-fn encode_reply(answer: &ClientReply) -> Bytes {
+/// Returns the bytes that [`reply`] sends.
+#[must_use]
+pub fn encode_reply(answer: &ClientReply) -> Bytes {
     match answer {
         ClientReply::Registered { nonce, session } => frame(&[OPEN, session.0, *nonce], &[b""]),
         ClientReply::Done {

@@ -19,13 +19,14 @@ import (
 type object = map[string]any
 
 var handshake = object{
-	"type":     "hello_ok",
-	"protocol": 1,
-	"name":     "NAME",
-	"resets":   true, // `init` creates a new replica, so one process can serve many boots.
-	"leader":   true,
-	"kinds":    []string{"request_vote", "vote", "append_entries", "append_reply"},
-	"bugs":     object{"late-sync": "A replica syncs its changes only after it has sent its messages."},
+	"type":        "hello_ok",
+	"protocol":    1,
+	"name":        "NAME",
+	"resets":      true, // `init` creates a new replica, so one process can serve many boots.
+	"leader":      true,
+	"cas_creates": true,
+	"kinds":       []string{"request_vote", "vote", "append_entries", "append_reply"},
+	"bugs":        object{"late-sync": "A replica syncs its changes only after it has sent its messages."},
 }
 
 // Maelstrom's error codes.

@@ -20,6 +20,7 @@ HANDSHAKE: Json = {
     "name": "NAME",
     "resets": True,  # `init` creates a new `Replica`, so one process can serve many boots.
     "leader": True,
+    "cas_creates": True,
     "kinds": ["request_vote", "vote", "append_entries", "append_reply"],
     "bugs": {"late-sync": "A replica syncs its changes only after it has sent its messages."},
 }
