@@ -10,6 +10,9 @@ use wasmtime::{
 use crate::link::{DiskError, Init, Link, Stop};
 use crate::wasi::{self, Host};
 
+/// Wasmtime deletes every file that it does not recognise from its cache, so it gets its own folder.
+const CACHE_SUBFOLDER: &str = "synod-wasi-cache";
+
 /// A compiled program.
 pub struct Program {
     linked: InstancePre<Host>,
@@ -21,7 +24,7 @@ impl Program {
     pub fn load(path: &Path, cache: Option<&Path>, fuel_per_step: u64) -> Result<Self> {
         let mut settings = CacheConfig::new();
         if let Some(folder) = cache {
-            settings.with_directory(std::path::absolute(folder)?);
+            settings.with_directory(std::path::absolute(folder.join(CACHE_SUBFOLDER))?);
         }
         // Every replica loads the module, which would soon trigger a slow recompression.
         settings.with_optimized_compression_usage_counter_threshold(u64::MAX);

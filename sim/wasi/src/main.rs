@@ -39,7 +39,7 @@ struct Arguments {
     /// The most WebAssembly instructions in one step, approximately
     #[arg(long, value_name = "N", default_value_t = 5_000_000_000)]
     fuel: u64,
-    /// The folder for compiled programs [default: wasmtime's folder in the user's cache]
+    /// Keep compiled programs in DIR/synod-wasi-cache [default: wasmtime's folder in the user's cache]
     #[arg(long, value_name = "DIR")]
     cache: Option<PathBuf>,
     /// Only compile the program into the cache, which may take longer than a handshake allows

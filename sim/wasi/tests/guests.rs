@@ -103,3 +103,19 @@ fn an_endless_step_runs_out_of_fuel() {
     let (_, stderr) = run("(loop br 0)", &[]);
     assert!(stderr.contains("raise --fuel"), "{stderr}");
 }
+
+#[test]
+fn the_cache_stays_in_its_own_subfolder() {
+    let folder = tempfile::tempdir().unwrap();
+    let module = format!(r#"(module {IMPORTS} (func (export "_start")))"#);
+    std::fs::write(folder.path().join("guest.wat"), module).unwrap();
+    let status = Command::new(env!("CARGO_BIN_EXE_synod-wasi"))
+        .args(["guest.wat", "--cache", ".", "--compile"])
+        .current_dir(&folder)
+        .status();
+    assert!(status.unwrap().success());
+    let entries = std::fs::read_dir(&folder).unwrap();
+    let mut names: Vec<_> = entries.map(|entry| entry.unwrap().file_name()).collect();
+    names.sort();
+    assert_eq!(names, ["guest.wat", "synod-wasi-cache"]);
+}
