@@ -12,6 +12,8 @@ const IMPORTS: &str = r#"
   (import "wasi_snapshot_preview1" "poll_oneoff" (func $poll (param i32 i32 i32 i32) (result i32)))
   (import "wasi_snapshot_preview1" "sock_accept" (func $accept (param i32 i32 i32) (result i32)))
   (import "wasi_snapshot_preview1" "proc_exit" (func $exit (param i32)))
+  (import "wasi_snapshot_preview1" "fd_filestat_get" (func $stat (param i32 i32) (result i32)))
+  (import "wasi_snapshot_preview1" "path_rename" (func $rename (param i32 i32 i32 i32 i32 i32) (result i32)))
   (memory (export "memory") 1)
   (data (i32.const 0) "log")
   (data (i32.const 8) "/etc/passwd")
@@ -118,4 +120,20 @@ fn the_cache_stays_in_its_own_subfolder() {
     let mut names: Vec<_> = entries.map(|entry| entry.unwrap().file_name()).collect();
     names.sort();
     assert_eq!(names, ["guest.wat", "synod-wasi-cache"]);
+}
+
+#[test]
+fn an_inode_identifies_a_file_across_a_rename() {
+    let inode = |fd: u32| {
+        format!("(drop (call $stat (i32.const {fd}) (i32.const 200))) (i64.load (i32.const 208))")
+    };
+    let (create, first, second) = (open(0, 3), inode(4), inode(5));
+    let code = format!(
+        "{create} drop {first}
+         (drop (call $rename (i32.const 3) (i32.const 0) (i32.const 3)
+                             (i32.const 3) (i32.const 0) (i32.const 2)))
+         {first} i64.eq {create} drop {first} {second} i64.ne i32.and call $exit"
+    );
+    let (_, stderr) = run(&code, &vec![disk_ok(); 7]);
+    assert!(stderr.contains("exited with status 1"), "{stderr}");
 }

@@ -169,7 +169,9 @@ pub fn rename(
     }
     host.link
         .disk(json!({"op": "rename", "from": from, "to": to}))??;
-    host.files.redirect(&to, &Target::Unlinked);
+    let inode = host.inodes.unlink(&to);
+    host.inodes.rename(&from, &to);
+    host.files.redirect(&to, &Target::Unlinked { inode });
     host.files.redirect(&from, &Target::File(to));
     Ok(())
 }
@@ -183,7 +185,8 @@ pub fn unlink(
 ) -> Outcome {
     let file = resolve_file(host, memory, fd, (path, length))?;
     host.link.disk(json!({"op": "remove", "file": file}))??;
-    host.files.redirect(&file, &Target::Unlinked);
+    let inode = host.inodes.unlink(&file);
+    host.files.redirect(&file, &Target::Unlinked { inode });
     Ok(())
 }
 
@@ -204,7 +207,7 @@ pub fn readdir(
     for (next, name) in (1..).zip(names).filter(|(next, _)| *next > cookie) {
         entries.extend(encode_words(&[
             next,
-            next,
+            host.inodes.of(&name),
             name.len() as u64 | REGULAR_FILE << 32,
         ]));
         entries.extend(name.bytes());

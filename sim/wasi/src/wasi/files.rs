@@ -11,6 +11,7 @@ use serde_json::json;
 
 use super::Host;
 use super::errno::{AGAIN, BADF, FBIG, Failure, INVAL, IO, ISDIR, MFILE, SPIPE, STALE};
+use super::inodes::ROOT_INODE;
 use super::memory::{Buffer, GuestMemory, total_length};
 
 type Outcome = Result<(), Failure>;
@@ -38,11 +39,15 @@ const SYNC_WRITES: u32 = 2 | 16;
 
 #[derive(Clone, PartialEq, Eq)]
 pub enum Target {
-    Stream,
+    Stream {
+        inode: u64,
+    },
     Directory,
     File(String),
     /// A file that was removed or replaced. The simulated disk reaches files only by name.
-    Unlinked,
+    Unlinked {
+        inode: u64,
+    },
 }
 
 struct Descriptor {
@@ -57,9 +62,9 @@ pub struct OpenFiles(BTreeMap<u32, Descriptor>);
 impl Default for OpenFiles {
     fn default() -> Self {
         let targets = [
-            Target::Stream,
-            Target::Stream,
-            Target::Stream,
+            Target::Stream { inode: 1 },
+            Target::Stream { inode: 2 },
+            Target::Stream { inode: 3 },
             Target::Directory,
         ];
         Self(
@@ -110,9 +115,9 @@ impl OpenFiles {
     fn name(&mut self, fd: u32) -> Result<String, Failure> {
         match self.target(fd)? {
             Target::File(name) => Ok(name),
-            Target::Stream => Err(SPIPE.into()),
+            Target::Stream { .. } => Err(SPIPE.into()),
             Target::Directory => Err(ISDIR.into()),
-            Target::Unlinked => Err(STALE.into()),
+            Target::Unlinked { .. } => Err(STALE.into()),
         }
     }
 }
@@ -120,9 +125,9 @@ impl OpenFiles {
 impl Target {
     const fn file_type(&self) -> u64 {
         match self {
-            Self::Stream => CHARACTER_DEVICE,
+            Self::Stream { .. } => CHARACTER_DEVICE,
             Self::Directory => DIRECTORY,
-            Self::File(_) | Self::Unlinked => REGULAR_FILE,
+            Self::File(_) | Self::Unlinked { .. } => REGULAR_FILE,
         }
     }
 }
@@ -141,11 +146,16 @@ pub fn store_filestat(
     target: &Target,
     result: u32,
 ) -> Outcome {
-    let size = match target {
-        Target::File(name) => length_of(host, name)?,
-        _ => 0,
+    let (size, inode, links) = match target {
+        Target::File(name) => (length_of(host, name)?, host.inodes.of(name), 1),
+        Target::Directory => (0, ROOT_INODE, 1),
+        Target::Stream { inode } => (0, *inode, 1),
+        Target::Unlinked { inode } => (0, *inode, 0),
     };
-    memory.store_words(result, &[0, 0, target.file_type(), 1, size, 0, 0, 0])
+    memory.store_words(
+        result,
+        &[0, inode, target.file_type(), links, size, 0, 0, 0],
+    )
 }
 
 pub fn filestat_get(host: &mut Host, memory: &mut GuestMemory, fd: u32, result: u32) -> Outcome {
@@ -198,7 +208,7 @@ pub fn seek(
     result: u32,
 ) -> Outcome {
     let origin = match (host.files.target(fd)?, whence) {
-        (Target::Stream, _) => return Err(SPIPE.into()),
+        (Target::Stream { .. }, _) => return Err(SPIPE.into()),
         (_, 0) => 0,
         (_, 1) => host.files.get(fd)?.position,
         (Target::File(name), 2) => length_of(host, &name)?,

@@ -4,6 +4,7 @@
 mod directory;
 mod errno;
 mod files;
+mod inodes;
 mod memory;
 mod process;
 
@@ -15,6 +16,7 @@ use wasmtime::{
 
 use self::errno::{Failure, NOSYS};
 use self::files::OpenFiles;
+use self::inodes::Inodes;
 use self::memory::GuestMemory;
 use crate::link::{Link, Stop};
 
@@ -33,6 +35,7 @@ pub struct Host {
     fuel_per_step: u64,
     rng: ChaCha8Rng,
     files: OpenFiles,
+    inodes: Inodes,
     /// The guest's last line of standard output, while it is incomplete.
     partial_line: Vec<u8>,
 }
@@ -47,6 +50,7 @@ impl Host {
             fuel_per_step,
             rng: ChaCha8Rng::from_seed(entropy),
             files: OpenFiles::default(),
+            inodes: Inodes::default(),
             partial_line: Vec::new(),
         }
     }
