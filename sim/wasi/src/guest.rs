@@ -7,6 +7,8 @@ use wasmtime::{
     Cache, CacheConfig, Config, Engine, InstancePre, Module, Result, Store, Trap, bail,
 };
 
+use crate::exit::reacts_to_disk_error;
+use crate::go_runtime::{self, Runtime};
 use crate::link::{DiskError, Init, Link, Stop};
 use crate::wasi::{self, Host};
 
@@ -16,6 +18,7 @@ const CACHE_SUBFOLDER: &str = "synod-wasi-cache";
 /// A compiled program.
 pub struct Program {
     linked: InstancePre<Host>,
+    runtime: Runtime,
     fuel_per_step: u64,
 }
 
@@ -35,29 +38,40 @@ impl Program {
             .cranelift_nan_canonicalization(true)
             .relaxed_simd_deterministic(true)
             .wasm_backtrace_max_frames(None);
-        let module = Module::from_file(&Engine::new(&config)?, path)?;
+        let mut bytes = std::fs::read(path)?;
+        let runtime = go_runtime::prepare(&mut bytes)?;
+        let module = Module::new(&Engine::new(&config)?, bytes)?;
         if module.get_export("_start").is_none() || module.get_export("memory").is_none() {
             bail!("it does not export `_start` and `memory`; build it as a wasip1 command");
         }
         Ok(Self {
             linked: wasi::linker(&module)?.instantiate_pre(&module)?,
+            runtime,
             fuel_per_step,
         })
     }
 
     /// Runs one boot, and returns what has ended it.
     pub fn run(&self, link: &mut Link, init: Init) -> Result<Stop> {
-        match link.disk(json!({"op": "length", "file": wasi::FORMAT_MARKER})) {
-            Err(stop) => return Ok(stop),
-            Ok(Err(DiskError::NotFound)) => return Ok(link.halt("the disk was replaced", true)),
-            Ok(Err(_)) => return Ok(link.halt("the disk failed", false)),
-            Ok(Ok(_)) => {}
+        if link.has_storage() {
+            match link.disk(json!({"op": "length", "file": wasi::FORMAT_MARKER})) {
+                Err(stop) => return Ok(stop),
+                Ok(Err(DiskError::NotFound)) => return Ok(link.halt("the disk was replaced", true)),
+                Ok(Err(_)) => return Ok(link.halt("the disk failed", false)),
+                Ok(Ok(_)) => {}
+            }
         }
-        let host = Host::new(std::mem::take(link), init.entropy, self.fuel_per_step);
+        let host = Host::new(
+            std::mem::take(link),
+            init.entropy,
+            self.runtime,
+            self.fuel_per_step,
+        );
         let mut store = Store::new(self.linked.module().engine(), host);
         store.limiter(|host| &mut host.limits);
         let ended = self.start(&mut store);
-        *link = store.into_data().link;
+        let host = store.into_data();
+        *link = host.link;
         let stop = match ended.map_err(|error| error.downcast::<Stop>()) {
             Ok(()) => Stop::Exited(0),
             Err(Ok(stop)) => stop,
@@ -66,13 +80,17 @@ impl Program {
             ),
             Err(Err(error)) => return Err(error),
         };
-        // Exiting is the right reaction to a failed write or fsync.
-        Ok(match stop {
-            Stop::Exited(_) if link.has_disk_failed => {
-                link.halt(&format!("{stop} after a disk error"), false)
+        let Stop::Exited(status) = stop else {
+            return Ok(stop);
+        };
+        let message = host.stderr.exit_message(status);
+        match link.idle_since_disk_error {
+            Some(idle) if reacts_to_disk_error(status, &message, idle) => {
+                Ok(link.halt(&format!("{stop} after a disk error"), false))
             }
-            stop => stop,
-        })
+            _ if message.is_empty() => Ok(stop),
+            _ => bail!("{stop}; its last message was: {message}"),
+        }
     }
 
     fn start(&self, store: &mut Store<Host>) -> Result<()> {

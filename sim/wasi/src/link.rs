@@ -81,8 +81,11 @@ pub struct Link {
     pub guest_input: VecDeque<u8>,
     /// The number of steps that have begun.
     pub steps: u64,
-    /// Whether an injected fault has failed a disk operation in this boot.
-    pub has_disk_failed: bool,
+    /// The nanoseconds that the guest has chosen to wait since an injected fault last failed a disk
+    /// operation, or `None` if none has failed in this boot.
+    pub idle_since_disk_error: Option<u64>,
+    /// The number of calls of `sched_yield` in this step.
+    pub yields: u32,
     has_bug: bool,
     output: Vec<u8>,
     line: String,
@@ -94,6 +97,10 @@ impl Link {
             handshake,
             ..Self::default()
         }
+    }
+
+    pub fn has_storage(&self) -> bool {
+        self.handshake["storage"] != "none"
     }
 
     /// Answers `hello`, and waits for the first boot.
@@ -127,7 +134,9 @@ impl Link {
             match self.end_step(None).and_then(|()| self.begin_step())? {
                 Notice::DiskOk(result) => return Ok(Ok(result)),
                 Notice::DiskError { error } => {
-                    self.has_disk_failed |= matches!(error, DiskError::NoSpace | DiskError::Io);
+                    if matches!(error, DiskError::NoSpace | DiskError::Io) {
+                        self.idle_since_disk_error = Some(0);
+                    }
                     return Ok(Err(error));
                 }
                 _ => {}
@@ -138,7 +147,16 @@ impl Link {
     /// Ends this step, and waits for a message or for `deadline`.
     pub fn next_step(&mut self, deadline: Option<u64>) -> Result<(), Stop> {
         self.end_step(deadline)?;
-        self.begin_step().map(drop)
+        let began = self.now;
+        self.begin_step()?;
+        if let Some(idle) = &mut self.idle_since_disk_error {
+            // A pause can delay the step beyond its deadline.
+            *idle += self
+                .now
+                .min(deadline.unwrap_or(u64::MAX))
+                .saturating_sub(began);
+        }
+        Ok(())
     }
 
     fn command(&mut self, body: Value) {
@@ -158,6 +176,7 @@ impl Link {
     }
 
     fn begin_step(&mut self) -> Result<Notice, Stop> {
+        self.yields = 0;
         self.line.clear();
         if !matches!(std::io::stdin().lock().read_line(&mut self.line), Ok(1..)) {
             return Err(Stop::InputClosed);
@@ -177,7 +196,7 @@ impl Link {
             }
             Notice::Init(init) => {
                 self.guest_input = self.line.bytes().collect();
-                (self.has_disk_failed, self.has_bug) = (false, init.bug.is_some());
+                (self.idle_since_disk_error, self.has_bug) = (None, init.bug.is_some());
                 Err(Stop::Boot(init))
             }
             Notice::ForGuest => {

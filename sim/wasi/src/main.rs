@@ -4,6 +4,8 @@
 //! in `poll_oneoff` or in a file operation. The host function then ends the step and waits for the
 //! next one, so the guest needs neither a second stack nor a thread.
 
+mod exit;
+mod go_runtime;
 mod guest;
 mod link;
 mod wasi;
@@ -89,12 +91,17 @@ fn handshake(arguments: &Arguments) -> Result<Value> {
             .with_context(context)?;
     }
     fields.entry("name").or_insert("wasi".into());
+    let (storage, format) = match fields.remove("storage") {
+        None => (json!("files"), json!({ wasi::FORMAT_MARKER: "" })),
+        Some(storage) if storage == "none" => (storage, json!({})),
+        Some(_) => bail!("the handshake may set `storage` only to `none`"),
+    };
     for (name, value) in [
         ("type", json!("hello_ok")),
         ("protocol", json!(1)),
-        ("storage", json!("files")),
+        ("storage", storage),
         ("resets", json!(true)),
-        ("format", json!({ wasi::FORMAT_MARKER: "" })),
+        ("format", format),
     ] {
         if fields.insert(name.to_owned(), value).is_some() {
             bail!("the handshake must not set `{name}`, which synod-wasi sets itself");

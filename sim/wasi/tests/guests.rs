@@ -14,6 +14,7 @@ const IMPORTS: &str = r#"
   (import "wasi_snapshot_preview1" "proc_exit" (func $exit (param i32)))
   (import "wasi_snapshot_preview1" "fd_filestat_get" (func $stat (param i32 i32) (result i32)))
   (import "wasi_snapshot_preview1" "path_rename" (func $rename (param i32 i32 i32 i32 i32 i32) (result i32)))
+  (import "wasi_snapshot_preview1" "sched_yield" (func $yield (result i32)))
   (memory (export "memory") 1)
   (data (i32.const 0) "log")
   (data (i32.const 8) "/etc/passwd")
@@ -22,11 +23,20 @@ const IMPORTS: &str = r#"
 /// Boots a guest whose `_start` is `code`, and then sends it `inputs`. Returns the bodies that the
 /// host wrote after the boot's own disk operation, and its standard error.
 fn run(code: &str, inputs: &[Value]) -> (Vec<Value>, String) {
+    run_with("", code, inputs)
+}
+
+/// As [`run`], with more `items` in the module. An input may have the `now` of its step.
+fn run_with(items: &str, code: &str, inputs: &[Value]) -> (Vec<Value>, String) {
     let folder = tempfile::tempdir().unwrap();
-    let module = format!(r#"(module {IMPORTS} (func (export "_start") {code}))"#);
-    std::fs::write(folder.path().join("guest.wat"), module).unwrap();
+    let module = format!(r#"(module {IMPORTS} {items} (func (export "_start") {code}))"#);
+    std::fs::write(
+        folder.path().join("guest.wasm"),
+        wat::parse_str(module).unwrap(),
+    )
+    .unwrap();
     let mut host = Command::new(env!("CARGO_BIN_EXE_synod-wasi"))
-        .args(["guest.wat", "--cache", "cache", "--fuel", "100000"])
+        .args(["guest.wasm", "--cache", "cache", "--fuel", "1000000"])
         .current_dir(&folder)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -38,7 +48,10 @@ fn run(code: &str, inputs: &[Value]) -> (Vec<Value>, String) {
         json!({"type": "init", "entropy": "00".repeat(32)}),
         disk_ok(),
     ];
-    let line = |body| json!({"src": "synod", "now": 5, "wall": 0, "body": body}).to_string() + "\n";
+    let line = |body: &Value| {
+        let now = body["now"].as_u64().unwrap_or(5);
+        json!({"src": "synod", "now": now, "wall": 0, "body": body}).to_string() + "\n"
+    };
     let lines: String = boot.iter().chain(inputs).map(line).collect();
     host.stdin
         .take()
@@ -136,4 +149,74 @@ fn an_inode_identifies_a_file_across_a_rename() {
     );
     let (_, stderr) = run(&code, &vec![disk_ok(); 7]);
     assert!(stderr.contains("exited with status 1"), "{stderr}");
+}
+
+#[test]
+fn a_disk_error_excuses_only_an_exit_that_reacts_to_it() {
+    for (text, status, seconds, halts) in [
+        (
+            "I/O error\npanic: runtime error: nil\n\ngoroutine 1",
+            2,
+            0,
+            false,
+        ),
+        (
+            "I/O error\nfatal error: deadlock\n\ngoroutine 1",
+            2,
+            0,
+            false,
+        ),
+        ("", 2, 0, false),
+        ("panic: sync log: I/O error\n\ngoroutine 1", 2, 0, true),
+        ("giving up", 1, 1, true),
+        ("I/O error\nterm went backwards", 1, 2, false),
+        ("sync log: I/O error", 1, 2, true),
+    ] {
+        let (length, sleep) = (text.len(), seconds * 1_000_000_000_u64);
+        let code = format!(
+            "(drop (call $sync (i32.const 3)))
+             (i64.store (i32.const 224) (i64.const {sleep}))
+             (drop (call $poll (i32.const 200) (i32.const 300) (i32.const 1) (i32.const 100)))
+             (i32.store (i32.const 24) (i32.const 400))
+             (i32.store (i32.const 28) (i32.const {length}))
+             (drop (call $write (i32.const 2) (i32.const 24) (i32.const 1) (i32.const 100)))
+             (call $exit (i32.const {status}))"
+        );
+        let inputs = [
+            json!({"type": "disk_error", "error": "io"}),
+            json!({"type": "timer", "now": 9_000_000_000_u64}),
+        ];
+        let (bodies, stderr) =
+            run_with(&format!("(data (i32.const 400) {text:?})"), &code, &inputs);
+        assert_eq!(
+            bodies.iter().any(|it| it["type"] == "halt"),
+            halts,
+            "{text}"
+        );
+        assert_eq!(stderr.contains("exited with status"), !halts, "{stderr}");
+    }
+}
+
+const SPIN: &str = "(loop (drop (call $yield)) (br 0))";
+
+#[test]
+fn a_guest_that_spins_on_sched_yield_lets_time_pass() {
+    assert_eq!(run(SPIN, &[]).0[0]["deadline"], 1_000_005);
+}
+
+#[test]
+fn the_signal_loop_of_go_returns_and_any_other_spin_is_explained() {
+    for (name, message) in [
+        ("$os_signal.loop", "exited with status 8"),
+        ("$stripped", "without -ldflags=-s"),
+    ] {
+        let items = format!(
+            r#"(@producers (processed-by "Go cmd/compile" "go1"))
+               (global (mut i32) (i32.const 0))
+               (func {name} (param i32) (result i32) {SPIN} (i32.const 1))"#
+        );
+        let code = format!("(call $exit (i32.add (call {name} (i32.const 0)) (global.get 0)))");
+        let (_, stderr) = run_with(&items, &code, &[]);
+        assert!(stderr.contains(message), "{stderr}");
+    }
 }

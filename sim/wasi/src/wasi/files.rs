@@ -294,7 +294,10 @@ pub fn write(
     } = host.files.get(fd)?;
     match fd {
         STDOUT => write_output(host, &bytes),
-        STDERR => std::io::stderr().write_all(&bytes).map_err(|_| IO)?,
+        STDERR => {
+            host.stderr.push(&bytes);
+            std::io::stderr().write_all(&bytes).map_err(|_| IO)?;
+        }
         _ => {
             let file = host.files.name(fd)?;
             let offset = if flags & APPEND == 0 {

@@ -18,6 +18,8 @@ use self::errno::{Failure, NOSYS};
 use self::files::OpenFiles;
 use self::inodes::Inodes;
 use self::memory::GuestMemory;
+use crate::exit::StderrTail;
+use crate::go_runtime::Runtime;
 use crate::link::{Link, Stop};
 
 const MODULE: &str = "wasi_snapshot_preview1";
@@ -32,6 +34,8 @@ const MEMORY_BYTES_MAX: usize = 1 << 30;
 pub struct Host {
     pub link: Link,
     pub limits: StoreLimits,
+    pub stderr: StderrTail,
+    runtime: Runtime,
     fuel_per_step: u64,
     rng: ChaCha8Rng,
     files: OpenFiles,
@@ -41,12 +45,14 @@ pub struct Host {
 }
 
 impl Host {
-    pub fn new(link: Link, entropy: [u8; 32], fuel_per_step: u64) -> Self {
+    pub fn new(link: Link, entropy: [u8; 32], runtime: Runtime, fuel_per_step: u64) -> Self {
         Self {
             link,
             limits: StoreLimitsBuilder::new()
                 .memory_size(MEMORY_BYTES_MAX)
                 .build(),
+            stderr: StderrTail::default(),
+            runtime,
             fuel_per_step,
             rng: ChaCha8Rng::from_seed(entropy),
             files: OpenFiles::default(),

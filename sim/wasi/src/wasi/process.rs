@@ -6,6 +6,8 @@ use super::Host;
 use super::errno::{Failure, INVAL};
 use super::files::STDIN;
 use super::memory::GuestMemory;
+use crate::go_runtime::Runtime;
+use crate::link::Stop;
 
 type Outcome = Result<(), Failure>;
 
@@ -14,6 +16,13 @@ const PROGRAM_NAME: &[u8] = b"node\0";
 const WALL_CLOCK: u32 = 0;
 /// The guest's monotonic clock at its boot. Go's runtime rejects a clock that reads 0.
 const BOOT_TIME: u64 = 1_000_000_000;
+
+/// A guest that yields this often in one step is waiting for time or input.
+const SPIN_YIELDS: u32 = 100;
+/// The nanoseconds that such a guest sleeps, unless input arrives.
+const SPIN_SLEEP_NS: u64 = 1_000_000;
+/// The limit for Go, which cannot read input while it spins. Its runtime also yields briefly.
+const GO_YIELDS_MAX: u32 = 100_000;
 
 // The kinds of subscription.
 const CLOCK: u8 = 0;
@@ -39,7 +48,20 @@ pub fn environ_get(_: &mut Host, _: &mut GuestMemory, _pointers: u32, _buffer: u
     Ok(())
 }
 
-pub fn sched_yield(_: &mut Host, _: &mut GuestMemory) -> Outcome {
+/// Ends the step if the guest spins, because the clocks and its input cannot change before then.
+pub fn sched_yield(host: &mut Host, _: &mut GuestMemory) -> Outcome {
+    host.link.yields += 1;
+    match (host.runtime, host.link.yields) {
+        (Runtime::Other, SPIN_YIELDS..) => {
+            host.link.next_step(Some(host.link.now + SPIN_SLEEP_NS))?
+        }
+        (Runtime::Go, GO_YIELDS_MAX..) => {
+            let problem = "Go's runtime spins and cannot read input; if the program calls \
+                           signal.Notify, build it without -ldflags=-s, and do not profile its CPU";
+            return Err(Stop::Protocol(problem.to_owned()).into());
+        }
+        _ => {}
+    }
     Ok(())
 }
 
