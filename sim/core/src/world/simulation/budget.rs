@@ -51,7 +51,7 @@ impl DynSimulation<'_> {
     }
 
     /// Returns whether the disk of `member` is in a machine that has not been powered off.
-    fn is_present(&self, member: Member) -> bool {
+    pub(super) fn is_present(&self, member: Member) -> bool {
         self.operator.log.holds(member) && !self.operator.log.is_shut_down(member.node)
     }
 

@@ -208,7 +208,12 @@ impl DynSimulation<'_> {
             }
             ScheduledEvent::Wake { node, boot } => self.on_timer(node, boot),
             ScheduledEvent::Step { node, boot } => self.on_slow_step_end(node, boot),
-            ScheduledEvent::Boot { node, fault } => self.on_scheduled_boot(node, fault),
+            ScheduledEvent::Boot { node, fault } => {
+                self.on_scheduled_boot(node, fault);
+                if fault != FaultNumber::NONE {
+                    self.sample_for_recovery_audit();
+                }
+            }
             ScheduledEvent::Session(timer) => self.on_session_timer(timer),
             ScheduledEvent::Commands(node) => self.deliver_commands(node),
             ScheduledEvent::Operator => self.on_operator_poll(),

@@ -9,6 +9,7 @@ use super::DynSimulation;
 use crate::world::clients::client::Purpose;
 use crate::world::counters::Effect;
 use crate::world::digest::Digest;
+use crate::world::quorums::MachineSet;
 use crate::world::recovery_audit::RecoveryStall;
 
 /// One in this many ends of a fault is audited.
@@ -38,18 +39,31 @@ impl DynSimulation<'_> {
         self.audits.recovery_audit_due = self.draw_for_recovery_audit(0).is_multiple_of(one_in);
     }
 
+    fn has_all_data(&self, member: Member) -> bool {
+        self.is_present(member) && self.lost_data(member.node).is_none()
+    }
+
     /// Draws the core of an audit: all machines, or a bare intact quorum. Returns `None` if lost data
     /// may keep the cluster from recovering.
     pub fn draw_audited_core(&self) -> Option<Vec<Node>> {
-        let intact = self.joint_quorums(|member| self.is_intact(member));
-        let quorums: Vec<_> = intact.minimal_sets().collect();
+        let intact = self.joint_quorums(|member| self.has_all_data(member));
+        let mut quorums: Vec<_> = intact.minimal_sets().collect();
         if quorums.is_empty()
             || self.storage_checks.injected.has_divergence()
             || self.config.subject.quorums(&self.config.setup).is_empty()
         {
             return None;
         }
-        let index = self.draw_for_recovery_audit(1) % (2 * quorums.len() as u64);
+        // A replica that has to boot may have lost what its peers believe that it knows.
+        let boots =
+            |quorum: &MachineSet| quorum.nodes().any(|node| !self.machines[node].is_serving());
+        let draws_per_quorum = if quorums.iter().any(boots) {
+            quorums.retain(boots);
+            1
+        } else {
+            4
+        };
+        let index = self.draw_for_recovery_audit(1) % (draws_per_quorum * quorums.len() as u64 + 1);
         Some(match quorums.get(usize::try_from(index).ok()?) {
             Some(quorum) => quorum.nodes().collect(),
             None => self
@@ -76,7 +90,7 @@ impl DynSimulation<'_> {
         self.end_fault_phase(core, NonCoreFault::Gone);
         self.clients.wait_until(self.ctx.now);
         let mut intact: Vec<Member> = self.operator.log.possible().flatten().copied().collect();
-        intact.retain(|voter| core.contains(&voter.node) && self.is_intact(*voter));
+        intact.retain(|voter| core.contains(&voter.node) && self.has_all_data(*voter));
         let space_errors = |sim: &Self| sim.ctx.counters.effects[Effect::DiskFull as usize];
         let (mut end, earlier_space_errors) = (self.ctx.now + within, space_errors(self));
         let mut acknowledged = self.clients.acknowledged;
