@@ -9,7 +9,7 @@ mod status;
 mod versions;
 
 use synod_adapter::ids::{FaultNumber, Node};
-use synod_adapter::membership::OperatorCommand;
+use synod_adapter::membership::{MemberStatus, MembershipChange, OperatorCommand, Standing};
 use synod_adapter::process::Input;
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
@@ -61,6 +61,7 @@ impl DynSimulation<'_> {
         {
             return;
         }
+        self.confirm_outdated_members();
         if let Some(fault) = self.pursue_version().or(self.pursue_goal()) {
             let heartbeat = self.config.plan.cluster.knobs.heartbeat;
             let extra = Span(self.draw_for_operator(fault, 2 * heartbeat.0 + 1));
@@ -102,6 +103,35 @@ impl DynSimulation<'_> {
                 OperatorCommand::TransferLeadership(_)
             );
             if self.draw_for_operator(fault, NEEDLESS_ONE_IN) == 0 && !is_transfer {
+                self.send_polled_command(node, index, fault);
+            }
+        }
+    }
+
+    /// Asks each replica that has missed a change to keep the members that it reports, as a second
+    /// operator would who has read its status. Such a request must not complete.
+    fn confirm_outdated_members(&mut self) {
+        let goal = self
+            .operator
+            .goal
+            .as_ref()
+            .filter(|_| self.operator.results.checked() > 0);
+        let Some(fault) = goal.map(|goal| goal.fault) else {
+            return;
+        };
+        for node in self.config.replicas() {
+            let Some(MemberStatus {
+                configuration: old,
+                standing: Standing::Voter,
+                ..
+            }) = &self.operator.view(node).status
+            else {
+                continue;
+            };
+            if old.epoch < self.operator.log.latest().epoch {
+                let keep =
+                    MembershipChange::new(old.epoch, old.voters.clone(), old.learners.clone());
+                let index = self.operator.index_of(OperatorCommand::Reconfigure(keep));
                 self.send_polled_command(node, index, fault);
             }
         }
