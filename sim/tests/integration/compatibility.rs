@@ -1,5 +1,5 @@
-//! The scenarios, reproducers and result folders of release 0.1.0 (`tests/released/0.1.0`) still
-//! open. That release wrote or accepted every fixture, and no fixture is ever edited.
+//! The scenarios, reproducers and result folders of each release (`tests/released`) still
+//! open. A release wrote or accepted every fixture, and no fixture is ever edited.
 
 #![cfg(target_os = "linux")]
 
@@ -9,18 +9,26 @@ use std::path::{Path, PathBuf};
 use crate::run_binary::{CommandOutput, folder, run, run_with};
 use serde_json::Value;
 
-fn fixtures(kind: &str) -> PathBuf {
+mod step_protocol;
+
+const RELEASES: [&str; 2] = ["0.1.0", "96ad6036"];
+
+fn fixtures_of(release: &str, kind: &str) -> PathBuf {
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
-    tests.join("released/0.1.0").join(kind)
+    tests.join("released").join(release).join(kind)
 }
 
-/// Returns the file names in a folder of fixtures.
-fn names(kind: &str) -> Vec<String> {
-    let entries = fs::read_dir(fixtures(kind)).expect("the fixtures exist");
-    let names = entries.map(|entry| entry.expect("readable").file_name().into_string());
-    let names: Vec<_> = names.map(|name| name.expect("ASCII")).collect();
-    assert!(!names.is_empty(), "no fixtures in {kind}");
-    names
+/// Returns the folder and the name of each fixture of this kind, from all releases.
+fn files(kind: &str) -> Vec<(PathBuf, String)> {
+    let mut files = Vec::new();
+    for folder in RELEASES.map(|release| fixtures_of(release, kind)) {
+        for entry in fs::read_dir(&folder).expect("the fixtures exist") {
+            let name = entry.expect("readable").file_name().into_string();
+            files.push((folder.clone(), name.expect("ASCII")));
+        }
+    }
+    assert!(!files.is_empty(), "no fixtures in {kind}");
+    files
 }
 
 /// Returns the standard output of a command that ended with this exit status.
@@ -66,32 +74,34 @@ fn assert_contains(now: &Value, released: &Value, path: &str) {
 /// Together the scenarios use every key of the released schema.
 #[test]
 fn released_scenarios_load() {
-    output(run(&fixtures(""), "scenario check scenarios"), 0);
+    for release in RELEASES {
+        output(
+            run(&fixtures_of(release, ""), "scenario check scenarios"),
+            0,
+        );
+    }
 }
 
 #[test]
 fn released_scenarios_expand_to_the_released_plans() {
-    for name in names("plans") {
-        let released = plan(&read(fixtures("plans").join(&name)));
+    for (dir, name) in files("plans") {
+        let released = plan(&read(dir.join(&name)));
         let seed = if name == "reproducer.toml" {
             ""
         } else {
             "--seed 1"
         };
         let command = format!("scenario show scenarios/{name} {seed}");
-        let now = plan(&output(run(&fixtures(""), &command), 0));
+        let now = plan(&output(run(&dir.join(".."), &command), 0));
         assert_contains(&now, &released, &name);
     }
 }
 
 #[test]
 fn released_plans_and_reproducers_load_without_loss() {
-    for (kind, name) in ["plans", "reproducers"]
-        .into_iter()
-        .flat_map(|kind| names(kind).into_iter().map(move |name| (kind, name)))
-    {
-        let released = plan(&read(fixtures(kind).join(&name)));
-        let shown = run(&fixtures(kind), &format!("scenario show {name}"));
+    for (dir, name) in ["plans", "reproducers"].into_iter().flat_map(files) {
+        let released = plan(&read(dir.join(&name)));
+        let shown = run(&dir, &format!("scenario show {name}"));
         let now = plan(&output(shown, 0));
         // A shrunk file leaves out defaults and uses shorthands, which the printed plan spells out.
         if released.get("clock").is_some() {
@@ -105,9 +115,9 @@ fn released_plans_and_reproducers_load_without_loss() {
 /// runs.
 #[test]
 fn released_reproducers_replay() {
-    for name in names("reproducers") {
+    for (dir, name) in files("reproducers") {
         let command = format!("replay {name} --format json");
-        let result = run(&fixtures("reproducers"), &command);
+        let result = run(&dir, &command);
         assert!(
             matches!(result.status, Some(0 | 1 | 3)),
             "{}",
@@ -119,7 +129,7 @@ fn released_reproducers_replay() {
 
 #[test]
 fn released_shards_merge_into_the_released_results() {
-    let (results, temp) = (fixtures("results"), folder());
+    let (results, temp) = (fixtures_of("0.1.0", "results"), folder());
     let merged = temp.path().join("merged");
     let out = merged.to_str().expect("UTF-8");
     let command = ["merge", "shard-1", "shard-2", "--out", out];
@@ -146,12 +156,12 @@ fn released_shards_merge_into_the_released_results() {
 
 #[test]
 fn released_result_folder_is_triaged_and_compared() {
-    let issue = output(run(&fixtures("results"), "triage whole"), 0);
+    let issue = output(run(&fixtures_of("0.1.0", "results"), "triage whole"), 0);
     assert!(
         issue.contains("synod-fingerprint: ghost-ac9bf19c"),
         "{issue}"
     );
     assert!(issue.contains("digest = \"6b8eb4407795a917\""), "{issue}");
-    let comparison = output(run(&fixtures("results"), "diff whole whole"), 0);
+    let comparison = output(run(&fixtures_of("0.1.0", "results"), "diff whole whole"), 0);
     assert!(comparison.contains("0 of 4 runs"), "{comparison}");
 }

@@ -6,3 +6,4 @@ mod harness;
 mod operations;
 mod persistent_memory;
 mod refusals;
+mod released;

@@ -1,0 +1,112 @@
+//! The files that release 96ad6036 wrote (`tests/released/96ad6036`) still open.
+//!
+//! | fixture | origin |
+//! |---|---|
+//! | `cluster.toml` | `init` with one founder. Its secret protects nothing. |
+//! | `joined` | r2 joined, r1 left, and r2 took a snapshot. It logged each kind of command, and was killed. |
+//! | `state.backup` | A backup at the time of that snapshot. |
+//! | `ring` | The founder of another cluster, killed after 300 increments had wrapped its ring. |
+//! | `*.inspect.json` | The release's output of `inspect`. |
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::harness::{Server, free_port, resp, run};
+
+/// The addresses in the fixtures may be in use.
+const LISTEN: &str = "--listen 127.0.0.1:0";
+
+fn copy_of_fixtures() -> TempDir {
+    let root = tempfile::tempdir().unwrap();
+    copy(
+        &Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/96ad6036"),
+        root.path(),
+    );
+    root
+}
+
+fn copy(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
+        let (from, to) = (entry.path(), to.join(entry.file_name()));
+        if from.is_dir() {
+            copy(&from, &to);
+        } else {
+            fs::copy(from, to).unwrap();
+        }
+    }
+}
+
+/// Gives the founder in `file` a free port, so that no node connects to another program.
+fn move_founder(file: &Path) {
+    let text = fs::read_to_string(file).unwrap();
+    fs::write(file, text.replace(":9701", &format!(":{}", free_port()))).unwrap();
+}
+
+/// This includes the state digest, which the nodes compare during a rolling upgrade.
+#[test]
+fn inspect_reports_what_the_release_reported() {
+    let root = copy_of_fixtures();
+    for name in ["joined", "ring", "state.backup"] {
+        let released = fs::read(root.path().join(format!("{name}.inspect.json"))).unwrap();
+        let released: Value = serde_json::from_slice(&released).unwrap();
+        let now = run(root.path(), &format!("inspect {name}"));
+        for (field, value) in released.as_object().unwrap() {
+            assert_eq!(&now[field], value, "{field} of {name}");
+        }
+    }
+}
+
+#[test]
+fn directory_after_a_membership_change_serves_across_restarts() {
+    let root = copy_of_fixtures();
+    move_founder(&root.path().join("joined/host.toml"));
+    for count in [8, 9] {
+        let server = Server::start(root.path(), "joined", LISTEN);
+        assert_eq!(
+            resp(&server.report, "GET colour;GET once;EXISTS gone;INCR n"),
+            format!("$7 reddish $1 3 :0 :{count}")
+        );
+    }
+    assert_eq!(run(root.path(), "inspect joined")["epoch"], 2);
+}
+
+#[test]
+fn ring_serves_across_restarts() {
+    let root = copy_of_fixtures();
+    for reply in [":301", ":302"] {
+        let server = Server::start(root.path(), "ring", LISTEN);
+        assert_eq!(resp(&server.report, "INCR n"), reply);
+    }
+}
+
+#[test]
+fn backup_is_restored() {
+    let root = copy_of_fixtures();
+    let dir = root.path();
+    run(
+        dir,
+        &format!("init --cluster new.toml 127.0.0.1:{}", free_port()),
+    );
+    run(dir, "restore state.backup --dir new --cluster new.toml");
+    let server = Server::start(dir, "new", "");
+    assert_eq!(
+        resp(&server.report, "GET colour;EXISTS gone;INCR n"),
+        "$5 green :1 :2"
+    );
+}
+
+#[test]
+fn cluster_file_formats_a_founder_and_admits_an_operator() {
+    let root = copy_of_fixtures();
+    let dir = root.path();
+    move_founder(&dir.join("cluster.toml"));
+    let formatted = run(dir, "format --cluster cluster.toml --node r1 --dir r1");
+    assert_eq!(formatted["cluster"], run(dir, "inspect joined")["cluster"]);
+    let server = Server::start(dir, "r1", "");
+    assert_eq!(resp(&server.report, "INCR n"), ":1");
+    run(dir, "snapshot --cluster cluster.toml");
+}
