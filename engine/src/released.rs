@@ -474,3 +474,23 @@ impl crate::roles::proposer::Proposer {
         Self::lead_without_phase1(self, ballot, next)
     }
 }
+
+impl crate::roles::proposer::Phase2State {
+    #[doc(hidden)]
+    #[inline]
+    pub fn on_their_way(&self) -> impl Iterator<Item = (crate::ids::Slot, &crate::command::Value)> {
+        Self::proposals(self)
+    }
+
+    #[doc(hidden)]
+    #[inline]
+    pub fn places(&self) -> usize {
+        Self::proposal_count(self)
+    }
+
+    #[doc(hidden)]
+    #[inline]
+    pub fn reach(&self) -> u64 {
+        Self::span(self)
+    }
+}

@@ -532,3 +532,24 @@ impl<O: synod_check::trace::observer::Observer> crate::world::world::World<O> {
         Self::hand_over_to_candidate(self, sample)
     }
 }
+
+impl crate::run::crash_points::CrashSearchReport {
+    #[doc(hidden)]
+    #[inline]
+    pub fn dark(
+        &self,
+        kinds: &[synod_scenario::choices::crash_point::CrashKind],
+    ) -> impl Iterator<
+        Item = (
+            &crate::world::io_windows::IoWindow,
+            &crate::run::crash_points::WindowCoverage,
+        ),
+    > {
+        Self::uncovered_windows(self, kinds)
+    }
+}
+
+impl crate::world::disk::CorruptionKind {
+    #[doc(hidden)]
+    pub const REVEALED: [Self; 3] = Self::DETECTABLE;
+}
