@@ -20,6 +20,9 @@ jobs:
     timeout-minutes: 75
     steps:
       - uses: actions/checkout@v7
+        with:
+          # `check-api` reads the latest release from the history.
+          fetch-depth: 0
       - run: rustup toolchain install stable --profile minimal --component clippy,rustfmt && rustup default stable
       - uses: actions/cache@v5
         with:

@@ -37,7 +37,7 @@ const CONCURRENT_STEPS: usize = 2;
 /// The arguments of `ci`.
 #[derive(clap::Args)]
 pub struct Arguments {
-    /// Add the long sweeps, the crash points, a release build and the installation checks
+    /// Add the long sweeps, the crash points, a release build and the API and installation checks
     #[arg(long)]
     full: bool,
     /// Skip `cargo test --workspace`, for a caller that runs it itself
@@ -204,6 +204,7 @@ fn full_steps(build: &DevBuild) -> Vec<Step> {
         synod_step(build, "crash-points-pmem", "crash-points pmem/crash-points"),
         xtask("compare-profiles"),
         xtask("harness-template"),
+        xtask("check-api"),
         xtask("check-install"),
         Step::new(
             "wasi",

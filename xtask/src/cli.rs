@@ -6,7 +6,7 @@ use clap::{Args, Parser};
 
 use crate::cargo::DevBuild;
 use crate::{
-    bench_server, check_install, ci, compare_profiles, harness_template, mutants, pgo,
+    bench_server, check_api, check_install, ci, compare_profiles, harness_template, mutants, pgo,
     run_in_workspace, subjects, suite_weights, tidy,
 };
 
@@ -33,6 +33,8 @@ enum Task {
     HarnessTemplate(harness_template::Arguments),
     /// Verify that debug and release builds give the same digests
     CompareProfiles,
+    /// Verify that the libraries keep the public API of the latest release
+    CheckApi(check_api::Arguments),
     /// Install `synod` from a git URL and from `cargo package` output, and run a sweep with each
     CheckInstall,
     /// Search random schedules of in-memory replicas for a violation
@@ -74,6 +76,7 @@ pub fn main() -> ExitCode {
         Task::Tidy => tidy::run(root),
         Task::HarnessTemplate(arguments) => harness_template::run(root, &arguments),
         Task::CompareProfiles => compare_profiles::run(),
+        Task::CheckApi(arguments) => check_api::run(root, &arguments),
         Task::CheckInstall => check_install::run(root),
         Task::Mutants(arguments) => mutants::run(root, &arguments),
         Task::SuiteWeights(arguments) => suite_weights::run(&arguments),

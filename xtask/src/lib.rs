@@ -6,6 +6,7 @@
 
 mod bench_server;
 pub mod cargo;
+mod check_api;
 mod check_install;
 mod ci;
 mod cli;
