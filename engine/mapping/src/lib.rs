@@ -29,6 +29,9 @@ use rustix::mm::{MapFlags, MsyncFlags, ProtFlags, mmap, msync, munmap};
 
 const LINE_BYTES: usize = 64;
 
+/// Whether `msync` also flushes the drive's write cache. On macOS, only `F_FULLFSYNC` does.
+const MSYNC_IS_DURABLE: bool = cfg!(target_os = "linux");
+
 /// The way in which stores become durable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -36,7 +39,8 @@ pub enum Persistence {
     /// Cache-line flushes and a store fence, on a `MAP_SYNC` mapping. Needs Linux on x86-64, and a
     /// DAX file system.
     CacheLines,
-    /// `msync` of the flushed pages, on any file system.
+    /// `msync` of the flushed pages, on any file system. Except on Linux, a sync of the file follows,
+    /// which is `F_FULLFSYNC` on macOS.
     Msync,
 }
 
@@ -64,6 +68,8 @@ pub struct Mapping {
     flush: Option<cpu::Flush>,
     /// With `msync`, the bytes that span all flushes since the last fence.
     flushed: Option<Range<usize>>,
+    /// The mapped file, if it must be synced after each `msync`.
+    file_to_sync: Option<File>,
 }
 
 // SAFETY: The value owns the mapping, which belongs to the process and not to a thread.
@@ -91,6 +97,7 @@ impl Mapping {
         if length == 0 {
             return Err(io::Error::other("the file is empty"));
         }
+        let file_to_sync = (!MSYNC_IS_DURABLE).then(|| file.try_clone()).transpose()?;
         let protection = ProtFlags::READ | ProtFlags::WRITE;
         // SAFETY: The kernel chooses the address, so no existing memory is replaced.
         let start = unsafe { mmap(ptr::null_mut(), length, protection, flags, file, 0) }?;
@@ -99,6 +106,7 @@ impl Mapping {
             length,
             flush,
             flushed: None,
+            file_to_sync,
         })
     }
 
@@ -152,7 +160,7 @@ impl Mapping {
     /// Makes the flushed stores durable. A store fence covers only the flushes of its own thread.
     ///
     /// # Errors
-    /// If `msync` fails. The stores may then never become durable.
+    /// If `msync` or the sync of the file fails. The stores may then never become durable.
     pub fn fence(&mut self) -> io::Result<()> {
         if let Some(flush) = self.flush {
             flush.fence();
@@ -166,6 +174,10 @@ impl Mapping {
                     MsyncFlags::SYNC,
                 )
             }?;
+            if let Some(file) = &self.file_to_sync {
+                // On macOS, the standard library implements this with `F_FULLFSYNC`.
+                file.sync_data()?;
+            }
         }
         Ok(())
     }

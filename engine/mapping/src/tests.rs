@@ -80,3 +80,16 @@ fn msync_covers_all_flushes_since_the_last_fence() {
     mapping.fence().expect("the disk works");
     assert_eq!(mapping.flushed, None);
 }
+
+#[test]
+fn fence_syncs_the_file_where_msync_is_not_durable() {
+    let mut mapping = Mapping::new(&file(), Persistence::Msync).expect("a mapping");
+    assert_eq!(mapping.file_to_sync.is_none(), cfg!(target_os = "linux"));
+
+    // A pipe cannot be synced, so an error shows that the fence tried.
+    let (_reader, writer) = io::pipe().expect("a pipe");
+    mapping.file_to_sync = Some(std::os::fd::OwnedFd::from(writer).into());
+    mapping.fence().expect("nothing was flushed");
+    mapping.flush(0, 8).expect("in range");
+    assert!(mapping.fence().is_err());
+}
