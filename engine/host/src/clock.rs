@@ -12,6 +12,13 @@ const CLOCK: ClockId = ClockId::Boottime;
 #[cfg(not(target_os = "linux"))]
 const CLOCK: ClockId = ClockId::Monotonic;
 
+/// A bound on the rate error of the host's clock, in parts per million, for
+/// [`DriftBound::from_ppm`](synod_engine::drift::DriftBound::from_ppm).
+///
+/// A time daemon corrects an offset by slewing this clock. chrony slews by up to 83,333 ppm by
+/// default, and by at most 100,000 ppm on Linux. The rest is a margin for the oscillator.
+pub const MAX_CLOCK_DRIFT_PPM: u32 = 110_000;
+
 pub(crate) fn mono() -> Mono {
     Mono(nanos(
         Duration::try_from(clock_gettime(CLOCK)).unwrap_or_default(),

@@ -268,7 +268,8 @@ pub struct HostBuilder {
     /// `batch_bytes` of 2 MiB, a `batch_delay` of one turn of the event loop, a `queue` of 16,384
     /// and a `segment_bytes` of 8 MiB. `cluster`, `node`, `nodes` and `sessions` must stay as they are.
     pub config: Config,
-    /// The engine's options. `peer_window` is 256.
+    /// The engine's options. `peer_window` is 256. `max_drift` is unset, so no answer depends on the
+    /// clock; for leases, set it to [`MAX_CLOCK_DRIFT_PPM`](crate::MAX_CLOCK_DRIFT_PPM).
     pub options: Options,
     /// The address on which to listen. Default: the node's address in its manifest.
     pub listen: Address,

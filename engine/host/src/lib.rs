@@ -52,6 +52,7 @@ mod status;
 pub use admin::{Admin, AdminError, AdminSettings, MemberEdit};
 pub use backup::BackupInfo;
 pub use client::{Client, ClientSettings, PendingCall};
+pub use clock::MAX_CLOCK_DRIFT_PPM;
 pub use cluster::{Cluster, Secret};
 pub use data_dir::Manifest;
 pub use error::HostError;

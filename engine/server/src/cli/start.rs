@@ -15,7 +15,10 @@ use synod_engine::node::Node;
 use synod_engine::probe::Probe;
 use synod_engine::time::Span;
 use synod_host::net::{Listener, Tcp, Tls, Transport};
-use synod_host::{Address, Exit, HostBuilder, HostError, HostHandle, Manifest, Secret, offline};
+use synod_host::{
+    Address, Exit, HostBuilder, HostError, HostHandle, MAX_CLOCK_DRIFT_PPM, Manifest, Secret,
+    offline,
+};
 
 use super::Result;
 use super::output::Output;
@@ -28,8 +31,6 @@ use crate::store::Store;
 const RESERVED_DESCRIPTORS: u64 = 512;
 /// How long a node that shuts down waits for the commands that it has read.
 const DRAIN: Duration = Duration::from_secs(2);
-/// The bound on the clock's rate error, for leases. It is twice the most that NTP slews a clock.
-const MAX_DRIFT_PPM: u32 = 1000;
 
 #[derive(clap::Args)]
 pub(super) struct Arguments {
@@ -105,9 +106,19 @@ struct Tuning {
     /// The interval between heartbeats [default: a third of the shortest election timeout]
     #[arg(long, value_parser = span, value_name = "TIME")]
     heartbeat: Option<Span>,
-    /// Serve reads under a leader lease of this length. It assumes a clock rate within 0.1%
+    /// Serve reads under a leader lease of this length. It assumes a clock rate within --max-drift-ppm
     #[arg(long, value_parser = span, value_name = "TIME")]
     lease: Option<Span>,
+    /// The most by which this machine's clock runs fast or slow, in parts per million. It must cover
+    /// the slew rate of the time daemon, or reads under a lease may be stale
+    #[arg(
+        long,
+        requires = "lease",
+        default_value_t = MAX_CLOCK_DRIFT_PPM,
+        value_parser = value_parser!(u32).range(1..=i64::from(DriftBound::MAX_PPM)),
+        value_name = "N"
+    )]
+    max_drift_ppm: u32,
     /// Take a snapshot after this many slots; 0 turns this trigger off
     #[arg(long, default_value_t = 16_384, value_name = "N")]
     snapshot_slots: u64,
@@ -235,7 +246,7 @@ impl Tuning {
         config.segment_bytes = self.segment_bytes.unwrap_or(config.segment_bytes);
         config.batch_bytes = config.batch_bytes.min(config.segment_bytes / 2);
         builder.options.lease = self.lease;
-        builder.options.max_drift = self.lease.and(DriftBound::from_ppm(MAX_DRIFT_PPM));
+        builder.options.max_drift = self.lease.and(DriftBound::from_ppm(self.max_drift_ppm));
     }
 }
 
@@ -348,5 +359,41 @@ fn explain(error: HostError, dir: &Path) -> String {
             )
         }
         _ => error.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Args, Command, FromArgMatches};
+    use synod_host::{Cluster, Host};
+
+    use super::*;
+
+    fn drift_bound(flags: &str) -> Result<Option<DriftBound>> {
+        let command = Tuning::augment_args(Command::new("start").no_binary_name(true));
+        let matches = command.try_get_matches_from(flags.split_whitespace())?;
+        let dir = tempfile::tempdir()?;
+        Host::format(&dir, &Cluster::generate(["localhost:7380"])?, "r1".parse()?)?;
+        let mut builder = HostBuilder::open(&dir)?;
+        Tuning::from_arg_matches(&matches)?.apply(&mut builder);
+        Ok(builder.options.max_drift)
+    }
+
+    #[test]
+    fn lease_allows_for_a_slewed_clock_unless_the_operator_sets_a_bound() -> Result {
+        assert_eq!(drift_bound("")?, None);
+        assert_eq!(drift_bound("--lease 1s")?, DriftBound::from_ppm(110_000));
+        assert_eq!(
+            drift_bound("--lease 1s --max-drift-ppm 2000")?,
+            DriftBound::from_ppm(2000)
+        );
+        for refused in [
+            "--max-drift-ppm 2000",
+            "--lease 1s --max-drift-ppm 0",
+            "--lease 1s --max-drift-ppm 500001",
+        ] {
+            assert!(drift_bound(refused).is_err(), "{refused}");
+        }
+        Ok(())
     }
 }
