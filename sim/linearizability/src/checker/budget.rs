@@ -7,7 +7,7 @@ use std::fmt;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Budget {
     /// The maximum number of steps. A step is one application of the specification, or 16
-    /// comparisons between operations.
+    /// comparisons between operations. Short trial searches of several keys may add an eighth.
     pub steps: u64,
     /// The maximum memory of the searches in bytes, including spare capacity but not the history.
     /// The two searches share this limit; if only one is running, it may use all of it.

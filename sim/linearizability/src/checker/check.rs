@@ -1,9 +1,11 @@
-//! Checks a history of registers key by key, smallest key first, and stops at the first violation.
+//! Checks a history of registers key by key, cheapest work first, and stops at the first violation.
 
 use crate::checker::budget::{Budget, Exhausted};
 use crate::checker::contradiction::Contradiction;
 use crate::checker::partition::{Partition, TimedOperation, ValueRenumbering};
-use crate::checker::pipeline::{Method, PartitionReport, PartitionVerdict, check_partition};
+use crate::checker::pipeline::{
+    Algorithms, Method, PartitionReport, PartitionVerdict, check_partition_with,
+};
 use crate::checker::program_order::program_order_constraints;
 use crate::checker::sort::sort_by_packed_key;
 use crate::checker::witness::OrderViolation;
@@ -77,8 +79,31 @@ pub struct LogOrderViolation {
     pub refuted: OrderViolation,
 }
 
-/// The step budget of each key in the first round. Each further round multiplies it by 8.
-const FIRST_ROUND_STEPS: u64 = 4_000_000;
+/// The step budget of each key in the first full search. Each further round multiplies it by 8.
+const FIRST_SEARCH_STEPS: u64 = 4_000_000;
+
+/// The most steps of each key in [`Round::Probe`].
+const PROBE_STEPS: u64 = 1 << 16;
+
+/// One pass over the undecided keys.
+#[derive(Clone, Copy)]
+enum Round {
+    FastPaths,
+    /// A short search, which decides the easy keys before a hard one can use up the budget.
+    Probe,
+    /// A search with this many steps per key.
+    Search(u64),
+}
+
+impl Round {
+    const fn next(self) -> Self {
+        match self {
+            Self::FastPaths => Self::Probe,
+            Self::Probe => Self::Search(FIRST_SEARCH_STEPS),
+            Self::Search(steps) => Self::Search(steps.saturating_mul(8)),
+        }
+    }
+}
 
 /// An index of a history's operations by key.
 pub struct KeyIndex {
@@ -170,8 +195,9 @@ impl KeyIndex {
     }
 }
 
-/// Checks a history of registers. All keys share the budget: each gets a small slice first, and the
-/// undecided keys are retried with larger slices.
+/// Checks a history of registers. The fast paths see every key before any search starts. All keys
+/// share the budget: each gets a small slice first, and the undecided keys are retried with larger
+/// slices.
 #[must_use]
 pub fn check(history: &RecordedHistory, budget: Budget) -> Report {
     let by_key = KeyIndex::new(history);
@@ -181,9 +207,10 @@ pub fn check(history: &RecordedHistory, budget: Budget) -> Report {
         .any(|operation| operation.place.is_some());
     let place = |number: u32| history.operations[number as usize].place;
     let mut renumber = ValueRenumbering::default();
-    check_keys_in_rounds(&by_key, budget, &mut |key, given| {
+    check_keys_in_rounds(&by_key, budget, &mut |key, algorithms, given| {
         let partition = by_key.partition(history, key, &mut renumber);
-        let mut judged = check_partition(&partition, placed.then_some(&place), given);
+        let mut judged =
+            check_partition_with(&partition, placed.then_some(&place), algorithms, given);
         judged.log = judged
             .log
             .map(|refuted| refuted.map(|at| partition.steps[at as usize].id));
@@ -192,37 +219,53 @@ pub fn check(history: &RecordedHistory, budget: Budget) -> Report {
 }
 
 /// Calls `judge` on the keys in rounds under one budget, starting with the fewest operations.
+///
+/// A probe that decides nothing is not charged, so that it cannot cause an unknown verdict. Such
+/// probes add at most an eighth to the budget.
 pub(crate) fn check_keys_in_rounds(
     by_key: &KeyIndex,
     budget: Budget,
-    judge: &mut dyn FnMut(u32, Budget) -> PartitionReport,
+    judge: &mut dyn FnMut(u32, Algorithms, Budget) -> PartitionReport,
 ) -> Report {
     let mut keys: Vec<u32> = (0..by_key.len()).collect();
     sort_by_packed_key(&mut keys, |key| {
         (by_key.operations_of(*key).len() as u64, 0)
     });
     let mut report = Report::empty();
-    let (mut left, mut slice) = (budget.steps, FIRST_ROUND_STEPS);
+    let (mut left, mut round) = (budget.steps, Round::FastPaths);
     while !keys.is_empty() {
         if keys.len() == 1 {
-            slice = left;
+            round = Round::Search(left);
         }
+        let (algorithms, slice) = match round {
+            // Repairing a log order and confirming a contradiction take steps too.
+            Round::FastPaths => (Algorithms::FastPaths, FIRST_SEARCH_STEPS),
+            Round::Probe => (
+                Algorithms::All,
+                PROBE_STEPS.min(left / 8 / keys.len() as u64),
+            ),
+            Round::Search(steps) => (Algorithms::All, steps),
+        };
         let mut undecided = Vec::new();
         for key in std::mem::take(&mut keys) {
             let given = Budget {
                 steps: slice.min(left),
                 ..budget
             };
-            let judged = judge(key, given);
-            let whole = given.steps == left;
-            left = left.saturating_sub(judged.steps);
+            let judged = judge(key, algorithms, given);
+            let ran_out = judged.answer == PartitionVerdict::Unknown(Exhausted::Steps);
+            let (is_charged, can_get_further) = match round {
+                Round::FastPaths => (true, true),
+                Round::Probe => (!ran_out, true),
+                Round::Search(_) => (true, judged.steps > 0 && given.steps < left),
+            };
+            if is_charged {
+                left = left.saturating_sub(judged.steps);
+            }
             if let Some(refuted) = judged.log {
                 report.log.get_or_insert(LogOrderViolation { key, refuted });
             }
-            if judged.steps > 0
-                && judged.answer == PartitionVerdict::Unknown(Exhausted::Steps)
-                && !whole
-            {
+            if ran_out && can_get_further {
                 undecided.push(key);
                 continue;
             }
@@ -241,7 +284,7 @@ pub(crate) fn check_keys_in_rounds(
             }
         }
         keys = undecided;
-        slice = slice.saturating_mul(8);
+        round = round.next();
     }
     report
 }

@@ -16,7 +16,9 @@ use crate::checker::explanation::{
 use crate::checker::garbage_reads::{ValueUse, find_garbage_read};
 use crate::checker::machine::{DynMachine, Interner, Machine, SpecMachine};
 use crate::checker::partition::{Partition, TimedOperation, ValueRenumbering};
-use crate::checker::pipeline::{Method, PartitionReport, PartitionVerdict, check_by_search};
+use crate::checker::pipeline::{
+    Algorithms, Method, PartitionReport, PartitionVerdict, check_by_search,
+};
 use crate::checker::program_order::{ProgramOrderMachine, program_order_constraints};
 use crate::checker::{queue_order, set_order};
 use crate::history::data_type::{BuiltinModel, DataType};
@@ -379,7 +381,13 @@ impl<'a, S: BuiltinObject> Part<'a, S> {
     }
 
     /// Checks the operations on `line`, which is `self.line` or its [`Partition::with_strict_program_order`].
-    fn check(&self, object: &S, line: &Partition<'_>, budget: Budget) -> PartitionReport {
+    fn check(
+        &self,
+        object: &S,
+        line: &Partition<'_>,
+        algorithms: Algorithms,
+        budget: Budget,
+    ) -> PartitionReport {
         // `decide` respects the order within a drain, but no other program-order constraint.
         let in_drain = |at: &u32| self.history.continues_drain(line.steps[*at as usize].id);
         let decided = object
@@ -401,11 +409,12 @@ impl<'a, S: BuiltinObject> Part<'a, S> {
                 steps: 0,
                 certified: false,
             },
+            None if algorithms == Algorithms::FastPaths => PartitionReport::needs_search(),
             None => check_by_search(
                 &mut DynMachine(&mut self.machine(object, line)),
                 line,
                 budget,
-                |line, budget| self.check(object, line, budget),
+                |line, budget| self.check(object, line, algorithms, budget),
             ),
         }
     }
@@ -564,9 +573,9 @@ fn check_object<S: BuiltinObject>(
     });
     let mut report = match found {
         Some(found) => Report::violation(parts[found.operations()[0] as usize], Method::Unique),
-        None => check_keys_in_rounds(&by_part, budget, &mut |number, given| {
+        None => check_keys_in_rounds(&by_part, budget, &mut |number, algorithms, given| {
             let part = part(number);
-            part.check(object, &part.partition, given)
+            part.check(object, &part.partition, algorithms, given)
         }),
     };
     let mut explanation = None;

@@ -33,6 +33,14 @@ impl Method {
     pub const NAMES: [&str; 5] = ["witness", "zones", "search", "depth", "unique"];
 }
 
+/// The algorithms that a check of one partition may use.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Algorithms {
+    /// All but the two general searches.
+    FastPaths,
+    All,
+}
+
 /// The result of checking one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PartitionReport {
@@ -50,6 +58,15 @@ pub struct PartitionReport {
 }
 
 impl PartitionReport {
+    /// Returns the result for a partition that [`Algorithms::FastPaths`] cannot decide.
+    pub(crate) fn needs_search() -> Self {
+        Self::by_search(
+            PartitionVerdict::Unknown(Exhausted::Steps),
+            SearchKind::Breadth,
+            0,
+        )
+    }
+
     /// Returns the result for a verdict that one of the searches reached.
     pub(crate) fn by_search(answer: PartitionVerdict, part: SearchKind, steps: u64) -> Self {
         let method = match part {
@@ -83,6 +100,15 @@ pub fn check_partition(
     places: Option<LogPositions<'_>>,
     budget: Budget,
 ) -> PartitionReport {
+    check_partition_with(partition, places, Algorithms::All, budget)
+}
+
+pub(super) fn check_partition_with(
+    partition: &Partition<'_>,
+    places: Option<LogPositions<'_>>,
+    algorithms: Algorithms,
+    budget: Budget,
+) -> PartitionReport {
     let (witnessed, spent) =
         places.map_or((Err(None), 0), |it| check_log_order(partition, it, budget));
     let Err(log) = witnessed else {
@@ -98,7 +124,7 @@ pub fn check_partition(
         steps: budget.steps.saturating_sub(spent),
         ..budget
     };
-    let judged = check_without_log(partition, left);
+    let judged = check_without_log(partition, algorithms, left);
     PartitionReport {
         log,
         steps: spent + judged.steps,
@@ -138,7 +164,11 @@ fn check_log_order(
     (is_witness.then_some(()).ok_or(None), spent)
 }
 
-fn check_without_log(partition: &Partition<'_>, budget: Budget) -> PartitionReport {
+fn check_without_log(
+    partition: &Partition<'_>,
+    algorithms: Algorithms,
+    budget: Budget,
+) -> PartitionReport {
     let by_zones = zones(partition);
     let mut machine = ProgramOrderMachine::new(RegisterMachine::new(partition), partition);
     match by_zones {
@@ -191,7 +221,12 @@ fn check_without_log(partition: &Partition<'_>, budget: Budget) -> PartitionRepo
             }
         }
     }
-    check_by_search(&mut machine, partition, budget, check_without_log)
+    if algorithms == Algorithms::FastPaths {
+        return PartitionReport::needs_search();
+    }
+    check_by_search(&mut machine, partition, budget, |strict, budget| {
+        check_without_log(strict, algorithms, budget)
+    })
 }
 
 /// Decides a partition with both searches. If it has program-order constraints, first calls `judge`

@@ -10,7 +10,7 @@ use crate::checker::budget::Budget;
 use crate::checker::check::{KeyIndex, Verdict, check_keys_in_rounds};
 use crate::checker::machine::{DynMachine, Machine, SpecMachine};
 use crate::checker::partition::{Partition, Step, TimedOperation, ValueRenumbering};
-use crate::checker::pipeline::{PartitionReport, PartitionVerdict};
+use crate::checker::pipeline::{Algorithms, PartitionReport, PartitionVerdict};
 use crate::checker::portfolio::{
     PortfolioResult, SearchKind, search_portfolio, search_portfolio_with_order,
 };
@@ -113,7 +113,10 @@ fn check_keys(
     // (linearization time, rank, operation). The rank keeps each key's order at equal times.
     let mut points = Vec::with_capacity(intervals.len());
     let mut counterexample = None;
-    let report = check_keys_in_rounds(&by_key, budget, &mut |key, budget| {
+    let report = check_keys_in_rounds(&by_key, budget, &mut |key, algorithms, budget| {
+        if algorithms == Algorithms::FastPaths {
+            return PartitionReport::needs_search();
+        }
         let mut timed: Vec<TimedOperation> = (by_key.operations_of(key).iter())
             .map(|index| intervals[*index as usize].1)
             .collect();

@@ -20,6 +20,21 @@ use crate::checker::restriction::{refute_unique_writes, written_once};
 use crate::checker::zones::{Zones, zones};
 use crate::history::recorded::RecordedHistory;
 
+/// The steps for searches that can only improve an explanation, besides those per event.
+const OPTIONAL_STEPS: u64 = 1_000_000;
+
+/// Enough steps to search an easy key of any length.
+const OPTIONAL_STEPS_PER_EVENT: u64 = 64;
+
+/// Returns the budget for an optional search of `partition`, which is one of `shares` such searches.
+fn optional_budget(budget: Budget, partition: &Partition<'_>, shares: u64) -> Budget {
+    let steps = OPTIONAL_STEPS / shares + OPTIONAL_STEPS_PER_EVENT * partition.events.len() as u64;
+    Budget {
+        steps: steps.min(budget.steps / shares),
+        ..budget
+    }
+}
+
 /// Why a key of a history is not linearizable. Operations are indices into [`RecordedHistory::operations`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Explanation {
@@ -50,18 +65,13 @@ pub fn explain_on(history: &RecordedHistory, key: u32, budget: Budget) -> Option
     explain_key(&partition, key, budget)
 }
 
-/// Explains the violation on `key`, or an earlier violation on another key. Returns `None` if `key`
-/// is linearizable or the budget runs out.
+/// Explains the violation on `key`, or an earlier violation on another key if that is cheap to find.
+/// Returns `None` if `key` is linearizable or the budget runs out.
 #[must_use]
 pub fn explain(history: &RecordedHistory, key: u32, budget: Budget) -> Option<Explanation> {
     let by_key = KeyIndex::new(history);
     let mut renumber = ValueRenumbering::default();
     let mut found = explain_key(&by_key.partition(history, key, &mut renumber), key, budget)?;
-    // An earlier violation is optional, so the other keys share one budget.
-    let budget = Budget {
-        steps: budget.steps / history.keys.len() as u64,
-        ..budget
-    };
     for other in (0..u32::try_from(history.keys.len()).ok()?).filter(|other| *other != key) {
         let end = history.operations[found.operation as usize].ret;
         if by_key
@@ -71,12 +81,9 @@ pub fn explain(history: &RecordedHistory, key: u32, budget: Budget) -> Option<Ex
         {
             continue;
         }
-        let earlier = explain_key(
-            &by_key.partition(history, other, &mut renumber),
-            other,
-            budget,
-        );
-        if let Some(earlier) = earlier
+        let partition = by_key.partition(history, other, &mut renumber);
+        let budget = optional_budget(budget, &partition, history.keys.len() as u64);
+        if let Some(earlier) = explain_key(&partition, other, budget)
             && history.operations[earlier.operation as usize].ret < end
         {
             found = earlier;
@@ -96,6 +103,10 @@ fn explain_key(partition: &Partition<'_>, key: u32, budget: Budget) -> Option<Ex
 }
 
 fn explain_part(partition: &Partition<'_>, key: u32, budget: Budget) -> Option<Explanation> {
+    let budget = match zones(partition) {
+        Zones::Contradiction(_) => optional_budget(budget, partition, 1),
+        _ => budget,
+    };
     let mut machine = ProgramOrderMachine::new(RegisterMachine::new(partition), partition);
     let stuck = match find_failure_point(&mut machine, partition, budget) {
         Ok(stuck) => stuck?,

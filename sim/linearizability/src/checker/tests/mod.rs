@@ -2,6 +2,7 @@
 
 mod counters_and_drains;
 mod exact_machine;
+mod many_keys;
 pub(super) mod registers;
 pub(super) mod small_objects;
 pub(crate) mod small_registers;
