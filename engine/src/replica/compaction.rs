@@ -196,7 +196,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let is_in_memory = self.snapshots.storage == Storage::Memory;
         let content = is_in_memory.then(|| saved.frozen.snapshot().clone());
         self.retain_snapshot(saved.frozen.id(), content);
-        self.end_repair();
+        self.end_repair(now);
         self.activate_era(now, fx);
         self.take_replacement_snapshot(fx);
     }

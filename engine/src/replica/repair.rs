@@ -31,6 +31,7 @@ use crate::outbox::AfterPromise;
 use crate::probe::Probe;
 use crate::safety_contract;
 use crate::streaming::StreamingStateMachine;
+use crate::time::Mono;
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Starts a repair. `chosen` is the logged commit index if all lost records were below it.
@@ -137,10 +138,18 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     }
 
     /// Ends the repair, if there is a repair, now that a snapshot is durable.
-    pub(super) fn end_repair(&mut self) {
+    pub(super) fn end_repair(&mut self, now: Mono) {
         let Some(RepairState { target: bound, .. }) = self.repair.take() else {
             return;
         };
+        // The repair may end before the election that it has forced.
+        if let Some(deposed) = self
+            .elector
+            .followed()
+            .filter(|it| *it < self.acceptor.promised())
+        {
+            self.elector.on_resign(deposed, now);
+        }
         let applied = self.executor.applied_below();
         safety_contract!(
             self.probe,

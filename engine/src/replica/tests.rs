@@ -557,7 +557,7 @@ fn ending_a_repair_without_a_bound_fails_an_assertion() {
         target: None,
         last_copied_record: Lsn(0),
     });
-    replica.end_repair();
+    replica.end_repair(Mono(0));
 }
 
 #[test]
