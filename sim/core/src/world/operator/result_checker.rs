@@ -5,6 +5,7 @@
 
 use synod_adapter::ids::Node;
 use synod_adapter::membership::{CommandResult, Configuration, MembershipChange, OperatorCommand};
+use synod_reports::fingerprint::with_note;
 
 /// Tracks which requests may still take effect, according to the results so far.
 #[derive(Clone, Debug, Default)]
@@ -86,8 +87,15 @@ impl ResultChecker {
             _ => true,
         };
         if !has_taken_effect {
-            self.violation.get_or_insert(format!(
-                "{node} reported the request to {command} as complete, but the cluster is at version {} in {latest}", latest.version));
+            let details = format!(
+                "the request is to {command}, and the cluster is at version {} in {latest}",
+                latest.version
+            );
+            let message = format!(
+                "{node} reported a request as complete, but its configuration was not chosen"
+            );
+            self.violation
+                .get_or_insert(with_note(message, Some(details)));
         }
     }
 
@@ -105,8 +113,11 @@ impl ResultChecker {
             || "no replica had admitted a request for these members".to_owned(),
             |node| format!("{node} had reported a later request to keep the members as complete"),
         );
-        self.violation
-            .get_or_insert(format!("the cluster entered {chosen}, although {reason}"));
+        let message = format!("the members changed, although {reason}");
+        self.violation.get_or_insert(with_note(
+            message,
+            Some(format!("the cluster entered {chosen}")),
+        ));
     }
 }
 
@@ -157,7 +168,7 @@ mod tests {
         assert_eq!(moving_after(&[]), "", "the engine reports no results");
         assert!(moving_after(&[(1, Refused)]).contains("no replica had admitted"));
         assert!(moving_after(&[(1, InProgress), (0, Complete)]).contains("to keep the members"));
-        assert!(moving_after(&[(1, Complete)]).contains("as complete, but the cluster"));
+        assert!(moving_after(&[(1, Complete)]).contains("was not chosen"));
     }
 
     #[test]
