@@ -57,13 +57,10 @@ impl DynSimulation<'_> {
         // A replica that has to boot may have lost what its peers believe that it knows.
         let boots =
             |quorum: &MachineSet| quorum.nodes().any(|node| !self.machines[node].is_serving());
-        let draws_per_quorum = if quorums.iter().any(boots) {
+        if quorums.iter().any(boots) {
             quorums.retain(boots);
-            1
-        } else {
-            4
-        };
-        let index = self.draw_for_recovery_audit(1) % (draws_per_quorum * quorums.len() as u64 + 1);
+        }
+        let index = self.draw_for_recovery_audit(1) % (2 * quorums.len() as u64);
         Some(match quorums.get(usize::try_from(index).ok()?) {
             Some(quorum) => quorum.nodes().collect(),
             None => self
