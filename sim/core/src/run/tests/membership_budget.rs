@@ -140,6 +140,41 @@ reconfigure = { voters = ["r4"], force = true }
                    sectors = 200 }\n";
     let record = recorded(plan_with(&[corrupt, force].concat(), "")).record;
     assert_eq!(record.verdict.name(), "excused", "{:?}", record.message);
+    let message = record.message.unwrap_or_default();
+    assert!(
+        message.contains(
+            "r4 has lost every copy of its promise (corruption in sector 0 of promise-a-"
+        ),
+        "{message}"
+    );
+}
+
+#[test]
+fn repaired_replica_is_no_longer_a_victim() {
+    let repair = "[[step]]\nafter = '500ms'\nbit-rot = { replicas = 'r1', files = 'promise-a' }\n\
+               [[step]]\nhold = '10ms'\nkill = 'r1'\n[[step]]\nsleep = '1s'\n";
+    let outcome = passing(plan_with(&[repair, &disk_loss("r2")].concat(), ""));
+    assert_eq!(outcome.record.faults.get("disk-loss"), Some(&1));
+    assert_eq!(core_of(&outcome), "r1, r3");
+}
+
+#[test]
+fn configuration_without_an_intact_quorum_keeps_its_other_disks() {
+    let request = "[[step]]\nafter = '200ms'\nkill = 'r4'\n[[step]]\nbit-rot = { replicas = 'r4', files = 'promise-a' }\n\
+                [[step]]\nreconfigure = { voters = ['r4', 'r5'] }\n";
+    let outcome = passing(plan_with(&[request, &disk_loss("r5")].concat(), ""));
+    assert_eq!(outcome.record.faults.get("disk-loss"), None);
+    assert_eq!(core_of(&outcome), "r1, r2, r3, r4, r5, r6");
+}
+
+#[test]
+fn full_disk_refuses_fsyncs_and_names() {
+    let steps = "[[step]]\nafter = '100ms'\nhold = '60ms'\ndisk-full = 'all'\n[[step]]\nsnapshot = 'all'\n[[step]]\ncampaign = 'follower'\n";
+    let log = passing(plan_with(&steps.repeat(15), "")).tale;
+    for operation in [": sync", ": directory sync", ": directory update"] {
+        let text = format!("{operation} fails: the disk is full");
+        assert!(log.iter().any(|line| line.text.contains(&text)), "{text}");
+    }
 }
 
 #[test]

@@ -59,6 +59,7 @@ mod replica_lag;
 mod script_order;
 mod scripts;
 mod stream_independence;
+mod stuck_replicas;
 mod targeted_faults;
 
 fn spec(plan: Plan) -> RunSpec {
