@@ -427,8 +427,8 @@ fault_verbs! {
 
     /// Makes writes that need new disk space fail.
     ///
-    /// Files can still be created and extended. With `disk.reserve`, extending a file fails
-    /// instead, and writes within a file succeed.
+    /// One in four creations, renames and fsyncs fails too. Files can still be extended. With
+/// `disk.reserve`, extending a file fails instead, and writes within a file succeed.
     ///
     /// ```toml
     /// [[step]]
