@@ -681,6 +681,14 @@ pub trait ClientCodec: Sync {
     /// needs no more replies to requests below `answered_below`.
     fn request(&self, session: Session, sequence: u64, answered_below: u64, call: &Call) -> Bytes;
 
+    /// Encodes a get that must take the leader's read path, such as a lease or a read index.
+    ///
+    /// A client calls this for the gets of a script. Implement it if [`request`](Self::request)
+    /// sends some gets through the log. With `None`, the client calls that method.
+    fn leader_read(&self, _session: Session, _sequence: u64, _key: &[u8]) -> Option<Bytes> {
+        None
+    }
+
     /// Encodes a get that the receiving replica serves itself, or returns `None` if the engine has no
     /// reads of this mode. Scenarios that use such reads then do not apply.
     ///

@@ -1,9 +1,9 @@
 //! The client codec for the engine's key-value store.
 //!
-//! Most gets are sent as reads that the leader confirms without a log entry. A get with every
-//! fourth sequence number goes through the log like a write, so that both paths are tested. A
-//! confirmed read is identified only by a nonce, which therefore encodes its session and sequence
-//! number.
+//! Most gets are sent as reads that the leader confirms without a log entry. Outside scripts, a get
+//! with every fourth sequence number goes through the log like a write, so that both paths are
+//! tested. A confirmed read is identified only by a nonce, which therefore encodes its session and
+//! sequence number.
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::{CLUSTER_ID, ClientCodec, ClientReply, Refusal, Session};
@@ -44,34 +44,26 @@ impl ClientCodec for KeyValueCodec {
     }
 
     fn request(&self, session: Session, sequence: u64, answered_below: u64, call: &Call) -> Bytes {
+        if call.action == Action::Get && !sequence.is_multiple_of(LOGGED_READ_EVERY) {
+            return confirmed_read(session, sequence, &call.key);
+        }
         let mut operation = Vec::with_capacity(64);
         encode(call).encode(&mut operation);
-        let operation: Bytes = operation.into();
-        let confirmed =
-            matches!(call.action, Action::Get) && !sequence.is_multiple_of(LOGGED_READ_EVERY);
-        let request = if confirmed {
-            Request::Read {
-                nonce: read_nonce(session, sequence),
-                operation,
-            }
-        } else {
-            let (session, sequence, answered_below) = (
-                SessionId(session.0),
-                Sequence(sequence),
-                Sequence(answered_below),
-            );
-            Request::Apply {
-                session,
-                sequence,
-                answered_below,
-                operation,
-            }
+        let request = Request::Apply {
+            session: SessionId(session.0),
+            sequence: Sequence(sequence),
+            answered_below: Sequence(answered_below),
+            operation: operation.into(),
         };
         encode_request(
             &mut Vec::with_capacity(FRAME_CAPACITY),
             ClusterId(CLUSTER_ID),
             &request,
         )
+    }
+
+    fn leader_read(&self, session: Session, sequence: u64, key: &[u8]) -> Option<Bytes> {
+        Some(confirmed_read(session, sequence, key))
     }
 
     fn replica_read(
@@ -158,6 +150,13 @@ impl ClientCodec for KeyValueCodec {
             Request::Read { nonce, .. } => decode_read_nonce(nonce),
         }
     }
+}
+
+fn confirmed_read(session: Session, sequence: u64, key: &[u8]) -> Bytes {
+    let mut operation = Vec::with_capacity(64);
+    Operation::Get { key }.encode(&mut operation);
+    let request = Request::Read { nonce: read_nonce(session, sequence), operation: operation.into() };
+    encode_request(&mut Vec::with_capacity(FRAME_CAPACITY), ClusterId(CLUSTER_ID), &request)
 }
 
 const fn read_nonce(session: Session, sequence: u64) -> u64 {

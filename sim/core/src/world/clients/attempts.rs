@@ -116,9 +116,14 @@ impl Clients {
         let ended_below = state.ended_below();
         let request = &mut state.requests[index];
         let (dialect, sequence, call) = (self.dialect, request.sequence, &request.call);
-        let read = request.read_mode;
+        let read = match (request.read_mode, request.purpose) {
+            (Some(mode), _) => dialect.replica_read(session, sequence, &call.key, mode),
+            (None, Purpose::Script(_) | Purpose::Value) if call.action == Action::Get => {
+                dialect.leader_read(session, sequence, &call.key)
+            }
+            (None, _) => None,
+        };
         let bytes = read
-            .and_then(|mode| dialect.replica_read(session, sequence, &call.key, mode))
             .unwrap_or_else(|| dialect.request(session, sequence, ended_below, call));
         let port = ctx.client_port(client);
         request.copied |= network.send(ctx, port, 0, target.into(), bytes.clone()) == Sent::Twice;
