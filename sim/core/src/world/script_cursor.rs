@@ -8,6 +8,7 @@ use synod_check::trace::event::Outcome;
 use synod_check::verdict::Failure;
 use synod_linearizability::history::operation::{Return, Text};
 use synod_reports::record::Verdict;
+use synod_scenario::fault::ReplicaTarget;
 use synod_scenario::plan::{Expectation, ExpectedOutcome, Plan, Verb, When};
 
 use super::clients::client::{Finished, Purpose};
@@ -50,12 +51,35 @@ pub fn is_client_visible(verb: &Verb, subject: &dyn Subject) -> bool {
     let Verb::Expect { what, .. } = verb else {
         return true;
     };
+    if quantified_replicas(what).is_some_and(|target| !exposes_role(target, subject)) {
+        return false;
+    }
     match what {
         Expectation::Leader(_) | Expectation::NoLeader(_) => subject.has_leader(),
         Expectation::CaughtUp(_) => subject.tells_facts() != FactLevel::Nothing,
         Expectation::Lag { .. } => subject.shows_media(),
         _ => true,
     }
+}
+
+/// Returns the replicas of an expectation that would hold trivially if there were none.
+pub(super) const fn quantified_replicas(expectation: &Expectation) -> Option<&ReplicaTarget> {
+    match expectation {
+        Expectation::NoLeader(target)
+        | Expectation::CaughtUp(target)
+        | Expectation::Halted(target)
+        | Expectation::Ready(target) => Some(target),
+        Expectation::Configuration(expected) => expected.learners.as_ref(),
+        Expectation::Leader(_) | Expectation::Value { .. } | Expectation::Operations(_) | Expectation::Lag { .. } => None,
+    }
+}
+
+/// Returns whether the simulator can tell which replicas of `subject` the `target` selects.
+pub(super) fn exposes_role(target: &ReplicaTarget, subject: &dyn Subject) -> bool {
+    if target.needs_accept_tracking() || target.needs_storage_inspection() {
+        return subject.shows_media();
+    }
+    *target != ReplicaTarget::Leader || subject.has_leader()
 }
 
 /// The position in the script, and the state of the current step.
@@ -97,7 +121,7 @@ pub(super) struct Running {
     pub read_at: Option<Instant>,
     /// The result of the last read. `Some(None)` means that the key was absent.
     pub read: Option<Option<Text>>,
-    /// The replicas that the step refers to, resolved when it started.
+    /// The replicas that the step refers to, resolved when its role first selected any.
     pub nodes: Vec<Node>,
     /// The number of slots that were known to be committed when the step started.
     pub chosen: u64,

@@ -57,6 +57,11 @@ pub(super) fn unmet(
     format!("expected {}{period}{observed}", describe(expectation))
 }
 
+/// Returns the message for an expectation whose role has selected no replica.
+pub(super) fn empty_role(expectation: &Expectation) -> String {
+    format!("expected {}, but that role selects no replica", describe(expectation))
+}
+
 /// Returns the message for a value expectation whose key could never be read.
 pub(super) fn never_read(expectation: &Expectation) -> String {
     format!("expected {}; no read was answered", describe(expectation))

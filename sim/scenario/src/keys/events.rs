@@ -50,6 +50,7 @@ const STEP_KEYS: &[Key] = keys! {
     ///
     /// Write exactly one condition and at most one of `within` and `for`. Counts, picks,
     /// `"minority"` and `"majority"` are not allowed here, and `"any"` selects all replicas.
+    /// A condition on a role is not met until the role selects at least one replica.
     ///
     /// ```toml
     /// [[step]]

@@ -8,14 +8,14 @@
 use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
 use synod_linearizability::history::operation::Text;
-use synod_scenario::fault::{CrashTiming, Fault};
+use synod_scenario::fault::{CrashTiming, Fault, ReplicaTarget};
 use synod_scenario::plan::{Expectation, ExpectedOutcome, Verb};
 
 use super::DynSimulation;
 use crate::world::clients::client::{OnRefusal, Purpose, RequestParameters};
 use crate::world::machine::{PendingCrash, State};
 use crate::world::scheduled_event::ScheduledEvent;
-use crate::world::script_cursor::{Phase, Running, is_client_visible};
+use crate::world::script_cursor::{Phase, Running, exposes_role, is_client_visible, quantified_replicas};
 use crate::world::script_messages::{self, Observed};
 
 /// The longest time that the script waits for a crash that is to occur inside a step.
@@ -87,13 +87,6 @@ impl DynSimulation<'_> {
                 fault,
                 hold,
             } => return self.start_fault(*number, fault, *hold),
-            Verb::Expect {
-                what:
-                    Expectation::CaughtUp(target)
-                    | Expectation::Halted(target)
-                    | Expectation::Ready(target),
-                ..
-            } => return self.resolve(target),
             Verb::Heal(scope) => self.heal(*scope),
             Verb::Restart(target) => {
                 for node in self.resolve(target) {
@@ -156,12 +149,16 @@ impl DynSimulation<'_> {
                 within,
                 throughout,
             } => {
-                let holds = self.evaluate(what, expired);
+                let has_replicas = self.select_expected_replicas(what);
+                let holds = if has_replicas { self.evaluate(what, expired) } else { Some(false) };
                 match holds {
                     Some(true) => StepStatus::complete_if(expired || throughout.is_none()),
                     _ if !self.script.expecting.includes(verb) => StepStatus::complete_if(expired),
                     None if expired => StepStatus::Failed(script_messages::never_read(what)),
                     Some(false) if expired || throughout.is_some() => {
+                        if !has_replicas {
+                            return StepStatus::Failed(script_messages::empty_role(what));
+                        }
                         let observed = self.observed_instead_of(what);
                         let message = script_messages::unmet(what, *within, *throughout, &observed);
                         StepStatus::Failed(message)
@@ -170,6 +167,24 @@ impl DynSimulation<'_> {
                 }
             }
         }
+    }
+
+    /// Resolves the replicas of an expectation that would hold for an empty set, until there are
+    /// some. Returns false while a role selects none, unless the engine does not expose that role.
+    fn select_expected_replicas(&mut self, expectation: &Expectation) -> bool {
+        let is_resolved = self.script.running().is_some_and(|it| !it.nodes.is_empty());
+        let Some(target) = quantified_replicas(expectation).filter(|_| !is_resolved) else {
+            return true;
+        };
+        let nodes = match expectation {
+            Expectation::NoLeader(_) | Expectation::Configuration(_) => self.resolve_leader_candidates(target),
+            _ => self.resolve(target),
+        };
+        let is_empty_role = nodes.is_empty() && !matches!(target, ReplicaTarget::Nodes(_));
+        if let Phase::Running(step) = &mut self.script.phase {
+            step.nodes = nodes;
+        }
+        !is_empty_role || !exposes_role(target, self.config.subject)
     }
 
     /// Returns whether `expectation` holds now, or `None` if that is not yet known. `expired` says
