@@ -28,10 +28,15 @@ pub(super) fn add(
         Verb::Inject { number, fault, .. } => Some((*number, script_is_timed && can_strike(fault))),
         _ => None,
     });
+    // A step that ends a fault has nothing to do if the fault cannot affect the engine.
+    let counts_recoveries = script_is_timed && scripted.clone().all(|(_, applies)| applies);
     let applies: BTreeMap<FaultNumber, bool> = random.chain(scripted).collect();
     // A run that fails, as expected or not, ends before its later faults begin.
     let ran_to_the_end = line.record.verdict == Verdict::Pass && line.expected != Some(true);
     for EntryDraw { number, entry, .. } in draws {
+        if *number > FaultNumber::MAX && !counts_recoveries {
+            continue;
+        }
         let times = counts.get(number).copied().unwrap_or(0);
         if times > 0 {
             *line.record.faults.entry(entry.to_string()).or_default() += times;

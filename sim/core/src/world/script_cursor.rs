@@ -94,6 +94,8 @@ pub(super) struct ScriptCursor {
     pub answers: Vec<Finished>,
     /// The number of open requests from `background` steps, which the script did not wait for.
     pub background: usize,
+    /// The number of `heal`, `restart` and `resume` steps so far.
+    pub recoveries: usize,
     pub expecting: ExpectationFilter,
     /// The number of started steps with an enforced expectation.
     pub judged: u64,

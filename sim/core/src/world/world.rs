@@ -300,7 +300,10 @@ impl<O: Observer> World<O> {
 
     /// Returns how often each fault of the plan took effect. A fault without an effect is absent.
     pub(crate) fn effects_by_fault(&self) -> BTreeMap<FaultNumber, u64> {
-        self.sim.ctx.fault_counts.counts().clone()
+        let mut counts = self.sim.ctx.fault_counts.counts().clone();
+        counts.extend(self.sim.trackers.requests.effects());
+        counts.retain(|_, times| *times > 0);
+        counts
     }
 
     /// Returns how often `milestone` was reached.

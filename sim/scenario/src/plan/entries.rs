@@ -16,16 +16,35 @@ pub struct EntryDraw {
     pub entry: FaultEntry,
 }
 
+/// The number of `heal`, `restart` and `resume` steps whose effects are counted. The simulator
+/// reserves the highest numbers for its own faults.
+const RECOVERY_STEPS_MAX: u16 = 5_000;
+
+impl EntryDraw {
+    /// Returns the number under which a `heal`, `restart` or `resume` step counts its effects, if
+    /// `earlier` such steps precede it. The number is above [`FaultNumber::MAX`].
+    #[must_use]
+    pub fn recovery_number(earlier: usize) -> Option<FaultNumber> {
+        let earlier = u16::try_from(earlier).ok()?;
+        (earlier < RECOVERY_STEPS_MAX).then(|| FaultNumber(FaultNumber::MAX.0 + 1 + earlier))
+    }
+}
+
 /// Lists the draws of a scenario's steps and of its nemesis. `nemesis` gives the number of each
 /// random fault and the index of its entry.
 pub(super) fn draws(scenario: &Scenario, nemesis: &[(FaultNumber, usize)]) -> Vec<EntryDraw> {
+    let mut recoveries = (0..).map_while(EntryDraw::recovery_number);
     let steps = (1..).zip(&scenario.steps).filter_map(|(position, step)| {
-        let Verb::Fault(fault) = &step.verb else {
-            return None;
+        let (verb, number) = match &step.verb {
+            Verb::Fault(fault) => (fault.verb(), step.number),
+            Verb::Heal(_) => ("heal", recoveries.next()?),
+            Verb::Restart(_) => ("restart", recoveries.next()?),
+            Verb::Resume(_) => ("resume", recoveries.next()?),
+            Verb::Invoke(_) | Verb::Expect(_) | Verb::Sleep(_) => return None,
         };
         Some(EntryDraw {
-            number: step.number,
-            entry: FaultEntry::step(fault.verb(), position, step.line),
+            number,
+            entry: FaultEntry::step(verb, position, step.line),
         })
     });
     let random = scenario.nemesis.iter().flat_map(|entries| {

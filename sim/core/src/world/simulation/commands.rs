@@ -3,11 +3,14 @@
 //! A replica that is recovering or paused receives a command once it is ready and running. A
 //! command is dropped if the replica is down, if its process dies first, or at the heal.
 
-use synod_adapter::ids::Node;
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::membership::OperatorCommand;
+use synod_scenario::fault::Fault;
 use synod_adapter::process::Input;
 use synod_adapter::time::Span;
 
 use super::DynSimulation;
+use crate::world::counters::Effect;
 use crate::world::machine::{Command, QueuedInput};
 use crate::world::scheduled_event::ScheduledEvent;
 
@@ -40,17 +43,53 @@ impl DynSimulation<'_> {
         }
     }
 
-    /// Steps the process with `command`. The delivery itself counts as the effect of the fault,
-    /// because a script may ask a replica to campaign only to make sure that it leads.
+    /// Steps the process with `command`, and credits its fault if the process reacts. A `campaign`
+    /// at the leader counts too, because a script may use it only to make sure that a replica leads.
     pub(super) fn step_command(&mut self, node: Node, command: Command) {
-        let (input, fault) = match command {
-            Command::Campaign(fault) => (Input::Campaign, fault),
-            Command::Snapshot(fault) => (Input::Snapshot, fault),
-            Command::Operator(index, fault) => {
-                return self.step_operator_command(node, index, fault);
-            }
+        let (input, effect, fault) = match command {
+            Command::Campaign(fault) => (Input::Campaign, Effect::Campaign, fault),
+            Command::Snapshot(fault) => (Input::Snapshot, Effect::Snapshot, fault),
+            Command::Operator(index, fault) => return self.step_tracked_request(node, index, fault),
         };
-        self.ctx.fault_counts.credit(fault);
+        let is_met = effect == Effect::Campaign && self.current_leader() == Some(node);
+        let reactions = self.ctx.counters.effects[effect as usize];
         self.step(node, input);
+        if is_met || self.ctx.counters.effects[effect as usize] > reactions {
+            self.ctx.fault_counts.credit(fault);
+        }
+    }
+
+    /// Passes `fault` to the operator. If the engine can refuse it, tracks its outcome.
+    pub(super) fn start_tracked_request(&mut self, number: FaultNumber, fault: &Fault, nodes: &[Node]) {
+        if !matches!(fault, Fault::Reconfigure(_) | Fault::RaiseVersion(_) | Fault::Transfer(_)) {
+            return self.start_operator_fault(number, fault, nodes);
+        }
+        self.trackers.requests.register(number);
+        let old = self.operator.goal_or_latest(number);
+        self.start_operator_fault(number, fault, nodes);
+        let (requests, current) = (&mut self.trackers.requests, self.operator.log.latest());
+        match fault {
+            Fault::Reconfigure(_) => requests.on_goal(number, &old, &self.operator.goal_or_latest(number), current),
+            Fault::RaiseVersion(version) => requests.on_raise(number, *version, current),
+            _ => {}
+        }
+    }
+
+    /// Steps the process with the operator's command at `index`. A transfer has an effect if the
+    /// leader sends a message in response, or if the receiver takes over.
+    fn step_tracked_request(&mut self, node: Node, index: usize, fault: FaultNumber) {
+        let command = self.operator.commands[index].clone();
+        let OperatorCommand::TransferLeadership(to) = command else {
+            self.trackers.requests.on_command(node, command);
+            return self.step_operator_command(node, index, fault);
+        };
+        let sent = self.ctx.counters.costs.messages;
+        self.step_operator_command(node, index, fault);
+        if self.ctx.counters.costs.messages > sent {
+            self.trackers.requests.credit(fault);
+        } else {
+            let deadline = self.ctx.now + self.config.min_election_timeout();
+            self.trackers.requests.await_leader(fault, to, deadline);
+        }
     }
 }

@@ -93,7 +93,7 @@ impl DynSimulation<'_> {
         if is_instantaneous {
             self.nemesis.active.pop();
         }
-        self.start_operator_fault(number, fault, nodes);
+        self.start_tracked_request(number, fault, nodes);
         if let Fault::Burst(burst) = fault {
             self.clients
                 .start_burst(&mut self.ctx, &mut self.network, number, *burst);

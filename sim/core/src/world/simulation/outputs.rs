@@ -164,6 +164,7 @@ impl DynSimulation<'_> {
         if self.trackers.leaders.acted_below(node, ballot) {
             self.reach_milestone(Milestone::Elected, ReleaseEvent::Elected, node);
             self.on_leader_activity(node);
+            self.trackers.requests.on_elected(node, self.ctx.now);
         }
         match self.trackers.leaders.acted(node, ballot, self.ctx.now) {
             LeaderUpdate::Change => {

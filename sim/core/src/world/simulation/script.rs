@@ -9,7 +9,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
 use synod_linearizability::history::operation::Text;
 use synod_scenario::fault::{CrashTiming, Fault, ReplicaTarget};
-use synod_scenario::plan::{Expectation, ExpectedOutcome, Verb};
+use synod_scenario::plan::{EntryDraw, Expectation, ExpectedOutcome, Verb};
 
 use super::DynSimulation;
 use crate::world::clients::client::{OnRefusal, Purpose, RequestParameters};
@@ -87,17 +87,17 @@ impl DynSimulation<'_> {
                 fault,
                 hold,
             } => return self.start_fault(*number, fault, *hold),
-            Verb::Heal(scope) => self.heal(*scope),
-            Verb::Restart(target) => {
-                for node in self.resolve(target) {
-                    self.restart(node);
+            Verb::Heal(scope) => self.perform_recovery(|sim| sim.heal(*scope)),
+            Verb::Restart(target) => self.perform_recovery(|sim| {
+                for node in sim.resolve(target) {
+                    sim.restart(node);
                 }
-            }
-            Verb::Resume(target) => {
-                for node in self.resolve(target) {
-                    self.resume(node);
+            }),
+            Verb::Resume(target) => self.perform_recovery(|sim| {
+                for node in sim.resolve(target) {
+                    sim.resume(node);
                 }
-            }
+            }),
             Verb::Invoke {
                 client,
                 call,
@@ -123,6 +123,19 @@ impl DynSimulation<'_> {
             Verb::Expect { .. } | Verb::Sleep(_) => {}
         }
         Vec::new()
+    }
+
+    /// Performs a `heal`, `restart` or `resume` step. It has an effect if it ends a fault, or starts
+    /// or resumes a process. Each of these is a trace event.
+    fn perform_recovery(&mut self, action: impl FnOnce(&mut Self)) {
+        let traced = self.ctx.next_trace_number;
+        action(self);
+        if let Some(number) = EntryDraw::recovery_number(self.script.recoveries)
+            && self.ctx.next_trace_number > traced
+        {
+            self.ctx.fault_counts.credit(number);
+        }
+        self.script.recoveries += 1;
     }
 
     fn poll_script_step(&mut self, verb: &Verb) -> StepStatus {

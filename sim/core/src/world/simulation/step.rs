@@ -31,6 +31,12 @@ impl DynSimulation<'_> {
         }
         let is_observed = self.operator.is_active;
         let has_proposed = is_observed && self.read_member_status(node);
+        if has_proposed {
+            self.trackers.requests.on_proposal(node);
+        }
+        if is_observed {
+            self.trackers.requests.observe(self.operator.log.latest());
+        }
         let had_outputs = !outputs.is_empty();
         if self.crash_points.on_step(node, &mut outputs) {
             if outputs.is_empty() {

@@ -6,6 +6,7 @@
 pub(super) mod accepts;
 pub(super) mod durability;
 pub(super) mod leaders;
+mod requests;
 mod voters;
 
 use synod_adapter::ids::Node;
@@ -17,6 +18,7 @@ use self::durability::DurabilityTracker;
 use self::leaders::LeaderTracker;
 use self::voters::BallotVoters;
 use super::config::RunConfig;
+use self::requests::RequestTracker;
 use super::machine::Machines;
 use super::recovery_audit::Participation;
 
@@ -24,6 +26,7 @@ use super::recovery_audit::Participation;
 #[derive(Clone)]
 pub(super) struct Trackers {
     pub leaders: LeaderTracker,
+    pub requests: RequestTracker,
     /// The other trackers have copies of this.
     pub voters: BallotVoters,
     /// Present if a fault or the branching search depends on recent accepts.
@@ -43,6 +46,7 @@ impl Trackers {
         let mut trackers = Self {
             voters: BallotVoters::new(founders, config.subject.reader()),
             leaders: LeaderTracker::new(replicas.into(), config.max_election_timeout()),
+            requests: RequestTracker::default(),
             accepts: None,
             durability: None,
             participation: None,
