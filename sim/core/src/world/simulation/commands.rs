@@ -81,10 +81,10 @@ impl DynSimulation<'_> {
         let command = self.operator.commands[index].clone();
         let OperatorCommand::TransferLeadership(to) = command else {
             self.trackers.requests.on_command(node, command);
-            return self.step_operator_command(node, index, fault);
+            return self.step_operator_command(node, index);
         };
         let sent = self.ctx.counters.costs.messages;
-        self.step_operator_command(node, index, fault);
+        self.step_operator_command(node, index);
         if self.ctx.counters.costs.messages > sent {
             self.trackers.requests.credit(fault);
         } else {

@@ -28,13 +28,9 @@ impl DynSimulation<'_> {
             shut_down: change.shut_down,
             ..self.operator.goal_or_latest(fault)
         };
-        let Some(edited) = goal.clone().edited(edit) else {
+        let Some(edited) = goal.edited(edit) else {
             return;
         };
-        // Cancelling an earlier goal is an effect, even if it needs no command.
-        if edited != goal {
-            self.ctx.fault_counts.credit(fault);
-        }
         self.set_goal(edited);
     }
 

@@ -147,9 +147,8 @@ impl DynSimulation<'_> {
     }
 
     /// Steps the process of `node` with the operator's command at `index`.
-    pub(super) fn step_operator_command(&mut self, node: Node, index: usize, fault: FaultNumber) {
+    pub(super) fn step_operator_command(&mut self, node: Node, index: usize) {
         let command = self.operator.commands[index].clone();
-        self.ctx.fault_counts.credit(fault);
         self.ctx
             .mix_digest(DigestTag::Operator, node.0.into(), index as u64);
         if self.operator.last_traced.replace((index, node)) != Some((index, node)) {
