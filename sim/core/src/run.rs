@@ -51,6 +51,7 @@ mod fault_phase;
 mod fencing;
 mod final_checks;
 pub mod final_verdict;
+mod milestones;
 mod recovery;
 mod recovery_audit;
 mod state;
@@ -382,7 +383,7 @@ impl<J: TestOracle> Run<J> {
     /// Fixes the digest and the counters that the record reports.
     fn snapshot_stats(&mut self) {
         let world = &self.world;
-        let (effects, milestones) = world.counters();
+        let (effects, _) = world.counters();
         self.final_stats = Some(StatsSnapshot {
             digest: world.digest(),
             events: world.events(),
@@ -394,9 +395,7 @@ impl<J: TestOracle> Run<J> {
             faults: effects
                 .map(|(effect, count)| (effect.name().to_owned(), count))
                 .collect(),
-            milestones: milestones
-                .map(|(milestone, count)| (milestone.name().to_owned(), count))
-                .collect(),
+            milestones: self.reported_milestones(),
             bug: world.bug(),
         });
     }

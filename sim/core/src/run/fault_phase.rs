@@ -46,6 +46,7 @@ impl<J: TestOracle> Run<J> {
             if self.quorum_audits == 0 && self.world.acknowledged() > 0 {
                 self.last_quorum_audit()?;
             }
+            self.milestones_at_heal = Some(self.milestone_counts());
             self.heal();
             return Ok(());
         }

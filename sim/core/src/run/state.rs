@@ -26,6 +26,7 @@ use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
 use synod_scenario::fault::FaultBudget;
 use synod_scenario::plan::{Plan, run_length};
 
+use super::milestones::MilestoneCounts;
 use crate::world::world::{UnexplainedHalt, World};
 
 /// The memory limit of the simulated world, about 100 times a typical run's use.
@@ -147,6 +148,8 @@ pub(super) struct Run<J: TestOracle> {
     pub(super) keys_read: u64,
     /// The number of messages delivered in the fault phase.
     pub(super) fault_phase_deliveries: u64,
+    /// The milestones of the fault phase, once it has ended.
+    pub(super) milestones_at_heal: Option<MilestoneCounts>,
     pub(super) latencies: WriteLatencies,
     /// The number of campaigns before the current idle period.
     pub(super) campaigns: u64,
@@ -204,6 +207,7 @@ impl<J: TestOracle> Run<J> {
             leak_inspections: 0,
             keys_read: 0,
             fault_phase_deliveries: 0,
+            milestones_at_heal: None,
             latencies: WriteLatencies::default(),
             campaigns: 0,
             failure: None,
