@@ -23,8 +23,8 @@ pub static WHEN: Table = Table::new(
         /// Fires just before a replica submits this disk operation.
         ///
         /// - `create`: Creating a file.
-        /// - `write`: Writing to a file.
-        /// - `sync`: Fsyncing a file.
+        /// - `write`: Writing to a file, or storing to persistent memory.
+        /// - `sync`: Fsyncing a file, or fencing persistent memory.
         /// - `rename`: Renaming a file. `file` may match the old or the new name.
         /// - `remove`: Removing a file.
         /// - `truncate`: Changing the length of a file.

@@ -10,6 +10,7 @@ use synod_scenario::choices::{DecisionTarget, FaultSite, StreamKey, Topic};
 use synod_scenario::fault::CrashTiming;
 
 use super::DynSimulation;
+use super::triggers::first_matching_store;
 use crate::world::counters::Effect;
 use crate::world::digest::DigestTag;
 use crate::world::disk::{DisplayLost, PowerReport, Survivors};
@@ -23,6 +24,8 @@ pub(super) struct TriggeredCrash {
     kind: CrashMode,
     fault: FaultNumber,
     effect: Effect,
+    /// The number of the step's stores and flushes that can precede the crash.
+    memory_ops: usize,
 }
 
 impl DynSimulation<'_> {
@@ -79,6 +82,8 @@ impl DynSimulation<'_> {
     ) -> Option<TriggeredCrash> {
         let mut earliest: Option<(usize, TriggeredCrash)> = None;
         for crash in &self.machines[node].pending_crashes {
+            let buffered = &self.machines.memory_buffer;
+            let mut memory_ops = buffered.len();
             let (position, effect) = match &crash.trigger {
                 CrashTrigger::InStep if !outputs.is_empty() => {
                     let source = FaultSite::node(crash.fault, node.0.into());
@@ -89,17 +94,23 @@ impl DynSimulation<'_> {
                 }
                 CrashTrigger::Before(moment) => {
                     let matches = |output| self.matches_trigger(node, output, moment);
-                    (outputs.iter().position(matches), Effect::DiedAtMoment)
+                    if let Some(store) = first_matching_store(buffered, moment) {
+                        memory_ops = store;
+                        (Some(0), Effect::DiedAtMoment)
+                    } else {
+                        (outputs.iter().position(matches), Effect::DiedAtMoment)
+                    }
                 }
                 CrashTrigger::InStep | CrashTrigger::InRecovery(_) => continue,
             };
             if let Some(position) = position
-                && earliest.is_none_or(|(first, _)| position < first)
+                && earliest.is_none_or(|(first, it)| (position, memory_ops) < (first, it.memory_ops))
             {
                 let triggered = TriggeredCrash {
                     kind: crash.kind,
                     fault: crash.fault,
                     effect,
+                    memory_ops,
                 };
                 earliest = Some((position, triggered));
             }
@@ -118,7 +129,7 @@ impl DynSimulation<'_> {
         count: usize,
     ) -> usize {
         if crash.effect != Effect::DiedInStep {
-            return count;
+            return crash.memory_ops;
         }
         let source = FaultSite::node(crash.fault, node.0.into());
         self.ctx.choices.about(DecisionTarget::Fault(source));

@@ -56,6 +56,7 @@ impl DynSimulation<'_> {
         if let Some(crash) = crash {
             ops.truncate(self.memory_ops_before(node, crash, ops.len()));
         }
+        self.start_faults_triggered_by_stores(node, &ops);
         for op in ops.drain(..) {
             let content = match &op {
                 MemoryOp::Store { offset, data, .. } => offset ^ Digest::content(data),

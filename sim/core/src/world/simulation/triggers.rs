@@ -4,6 +4,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::{ClientReply, Output};
 use synod_adapter::time::Span;
 use synod_port::files::{DiskOp, FileName};
+use synod_port::memory::MemoryOp;
 use synod_scenario::fault::{DiskTriggerOp, Fault, Trigger};
 use synod_scenario::message_kinds::includes_kind;
 
@@ -17,6 +18,17 @@ impl DynSimulation<'_> {
     /// A fault that acts on that output starts at once. Any other could end the process or give it
     /// an input, and so starts after the step.
     pub(super) fn start_triggered_faults(&mut self, node: Node, output: &Output) {
+        self.fire_triggers(node, |sim, trigger| sim.matches_trigger(node, output, trigger));
+    }
+
+    /// Fires the triggers that match one of the memory operations that `node` is about to perform.
+    pub(super) fn start_faults_triggered_by_stores(&mut self, node: Node, ops: &[MemoryOp]) {
+        if self.nemesis.has_armed_trigger() {
+            self.fire_triggers(node, |_, trigger| first_matching_store(ops, trigger).is_some());
+        }
+    }
+
+    fn fire_triggers(&mut self, node: Node, matches: impl Fn(&Self, &Trigger) -> bool) {
         let mut has_fired = false;
         // Backwards, because entries are inserted.
         for index in (0..self.nemesis.active.len()).rev() {
@@ -26,7 +38,7 @@ impl DynSimulation<'_> {
             };
             let is_eligible =
                 active.nodes.contains(&node) || active.fault.triggering_replicas().is_none();
-            if active.has_fired || !is_eligible || !self.matches_trigger(node, output, trigger) {
+            if active.has_fired || !is_eligible || !matches(self, trigger) {
                 continue;
             }
             has_fired = true;
@@ -76,8 +88,10 @@ impl DynSimulation<'_> {
                     ..
                 },
             ) => {
+                // A crash is decided before the stores of its step are performed.
+                let mut buffered = self.machines.memory_buffer.iter();
                 let disk = &self.machines[node].disk;
-                file.as_str().starts_with(&prefix[..]) && disk.is_unsynced(*file)
+                file.as_str().starts_with(&prefix[..]) && (disk.is_unsynced(*file) || buffered.any(|op| stored_file(op) == Some(*file)))
             }
             (Trigger::Disk(kind, prefix), Output::Disk { what, .. }) => {
                 matches_disk_op(what, *kind, prefix)
@@ -98,6 +112,22 @@ impl DynSimulation<'_> {
         let decoded = || self.config.subject.dialect().reply(reply);
         self.trackers.leaders.is_unheard(node)
             && matches!(decoded(), Some(ClientReply::Done { .. }))
+    }
+}
+
+/// Returns the index of the first of `ops` that fires `trigger`. A store counts as a write.
+pub(super) fn first_matching_store(ops: &[MemoryOp], trigger: &Trigger) -> Option<usize> {
+    let Trigger::Disk(DiskTriggerOp::Write, prefix) = trigger else {
+        return None;
+    };
+    let has_prefix = |file: FileName| file.as_str().starts_with(&prefix[..]);
+    ops.iter().position(|op| stored_file(op).is_some_and(has_prefix))
+}
+
+const fn stored_file(op: &MemoryOp) -> Option<FileName> {
+    match op {
+        MemoryOp::Store { file, .. } => Some(*file),
+        _ => None,
     }
 }
 
