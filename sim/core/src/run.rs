@@ -52,6 +52,7 @@ mod fencing;
 mod final_checks;
 pub mod final_verdict;
 mod milestones;
+mod precedence;
 mod recovery;
 mod recovery_audit;
 mod state;

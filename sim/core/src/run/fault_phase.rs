@@ -85,8 +85,11 @@ impl<J: TestOracle> Run<J> {
         let auditor = self.world.observer().0.auditor(&self.world.sent());
         let mut recovered = self.world.fork_with_outage(&all, auditor);
         let description = "all replicas lost power";
-        self.in_fork(&mut recovered, (0, 0), description, World::run_recoveries)
-            .inspect_err(|_| self.record_quorum_audit(&all, within, Outage::First))?;
+        if let Err(failure) = self.in_fork(&mut recovered, (0, 0), description, World::run_recoveries) {
+            self.check_history_before(LAST_QUORUM_AUDIT)?;
+            self.record_quorum_audit(&all, within, Outage::First);
+            return Err(failure);
+        }
         // Continue after a stalled quorum, so that a stall cannot hide another quorum's lost write.
         let mut failed = None;
         let quorums = self.world.quorums();
@@ -103,7 +106,10 @@ impl<J: TestOracle> Run<J> {
                 Ok(()) => {}
                 Err((outage, failure)) if failure.class == Verdict::Safety => {
                     failed = Some((quorum, outage, failure));
-                    break;
+                    // Another quorum may fail after a single outage, which is simpler.
+                    if outage == Outage::First {
+                        break;
+                    }
                 }
                 Err((outage, failure)) => failed = failed.or(Some((quorum, outage, failure))),
             }
@@ -112,6 +118,7 @@ impl<J: TestOracle> Run<J> {
             return Ok(());
         };
         if failure.class != Verdict::Inconclusive {
+            self.check_history_before(LAST_QUORUM_AUDIT)?;
             self.record_quorum_audit(&quorum, within, outage);
         }
         Err(failure)

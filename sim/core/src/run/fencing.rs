@@ -49,6 +49,7 @@ impl<J: TestOracle> Run<J> {
         });
         let closing = check_fork(&mut fork.observer_mut().0, &result);
         if result.is_err() || matches!(closing, FinalCheck::Failed(_)) {
+            self.check_history_before(FENCING_AUDIT)?;
             // Report the fork's event log and history, which contain the failure.
             self.world.observer_mut().1 = fork.observer_mut().1.take();
         }
