@@ -155,12 +155,17 @@ impl Clock {
 
 /// Returns the ticks per million nanoseconds for a rate error of `ppm`, within `bounds`.
 fn rate(ppm: i32, bounds: Clocks) -> u64 {
+    MILLION.saturating_add_signed(bounded_drift(ppm, bounds).into())
+}
+
+/// Returns the rate error that a clock within `bounds` has if a plan asks for `ppm`.
+pub(super) fn bounded_drift(ppm: i32, bounds: Clocks) -> i32 {
     let max = bounds
         .drift
         .unwrap_or(MAX_DRIFT_PPM)
         .min(MAX_DRIFT_PPM)
         .cast_signed();
-    MILLION.saturating_add_signed(i64::from(ppm.clamp(-max, max)))
+    ppm.clamp(-max, max)
 }
 
 #[cfg(test)]

@@ -2,21 +2,25 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use synod_adapter::assumptions::Clocks;
 use synod_adapter::time::Span;
 use synod_scenario::fault::{Fault, LinkFault, MessageFault, Trigger};
 use synod_scenario::units::{Drift, Offset, Rate, Time, Unit, show_decimal};
 use synod_scenario::value::name;
 
 use super::ActiveFault;
+use crate::world::clock::bounded_drift;
 use crate::world::network::partition::between;
 use crate::world::scheduled_event::Port;
 
 impl ActiveFault {
-    /// Describes the fault for the event log of a cluster with `replicas` replicas.
-    pub const fn describe(&self, replicas: u16) -> FaultDescription<'_> {
+    /// Describes the fault for the event log of a cluster with `replicas` replicas, whose clocks
+    /// stay within `clocks`.
+    pub const fn describe(&self, replicas: u16, clocks: Clocks) -> FaultDescription<'_> {
         FaultDescription {
             fault: self,
             replicas,
+            clocks,
         }
     }
 }
@@ -25,6 +29,7 @@ impl ActiveFault {
 pub(crate) struct FaultDescription<'a> {
     fault: &'a ActiveFault,
     replicas: u16,
+    clocks: Clocks,
 }
 
 impl Display for FaultDescription<'_> {
@@ -32,6 +37,7 @@ impl Display for FaultDescription<'_> {
         let Self {
             fault: it,
             replicas,
+            clocks,
         } = self;
         let list = |ports: &[Port]| list(ports, *replicas);
         let ends = || format!(" from{} to{}", list(&it.from), list(&it.to));
@@ -69,8 +75,8 @@ impl Display for FaultDescription<'_> {
             | Fault::ReadFailure { ppm, .. } => (whom(), of::<Rate>("at", *ppm)),
             Fault::SlowDisk { by, .. } | Fault::SlowCpu { by, .. } => (whom(), longer(*by)),
             Fault::LateWrites { by, .. } => (whom(), format!(" by up to {by}")),
-            Fault::ClockJump { by, .. } => (whom(), of::<Offset>("by", *by)),
-            Fault::ClockDrift { ppm, .. } => (whom(), of::<Drift>("at", *ppm)),
+            Fault::ClockJump { by, .. } => (whom(), jump(*by, *clocks)),
+            Fault::ClockDrift { ppm, .. } => (whom(), drift(*ppm, *clocks)),
             Fault::PowerLoss { keep, .. } => (whom(), format!(" (keep: {})", name(*keep))),
             Fault::BitRot { spots, .. } | Fault::SectorError { spots, .. } => {
                 let unit = if spots.sectors == 1 {
@@ -82,6 +88,7 @@ impl Display for FaultDescription<'_> {
             }
             Fault::RaiseVersion(version) => (String::new(), format!(" to {version}")),
             Fault::Transfer(_) => (format!(" to{}", whom()), String::new()),
+            Fault::Suspend(_) if clocks.drift.is_some() => (whom(), " (the drift bound keeps its clocks running)".to_owned()),
             Fault::Suspend(_) => (whom(), " with its clocks".to_owned()),
             Fault::Kill { .. }
             | Fault::Campaign(_)
@@ -108,6 +115,23 @@ impl Display for FaultDescription<'_> {
             Some(trigger) => write!(f, " (trigger: {})", describe_trigger(trigger)),
             None => Ok(()),
         }
+    }
+}
+
+fn drift(ppm: i32, clocks: Clocks) -> String {
+    let applied = bounded_drift(ppm, clocks);
+    let rate = of::<Drift>("at", applied);
+    if applied == ppm {
+        return rate;
+    }
+    format!("{rate} (reduced{} to the drift bound)", of::<Drift>("from", ppm))
+}
+
+fn jump(by: i64, clocks: Clocks) -> String {
+    let size = of::<Offset>("by", by);
+    match clocks.wall {
+        Some(bound) => format!("{size} (the clock's error is capped at {bound})"),
+        None => size,
     }
 }
 

@@ -81,13 +81,14 @@ impl DynSimulation<'_> {
                 .schedule_after(hold, ScheduledEvent::FaultEnds(number));
         }
         if let Some(active) = self.nemesis.active.last() {
+            let clocks = self.config.respected_assumptions().clocks;
             self.ctx.emit(&Event::Fault {
                 kind: match fault {
                     _ if fault.trigger().is_some() => "waits",
                     _ if is_instantaneous => "happens",
                     _ => "begins",
                 },
-                detail: format_args!("{}", active.describe(self.ctx.replicas)),
+                detail: format_args!("{}", active.describe(self.ctx.replicas, clocks)),
             });
         }
         if is_instantaneous {
@@ -232,9 +233,10 @@ impl DynSimulation<'_> {
         let is_waiting = matches!(ended.fault, Fault::Before(..));
         let never_fired =
             is_waiting || ended.fault.trigger().is_some() && ended.nodes.iter().all(is_still_armed);
+        let clocks = self.config.respected_assumptions().clocks;
         self.ctx.emit(&Event::Fault {
             kind: if never_fired { "never came" } else { "ends" },
-            detail: format_args!("{}", ended.describe(self.ctx.replicas)),
+            detail: format_args!("{}", ended.describe(self.ctx.replicas, clocks)),
         });
         if !ended.cuts.is_empty() {
             self.network.restore(&mut self.ctx, &ended.cuts);
