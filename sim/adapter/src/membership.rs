@@ -257,3 +257,16 @@ impl Display for OperatorCommand {
         }
     }
 }
+
+/// A feature that an engine's older software may lack.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum VersionedFeature {
+    /// Leader leases.
+    Leases,
+    /// Reads at any replica.
+    ReplicaReads,
+    /// A log on persistent memory.
+    PersistentMemoryLog,
+}
+

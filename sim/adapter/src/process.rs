@@ -19,7 +19,7 @@ use crate::event::Event;
 use crate::fact::Fact;
 use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
-use crate::membership::{CommandResult, Deployment, MemberStatus, OperatorCommand};
+use crate::membership::{CommandResult, Deployment, MemberStatus, OperatorCommand, VersionedFeature};
 use crate::reads::ReadMode;
 use crate::settings::EngineSettings;
 use crate::settings::SubjectOption;
@@ -541,6 +541,12 @@ pub trait Subject: Sync {
     /// must work in a cluster of the same or any lower version.
     fn versions(&self) -> RangeInclusive<u32> {
         1..=1
+    }
+
+    /// Returns the oldest software version that has `feature`. A scenario that needs the feature
+    /// from older software gets a warning.
+    fn first_version_with(&self, _feature: VersionedFeature) -> u32 {
+        *self.versions().start()
     }
 
     /// Checks that a cluster can start with these voters, which are in ascending order.

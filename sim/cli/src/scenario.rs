@@ -17,6 +17,8 @@ use synod_scenario::plan::reproducer::to_toml;
 use synod_scenario::problem::LoadError;
 use synod_scenario::schema;
 use synod_sweep::github_log::escape_workflow_commands;
+use synod_sweep::scenario_source::{select, warnings_of};
+use synod_sweep::settings::Settings;
 
 use crate::exit::{PASSED, USAGE};
 use crate::options::GlobalOptions;
@@ -130,7 +132,8 @@ fn print_load_error(error: &LoadError) -> u8 {
 /// Prints each distinct warning with its source line, and returns how many there are.
 fn print_warnings<'a>(found: impl IntoIterator<Item = &'a Loaded>) -> usize {
     let mut seen = BTreeSet::new();
-    for warning in found.into_iter().flat_map(|loaded| &loaded.warnings) {
+    let settings = Settings::default();
+    for warning in found.into_iter().flat_map(|it| warnings_of(&settings, it)) {
         let text = warning.render(has_colour());
         // The cells of a matrix repeat the warnings of their file.
         if !seen.contains(&text) {
@@ -187,7 +190,15 @@ fn check_one(path: &str, sets: &[String]) -> Vec<Result<Vec<Loaded>, LoadError>>
             Err(error) => vec![Err(error)],
         };
     }
-    vec![resolve_with_warnings(path, sets, &names())]
+    let loaded = resolve_with_warnings(path, sets, &names());
+    vec![loaded.and_then(|loaded| check_selectable(path, sets).map(|()| loaded))]
+}
+
+/// Fails if a sweep refuses the argument `path`.
+fn check_selectable(path: &str, sets: &[String]) -> Result<(), LoadError> {
+    let settings = Settings { scenarios: vec![path.to_owned()], set: sets.to_vec(), ..Settings::default() };
+    let help = "a sweep refuses this; to check it for another engine, add --set subject=NAME";
+    select(&settings).map(drop).map_err(|reason| LoadError::unreadable(path, reason, help))
 }
 
 fn list(folder: Option<&Path>) -> u8 {

@@ -10,3 +10,7 @@ pub const EVENTS: i64 = 5_000_000;
 
 /// The highest software version and cluster version.
 pub const VERSION_MAX: i64 = 65_535;
+/// The default of `heal.at` without an `end.time`, in nanoseconds.
+pub(crate) const HEAL_AT: i64 = 30_000_000_000;
+/// The default of `heal.progress-within` without an `end.time`, in nanoseconds.
+pub(crate) const PROGRESS_WITHIN: i64 = 10_000_000_000;

@@ -4,9 +4,11 @@
 //! and value, and validating the constraints between keys. Invalid entries are removed before the
 //! third stage, so that one load reports as many errors as possible.
 
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use synod_adapter::process::Subject;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
@@ -16,6 +18,7 @@ use crate::content_hash::content_hash;
 use crate::deserializer::deserialize;
 use crate::extends::{self, FileSource, expand_subject, merge_documents, read_chain};
 use crate::form::FileForm;
+use crate::lint::{self, subject::ClockDemand};
 use crate::matrix::{self, Cell};
 use crate::model::Scenario;
 use crate::names::Names;
@@ -37,6 +40,31 @@ pub struct Loaded {
     pub content_hash: u64,
     /// The warnings, in source order.
     pub warnings: Vec<Warning>,
+    source: Arc<Source>,
+    clock_demands: Vec<(Range<usize>, ClockDemand)>,
+}
+
+impl Loaded {
+    /// Returns the further warnings that apply if `subject` runs the scenario, in source order.
+    #[must_use]
+    pub fn warnings_for(&self, subject: &dyn Subject) -> Vec<Warning> {
+        let mut problems = lint::subject::check(&self.scenario, &self.clock_demands, subject);
+        sort_by_position(&mut problems);
+        problems.into_iter().map(|it| self.warning(it)).collect()
+    }
+
+    /// Returns `problem` as a warning about the scenario's file.
+    #[must_use]
+    pub fn warning(&self, problem: Problem) -> Warning {
+        Warning::new(self.source.clone(), problem)
+    }
+}
+
+/// The parts of a [`Loaded`] that each cell of a matrix yields.
+struct LoadedCell {
+    scenario: Scenario,
+    content_hash: u64,
+    clock_demands: Vec<(Range<usize>, ClockDemand)>,
 }
 
 /// Loads the scenarios of a file: one, or one per cell of its `[matrix]`. `sets` are `--set`
@@ -206,10 +234,12 @@ fn read(
         let scenario = read_cell(&name, document.clone(), &settings, names, &source, found);
         sort_by_position(&mut warnings);
         match scenario {
-            Ok((scenario, content_hash)) => Ok(Loaded {
+            Ok(loaded) => Ok(Loaded {
                 file: path.into(),
-                scenario,
-                content_hash,
+                scenario: loaded.scenario,
+                content_hash: loaded.content_hash,
+                source: source.clone(),
+                clock_demands: loaded.clock_demands,
                 warnings: warnings
                     .into_iter()
                     .map(|warning| Warning::new(source.clone(), warning))
@@ -233,7 +263,7 @@ fn read_cell<'i>(
     names: &Names,
     source: &Source,
     (mut problems, warnings): (Vec<Problem>, &mut Vec<Problem>),
-) -> Result<(Scenario, u64), Vec<Problem>> {
+) -> Result<LoadedCell, Vec<Problem>> {
     for setting in settings {
         problems.extend(setting.apply(document.get_mut()).err());
     }
@@ -242,9 +272,10 @@ fn read_cell<'i>(
     warnings.extend(unmatched);
     if problems.is_empty() {
         let file = deserialize_file(document.clone()).map_err(|error| vec![error])?;
+        let clock_demands = lint::subject::clock_demands(&file, source);
         let scenario = check::check_with_warnings(name, file, source, warnings)?;
-        let hash = content_hash(document.get_ref(), &scenario);
-        return Ok((scenario, hash));
+        let content_hash = content_hash(document.get_ref(), &scenario);
+        return Ok(LoadedCell { scenario, content_hash, clock_demands });
     }
     if prune::prune(document.get_mut(), &problems)
         && let Ok(file) = deserialize_file(document)

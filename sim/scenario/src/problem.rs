@@ -193,6 +193,11 @@ impl Source {
             .is_some_and(|text| text.path.is_none())
     }
 
+    /// Returns whether `place` is in a file that the main file extends.
+    pub(crate) fn is_inherited(&self, place: &Range<usize>) -> bool {
+        self.appended_at(place).is_some_and(|text| text.path.is_some())
+    }
+
     /// Returns the path, the text and the start offset of the file or argument that holds `place`.
     fn text_at(&self, place: &Range<usize>) -> (&str, &str, usize) {
         self.appended_at(place)
@@ -328,7 +333,7 @@ impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let place = self.problem.place.clone().unwrap_or_default();
         f.write_str(self.source.text_at(&place).0)?;
-        if !self.source.is_in_set_argument(&place) {
+        if self.problem.place.is_some() && !self.source.is_in_set_argument(&place) {
             write!(f, ":{}", self.source.line(&place))?;
         }
         let Diagnostic { title, label, help } = &self.problem.wrong;

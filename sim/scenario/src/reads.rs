@@ -20,7 +20,7 @@ const DEFAULT_MAX_DRIFT: u32 = 10_000;
 const DEFAULT_STALENESS: Span = Span::from_millis(100);
 /// A lease lasts at most this many maximum election timeouts, so that the deadlines of the audits,
 /// which restart every replica, stay within reach.
-const MAX_LEASE_TIMEOUTS: u64 = 2;
+pub(crate) const MAX_LEASE_TIMEOUTS: u64 = 2;
 
 /// The value of `engine.reads`: how a leader makes sure that it still leads.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

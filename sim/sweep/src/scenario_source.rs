@@ -21,7 +21,7 @@ use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::{draw, entry_draws};
 use synod_scenario::plan::reproducer;
 use synod_scenario::plan::{EntryDraw, Plan};
-use synod_scenario::problem::LoadError;
+use synod_scenario::problem::{LoadError, Problem, Warning};
 
 use crate::applicability::{is_built_in, scenarios_for_other_engines, why_inapplicable};
 use crate::injectable_bugs::{bugs, unknown_bug_message};
@@ -114,7 +114,11 @@ pub fn warnings(settings: &Settings) -> Vec<String> {
     let names = names();
     let mut found = Vec::new();
     for argument in &settings.scenarios {
-        found.extend(resolve_with_warnings(argument, &settings.set, &names).unwrap_or_default());
+        let mut loaded = resolve_with_warnings(argument, &settings.set, &names).unwrap_or_default();
+        // If no scenario of an argument applies, that is an error and not a warning.
+        if loaded.iter().any(|it| why_skipped(settings, &it.scenario).is_none()) {
+            found.append(&mut loaded);
+        }
     }
     if settings.scenarios.is_empty()
         && let (Ok(library), Ok(mix)) = (Library::standard(&names), load_default_suite(settings))
@@ -128,9 +132,33 @@ pub fn warnings(settings: &Settings) -> Vec<String> {
         }
     }
     let mut seen = BTreeSet::new();
-    let warnings = found.iter().flat_map(|loaded| &loaded.warnings);
-    let lines = warnings.map(ToString::to_string);
+    let warnings = found.iter().flat_map(|loaded| warnings_of(settings, loaded));
+    let lines = warnings.map(|warning| warning.to_string());
     lines.filter(|line| seen.insert(line.clone())).collect()
+}
+
+/// Returns the warnings of one scenario, including those that depend on its system under test.
+#[must_use]
+pub fn warnings_of(settings: &Settings, loaded: &Loaded) -> Vec<Warning> {
+    let (scenario, mut warnings) = (&loaded.scenario, loaded.warnings.clone());
+    let Some(subject) = subject_of(settings, scenario) else {
+        return warnings;
+    };
+    // A scenario that was written for another engine is not expected to fit.
+    let author = scenario.subject.as_deref().or(embedded::subject().filter(|_| is_built_in(scenario)));
+    if author.is_some_and(|name| name != subject.name()) {
+        return warnings;
+    }
+    match why_inapplicable(subject, None, scenario) {
+        Some(reason) => {
+            let help = "change the scenario, or name an engine that can run it in `subject`";
+            let mut problem = Problem::whole_file(reason, help);
+            "a sweep skips it".clone_into(&mut problem.wrong.label);
+            warnings.push(loaded.warning(problem));
+        }
+        None => warnings.extend(loaded.warnings_for(subject)),
+    }
+    warnings
 }
 
 /// A scenario and its content hash, formatted as in `run.json`.
@@ -492,7 +520,7 @@ pub fn check_library() -> Result<(), String> {
         .into_iter()
         .flat_map(|name| match library.load(name, &[]) {
             Ok(found) => {
-                let warnings = found.iter().flat_map(|loaded| &loaded.warnings);
+                let warnings = found.iter().flat_map(|it| warnings_of(&Settings::default(), it));
                 warnings.map(|warning| warning.render(false)).collect()
             }
             Err(error) => vec![error_text(error)],

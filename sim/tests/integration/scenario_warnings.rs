@@ -64,9 +64,9 @@ checks.milestones = ['leader-change'] => did you mean `leader-changed`?
 engine.scrub = '0s';checks.milestones = ['damage-found'] => `damage-found` requires scrubbing
 workload.sticky = 9 => `sticky` is 9, but the workload has 4 clients
 workload.operations = 100;end.events = 150 => 100 operations do not fit in 150 events
-nemesis.every = '1s' => the nemesis has no faults
-nemesis.every = '1s';[[nemesis.fault]];weight = 0;kill = 1 => the nemesis has no faults
-[[condition]];chance = '50%';every = '1s';[[condition.fault]];weight = 0;kill = 1 => the condition has no faults
+nemesis.every = '900ms' => the nemesis has no faults
+nemesis.every = '900ms';[[nemesis.fault]];weight = 0;kill = 1 => the nemesis has no faults
+[[condition]];chance = '50%';every = '900ms';[[condition.fault]];weight = 0;kill = 1 => the condition has no faults
 workload.repeats = '50%';workload.mix = { get = 1, cas = 1 } => no `put` for this key
 workload.boundaries = '50%';workload.mix = { get = 1, append = 1 } => no `put` or `cas` for this key
 [[step]];slow-disk = { replicas = 1, files = 'log-*' } => no file of this engine starts with `log-*`
@@ -76,7 +76,7 @@ engine.segment = '4608B' => 4608B is replaced by 8KiB
 workload.value-size = '64KiB' => 64KiB is replaced by 4KiB
 engine.segment = '4KiB';workload.value-size = '1KiB..2KiB' => 2KiB is replaced by 1792B
 heal.progress-within = '0s..20s' => 0s is replaced by 1ms
-nemesis.every = '1s';[[nemesis.fault]];weight = 2000000;kill = 1 => 2000000 is replaced by 1000000
+nemesis.every = '900ms';[[nemesis.fault]];weight = 2000000;kill = 1 => 2000000 is replaced by 1000000
 [[step]];expect = { caught-up = 'all', for = '500ms' } => `for` is replaced by `within`
 network.loss = 5 => `5` is read as 5%";
 

@@ -18,7 +18,7 @@ use synod_adapter::assumptions::Clocks;
 use synod_adapter::event::Event;
 use synod_adapter::fact::{Fact, value_hash};
 use synod_adapter::ids::{Client, Node};
-use synod_adapter::membership::{CommandResult, Deployment, MemberStatus};
+use synod_adapter::membership::{CommandResult, Deployment, MemberStatus, VersionedFeature};
 use synod_adapter::process::{
     BugInfo, ClientCodec, FactLevel, Input, Now, Output, ProbeLevel, Process, Reader, Setup,
     Subject,
@@ -192,6 +192,10 @@ impl Subject for Synod {
 
     fn versions(&self) -> RangeInclusive<u32> {
         ClusterVersion::FIRST.0.into()..=ClusterVersion::LATEST.0.into()
+    }
+
+    fn first_version_with(&self, _: VersionedFeature) -> u32 {
+        u32::from(ClusterVersion::FIRST.0) + 1
     }
 
     /// The engine numbers its founders from 0, and a ballot names its owner by that number.

@@ -5,8 +5,11 @@
 
 mod adjustments;
 mod faults;
+mod limits;
 mod membership;
+mod schedule;
 mod script;
+pub(crate) mod subject;
 
 use std::ops::Range;
 
@@ -29,6 +32,8 @@ pub(super) fn apply(file: &mut FileForm, source: &Source) -> Vec<Problem> {
     // A reproducer holds drawn values, and a draw such as a rate of 0% is not a mistake.
     if file.repro.is_none() {
         faults::check(file, source, &mut warnings);
+        limits::check(file, source, &mut warnings);
+        schedule::check(file, source, &mut warnings);
         membership::check(file, &mut warnings);
         script::check(file, source, &mut warnings);
         warnings.extend(too_few_events(file));

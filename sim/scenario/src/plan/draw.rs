@@ -10,6 +10,7 @@ use toml::Spanned;
 use crate::check::{ELECTION, EVENTS, HEARTBEAT, SEGMENT_UNIT};
 use crate::choices::PPM_CERTAIN;
 use crate::client_step_form::AllowedOutcome;
+use crate::constants::{HEAL_AT, PROGRESS_WITHIN};
 use crate::fault::NonCoreFault;
 use crate::form::{Maybe, MixForm, WorkloadForm};
 use crate::model::{Condition, Expect, Scenario, Verb as ScenarioVerb, When as ScenarioWhen};
@@ -193,7 +194,7 @@ fn cluster(
     }
 }
 
-fn engine_settings(scenario: &Scenario, dice: &mut PlanRng) -> EngineSettings {
+pub(crate) fn engine_settings(scenario: &Scenario, dice: &mut PlanRng) -> EngineSettings {
     let (engine, cluster) = (&scenario.engine, &scenario.cluster);
     let mut defaults = EngineSettings::default();
     // A reproducer omits `snapshot` when snapshots are off.
@@ -475,14 +476,14 @@ fn phases(scenario: &Scenario, core: Vec<Node>, dice: &mut PlanRng) -> (Heal, Ru
     let at = draw_span(
         &scenario.heal.at,
         PlanKey::HealAt,
-        time.map_or(Span::from_secs(30), |time| Span(time.0 / 3 * 2)),
+        time.map_or(Span(HEAL_AT.unsigned_abs()), |time| Span(time.0 / 3 * 2)),
         dice,
     );
     let left = time.map_or(u64::MAX, |time| time.0.saturating_sub(at.0) / 4 * 3);
     let progress_within = draw_span(
         &scenario.heal.progress_within,
         PlanKey::ProgressWithin,
-        Span(Span::from_secs(10).0.min(left)),
+        Span(PROGRESS_WITHIN.unsigned_abs().min(left)),
         dice,
     );
     let time = time
