@@ -45,6 +45,7 @@ pub mod choices;
 pub mod client_step_form;
 mod client_steps;
 pub mod conditions;
+mod confusables;
 mod constants;
 mod content_hash;
 pub mod default_suite;

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use annotate_snippets::renderer::DecorStyle;
 use annotate_snippets::{AnnotationKind, Level, Origin, Renderer, Snippet};
 
+use crate::confusables;
 use crate::units::Diagnostic;
 
 /// An error or warning with its location.
@@ -361,11 +362,12 @@ fn render(level: Level<'_>, problem: &Problem, source: &Source, colour: bool) ->
         text,
         place.start.saturating_sub(start)..place.end.saturating_sub(start),
     );
+    let advice = confusables::advice(text, span.clone()).map(|it| Level::NOTE.message(it));
     let mark = AnnotationKind::Primary
         .span(span)
         .label((!problem.wrong.label.is_empty()).then_some(problem.wrong.label.as_str()));
     let group = title.element(Snippet::source(text).path(path).annotation(mark));
-    renderer.render(&[group.elements(help)])
+    renderer.render(&[group.elements(advice).elements(help)])
 }
 
 /// Clamps a byte range to character boundaries of `text` and to the line on which it starts.
