@@ -7,7 +7,8 @@ use synod_adapter::ids::FaultNumber;
 use synod_core::run::RunSpec;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
-use synod_scenario::plan::{EntryDraw, Verb};
+use synod_scenario::fault::Fault;
+use synod_scenario::plan::{EntryDraw, Expectation, Verb};
 
 use crate::source::{exposes_awaited_conditions, fault_can_affect};
 
@@ -30,7 +31,10 @@ pub(super) fn add(
     });
     // A step that ends a fault has nothing to do if the fault cannot affect the engine.
     let counts_recoveries = script_is_timed && scripted.clone().all(|(_, applies)| applies);
-    let applies: BTreeMap<FaultNumber, bool> = random.chain(scripted).collect();
+    let mut applies: BTreeMap<FaultNumber, bool> = random.chain(scripted).collect();
+    let pairs = plan.script.windows(2);
+    let refusals = pairs.filter_map(|pair| tested_refusal(&pair[0].verb, &pair[1].verb));
+    applies.extend(refusals.map(|number| (number, false)));
     // A run that fails, as expected or not, ends before its later faults begin.
     let ran_to_the_end = line.record.verdict == Verdict::Pass && line.expected != Some(true);
     for EntryDraw { number, entry, .. } in draws {
@@ -47,4 +51,16 @@ pub(super) fn add(
     }
     line.planned.sort_unstable();
     line.planned.dedup();
+}
+
+/// Returns the number of the request in `step` if `next` expects that it changes nothing.
+const fn tested_refusal(step: &Verb, next: &Verb) -> Option<FaultNumber> {
+    let (Verb::Inject { number, fault, .. }, Verb::Expect { what, throughout: Some(_), .. }) = (step, next) else {
+        return None;
+    };
+    match (fault, what) {
+        (Fault::Campaign(_) | Fault::Transfer(_), Expectation::Leader(_) | Expectation::NoLeader(_))
+        | (Fault::Reconfigure(_) | Fault::RaiseVersion(_), Expectation::Configuration(_)) => Some(*number),
+        _ => None,
+    }
 }
