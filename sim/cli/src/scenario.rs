@@ -17,7 +17,7 @@ use synod_scenario::plan::reproducer::to_toml;
 use synod_scenario::problem::LoadError;
 use synod_scenario::schema;
 use synod_sweep::github_log::escape_workflow_commands;
-use synod_sweep::scenario_source::{select, warnings_of};
+use synod_sweep::scenario_source::{inapplicable_warning, select, warnings_of};
 use synod_sweep::settings::Settings;
 
 use crate::exit::{PASSED, USAGE};
@@ -190,15 +190,16 @@ fn check_one(path: &str, sets: &[String]) -> Vec<Result<Vec<Loaded>, LoadError>>
             Err(error) => vec![Err(error)],
         };
     }
-    let loaded = resolve_with_warnings(path, sets, &names());
-    vec![loaded.and_then(|loaded| check_selectable(path, sets).map(|()| loaded))]
-}
-
-/// Fails if a sweep refuses the argument `path`.
-fn check_selectable(path: &str, sets: &[String]) -> Result<(), LoadError> {
-    let settings = Settings { scenarios: vec![path.to_owned()], set: sets.to_vec(), ..Settings::default() };
-    let help = "a sweep refuses this; to check it for another engine, add --set subject=NAME";
-    select(&settings).map(drop).map_err(|reason| LoadError::unreadable(path, reason, help))
+    let mut found = resolve_with_warnings(path, sets, &names());
+    if let Ok([first, ..]) = found.as_deref_mut() {
+        let settings = Settings { scenarios: vec![path.to_owned()], set: sets.to_vec(), ..Settings::default() };
+        // This is no error, because a sweep may select another engine with `--subject` or `--exec`.
+        if let Err(reason) = select(&settings) {
+            let warning = inapplicable_warning(first, reason);
+            first.warnings.push(warning);
+        }
+    }
+    vec![found]
 }
 
 fn list(folder: Option<&Path>) -> u8 {

@@ -22,6 +22,7 @@ use synod_scenario::plan::draw::{draw, entry_draws};
 use synod_scenario::plan::reproducer;
 use synod_scenario::plan::{EntryDraw, Plan};
 use synod_scenario::problem::{LoadError, Problem, Warning};
+use synod_scenario::units::Diagnostic;
 
 use crate::applicability::{is_built_in, scenarios_for_other_engines, why_inapplicable};
 use crate::injectable_bugs::{bugs, unknown_bug_message};
@@ -150,15 +151,18 @@ pub fn warnings_of(settings: &Settings, loaded: &Loaded) -> Vec<Warning> {
         return warnings;
     }
     match why_inapplicable(subject, None, scenario) {
-        Some(reason) => {
-            let help = "change the scenario, or name an engine that can run it in `subject`";
-            let mut problem = Problem::whole_file(reason, help);
-            "a sweep skips it".clone_into(&mut problem.wrong.label);
-            warnings.push(loaded.warning(problem));
-        }
+        Some(reason) => warnings.push(inapplicable_warning(loaded, reason)),
         None => warnings.extend(loaded.warnings_for(subject)),
     }
     warnings
+}
+
+/// Returns the warning that a sweep refuses or skips `loaded` for `reason`.
+#[must_use]
+pub fn inapplicable_warning(loaded: &Loaded, reason: String) -> Warning {
+    let help = "a sweep does not run this scenario: change it, or select another engine";
+    let wrong = Diagnostic::new(reason, "skipped", help);
+    loaded.warning(Problem { wrong, place: None })
 }
 
 /// A scenario and its content hash, formatted as in `run.json`.

@@ -50,7 +50,10 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
     let replicas = file.cluster.replicas.as_ref().map(Spanned::get_ref);
     let workload = file.workload.as_ref().map(Spanned::get_ref);
     let nemesis = file.nemesis.as_ref().map(Spanned::get_ref);
-    for written in written(file) {
+    let faults = written(file);
+    let is_change = |it: &WrittenFault<'_>| matches!(it.fault, FaultForm::Reconfigure(_) | FaultForm::Replace(_));
+    let has_fixed_members = file.cluster.voters.is_none() && !faults.iter().any(is_change);
+    for written in faults {
         let mut lint = FaultLint {
             source,
             smallest_cluster: replicas.map_or(DEFAULT_REPLICAS, Ranged::min),
@@ -61,6 +64,9 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
             warnings,
         };
         lint.targets(&written.fault);
+        if has_fixed_members {
+ lint.victim_count(&written.fault);
+}
         lint.parameters(&written.fault);
         lint.trigger(written.when);
         lint.hold(&written.fault, written.hold);
@@ -112,6 +118,27 @@ impl FaultLint<'_> {
                 "the last copy of a committed value is never corrupted within the budget: write \
                  budget = \"none\" in [nemesis]",
             );
+        }
+    }
+
+    fn victim_count(&mut self, fault: &FaultForm) {
+        if !fault.destroys_data() || !self.has_damage_budget {
+            return;
+        }
+        let most = (self.largest_cluster - 1) / 2;
+        let mut fewest = 0;
+        fault.for_each_selection(&mut |select| {
+            if let ReplicaSelection::Count(count) = select {
+                fewest = fewest.max(count.min());
+            }
+        });
+        if fewest > most {
+            self.warnings.push(Problem::at(
+                self.place.clone(),
+                format!("the fault budget reduces the number of replicas from {fewest} to {most}"),
+                "too many",
+                "only a minority may lose data: use more replicas, or write budget = \"none\" in [nemesis]",
+            ));
         }
     }
 

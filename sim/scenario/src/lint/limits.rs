@@ -5,7 +5,6 @@ use toml::Spanned;
 use crate::check::ELECTION;
 use crate::constants::PROGRESS_WITHIN;
 use crate::form::{Core, FileForm, Maybe};
-use crate::log_medium::LogMedium;
 use crate::problem::{Problem, Source};
 use crate::reads::MAX_LEASE_TIMEOUTS;
 use crate::units::{Size, Time, show};
@@ -15,7 +14,8 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
     leases(file, warnings);
     warnings.extend(first_answer_deadline(file));
     warnings.extend(rounded_block(file));
-    oversized_log(file, warnings);
+    warnings.extend(oversized_ring(file));
+    warnings.extend(extended_end(file));
     // A file cannot remove a key that it inherits.
     let is_own = |it: &Problem| it.place.as_ref().is_some_and(|it| !source.is_inherited(it));
     let ignored = [pipeline_in_open_loop(file), closed_loop_with_rate(file), others_without_outsiders(file)];
@@ -71,28 +71,31 @@ fn rounded_block(file: &FileForm) -> Option<Problem> {
     ))
 }
 
-fn oversized_log(file: &FileForm, warnings: &mut Vec<Problem>) {
-    // The default disk holds the largest log file, and the smallest disk the default one.
-    let Some(capacity) = file.disk.capacity.as_ref().map(|it| it.get_ref().min()) else {
-        return;
-    };
-    let engine = &file.engine;
-    let has_segments = engine.log.as_ref().is_none_or(|it| it.get_ref().0.contains(&LogMedium::Files));
-    for (noun, size, is_used) in [
-        ("ring", &engine.ring, engine.may_use_persistent_memory()),
-        ("segment", &engine.segment, has_segments),
-        ("segment", &engine.segment_after_restart, has_segments),
-    ] {
-        if let Some(size) = size.as_ref().filter(|it| is_used && it.get_ref().max() >= capacity) {
-            let [log, disk] = [size.get_ref().max(), capacity].map(show::<Size>);
-            warnings.push(Problem::at(
-                size.span(),
-                format!("a {noun} of {log} does not fit a disk of {disk}"),
-                "too large",
-                "the disk must hold the engine's other files too: raise `disk.capacity`",
-            ));
-        }
-    }
+fn oversized_ring(file: &FileForm) -> Option<Problem> {
+    // The default disk holds the largest ring, and the smallest disk the default ring.
+    let capacity = file.disk.capacity.as_ref()?.get_ref().min();
+    let ring = file.engine.ring.as_ref()?;
+    (file.engine.may_use_persistent_memory() && ring.get_ref().max() >= capacity).then(|| {
+        let [size, disk] = [ring.get_ref().max(), capacity].map(show::<Size>);
+        Problem::at(
+            ring.span(),
+            format!("a ring of {size} does not fit a disk of {disk}"),
+            "too large",
+            "the disk must hold the engine's other files too: raise `disk.capacity`",
+        )
+    })
+}
+
+fn extended_end(file: &FileForm) -> Option<Problem> {
+    // With an explicit `heal.at`, this is an error.
+    let end = file.end.time.as_ref().filter(|_| file.heal.at.is_none())?;
+    let progress = file.heal.progress_within.as_ref()?.get_ref().max();
+    let needed = super::schedule::heal_time(file).min().saturating_add(progress);
+    (needed > end.get_ref().min()).then(|| {
+        let [written, used] = [end.get_ref().min(), needed].map(show::<Time>);
+        let help = "the run lasts until the progress deadline: lower `heal.progress-within`";
+        Problem::at(end.span(), format!("{written} is replaced by {used}"), "too early", help)
+    })
 }
 
 fn pipeline_in_open_loop(file: &FileForm) -> Option<Problem> {

@@ -37,7 +37,8 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
 }
 
 fn times(file: &FileForm, warnings: &mut Vec<Problem>) {
-    let heal = file.heal.at.as_ref().map(|at| at.get_ref().min());
+    let heal = super::schedule::heal_time(file).min();
+    let heal = heal.saturating_mul(file.longer.as_ref().map_or(1, |it| *it.get_ref()).into());
     let mut latest = 0;
     for step in &file.step {
         let Some(at) = step.get_ref().at.as_ref().map(Spanned::get_ref) else {
@@ -52,7 +53,7 @@ fn times(file: &FileForm, warnings: &mut Vec<Problem>) {
                 "steps run one after the other: list them in the order of their times",
             ));
         }
-        if let Some(heal) = heal.filter(|heal| at.max() >= *heal) {
+        if at.max() >= heal {
             warnings.push(Problem::at(
                 step.span(),
                 "the step starts after the heal time",
