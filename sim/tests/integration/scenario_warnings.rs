@@ -139,3 +139,21 @@ fn built_in_scenarios_have_no_warnings() {
         }
     }
 }
+
+#[test]
+fn default_heal_time_is_checked_like_a_written_one() {
+    for (body, expected) in [
+        ("[[step]]\nat = '31s'\nkill = 1", "after the heal time"),
+        (
+            "end.time = '3s'\nheal.progress-within = '2s'",
+            "3s is replaced by 4s",
+        ),
+    ] {
+        let text = format!("{HEAD}workload.keys = 1\n{body}");
+        let found = parse_with_warnings("x", &text, &[], &names()).expect("the file is valid");
+        assert!(
+            found[0].warnings[0].to_string().contains(expected),
+            "{body}"
+        );
+    }
+}

@@ -4,6 +4,8 @@
 #![cfg(target_os = "linux")]
 
 mod no_effect;
+mod scripts;
+mod validation;
 
 use std::process::Command;
 

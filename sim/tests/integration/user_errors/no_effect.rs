@@ -5,7 +5,7 @@ use crate::run_binary::{CommandOutput, folder, run};
 
 /// Runs `command` next to `x.toml`, a short scenario that ends with `body`. `;` in `body` stands
 /// for a line break.
-fn with_scenario(body: &str, command: &str) -> CommandOutput {
+pub(super) fn with_scenario(body: &str, command: &str) -> CommandOutput {
     let temp = folder();
     let text = format!("{HEAD}workload.operations = 20;heal.at = '2s';{body}");
     write(&temp, "x.toml", &text.replace(';', "\n"));
