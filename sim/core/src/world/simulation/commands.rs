@@ -51,12 +51,24 @@ impl DynSimulation<'_> {
             Command::Snapshot(fault) => (Input::Snapshot, Effect::Snapshot, fault),
             Command::Operator(index, fault) => return self.step_tracked_request(node, index, fault),
         };
-        let is_met = effect == Effect::Campaign && self.current_leader() == Some(node);
+        let is_met = match effect {
+            Effect::Campaign => self.current_leader() == Some(node),
+            // A snapshot may wait for a busy disk without any sign of it.
+            _ => !self.machines[node].disk.is_idle(),
+        };
         let reactions = self.ctx.counters.effects[effect as usize];
         self.step(node, input);
         if is_met || self.ctx.counters.effects[effect as usize] > reactions {
-            self.ctx.fault_counts.credit(fault);
+            self.trackers.requests.credit(fault);
+        } else if effect == Effect::Campaign {
+            self.await_leader(fault, node);
         }
+    }
+
+    /// Credits `fault` if `node` campaigns within the minimum election timeout.
+    fn await_leader(&mut self, fault: FaultNumber, node: Node) {
+        let deadline = self.ctx.now + self.config.min_election_timeout();
+        self.trackers.requests.await_leader(fault, node, deadline);
     }
 
     /// Passes `fault` to the operator. If the engine can refuse it, tracks its outcome.
@@ -88,8 +100,7 @@ impl DynSimulation<'_> {
         if self.ctx.counters.costs.messages > sent {
             self.trackers.requests.credit(fault);
         } else {
-            let deadline = self.ctx.now + self.config.min_election_timeout();
-            self.trackers.requests.await_leader(fault, to, deadline);
+self.await_leader(fault, to);
         }
     }
 }

@@ -148,6 +148,7 @@ impl DynSimulation<'_> {
             && self.trackers.leaders.campaigned(node, ballot)
         {
             self.reach_milestone(Milestone::Campaigned, ReleaseEvent::Campaigned, node);
+self.trackers.requests.on_new_ballot(node, self.ctx.now);
         }
         if let Some(accepts) = &mut self.trackers.accepts {
             accepts.sent(node, message);
@@ -164,7 +165,7 @@ impl DynSimulation<'_> {
         if self.trackers.leaders.acted_below(node, ballot) {
             self.reach_milestone(Milestone::Elected, ReleaseEvent::Elected, node);
             self.on_leader_activity(node);
-            self.trackers.requests.on_elected(node, self.ctx.now);
+            self.trackers.requests.on_new_ballot(node, self.ctx.now);
         }
         match self.trackers.leaders.acted(node, ballot, self.ctx.now) {
             LeaderUpdate::Change => {

@@ -1,4 +1,4 @@
-//! Decides whether a `reconfigure`, `raise-version` or `transfer` fault has had an effect.
+//! Decides whether a command such as `reconfigure`, `transfer` or `campaign` has had an effect.
 //!
 //! These faults are requests, which the engine may refuse. Neither the delivery of a command nor the
 //! operator's preparations for it count, only the engine's acting on it.
@@ -50,8 +50,8 @@ pub(crate) struct RequestTracker {
     changes: Vec<OpenChange>,
     /// The first fault that asked for each version.
     raises: BTreeMap<u32, FaultNumber>,
-    /// The latest transfer: its fault, its receiver, and the time by which that replica must lead.
-    transfer: Option<(FaultNumber, Node, Instant)>,
+    /// The replicas that were asked to lead, each with the fault and the time by which it must act.
+    candidates: BTreeMap<Node, (FaultNumber, Instant)>,
     /// The last change or raise that each replica has received.
     commands: BTreeMap<Node, OperatorCommand>,
     effects: BTreeMap<FaultNumber, u64>,
@@ -93,14 +93,13 @@ impl RequestTracker {
         }
     }
 
-    /// Credits `fault` if `node` becomes leader by `deadline`.
-    pub const fn await_leader(&mut self, fault: FaultNumber, node: Node, deadline: Instant) {
-        self.transfer = Some((fault, node, deadline));
+    /// Credits `fault` if `node` campaigns or becomes leader by `deadline`.
+    pub fn await_leader(&mut self, fault: FaultNumber, node: Node, deadline: Instant) {
+        self.candidates.insert(node, (fault, deadline));
     }
 
-    pub fn on_elected(&mut self, node: Node, now: Instant) {
-        if let Some((fault, receiver, deadline)) = self.transfer.take()
-            && receiver == node
+    pub fn on_new_ballot(&mut self, node: Node, now: Instant) {
+        if let Some((fault, deadline)) = self.candidates.remove(&node)
             && now <= deadline
         {
             self.credit(fault);
