@@ -269,4 +269,3 @@ pub enum VersionedFeature {
     /// A log on persistent memory.
     PersistentMemoryLog,
 }
-

@@ -19,7 +19,9 @@ use crate::event::Event;
 use crate::fact::Fact;
 use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
-use crate::membership::{CommandResult, Deployment, MemberStatus, OperatorCommand, VersionedFeature};
+use crate::membership::{
+    CommandResult, Deployment, MemberStatus, OperatorCommand, VersionedFeature,
+};
 use crate::reads::ReadMode;
 use crate::settings::EngineSettings;
 use crate::settings::SubjectOption;

@@ -192,7 +192,11 @@ fn check_one(path: &str, sets: &[String]) -> Vec<Result<Vec<Loaded>, LoadError>>
     }
     let mut found = resolve_with_warnings(path, sets, &names());
     if let Ok([first, ..]) = found.as_deref_mut() {
-        let settings = Settings { scenarios: vec![path.to_owned()], set: sets.to_vec(), ..Settings::default() };
+        let settings = Settings {
+            scenarios: vec![path.to_owned()],
+            set: sets.to_vec(),
+            ..Settings::default()
+        };
         // This is no error, because a sweep may select another engine with `--subject` or `--exec`.
         if let Err(reason) = select(&settings) {
             let warning = inapplicable_warning(first, reason);

@@ -9,11 +9,16 @@ pub(crate) fn advice(text: &str, span: Range<usize>) -> Option<String> {
     let start = text[..span.start].rfind('\n').map_or(0, |at| at + 1);
     let line = text[start..].lines().next()?;
     // The strings inside a table may hold any text, and need not be the cause.
-    let marked = Some(&text[span]).filter(|it| !it.contains('=')).unwrap_or_default();
+    let marked = Some(&text[span])
+        .filter(|it| !it.contains('='))
+        .unwrap_or_default();
     let mut suspects = marked.chars().chain(syntax(line));
     suspects.find_map(|character| {
         let (name, fix) = describe(character)?;
-        Some(format!("the line has {name} (U+{:04X}): {fix}", u32::from(character)))
+        Some(format!(
+            "the line has {name} (U+{:04X}): {fix}",
+            u32::from(character)
+        ))
     })
 }
 
@@ -40,12 +45,18 @@ fn describe(character: char) -> Option<(&'static str, &'static str)> {
     Some(match character {
         ' '..='~' | '\t' | '\r' | '\n' => return None,
         '\u{a0}' | '\u{2007}' | '\u{202f}' => ("a no-break space", SPACE),
-        '\u{85}' | '\u{2028}' | '\u{2029}' => ("a Unicode line separator", "replace it by a line break"),
+        '\u{85}' | '\u{2028}' | '\u{2029}' => {
+            ("a Unicode line separator", "replace it by a line break")
+        }
         '\u{200b}'..='\u{200d}' | '\u{2060}' => ("a zero-width character", DELETE),
-        '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => ("an invisible direction mark", DELETE),
+        '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => {
+            ("an invisible direction mark", DELETE)
+        }
         '\u{feff}' => ("a byte order mark", DELETE),
         '\u{ad}' => ("a soft hyphen", DELETE),
-        '\u{2018}'..='\u{201f}' | '\u{ab}' | '\u{bb}' => ("a typographic quote", "replace it by a straight quote"),
+        '\u{2018}'..='\u{201f}' | '\u{ab}' | '\u{bb}' => {
+            ("a typographic quote", "replace it by a straight quote")
+        }
         '\u{2010}'..='\u{2015}' | '\u{2212}' => ("a typographic dash", "replace it by `-`"),
         '\u{2025}' | '\u{2026}' => ("an ellipsis", "replace it by `..`"),
         _ if character.is_control() => ("a control character", DELETE),

@@ -275,7 +275,11 @@ fn read_cell<'i>(
         let clock_demands = lint::subject::clock_demands(&file, source);
         let scenario = check::check_with_warnings(name, file, source, warnings)?;
         let content_hash = content_hash(document.get_ref(), &scenario);
-        return Ok(LoadedCell { scenario, content_hash, clock_demands });
+        return Ok(LoadedCell {
+            scenario,
+            content_hash,
+            clock_demands,
+        });
     }
     if prune::prune(document.get_mut(), &problems)
         && let Ok(file) = deserialize_file(document)

@@ -196,7 +196,8 @@ impl Source {
 
     /// Returns whether `place` is in a file that the main file extends.
     pub(crate) fn is_inherited(&self, place: &Range<usize>) -> bool {
-        self.appended_at(place).is_some_and(|text| text.path.is_some())
+        self.appended_at(place)
+            .is_some_and(|text| text.path.is_some())
     }
 
     /// Returns the path, the text and the start offset of the file or argument that holds `place`.

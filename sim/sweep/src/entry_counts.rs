@@ -55,12 +55,25 @@ pub(super) fn add(
 
 /// Returns the number of the request in `step` if `next` expects that it changes nothing.
 const fn tested_refusal(step: &Verb, next: &Verb) -> Option<FaultNumber> {
-    let (Verb::Inject { number, fault, .. }, Verb::Expect { what, throughout: Some(_), .. }) = (step, next) else {
+    let (
+        Verb::Inject { number, fault, .. },
+        Verb::Expect {
+            what,
+            throughout: Some(_),
+            ..
+        },
+    ) = (step, next)
+    else {
         return None;
     };
     match (fault, what) {
-        (Fault::Campaign(_) | Fault::Transfer(_), Expectation::Leader(_) | Expectation::NoLeader(_))
-        | (Fault::Reconfigure(_) | Fault::RaiseVersion(_), Expectation::Configuration(_)) => Some(*number),
+        (
+            Fault::Campaign(_) | Fault::Transfer(_),
+            Expectation::Leader(_) | Expectation::NoLeader(_),
+        )
+        | (Fault::Reconfigure(_) | Fault::RaiseVersion(_), Expectation::Configuration(_)) => {
+            Some(*number)
+        }
         _ => None,
     }
 }

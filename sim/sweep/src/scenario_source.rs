@@ -117,7 +117,10 @@ pub fn warnings(settings: &Settings) -> Vec<String> {
     for argument in &settings.scenarios {
         let mut loaded = resolve_with_warnings(argument, &settings.set, &names).unwrap_or_default();
         // If no scenario of an argument applies, that is an error and not a warning.
-        if loaded.iter().any(|it| why_skipped(settings, &it.scenario).is_none()) {
+        if loaded
+            .iter()
+            .any(|it| why_skipped(settings, &it.scenario).is_none())
+        {
             found.append(&mut loaded);
         }
     }
@@ -133,7 +136,9 @@ pub fn warnings(settings: &Settings) -> Vec<String> {
         }
     }
     let mut seen = BTreeSet::new();
-    let warnings = found.iter().flat_map(|loaded| warnings_of(settings, loaded));
+    let warnings = found
+        .iter()
+        .flat_map(|loaded| warnings_of(settings, loaded));
     let lines = warnings.map(|warning| warning.to_string());
     lines.filter(|line| seen.insert(line.clone())).collect()
 }
@@ -146,7 +151,10 @@ pub fn warnings_of(settings: &Settings, loaded: &Loaded) -> Vec<Warning> {
         return warnings;
     };
     // A scenario that was written for another engine is not expected to fit.
-    let author = scenario.subject.as_deref().or(embedded::subject().filter(|_| is_built_in(scenario)));
+    let author = scenario
+        .subject
+        .as_deref()
+        .or(embedded::subject().filter(|_| is_built_in(scenario)));
     if author.is_some_and(|name| name != subject.name()) {
         return warnings;
     }
@@ -524,7 +532,9 @@ pub fn check_library() -> Result<(), String> {
         .into_iter()
         .flat_map(|name| match library.load(name, &[]) {
             Ok(found) => {
-                let warnings = found.iter().flat_map(|it| warnings_of(&Settings::default(), it));
+                let warnings = found
+                    .iter()
+                    .flat_map(|it| warnings_of(&Settings::default(), it));
                 warnings.map(|warning| warning.render(false)).collect()
             }
             Err(error) => vec![error_text(error)],

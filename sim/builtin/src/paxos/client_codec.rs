@@ -155,8 +155,15 @@ impl ClientCodec for KeyValueCodec {
 fn confirmed_read(session: Session, sequence: u64, key: &[u8]) -> Bytes {
     let mut operation = Vec::with_capacity(64);
     Operation::Get { key }.encode(&mut operation);
-    let request = Request::Read { nonce: read_nonce(session, sequence), operation: operation.into() };
-    encode_request(&mut Vec::with_capacity(FRAME_CAPACITY), ClusterId(CLUSTER_ID), &request)
+    let request = Request::Read {
+        nonce: read_nonce(session, sequence),
+        operation: operation.into(),
+    };
+    encode_request(
+        &mut Vec::with_capacity(FRAME_CAPACITY),
+        ClusterId(CLUSTER_ID),
+        &request,
+    )
 }
 
 const fn read_nonce(session: Session, sequence: u64) -> u64 {

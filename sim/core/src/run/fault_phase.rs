@@ -85,7 +85,9 @@ impl<J: TestOracle> Run<J> {
         let auditor = self.world.observer().0.auditor(&self.world.sent());
         let mut recovered = self.world.fork_with_outage(&all, auditor);
         let description = "all replicas lost power";
-        if let Err(failure) = self.in_fork(&mut recovered, (0, 0), description, World::run_recoveries) {
+        if let Err(failure) =
+            self.in_fork(&mut recovered, (0, 0), description, World::run_recoveries)
+        {
             self.check_history_before(LAST_QUORUM_AUDIT)?;
             self.record_quorum_audit(&all, within, Outage::First);
             return Err(failure);

@@ -29,7 +29,9 @@ impl<J: TestOracle> Run<J> {
             _ => self.world.milestones(milestone),
         };
         let reached = Milestone::ALL.iter().filter(|it| count(**it) > 0);
-        reached.map(|it| (it.name().to_owned(), count(*it))).collect()
+        reached
+            .map(|it| (it.name().to_owned(), count(*it)))
+            .collect()
     }
 }
 
@@ -39,21 +41,54 @@ fn counts_after_heal(milestone: Milestone, impairment: Option<NonCoreFault>) -> 
     use Milestone as M;
     match milestone {
         // The late results of a crash, a disk fault or an operator's command.
-        M::Rejoined | M::RestartDuringLease | M::TornTailCut | M::RecoveredWithLog | M::StateResumed
-        | M::StaleMessageDelivered | M::Halted | M::StayedHalted | M::FellBack | M::DamageFound | M::Repaired
-        | M::LostVoteRepaired | M::RepairedAcrossChange | M::StateDisputed | M::ChangeCompleted
-        | M::StaleChangeSent | M::LeaderRemoved | M::LearnerPromoted | M::DisjointChange | M::MemberDismissed
-        | M::LeaseReleasedForChange | M::LeadershipTransferred => true,
+        M::Rejoined
+        | M::RestartDuringLease
+        | M::TornTailCut
+        | M::RecoveredWithLog
+        | M::StateResumed
+        | M::StaleMessageDelivered
+        | M::Halted
+        | M::StayedHalted
+        | M::FellBack
+        | M::DamageFound
+        | M::Repaired
+        | M::LostVoteRepaired
+        | M::RepairedAcrossChange
+        | M::StateDisputed
+        | M::ChangeCompleted
+        | M::StaleChangeSent
+        | M::LeaderRemoved
+        | M::LearnerPromoted
+        | M::DisjointChange
+        | M::MemberDismissed
+        | M::LeaseReleasedForChange
+        | M::LeadershipTransferred => true,
         // A replica that runs with cut links falls behind.
         M::SnapshotInstalled | M::InstalledBeforeVotes | M::ConfigurationFromSnapshot => {
             impairment.is_none_or(|it| it == NonCoreFault::Gone)
         }
         // The impaired replica may be the leader, or the source of a snapshot.
-        M::LeaderChanged | M::Campaigned | M::Elected | M::TwoLeadersAlive | M::LeaseReleased
-        | M::PrepareDuringLease | M::HandoverStarted | M::HandoverTimedOut | M::LeaderChangedDuringChange
-        | M::StopRecovered | M::StopVoided | M::TransferResumed => impairment.is_none(),
+        M::LeaderChanged
+        | M::Campaigned
+        | M::Elected
+        | M::TwoLeadersAlive
+        | M::LeaseReleased
+        | M::PrepareDuringLease
+        | M::HandoverStarted
+        | M::HandoverTimedOut
+        | M::LeaderChangedDuringChange
+        | M::StopRecovered
+        | M::StopVoided
+        | M::TransferResumed => impairment.is_none(),
         // The requests of the checks reach these.
-        M::FollowerRead | M::StaleRead | M::LeaseRead | M::StateVerified | M::ClientRetried
-        | M::ClientDuplicated | M::UnknownOutcome | M::DefiniteRefusal | M::SessionReopened => false,
+        M::FollowerRead
+        | M::StaleRead
+        | M::LeaseRead
+        | M::StateVerified
+        | M::ClientRetried
+        | M::ClientDuplicated
+        | M::UnknownOutcome
+        | M::DefiniteRefusal
+        | M::SessionReopened => false,
     }
 }

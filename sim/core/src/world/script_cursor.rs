@@ -70,7 +70,10 @@ pub(super) const fn quantified_replicas(expectation: &Expectation) -> Option<&Re
         | Expectation::Halted(target)
         | Expectation::Ready(target) => Some(target),
         Expectation::Configuration(expected) => expected.learners.as_ref(),
-        Expectation::Leader(_) | Expectation::Value { .. } | Expectation::Operations(_) | Expectation::Lag { .. } => None,
+        Expectation::Leader(_)
+        | Expectation::Value { .. }
+        | Expectation::Operations(_)
+        | Expectation::Lag { .. } => None,
     }
 }
 

@@ -59,7 +59,10 @@ pub(super) fn unmet(
 
 /// Returns the message for an expectation whose role has selected no replica.
 pub(super) fn empty_role(expectation: &Expectation) -> String {
-    format!("expected {}, but that role selects no replica", describe(expectation))
+    format!(
+        "expected {}, but that role selects no replica",
+        describe(expectation)
+    )
 }
 
 /// Returns the message for a value expectation whose key could never be read.

@@ -51,7 +51,9 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
     let workload = file.workload.as_ref().map(Spanned::get_ref);
     let nemesis = file.nemesis.as_ref().map(Spanned::get_ref);
     let faults = written(file);
-    let is_change = |it: &WrittenFault<'_>| matches!(it.fault, FaultForm::Reconfigure(_) | FaultForm::Replace(_));
+    let is_change = |it: &WrittenFault<'_>| {
+        matches!(it.fault, FaultForm::Reconfigure(_) | FaultForm::Replace(_))
+    };
     let has_fixed_members = file.cluster.voters.is_none() && !faults.iter().any(is_change);
     for written in faults {
         let mut lint = FaultLint {
@@ -65,8 +67,8 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
         };
         lint.targets(&written.fault);
         if has_fixed_members {
- lint.victim_count(&written.fault);
-}
+            lint.victim_count(&written.fault);
+        }
         lint.parameters(&written.fault);
         lint.trigger(written.when);
         lint.hold(&written.fault, written.hold);

@@ -18,22 +18,38 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
     warnings.extend(extended_end(file));
     // A file cannot remove a key that it inherits.
     let is_own = |it: &Problem| it.place.as_ref().is_some_and(|it| !source.is_inherited(it));
-    let ignored = [pipeline_in_open_loop(file), closed_loop_with_rate(file), others_without_outsiders(file)];
+    let ignored = [
+        pipeline_in_open_loop(file),
+        closed_loop_with_rate(file),
+        others_without_outsiders(file),
+    ];
     warnings.extend(ignored.into_iter().flatten().filter(is_own));
 }
 
 fn capped(value: &Maybe<Ranged<Time>>, cap: i64, help: &str) -> Option<Problem> {
     let value = value.as_ref().filter(|it| it.get_ref().max() > cap)?;
     let [written, used] = [value.get_ref().max(), cap].map(show::<Time>);
-    Some(Problem::at(value.span(), format!("{written} is reduced to {used}"), "too long", help))
+    Some(Problem::at(
+        value.span(),
+        format!("{written} is reduced to {used}"),
+        "too long",
+        help,
+    ))
 }
 
 fn leases(file: &FileForm, warnings: &mut Vec<Problem>) {
     if !file.engine.may_use_leases() {
         return;
     }
-    let timeouts = file.cluster.election_timeout.iter().flat_map(|it| &it.get_ref().0);
-    let timeout = timeouts.map(|(_, longest)| *longest).min().unwrap_or(ELECTION.1);
+    let timeouts = file
+        .cluster
+        .election_timeout
+        .iter()
+        .flat_map(|it| &it.get_ref().0);
+    let timeout = timeouts
+        .map(|(_, longest)| *longest)
+        .min()
+        .unwrap_or(ELECTION.1);
     let cap = timeout.saturating_mul(MAX_LEASE_TIMEOUTS.cast_signed());
     let help = format!(
         "a lease lasts at most {MAX_LEASE_TIMEOUTS} maximum election timeouts: shorten it, or raise \
@@ -59,7 +75,11 @@ fn first_answer_deadline(file: &FileForm) -> Option<Problem> {
 
 fn rounded_block(file: &FileForm) -> Option<Problem> {
     let block = file.disk.block.as_ref()?;
-    let mut ends = block.get_ref().options().iter().flat_map(|(low, high)| [*low, *high]);
+    let mut ends = block
+        .get_ref()
+        .options()
+        .iter()
+        .flat_map(|(low, high)| [*low, *high]);
     let written = ends.find(|it| !it.unsigned_abs().is_power_of_two())?;
     let used = written.unsigned_abs().next_power_of_two().cast_signed();
     let [written, used] = [written, used].map(show::<Size>);
@@ -90,11 +110,18 @@ fn extended_end(file: &FileForm) -> Option<Problem> {
     // With an explicit `heal.at`, this is an error.
     let end = file.end.time.as_ref().filter(|_| file.heal.at.is_none())?;
     let progress = file.heal.progress_within.as_ref()?.get_ref().max();
-    let needed = super::schedule::heal_time(file).min().saturating_add(progress);
+    let needed = super::schedule::heal_time(file)
+        .min()
+        .saturating_add(progress);
     (needed > end.get_ref().min()).then(|| {
         let [written, used] = [end.get_ref().min(), needed].map(show::<Time>);
         let help = "the run lasts until the progress deadline: lower `heal.progress-within`";
-        Problem::at(end.span(), format!("{written} is replaced by {used}"), "too early", help)
+        Problem::at(
+            end.span(),
+            format!("{written} is replaced by {used}"),
+            "too early",
+            help,
+        )
     })
 }
 

@@ -20,21 +20,39 @@ pub(super) fn heal_time(file: &FileForm) -> Ranged<Time> {
 pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem>) {
     let longer = file.longer.as_ref().map_or(1, |it| *it.get_ref());
     let heal = heal_time(file).max().saturating_mul(longer.into());
-    if let Some(every) = file.nemesis.as_ref().and_then(|it| it.get_ref().every.as_ref()) {
+    if let Some(every) = file
+        .nemesis
+        .as_ref()
+        .and_then(|it| it.get_ref().every.as_ref())
+    {
         warnings.extend(too_late("nemesis", every.span(), every.get_ref(), heal));
     }
     // Inherited conditions are shared between scenarios of all lengths.
-    for condition in file.condition.iter().filter(|it| !source.is_inherited(&it.span())) {
+    for condition in file
+        .condition
+        .iter()
+        .filter(|it| !source.is_inherited(&it.span()))
+    {
         let (place, form) = (condition.span(), condition.get_ref());
         warnings.extend(too_late("condition", place.clone(), &form.every, heal));
         if form.chance.max() == 0 {
             let title = "the condition's `chance` is zero";
-            warnings.push(Problem::at(place, title, "no effect", "write chance = \"20%\""));
+            warnings.push(Problem::at(
+                place,
+                title,
+                "no effect",
+                "write chance = \"20%\"",
+            ));
         }
     }
 }
 
-fn too_late(section: &str, place: Range<usize>, every: &Ranged<Time>, heal: i64) -> Option<Problem> {
+fn too_late(
+    section: &str,
+    place: Range<usize>,
+    every: &Ranged<Time>,
+    heal: i64,
+) -> Option<Problem> {
     (every.min() >= heal).then(|| {
         let [first, heal] = [every.min(), heal].map(show::<Time>);
         Problem::at(

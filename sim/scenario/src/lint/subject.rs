@@ -36,7 +36,10 @@ fn magnitude<U: Unit>(value: &Ranged<U>) -> i64 {
     value.max().max(value.min().saturating_neg())
 }
 
-fn setting<U: Unit>(value: &Maybe<PerReplica<U>>, demand: fn(i64) -> ClockDemand) -> Option<(Range<usize>, ClockDemand)> {
+fn setting<U: Unit>(
+    value: &Maybe<PerReplica<U>>,
+    demand: fn(i64) -> ClockDemand,
+) -> Option<(Range<usize>, ClockDemand)> {
     let value = value.as_ref()?;
     let most = match value.get_ref() {
         PerReplica::Each(each) => magnitude(each),
@@ -65,7 +68,11 @@ pub(crate) fn clock_demands(file: &FileForm, source: &Source) -> Vec<(Range<usiz
         .collect()
 }
 
-pub(crate) fn check(scenario: &Scenario, demands: &[(Range<usize>, ClockDemand)], subject: &dyn Subject) -> Vec<Problem> {
+pub(crate) fn check(
+    scenario: &Scenario,
+    demands: &[(Range<usize>, ClockDemand)],
+    subject: &dyn Subject,
+) -> Vec<Problem> {
     if scenario.repro.is_some() {
         return Vec::new();
     }
@@ -73,7 +80,8 @@ pub(crate) fn check(scenario: &Scenario, demands: &[(Range<usize>, ClockDemand)]
     let beyond = scenario.network.beyond_contract.as_ref();
     if !beyond.is_some_and(|it| *it.get_ref()) {
         let bounds = widest_bounds(scenario, subject);
-        let unmet = |(place, demand): &(Range<usize>, _)| unmet_demand(place.clone(), *demand, bounds);
+        let unmet =
+            |(place, demand): &(Range<usize>, _)| unmet_demand(place.clone(), *demand, bounds);
         warnings.extend(demands.iter().filter_map(unmet));
     }
     warnings
@@ -98,49 +106,99 @@ fn unmet_demand(place: Range<usize>, demand: ClockDemand, bounds: Clocks) -> Opt
         ClockDemand::Drift(ppm) => {
             let bound = bounds.drift.map(i64::from).filter(|bound| ppm > *bound)?;
             let [written, used] = [ppm, bound].map(show::<Rate>);
-            (format!("a drift of {written} is reduced to {used}"), "raise the bound, as `engine.max-drift` does")
+            (
+                format!("a drift of {written} is reduced to {used}"),
+                "raise the bound, as `engine.max-drift` does",
+            )
         }
         ClockDemand::Offset(error) => {
             let used = bounds.wall.filter(|bound| error.unsigned_abs() > bound.0)?;
             let written = show::<Time>(error);
-            (format!("a clock error of {written} is reduced to {used}"), "stay within the bound")
+            (
+                format!("a clock error of {written} is reduced to {used}"),
+                "stay within the bound",
+            )
         }
         ClockDemand::Stop => {
             bounds.drift?;
-            ("clocks with a drift bound keep running during a suspension".to_owned(), "remove `suspended`")
+            (
+                "clocks with a drift bound keep running during a suspension".to_owned(),
+                "remove `suspended`",
+            )
         }
     };
     let help = format!("{fix}, or {BEYOND_CONTRACT}");
-    Some(Problem::at(place, title, "beyond the engine's assumptions", help))
+    Some(Problem::at(
+        place,
+        title,
+        "beyond the engine's assumptions",
+        help,
+    ))
 }
 
 fn missing_features(scenario: &Scenario, subject: &dyn Subject) -> Vec<Problem> {
     let (first, last) = subject.versions().into_inner();
     let initial = scenario.cluster.version.as_ref().map(Spanned::get_ref);
-    let rolls_back = scenario.faults().any(|it| matches!(it, FaultForm::Rollback(_)));
-    let upgrades = scenario.faults().any(|it| matches!(it, FaultForm::Upgrade(_) | FaultForm::Reconfigure(_) | FaultForm::Replace(_)));
-    let oldest = if rolls_back { first.into() } else { initial.map_or(last.into(), Ranged::min) };
-    let newest = initial.filter(|_| !upgrades).map_or(last.into(), Ranged::max);
+    let rolls_back = scenario
+        .faults()
+        .any(|it| matches!(it, FaultForm::Rollback(_)));
+    let upgrades = scenario.faults().any(|it| {
+        matches!(
+            it,
+            FaultForm::Upgrade(_) | FaultForm::Reconfigure(_) | FaultForm::Replace(_)
+        )
+    });
+    let oldest = if rolls_back {
+        first.into()
+    } else {
+        initial.map_or(last.into(), Ranged::min)
+    };
+    let newest = initial
+        .filter(|_| !upgrades)
+        .map_or(last.into(), Ranged::max);
 
     let engine = &scenario.engine;
-    let log = engine.log.as_ref().filter(|_| engine.may_use_persistent_memory());
+    let log = engine
+        .log
+        .as_ref()
+        .filter(|_| engine.may_use_persistent_memory());
     let leases = engine.reads.as_ref().filter(|_| engine.may_use_leases());
-    let mix = scenario.workload.as_ref().and_then(|it| it.read_mix.as_ref());
+    let mix = scenario
+        .workload
+        .as_ref()
+        .and_then(|it| it.read_mix.as_ref());
     let mix = mix.filter(|it| it.get_ref().has_replica_reads());
     // Every version of a run must open the log, but reads may start to work after an upgrade.
     let needs = [
-        (log.map(Spanned::span), VersionedFeature::PersistentMemoryLog, oldest, "log on persistent memory"),
-        (leases.map(Spanned::span), VersionedFeature::Leases, newest, "leases"),
-        (mix.map(Spanned::span), VersionedFeature::ReplicaReads, newest, "reads at any replica"),
+        (
+            log.map(Spanned::span),
+            VersionedFeature::PersistentMemoryLog,
+            oldest,
+            "log on persistent memory",
+        ),
+        (
+            leases.map(Spanned::span),
+            VersionedFeature::Leases,
+            newest,
+            "leases",
+        ),
+        (
+            mix.map(Spanned::span),
+            VersionedFeature::ReplicaReads,
+            newest,
+            "reads at any replica",
+        ),
     ];
-    let warnings = needs.into_iter().filter_map(|(place, feature, version, noun)| {
-        let needed = i64::from(subject.first_version_with(feature));
-        Some(Problem::at(
-            place.filter(|_| version < needed)?,
-            format!("version {version} of `{}` has no {noun}", subject.name()),
-            "needs newer software",
-            format!("run version {needed} or later, or remove this key"),
-        ))
-    });
+    let warnings = needs
+        .into_iter()
+        .filter_map(|(place, feature, version, noun)| {
+            let needed = i64::from(subject.first_version_with(feature));
+            Some(Problem::at(
+                place.filter(|_| version < needed)?,
+                format!("version {version} of `{}` has no {noun}", subject.name()),
+                "needs newer software",
+                format!("run version {needed} or later, or remove this key"),
+            ))
+        });
     warnings.collect()
 }

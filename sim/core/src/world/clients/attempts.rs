@@ -123,8 +123,7 @@ impl Clients {
             }
             (None, _) => None,
         };
-        let bytes = read
-            .unwrap_or_else(|| dialect.request(session, sequence, ended_below, call));
+        let bytes = read.unwrap_or_else(|| dialect.request(session, sequence, ended_below, call));
         let port = ctx.client_port(client);
         request.copied |= network.send(ctx, port, 0, target.into(), bytes.clone()) == Sent::Twice;
         if is_first && may_repeat && request.duplicate && ctx.replicas > 1 {

@@ -88,7 +88,10 @@ impl Display for FaultDescription<'_> {
             }
             Fault::RaiseVersion(version) => (String::new(), format!(" to {version}")),
             Fault::Transfer(_) => (format!(" to{}", whom()), String::new()),
-            Fault::Suspend(_) if clocks.drift.is_some() => (whom(), " (the drift bound keeps its clocks running)".to_owned()),
+            Fault::Suspend(_) if clocks.drift.is_some() => (
+                whom(),
+                " (the drift bound keeps its clocks running)".to_owned(),
+            ),
             Fault::Suspend(_) => (whom(), " with its clocks".to_owned()),
             Fault::Kill { .. }
             | Fault::Campaign(_)
@@ -124,7 +127,10 @@ fn drift(ppm: i32, clocks: Clocks) -> String {
     if applied == ppm {
         return rate;
     }
-    format!("{rate} (reduced{} to the drift bound)", of::<Drift>("from", ppm))
+    format!(
+        "{rate} (reduced{} to the drift bound)",
+        of::<Drift>("from", ppm)
+    )
 }
 
 fn jump(by: i64, clocks: Clocks) -> String {

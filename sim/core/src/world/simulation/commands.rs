@@ -5,9 +5,9 @@
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::membership::OperatorCommand;
-use synod_scenario::fault::Fault;
 use synod_adapter::process::Input;
 use synod_adapter::time::Span;
+use synod_scenario::fault::Fault;
 
 use super::DynSimulation;
 use crate::world::counters::Effect;
@@ -49,7 +49,9 @@ impl DynSimulation<'_> {
         let (input, effect, fault) = match command {
             Command::Campaign(fault) => (Input::Campaign, Effect::Campaign, fault),
             Command::Snapshot(fault) => (Input::Snapshot, Effect::Snapshot, fault),
-            Command::Operator(index, fault) => return self.step_tracked_request(node, index, fault),
+            Command::Operator(index, fault) => {
+                return self.step_tracked_request(node, index, fault);
+            }
         };
         let is_met = match effect {
             Effect::Campaign => self.current_leader() == Some(node),
@@ -72,8 +74,16 @@ impl DynSimulation<'_> {
     }
 
     /// Passes `fault` to the operator. If the engine can refuse it, tracks its outcome.
-    pub(super) fn start_tracked_request(&mut self, number: FaultNumber, fault: &Fault, nodes: &[Node]) {
-        if !matches!(fault, Fault::Reconfigure(_) | Fault::RaiseVersion(_) | Fault::Transfer(_)) {
+    pub(super) fn start_tracked_request(
+        &mut self,
+        number: FaultNumber,
+        fault: &Fault,
+        nodes: &[Node],
+    ) {
+        if !matches!(
+            fault,
+            Fault::Reconfigure(_) | Fault::RaiseVersion(_) | Fault::Transfer(_)
+        ) {
             return self.start_operator_fault(number, fault, nodes);
         }
         self.trackers.requests.register(number);
@@ -81,7 +91,9 @@ impl DynSimulation<'_> {
         self.start_operator_fault(number, fault, nodes);
         let (requests, current) = (&mut self.trackers.requests, self.operator.log.latest());
         match fault {
-            Fault::Reconfigure(_) => requests.on_goal(number, &old, &self.operator.goal_or_latest(number), current),
+            Fault::Reconfigure(_) => {
+                requests.on_goal(number, &old, &self.operator.goal_or_latest(number), current)
+            }
             Fault::RaiseVersion(version) => requests.on_raise(number, *version, current),
             _ => {}
         }
@@ -100,7 +112,7 @@ impl DynSimulation<'_> {
         if self.ctx.counters.costs.messages > sent {
             self.trackers.requests.credit(fault);
         } else {
-self.await_leader(fault, to);
+            self.await_leader(fault, to);
         }
     }
 }

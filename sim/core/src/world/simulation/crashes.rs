@@ -104,7 +104,8 @@ impl DynSimulation<'_> {
                 CrashTrigger::InStep | CrashTrigger::InRecovery(_) => continue,
             };
             if let Some(position) = position
-                && earliest.is_none_or(|(first, it)| (position, memory_ops) < (first, it.memory_ops))
+                && earliest
+                    .is_none_or(|(first, it)| (position, memory_ops) < (first, it.memory_ops))
             {
                 let triggered = TriggeredCrash {
                     kind: crash.kind,

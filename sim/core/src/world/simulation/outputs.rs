@@ -148,7 +148,7 @@ impl DynSimulation<'_> {
             && self.trackers.leaders.campaigned(node, ballot)
         {
             self.reach_milestone(Milestone::Campaigned, ReleaseEvent::Campaigned, node);
-self.trackers.requests.on_new_ballot(node, self.ctx.now);
+            self.trackers.requests.on_new_ballot(node, self.ctx.now);
         }
         if let Some(accepts) = &mut self.trackers.accepts {
             accepts.sent(node, message);

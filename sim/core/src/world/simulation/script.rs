@@ -15,7 +15,9 @@ use super::DynSimulation;
 use crate::world::clients::client::{OnRefusal, Purpose, RequestParameters};
 use crate::world::machine::{PendingCrash, State};
 use crate::world::scheduled_event::ScheduledEvent;
-use crate::world::script_cursor::{Phase, Running, exposes_role, is_client_visible, quantified_replicas};
+use crate::world::script_cursor::{
+    Phase, Running, exposes_role, is_client_visible, quantified_replicas,
+};
 use crate::world::script_messages::{self, Observed};
 
 /// The longest time that the script waits for a crash that is to occur inside a step.
@@ -163,7 +165,11 @@ impl DynSimulation<'_> {
                 throughout,
             } => {
                 let has_replicas = self.select_expected_replicas(what);
-                let holds = if has_replicas { self.evaluate(what, expired) } else { Some(false) };
+                let holds = if has_replicas {
+                    self.evaluate(what, expired)
+                } else {
+                    Some(false)
+                };
                 match holds {
                     Some(true) => StepStatus::complete_if(expired || throughout.is_none()),
                     _ if !self.script.expecting.includes(verb) => StepStatus::complete_if(expired),
@@ -190,7 +196,9 @@ impl DynSimulation<'_> {
             return true;
         };
         let nodes = match expectation {
-            Expectation::NoLeader(_) | Expectation::Configuration(_) => self.resolve_leader_candidates(target),
+            Expectation::NoLeader(_) | Expectation::Configuration(_) => {
+                self.resolve_leader_candidates(target)
+            }
             _ => self.resolve(target),
         };
         let is_empty_role = nodes.is_empty() && !matches!(target, ReplicaTarget::Nodes(_));

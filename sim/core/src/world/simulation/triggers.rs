@@ -18,13 +18,17 @@ impl DynSimulation<'_> {
     /// A fault that acts on that output starts at once. Any other could end the process or give it
     /// an input, and so starts after the step.
     pub(super) fn start_triggered_faults(&mut self, node: Node, output: &Output) {
-        self.fire_triggers(node, |sim, trigger| sim.matches_trigger(node, output, trigger));
+        self.fire_triggers(node, |sim, trigger| {
+            sim.matches_trigger(node, output, trigger)
+        });
     }
 
     /// Fires the triggers that match one of the memory operations that `node` is about to perform.
     pub(super) fn start_faults_triggered_by_stores(&mut self, node: Node, ops: &[MemoryOp]) {
         if self.nemesis.has_armed_trigger() {
-            self.fire_triggers(node, |_, trigger| first_matching_store(ops, trigger).is_some());
+            self.fire_triggers(node, |_, trigger| {
+                first_matching_store(ops, trigger).is_some()
+            });
         }
     }
 
@@ -91,7 +95,9 @@ impl DynSimulation<'_> {
                 // A crash is decided before the stores of its step are performed.
                 let mut buffered = self.machines.memory_buffer.iter();
                 let disk = &self.machines[node].disk;
-                file.as_str().starts_with(&prefix[..]) && (disk.is_unsynced(*file) || buffered.any(|op| stored_file(op) == Some(*file)))
+                file.as_str().starts_with(&prefix[..])
+                    && (disk.is_unsynced(*file)
+                        || buffered.any(|op| stored_file(op) == Some(*file)))
             }
             (Trigger::Disk(kind, prefix), Output::Disk { what, .. }) => {
                 matches_disk_op(what, *kind, prefix)
@@ -121,7 +127,8 @@ pub(super) fn first_matching_store(ops: &[MemoryOp], trigger: &Trigger) -> Optio
         return None;
     };
     let has_prefix = |file: FileName| file.as_str().starts_with(&prefix[..]);
-    ops.iter().position(|op| stored_file(op).is_some_and(has_prefix))
+    ops.iter()
+        .position(|op| stored_file(op).is_some_and(has_prefix))
 }
 
 const fn stored_file(op: &MemoryOp) -> Option<FileName> {

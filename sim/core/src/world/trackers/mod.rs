@@ -16,9 +16,9 @@ use synod_port::files::FileName;
 use self::accepts::AcceptTracker;
 use self::durability::DurabilityTracker;
 use self::leaders::LeaderTracker;
+use self::requests::RequestTracker;
 use self::voters::BallotVoters;
 use super::config::RunConfig;
-use self::requests::RequestTracker;
 use super::machine::Machines;
 use super::recovery_audit::Participation;
 

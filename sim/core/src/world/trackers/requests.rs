@@ -21,12 +21,18 @@ struct Roles {
 impl Roles {
     fn new(voters: &[Node], learners: &[Node]) -> Self {
         let bits = |nodes: &[Node]| nodes.iter().fold(0, |bits, node| bits | 1 << node.0);
-        Self { voters: bits(voters), learners: bits(learners) }
+        Self {
+            voters: bits(voters),
+            learners: bits(learners),
+        }
     }
 
     fn of_members(voters: &[Member], learners: &[Member]) -> Self {
         let bits = |members: &[Member]| members.iter().fold(0, |bits, it| bits | 1 << it.node.0);
-        Self { voters: bits(voters), learners: bits(learners) }
+        Self {
+            voters: bits(voters),
+            learners: bits(learners),
+        }
     }
 
     /// Returns one bit for each machine that has another role in `other`.
@@ -77,9 +83,17 @@ impl RequestTracker {
             earlier.machines != 0
         });
         let changes_options = (old.force, old.shut_down) != (new.force, new.shut_down);
-        let machines = if edited == 0 && changes_options { missing } else { missing & edited };
+        let machines = if edited == 0 && changes_options {
+            missing
+        } else {
+            missing & edited
+        };
         if machines != 0 {
-            self.changes.push(OpenChange { fault, wanted, machines });
+            self.changes.push(OpenChange {
+                fault,
+                wanted,
+                machines,
+            });
         } else if edited != 0 {
             // The fault cancels an earlier request.
             self.credit(fault);
@@ -113,7 +127,9 @@ impl RequestTracker {
     /// Credits the requests that `node` has proposed, whether or not they are ever chosen.
     pub fn on_proposal(&mut self, node: Node) {
         match self.commands.remove(&node) {
-            Some(OperatorCommand::Reconfigure(change)) => self.credit_changes(&change.voters, &change.learners),
+            Some(OperatorCommand::Reconfigure(change)) => {
+                self.credit_changes(&change.voters, &change.learners)
+            }
             Some(OperatorCommand::RaiseVersion(version)) => self.credit_raise(version),
             _ => {}
         }

@@ -18,7 +18,8 @@ fn lease_defaults_to_the_election_timeout_and_always_has_a_drift_bound() {
     let default = settings("reads = \"lease\"");
     assert_eq!(default.lease, Some(Span::from_millis(150)));
     assert_eq!(default.max_drift, Some(10_000));
-    let text = "format = 1\ntitle = 't'\nwhy = 'w'\n[workload]\n[engine]\nreads = 'lease'\nlease = '9s'";
+    let text =
+        "format = 1\ntitle = 't'\nwhy = 'w'\n[workload]\n[engine]\nreads = 'lease'\nlease = '9s'";
     let long = parse("x", text, &[], &names()).unwrap();
     let long = draw(&long, 1).cluster.knobs.reads;
     assert_eq!(long.lease, Some(Span::from_millis(600)));
