@@ -15,7 +15,7 @@ const FIRST_SEED: u64 = 6_000_000;
 
 /// A check, a bug that the check detects alone, and the number of seeds of the default suite within
 /// which it must do so. The numbers include a safety margin.
-const ROWS: [(&str, &str, u64); 28] = [
+const ROWS: [(&str, &str, u64); 29] = [
     ("ghost", "accept-below-promise", 20),
     ("agreement", "next-slot-from-own-log", 60),
     ("answers", "cached-reply-of-wrong-seq", 40),
@@ -42,6 +42,7 @@ const ROWS: [(&str, &str, u64); 28] = [
     ("fencing-audit", "promise-before-fsync", 400),
     ("file-leak", "abandoned-snapshot-stays", 400),
     ("last-quorum-audit", "accepted-before-fsync", 200),
+    ("operator", "second-config-before-first-commits", 1000),
     ("recovery-time", "no-accept-retransmit", 80),
     ("unexplained-halt", "fsync-retry-trusted", 40),
 ];
