@@ -10,8 +10,8 @@ use synod_sweep::result_folder::JUNIT_FILE;
 use crate::exit;
 use crate::options::{Format, GlobalOptions};
 use crate::summary::{
-    check_step_summary, print_reproduce_commands, print_summary, replay_commands, report_to_github,
-    write_partial_junit,
+    check_step_summary, print_excuses, print_reproduce_commands, print_summary, replay_commands,
+    report_to_github, write_partial_junit,
 };
 use crate::terminal::{fail, print, warn};
 
@@ -57,7 +57,10 @@ pub fn run(arguments: &MergeArgs, global: &GlobalOptions) -> u8 {
     };
     let title = shards.title();
     match arguments.format {
-        Format::Human => print_summary(&summary, &title, global),
+        Format::Human => {
+            print_summary(&summary, &title, global);
+            print_excuses(&summary, &info, &arguments.out, global);
+        }
         Format::Json | Format::Jsonl => print(&summary.to_json()),
     }
     print_reproduce_commands(&summary.failures, &[], &info, &arguments.out);

@@ -16,6 +16,7 @@ use synod_scenario::library::split_cell;
 use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::result_folder::{HTML_REPORT_FILE, RunInfo, SHRUNK_FILE, failure_folder};
+use synod_sweep::results::results;
 use synod_sweep::shrink_failures::ShrinkOutcome;
 
 use crate::options::GlobalOptions;
@@ -24,6 +25,9 @@ use crate::terminal::{invocation, print, print_stderr, shell_quote, workflow_com
 
 /// The number of never-combined fault pairs that `-v` lists. `summary.md` lists all of them.
 const PAIRS_SHOWN: usize = 12;
+
+/// The number of excused runs that are listed without `-v`.
+const EXCUSES_SHOWN: usize = 3;
 
 /// Prints the verdict and the failures, and with `-v` also the totals and coverage.
 pub fn print_summary(summary: &Summary, title: &str, global: &GlobalOptions) {
@@ -36,6 +40,42 @@ pub fn print_summary(summary: &Summary, title: &str, global: &GlobalOptions) {
         for line in text::coverage(&summary.coverage, PAIRS_SHOWN) {
             print(&format!("  {line}\n"));
         }
+    }
+}
+
+/// Prints the lost data of the excused runs in the result folder `path`.
+pub(super) fn print_excuses(
+    summary: &Summary,
+    info: &RunInfo,
+    path: &Path,
+    global: &GlobalOptions,
+) {
+    let total = usize::try_from(summary.verdicts.excused).unwrap_or(usize::MAX);
+    let shown = if global.verbose > 0 {
+        total
+    } else {
+        total.min(EXCUSES_SHOWN)
+    };
+    let lines = results(path, info)
+        .into_iter()
+        .flatten()
+        .map_while(Result::ok);
+    let excused = lines
+        .map(|(_, line)| line.record)
+        .filter(|run| run.verdict == Verdict::Excused);
+    for run in excused.take(shown) {
+        print(&format!(
+            "  excused: {} seed {}\n    {}\n",
+            run.scenario,
+            run.seed,
+            run.message.unwrap_or_default()
+        ));
+    }
+    if shown < total {
+        print(&format!(
+            "  excused: {} more, which -v lists\n",
+            total - shown
+        ));
     }
 }
 

@@ -35,7 +35,7 @@ use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions};
 use crate::profile::Profile;
 use crate::scenario_warnings::warn_about_scenarios;
 use crate::summary::{
-    check_step_summary, print_reproduce_commands, print_summary, replay_commands,
+    check_step_summary, print_excuses, print_reproduce_commands, print_summary, replay_commands,
     report_sweep_to_github, write_partial_junit,
 };
 use crate::terminal::{self, fail, invocation, print, print_stderr, shell_quote, warn};
@@ -539,6 +539,7 @@ fn show(
         Format::Human => {
             print_summary(summary, &info.title(), global);
             if let Some(path) = path {
+                print_excuses(summary, info, path, global);
                 print(&format!("  results in {}\n", path.display()));
                 if summary.interrupted {
                     let (program, folder) = (invocation(), shell_quote(&path.to_string_lossy()));

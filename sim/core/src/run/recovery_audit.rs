@@ -5,6 +5,7 @@ use synod_adapter::time::Span;
 use synod_check::checkers::checker::Checker;
 use synod_check::checkers::progress::ProgressChecker;
 use synod_check::verdict::{Failure, TestOracle};
+use synod_reports::fingerprint::with_note;
 use synod_reports::record::Verdict;
 
 use super::state::{Run, StepResult};
@@ -27,11 +28,17 @@ impl<J: TestOracle> Run<J> {
         let result = stall.and_then(|stall| {
             let mut failure = match (fork.observer().0.violation(), stall) {
                 (Some(violation), _) => violation.into(),
-                (None, Some(stall)) => Failure::new(
-                    Verdict::Liveness,
-                    ProgressChecker::NAME,
-                    describe(stall, within),
-                ),
+                (None, Some(stall)) => {
+                    let note = self
+                        .world
+                        .full_disks()
+                        .map(|full| format!("{full} until the fork"));
+                    Failure::new(
+                        Verdict::Liveness,
+                        ProgressChecker::NAME,
+                        with_note(describe(stall, within), note),
+                    )
+                }
                 (None, None) => return Ok(()),
             };
             failure.message = format!("in a fork where {description}: {}", failure.message);

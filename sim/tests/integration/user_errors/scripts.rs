@@ -171,3 +171,15 @@ fn stale_read_of_the_ordinary_run_is_not_blamed_on_an_audit() {
         assert!(!result.stdout.contains("power"), "{}", result.stdout);
     }
 }
+
+#[test]
+fn sweep_names_the_lost_data_of_an_excused_run() {
+    let body = "cluster.voters = ['r1'];[[step]];at = '1s';kill = 'r2';\
+                [[step]];bit-rot = { replicas = 'r2', files = 'promise', sectors = 9 };\
+                [[step]];reconfigure = { voters = 'r2', force = true }";
+    let stdout = with_scenario(body, "sweep x.toml --seeds 0..1 --jobs 1").stdout;
+    assert!(
+        stdout.contains("because r2 has lost every copy of its promise"),
+        "{stdout}"
+    );
+}
