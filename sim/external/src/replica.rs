@@ -159,7 +159,7 @@ impl Replica {
                 self.emit(Output::Halt { reason, damaged }, out);
             }
             _ if storage == Storage::None => {
-                return Err("the handshake declares no `storage`".to_owned());
+                return Err("the handshake sets `storage` to `none`".to_owned());
             }
             (Command::Append { file, records }, Some(store)) => {
                 store.change(Change::Append(file, records));
