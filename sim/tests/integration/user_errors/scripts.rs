@@ -183,3 +183,25 @@ fn sweep_names_the_lost_data_of_an_excused_run() {
         "{stdout}"
     );
 }
+
+#[test]
+fn others_excludes_the_leader_that_the_script_has_expected() {
+    assert_output(
+        &script("", "expect.leader = 'others'"),
+        REPLAY,
+        1,
+        "expected a leader among",
+    );
+    assert_output(
+        &script("", "expect.no-leader = 'others'"),
+        REPLAY,
+        0,
+        "pass",
+    );
+    assert_output(
+        &script("", "kill = 'r1'|sleep = '1s'|expect.leader = 'others'"),
+        REPLAY,
+        0,
+        "pass",
+    );
+}

@@ -216,14 +216,18 @@ impl DynSimulation<'_> {
         match expectation {
             Expectation::Leader(among) => {
                 let candidates = self.resolve_leader_candidates(among);
-                Some(if let Some(voter) = self.operator.sole_voter() {
+                let holds = if let Some(voter) = self.operator.sole_voter() {
                     candidates.contains(&voter) && self.machines[voter].is_serving()
                 } else if has_leader {
                     let latest = self.trackers.leaders.latest();
                     latest.is_some_and(|it| candidates.contains(&it) && self.is_active_leader(it))
                 } else {
                     candidates.iter().any(|node| self.machines[*node].runs())
-                })
+                };
+                if holds && *among != ReplicaTarget::Others {
+                    self.trackers.leaders.expected = self.current_leader();
+                }
+                Some(holds)
             }
             Expectation::NoLeader(_) if !has_leader => Some(true),
             Expectation::NoLeader(among) => {

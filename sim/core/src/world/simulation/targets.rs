@@ -54,12 +54,15 @@ impl DynSimulation<'_> {
     /// Returns the replicas that `target` denotes in an expectation about leaders.
     ///
     /// Unlike [`Self::resolve`], this never names a leader, and `Others` excludes only a leader
-    /// that an earlier step has named.
+    /// that an earlier step has named or expected.
     pub(super) fn resolve_leader_candidates(&mut self, target: &ReplicaTarget) -> Vec<Node> {
         match target {
             ReplicaTarget::Nodes(nodes) => nodes.clone(),
             ReplicaTarget::Leader => self.current_leader().into_iter().collect(),
-            ReplicaTarget::Others => self.replicas_except(self.trackers.leaders.named),
+            ReplicaTarget::Others => {
+                let leaders = &self.trackers.leaders;
+                self.replicas_except(leaders.named.or(leaders.expected))
+            }
             _ => self.resolve(target),
         }
     }

@@ -46,6 +46,8 @@ pub(crate) struct LeaderTracker {
     unheard: bool,
     /// The replica that a script step last referred to or isolated as the leader.
     pub named: Option<Node>,
+    /// The leader that last met an expectation of the script, other than one on `others`.
+    pub expected: Option<Node>,
     /// The time for which a message as leader shows that its sender still leads.
     fresh: Span,
 }
@@ -69,6 +71,7 @@ impl LeaderTracker {
             answered: None,
             unheard: false,
             named: None,
+            expected: None,
             fresh,
         }
     }
