@@ -156,6 +156,8 @@ pub(super) struct Run<J: TestOracle> {
     pub(super) failure: Option<Failure>,
     /// The first inconclusive audit. The run continues and may still fail, but cannot pass.
     pub(super) inconclusive_audit: Option<Failure>,
+    /// The first excused stall of a run that has continued past it.
+    pub(super) excused_stall: Option<Failure>,
     pub(super) final_stats: Option<StatsSnapshot>,
     /// Whether a panic destroyed a process's counters of the injected bug.
     pub(super) bug_counts_lost: bool,
@@ -212,6 +214,7 @@ impl<J: TestOracle> Run<J> {
             campaigns: 0,
             failure: None,
             inconclusive_audit: None,
+            excused_stall: None,
             final_stats: None,
             bug_counts_lost: false,
         }
@@ -229,6 +232,7 @@ impl<J: TestOracle> Run<J> {
             latencies: self.latencies.clone(),
             failure: self.failure.clone(),
             inconclusive_audit: self.inconclusive_audit.clone(),
+            excused_stall: self.excused_stall.clone(),
             final_stats: self.final_stats.clone(),
             ..*self
         })
@@ -280,7 +284,8 @@ impl<J: TestOracle> Run<J> {
                 break Err(self.most_severe_failure(failure));
             }
         };
-        let (failure, inconclusive) = (ended.err(), self.inconclusive_audit.take());
+        let failure = ended.err().or(self.excused_stall.take());
+        let inconclusive = self.inconclusive_audit.take();
         let fails = |failure: &Failure| failure.class != Verdict::Excused;
         self.failure = failure.clone().filter(fails).or(inconclusive).or(failure);
     }
@@ -579,17 +584,14 @@ impl<J: TestOracle> Run<J> {
         }
         let symptoms = symptoms.join("; ");
         let excuse = self.world.excuse_for_stall(&self.healed);
-        match excuse.filter(|_| self.world.unexplained_halt().is_none()) {
-            None => Err(Failure::new(Verdict::Liveness, check, symptoms)),
-            Some(excuse) if self.is_past_corruption_budget() => {
-                self.world.log_excused_stall(&excuse);
-                Ok(())
-            }
-            Some(excuse) => Err(Failure::new(
-                Verdict::Excused,
-                check,
-                format!("{excuse}; {symptoms}"),
-            )),
+        let Some(excuse) = excuse.filter(|_| self.world.unexplained_halt().is_none()) else {
+            return Err(Failure::new(Verdict::Liveness, check, symptoms));
+        };
+        let stall = Failure::new(Verdict::Excused, check, format!("{excuse}; {symptoms}"));
+        if !self.is_past_corruption_budget() {
+            return Err(stall);
         }
+        self.excused_stall.get_or_insert(stall);
+        Ok(())
     }
 }

@@ -534,14 +534,6 @@ impl<O: Observer> World<O> {
         self.sim().excuse_for_stall(healed)
     }
 
-    /// Writes to the event log that the run continues after a stall, which has this `excuse`.
-    pub(crate) fn log_excused_stall(&mut self, excuse: &str) {
-        self.sim_mut().ctx.emit(&Event::Fault {
-            kind: "happens",
-            detail: format_args!("excused stall: {excuse}"),
-        });
-    }
-
     /// Returns whether any disk was ever corrupted or lost.
     #[must_use]
     pub fn was_damaged(&self) -> bool {

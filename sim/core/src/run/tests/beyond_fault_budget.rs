@@ -118,12 +118,13 @@ fn verdicts(subject: &'static dyn Subject, sectors: u8) -> BTreeSet<(String, Str
 }
 
 #[test]
-fn halting_passes_and_answering_wrongly_fails() {
+fn halting_is_excused_and_answering_wrongly_fails() {
     let pass = ("pass".to_owned(), String::new());
     let wrong_answer = ("safety".to_owned(), "last-quorum-audit".to_owned());
     for undamaged in [&Abd as &'static dyn Subject, &Forgetful] {
         assert_eq!(verdicts(undamaged, 0), BTreeSet::from([pass.clone()]));
     }
-    assert_eq!(verdicts(&Abd, 200), BTreeSet::from([pass]));
+    let excused = ("excused".to_owned(), "progress".to_owned());
+    assert_eq!(verdicts(&Abd, 200), BTreeSet::from([excused]));
     assert!(verdicts(&Forgetful, 200).contains(&wrong_answer));
 }

@@ -133,3 +133,9 @@ fn stall_without_a_budget_still_needs_lost_data() {
     plan.heal.core = vec![Node(0), Node(2)];
     assert_eq!(verdict(plan, &Stuck::IgnoresProposals).0, "liveness");
 }
+
+#[test]
+fn heal_adds_an_intact_replica_to_a_core_that_has_lost_a_disk() {
+    let loss = "[[step]]\nat = '900ms'\ndisk-loss = 'r2'\n[nemesis]\nbudget = 'none'";
+    assert_eq!(verdict(plan(loss, 1), &Synod).0, "pass");
+}

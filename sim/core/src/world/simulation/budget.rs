@@ -107,17 +107,18 @@ impl DynSimulation<'_> {
     ///
     /// They are the fewest that include a quorum of every configuration that still matters, because
     /// some liveness bugs disappear with every further replica. The plan's core breaks ties, or is
-    /// healed in full if it is more than a majority of the machines. If some configuration has no
-    /// intact quorum, every machine is healed, so that the heal itself withholds no data.
+    /// healed in full if the membership is fixed or it is more than a majority of the machines. If some
+    /// configuration has no intact quorum, every machine is healed, so that the heal withholds no data.
     pub fn choose_core(&self) -> Vec<Node> {
         let planned = &self.config.plan.heal.core;
-        if !self.config.follows_membership {
+        let is_fixed = !self.config.follows_membership;
+        if is_fixed && !planned.iter().any(|node| self.is_victim(*node)) {
             return planned.clone();
         }
         let is_on = |node: &Node| !self.operator.log.is_shut_down(*node);
         let preferred: MachineSet = planned.iter().copied().filter(is_on).collect();
         let is_large = planned.len() > self.machines.count() / 2 + 1;
-        let required = if is_large || planned.len() == self.machines.count() {
+        let required = if is_fixed || is_large || planned.len() == self.machines.count() {
             preferred
         } else {
             MachineSet::default()

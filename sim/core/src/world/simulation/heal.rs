@@ -40,7 +40,7 @@ impl DynSimulation<'_> {
 
     /// Ends all faults and restarts the `core`. The other replicas keep the fault `others`.
     pub fn end_fault_phase(&mut self, core: &[Node], others: NonCoreFault) {
-        if self.config.follows_membership {
+        if self.config.follows_membership || core != self.config.plan.heal.core {
             self.ctx.emit(&Event::Fault {
                 kind: "begins",
                 detail: format_args!("healed phase, whose core is {},", format_nodes(core)),
