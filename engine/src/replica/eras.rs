@@ -92,6 +92,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         known.union(self.chosen_log.source().into_iter().collect())
     }
 
+    /// Whether this replica waits to be added, and no member has contacted it in this boot.
+    pub(super) fn is_isolated_spare(&self) -> bool {
+        self.members.standing == Standing::Joining && self.eras.informers.is_empty()
+    }
+
     /// Whether this replica takes part in `ballot`, apart from having its earlier slots durable.
     #[inline]
     fn takes_part_in(&self, ballot: Ballot) -> bool {
@@ -187,6 +192,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         }
         self.chosen_log.on_peer_commit_index(chosen_below, peer);
         self.request_catch_up(now, fx);
+        self.start_repair_snapshot(fx);
     }
 
     /// Notes that `era` has had a leader, so a quorum of its voters holds the state.

@@ -109,7 +109,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
 
     /// Lets the repair end in the current era, if the promise rules out a lost accept in its epoch.
     fn bound_repair_by_promise(&mut self) {
-        let Some(repair) = &mut self.repair else {
+        // A spare keeps its old files until a peer can supply their content.
+        let waits = self.is_isolated_spare();
+        let Some(repair) = self.repair.as_mut().filter(|_| !waits) else {
             return;
         };
         // The first version raise is not a stop, so the first two eras are one epoch.
