@@ -20,13 +20,14 @@ fn a_wiped_node_is_replaced_and_the_cluster_grows_to_five_without_a_failed_reque
             Err(HostError::NotFormatted(_))
         ));
         let address = local.join(lost, local.cluster.founders[usize::from(lost.0.0)].clone());
-        for _ in 0..2 {
+        // A repeated change succeeds, and is confirmed by consensus.
+        for epoch in 1..=2 {
             assert_eq!(
                 admin
                     .change_members(&[MemberEdit::Replace(lost, address.clone())], false)
                     .unwrap()
                     .epoch,
-                1
+                epoch
             );
         }
         let added =

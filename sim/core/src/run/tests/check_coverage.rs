@@ -210,8 +210,16 @@ fn every_check_makes_comparisons_in_a_run_with_faults() {
     (mix.leader, mix.follower, mix.position, mix.stale) = (1, 1, 1, 1);
     workload.staleness = Span::from_millis(50);
     let record = record_of(&Synod, plan);
-    let expected = checks()
-        .filter(|name| ![CONTRACT, EXPECTATION, UNEXPLAINED_HALT, FENCING_AUDIT].contains(name));
+    let expected = checks().filter(|name| {
+        ![
+            CONTRACT,
+            EXPECTATION,
+            OPERATOR,
+            UNEXPLAINED_HALT,
+            FENCING_AUDIT,
+        ]
+        .contains(name)
+    });
     for name in expected {
         assert!(record.checks[name] > 0, "{name}: {:?}", record.checks);
     }

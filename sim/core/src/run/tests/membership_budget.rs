@@ -169,8 +169,9 @@ fn configuration_without_an_intact_quorum_keeps_its_other_disks() {
 
 #[test]
 fn full_disk_refuses_fsyncs_and_names() {
-    let steps = "[[step]]\nafter = '100ms'\nhold = '60ms'\ndisk-full = 'all'\n[[step]]\nsnapshot = 'all'\n[[step]]\ncampaign = 'follower'\n";
-    let log = passing(plan_with(&steps.repeat(15), "")).tale;
+    let steps = "[[step]]\nafter = '100ms'\nhold = '60ms'\ndisk-full = 'all'\n[[step]]\nsnapshot = 'all'\n\
+                 [[step]]\nhold = '1ms'\nkill = 'follower'\n[[step]]\ncampaign = 'follower'\n";
+    let log = passing(plan_with(&steps.repeat(40), "")).tale;
     for operation in [": sync", ": directory sync", ": directory update"] {
         let text = format!("{operation} fails: the disk is full");
         assert!(log.iter().any(|line| line.text.contains(&text)), "{text}");

@@ -123,3 +123,16 @@ fn digest_with_changes_does_not_depend_on_instrumentation_or_recording() {
     assert_eq!(other.record.digest, plain.digest);
     assert!(format!("{:?}", other.tale).contains("asks it to change epoch 0 to voters"));
 }
+
+#[test]
+fn cancelled_change_ends_its_epoch_and_every_result_is_checked() {
+    let steps = "at = '1s';kill = 'r4'\nreconfigure.add = 'r4'\nafter = '200ms';reconfigure.voters = 'voters'";
+    let record = run(&spec(plan(
+        "replicas = 4\nvoters = ['r1', 'r2', 'r3']",
+        steps,
+    )))
+    .record;
+    assert_eq!((record.verdict, &record.message), (Verdict::Pass, &None));
+    assert_eq!(record.faults.get("reconfigure"), Some(&1));
+    assert!(record.checks[OPERATOR] >= 2, "{:?}", record.checks);
+}
