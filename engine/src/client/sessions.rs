@@ -5,7 +5,7 @@ use super::window::Window;
 use crate::ids::{Sequence, SessionId};
 use crate::roles::executor::MAX_CACHED_REPLIES;
 
-/// What the replies so far show about a session.
+/// The state of a session, according to the replies so far.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum SessionState {
     Open,
@@ -55,7 +55,7 @@ impl Sessions {
         });
     }
 
-    /// Records what a reply shows. An eviction is final, whatever a late reply says.
+    /// Updates the state after a reply. A late reply cannot undo an eviction.
     pub(super) fn set_state(&mut self, id: SessionId, state: SessionState) {
         let session = self.0.iter_mut().find(|session| session.id == id);
         if let Some(session) = session.filter(|it| it.state != SessionState::Evicted) {

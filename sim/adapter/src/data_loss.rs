@@ -1,4 +1,4 @@
-//! What a replica has lost to corruption. Only such a loss excuses a halt or a stall.
+//! The data that a replica has lost to corruption. Only such a loss excuses a halt or a stall.
 //!
 //! The simulator knows which sectors it has corrupted.
 //! [`Reader::data_loss`](crate::process::Reader::data_loss) tells it what they held.

@@ -25,24 +25,26 @@ impl<J: TestOracle> Run<J> {
         let stall = self.in_fork(&mut fork, self.world.bug(), &description, |fork| {
             fork.recover_under_load(core, &description, within)
         });
-        let result = stall.and_then(|stall| {
-            let mut failure = match (fork.observer().0.violation(), stall) {
-                (Some(violation), _) => violation.into(),
-                (None, Some(stall)) => {
-                    let note = self
-                        .world
-                        .full_disks()
-                        .map(|full| format!("{full} until the fork"));
-                    Failure::new(
-                        Verdict::Liveness,
-                        ProgressChecker::NAME,
-                        with_note(describe(stall, within), note),
-                    )
-                }
-                (None, None) => return Ok(()),
-            };
-            failure.message = format!("in a fork where {description}: {}", failure.message);
-            Err(failure)
+        let place = format!("in a fork where {description}");
+        let result = stall.and_then(|stall| match (fork.observer().0.violation(), stall) {
+            (Some(mut violation), _) => {
+                // As a note, the fork leaves the violation its usual fingerprint.
+                violation.message = with_note(violation.message, Some(place));
+                Err(violation.into())
+            }
+            (None, Some(stall)) => {
+                let note = self
+                    .world
+                    .full_disks()
+                    .map(|full| format!("{full} until the fork"));
+                let message = with_note(format!("{place}: {}", describe(stall, within)), note);
+                Err(Failure::new(
+                    Verdict::Liveness,
+                    ProgressChecker::NAME,
+                    message,
+                ))
+            }
+            (None, None) => Ok(()),
         });
         if result.is_err() {
             // Report the fork's event log and history, which contain the failure.
