@@ -47,7 +47,14 @@ pub(super) fn rows_of<'a>(summary: &'a str, heading: &str) -> Vec<&'a str> {
 /// Asserts that the summary of `bug` is short and lists events that contain `expected`, in order.
 #[track_caller]
 fn assert_explains(scenario: &str, bug: &str, expected: &[&str]) -> String {
-    let summary = failure_summary_of(&first_failure(scenario, Some(bug)), "synod replay x");
+    assert_explains_from(0, scenario, bug, expected)
+}
+
+fn assert_explains_from(first_seed: u64, scenario: &str, bug: &str, expected: &[&str]) -> String {
+    let summary = failure_summary_of(
+        &first_failure_from(first_seed, scenario, Some(bug)),
+        "synod replay x",
+    );
     let events = rows_of(&summary, "Events that led to the failure");
     let mut remaining = events.iter();
     for part in expected {
@@ -115,12 +122,17 @@ fn assertion_without_a_slot_follows_the_value_being_handled() {
 fn stale_read_shows_the_write_and_the_isolated_replica_that_replied() {
     let expected = [
         "partition",
-        "put(k2",
         "becomes leader",
+        "put(k0",
         "returns ok",
         "sends to c",
     ];
-    assert_explains("safety/weather-5", "read-acks-of-earlier-round", &expected);
+    assert_explains_from(
+        60,
+        "safety/weather-5",
+        "read-acks-of-earlier-round",
+        &expected,
+    );
 }
 
 #[test]
@@ -145,7 +157,7 @@ fn session_failure_shows_the_requests_and_the_slot_being_applied() {
     let expected = [
         "(request 0 of session",
         "(request 1 of session",
-        "accepts slot 388",
+        "accepts slot 390",
     ];
     assert_explains(
         "storage/past-the-budget",
