@@ -21,7 +21,7 @@ use crate::message::Vote;
 use crate::probe::Probe;
 use crate::quorum::Quorum;
 use crate::safety_contract;
-use crate::time::Mono;
+use crate::time::{Mono, Span};
 
 /// Describes an entry of a promise for an assertion message.
 fn describe_entry((chosen, ballot): (bool, Ballot)) -> String {
@@ -258,6 +258,8 @@ impl Proposer {
             "the leader of ballot {ballot} starts new proposals at slot {end}, but promises \
              reported accepts up to {reported_end}"
         );
+        // The wait for a promise may include an outage, so only overdue accepts justify the longest timeout.
+        let pace = pace.min(Span(self.resend_max.0 / 2));
         self.phase = Phase::Leading(Phase2State {
             recovered_end: bug_recovered_end_off_by_one(from, end, probe),
             ..Phase2State::new(ballot, end, pace)
