@@ -127,6 +127,10 @@ impl DynSimulation<'_> {
     /// Returns a current voter among the `intact` members that has ignored all proposals.
     fn silent_voter(&self, intact: &[Member]) -> Option<Node> {
         let voters = &self.operator.log.latest().voters;
+        // A sole voter commits without sending a proposal or an accept.
+        if voters.len() == 1 {
+            return None;
+        }
         let mut silent = self.trackers.participation.as_ref()?.silent();
         silent.find(|node| {
             voters
