@@ -6,8 +6,7 @@ const ROLES: &str = "engine/src/roles/";
 
 /// Reports each path through `roles::` in the file of a role.
 pub fn check(source: &Source) -> Vec<String> {
-    let file = source.path.strip_prefix(ROLES);
-    if file.is_none_or(|file| file == "mod.rs") {
+    if !source.path.starts_with(ROLES) {
         return Vec::new();
     }
     let is_colon = |token| is_punct(token, ':');
