@@ -3,6 +3,22 @@
 //! Released programs use these names, so an entry is never removed. Each `in_*` module is re-exported by
 //! the module that it is named after.
 
+use std::collections::BTreeSet;
+
+use synod_forward::forward;
+
+use crate::bugs::{Bug, BugDescription};
+use crate::command::Value;
+use crate::ids::{Ballot, Lsn, NodeId, NodeSet, Origin, Sequence, SessionId, Slot};
+use crate::message::{Message, Outcome, Vote};
+use crate::probe::Probe;
+use crate::quorum::Quorum;
+use crate::roles::acceptor::AcceptedValue;
+use crate::roles::elector::ElectionState;
+use crate::roles::executor::Executor;
+use crate::state_machine::StateMachine;
+use crate::time::{Mono, Span};
+
 pub mod in_root {
     pub mod dice {
         pub use crate::rng::TimeoutRng as Dice;
@@ -73,424 +89,110 @@ pub mod in_sorted {
     pub use crate::sorted::SortedDeque as Sorted;
 }
 
-impl<T: Clone> crate::slots::SlotVec<T> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn forget_below(&mut self, slot: crate::ids::Slot) {
-        Self::remove_below(self, slot)
+forward! {
+    impl<T: Clone> crate::slots::SlotVec<T> {
+        fn forget_below(&mut self, slot: Slot) => remove_below;
     }
-}
-
-impl crate::bugs::Bug {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn card(self) -> crate::bugs::BugDescription {
-        Self::description(self)
+    impl Bug {
+        const fn card(self) -> BugDescription => description;
     }
-}
-
-impl<B> crate::probe::FullProbe<B> {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn beside(bugs: B) -> Self {
-        Self::with_bugs(bugs)
+    impl<B> crate::probe::FullProbe<B> {
+        const fn beside(bugs: B) -> Self => with_bugs;
+        const fn lenient(self) -> Self => skip_assertions;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn lenient(self) -> Self {
-        Self::skip_assertions(self)
+    impl crate::probe::FullProbe {
+        const fn without_contracts(bug: Option<Bug>) -> Self => without_assertions;
     }
-}
-
-impl crate::probe::FullProbe {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn without_contracts(bug: Option<crate::bugs::Bug>) -> Self {
-        Self::without_assertions(bug)
+    impl crate::outbox::Outbox {
+        fn holds(&self, backlog: usize) -> bool => has_backlog_of;
+        const fn owed(&self) -> u64 => unsynced_records;
+        fn owed_for(&mut self, now: Mono, more: bool) -> Span => stall_duration;
+        fn cast_meanwhile(&self) -> impl Iterator<Item = Slot> => accepted_during_stall;
+        fn has_promise(&self, ballot: Ballot) -> bool => is_promise_durable;
+        fn has_record(&self, lsn: Lsn) -> bool => is_record_durable;
+        fn is_untouched(&self) -> bool => has_appended_nothing;
     }
-}
-
-impl crate::outbox::Outbox {
-    #[doc(hidden)]
-    #[inline]
-    pub fn holds(&self, backlog: usize) -> bool {
-        Self::has_backlog_of(self, backlog)
+    impl<M: StateMachine, P> crate::replica::Replica<M, P> {
+        fn is_credible(&self, from: NodeId, message: &Message) -> bool => is_valid_message;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn owed(&self) -> u64 {
-        Self::unsynced_records(self)
+    impl<M: StateMachine, P: Probe> crate::replica::Replica<M, P> {
+        fn holds_together(&self) => assert_invariants;
+        fn wakes_in_time(&self, now: Mono) => assert_deadlines_bounded;
+        const fn stand(&self) -> ElectionState => election_state;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn owed_for(&mut self, now: crate::time::Mono, more: bool) -> crate::time::Span {
-        Self::stall_duration(self, now, more)
+    impl crate::roles::acceptor::Acceptor {
+        fn cast<P: Probe>(
+            &mut self, ballot: Ballot, slot: Slot, value: Value, lsn: Lsn, probe: &mut P
+        ) => store_accept;
+        fn vote(&self, slot: Slot) -> Option<&AcceptedValue> => accepted;
+        fn first_vote(&self) -> Option<Slot> => first_accepted_slot;
+        fn votes_from(&self, slot: Slot) -> impl Iterator<Item = (Slot, &AcceptedValue)>
+            => accepts_from;
+        fn forget_below<P: Probe>(&mut self, slot: Slot, probe: &mut P) => truncate_below;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn cast_meanwhile(&self) -> impl Iterator<Item = crate::ids::Slot> {
-        Self::accepted_during_stall(self)
+    impl crate::roles::elector::Elector {
+        const fn stand(&self) -> ElectionState => state;
+        const fn speak(&mut self, now: Mono) => on_reply_sent;
+        fn grants<P: Probe>(&mut self, ballot: Ballot, promised: Ballot, now: Mono, probe: &mut P)
+            -> bool => grants_pre_vote;
+        fn on_grant(&mut self, from: NodeId, ballot: Ballot, quorum: &Quorum) -> bool
+            => on_pre_vote_granted;
+        fn on_answer(&mut self, from: NodeId, now: Mono) => on_peer_reply;
+        fn campaigns_for(&self, now: Mono) -> Option<Span> => time_since_progress;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn has_promise(&self, ballot: crate::ids::Ballot) -> bool {
-        Self::is_promise_durable(self, ballot)
+    impl<M: StateMachine> Executor<M> {
+        fn enter<P: Probe>(&mut self, slot: Slot, now: Mono, probe: &mut P) => begin_slot;
+        fn answered<P: Probe>(
+            &self, session: SessionId, sequence: Sequence, led_from: Slot, probe: &mut P
+        ) -> Option<Outcome> => cached_outcome;
+        fn knows(&self, session: SessionId) -> bool => has_session;
+        fn closes_unused(
+            &mut self,
+            asked: (Origin, u64),
+            ahead: usize,
+            busy: impl FnOnce() -> BTreeSet<SessionId>,
+        ) -> Option<Slot> => would_evict_unused;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn has_record(&self, lsn: crate::ids::Lsn) -> bool {
-        Self::is_record_durable(self, lsn)
+    impl<M: StateMachine> crate::roles::executor::snapshot_format::FrozenState<M> {
+        fn is_where(&self, other: &Executor<M>) -> bool => matches;
     }
-}
-
-impl crate::outbox::Outbox {
-    #[doc(hidden)]
-    #[inline]
-    pub fn is_untouched(&self) -> bool {
-        Self::has_appended_nothing(self)
+    impl crate::roles::learner::Learner {
+        fn ahead(&self, slot: Slot) -> Option<&Value> => unreleased;
+        fn all_ahead(&self) -> impl Iterator<Item = (Slot, &Value)> => all_unreleased;
+        fn on_vote<P: Probe>(
+            &mut self, voter: NodeId, ballot: Ballot, slot: Slot, quorum: &Quorum, probe: &mut P
+        ) -> bool => on_ack;
+        fn voters(&self, slot: Slot) -> NodeSet => acked_by;
     }
-}
-
-impl<M: crate::state_machine::StateMachine, P> crate::replica::Replica<M, P> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn is_credible(&self, from: crate::ids::NodeId, message: &crate::message::Message) -> bool {
-        Self::is_valid_message(self, from, message)
+    impl crate::roles::chosen_log::ChosenLog {
+        fn forget_below(&mut self, slot: Slot) => compact_below;
+        fn measure(&mut self, now: Mono) => measure_round_trip;
+        fn stay(&mut self, source: NodeId, now: Mono) => continue_with_source;
+        const fn pass_on(&mut self, now: Mono) => skip_source;
+        fn hear_of(&mut self, below: Slot, peer: NodeId) => on_peer_commit_index;
+        fn ask(
+            &mut self,
+            now: Mono,
+            peers: impl Iterator<Item = NodeId> + Clone,
+            probe: &mut impl Probe,
+        ) -> Option<NodeId> => start_request;
+        const fn answered(&mut self, source: NodeId, has_more: bool) => on_reply;
     }
-}
-
-impl<M: crate::state_machine::StateMachine, P: crate::probe::Probe> crate::replica::Replica<M, P> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn holds_together(&self) {
-        Self::assert_invariants(self)
+    impl crate::roles::proposer::Proposer {
+        fn recover(&mut self, ballot: Ballot, from: Slot, now: Mono) => start_phase1;
+        fn ask_again<P: Probe>(
+            &mut self, now: Mono, peers: impl Iterator<Item = NodeId>, probe: &mut P
+        ) -> Vec<(NodeId, Slot)> => overdue_prepares;
+        fn lead<P: Probe>(&mut self, chosen_end: Slot, quorum: &Quorum, probe: &mut P) -> Vec<Vote>
+            => finish_phase1;
+        fn recovered(&mut self) -> Option<(Slot, Value)> => next_recovered;
+        fn settle(&mut self, slot: Slot, now: Mono) => on_chosen;
+        fn sends_again(&mut self, slot: Slot, peer: NodeId) -> bool => should_retransmit;
+        fn usurp(&mut self, ballot: Ballot, next: Slot) => lead_without_phase1;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn wakes_in_time(&self, now: crate::time::Mono) {
-        Self::assert_deadlines_bounded(self, now)
-    }
-}
-
-impl<M: crate::state_machine::StateMachine, P: crate::probe::Probe> crate::replica::Replica<M, P> {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn stand(&self) -> crate::roles::elector::ElectionState {
-        Self::election_state(self)
-    }
-}
-
-impl crate::roles::acceptor::Acceptor {
-    #[doc(hidden)]
-    #[inline]
-    pub fn cast<P: crate::probe::Probe>(
-        &mut self,
-        ballot: crate::ids::Ballot,
-        slot: crate::ids::Slot,
-        value: crate::command::Value,
-        lsn: crate::ids::Lsn,
-        probe: &mut P,
-    ) {
-        Self::store_accept(self, ballot, slot, value, lsn, probe)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn vote(&self, slot: crate::ids::Slot) -> Option<&crate::roles::acceptor::AcceptedValue> {
-        Self::accepted(self, slot)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn first_vote(&self) -> Option<crate::ids::Slot> {
-        Self::first_accepted_slot(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn votes_from(
-        &self,
-        slot: crate::ids::Slot,
-    ) -> impl Iterator<Item = (crate::ids::Slot, &crate::roles::acceptor::AcceptedValue)> {
-        Self::accepts_from(self, slot)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn forget_below<P: crate::probe::Probe>(&mut self, slot: crate::ids::Slot, probe: &mut P) {
-        Self::truncate_below(self, slot, probe)
-    }
-}
-
-impl crate::roles::elector::Elector {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn stand(&self) -> crate::roles::elector::ElectionState {
-        Self::state(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn speak(&mut self, now: crate::time::Mono) {
-        Self::on_reply_sent(self, now)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn grants<P: crate::probe::Probe>(
-        &mut self,
-        ballot: crate::ids::Ballot,
-        promised: crate::ids::Ballot,
-        now: crate::time::Mono,
-        probe: &mut P,
-    ) -> bool {
-        Self::grants_pre_vote(self, ballot, promised, now, probe)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn on_grant(
-        &mut self,
-        from: crate::ids::NodeId,
-        ballot: crate::ids::Ballot,
-        quorum: &crate::quorum::Quorum,
-    ) -> bool {
-        Self::on_pre_vote_granted(self, from, ballot, quorum)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn on_answer(&mut self, from: crate::ids::NodeId, now: crate::time::Mono) {
-        Self::on_peer_reply(self, from, now)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn campaigns_for(&self, now: crate::time::Mono) -> Option<crate::time::Span> {
-        Self::time_since_progress(self, now)
-    }
-}
-
-impl<M: crate::state_machine::StateMachine> crate::roles::executor::Executor<M> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn enter<P: crate::probe::Probe>(
-        &mut self,
-        slot: crate::ids::Slot,
-        now: crate::time::Mono,
-        probe: &mut P,
-    ) {
-        Self::begin_slot(self, slot, now, probe)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn answered<P: crate::probe::Probe>(
-        &self,
-        session: crate::ids::SessionId,
-        sequence: crate::ids::Sequence,
-        led_from: crate::ids::Slot,
-        probe: &mut P,
-    ) -> Option<crate::message::Outcome> {
-        Self::cached_outcome(self, session, sequence, led_from, probe)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn knows(&self, session: crate::ids::SessionId) -> bool {
-        Self::has_session(self, session)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn closes_unused(
-        &mut self,
-        asked: (crate::ids::Origin, u64),
-        ahead: usize,
-        busy: impl FnOnce() -> std::collections::BTreeSet<crate::ids::SessionId>,
-    ) -> Option<crate::ids::Slot> {
-        Self::would_evict_unused(self, asked, ahead, busy)
-    }
-}
-
-impl<M: crate::state_machine::StateMachine>
-    crate::roles::executor::snapshot_format::FrozenState<M>
-{
-    #[doc(hidden)]
-    #[inline]
-    pub fn is_where(&self, other: &crate::roles::executor::Executor<M>) -> bool {
-        Self::matches(self, other)
-    }
-}
-
-impl crate::roles::learner::Learner {
-    #[doc(hidden)]
-    #[inline]
-    pub fn ahead(&self, slot: crate::ids::Slot) -> Option<&crate::command::Value> {
-        Self::unreleased(self, slot)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn all_ahead(&self) -> impl Iterator<Item = (crate::ids::Slot, &crate::command::Value)> {
-        Self::all_unreleased(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn on_vote<P: crate::probe::Probe>(
-        &mut self,
-        voter: crate::ids::NodeId,
-        ballot: crate::ids::Ballot,
-        slot: crate::ids::Slot,
-        quorum: &crate::quorum::Quorum,
-        probe: &mut P,
-    ) -> bool {
-        Self::on_ack(self, voter, ballot, slot, quorum, probe)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn voters(&self, slot: crate::ids::Slot) -> crate::ids::NodeSet {
-        Self::acked_by(self, slot)
-    }
-}
-
-impl crate::roles::chosen_log::ChosenLog {
-    #[doc(hidden)]
-    #[inline]
-    pub fn forget_below(&mut self, slot: crate::ids::Slot) {
-        Self::compact_below(self, slot)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn measure(&mut self, now: crate::time::Mono) {
-        Self::measure_round_trip(self, now)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn stay(&mut self, source: crate::ids::NodeId, now: crate::time::Mono) {
-        Self::continue_with_source(self, source, now)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn pass_on(&mut self, now: crate::time::Mono) {
-        Self::skip_source(self, now)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn hear_of(&mut self, below: crate::ids::Slot, peer: crate::ids::NodeId) {
-        Self::on_peer_commit_index(self, below, peer)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn ask(
-        &mut self,
-        now: crate::time::Mono,
-        peers: impl Iterator<Item = crate::ids::NodeId> + Clone,
-        probe: &mut impl crate::probe::Probe,
-    ) -> Option<crate::ids::NodeId> {
-        Self::start_request(self, now, peers, probe)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn answered(&mut self, source: crate::ids::NodeId, has_more: bool) {
-        Self::on_reply(self, source, has_more)
-    }
-}
-
-impl crate::roles::proposer::Proposer {
-    #[doc(hidden)]
-    #[inline]
-    pub fn recover(
-        &mut self,
-        ballot: crate::ids::Ballot,
-        from: crate::ids::Slot,
-        now: crate::time::Mono,
-    ) {
-        Self::start_phase1(self, ballot, from, now)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn ask_again<P: crate::probe::Probe>(
-        &mut self,
-        now: crate::time::Mono,
-        peers: impl Iterator<Item = crate::ids::NodeId>,
-        probe: &mut P,
-    ) -> Vec<(crate::ids::NodeId, crate::ids::Slot)> {
-        Self::overdue_prepares(self, now, peers, probe)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn lead<P: crate::probe::Probe>(
-        &mut self,
-        chosen_end: crate::ids::Slot,
-        quorum: &crate::quorum::Quorum,
-        probe: &mut P,
-    ) -> Vec<crate::message::Vote> {
-        Self::finish_phase1(self, chosen_end, quorum, probe)
-    }
-}
-
-impl crate::roles::proposer::Proposer {
-    #[doc(hidden)]
-    #[inline]
-    pub fn recovered(&mut self) -> Option<(crate::ids::Slot, crate::command::Value)> {
-        Self::next_recovered(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn settle(&mut self, slot: crate::ids::Slot, now: crate::time::Mono) {
-        Self::on_chosen(self, slot, now)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn sends_again(&mut self, slot: crate::ids::Slot, peer: crate::ids::NodeId) -> bool {
-        Self::should_retransmit(self, slot, peer)
-    }
-}
-
-impl crate::roles::proposer::Proposer {
-    #[doc(hidden)]
-    #[inline]
-    pub fn usurp(&mut self, ballot: crate::ids::Ballot, next: crate::ids::Slot) {
-        Self::lead_without_phase1(self, ballot, next)
-    }
-}
-
-impl crate::roles::proposer::Phase2State {
-    #[doc(hidden)]
-    #[inline]
-    pub fn on_their_way(&self) -> impl Iterator<Item = (crate::ids::Slot, &crate::command::Value)> {
-        Self::proposals(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn places(&self) -> usize {
-        Self::proposal_count(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn reach(&self) -> u64 {
-        Self::span(self)
+    impl crate::roles::proposer::Phase2State {
+        fn on_their_way(&self) -> impl Iterator<Item = (Slot, &Value)> => proposals;
+        fn places(&self) -> usize => proposal_count;
+        fn reach(&self) -> u64 => span;
     }
 }

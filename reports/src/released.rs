@@ -3,6 +3,13 @@
 //! Released programs use these names, so an entry is never removed. Each `in_*` module is re-exported by
 //! the module that it is named after.
 
+use synod_forward::forward;
+
+use crate::correlation::FailureCorrelations;
+use crate::known::KnownFailure;
+use crate::latency::LatencyPercentiles;
+use crate::line::ResultLine;
+
 pub mod in_root {
     pub mod certificate {
         pub use crate::ablation_tables::{markdown, text};
@@ -86,100 +93,39 @@ pub mod in_triage {
     pub use crate::triage::SweepDescription as Sweep;
 }
 
-impl crate::coverage::Coverage {
-    #[doc(hidden)]
-    #[inline]
-    pub fn never_met(&self) -> impl Iterator<Item = (&str, &str)> {
-        Self::uncovered_fault_pairs(self)
+forward! {
+    impl crate::coverage::Coverage {
+        fn never_met(&self) -> impl Iterator<Item = (&str, &str)> => uncovered_fault_pairs;
     }
-}
-
-impl crate::known::KnownFailure {
-    #[doc(hidden)]
-    #[inline]
-    pub fn is(&self, fingerprint: &str, class: &str, scenario: &str) -> bool {
-        Self::matches(self, fingerprint, class, scenario)
+    impl KnownFailure {
+        fn is(&self, fingerprint: &str, class: &str, scenario: &str) -> bool => matches;
+        fn sentence(&self) -> String => describe;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn sentence(&self) -> String {
-        Self::describe(self)
+    impl crate::typical_latency::TypicalLatency {
+        fn typical(&self) -> Option<[f64; 3]> => geometric_means_ms;
     }
-}
-
-impl crate::typical_latency::TypicalLatency {
-    #[doc(hidden)]
-    #[inline]
-    pub fn typical(&self) -> Option<[f64; 3]> {
-        Self::geometric_means_ms(self)
+    impl crate::correlation::CorrelationTally {
+        fn found(&self) -> Vec<FailureCorrelations> => correlations;
     }
-}
-
-impl crate::correlation::CorrelationTally {
-    #[doc(hidden)]
-    #[inline]
-    pub fn found(&self) -> Vec<crate::correlation::FailureCorrelations> {
-        Self::correlations(self)
+    impl crate::record::Costs {
+        fn of_an_operation(&self) -> [f64; 3] => per_operation;
     }
-}
-
-impl crate::record::Costs {
-    #[doc(hidden)]
-    #[inline]
-    pub fn of_an_operation(&self) -> [f64; 3] {
-        Self::per_operation(self)
+    impl crate::record::Deliveries {
+        fn of_initials(roles: &str) -> Self => from_initials;
     }
-}
-
-impl crate::record::Deliveries {
-    #[doc(hidden)]
-    #[inline]
-    pub fn of_initials(roles: &str) -> Self {
-        Self::from_initials(roles)
+    impl crate::summary::Failure {
+        fn is_among(&self, known: &[KnownFailure], scenario: &str) -> bool => is_known;
     }
-}
-
-impl crate::summary::Failure {
-    #[doc(hidden)]
-    #[inline]
-    pub fn is_among(&self, known: &[crate::known::KnownFailure], scenario: &str) -> bool {
-        Self::is_known(self, known, scenario)
+    impl crate::tally::Tally {
+        fn knowing(known: &[KnownFailure]) -> Self => with_known_failures;
+        fn came_otherwise(&mut self, fingerprint: &str) -> Option<ResultLine>
+            => record_replay_mismatch;
     }
-}
-
-impl crate::tally::Tally {
-    #[doc(hidden)]
-    #[inline]
-    pub fn knowing(known: &[crate::known::KnownFailure]) -> Self {
-        Self::with_known_failures(known)
+    impl crate::track::TrackEntry {
+        fn before<'a>(&self, lines: &'a [Self]) -> Option<&'a Self> => baseline;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn came_otherwise(&mut self, fingerprint: &str) -> Option<crate::line::ResultLine> {
-        Self::record_replay_mismatch(self, fingerprint)
-    }
-}
-
-impl crate::track::TrackEntry {
-    #[doc(hidden)]
-    #[inline]
-    pub fn before<'a>(&self, lines: &'a [Self]) -> Option<&'a Self> {
-        Self::baseline(self, lines)
-    }
-}
-
-impl crate::latency::LatencyHistogram {
-    #[doc(hidden)]
-    #[inline]
-    pub fn waits(&self) -> crate::latency::LatencyPercentiles {
-        Self::percentiles(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn join(&mut self, other: &Self) {
-        Self::merge(self, other)
+    impl crate::latency::LatencyHistogram {
+        fn waits(&self) -> LatencyPercentiles => percentiles;
+        fn join(&mut self, other: &Self) => merge;
     }
 }

@@ -3,6 +3,14 @@
 //! Released programs use these paths, so an entry is never removed. A renamed item is listed with
 //! `as`.
 
+use synod_forward::forward;
+use synod_linearizability::history::operation::Return;
+use synod_port::files::{DiskError, DiskOk};
+
+use crate::kit::host::SendPolicy;
+use crate::kit::reply_cache::DedupStatus;
+use crate::process::BugInfo;
+
 pub mod ids {
     pub use crate::ids::{Client, Endpoint, FaultNumber, Node};
 }
@@ -106,125 +114,45 @@ pub mod trace {
     }
 }
 
+forward! {
+    impl crate::ids::FaultNumber {
+        const fn room_above(self) -> u16 => numbers_above;
+    }
+    impl crate::process::ProbeLevel {
+        const fn tells_facts(self) -> bool => emits_facts;
+    }
+    impl crate::process::Setup {
+        fn own(&self, setting: &str) -> Option<&str> => option;
+    }
+    impl crate::kit::reply_cache::ReplyCache {
+        fn before(&mut self, client: u64, sequence: u64, answered_below: u64) -> DedupStatus
+            => lookup;
+        fn done(&mut self, client: u64, sequence: u64, result: Return) => record;
+    }
+    impl BugInfo {
+        const fn of_application(
+            name: &'static str, class: &'static str, behaviour: &'static str, source: &'static str
+        ) -> Self => application_bug;
+    }
+    impl crate::kit::durable_blob::DurableBlob {
+        fn add(&mut self, bytes: &[u8]) => append;
+        fn is_long(&self) -> bool => needs_rewrite;
+    }
+    impl crate::kit::host::Host {
+        fn is_planted(&self, bug: &BugInfo) -> bool => is_injected;
+        fn plants(&mut self, bug: &BugInfo) -> bool => trigger_bug;
+        fn may_read(&mut self, read: u64, below: u64, policy: SendPolicy) => confirm_read;
+    }
+    impl crate::kit::ordered_outputs::OrderedOutputs {
+        fn ended(&mut self, result: Result<DiskOk, DiskError>) -> Option<DiskOk> => on_disk;
+    }
+    impl<E> crate::kit::memory_log::MemoryLog<E> {
+        const fn touch(&mut self) => mark_dirty;
+        const fn is_new(&self) -> bool => is_dirty;
+    }
+}
+
 impl crate::ids::FaultNumber {
     #[doc(hidden)]
-    #[inline]
-    pub const fn room_above(self) -> u16 {
-        Self::numbers_above(self)
-    }
-
-    #[doc(hidden)]
     pub const MAX_OF_STEPS: Self = Self::MAX_SCRIPTED;
-}
-
-impl crate::process::ProbeLevel {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn tells_facts(self) -> bool {
-        Self::emits_facts(self)
-    }
-}
-
-impl crate::process::Setup {
-    #[doc(hidden)]
-    #[inline]
-    pub fn own(&self, setting: &str) -> Option<&str> {
-        Self::option(self, setting)
-    }
-}
-
-impl crate::kit::reply_cache::ReplyCache {
-    #[doc(hidden)]
-    #[inline]
-    pub fn before(
-        &mut self,
-        client: u64,
-        sequence: u64,
-        answered_below: u64,
-    ) -> crate::kit::reply_cache::DedupStatus {
-        Self::lookup(self, client, sequence, answered_below)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn done(
-        &mut self,
-        client: u64,
-        sequence: u64,
-        result: synod_linearizability::history::operation::Return,
-    ) {
-        Self::record(self, client, sequence, result)
-    }
-}
-
-impl crate::process::BugInfo {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn of_application(
-        name: &'static str,
-        class: &'static str,
-        behaviour: &'static str,
-        source: &'static str,
-    ) -> Self {
-        Self::application_bug(name, class, behaviour, source)
-    }
-}
-
-impl crate::kit::durable_blob::DurableBlob {
-    #[doc(hidden)]
-    #[inline]
-    pub fn add(&mut self, bytes: &[u8]) {
-        Self::append(self, bytes)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn is_long(&self) -> bool {
-        Self::needs_rewrite(self)
-    }
-}
-
-impl crate::kit::host::Host {
-    #[doc(hidden)]
-    #[inline]
-    pub fn is_planted(&self, bug: &crate::process::BugInfo) -> bool {
-        Self::is_injected(self, bug)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn plants(&mut self, bug: &crate::process::BugInfo) -> bool {
-        Self::trigger_bug(self, bug)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn may_read(&mut self, read: u64, below: u64, policy: crate::kit::host::SendPolicy) {
-        Self::confirm_read(self, read, below, policy)
-    }
-}
-
-impl crate::kit::ordered_outputs::OrderedOutputs {
-    #[doc(hidden)]
-    #[inline]
-    pub fn ended(
-        &mut self,
-        result: Result<synod_port::files::DiskOk, synod_port::files::DiskError>,
-    ) -> Option<synod_port::files::DiskOk> {
-        Self::on_disk(self, result)
-    }
-}
-
-impl<E> crate::kit::memory_log::MemoryLog<E> {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn touch(&mut self) {
-        Self::mark_dirty(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn is_new(&self) -> bool {
-        Self::is_dirty(self)
-    }
 }

@@ -3,6 +3,17 @@
 //! Released programs use these paths, so an entry is never removed. A renamed item is listed with
 //! `as`.
 
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Promise, Subject};
+use synod_forward::forward;
+
+use crate::checkers::sent_promises::SentPromises;
+use crate::checkers::signal::{Finding, PackedBallot, Signal};
+use crate::checkers::tallies::Tally;
+use crate::trace::event::Outcome;
+use crate::trace::replica_summary::ReplicaSummaries;
+use crate::trace::spacetime::Row;
+
 pub mod check {
     pub mod agreement {
         pub use crate::checkers::agreement::AgreementChecker as Agreement;
@@ -156,237 +167,64 @@ pub mod verdict {
     }
 }
 
-impl crate::checkers::appends::AppendChecker {
-    #[doc(hidden)]
-    #[inline]
-    pub fn learned(
-        &mut self,
-        process: u32,
-        outcome: &crate::trace::event::Outcome,
-    ) -> crate::checkers::signal::Finding {
-        Self::returned_late(self, process, outcome)
+forward! {
+    impl crate::checkers::appends::AppendChecker {
+        fn learned(&mut self, process: u32, outcome: &Outcome) -> Finding => returned_late;
     }
-}
-
-impl<T: Clone + Default> crate::checkers::cow_vec::CowVec<T> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn forget_below(&mut self, index: u64) {
-        Self::drop_below(self, index)
+    impl<T: Clone + Default> crate::checkers::cow_vec::CowVec<T> {
+        fn forget_below(&mut self, index: u64) => drop_below;
     }
-}
-
-impl crate::checkers::reference_model::ReferenceModel {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn grants(&self) -> &crate::checkers::sent_promises::SentPromises {
-        Self::sent_promises(self)
+    impl crate::checkers::reference_model::ReferenceModel {
+        const fn grants(&self) -> &SentPromises => sent_promises;
+        const fn reads_media(&self) -> bool => reads_disks;
+        fn hear(&mut self, signal: &Signal<'_>) -> Finding => step;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn reads_media(&self) -> bool {
-        Self::reads_disks(self)
+    impl SentPromises {
+        fn heard(&mut self, candidate: Node, by: Node, promise: &Promise) => received;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn hear(
-        &mut self,
-        signal: &crate::checkers::signal::Signal<'_>,
-    ) -> crate::checkers::signal::Finding {
-        Self::step(self, signal)
+    impl crate::checkers::filter::CheckFilter {
+        fn nobody() -> Self => none;
+        const fn is_everybody(&self) -> bool => is_unrestricted;
+        fn has(&self, name: &str) -> bool => is_enabled;
+        fn named(&self) -> &[String] => selected;
     }
-}
-
-impl crate::checkers::sent_promises::SentPromises {
-    #[doc(hidden)]
-    #[inline]
-    pub fn heard(
-        &mut self,
-        candidate: synod_adapter::ids::Node,
-        by: synod_adapter::ids::Node,
-        promise: &synod_adapter::process::Promise,
-    ) {
-        Self::received(self, candidate, by, promise)
+    impl crate::checkers::signal::SignalMask {
+        fn of(subject: &dyn Subject) -> Self => available_for;
+        const fn and(self, other: Self) -> Self => union;
+        const fn within(self, other: Self) -> Self => intersection;
+        const fn any(self, other: Self) -> bool => intersects;
     }
-}
-
-impl crate::checkers::filter::CheckFilter {
-    #[doc(hidden)]
-    #[inline]
-    pub fn nobody() -> Self {
-        Self::none()
+    impl crate::checkers::suite::Suite {
+        fn unjudged(subject: &dyn Subject) -> impl Iterator<Item = (&'static str, &'static str)>
+            => unsupported_checks;
+        fn sees_as_clients(name: &str) -> bool => is_black_box;
+        fn judge_clients(&mut self) => enable_black_box_checks;
+        fn judges(&self, name: &str) -> bool => is_enabled;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn is_everybody(&self) -> bool {
-        Self::is_unrestricted(self)
+    impl Tally {
+        const fn has_vote_of(&self, node: Node) -> bool => is_accepted_by;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn has(&self, name: &str) -> bool {
-        Self::is_enabled(self, name)
+    impl crate::checkers::tallies::Tallies {
+        fn voted(&self, node: Node, slot: u64, ballot: PackedBallot) -> bool => has_accepted;
+        fn vote_below(&self, node: Node, slot: u64, ballot: PackedBallot) -> Option<&Tally>
+            => accept_below;
+        fn votes_below(&self, node: Node, (from, end): (u64, u64), ballot: PackedBallot)
+            -> impl Iterator<Item = (u64, &Tally)> => accepts_below;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn named(&self) -> &[String] {
-        Self::selected(self)
+    impl crate::trace::names::OperationNames {
+        fn whose(&self, session: u64, sequence: u64) -> String => client_request;
     }
-}
-
-impl crate::checkers::signal::SignalMask {
-    #[doc(hidden)]
-    #[inline]
-    pub fn of(subject: &dyn synod_adapter::process::Subject) -> Self {
-        Self::available_for(subject)
+    impl ReplicaSummaries {
+        fn aspects(&self, node: Node) -> [String; 7] => fields;
+        fn were_inferred(&mut self) => mark_roles_inferred;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn and(self, other: Self) -> Self {
-        Self::union(self, other)
+    impl crate::trace::spacetime::SpacetimeRecorder {
+        fn lasting(&self) -> &[Row] => span_rows;
+        const fn forgotten(&self) -> u64 => discarded;
+        const fn forgotten_calls(&self) -> u32 => discarded_calls;
+        const fn before(&self) -> &ReplicaSummaries => initial_states;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn within(self, other: Self) -> Self {
-        Self::intersection(self, other)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn any(self, other: Self) -> bool {
-        Self::intersects(self, other)
-    }
-}
-
-impl crate::checkers::suite::Suite {
-    #[doc(hidden)]
-    #[inline]
-    pub fn unjudged(
-        subject: &dyn synod_adapter::process::Subject,
-    ) -> impl Iterator<Item = (&'static str, &'static str)> {
-        Self::unsupported_checks(subject)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn sees_as_clients(name: &str) -> bool {
-        Self::is_black_box(name)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn judge_clients(&mut self) {
-        Self::enable_black_box_checks(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn judges(&self, name: &str) -> bool {
-        Self::is_enabled(self, name)
-    }
-}
-
-impl crate::checkers::tallies::Tally {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn has_vote_of(&self, node: synod_adapter::ids::Node) -> bool {
-        Self::is_accepted_by(self, node)
-    }
-}
-
-impl crate::checkers::tallies::Tallies {
-    #[doc(hidden)]
-    #[inline]
-    pub fn voted(
-        &self,
-        node: synod_adapter::ids::Node,
-        slot: u64,
-        ballot: crate::checkers::signal::PackedBallot,
-    ) -> bool {
-        Self::has_accepted(self, node, slot, ballot)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn vote_below(
-        &self,
-        node: synod_adapter::ids::Node,
-        slot: u64,
-        ballot: crate::checkers::signal::PackedBallot,
-    ) -> Option<&crate::checkers::tallies::Tally> {
-        Self::accept_below(self, node, slot, ballot)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn votes_below(
-        &self,
-        node: synod_adapter::ids::Node,
-        (from, end): (u64, u64),
-        ballot: crate::checkers::signal::PackedBallot,
-    ) -> impl Iterator<Item = (u64, &crate::checkers::tallies::Tally)> {
-        Self::accepts_below(self, node, (from, end), ballot)
-    }
-}
-
-impl crate::trace::names::OperationNames {
-    #[doc(hidden)]
-    #[inline]
-    pub fn whose(&self, session: u64, sequence: u64) -> String {
-        Self::client_request(self, session, sequence)
-    }
-}
-
-impl crate::trace::replica_summary::ReplicaSummaries {
-    #[doc(hidden)]
-    #[inline]
-    pub fn aspects(&self, node: synod_adapter::ids::Node) -> [String; 7] {
-        Self::fields(self, node)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn were_inferred(&mut self) {
-        Self::mark_roles_inferred(self)
-    }
-}
-
-impl crate::trace::spacetime::SpacetimeRecorder {
-    #[doc(hidden)]
-    #[inline]
-    pub fn lasting(&self) -> &[crate::trace::spacetime::Row] {
-        Self::span_rows(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn forgotten(&self) -> u64 {
-        Self::discarded(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn forgotten_calls(&self) -> u32 {
-        Self::discarded_calls(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn before(&self) -> &crate::trace::replica_summary::ReplicaSummaries {
-        Self::initial_states(self)
-    }
-}
-
-impl crate::trace::spacetime::RowKind {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn lasts(&self) -> bool {
-        Self::bounds_span(self)
+    impl crate::trace::spacetime::RowKind {
+        const fn lasts(&self) -> bool => bounds_span;
     }
 }

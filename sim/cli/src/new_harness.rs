@@ -81,7 +81,7 @@ const GO: ExternalTemplate = ExternalTemplate {
 const EXTERNAL_GUIDE: &str = include_str!("../template/external-guide.md");
 
 /// Names that Cargo reserves, and the names of Synod's own packages.
-const RESERVED: [&str; 18] = [
+const RESERVED: [&str; 19] = [
     "build",
     "deps",
     "examples",
@@ -94,6 +94,7 @@ const RESERVED: [&str; 18] = [
     "synod-core",
     "synod-engine",
     "synod-external",
+    "synod-forward",
     "synod-linearizability",
     "synod-port",
     "synod-reports",

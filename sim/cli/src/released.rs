@@ -3,6 +3,14 @@
 //! Released programs use these paths, so an entry is never removed. A renamed item is listed with
 //! `as`.
 
+use synod_forward::forward;
+use synod_sweep::pool::Executor;
+use synod_sweep::settings::{Settings, Target};
+use synod_sweep::source::PlanSource;
+
+use crate::options::RunOptions;
+use crate::run_selector::{FailingRun, RunSelector};
+
 pub mod cli {
     pub use crate::{Cli, Command, main, main_with};
     pub mod bench {
@@ -105,78 +113,24 @@ pub mod cli {
     }
 }
 
-impl crate::options::WorkerOptions {
-    #[doc(hidden)]
-    #[inline]
-    pub fn place<'a>(
-        &self,
-        source: &'a mut dyn synod_sweep::source::PlanSource,
-    ) -> Result<synod_sweep::pool::Executor<'a>, String> {
-        Self::executor(self, source)
+forward! {
+    impl crate::options::WorkerOptions {
+        fn place<'a>(&self, source: &'a mut dyn PlanSource) -> Result<Executor<'a>, String>
+            => executor;
     }
-}
-
-impl crate::run_selector::RunSelector {
-    #[doc(hidden)]
-    #[inline]
-    pub fn named(&self, options: &crate::options::RunOptions) -> String {
-        Self::to_arguments(self, options)
+    impl RunSelector {
+        fn named(&self, options: &RunOptions) -> String => to_arguments;
+        fn found(&self, options: &RunOptions)
+            -> Result<(Settings, Box<dyn PlanSource>, Target), String> => resolve;
+        fn failing(&self, options: &RunOptions, action: &str) -> Result<FailingRun, u8>
+            => run_to_failure;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn found(
-        &self,
-        options: &crate::options::RunOptions,
-    ) -> Result<
-        (
-            synod_sweep::settings::Settings,
-            Box<dyn synod_sweep::source::PlanSource>,
-            synod_sweep::settings::Target,
-        ),
-        String,
-    > {
-        Self::resolve(self, options)
+    impl crate::terminal::CommandError {
+        fn told(&self) -> u8 => report;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn failing(
-        &self,
-        options: &crate::options::RunOptions,
-        action: &str,
-    ) -> Result<crate::run_selector::FailingRun, u8> {
-        Self::run_to_failure(self, options, action)
-    }
-}
-
-impl crate::terminal::CommandError {
-    #[doc(hidden)]
-    #[inline]
-    pub fn told(&self) -> u8 {
-        Self::report(self)
-    }
-}
-
-impl crate::inspect::InspectOptions {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn is_of_story(&self) -> bool {
-        Self::has_break(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn is_of_states(&self) -> bool {
-        Self::has_state(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn other(
-        &self,
-        which: &crate::run_selector::RunSelector,
-    ) -> Option<crate::run_selector::RunSelector> {
-        Self::diff_target(self, which)
+    impl crate::inspect::InspectOptions {
+        const fn is_of_story(&self) -> bool => has_break;
+        const fn is_of_states(&self) -> bool => has_state;
+        fn other(&self, which: &RunSelector) -> Option<RunSelector> => diff_target;
     }
 }

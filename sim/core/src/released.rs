@@ -2,6 +2,25 @@
 //!
 //! Released programs use these paths, so an entry is never removed. A renamed item is listed with `as`.
 
+use synod_adapter::assumptions::Disks;
+use synod_adapter::ids::Node;
+use synod_adapter::time::{Instant, Span};
+use synod_check::trace::observer::Observer;
+use synod_forward::forward;
+use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
+use synod_scenario::choices::unsynced::UnsyncedItem;
+use synod_scenario::choices::{DecisionSource, FaultSite};
+
+use crate::run::crash_points::WindowCoverage;
+use crate::world::disk::{CorruptedSector, CorruptionId, CorruptionRequest, Ticket};
+use crate::world::fencing_audit::{FencingFault, FencingSample};
+use crate::world::injected_faults::{InjectedFaultLog, RequiredAvailability};
+use crate::world::io_windows::IoWindow;
+use crate::world::leaked_files::LeakedFiles;
+use crate::world::quorum_audit::QuorumReadResult;
+use crate::world::script_cursor::ExpectationFilter;
+use crate::world::world::World;
+
 pub mod glossary {
     pub use crate::known_names::names;
 }
@@ -87,465 +106,92 @@ pub mod world {
     }
 }
 
-impl crate::world::disk::Disk {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn write_in_blocks_of(&mut self, bytes: u32) {
-        Self::set_block_bytes(self, bytes)
+forward! {
+    impl crate::world::disk::Disk {
+        const fn write_in_blocks_of(&mut self, bytes: u32) => set_block_bytes;
+        fn keep(&mut self, disks: Disks) => set_guarantees;
+        const fn set_reserving(&mut self, reserves: bool) => set_preallocation;
+        fn used(&self) -> u64 => used_bytes;
+        const fn is_at_rest(&self) -> bool => is_idle;
+        fn landing(&self) -> Vec<UnsyncedItem> => in_flight_changes;
+        fn breakable(&self, ticket: Ticket) -> Vec<UnsyncedItem> => parts_applicable_on_failure;
+        fn fails_keeping(&mut self, ticket: Ticket, kept: &[UnsyncedItem])
+            => set_applied_on_failure;
+        fn loose(&self) -> Vec<UnsyncedItem> => unsynced_changes;
+        fn rot(
+            &mut self, rot: &CorruptionRequest<'_>, choices: &mut dyn DecisionSource, by: FaultSite
+        ) -> Vec<CorruptedSector> => corrupt;
+        fn flaws(&self) -> Vec<CorruptionId> => corruptions;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn keep(&mut self, disks: synod_adapter::assumptions::Disks) {
-        Self::set_guarantees(self, disks)
+    impl crate::world::clock::Clock {
+        const fn go_on(&mut self, at: Instant) => resume;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn set_reserving(&mut self, reserves: bool) {
-        Self::set_preallocation(self, reserves)
+    impl InjectedFaultLog {
+        fn has_suffered(&self, node: Node) -> bool => had_disk_fault;
+        fn owed(&self, quorum: &[Node]) -> RequiredAvailability => required_availability;
+        fn booted(&mut self, node: Node) => on_boot;
+        fn failed(&mut self, node: Node, read: bool) => record_io_error;
+        fn damaged(&mut self, node: Node, hit: CorruptedSector, time: Instant) => record_corruption;
+        fn lost(&mut self, node: Node, time: Instant) => record_disk_loss;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn used(&self) -> u64 {
-        Self::used_bytes(self)
+    impl FencingFault {
+        const fn words(self) -> &'static str => description;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn is_at_rest(&self) -> bool {
-        Self::is_idle(self)
+    impl FencingSample {
+        fn words(&self) -> String => description;
+        fn story(&self, fault: FencingFault) -> String => fork_description;
     }
-}
-
-impl crate::world::disk::Disk {
-    #[doc(hidden)]
-    #[inline]
-    pub fn landing(&self) -> Vec<synod_scenario::choices::unsynced::UnsyncedItem> {
-        Self::in_flight_changes(self)
+    impl<O: Observer> World<O> {
+        fn forget_the_torn(&mut self) -> bool => drop_poisoned_processes;
+        fn lull(&mut self) => start_stability_period;
+        fn heeds_votes(&mut self) => track_accepts;
+        fn behind(&self, nodes: &[Node]) -> Vec<String> => describe_lagging;
+        fn behind_of(&self, nodes: &[Node], slots: u64) -> Vec<String> => describe_lagging_replica;
+        fn owing(&self, nodes: &[Node]) -> Vec<String> => describe_lagging_after_heal;
+        fn restless(&self) -> Option<Node> => first_overdue;
+        fn open_to(&self, node: Node, crash: CrashKind) -> Vec<UnsyncedItem> => data_at_risk;
+        fn cut_short(&mut self, crash_point: &CrashPoint) => arm_crash_point;
+        fn take_cut(&mut self) -> bool => disarm_crash_point;
+        fn without_power<A: Observer>(&self, nodes: &[Node], auditor: A) -> World<A>
+            => fork_with_outage;
+        fn beyond_bridge(&self, sample: &FencingSample) -> Vec<Node> => old_leader_quorum;
+        fn all_but_candidate_restart(&mut self, sample: &FencingSample, fault: FencingFault)
+            => restart_unisolated;
+        fn goes_beyond_contract(&self) -> bool => exceeds_fault_model;
+        const fn judge_without_facts(&mut self) => ignore_instrumentation;
+        const fn judges_without_facts(&self) -> bool => ignores_instrumentation;
+        const fn judge_expectations(&mut self, which: ExpectationFilter) => select_expectations;
+        const fn expectations_judged(&self) -> u64 => expectations_checked;
+        fn under_way(&self) -> usize => open_requests;
+        fn ask_progress(&mut self, timeout: Span) -> usize => start_progress_writes;
+        fn ask_for_every_key(&mut self, timeout: Span) -> usize => start_final_reads;
+        fn ask_again(&mut self, timeout: Span) => retry_check_requests;
+        fn distrustful(&self) -> impl Iterator<Item = Node> + '_ => halted_on_corruption;
+        fn leftovers(&mut self) -> LeakedFiles => leaked_files;
+        const fn ledger(&self) -> &InjectedFaultLog => injected_faults;
+        fn settle_ledger(&mut self) => refresh_injected_faults;
+        fn has_suffered(&self, node: Node) -> bool => had_disk_fault;
+        fn aim_audits(&mut self) => enable_targeted_audits;
+        fn owed(&self, quorum: &[Node]) -> RequiredAvailability => required_availability;
+        fn come_back(&mut self) => run_recoveries;
+        fn left_alone(&self, quorum: &[Node]) -> Option<Self> => quorum_fork;
+        fn leave_alone(&mut self, quorum: &[Node]) => stop_all_except;
+        fn read_everything(&mut self, timeout: Span) -> QuorumReadResult => read_all_keys;
+        const fn take_pledge(&mut self) -> Option<FencingSample> => take_fencing_sample;
+        fn for_pledge(&self, sample: &FencingSample, fault: FencingFault) -> Option<Self>
+            => fencing_fork;
+        fn put_through(&mut self, sample: &FencingSample, fault: FencingFault)
+            => apply_fencing_fault;
+        fn blow_falls(&mut self, crash_point: &CrashPoint) => inject_crash_point;
+        const fn take_last_word(&mut self) -> Option<FencingSample> => take_last_output;
+        fn heaviest(&self) -> Option<(Node, u64)> => largest_by_memory;
+        fn hear_candidate(&mut self) => connect_candidate;
+        fn let_through(&self) -> bool => is_fence_broken;
+        fn succeed(&mut self, sample: &FencingSample) -> bool => hand_over_to_candidate;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn breakable(
-        &self,
-        ticket: crate::world::disk::Ticket,
-    ) -> Vec<synod_scenario::choices::unsynced::UnsyncedItem> {
-        Self::parts_applicable_on_failure(self, ticket)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn fails_keeping(
-        &mut self,
-        ticket: crate::world::disk::Ticket,
-        kept: &[synod_scenario::choices::unsynced::UnsyncedItem],
-    ) {
-        Self::set_applied_on_failure(self, ticket, kept)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn loose(&self) -> Vec<synod_scenario::choices::unsynced::UnsyncedItem> {
-        Self::unsynced_changes(self)
-    }
-}
-
-impl crate::world::disk::Disk {
-    #[doc(hidden)]
-    #[inline]
-    pub fn rot(
-        &mut self,
-        rot: &crate::world::disk::CorruptionRequest<'_>,
-        choices: &mut dyn synod_scenario::choices::DecisionSource,
-        by: synod_scenario::choices::FaultSite,
-    ) -> Vec<crate::world::disk::CorruptedSector> {
-        Self::corrupt(self, rot, choices, by)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn flaws(&self) -> Vec<crate::world::disk::CorruptionId> {
-        Self::corruptions(self)
-    }
-}
-
-impl crate::world::clock::Clock {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn go_on(&mut self, at: synod_adapter::time::Instant) {
-        Self::resume(self, at)
-    }
-}
-
-impl crate::world::injected_faults::InjectedFaultLog {
-    #[doc(hidden)]
-    #[inline]
-    pub fn has_suffered(&self, node: synod_adapter::ids::Node) -> bool {
-        Self::had_disk_fault(self, node)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn owed(
-        &self,
-        quorum: &[synod_adapter::ids::Node],
-    ) -> crate::world::injected_faults::RequiredAvailability {
-        Self::required_availability(self, quorum)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn booted(&mut self, node: synod_adapter::ids::Node) {
-        Self::on_boot(self, node)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn failed(&mut self, node: synod_adapter::ids::Node, read: bool) {
-        Self::record_io_error(self, node, read)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn damaged(
-        &mut self,
-        node: synod_adapter::ids::Node,
-        hit: crate::world::disk::CorruptedSector,
-        time: synod_adapter::time::Instant,
-    ) {
-        Self::record_corruption(self, node, hit, time)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn lost(&mut self, node: synod_adapter::ids::Node, time: synod_adapter::time::Instant) {
-        Self::record_disk_loss(self, node, time)
-    }
-}
-
-impl crate::world::fencing_audit::FencingFault {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn words(self) -> &'static str {
-        Self::description(self)
-    }
-}
-
-impl crate::world::fencing_audit::FencingSample {
-    #[doc(hidden)]
-    #[inline]
-    pub fn words(&self) -> String {
-        Self::description(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn story(&self, fault: crate::world::fencing_audit::FencingFault) -> String {
-        Self::fork_description(self, fault)
-    }
-}
-
-impl<O: synod_check::trace::observer::Observer> crate::world::world::World<O> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn forget_the_torn(&mut self) -> bool {
-        Self::drop_poisoned_processes(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn lull(&mut self) {
-        Self::start_stability_period(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn heeds_votes(&mut self) {
-        Self::track_accepts(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn behind(&self, nodes: &[synod_adapter::ids::Node]) -> Vec<String> {
-        Self::describe_lagging(self, nodes)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn behind_of(&self, nodes: &[synod_adapter::ids::Node], slots: u64) -> Vec<String> {
-        Self::describe_lagging_replica(self, nodes, slots)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn owing(&self, nodes: &[synod_adapter::ids::Node]) -> Vec<String> {
-        Self::describe_lagging_after_heal(self, nodes)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn restless(&self) -> Option<synod_adapter::ids::Node> {
-        Self::first_overdue(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn open_to(
-        &self,
-        node: synod_adapter::ids::Node,
-        crash: synod_scenario::choices::crash_point::CrashKind,
-    ) -> Vec<synod_scenario::choices::unsynced::UnsyncedItem> {
-        Self::data_at_risk(self, node, crash)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn cut_short(&mut self, crash_point: &synod_scenario::choices::crash_point::CrashPoint) {
-        Self::arm_crash_point(self, crash_point)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn take_cut(&mut self) -> bool {
-        Self::disarm_crash_point(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn without_power<A: synod_check::trace::observer::Observer>(
-        &self,
-        nodes: &[synod_adapter::ids::Node],
-        auditor: A,
-    ) -> crate::world::world::World<A> {
-        Self::fork_with_outage(self, nodes, auditor)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn beyond_bridge(
-        &self,
-        sample: &crate::world::fencing_audit::FencingSample,
-    ) -> Vec<synod_adapter::ids::Node> {
-        Self::old_leader_quorum(self, sample)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn all_but_candidate_restart(
-        &mut self,
-        sample: &crate::world::fencing_audit::FencingSample,
-        fault: crate::world::fencing_audit::FencingFault,
-    ) {
-        Self::restart_unisolated(self, sample, fault)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn goes_beyond_contract(&self) -> bool {
-        Self::exceeds_fault_model(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn judge_without_facts(&mut self) {
-        Self::ignore_instrumentation(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn judges_without_facts(&self) -> bool {
-        Self::ignores_instrumentation(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn judge_expectations(
-        &mut self,
-        which: crate::world::script_cursor::ExpectationFilter,
-    ) {
-        Self::select_expectations(self, which)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn expectations_judged(&self) -> u64 {
-        Self::expectations_checked(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn under_way(&self) -> usize {
-        Self::open_requests(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn ask_progress(&mut self, timeout: synod_adapter::time::Span) -> usize {
-        Self::start_progress_writes(self, timeout)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn ask_for_every_key(&mut self, timeout: synod_adapter::time::Span) -> usize {
-        Self::start_final_reads(self, timeout)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn ask_again(&mut self, timeout: synod_adapter::time::Span) {
-        Self::retry_check_requests(self, timeout)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn distrustful(&self) -> impl Iterator<Item = synod_adapter::ids::Node> + '_ {
-        Self::halted_on_corruption(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn leftovers(&mut self) -> crate::world::leaked_files::LeakedFiles {
-        Self::leaked_files(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn ledger(&self) -> &crate::world::injected_faults::InjectedFaultLog {
-        Self::injected_faults(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn settle_ledger(&mut self) {
-        Self::refresh_injected_faults(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn has_suffered(&self, node: synod_adapter::ids::Node) -> bool {
-        Self::had_disk_fault(self, node)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn aim_audits(&mut self) {
-        Self::enable_targeted_audits(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn owed(
-        &self,
-        quorum: &[synod_adapter::ids::Node],
-    ) -> crate::world::injected_faults::RequiredAvailability {
-        Self::required_availability(self, quorum)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn come_back(&mut self) {
-        Self::run_recoveries(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn left_alone(&self, quorum: &[synod_adapter::ids::Node]) -> Option<Self> {
-        Self::quorum_fork(self, quorum)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn leave_alone(&mut self, quorum: &[synod_adapter::ids::Node]) {
-        Self::stop_all_except(self, quorum)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn read_everything(
-        &mut self,
-        timeout: synod_adapter::time::Span,
-    ) -> crate::world::quorum_audit::QuorumReadResult {
-        Self::read_all_keys(self, timeout)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn take_pledge(&mut self) -> Option<crate::world::fencing_audit::FencingSample> {
-        Self::take_fencing_sample(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn for_pledge(
-        &self,
-        sample: &crate::world::fencing_audit::FencingSample,
-        fault: crate::world::fencing_audit::FencingFault,
-    ) -> Option<Self> {
-        Self::fencing_fork(self, sample, fault)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn put_through(
-        &mut self,
-        sample: &crate::world::fencing_audit::FencingSample,
-        fault: crate::world::fencing_audit::FencingFault,
-    ) {
-        Self::apply_fencing_fault(self, sample, fault)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn blow_falls(&mut self, crash_point: &synod_scenario::choices::crash_point::CrashPoint) {
-        Self::inject_crash_point(self, crash_point)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn take_last_word(&mut self) -> Option<crate::world::fencing_audit::FencingSample> {
-        Self::take_last_output(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn heaviest(&self) -> Option<(synod_adapter::ids::Node, u64)> {
-        Self::largest_by_memory(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn hear_candidate(&mut self) {
-        Self::connect_candidate(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn let_through(&self) -> bool {
-        Self::is_fence_broken(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn succeed(&mut self, sample: &crate::world::fencing_audit::FencingSample) -> bool {
-        Self::hand_over_to_candidate(self, sample)
-    }
-}
-
-impl crate::run::crash_points::CrashSearchReport {
-    #[doc(hidden)]
-    #[inline]
-    pub fn dark(
-        &self,
-        kinds: &[synod_scenario::choices::crash_point::CrashKind],
-    ) -> impl Iterator<
-        Item = (
-            &crate::world::io_windows::IoWindow,
-            &crate::run::crash_points::WindowCoverage,
-        ),
-    > {
-        Self::uncovered_windows(self, kinds)
+    impl crate::run::crash_points::CrashSearchReport {
+        fn dark(&self, kinds: &[CrashKind]) -> impl Iterator<Item = (&IoWindow, &WindowCoverage)>
+            => uncovered_windows;
     }
 }
 

@@ -3,6 +3,16 @@
 //! Released programs use these paths, so an entry is never removed. A renamed item is listed with
 //! `as`.
 
+use std::hash::Hash;
+
+use synod_forward::forward;
+
+use crate::checker::budget::Budget;
+use crate::checker::online::OnlineChecker;
+use crate::checker::pipeline::PartitionVerdict;
+use crate::history::operation::Text;
+use crate::history::recorded::{LogPosition, RegisterOperation};
+
 pub mod check {
     pub mod linearizability {
         pub mod aftermath {
@@ -136,62 +146,26 @@ pub mod history {
     }
 }
 
-impl crate::checker::final_reads::FinalReadChecker {
-    #[doc(hidden)]
-    #[inline]
-    pub fn of(online: &crate::checker::online::OnlineChecker) -> Self {
-        Self::new(online)
+forward! {
+    impl crate::checker::final_reads::FinalReadChecker {
+        fn of(online: &OnlineChecker) -> Self => new;
+        fn judge(
+            &mut self, key: &Text, value: Option<&Text>, place: Option<LogPosition>, budget: Budget
+        ) -> PartitionVerdict => check_read;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn judge(
-        &mut self,
-        key: &crate::history::operation::Text,
-        value: Option<&crate::history::operation::Text>,
-        place: Option<crate::history::recorded::LogPosition>,
-        budget: crate::checker::budget::Budget,
-    ) -> crate::checker::pipeline::PartitionVerdict {
-        Self::check_read(self, key, value, place, budget)
+    impl crate::checker::check::KeyIndex {
+        fn of(&self, key: u32) -> &[u32] => operations_of;
     }
-}
-
-impl crate::checker::check::KeyIndex {
-    #[doc(hidden)]
-    #[inline]
-    pub fn of(&self, key: u32) -> &[u32] {
-        Self::operations_of(self, key)
+    impl crate::checker::contradiction::Contradiction {
+        const fn nature(&self) -> &'static str => description;
     }
-}
-
-impl crate::checker::contradiction::Contradiction {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn nature(&self) -> &'static str {
-        Self::description(self)
+    impl<T: Eq + Hash> crate::checker::machine::Interner<T> {
+        fn number(&mut self, state: T, heap: impl FnOnce(&T) -> usize) -> u32 => intern;
     }
-}
-
-impl<T: Eq + std::hash::Hash> crate::checker::machine::Interner<T> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn number(&mut self, state: T, heap: impl FnOnce(&T) -> usize) -> u32 {
-        Self::intern(self, state, heap)
+    impl<'a> crate::checker::partition::Partition<'a> {
+        fn told_apart(&self) -> Option<Self> => with_strict_program_order;
     }
-}
-
-impl<'a> crate::checker::partition::Partition<'a> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn told_apart(&self) -> Option<Self> {
-        Self::with_strict_program_order(self)
-    }
-}
-
-impl crate::history::recorded::RecordedOperation {
-    #[doc(hidden)]
-    #[inline]
-    pub fn what(&self) -> Option<crate::history::recorded::RegisterOperation> {
-        Self::register_operation(self)
+    impl crate::history::recorded::RecordedOperation {
+        fn what(&self) -> Option<RegisterOperation> => register_operation;
     }
 }

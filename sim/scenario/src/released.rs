@@ -3,6 +3,21 @@
 //! Released programs use these paths, so an entry is never removed. A renamed item is listed
 //! with `as`.
 
+use std::ops::Range;
+
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::settings::{EngineSettings, SubjectOption};
+use synod_adapter::time::Span;
+use synod_forward::forward;
+
+use crate::fault::{ReplicaTarget, Trigger};
+use crate::message_fault_form::MessageFilterForm;
+use crate::plan::rng::{PlanKey, PlanStream};
+use crate::plan::{Disk, Network, Workload};
+use crate::select::ReplicaSelection;
+use crate::units::Unit;
+use crate::value::{Choice, Ranged};
+
 pub mod choices {
     pub use crate::choices::{
         Branch, DecisionSource as Choices, DecisionTarget as Matter, FaultSite as FaultAt,
@@ -191,361 +206,105 @@ pub mod scenario {
     }
 }
 
-impl crate::choices::FaultSite {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn nobody(node: u16) -> Self {
-        Self::no_fault(node)
+forward! {
+    impl crate::choices::FaultSite {
+        const fn nobody(node: u16) -> Self => no_fault;
     }
-}
-
-impl crate::choices::overrides::MessageOverride {
-    #[doc(hidden)]
-    #[inline]
-    pub fn and(self, other: Self) -> Self {
-        Self::merge(self, other)
+    impl crate::choices::overrides::MessageOverride {
+        fn and(self, other: Self) -> Self => merge;
     }
-}
-
-impl crate::choices::overrides::DiskOverride {
-    #[doc(hidden)]
-    #[inline]
-    pub fn and(self, other: Self) -> Self {
-        Self::merge(self, other)
+    impl crate::choices::overrides::DiskOverride {
+        fn and(self, other: Self) -> Self => merge;
     }
-}
-
-impl crate::plan::Plan {
-    #[doc(hidden)]
-    #[inline]
-    pub fn goes_by_votes(&self) -> bool {
-        Self::depends_on_accepts(self)
+    impl crate::plan::Plan {
+        fn goes_by_votes(&self) -> bool => depends_on_accepts;
+        fn goes_by_media(&self) -> bool => depends_on_storage;
+        fn outside(&self) -> impl Iterator<Item = Node> => outside_core;
+        fn left_out(&self) -> Option<String> => describe_outside_core;
+        fn patient(&self, times: u64) -> Self => with_timeout_multiplier;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn goes_by_media(&self) -> bool {
-        Self::depends_on_storage(self)
+    impl crate::plan::Heal {
+        fn usual_first_answer(
+            knobs: &EngineSettings, network: &Network, disk: &Disk, workload: &Workload
+        ) -> Span => default_first_answer_limit;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn outside(&self) -> impl Iterator<Item = synod_adapter::ids::Node> {
-        Self::outside_core(self)
+    impl crate::plan::Expectation {
+        const fn whom(&self) -> Option<&ReplicaTarget> => selector;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn left_out(&self) -> Option<String> {
-        Self::describe_outside_core(self)
+    impl crate::plan::rng::PlanRng {
+        const fn of_swarm(self, swarm: bool) -> Self => with_swarm;
+        const fn is_of_swarm(&self) -> bool => is_swarm;
+        fn leaves_out(&mut self, place: PlanKey, ordinal: usize, quarters: i64) -> bool => omits;
+        fn at(&mut self, place: PlanKey, ordinal: usize) -> PlanStream<'_> => stream;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn patient(&self, times: u64) -> Self {
-        Self::with_timeout_multiplier(self, times)
+    impl PlanStream<'_> {
+        fn one<'t, T>(&mut self, options: &'t [T]) -> Option<&'t T> => pick;
+        fn some<T: Clone + Ord>(&mut self, from: &[T], count: usize) -> Vec<T> => sample;
+        fn word<T: Clone>(&mut self, choice: &Choice<T>) -> T => choice;
+        fn natural<U: Unit>(&mut self, ranged: &Ranged<U>) -> u64 => unsigned;
     }
-}
-
-impl crate::plan::Heal {
-    #[doc(hidden)]
-    #[inline]
-    pub fn usual_first_answer(
-        knobs: &synod_adapter::settings::EngineSettings,
-        network: &crate::plan::Network,
-        disk: &crate::plan::Disk,
-        workload: &crate::plan::Workload,
-    ) -> synod_adapter::time::Span {
-        Self::default_first_answer_limit(knobs, network, disk, workload)
+    impl crate::plan::faults::Targets<'_> {
+        fn known(&self, select: &ReplicaSelection) -> ReplicaTarget => resolve_without_draw;
     }
-}
-
-impl crate::plan::Expectation {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn whom(&self) -> Option<&crate::fault::ReplicaTarget> {
-        Self::selector(self)
+    impl crate::client_step_form::SlotRange {
+        fn shown((low, high): (u64, Option<u64>)) -> String => format_range;
     }
-}
-
-impl crate::plan::rng::PlanRng {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn of_swarm(self, swarm: bool) -> Self {
-        Self::with_swarm(self, swarm)
+    impl ReplicaTarget {
+        const fn is_by_votes(&self) -> bool => needs_accept_tracking;
+        const fn is_by_media(&self) -> bool => needs_storage_inspection;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn is_of_swarm(&self) -> bool {
-        Self::is_swarm(self)
+    impl crate::fault::PartitionShape {
+        const fn least(self) -> u8 => min_replicas;
+        const fn parts_leader(self) -> bool => isolates_leader;
+        const fn parts_clients(self) -> bool => assigns_clients;
+        const fn is_of_sides(self) -> bool => is_plain_split;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn leaves_out(
-        &mut self,
-        place: crate::plan::rng::PlanKey,
-        ordinal: usize,
-        quarters: i64,
-    ) -> bool {
-        Self::omits(self, place, ordinal, quarters)
+    impl crate::fault::SectorSelection {
+        fn of(self, files: &str) -> Self => in_files;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn at(
-        &mut self,
-        place: crate::plan::rng::PlanKey,
-        ordinal: usize,
-    ) -> crate::plan::rng::PlanStream<'_> {
-        Self::stream(self, place, ordinal)
+    impl crate::fault::NonCoreFault {
+        const fn ailment(self) -> &'static str => name;
     }
-}
-
-impl crate::plan::rng::PlanStream<'_> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn one<'t, T>(&mut self, options: &'t [T]) -> Option<&'t T> {
-        Self::pick(self, options)
+    impl crate::fault::Fault {
+        const fn moment(&self) -> Option<&Trigger> => trigger;
+        const fn itself(&self) -> &Self => without_trigger;
+        const fn itself_mut(&mut self) -> &mut Self => without_trigger_mut;
+        const fn whose(&self) -> Option<&ReplicaTarget> => target;
+        fn means(&self, predicate: fn(&ReplicaTarget) -> bool) -> bool => any_target;
+        fn kinds(&self) -> &[String] => message_kinds;
+        fn files(&self) -> &str => file_prefix;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn some<T: Clone + Ord>(&mut self, from: &[T], count: usize) -> Vec<T> {
-        Self::sample(self, from, count)
+    impl crate::model::Scenario {
+        fn numbered(&self) -> FaultNumber => nemesis_number_base;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn word<T: Clone>(&mut self, choice: &crate::value::Choice<T>) -> T {
-        Self::choice(self, choice)
+    impl crate::names::NameCategory {
+        const fn what(self) -> &'static str => noun;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn natural<U: crate::units::Unit>(&mut self, ranged: &crate::value::Ranged<U>) -> u64 {
-        Self::unsigned(self, ranged)
+    impl crate::names::Names {
+        fn own(&self, subject: Option<&str>) -> impl Iterator<Item = &'static SubjectOption>
+            => subject_settings;
     }
-}
-
-impl crate::plan::faults::Targets<'_> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn known(&self, select: &crate::select::ReplicaSelection) -> crate::fault::ReplicaTarget {
-        Self::resolve_without_draw(self, select)
+    impl crate::problem::Problem {
+        fn of_toml(error: &toml::de::Error) -> Self => from_toml;
+        fn of_file(title: impl Into<String>, help: impl Into<String>) -> Self => whole_file;
     }
-}
-
-impl crate::client_step_form::SlotRange {
-    #[doc(hidden)]
-    #[inline]
-    pub fn shown((low, high): (u64, Option<u64>)) -> String {
-        Self::format_range((low, high))
+    impl crate::problem::Source {
+        fn is_set(&self, place: &Range<usize>) -> bool => is_in_set_argument;
+        fn add_set(&mut self, line: &str) -> usize => add_set_argument;
+        fn key_of(&self, value: Range<usize>, name: &str) -> Range<usize> => key_span;
     }
-}
-
-impl crate::fault::ReplicaTarget {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn is_by_votes(&self) -> bool {
-        Self::needs_accept_tracking(self)
+    impl crate::step_form::FaultForm {
+        const fn aim(&self) -> Option<MessageFilterForm<'_>> => message_filter;
+        const fn damages(&self) -> bool => destroys_data;
+        fn each_select(&self, visit: &mut dyn FnMut(&ReplicaSelection)) => for_each_selection;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn is_by_media(&self) -> bool {
-        Self::needs_storage_inspection(self)
+    impl crate::key_types::Table {
+        fn meant(&self, name: &str) -> Option<&'static str> => suggestion;
     }
-}
-
-impl crate::fault::PartitionShape {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn least(self) -> u8 {
-        Self::min_replicas(self)
+    impl crate::key_types::ValueKind {
+        const fn is_picked(self) -> bool => allows_pick;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn parts_leader(self) -> bool {
-        Self::isolates_leader(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn parts_clients(self) -> bool {
-        Self::assigns_clients(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn is_of_sides(self) -> bool {
-        Self::is_plain_split(self)
-    }
-}
-
-impl crate::fault::SectorSelection {
-    #[doc(hidden)]
-    #[inline]
-    pub fn of(self, files: &str) -> Self {
-        Self::in_files(self, files)
-    }
-}
-
-impl crate::fault::NonCoreFault {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn ailment(self) -> &'static str {
-        Self::name(self)
-    }
-}
-
-impl crate::fault::Fault {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn moment(&self) -> Option<&crate::fault::Trigger> {
-        Self::trigger(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn itself(&self) -> &Self {
-        Self::without_trigger(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn itself_mut(&mut self) -> &mut Self {
-        Self::without_trigger_mut(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn whose(&self) -> Option<&crate::fault::ReplicaTarget> {
-        Self::target(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn means(&self, predicate: fn(&crate::fault::ReplicaTarget) -> bool) -> bool {
-        Self::any_target(self, predicate)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn kinds(&self) -> &[String] {
-        Self::message_kinds(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn files(&self) -> &str {
-        Self::file_prefix(self)
-    }
-}
-
-impl crate::model::Scenario {
-    #[doc(hidden)]
-    #[inline]
-    pub fn numbered(&self) -> synod_adapter::ids::FaultNumber {
-        Self::nemesis_number_base(self)
-    }
-}
-
-impl crate::names::NameCategory {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn what(self) -> &'static str {
-        Self::noun(self)
-    }
-}
-
-impl crate::names::Names {
-    #[doc(hidden)]
-    #[inline]
-    pub fn own(
-        &self,
-        subject: Option<&str>,
-    ) -> impl Iterator<Item = &'static synod_adapter::settings::SubjectOption> {
-        Self::subject_settings(self, subject)
-    }
-}
-
-impl crate::problem::Problem {
-    #[doc(hidden)]
-    #[inline]
-    pub fn of_toml(error: &toml::de::Error) -> Self {
-        Self::from_toml(error)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn of_file(title: impl Into<String>, help: impl Into<String>) -> Self {
-        Self::whole_file(title, help)
-    }
-}
-
-impl crate::problem::Source {
-    #[doc(hidden)]
-    #[inline]
-    pub fn is_set(&self, place: &std::ops::Range<usize>) -> bool {
-        Self::is_in_set_argument(self, place)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn add_set(&mut self, line: &str) -> usize {
-        Self::add_set_argument(self, line)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn key_of(&self, value: std::ops::Range<usize>, name: &str) -> std::ops::Range<usize> {
-        Self::key_span(self, value, name)
-    }
-}
-
-impl crate::step_form::FaultForm {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn aim(&self) -> Option<crate::message_fault_form::MessageFilterForm<'_>> {
-        Self::message_filter(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn damages(&self) -> bool {
-        Self::destroys_data(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn each_select(&self, visit: &mut dyn FnMut(&crate::select::ReplicaSelection)) {
-        Self::for_each_selection(self, visit)
-    }
-}
-
-impl crate::key_types::Table {
-    #[doc(hidden)]
-    #[inline]
-    pub fn meant(&self, name: &str) -> Option<&'static str> {
-        Self::suggestion(self, name)
-    }
-}
-
-impl crate::key_types::ValueKind {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn is_picked(self) -> bool {
-        Self::allows_pick(self)
-    }
-}
-
-impl crate::choices::overrides::Override {
-    #[doc(hidden)]
-    #[inline]
-    pub fn names_as(&self, other: &Self) -> bool {
-        self.has_same_target(other)
+    impl crate::choices::overrides::Override {
+        fn names_as(&self, other: &Self) -> bool => has_same_target;
     }
 }

@@ -3,6 +3,25 @@
 //! Released programs use these paths, so an entry is never removed. A renamed item is listed with
 //! `as`.
 
+use std::io;
+use std::ops::{ControlFlow, Range};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use synod_forward::forward;
+use synod_reports::line::ResultLine;
+use synod_reports::record::RunRecord;
+use synod_reports::tally::Tally;
+use synod_scenario::plan::Plan;
+
+use crate::job::JobReport;
+use crate::pool::HarnessError;
+use crate::result_folder::ResultFolder;
+use crate::settings::{Job, Settings, Target};
+use crate::shrink::repro_file::ReproFile;
+use crate::shrink::trial_runner::{Candidate, Hit};
+use crate::worker_process::{LossReason, Received};
+
 pub mod build {
     pub use crate::build::{VERSION, identity};
 }
@@ -244,360 +263,96 @@ pub mod sweep {
     }
 }
 
-impl crate::explain::blame::FailureSource {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn words(self) -> &'static str {
-        Self::description(self)
+forward! {
+    impl crate::explain::blame::FailureSource {
+        const fn words(self) -> &'static str => description;
     }
-}
-
-impl crate::shrink::amounts::Amount {
-    #[doc(hidden)]
-    #[inline]
-    pub fn less(&self) -> Vec<i64> {
-        Self::smaller_values(self)
+    impl crate::shrink::amounts::Amount {
+        fn less(&self) -> Vec<i64> => smaller_values;
+        fn more(&self) -> Vec<i64> => larger_values;
+        fn rounder(&self) -> Vec<i64> => rounder_values;
+        fn shown(&self, value: i64) -> String => format;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn more(&self) -> Vec<i64> {
-        Self::larger_values(self)
+    impl crate::shrink::repro_file::ReproWriter {
+        fn of(self, record: &RunRecord) -> Self => with_outcome;
+        fn settled(&self, plan: &Plan) -> Option<Plan> => round_trip;
+        fn brief(&self, plan: &Plan) -> ReproFile => minimal_file;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn rounder(&self) -> Vec<i64> {
-        Self::rounder_values(self)
+    impl ReproFile {
+        fn decisions(&self) -> usize => entry_line_count;
+        fn with_idle(&self, block: &Range<usize>) -> Self => with_block_disabled;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn shown(&self, value: i64) -> String {
-        Self::format(self, value)
+    impl crate::shrink::trial_runner::TrialRunner<'_> {
+        fn is_over(&self) -> bool => should_stop;
+        fn meets(&self, plan: &Plan, record: &RunRecord) -> bool => reproduces;
+        fn stands_on(&mut self, plan: &Plan, record: &RunRecord) => set_original;
+        fn knows(&mut self, plan: &Plan) => mark_tried;
+        fn left_out(&self, plan: &Plan, record: &RunRecord) -> Option<String> => unhealed_replicas;
+        fn first(&mut self, candidates: &[Candidate]) -> Option<Hit> => first_failing;
+        fn all(&mut self, plans: &[Plan]) -> Vec<Option<RunRecord>> => run_all;
+        fn anew(&mut self, candidate: &Candidate) -> Option<(Plan, RunRecord)> => run_uncached;
     }
-}
-
-impl crate::shrink::repro_file::ReproWriter {
-    #[doc(hidden)]
-    #[inline]
-    pub fn of(self, record: &synod_reports::record::RunRecord) -> Self {
-        Self::with_outcome(self, record)
+    impl crate::shrink::search::ShrinkSearch<'_> {
+        fn whole(&mut self) -> bool => run_passes;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn settled(&self, plan: &synod_scenario::plan::Plan) -> Option<synod_scenario::plan::Plan> {
-        Self::round_trip(self, plan)
+    impl crate::worker_process::WorkerProcess {
+        fn hand<'i>(&mut self, items: impl Iterator<Item = &'i Job>) => send_jobs;
+        fn hear(&self) -> Received => receive;
+        fn begins(&mut self) => restart_timers;
+        fn last_words(&mut self) -> LossReason => reap;
+        fn overdue(&self, most: Duration) -> Option<LossReason> => check_time_limit;
+        fn finish(&mut self) => shut_down;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn brief(&self, plan: &synod_scenario::plan::Plan) -> crate::shrink::repro_file::ReproFile {
-        Self::minimal_file(self, plan)
+    impl ResultFolder {
+        fn of_failure(&self, fingerprint: &str) -> PathBuf => failure_folder;
+        fn came_otherwise(&mut self, lines: &[ResultLine]) -> io::Result<()>
+            => mark_nondeterministic;
+        fn keep_failure(&self, fingerprint: &str, report: &JobReport) -> io::Result<()>
+            => save_failure;
     }
-}
-
-impl crate::shrink::repro_file::ReproFile {
-    #[doc(hidden)]
-    #[inline]
-    pub fn decisions(&self) -> usize {
-        Self::entry_line_count(self)
+    impl crate::result_folder::RunInfo {
+        fn given_in(&self, folder: &Path) -> Option<&str> => scenario_overlapping;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn with_idle(&self, block: &std::ops::Range<usize>) -> Self {
-        Self::with_block_disabled(self, block)
+    impl<'a, T> crate::reorder::ReorderBuffer<'a, T> {
+        fn knowing(known: impl Iterator<Item = (u64, T)> + 'a) -> Self => with_known;
+        fn into_rest(self) -> impl Iterator<Item = T> => into_remaining;
     }
-}
-
-impl crate::shrink::trial_runner::TrialRunner<'_> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn is_over(&self) -> bool {
-        Self::should_stop(self)
+    impl<'a> crate::reruns::FailureReruns<'a> {
+        fn ask(&mut self, tally: &Tally) => request_new;
+        fn ask_again(&mut self, tally: &Tally) -> bool => request_unfinished;
+        const fn is_one(report: &JobReport) -> bool => is_rerun;
+        fn take(&mut self, tally: &Tally, folder: &ResultFolder, report: &JobReport)
+            -> io::Result<()> => save;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn meets(
-        &self,
-        plan: &synod_scenario::plan::Plan,
-        record: &synod_reports::record::RunRecord,
-    ) -> bool {
-        Self::reproduces(self, plan, record)
+    impl<'a> crate::run_index::RunIndex<'a> {
+        fn number(self, place: u64) -> u64 => global_index;
+        fn place(self, line: &ResultLine) -> Option<u64> => index_of;
+        fn repeat(self, scenario: &str, seed: u64) -> Target => rerun_target;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn stands_on(
-        &mut self,
-        plan: &synod_scenario::plan::Plan,
-        record: &synod_reports::record::RunRecord,
-    ) {
-        Self::set_original(self, plan, record)
+    impl crate::seeds::Shard {
+        const fn takes(self, number: u64) -> bool => contains;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn knows(&mut self, plan: &synod_scenario::plan::Plan) {
-        Self::mark_tried(self, plan)
+    impl crate::settings::CheckScope {
+        fn named(name: &str) -> Result<Self, String> => from_name;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn left_out(
-        &self,
-        plan: &synod_scenario::plan::Plan,
-        record: &synod_reports::record::RunRecord,
-    ) -> Option<String> {
-        Self::unhealed_replicas(self, plan, record)
+    impl Settings {
+        fn named(&self, scenario: &str) -> String => argument_for;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn first(
-        &mut self,
-        candidates: &[crate::shrink::trial_runner::Candidate],
-    ) -> Option<crate::shrink::trial_runner::Hit> {
-        Self::first_failing(self, candidates)
+    impl crate::source::Selection {
+        fn of_any_seed(self) -> Result<Vec<String>, String> => into_scenario_names;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn all(
-        &mut self,
-        plans: &[synod_scenario::plan::Plan],
-    ) -> Vec<Option<synod_reports::record::RunRecord>> {
-        Self::run_all(self, plans)
+    impl crate::batch::BatchRunner<'_, '_> {
+        fn make(
+            &mut self,
+            settings: &Settings,
+            targets: impl Iterator<Item = Target> + Clone + Send,
+            sink: &mut dyn FnMut(Target, ResultLine, u64) -> ControlFlow<()>,
+        ) -> Result<(), HarnessError> => for_each_result;
+        fn lines(&mut self, settings: &Settings, targets: &[Target])
+            -> Result<Vec<ResultLine>, HarnessError> => collect_results;
     }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn anew(
-        &mut self,
-        candidate: &crate::shrink::trial_runner::Candidate,
-    ) -> Option<(synod_scenario::plan::Plan, synod_reports::record::RunRecord)> {
-        Self::run_uncached(self, candidate)
-    }
-}
-
-impl crate::shrink::search::ShrinkSearch<'_> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn whole(&mut self) -> bool {
-        Self::run_passes(self)
-    }
-}
-
-impl crate::worker_process::WorkerProcess {
-    #[doc(hidden)]
-    #[inline]
-    pub fn hand<'i>(&mut self, items: impl Iterator<Item = &'i crate::settings::Job>) {
-        Self::send_jobs(self, items)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn hear(&self) -> crate::worker_process::Received {
-        Self::receive(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn begins(&mut self) {
-        Self::restart_timers(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn last_words(&mut self) -> crate::worker_process::LossReason {
-        Self::reap(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn overdue(&self, most: std::time::Duration) -> Option<crate::worker_process::LossReason> {
-        Self::check_time_limit(self, most)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn finish(&mut self) {
-        Self::shut_down(self)
-    }
-}
-
-impl crate::result_folder::ResultFolder {
-    #[doc(hidden)]
-    #[inline]
-    pub fn of_failure(&self, fingerprint: &str) -> std::path::PathBuf {
-        Self::failure_folder(self, fingerprint)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn came_otherwise(
-        &mut self,
-        lines: &[synod_reports::line::ResultLine],
-    ) -> std::io::Result<()> {
-        Self::mark_nondeterministic(self, lines)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn keep_failure(
-        &self,
-        fingerprint: &str,
-        report: &crate::job::JobReport,
-    ) -> std::io::Result<()> {
-        Self::save_failure(self, fingerprint, report)
-    }
-}
-
-impl crate::result_folder::RunInfo {
-    #[doc(hidden)]
-    #[inline]
-    pub fn given_in(&self, folder: &std::path::Path) -> Option<&str> {
-        Self::scenario_overlapping(self, folder)
-    }
-}
-
-impl<'a, T> crate::reorder::ReorderBuffer<'a, T> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn knowing(known: impl Iterator<Item = (u64, T)> + 'a) -> Self {
-        Self::with_known(known)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn into_rest(self) -> impl Iterator<Item = T> {
-        Self::into_remaining(self)
-    }
-}
-
-impl<'a> crate::reruns::FailureReruns<'a> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn ask(&mut self, tally: &synod_reports::tally::Tally) {
-        Self::request_new(self, tally)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn ask_again(&mut self, tally: &synod_reports::tally::Tally) -> bool {
-        Self::request_unfinished(self, tally)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub const fn is_one(report: &crate::job::JobReport) -> bool {
-        Self::is_rerun(report)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn take(
-        &mut self,
-        tally: &synod_reports::tally::Tally,
-        folder: &crate::result_folder::ResultFolder,
-        report: &crate::job::JobReport,
-    ) -> std::io::Result<()> {
-        Self::save(self, tally, folder, report)
-    }
-}
-
-impl<'a> crate::run_index::RunIndex<'a> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn number(self, place: u64) -> u64 {
-        Self::global_index(self, place)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn place(self, line: &synod_reports::line::ResultLine) -> Option<u64> {
-        Self::index_of(self, line)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn repeat(self, scenario: &str, seed: u64) -> crate::settings::Target {
-        Self::rerun_target(self, scenario, seed)
-    }
-}
-
-impl crate::seeds::Shard {
-    #[doc(hidden)]
-    #[inline]
-    pub const fn takes(self, number: u64) -> bool {
-        Self::contains(self, number)
-    }
-}
-
-impl crate::settings::CheckScope {
-    #[doc(hidden)]
-    #[inline]
-    pub fn named(name: &str) -> Result<Self, String> {
-        Self::from_name(name)
-    }
-}
-
-impl crate::settings::Settings {
-    #[doc(hidden)]
-    #[inline]
-    pub fn named(&self, scenario: &str) -> String {
-        Self::argument_for(self, scenario)
-    }
-}
-
-impl crate::source::Selection {
-    #[doc(hidden)]
-    #[inline]
-    pub fn of_any_seed(self) -> Result<Vec<String>, String> {
-        Self::into_scenario_names(self)
-    }
-}
-
-impl crate::batch::BatchRunner<'_, '_> {
-    #[doc(hidden)]
-    #[inline]
-    pub fn make(
-        &mut self,
-        settings: &crate::settings::Settings,
-        targets: impl Iterator<Item = crate::settings::Target> + Clone + Send,
-        sink: &mut dyn FnMut(
-            crate::settings::Target,
-            synod_reports::line::ResultLine,
-            u64,
-        ) -> std::ops::ControlFlow<()>,
-    ) -> Result<(), crate::pool::HarnessError> {
-        Self::for_each_result(self, settings, targets, sink)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn lines(
-        &mut self,
-        settings: &crate::settings::Settings,
-        targets: &[crate::settings::Target],
-    ) -> Result<Vec<synod_reports::line::ResultLine>, crate::pool::HarnessError> {
-        Self::collect_results(self, settings, targets)
-    }
-}
-
-impl crate::evaluation::Evaluation {
-    #[doc(hidden)]
-    #[inline]
-    pub fn unfelt(&self) -> Vec<&str> {
-        Self::ineffective_faults(self)
-    }
-
-    #[doc(hidden)]
-    #[inline]
-    pub fn unreached(&self) -> Vec<&str> {
-        Self::unreached_milestones(self)
+    impl crate::evaluation::Evaluation {
+        fn unfelt(&self) -> Vec<&str> => ineffective_faults;
+        fn unreached(&self) -> Vec<&str> => unreached_milestones;
     }
 }
