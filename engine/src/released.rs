@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use synod_forward::forward;
+use synod_forward::{forward, modules};
 
 use crate::bugs::{Bug, BugDescription};
 use crate::command::Value;
@@ -19,74 +19,34 @@ use crate::roles::executor::Executor;
 use crate::state_machine::StateMachine;
 use crate::time::{Mono, Span};
 
-pub mod in_root {
-    pub mod dice {
-        pub use crate::rng::TimeoutRng as Dice;
+modules! {
+    mod in_root {
+        mod dice => crate::rng::{TimeoutRng as Dice};
     }
-}
-
-pub mod in_bugs {
-    pub use crate::bugs::BugDescription as Card;
-}
-
-pub mod in_effects {
-    pub use crate::effects::{Destination as To, LogRewrite as Rewritten};
-}
-
-pub mod in_ids {
-    pub use crate::ids::CommandPosition as Place;
-}
-
-pub mod in_key_value {
-    pub use crate::key_value::OperationResult as Returned;
-}
-
-pub mod in_node {
-    pub use crate::node::DropCounts as Drops;
-}
-
-pub mod in_probe {
-    pub use crate::probe::{BugInjector as BugsOnly, FullProbe as Full};
-}
-
-pub mod in_roles {
-    pub mod librarian {
-        pub use crate::roles::chosen_log::ChosenLog as Librarian;
+    mod in_bugs => crate::bugs::{BugDescription as Card};
+    mod in_effects => crate::effects::{Destination as To, LogRewrite as Rewritten};
+    mod in_ids => crate::ids::{CommandPosition as Place};
+    mod in_key_value => crate::key_value::{OperationResult as Returned};
+    mod in_node => crate::node::{DropCounts as Drops};
+    mod in_probe => crate::probe::{BugInjector as BugsOnly, FullProbe as Full};
+    mod in_roles {
+        mod librarian => crate::roles::chosen_log::{ChosenLog as Librarian};
     }
-}
-
-pub mod in_roles_acceptor {
-    pub use crate::roles::acceptor::{AcceptDecision as Verdict, AcceptedValue as Cast};
-}
-
-pub mod in_roles_elector {
-    pub use crate::roles::elector::{ElectionAction as Urge, ElectionState as Stand};
-}
-
-pub mod in_roles_executor {
-    pub use crate::roles::executor::CommandOutcome as Ending;
-    pub mod saved {
-        pub use crate::roles::executor::snapshot_format::FrozenState as Frozen;
+    mod in_roles_acceptor => crate::roles::acceptor::{
+        AcceptDecision as Verdict, AcceptedValue as Cast,
+    };
+    mod in_roles_elector => crate::roles::elector::{ElectionAction as Urge, ElectionState as Stand};
+    mod in_roles_executor {
+        use crate::roles::executor::{CommandOutcome as Ending};
+        mod saved => crate::roles::executor::snapshot_format::{FrozenState as Frozen};
     }
-}
-
-pub mod in_roles_proposer {
-    pub use crate::roles::proposer::{
+    mod in_roles_proposer => crate::roles::proposer::{
         MAX_WINDOW_SPAN as REACH_MAX, Phase1State as Recovery, Phase2State as Lead,
         PromisePage as Page, PromiseProgress as Progress, QueuedCommand as Queued,
     };
-}
-
-pub mod in_slots {
-    pub use crate::slots::SlotVec as Slots;
-}
-
-pub mod in_snapshot {
-    pub use crate::snapshot::{SnapshotChunk as Part, SnapshotId as Name};
-}
-
-pub mod in_sorted {
-    pub use crate::sorted::SortedDeque as Sorted;
+    mod in_slots => crate::slots::{SlotVec as Slots};
+    mod in_snapshot => crate::snapshot::{SnapshotChunk as Part, SnapshotId as Name};
+    mod in_sorted => crate::sorted::{SortedDeque as Sorted};
 }
 
 forward! {

@@ -3,94 +3,50 @@
 //! Released programs use these names, so an entry is never removed. Each `in_*` module is re-exported by
 //! the module that it is named after.
 
-use synod_forward::forward;
+use synod_forward::{forward, modules};
 
 use crate::correlation::FailureCorrelations;
 use crate::known::KnownFailure;
 use crate::latency::LatencyPercentiles;
 use crate::line::ResultLine;
 
-pub mod in_root {
-    pub mod certificate {
-        pub use crate::ablation_tables::{markdown, text};
-    }
-    pub mod difference {
-        pub use crate::comparison::{
+modules! {
+    mod in_root {
+        mod certificate => crate::ablation_tables::{markdown, text};
+        mod difference => crate::comparison::{
             Comparison as Difference, ComparisonSide as Side, DivergentRun as Parted,
         };
-    }
-    pub mod figure {
-        pub use crate::measurement::{Measurement as Figure, text};
-    }
-    pub mod pace {
-        pub use crate::typical_latency::TypicalLatency as Pace;
-    }
-    pub mod precedes {
-        pub use crate::correlation::{
+        mod figure => crate::measurement::{Measurement as Figure, text};
+        mod pace => crate::typical_latency::{TypicalLatency as Pace};
+        mod precedes => crate::correlation::{
             CorrelationTally as Precedes, FailureCorrelations as Preceded,
             FeatureFrequency as Thing,
         };
+        mod waits => crate::latency::{LatencyHistogram as Collected, LatencyPercentiles as Waits};
     }
-    pub mod waits {
-        pub use crate::latency::{LatencyHistogram as Collected, LatencyPercentiles as Waits};
+    mod in_ablation => crate::ablation::{AblationCounts as Part};
+    mod in_coverage => crate::coverage::{CoverageTally as Reached, StateCoverage as States};
+    mod in_hunt => crate::hunt::{
+        DetectionCounts as Share, HuntCounters as Count, HuntedBug as BugCard,
+    };
+    mod in_junit => crate::junit::{ReplayCommand as Again};
+    mod in_known => crate::known::{KnownFailure as Known};
+    mod in_page {
+        mod narrow => crate::page::size_limit::{apply, clip};
     }
-}
-
-pub mod in_ablation {
-    pub use crate::ablation::AblationCounts as Part;
-}
-
-pub mod in_coverage {
-    pub use crate::coverage::{CoverageTally as Reached, StateCoverage as States};
-}
-
-pub mod in_hunt {
-    pub use crate::hunt::{DetectionCounts as Share, HuntCounters as Count, HuntedBug as BugCard};
-}
-
-pub mod in_junit {
-    pub use crate::junit::ReplayCommand as Again;
-}
-
-pub mod in_known {
-    pub use crate::known::KnownFailure as Known;
-}
-
-pub mod in_page {
-    pub mod narrow {
-        pub use crate::page::size_limit::{apply, clip};
-    }
-}
-
-pub mod in_page_model {
-    pub use crate::page::model::{
+    mod in_page_model => crate::page::model::{
         EventPosition as At, LaneKind as Sort, OperationOutcome as Fate, ReportEvent as Happening,
         SpanKind as SpanSort, StateChange as Change,
     };
-}
-
-pub mod in_record {
-    pub use crate::record::ServiceMetrics as Service;
-}
-
-pub mod in_summary {
-    pub use crate::summary::{
+    mod in_record => crate::record::{ServiceMetrics as Service};
+    mod in_summary => crate::summary::{
         CHECK_ACTIVITY_ONE_IN as CHECKS_IN, CheckActivity as Checked, FailureRateBound as Clean,
         ResourceUsage as Cost, ScenarioRequirements as Demand, SweepOutcome as Ending,
         VACUITY_RUNS_MIN as FLOOR_RUNS,
     };
-}
-
-pub mod in_tally {
-    pub use crate::tally::check_and_message as said;
-}
-
-pub mod in_track {
-    pub use crate::track::TrackEntry as Mark;
-}
-
-pub mod in_triage {
-    pub use crate::triage::SweepDescription as Sweep;
+    mod in_tally => crate::tally::{check_and_message as said};
+    mod in_track => crate::track::{TrackEntry as Mark};
+    mod in_triage => crate::triage::{SweepDescription as Sweep};
 }
 
 forward! {

@@ -1,8 +1,36 @@
-//! Keeps the released names of renamed methods. Only Synod's own crates should depend on this.
-//!
-//! `use` gives a type or a function a second name, but it cannot name a method.
+//! Keeps released paths working: [`modules!`] for items that were moved or renamed, and
+//! [`forward!`] for methods, which `use` cannot name. Only Synod's own crates should depend on this.
 
 #![no_std]
+
+/// Defines a tree of public modules that only re-export items.
+///
+/// `mod NAME => PATH::{ITEMS};` is short for `mod NAME { use PATH::{ITEMS}; }`. In a module, each
+/// `use` comes before the first `mod`.
+///
+/// ```
+/// synod_forward::modules! {
+///     mod clock {
+///         use std::time::{Instant};
+///         mod units => std::time::{Duration as Span};
+///     }
+/// }
+///
+/// assert!(clock::Instant::now().elapsed() < clock::units::Span::MAX);
+/// ```
+#[macro_export]
+macro_rules! modules {
+    (
+        $(use $($path:ident::)+ {$($items:tt)+};)*
+        $(mod $name:ident $(=> $($from:ident::)+ {$($only:tt)+};)? $({$($content:tt)*})?)*
+    ) => {
+        $(pub use $($path::)+ {$($items)+};)*
+        $(pub mod $name {
+            $(pub use $($from::)+ {$($only)+};)?
+            $($crate::modules! { $($content)* })?
+        })*
+    };
+}
 
 /// Defines public, hidden methods that each pass their arguments to a method of the same type.
 ///

@@ -3,7 +3,7 @@
 //! Released programs use these paths, so an entry is never removed. A renamed item is listed with
 //! `as`.
 
-use synod_forward::forward;
+use synod_forward::{forward, modules};
 use synod_linearizability::history::operation::Return;
 use synod_port::files::{DiskError, DiskOk};
 
@@ -11,106 +11,62 @@ use crate::kit::host::SendPolicy;
 use crate::kit::reply_cache::DedupStatus;
 use crate::process::BugInfo;
 
-pub mod ids {
-    pub use crate::ids::{Client, Endpoint, FaultNumber, Node};
-}
-pub mod panics {
-    pub use crate::process::MISUSE_PREFIX as MISUSE;
-}
-pub mod plan {
-    pub use crate::settings::EngineSettings as Knobs;
-}
-pub mod scenario {
-    pub mod own {
-        pub use crate::settings::SubjectOption as OwnSetting;
+modules! {
+    mod ids => crate::ids::{Client, Endpoint, FaultNumber, Node};
+    mod panics => crate::process::{MISUSE_PREFIX as MISUSE};
+    mod plan => crate::settings::{EngineSettings as Knobs};
+    mod scenario {
+        mod own => crate::settings::{SubjectOption as OwnSetting};
+        mod select => crate::ids::{REPLICAS_MAX};
     }
-    pub mod select {
-        pub use crate::ids::REPLICAS_MAX;
-    }
-}
-pub mod subject {
-    pub mod catalog {
-        pub use crate::catalog::{all, default_subject, external as guests, find, register};
-    }
-    pub mod contract {
-        pub use crate::assumptions::{Clocks, Disks, Links, majorities};
-    }
-    pub mod declared {
-        pub use crate::fault_model::{FaultModel as Contract, invalid_declaration as impossible};
-    }
-    pub mod kit {
-        pub mod answered {
-            pub use crate::kit::reply_cache::{DedupStatus as Before, ReplyCache as Answered};
-        }
-        pub mod bugs {
-            pub use crate::kit::bugs::BUGS;
-        }
-        pub mod cell {
-            pub use crate::kit::durable_blob::{
+    mod subject {
+        mod catalog => crate::catalog::{all, default_subject, external as guests, find, register};
+        mod contract => crate::assumptions::{Clocks, Disks, Links, majorities};
+        mod declared => crate::fault_model::{
+            FaultModel as Contract, invalid_declaration as impossible,
+        };
+        mod kit {
+            mod answered => crate::kit::reply_cache::{
+                DedupStatus as Before, ReplyCache as Answered,
+            };
+            mod bugs => crate::kit::bugs::{BUGS};
+            mod cell => crate::kit::durable_blob::{
                 BlobEvent as Told, DurableBlob as Cell, FILE_PREFIXES as FILES,
             };
-        }
-        pub mod dialect {
-            pub use crate::kit::client_codec::{
+            mod dialect => crate::kit::client_codec::{
                 PlainCodec as Plain, Request, read_call, read_return, reply, request, write_call,
                 write_return,
             };
-        }
-        pub mod frame {
-            pub use crate::kit::frame::{
+            mod frame => crate::kit::frame::{
                 Packed, pack, strip_checksum as unsealed, unpack, with_checksum as sealed,
             };
-        }
-        pub mod host {
-            pub use crate::kit::host::{
+            mod host => crate::kit::host::{
                 CommandOutcome as Outcome, Host, MessageLabel as Label, SendPolicy as Leaves,
             };
-        }
-        pub mod ids {
-            pub use crate::kit::ids::IdMapping as Ids;
-        }
-        pub mod in_order {
-            pub use crate::kit::ordered_outputs::OrderedOutputs as InOrder;
-        }
-        pub mod key_value {
-            pub use crate::kit::key_value::KeyValue;
-        }
-        pub mod machine {
-            pub use crate::kit::replicated_state::{
+            mod ids => crate::kit::ids::{IdMapping as Ids};
+            mod in_order => crate::kit::ordered_outputs::{OrderedOutputs as InOrder};
+            mod key_value => crate::kit::key_value::{KeyValue};
+            mod machine => crate::kit::replicated_state::{
                 ApplyResult as Came, Proposal, ReplicatedState as Machine,
             };
-        }
-        pub mod memory_log {
-            pub use crate::kit::memory_log::MemoryLog;
-        }
-        pub mod served {
-            pub use crate::kit::log_subject::LogSubject as Served;
-        }
-        pub mod service {
-            pub use crate::kit::log_replica::{
+            mod memory_log => crate::kit::memory_log::{MemoryLog};
+            mod served => crate::kit::log_subject::{LogSubject as Served};
+            mod service => crate::kit::log_replica::{
                 BootInfo as Start, LogReplica as Service, ReplicatedLog,
             };
+            mod voters => crate::kit::voters::{VOTERS};
         }
-        pub mod voters {
-            pub use crate::kit::voters::VOTERS;
-        }
-    }
-    pub mod process {
-        pub use crate::process::{
+        mod process => crate::process::{
             Acknowledgement as Acknowledged, BugInfo as Card, CLUSTER_ID as CLUSTER, Claim,
             ClientCodec as Dialect, ClientReply as Answer, DurableRecord as Durable,
-            FactLevel as Facts, Input, MessageInfo as Description, Now, Output, ProbeLevel,
-            Process, Promise, PromiseEntry as Report, Reader, Refusal, Session, Setup,
+            FactLevel as Facts, Input, MessageInfo as Description, Now, Output, ProbeLevel, Process,
+            Promise, PromiseEntry as Report, Reader, Refusal, Session, Setup,
             StorageReader as MediaReader, Subject,
         };
     }
-}
-pub mod time {
-    pub use crate::time::{Instant, Span};
-}
-pub mod trace {
-    pub mod event {
-        pub use crate::fact::{BallotPair, Fact, value_hash};
+    mod time => crate::time::{Instant, Span};
+    mod trace {
+        mod event => crate::fact::{BallotPair, Fact, value_hash};
     }
 }
 

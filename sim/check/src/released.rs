@@ -5,7 +5,7 @@
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Promise, Subject};
-use synod_forward::forward;
+use synod_forward::{forward, modules};
 
 use crate::checkers::sent_promises::SentPromises;
 use crate::checkers::signal::{Finding, PackedBallot, Signal};
@@ -14,156 +14,82 @@ use crate::trace::event::Outcome;
 use crate::trace::replica_summary::ReplicaSummaries;
 use crate::trace::spacetime::Row;
 
-pub mod check {
-    pub mod agreement {
-        pub use crate::checkers::agreement::AgreementChecker as Agreement;
-    }
-    pub mod answers {
-        pub use crate::checkers::reply_consistency::ReplyConsistencyChecker as Answers;
-    }
-    pub mod appends {
-        pub use crate::checkers::appends::AppendChecker as Appends;
-    }
-    pub mod ballots {
-        pub use crate::checkers::ballots::BallotChecker as Ballots;
-    }
-    pub mod before_durable {
-        pub use crate::checkers::before_durable::SendAfterSyncChecker as BeforeDurable;
-    }
-    pub mod checker {
-        pub use crate::checkers::checker::Checker;
-    }
-    pub mod chunked {
-        pub use crate::checkers::cow_vec::{
+modules! {
+    mod check {
+        mod agreement => crate::checkers::agreement::{AgreementChecker as Agreement};
+        mod answers => crate::checkers::reply_consistency::{ReplyConsistencyChecker as Answers};
+        mod appends => crate::checkers::appends::{AppendChecker as Appends};
+        mod ballots => crate::checkers::ballots::{BallotChecker as Ballots};
+        mod before_durable => crate::checkers::before_durable::{
+            SendAfterSyncChecker as BeforeDurable,
+        };
+        mod checker => crate::checkers::checker::{Checker};
+        mod chunked => crate::checkers::cow_vec::{
             CowVec as Chunked, INDEX_BOUND as BOUND, SessionTable as BySession,
         };
-    }
-    pub mod convergence {
-        pub use crate::checkers::convergence::ConvergenceChecker as Convergence;
-    }
-    pub mod durability {
-        pub use crate::checkers::durability::DurabilityChecker as Durability;
-    }
-    pub mod exactly_once {
-        pub use crate::checkers::exactly_once::ExactlyOnceChecker as ExactlyOnce;
-    }
-    pub mod ghost {
-        pub use crate::checkers::reference_model::{
+        mod convergence => crate::checkers::convergence::{ConvergenceChecker as Convergence};
+        mod durability => crate::checkers::durability::{DurabilityChecker as Durability};
+        mod exactly_once => crate::checkers::exactly_once::{ExactlyOnceChecker as ExactlyOnce};
+        mod ghost => crate::checkers::reference_model::{
             NAME, ReferenceModel as Ghost, SUBSCRIPTIONS as HEARS,
         };
-    }
-    pub mod grants {
-        pub use crate::checkers::sent_promises::{PromiseChunk as Page, SentPromises as Grants};
-    }
-    pub mod jury {
-        pub use crate::checkers::filter::{
+        mod grants => crate::checkers::sent_promises::{
+            PromiseChunk as Page, SentPromises as Grants,
+        };
+        mod jury => crate::checkers::filter::{
             CLOSING_AUDIT, CONTRACT, CheckFilter as Jury, EXPECTATION, FENCING_AUDIT, FILE_LEAK,
             LAST_QUORUM_AUDIT, RECOVERY_TIME, RUN_LEVEL_CHECKS as OF_THE_RUN, UNEXPLAINED_HALT,
         };
-    }
-    pub mod log_order {
-        pub use crate::checkers::log_order::LogOrderChecker as LogOrder;
-    }
-    pub mod prefix {
-        pub use crate::checkers::prefix::PrefixChecker as Prefix;
-    }
-    pub mod progress {
-        pub use crate::checkers::progress::ProgressChecker as Progress;
-    }
-    pub mod promises {
-        pub use crate::checkers::promises::PromiseChecker as Promises;
-    }
-    pub mod proposals {
-        pub use crate::checkers::proposals::ProposalChecker as Proposals;
-    }
-    pub mod roster {
-        pub use crate::checkers::registry::Violation;
-    }
-    pub mod session_order {
-        pub use crate::checkers::session_order::SessionOrderChecker as SessionOrder;
-    }
-    pub mod signal {
-        pub use crate::checkers::signal::{
+        mod log_order => crate::checkers::log_order::{LogOrderChecker as LogOrder};
+        mod prefix => crate::checkers::prefix::{PrefixChecker as Prefix};
+        mod progress => crate::checkers::progress::{ProgressChecker as Progress};
+        mod promises => crate::checkers::promises::{PromiseChecker as Promises};
+        mod proposals => crate::checkers::proposals::{ProposalChecker as Proposals};
+        mod roster => crate::checkers::registry::{Violation};
+        mod session_order => crate::checkers::session_order::{SessionOrderChecker as SessionOrder};
+        mod signal => crate::checkers::signal::{
             Finding, PackedBallot as BallotWord, Signal, SignalMask as Hears,
         };
+        mod stability => crate::checkers::stability::{StabilityChecker as Stability};
+        mod suite => crate::checkers::suite::{Checks, Suite, SuiteConfig};
+        mod tallies => crate::checkers::tallies::{Tallies, Tally, TallyError as Refused};
     }
-    pub mod stability {
-        pub use crate::checkers::stability::StabilityChecker as Stability;
+    mod panics => crate::panics::{CaughtPanic as Caught, catch_panic as caught};
+    mod sweep {
+        mod endings => crate::verdict::{HARNESS};
+        mod lost => crate::verdict::{CRASH, HANG, OUT_OF_MEMORY};
     }
-    pub mod suite {
-        pub use crate::checkers::suite::{Checks, Suite, SuiteConfig};
-    }
-    pub mod tallies {
-        pub use crate::checkers::tallies::{Tallies, Tally, TallyError as Refused};
-    }
-}
-pub mod panics {
-    pub use crate::panics::{CaughtPanic as Caught, catch_panic as caught};
-}
-pub mod sweep {
-    pub mod endings {
-        pub use crate::verdict::HARNESS;
-    }
-    pub mod lost {
-        pub use crate::verdict::{CRASH, HANG, OUT_OF_MEMORY};
-    }
-}
-pub mod trace {
-    pub mod about {
-        pub use crate::trace::tags::{LineTags as About, NOTE};
-    }
-    pub mod event {
-        pub use crate::trace::event::{
+    mod trace {
+        mod about => crate::trace::tags::{LineTags as About, NOTE};
+        mod event => crate::trace::event::{
             Event, InFlightReply as Sent, MessageFate as Fate, Outcome, Stamp,
         };
-    }
-    pub mod logged {
-        pub use crate::trace::log_capture::{
+        mod logged => crate::trace::log_capture::{
             LogCapture as Logged, set_capture as keep, take_captured as take,
         };
-    }
-    pub mod names {
-        pub use crate::trace::names::OperationNames as Names;
-    }
-    pub mod observer {
-        pub use crate::trace::observer::Observer;
-    }
-    pub mod portrait {
-        pub use crate::trace::replica_summary::{
+        mod names => crate::trace::names::{OperationNames as Names};
+        mod observer => crate::trace::observer::{Observer};
+        mod portrait => crate::trace::replica_summary::{
             ReplicaSummaries as Portraits, STATE_FIELDS as ASPECTS,
         };
-    }
-    pub mod recorder {
-        pub use crate::trace::history_recorder::HistoryRecorder as Recorder;
-    }
-    pub mod shown {
-        pub use crate::trace::pretty::Pretty as Shown;
-    }
-    pub mod spacetime {
-        pub use crate::trace::spacetime::{Row, RowKind as What, SpacetimeRecorder as Spacetime};
-    }
-    pub mod tale {
-        pub use crate::trace::event_log::{
+        mod recorder => crate::trace::history_recorder::{HistoryRecorder as Recorder};
+        mod shown => crate::trace::pretty::{Pretty as Shown};
+        mod spacetime => crate::trace::spacetime::{
+            Row, RowKind as What, SpacetimeRecorder as Spacetime,
+        };
+        mod tale => crate::trace::event_log::{
             EventLogRecorder as Teller, Line, LogDepth as Depth, ReplicaState as State, text_of,
         };
     }
-}
-pub mod verdict {
-    pub use crate::verdict::{
-        DETERMINISM, Failure, FinalCheck as Closing, OUT_OF_MEMORY, PANIC, PORT, Phase,
-        RunCoverage as Reached, TestOracle as Judge,
-    };
-    pub mod auditor {
-        pub use crate::verdict::auditor::Auditor;
-    }
-    pub mod court {
-        pub use crate::verdict::run_checker::RunChecker as Court;
-    }
-    pub mod histories {
-        pub use crate::verdict::linearizability::LINEARIZABILITY;
-    }
-    pub mod undecided {
-        pub use crate::verdict::inconclusive::InconclusiveReason as Undecided;
+    mod verdict {
+        use crate::verdict::{
+            DETERMINISM, Failure, FinalCheck as Closing, OUT_OF_MEMORY, PANIC, PORT, Phase,
+            RunCoverage as Reached, TestOracle as Judge,
+        };
+        mod auditor => crate::verdict::auditor::{Auditor};
+        mod court => crate::verdict::run_checker::{RunChecker as Court};
+        mod histories => crate::verdict::linearizability::{LINEARIZABILITY};
+        mod undecided => crate::verdict::inconclusive::{InconclusiveReason as Undecided};
     }
 }
 

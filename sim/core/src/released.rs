@@ -6,7 +6,7 @@ use synod_adapter::assumptions::Disks;
 use synod_adapter::ids::Node;
 use synod_adapter::time::{Instant, Span};
 use synod_check::trace::observer::Observer;
-use synod_forward::forward;
+use synod_forward::{forward, modules};
 use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
 use synod_scenario::choices::unsynced::UnsyncedItem;
 use synod_scenario::choices::{DecisionSource, FaultSite};
@@ -21,88 +21,55 @@ use crate::world::quorum_audit::QuorumReadResult;
 use crate::world::script_cursor::ExpectationFilter;
 use crate::world::world::World;
 
-pub mod glossary {
-    pub use crate::known_names::names;
-}
-pub mod panics {
-    pub use crate::panic_origin::is_harness_location as is_own;
-}
-pub mod run {
-    pub use crate::run::{
-        ACCOUNTED_BYTES_MAX, Checks, Recording, RunOutcome, RunSpec, checks, decisions,
-        is_check_enabled as judges, is_client_visible, run, run_with_checker as run_judged,
-    };
-    pub mod crash_points {
-        pub use crate::run::crash_points::{
+modules! {
+    mod glossary => crate::known_names::{names};
+    mod panics => crate::panic_origin::{is_harness_location as is_own};
+    mod run {
+        use crate::run::{
+            ACCOUNTED_BYTES_MAX, Checks, Recording, RunOutcome, RunSpec, checks, decisions,
+            is_check_enabled as judges, is_client_visible, run, run_with_checker as run_judged,
+        };
+        mod crash_points => crate::run::crash_points::{
             ALL_SUBSETS_UP_TO, CrashCounts as Blows, CrashFailure as Found,
             CrashSearchLimits as Bounds, CrashSearchReport as Survey, WindowCoverage as Crossed,
             crash_points,
         };
     }
-}
-pub mod subject {
-    pub mod ping {
-        pub use crate::ping::Ping;
+    mod subject {
+        mod ping => crate::ping::{Ping};
     }
-}
-pub mod vigil {
-    pub use crate::watchdog::{
+    mod vigil => crate::watchdog::{
         STEP_LOG_PREFIX as STEP_OF, Step, StepGuard as Vigil, begin_step as begins,
         current_step as now, set_step_logging as tell_steps,
     };
-}
-pub mod world {
-    pub mod agenda {
-        pub use crate::world::event_queue::EventQueue as Agenda;
-    }
-    pub mod audit {
-        pub use crate::world::quorum_audit::{
+    mod world {
+        mod agenda => crate::world::event_queue::{EventQueue as Agenda};
+        mod audit => crate::world::quorum_audit::{
             QuorumReadResult as Answered, describe_survivors as nobody_but, format_nodes as listed,
         };
-    }
-    pub mod bookmark {
-        pub use crate::world::script_cursor::{
+        mod bookmark => crate::world::script_cursor::{
             ExpectationFilter as Expecting, is_client_visible as is_shown,
         };
-    }
-    pub mod clock {
-        pub use crate::world::clock::{Clock, EPOCH};
-    }
-    pub mod disk {
-        pub use crate::world::disk::{
+        mod clock => crate::world::clock::{Clock, EPOCH};
+        mod disk => crate::world::disk::{
             Completion, CorruptedSector as Hit, CorruptionId as FlawId, CorruptionKind as Damage,
             CorruptionRequest as Rot, DeviceOutcome as Fate, Disk, DisplayLost as Lost,
             DurableChanges as Synced, KillReport, PowerReport, SECTOR, Survivors as Kept, Ticket,
         };
-    }
-    pub mod ledger {
-        pub use crate::world::injected_faults::{
+        mod ledger => crate::world::injected_faults::{
             CorruptSector as Damaged, InjectedFaultLog as Ledger, RequiredAvailability as Owed,
         };
-    }
-    pub mod leftover {
-        pub use crate::world::leaked_files::LeakedFiles as Leftovers;
-    }
-    pub mod pinging {
-        pub use crate::world::ping_benchmark::{PingResult as Pinged, ping};
-    }
-    pub mod pledge {
-        pub use crate::world::fencing_audit::{
+        mod leftover => crate::world::leaked_files::{LeakedFiles as Leftovers};
+        mod pinging => crate::world::ping_benchmark::{PingResult as Pinged, ping};
+        mod pledge => crate::world::fencing_audit::{
             FencingFault as Trial, FencingMessage as Word, FencingSample as Pledge,
         };
-    }
-    pub mod tally {
-        pub use crate::world::counters::{Effect, Milestone};
-    }
-    pub mod watch {
-        pub use crate::world::io_windows::{
+        mod tally => crate::world::counters::{Effect, Milestone};
+        mod watch => crate::world::io_windows::{
             FileClass as Class, IoWindow as Window, IoWindowTracker as Watch,
             OutputSummary as Asked, StepSummary as Stepped,
         };
-    }
-    #[expect(clippy::module_inception, reason = "the released path")]
-    pub mod world {
-        pub use crate::world::world::{UnexplainedHalt, World};
+        mod world => crate::world::world::{UnexplainedHalt, World};
     }
 }
 

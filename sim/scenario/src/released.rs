@@ -8,7 +8,7 @@ use std::ops::Range;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::settings::{EngineSettings, SubjectOption};
 use synod_adapter::time::Span;
-use synod_forward::forward;
+use synod_forward::{forward, modules};
 
 use crate::fault::{ReplicaTarget, Trigger};
 use crate::message_fault_form::MessageFilterForm;
@@ -18,191 +18,105 @@ use crate::select::ReplicaSelection;
 use crate::units::Unit;
 use crate::value::{Choice, Ranged};
 
-pub mod choices {
-    pub use crate::choices::{
-        Branch, DecisionSource as Choices, DecisionTarget as Matter, FaultSite as FaultAt,
-        PPM_CERTAIN as CERTAIN, SeededSource as Seeded, Strategy, StreamKey as Label, Topic,
-    };
-    pub mod loose {
-        pub use crate::choices::unsynced::{UnsyncedItem as Loose, UnsyncedPart as Part};
-    }
-    pub mod overrides {
-        pub use crate::choices::overrides::{
+modules! {
+    mod choices {
+        use crate::choices::{
+            Branch, DecisionSource as Choices, DecisionTarget as Matter, FaultSite as FaultAt,
+            PPM_CERTAIN as CERTAIN, SeededSource as Seeded, Strategy, StreamKey as Label, Topic,
+        };
+        mod loose => crate::choices::unsynced::{UnsyncedItem as Loose, UnsyncedPart as Part};
+        mod overrides => crate::choices::overrides::{
             DiskOpKind as Operation, DiskOpSelector as OperationName, DiskOverride as Treatment,
             MessageOverride as Passage, MessageSelector as MessageName, Override,
         };
+        mod priorities => crate::choices::pct::{PctScheduler as Priorities};
+        mod strike => crate::choices::crash_point::{CrashKind as Blow, CrashPoint as Strike};
     }
-    pub mod priorities {
-        pub use crate::choices::pct::PctScheduler as Priorities;
+    mod plan {
+        use crate::plan::{
+            Checks, Clock, Cluster, Disk, Distribution, Expectation, ExpectedOutcome as Expected,
+            Heal, HealScope as Healing, Network, OperationMix as Mix, Plan, RunLimits as End, Step,
+            TimedFault as Timed, Verb, When, Workload,
+        };
+        mod budget => crate::plan::budget::{Budget};
+        mod dice => crate::plan::rng::{PlanKey as Place, PlanRng as Dice, PlanStream as Die};
+        mod draw => crate::plan::draw::{draw};
+        mod faults => crate::plan::faults::{Targets};
+        mod length => crate::plan::run_length::{length, memory_limit as memory, time_limit as time};
+        mod pin => crate::plan::reproducer::{fingerprint, to_toml, to_toml_titled};
+        mod timeline => crate::plan::timeline::{draw};
     }
-    pub mod strike {
-        pub use crate::choices::crash_point::{CrashKind as Blow, CrashPoint as Strike};
-    }
-}
-pub mod plan {
-    pub use crate::plan::{
-        Checks, Clock, Cluster, Disk, Distribution, Expectation, ExpectedOutcome as Expected, Heal,
-        HealScope as Healing, Network, OperationMix as Mix, Plan, RunLimits as End, Step,
-        TimedFault as Timed, Verb, When, Workload,
-    };
-    pub mod budget {
-        pub use crate::plan::budget::Budget;
-    }
-    pub mod dice {
-        pub use crate::plan::rng::{PlanKey as Place, PlanRng as Dice, PlanStream as Die};
-    }
-    pub mod draw {
-        pub use crate::plan::draw::draw;
-    }
-    pub mod faults {
-        pub use crate::plan::faults::Targets;
-    }
-    pub mod length {
-        pub use crate::plan::run_length::{length, memory_limit as memory, time_limit as time};
-    }
-    pub mod pin {
-        pub use crate::plan::reproducer::{fingerprint, to_toml, to_toml_titled};
-    }
-    pub mod timeline {
-        pub use crate::plan::timeline::draw;
-    }
-}
-pub mod scenario {
-    pub mod aim_form {
-        pub use crate::message_fault_form::{
+    mod scenario {
+        mod aim_form => crate::message_fault_form::{
             DelayForm, DuplicateForm, HoldBackForm, MessageFilterForm as AimForm,
             MessageRateForm as AimedRateForm,
         };
-    }
-    pub mod asking {
-        pub use crate::client_step_form::{
+        mod asking => crate::client_step_form::{
             AllowedOutcome as Ending, AllowedOutcomes as Endings, ExpectForm, InvokeForm, LagForm,
             SlotRange as Slots, ValueForm,
         };
-    }
-    pub mod check {
-        pub use crate::check::{ELECTION, EVENTS, HEARTBEAT, SEGMENT_UNIT, check, check_partly};
-    }
-    pub mod fault {
-        pub use crate::fault::{
+        mod check => crate::check::{ELECTION, EVENTS, HEARTBEAT, SEGMENT_UNIT, check, check_partly};
+        mod fault => crate::fault::{
             CrashTiming as Boundary, DiskTriggerOp as DiskWork, Fault, FaultBudget as DamageBudget,
             LinkFault, MessageFault, MessageFilter as Aim, NonCoreFault as Outside, Partition,
             PartitionShape as Cut, ReleaseEvent as Until, ReplicaTarget as Who,
             SectorSelection as Spots, Side, Trigger as Moment, UnsyncedSurvival as Keep,
         };
-    }
-    pub mod fault_form {
-        pub use crate::fault_form::{
+        mod fault_form => crate::fault_form::{
             BitRotForm, ClientAssignment as Parted, ClientShare as Share, ClockDriftForm,
-            ClockJumpForm, ClogForm, FailureForm, FromReplicas as OfSelect, KillForm,
-            PartitionForm, PartitionValue as PartitionVerb, PauseForm, PowerLossForm,
-            ShortForm as Short, SlowForm, SlowLinkForm, TargetForm, WhenForm,
+            ClockJumpForm, ClogForm, FailureForm, FromReplicas as OfSelect, KillForm, PartitionForm,
+            PartitionValue as PartitionVerb, PauseForm, PowerLossForm, ShortForm as Short, SlowForm,
+            SlowLinkForm, TargetForm, WhenForm,
         };
-    }
-    pub mod form {
-        pub use crate::form::{
+        mod form => crate::form::{
             ChecksForm, ClockForm, ClusterForm, Core, DiskForm, EndForm, EngineForm, FileForm,
             HealForm, Maybe, MixForm, NemesisForm, NetworkForm, Repro, WorkloadForm,
         };
-    }
-    pub mod kinds {
-        pub use crate::message_kinds::{ANY, MessageKinds as Kinds, includes_kind as include};
-    }
-    pub mod layers {
-        pub use crate::extends::{
+        mod kinds => crate::message_kinds::{ANY, MessageKinds as Kinds, includes_kind as include};
+        mod layers => crate::extends::{
             BYTES_MAX, DEPTH_MAX, FileSource as Shelf, NOT_INHERITED as OWN,
             expand_subject as write_out, merge_documents as lay, read_chain as layers,
             read_text as text,
         };
-    }
-    pub mod library {
-        pub use crate::library::{
+        mod library => crate::library::{
             FOLDER, Library, Located, resolve, resolve_with_paths as located, split_cell as cell_of,
         };
-    }
-    pub mod load {
-        pub use crate::load::{load_all, load_file, name_of, parse, parse_all};
-    }
-    pub mod mix {
-        pub use crate::default_suite::{DefaultSuite as Mix, EXCLUDED_FOLDERS as LEFT_OUT};
-    }
-    pub mod model {
-        pub use crate::model::{
+        mod load => crate::load::{load_all, load_file, name_of, parse, parse_all};
+        mod mix => crate::default_suite::{DefaultSuite as Mix, EXCLUDED_FOLDERS as LEFT_OUT};
+        mod model => crate::model::{
             Condition, Expect, Invoke, Nemesis, NemesisFault, Scenario, Step, Verb, When,
             is_unlimited,
         };
-    }
-    pub mod names {
-        pub use crate::names::{NameCategory as Naming, Names, SubjectNames};
-    }
-    pub mod overrides {
-        pub use crate::overrides::{
+        mod names => crate::names::{NameCategory as Naming, Names, SubjectNames};
+        mod overrides => crate::overrides::{
             EndpointName as Party, MessageForm, OperationForm, OperationWord, OverrideForm,
             validate_override as checked,
         };
-    }
-    pub mod own {
-        pub use crate::subject_form::{SubjectForm, SubjectSettings as Own};
-    }
-    pub mod problem {
-        pub use crate::problem::{LoadError, Problem, Source};
-    }
-    pub mod schema {
-        pub use crate::schema::{schema, text};
-    }
-    pub mod select {
-        pub use crate::select::{
+        mod own => crate::subject_form::{SubjectForm, SubjectSettings as Own};
+        mod problem => crate::problem::{LoadError, Problem, Source};
+        mod schema => crate::schema::{schema, text};
+        mod select => crate::select::{
             ALL, CLIENTS_MAX, Clients, PARTITION_ROLES as ROLES_OF_SIDES, ROLES, Replica,
             ReplicaSelection as Select, Replicas, SideMember as Member, client, node,
         };
-    }
-    pub mod spelling {
-        pub use crate::validate_keys::check;
-    }
-    pub mod steps {
-        pub use crate::steps::{Extent, StepConverter as Cast};
-    }
-    pub mod units {
-        pub use crate::units::{
+        mod spelling => crate::validate_keys::{check};
+        mod steps => crate::steps::{Extent, StepConverter as Cast};
+        mod units => crate::units::{
             Count, Diagnostic as Wrong, Drift, Offset, Pace, Rate, Size, Time, Unit,
             check_unit_bounds as within, parse, show, show_decimal as tell,
         };
-    }
-    pub mod value {
-        pub use crate::value::{
+        mod value => crate::value::{
             Choice, DistributionForm as Shape, Keyword as Word, PerReplica, Ranged,
             TimeBounds as Bounds, name, nearest,
         };
-    }
-    pub mod verbs {
-        pub use crate::step_form::{
+        mod verbs => crate::step_form::{
             FaultForm, HealScopeForm as HealWhat, NemesisFaultForm, StepForm,
         };
-    }
-    pub mod vocabulary {
-        pub use crate::key_types::{Bounds, Key, Table, UnitInfo as Measure, ValueKind as Kind};
-
-        use toml::Spanned;
-        use toml::de::{DeValue, ValueDeserializer};
-
-        use crate::problem::Problem;
-
-        /// Deserializes any type from a TOML value.
-        ///
-        /// # Errors
-        /// Fails if the value is not a valid `T`.
-        pub fn read<T: for<'de> serde::Deserialize<'de>>(
-            value: &Spanned<DeValue<'_>>,
-        ) -> Result<T, Problem> {
-            T::deserialize(ValueDeserializer::from(value.clone())).map_err(|error| {
-                let mut problem = Problem::from_toml(&error);
-                problem.place.get_or_insert(value.span());
-                problem
-            })
+        mod vocabulary {
+            use crate::key_types::{Bounds, Key, Table, UnitInfo as Measure, ValueKind as Kind};
+            use crate::released::toml_value::{read};
         }
-    }
-    pub mod words {
-        pub use crate::keys::{DISTRIBUTION, FILE, PICK, SHAPES, STEP};
+        mod words => crate::keys::{DISTRIBUTION, FILE, PICK, SHAPES, STEP};
     }
 }
 
@@ -306,5 +220,26 @@ forward! {
     }
     impl crate::choices::overrides::Override {
         fn names_as(&self, other: &Self) -> bool => has_same_target;
+    }
+}
+
+mod toml_value {
+    use toml::Spanned;
+    use toml::de::{DeValue, ValueDeserializer};
+
+    use crate::problem::Problem;
+
+    /// Deserializes any type from a TOML value.
+    ///
+    /// # Errors
+    /// Fails if the value is not a valid `T`.
+    pub fn read<T: for<'de> serde::Deserialize<'de>>(
+        value: &Spanned<DeValue<'_>>,
+    ) -> Result<T, Problem> {
+        T::deserialize(ValueDeserializer::from(value.clone())).map_err(|error| {
+            let mut problem = Problem::from_toml(&error);
+            problem.place.get_or_insert(value.span());
+            problem
+        })
     }
 }

@@ -8,7 +8,7 @@ use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use synod_forward::forward;
+use synod_forward::{forward, modules};
 use synod_reports::line::ResultLine;
 use synod_reports::record::RunRecord;
 use synod_reports::tally::Tally;
@@ -22,241 +22,147 @@ use crate::shrink::repro_file::ReproFile;
 use crate::shrink::trial_runner::{Candidate, Hit};
 use crate::worker_process::{LossReason, Received};
 
-pub mod build {
-    pub use crate::build::{VERSION, identity};
-}
-pub mod explain {
-    pub mod bake_in {
-        pub use crate::explain::checkpoints::{
+modules! {
+    mod build => crate::build::{VERSION, identity};
+    mod explain {
+        mod bake_in => crate::explain::checkpoints::{
             RERUNS as FUTURES, RerunCheckpoint as Moment, branched,
             failure_rate_by_checkpoint as bake_in, first_branch_point as first_moment,
             jumps as leaps,
         };
-    }
-    pub mod blame {
-        pub use crate::explain::blame::{Blame, FailureSource as Who, blame};
-    }
-    pub mod causes {
-        pub use crate::explain::causes::{
+        mod blame => crate::explain::blame::{Blame, FailureSource as Who, blame};
+        mod causes => crate::explain::causes::{
             EntryEffect as Cause, RerunCounts as Share, failure_rate as share,
             test_entries as causes,
         };
-    }
-    pub mod neighbour {
-        pub use crate::explain::divergence::{
+        mod neighbour => crate::explain::divergence::{
             Divergence as Parting, closest_passing_run as nearest,
         };
+        mod provenance => crate::explain::provenance::{of_slot, slots_of_key};
     }
-    pub mod provenance {
-        pub use crate::explain::provenance::{of_slot, slots_of_key};
-    }
-}
-pub mod page {
-    pub mod explained {
-        pub use crate::page::counterexample::{explanation, fate, key};
-    }
-    pub mod history {
-        pub use crate::page::history::of_history;
-    }
-    pub mod rows {
-        pub use crate::page::rows::{NameInterner as Names, RowCollector as Rows, at, state};
-    }
-    pub mod run {
-        pub use crate::page::run::{
+    mod page {
+        mod explained => crate::page::counterexample::{explanation, fate, key};
+        mod history => crate::page::history::{of_history};
+        mod rows => crate::page::rows::{NameInterner as Names, RowCollector as Rows, at, state};
+        mod run => crate::page::run::{
             REPORT_ROWS_MAX as ROWS, find_counterexample as why, of_run, parse_history as read_back,
         };
+        mod spans => crate::page::spans::{spans};
     }
-    pub mod spans {
-        pub use crate::page::spans::spans;
-    }
-}
-pub mod shrink {
-    pub mod decisions {}
-    pub mod amounts {
-        pub use crate::shrink::amounts::{Amount, AmountUnit as Kind};
-    }
-    pub mod brief {
-        pub use crate::shrink::repro_file::{
+    mod shrink {
+        mod decisions {}
+        mod amounts => crate::shrink::amounts::{Amount, AmountUnit as Kind};
+        mod brief => crate::shrink::repro_file::{
             ReproFile as Brief, ReproWriter as Scribe, SettingPath as Place,
         };
-    }
-    pub mod case {
-        pub use crate::shrink::trial_runner::{
+        mod case => crate::shrink::trial_runner::{
             Candidate, ExpectationContext as Ground, Hit, TargetFailure as Goal,
             TrialRunner as Case, WorkDone as Spent,
         };
-    }
-    pub mod edits {
-        pub use crate::shrink::edits::{
+        mod edits => crate::shrink::edits::{
             entry_count as pieces, fewer_clients, fewer_operations, fewer_replicas, healed_at,
             move_faults_to_nemesis as apart, numbered_by_position as numbered_by_place,
             shorter_gaps as sooner, shorter_scripts, simpler_settings,
             with_default_strategy as by_the_seed, without, without_hold as lasting,
         };
-    }
-    pub mod faults {
-        pub use crate::shrink::faults::{fault_mut, simpler_faults, target_mut as whose};
-    }
-    pub mod labels {
-        pub use crate::shrink::labels::NEEDED;
-    }
-    pub mod search {
-        pub use crate::shrink::search::{
+        mod faults => crate::shrink::faults::{fault_mut, simpler_faults, target_mut as whose};
+        mod labels => crate::shrink::labels::{NEEDED};
+        mod search => crate::shrink::search::{
             ShrinkSearch as Search, Shrunk, round_trip_and_run as written, shrink,
         };
     }
-}
-pub mod subject {
-    pub mod bug_card {
-        pub use crate::injectable_bugs::{bugs, unknown_bug_message as unknown};
+    mod subject {
+        mod bug_card => crate::injectable_bugs::{bugs, unknown_bug_message as unknown};
     }
-}
-pub mod sweep {
-    pub mod applying {
-        pub use crate::applicability::{
+    mod sweep {
+        mod applying => crate::applicability::{
             scenarios_for_other_engines as of_others, why_inapplicable as lacking,
         };
-    }
-    pub mod bench {
-        pub mod alone {
-            pub use crate::bench::single_thread::{
+        mod bench {
+            mod alone => crate::bench::single_thread::{
                 BenchmarkSizes as Work, IdleChecking as Watched, full_run_message_rate as runs,
                 idle_speed as idle, kernel_message_rate as kernel, measure_all as figures,
                 seconds_per_copy as copying, timed as seconds_of,
             };
+            mod mix => crate::bench::default_suite::{fault_kind_shares as kinds, measure};
         }
-        pub mod mix {
-            pub use crate::bench::default_suite::{fault_kind_shares as kinds, measure};
+        mod calendar {
+            use crate::known_failures::{today as date};
+            use crate::retention::{is_run_id, run_id};
+            use crate::seeds::{days_since_epoch as days};
         }
-    }
-    pub mod calendar {
-        pub use crate::known_failures::today as date;
-        pub use crate::retention::{is_run_id, run_id};
-        pub use crate::seeds::days_since_epoch as days;
-    }
-    pub mod child {
-        pub use crate::worker_process::{
+        mod child => crate::worker_process::{
             LossReason as Death, RETAIN_MEMORY_ENV as KEEPS_MEMORY, Received as Heard,
             WorkerProcess as Child,
         };
-    }
-    pub mod coordinator {
-        pub use crate::coordinator::{
+        mod coordinator => crate::coordinator::{
             ExecutionOptions as Conduct, ProgressListener as Audience, SweepResult as Outcome,
             sweep,
         };
-    }
-    pub mod cost {
-        pub use crate::resource_usage::{
+        mod cost => crate::resource_usage::{
             cpu_time_with_children as cpu_of_all, own_cpu_time as cpu_of_this,
             own_peak_rss as peak_rss_of_this, process_cpu_time as cpu_of,
         };
-    }
-    pub mod file {
-        pub use crate::atomic_file::write_atomically as put;
-    }
-    pub mod folder {
-        pub use crate::result_folder::{
+        mod file => crate::atomic_file::{write_atomically as put};
+        mod folder => crate::result_folder::{
             HTML_REPORT_FILE as PAGE, JUNIT_FILE as JUNIT, REPRO_FILE as REPRO,
             RESULTS_FILE as RESULTS, RESUMED_RESULTS_FILE as BESIDE, RUN_INFO_FILE as RUN,
             ResultFolder as Folder, RunInfo, SHRUNK_FILE as SHRUNK, failure_folder as of_failure,
             ignore_not_found as remove, is_folder_conflict as is_refused, link_latest,
             lock_folder as hold, read_cost, read_info, read_summary, repro_path,
         };
-    }
-    pub mod golden {
-        pub use crate::golden::{PATH, SEEDS, digests};
-    }
-    pub mod hunt {
-        pub use crate::hunt::{HuntOptions as Plan, hunt};
-    }
-    pub mod job {
-        pub use crate::job::{
+        mod golden => crate::golden::{PATH, SEEDS, digests};
+        mod hunt => crate::hunt::{HuntOptions as Plan, hunt};
+        mod job => crate::job::{
             JobReport as Report, execute, repro_metadata as origin_of, run_spec as spec_of,
         };
-    }
-    pub mod known {
-        pub use crate::known_failures::{misspelt_checks, misspelt_scenarios as misspelt, read};
-    }
-    pub mod lost {
-        pub use crate::lost_run::{HUNG_STEP_PREFIX as ENDLESS, line};
-    }
-    pub mod memory {
-        pub use crate::memory_limit::{
+        mod known => crate::known_failures::{misspelt_checks, misspelt_scenarios as misspelt, read};
+        mod lost => crate::lost_run::{HUNG_STEP_PREFIX as ENDLESS, line};
+        mod memory => crate::memory_limit::{
             ADDRESS_SPACE_BYTES as ADDRESS_SPACE, is_allocation_failure as is_refusal, limit,
         };
-    }
-    pub mod merge {
-        pub use crate::merge::{Error, merge};
-    }
-    pub mod old {
-        pub use crate::retention::{prune, resolve_latest as past_latest};
-    }
-    pub mod order {
-        pub use crate::reorder::ReorderBuffer as Reorder;
-    }
-    pub mod pool {
-        pub use crate::pool::{Executor as Place, HarnessError as Broken, WorkerPool as Pool};
-    }
-    pub mod repeats {
-        pub use crate::reruns::{FailureReruns as Repeats, RerunQueue as Waiting, next};
-    }
-    pub mod results {
-        pub use crate::results::{
+        mod merge => crate::merge::{Error, merge};
+        mod old => crate::retention::{prune, resolve_latest as past_latest};
+        mod order => crate::reorder::{ReorderBuffer as Reorder};
+        mod pool => crate::pool::{Executor as Place, HarnessError as Broken, WorkerPool as Pool};
+        mod repeats => crate::reruns::{FailureReruns as Repeats, RerunQueue as Waiting, next};
+        mod results => crate::results::{
             IndexedResult as Placed, MergedResults as Joined, ResultsReader as Lines, results,
         };
-    }
-    pub mod roster {
-        pub use crate::run_index::RunIndex as Roster;
-    }
-    pub mod seeds {
-        pub use crate::seeds::{Seeds, SeedsArgument, Shard};
-    }
-    pub mod settings {
-        pub use crate::settings::{
+        mod roster => crate::run_index::{RunIndex as Roster};
+        mod seeds => crate::seeds::{Seeds, SeedsArgument, Shard};
+        mod settings => crate::settings::{
             Artifacts as Keep, BEYOND_CONTRACT, CheckScope as Judges, Job as Item, Settings, Target,
         };
-    }
-    pub mod shelf {
-        pub use crate::scenario_source::{
+        mod shelf => crate::scenario_source::{
             check_library, check_subject, check_unchanged, open, repro_section as repro_of, select,
             subject_name,
         };
-    }
-    pub mod shrinking {
-        pub use crate::shrink_failures::{
+        mod shrinking => crate::shrink_failures::{
             SHRUNK_FAILURES_MAX as MOST, ShrinkOutcome as Became,
             remove_surplus_shrunk_files as keep_first, shrink_failures,
         };
-    }
-    pub mod smaller {
-        pub use crate::shrink_job::{
+        mod smaller => crate::shrink_job::{
             ShrinkResult as Smaller, shrink_run as smaller, trial_runner_for as case_of,
         };
-    }
-    pub mod source {
-        pub use crate::source::{
-            LoadedPlan as Planned, PlanSource as Source, ReproMetadata as Origin, Selection,
-            fault_has_target as finds_its_aim, ineffective_fault_kinds as out_of_reach,
-            planned_fault_kinds as planned, remove_fault_kind as leave_out,
-            sweep_requirements as demand,
-        };
-        pub use synod_core::run::final_verdict::required_failure as expected;
-    }
-    pub mod trials {
-        pub use crate::batch::{
+        mod source {
+            use crate::source::{
+                LoadedPlan as Planned, PlanSource as Source, ReproMetadata as Origin, Selection,
+                fault_has_target as finds_its_aim, ineffective_fault_kinds as out_of_reach,
+                planned_fault_kinds as planned, remove_fault_kind as leave_out,
+                sweep_requirements as demand,
+            };
+            use synod_core::run::final_verdict::{required_failure as expected};
+        }
+        mod trials => crate::batch::{
             BatchRunner as Trials, Detection, failed_a_check as fails,
             lacks_fault_kind as is_without,
         };
-    }
-    pub mod tryout {
-        pub use crate::evaluation::{
+        mod tryout => crate::evaluation::{
             DetectedBug as Caught, Evaluation as Tryout, EvaluationOptions as Plan,
             FailedRun as Failed, FaultEffect as Felt, MissedBug as Missed, evaluate as tryout,
         };
-    }
-    pub mod worker {
-        pub use crate::worker::{
+        mod worker => crate::worker::{
             LOG_STEPS_ENV as AFTER_A_DEATH, PROTOCOL_PREFIX as MARK, WorkerMessage as Said, work,
             work_from,
         };
