@@ -37,10 +37,11 @@
 //! | detection of injected bugs | [`hunt`], [`ablation`], [`ablation_tables`] |
 //! | comparison and benchmarks | [`comparison`], [`track`], [`measurement`] |
 //! | JSON Schemas of the files | [`schema`] |
-//! | statistics and formatting | [`interval`], [`table`], [`escape`] |
+//! | statistics and formatting | [`aliases`], [`interval`], [`table`], [`escape`] |
 
 pub mod ablation;
 pub mod ablation_tables;
+pub mod aliases;
 pub mod comparison;
 pub mod correlation;
 mod counts;
