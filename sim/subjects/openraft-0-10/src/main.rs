@@ -2,10 +2,17 @@
 
 #[path = "../../openraft/src/executor.rs"]
 mod executor;
+#[path = "../../openraft/src/log.rs"]
 mod log;
+#[path = "../../openraft/src/network.rs"]
 mod network;
-mod runtime;
+#[path = "../../openraft/src/store.rs"]
 mod store;
+
+mod rpc;
+mod runtime;
+mod storage;
+mod version;
 mod wake_order;
 
 use synod_sim::prelude::LogSubject;

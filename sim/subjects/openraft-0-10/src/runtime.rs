@@ -11,6 +11,7 @@ use rand::TryRng;
 
 use crate::executor::{self, SimInstant, Sleep, Timeout, with_rng};
 use crate::wake_order::ordered;
+pub use crate::wake_order::waking_in_order;
 
 impl openraft::Instant for SimInstant {
     fn now() -> Self {

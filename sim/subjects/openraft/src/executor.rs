@@ -1,7 +1,5 @@
 //! A deterministic executor for one replica: a single thread, the simulated clock, and an RNG
 //! seeded from the boot's entropy. Spawned tasks run in a local pool until all are blocked.
-//!
-//! The adapter of openraft 0.10 includes this file too, so it must not use openraft.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;

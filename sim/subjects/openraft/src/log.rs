@@ -4,42 +4,43 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
-use std::sync::Arc;
 
 use futures::executor::LocalPool;
-use openraft::{AsyncRuntime, Config, Raft, Snapshot, SnapshotPolicy};
+use openraft::{AsyncRuntime, Config, SnapshotPolicy};
+use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use synod_sim::{adapter::kit::host::CommandOutcome, prelude::*};
+use tokio::sync::oneshot;
 
-use crate::network::{IDS, Message, Network, Request, Response};
-use crate::runtime::{Runtime, Simulated};
-use crate::store::{Applied, MachineOp, Store, StoreOptions, Types};
+use crate::executor::Runtime;
+use crate::network::{IDS, Message, Network};
+use crate::rpc::{self, handle};
+use crate::runtime::{Simulated, waking_in_order};
+use crate::store::Store;
+use crate::version::{self, Raft};
 
-const COMMITTED: SubjectOption = SubjectOption {
-    name: "committed",
-    values: &["saved", "forgotten"],
-    doc: "Whether the store implements the optional `save_committed`.",
-};
+/// The result of a command, as `client_write` returns it. It is never sent to a peer.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Applied {
+    #[serde(skip)]
+    pub outcome: Option<CommandOutcome>,
+}
 
-const SNAPSHOTS: SubjectOption = SubjectOption {
-    name: "snapshots",
-    values: &["newest", "as-they-come"],
-    doc: "Whether a snapshot that was still being built may replace a newer installed snapshot, \
-          as in openraft-memstore 0.9.25.",
-};
-
-const INSTALLATION: SubjectOption = SubjectOption {
-    name: "installation",
-    values: &["apart", "with-the-log"],
-    doc: "Whether an installed snapshot becomes durable after the log purge that openraft issues \
-          for it, as with separate files, or atomically with the purge.",
-};
+/// A request to the kit's state machine. Requests are served in order.
+pub enum MachineOp {
+    /// Applies these entries, each with its index, and returns the results. A no-op is empty.
+    Apply(Vec<(u64, Vec<u8>)>, oneshot::Sender<Vec<Applied>>),
+    /// Replaces the state with a snapshot that covers all entries below the index.
+    Restore(u64, ByteBuf),
+    /// Returns the serialised state.
+    Serialize(oneshot::Sender<Vec<u8>>),
+}
 
 pub struct Log {
     id: u64,
     runtime: Rc<Runtime>,
     pool: LocalPool,
-    raft: Raft<Types>,
+    raft: Raft,
     store: Store,
     network: Network,
     /// The results of `client_write` that have not been sent to clients yet.
@@ -56,11 +57,10 @@ impl Log {
 
     /// Fails with a redirect to the leader, if known, unless this replica is the leader.
     fn require_leader(&self) -> Result<(), Refusal> {
-        let leader = self.raft.metrics().borrow().current_leader;
-        if leader == Some(self.id) {
-            return Ok(());
+        match version::leader(&self.raft) {
+            Some(leader) if leader == self.id => Ok(()),
+            leader => Err(Refusal::Retry(leader.and_then(|leader| IDS.node(leader)))),
         }
-        Err(Refusal::Retry(leader.and_then(|leader| IDS.node(leader))))
     }
 }
 
@@ -76,7 +76,7 @@ fn run(runtime: &Rc<Runtime>, pool: &mut LocalPool, store: &Store, host: &mut Ho
             for op in machine_ops {
                 match op {
                     MachineOp::Apply(commands, reply) => {
-                        let execute = |(index, command): (u64, ByteBuf)| {
+                        let execute = |(index, command): (u64, Vec<u8>)| {
                             assert!(index == host.applied(), "not the next entry");
                             let outcome = host.execute(&command);
                             Applied { outcome }
@@ -95,51 +95,51 @@ fn run(runtime: &Rc<Runtime>, pool: &mut LocalPool, store: &Store, host: &mut Ho
     });
 }
 
-async fn handle(raft: Raft<Types>, rpc: Request) -> Option<Response> {
-    Some(match rpc {
-        Request::Vote(request) => Response::Vote(raft.vote(request).await.ok()?),
-        Request::Append(request) => Response::Append(raft.append_entries(request).await.ok()?),
-        Request::Snapshot(vote, meta, state) => {
-            let snapshot = Box::new(state);
-            let taken = raft.install_full_snapshot(vote, Snapshot { meta, snapshot });
-            Response::Snapshot(taken.await.ok()?)
-        }
-    })
+/// Returns openraft's configuration for the scenario's timeouts.
+fn config(setup: &Setup) -> Config {
+    let knobs = &setup.knobs;
+    let milliseconds = |time: u64| (time / 1_000_000).max(1);
+    let config = Config {
+        // A third, as in openraft's defaults. 0.9 abandons an RPC after this interval.
+        heartbeat_interval: milliseconds(knobs.election_timeout.0.0 / 3),
+        election_timeout_min: milliseconds(knobs.election_timeout.0.0),
+        election_timeout_max: milliseconds(knobs.election_timeout.1.0) + 1,
+        // The time allowed to send, install and store a snapshot.
+        install_snapshot_timeout: milliseconds(knobs.election_timeout.1.0 * 10),
+        snapshot_policy: SnapshotPolicy::LogsSinceLast(24),
+        max_in_snapshot_log_to_keep: 8,
+        ..Config::default()
+    };
+    let config = version::complete_config(config, setup);
+    config.validate().expect("the configuration is valid")
+}
+
+/// Describes a message to the checkers.
+fn label(message: &Message) -> MessageLabel {
+    let (kind, vote) = match &message.body {
+        Ok(request) => request.kind_and_vote(),
+        Err(response) => (response.kind(), None),
+    };
+    let ballot = vote.and_then(|vote| {
+        let leader = vote.leader_id;
+        Some((leader.term, IDS.node(leader.node_id)?))
+    });
+    MessageLabel { kind, ballot }
 }
 
 impl ReplicatedLog for Log {
-    const NAME: &'static str = "openraft";
-    #[rustfmt::skip]
-    const KINDS: &'static [&'static str] = &[
-        "prepare", "accept", "heartbeat", "catch-up-reply", "promise", "accepted", "snapshot-taken",
-    ];
-    const SETTINGS: &'static [SubjectOption] =
-        &[COMMITTED, SNAPSHOTS, INSTALLATION, VOTERS, BATCHING];
+    const NAME: &'static str = version::NAME;
+    const KINDS: &'static [&'static str] = rpc::KINDS;
+    const SETTINGS: &'static [SubjectOption] = version::SETTINGS;
 
     fn format(setup: &Setup) -> Vec<u8> {
         Store::format(IDS.all(setup).collect())
     }
 
+    /// Restores the latest snapshot, and runs `Raft::new` to its end.
     fn start(start: &BootInfo, stored: &[u8], host: &mut Host) -> Self {
-        let knobs = &start.setup.knobs;
-        let milliseconds = |time: u64| (time / 1_000_000).max(1);
-        let config = Config {
-            // A third, as in openraft's defaults. openraft abandons an RPC after this interval.
-            heartbeat_interval: milliseconds(knobs.election_timeout.0.0 / 3),
-            election_timeout_min: milliseconds(knobs.election_timeout.0.0),
-            election_timeout_max: milliseconds(knobs.election_timeout.1.0) + 1,
-            // The time allowed to send, install and store a snapshot.
-            install_snapshot_timeout: milliseconds(knobs.election_timeout.1.0 * 10),
-            snapshot_policy: SnapshotPolicy::LogsSinceLast(24),
-            max_in_snapshot_log_to_keep: 8,
-            ..Config::default()
-        };
-        let config = Arc::new(config.validate().expect("the configuration is valid"));
-        let options = StoreOptions {
-            forgets_committed: start.setup.option(COMMITTED.name) == Some("forgotten"),
-            keeps_any_snapshot: start.setup.option(SNAPSHOTS.name) == Some("as-they-come"),
-            installs_apart: start.setup.option(INSTALLATION.name) != Some("with-the-log"),
-        };
+        let config = config(&start.setup).into();
+        let options = version::store_options(&start.setup);
         let (store, network) = (Store::read(stored, options), Network::new(start.entropy));
         if let Some((applied, bytes)) = store.snapshot() {
             let state = ReplicatedState::read(&bytes).expect("an intact snapshot");
@@ -210,23 +210,23 @@ impl ReplicatedLog for Log {
         }
         let (raft, reads) = (self.raft.clone(), Rc::clone(&self.reads));
         self.spawn(async move {
-            if let Ok((last, _)) = raft.get_read_log_id().await {
-                let below = last.map_or(0, |last| last.index + 1);
+            if let Some(below) = version::read_index(&raft).await {
                 reads.borrow_mut().push((read, below));
             }
         });
         Some(Ok(()))
     }
 
+    /// openraft reports a fatal error only in its metrics, so this turns it into a panic.
     fn settle(&mut self, host: &mut Host) {
         self.runtime.advance_to(host.clock());
         run(&self.runtime, &mut self.pool, &self.store, host);
-        if let Err(error) = &self.raft.metrics().borrow().running_state {
+        if let Some(error) = version::fatal_error(&self.raft) {
             panic!("openraft has ended: {error}");
         }
         for (to, message) in self.network.out() {
             let bytes = bincode::serialize(&message).expect("serialising cannot fail");
-            host.send(to, message.label(), &bytes, SendPolicy::AtOnce);
+            host.send(to, label(&message), &bytes, SendPolicy::AtOnce);
         }
         for outcome in self.written.take() {
             host.answer(&outcome, SendPolicy::AtOnce);
@@ -241,6 +241,7 @@ impl ReplicatedLog for Log {
     }
 
     fn on_stored(&mut self) {
-        self.runtime.within(|| self.store.on_stored());
+        self.runtime
+            .within(|| waking_in_order(|| self.store.on_stored()));
     }
 }

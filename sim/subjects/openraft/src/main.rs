@@ -1,10 +1,16 @@
 //! The Synod command line for the `openraft` crate. Start with `cargo run --release -- sweep`.
 
+// The adapter of openraft 0.10 includes these files too.
 mod executor;
 mod log;
 mod network;
-mod runtime;
 mod store;
+
+// It has its own version of these.
+mod rpc;
+mod runtime;
+mod storage;
+mod version;
 
 use synod_sim::prelude::LogSubject;
 

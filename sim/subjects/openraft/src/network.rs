@@ -4,66 +4,26 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::time::Duration;
 
 use futures::future::{Either, select};
-use openraft::error::{
-    Fatal, NetworkError, RPCError, RaftError, ReplicationClosed, StreamingError,
-};
-use openraft::network::{RPCOption, RaftNetwork, RaftNetworkFactory};
-use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
-};
+use openraft::EmptyNode;
+use openraft::network::RaftNetworkFactory;
 use openraft::type_config::TypeConfigExt;
-use openraft::{EmptyNode, Snapshot, SnapshotMeta, Vote};
 use serde::{Deserialize, Serialize};
-use serde_bytes::ByteBuf;
 use synod_sim::prelude::*;
 use tokio::sync::oneshot;
 
-use crate::store::Types;
+use crate::rpc::{NetworkError, Request, Response, SnapshotResponse, StreamingError};
+use crate::version::Types;
 
 pub const IDS: IdMapping = IdMapping { apart: 10 };
-
-#[derive(Clone, Serialize, Deserialize)]
-pub enum Request {
-    Vote(VoteRequest<u64>),
-    Append(AppendEntriesRequest<Types>),
-    Snapshot(Vote<u64>, SnapshotMeta<u64, EmptyNode>, ByteBuf),
-}
-
-#[derive(Serialize, Deserialize)]
-pub enum Response {
-    Vote(VoteResponse<u64>),
-    Append(AppendEntriesResponse<u64>),
-    Snapshot(SnapshotResponse<u64>),
-}
 
 /// A request (`Ok`) or a response (`Err`), with the request's number.
 #[derive(Serialize, Deserialize)]
 pub struct Message {
     pub number: u64,
     pub body: Result<Request, Response>,
-}
-
-impl Message {
-    pub fn label(&self) -> MessageLabel {
-        let (kind, vote) = match &self.body {
-            Ok(Request::Vote(request)) => ("prepare", Some(&request.vote)),
-            Ok(Request::Append(request)) if request.entries.is_empty() => {
-                ("heartbeat", Some(&request.vote))
-            }
-            Ok(Request::Append(request)) => ("accept", Some(&request.vote)),
-            Ok(Request::Snapshot(vote, ..)) => ("catch-up-reply", Some(vote)),
-            Err(Response::Vote(_)) => ("promise", None),
-            Err(Response::Append(_)) => ("accepted", None),
-            Err(Response::Snapshot(_)) => ("snapshot-taken", None),
-        };
-        let ballot = vote.and_then(|vote| {
-            let leader = vote.leader_id;
-            Some((leader.term, IDS.node(leader.node_id)?))
-        });
-        MessageLabel { kind, ballot }
-    }
 }
 
 #[derive(Default)]
@@ -104,7 +64,8 @@ impl Network {
 pub struct Link(Network, Node);
 
 impl Link {
-    async fn call(&self, rpc: Request) -> Result<Response, NetworkError> {
+    /// Sends a request once, and waits for its response without a timeout.
+    pub async fn call(&self, rpc: Request) -> Result<Response, NetworkError> {
         let (sender, receiver) = oneshot::channel();
         {
             let calls = &mut *self.0.0.borrow_mut();
@@ -118,43 +79,16 @@ impl Link {
         }
         receiver.await.map_err(|gone| NetworkError::new(&gone))
     }
-}
 
-type RpcError = RPCError<u64, EmptyNode, RaftError<u64>>;
-
-impl RaftNetwork<Types> for Link {
-    async fn append_entries(
-        &mut self,
-        request: AppendEntriesRequest<Types>,
-        _: RPCOption,
-    ) -> Result<AppendEntriesResponse<u64>, RpcError> {
-        match self.call(Request::Append(request)).await? {
-            Response::Append(response) => Ok(response),
-            _ => unreachable!("a response has the type of its request"),
-        }
-    }
-
-    async fn vote(
-        &mut self,
-        request: VoteRequest<u64>,
-        _: RPCOption,
-    ) -> Result<VoteResponse<u64>, RpcError> {
-        match self.call(Request::Vote(request)).await? {
-            Response::Vote(response) => Ok(response),
-            _ => unreachable!("a response has the type of its request"),
-        }
-    }
-
-    async fn full_snapshot(
-        &mut self,
-        vote: Vote<u64>,
-        snapshot: Snapshot<Types>,
-        cancel: impl Future<Output = ReplicationClosed> + 'static,
-        option: RPCOption,
-    ) -> Result<SnapshotResponse<u64>, StreamingError<Types, Fatal<u64>>> {
-        let rpc = Request::Snapshot(vote, snapshot.meta, *snapshot.snapshot);
+    /// Sends a snapshot until it is acknowledged, `ttl` has passed or `cancel` completes.
+    pub async fn send_snapshot(
+        &self,
+        rpc: Request,
+        ttl: Duration,
+        cancel: impl Future<Output: Into<StreamingError>>,
+    ) -> Result<SnapshotResponse, StreamingError> {
         // Retransmit, as TCP would: openraft sends this peer nothing else during the transfer.
-        let mut timeout = option.hard_ttl() / 10;
+        let mut timeout = ttl / 10;
         let attempts = async {
             loop {
                 if let Ok(answer) = Types::timeout(timeout, self.call(rpc.clone())).await {
@@ -163,7 +97,7 @@ impl RaftNetwork<Types> for Link {
                 timeout *= 2;
             }
         };
-        let answer = Types::timeout(option.hard_ttl(), attempts);
+        let answer = Types::timeout(ttl, attempts);
         match select(Box::pin(cancel), Box::pin(answer)).await {
             Either::Left((closed, _)) => Err(closed.into()),
             Either::Right((Ok(Ok(Response::Snapshot(response))), _)) => Ok(response),

@@ -7,8 +7,12 @@ use openraft::AsyncRuntime;
 use openraft::async_runtime::TokioOneShotSender;
 use rand::RngCore;
 
-pub use crate::executor::Runtime;
 use crate::executor::{self, SimInstant, Sleep, Timeout, with_rng};
+
+/// Runs `action`. openraft 0.9 wakes its tasks in a deterministic order without help.
+pub fn waking_in_order(action: impl FnOnce()) {
+    action();
+}
 
 impl openraft::Instant for SimInstant {
     fn now() -> Self {

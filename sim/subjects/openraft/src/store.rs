@@ -3,65 +3,28 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::fmt::Debug;
 use std::ops::{Bound, RangeBounds};
 use std::rc::Rc;
 
-use openraft::storage::{LogFlushed, RaftLogStorage, RaftStateMachine};
-use openraft::{
-    EmptyNode, Entry, EntryPayload, LogId, LogState, Membership, RaftLogReader,
-    RaftSnapshotBuilder, Snapshot, SnapshotMeta, StorageError, StoredMembership, Vote,
-};
+use openraft::{EntryPayload, LogState};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
-use synod_sim::adapter::kit::host::CommandOutcome;
 use synod_sim::prelude::*;
 use tokio::sync::oneshot;
 
-use crate::runtime::Simulated;
-
-openraft::declare_raft_types!(
-    pub Types:
-        D = ByteBuf,
-        R = Applied,
-        Node = EmptyNode,
-        SnapshotData = ByteBuf,
-        AsyncRuntime = Simulated,
-);
-
-/// The result of a command, as `client_write` returns it. It is never sent to a peer.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Applied {
-    #[serde(skip)]
-    pub outcome: Option<CommandOutcome>,
-}
-
-type Meta = SnapshotMeta<u64, EmptyNode>;
-type StorageResult<T> = Result<T, StorageError<u64>>;
+use crate::log::{Applied, MachineOp};
+use crate::version::{Entry, LogId, Meta, StoredMembership, Types, Vote, first_entry};
 
 /// The persistent state other than the log and the snapshot.
 #[derive(Default, Serialize, Deserialize)]
 struct Metadata {
-    vote: Option<Vote<u64>>,
-    committed: Option<LogId<u64>>,
-    purged: Option<LogId<u64>>,
+    vote: Option<Vote>,
+    committed: Option<LogId>,
+    purged: Option<LogId>,
 }
 
-/// A caller to notify when its write is durable.
-enum Waiting {
-    Appended(LogFlushed<Types>),
-    Saved(oneshot::Sender<()>),
-}
-
-/// A request to the kit's state machine. Requests are served in order.
-pub enum MachineOp {
-    /// Applies these entries, each with its index, and returns the results. A no-op is empty.
-    Apply(Vec<(u64, ByteBuf)>, oneshot::Sender<Vec<Applied>>),
-    /// Replaces the state with a snapshot that covers all entries below the index.
-    Restore(u64, ByteBuf),
-    /// Returns the serialised state.
-    Serialize(oneshot::Sender<Vec<u8>>),
-}
+/// Notifies a caller that its write is durable.
+type Waiting = Box<dyn FnOnce()>;
 
 /// Behaviours in which real stores differ.
 #[derive(Clone, Copy, Default)]
@@ -78,11 +41,11 @@ pub struct StoreOptions {
 struct Disk {
     options: StoreOptions,
     metadata: Metadata,
-    log: MemoryLog<Entry<Types>>,
+    log: MemoryLog<Entry>,
     waiting: Vec<Waiting>,
     storing: Vec<Waiting>,
-    applied: Option<LogId<u64>>,
-    membership: StoredMembership<u64, EmptyNode>,
+    applied: Option<LogId>,
+    membership: StoredMembership,
     machine_ops: Vec<MachineOp>,
 }
 
@@ -94,10 +57,7 @@ impl Store {
     /// Returns the stored form of a new log, as `Raft::initialize` would leave it.
     pub fn format(members: BTreeSet<u64>) -> Vec<u8> {
         let store = Self::default();
-        let payload = EntryPayload::Membership(Membership::new(vec![members], ()));
-        let log_id = LogId::default();
-        let first = Entry { log_id, payload };
-        store.0.borrow_mut().log.put(0, [first]);
+        store.0.borrow_mut().log.put(0, [first_entry(members)]);
         store.take(true).expect("the log has an entry")
     }
 
@@ -126,7 +86,7 @@ impl Store {
     /// Returns the changes since the last call (all state if `whole`), or `None` if there are none.
     pub fn take(&self, whole: bool) -> Option<Vec<u8>> {
         let disk = &mut *self.0.borrow_mut();
-        let bytes = |entry: &Entry<Types>| bincode::serialize(entry).expect("serialisable");
+        let bytes = |entry: &Entry| bincode::serialize(entry).expect("serialisable");
         let metadata = || bincode::serialize(&disk.metadata).expect("serialisable");
         let taken = disk.log.take(whole, metadata, bytes)?;
         disk.storing = std::mem::take(&mut disk.waiting);
@@ -136,13 +96,7 @@ impl Store {
     /// Notifies the callers that wait for the bytes from the last [`Store::take`], now durable.
     pub fn on_stored(&self) {
         let stored = std::mem::take(&mut self.0.borrow_mut().storing);
-        for waiting in stored {
-            match waiting {
-                Waiting::Appended(callback) => callback.log_io_completed(Ok(())),
-                // The waiting task may have ended.
-                Waiting::Saved(waiting) => drop(waiting.send(())),
-            }
-        }
+        stored.into_iter().for_each(|notify| notify());
     }
 
     pub fn machine_ops(&self) -> Vec<MachineOp> {
@@ -150,45 +104,28 @@ impl Store {
     }
 
     /// Waits until all changes so far are durable.
-    async fn stored(&self) -> StorageResult<()> {
+    async fn stored(&self) {
         self.0.borrow_mut().log.mark_dirty();
         let (sender, receiver) = oneshot::channel();
-        self.0.borrow_mut().waiting.push(Waiting::Saved(sender));
+        // The waiting task may have ended.
+        let notify = move || sender.send(()).unwrap_or_default();
+        self.0.borrow_mut().waiting.push(Box::new(notify));
         receiver.await.expect("a disk error halts the replica");
-        Ok(())
     }
 
     /// Stores a snapshot if it is newer than the current one. It may be older if another snapshot
     /// was installed while it was being built.
-    async fn keep(&self, meta: &Meta, state: &ByteBuf) -> StorageResult<()> {
+    async fn keep(&self, meta: &Meta, state: &ByteBuf) {
         let last = self.0.borrow().snapshot().map(|(last, _)| last.last_log_id);
         let is_newer = last.is_none_or(|last| last < meta.last_log_id);
         if is_newer || self.0.borrow().options.keeps_any_snapshot {
             let bytes = bincode::serialize(&(meta, state)).expect("serialisable");
             self.0.borrow_mut().log.set_snapshot(bytes);
         }
-        self.stored().await
-    }
-}
-
-impl Disk {
-    fn snapshot(&self) -> Option<(Meta, ByteBuf)> {
-        // The bytes are empty until the first snapshot.
-        bincode::deserialize(self.log.snapshot()).ok()
+        self.stored().await;
     }
 
-    fn last(&self) -> Option<LogId<u64>> {
-        let end = self.log.end();
-        let last = self.log.get(end.saturating_sub(1), end)?;
-        last.first().map(|entry| entry.log_id)
-    }
-}
-
-impl RaftLogReader<Types> for Store {
-    async fn try_get_log_entries<R: RangeBounds<u64> + Clone + Debug>(
-        &mut self,
-        range: R,
-    ) -> StorageResult<Vec<Entry<Types>>> {
+    pub fn entries(&self, range: impl RangeBounds<u64>) -> Vec<Entry> {
         let log = &self.0.borrow().log;
         let from = match range.start_bound() {
             Bound::Included(from) => *from,
@@ -201,98 +138,76 @@ impl RaftLogReader<Types> for Store {
             Bound::Unbounded => u64::MAX,
         };
         let found = log.get(from.max(log.first()), to.min(log.end()));
-        Ok(found.unwrap_or_default().to_vec())
+        found.unwrap_or_default().to_vec()
     }
-}
 
-impl RaftLogStorage<Types> for Store {
-    type LogReader = Self;
-
-    async fn get_log_state(&mut self) -> StorageResult<LogState<Types>> {
+    pub fn log_state(&self) -> LogState<Types> {
         let disk = self.0.borrow();
-        Ok(LogState {
+        LogState {
             last_purged_log_id: disk.metadata.purged,
             last_log_id: disk.last().or(disk.metadata.purged),
-        })
-    }
-
-    async fn get_log_reader(&mut self) -> Self {
-        self.clone()
-    }
-
-    async fn save_vote(&mut self, vote: &Vote<u64>) -> StorageResult<()> {
-        self.0.borrow_mut().metadata.vote = Some(*vote);
-        self.stored().await
-    }
-
-    async fn read_vote(&mut self) -> StorageResult<Option<Vote<u64>>> {
-        Ok(self.0.borrow().metadata.vote)
-    }
-
-    async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> StorageResult<()> {
-        if self.0.borrow().options.forgets_committed {
-            return Ok(());
         }
-        self.0.borrow_mut().metadata.committed = committed;
-        self.stored().await
     }
 
-    async fn read_committed(&mut self) -> StorageResult<Option<LogId<u64>>> {
-        Ok(self.0.borrow().metadata.committed)
+    pub fn vote(&self) -> Option<Vote> {
+        self.0.borrow().metadata.vote
     }
 
-    async fn append<I: IntoIterator<Item = Entry<Types>>>(
-        &mut self,
-        entries: I,
-        callback: LogFlushed<Types>,
-    ) -> StorageResult<()> {
+    pub async fn set_vote(&self, vote: Vote) {
+        self.0.borrow_mut().metadata.vote = Some(vote);
+        self.stored().await;
+    }
+
+    pub fn committed(&self) -> Option<LogId> {
+        self.0.borrow().metadata.committed
+    }
+
+    pub async fn set_committed(&self, committed: Option<LogId>) {
+        if !self.0.borrow().options.forgets_committed {
+            self.0.borrow_mut().metadata.committed = committed;
+            self.stored().await;
+        }
+    }
+
+    /// Appends `entries`, and calls `notify` when they are durable.
+    pub fn put(&self, entries: impl IntoIterator<Item = Entry>, notify: impl FnOnce() + 'static) {
         let mut disk = self.0.borrow_mut();
         let mut entries = entries.into_iter().peekable();
         let from = entries
             .peek()
             .map_or(disk.log.end(), |entry| entry.log_id.index);
         disk.log.put(from, entries);
-        disk.waiting.push(Waiting::Appended(callback));
-        Ok(())
+        disk.waiting.push(Box::new(notify));
     }
 
-    async fn truncate(&mut self, since: LogId<u64>) -> StorageResult<()> {
-        self.0.borrow_mut().log.put(since.index, []);
-        Ok(())
+    pub fn remove_from(&self, index: u64) {
+        self.0.borrow_mut().log.put(index, []);
     }
 
-    async fn purge(&mut self, last: LogId<u64>) -> StorageResult<()> {
+    pub fn remove_up_to(&self, last: LogId) {
         let mut disk = self.0.borrow_mut();
         disk.metadata.purged = Some(last);
         disk.log.drop_below(last.index + 1);
-        Ok(())
     }
-}
 
-impl RaftStateMachine<Types> for Store {
-    type SnapshotBuilder = Builder;
-
-    async fn applied_state(
-        &mut self,
-    ) -> StorageResult<(Option<LogId<u64>>, StoredMembership<u64, EmptyNode>)> {
+    /// Returns the last entry and the last membership that were applied.
+    pub fn applied(&self) -> (Option<LogId>, StoredMembership) {
         let disk = self.0.borrow();
-        Ok((disk.applied, disk.membership.clone()))
+        (disk.applied, disk.membership.clone())
     }
 
-    async fn apply<I: IntoIterator<Item = Entry<Types>>>(
-        &mut self,
-        entries: I,
-    ) -> StorageResult<Vec<Applied>> {
+    /// Applies `entries` to the kit's state machine, and returns their results.
+    pub async fn execute(&self, entries: impl IntoIterator<Item = Entry>) -> Vec<Applied> {
         let (sender, results) = oneshot::channel();
         let mut commands = Vec::new();
         for entry in entries {
             let disk = &mut *self.0.borrow_mut();
             let command = match entry.payload {
-                EntryPayload::Normal(command) => command,
-                EntryPayload::Blank => ByteBuf::new(),
+                EntryPayload::Normal(command) => command.into_vec(),
+                EntryPayload::Blank => Vec::new(),
                 EntryPayload::Membership(members) => {
                     disk.membership = StoredMembership::new(Some(entry.log_id), members);
-                    ByteBuf::new()
+                    Vec::new()
                 }
             };
             disk.applied = Some(entry.log_id);
@@ -300,60 +215,57 @@ impl RaftStateMachine<Types> for Store {
         }
         let op = MachineOp::Apply(commands, sender);
         self.0.borrow_mut().machine_ops.push(op);
-        Ok(results.await.expect("the state machine replies"))
+        results.await.expect("the state machine replies")
     }
 
-    async fn get_snapshot_builder(&mut self) -> Builder {
+    /// Begins a snapshot of the current state, which `meta` describes.
+    pub fn builder(&self, meta: Meta) -> Builder {
         let (sender, state) = oneshot::channel();
         let mut disk = self.0.borrow_mut();
         disk.machine_ops.push(MachineOp::Serialize(sender));
-        let meta = Meta {
-            last_log_id: disk.applied,
-            last_membership: disk.membership.clone(),
-            snapshot_id: format!("{:?}", disk.applied),
-        };
-        let store = self.clone();
-        Builder(store, meta, Some(state))
+        Builder(self.clone(), meta, Some(state))
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> StorageResult<Box<ByteBuf>> {
-        Ok(Box::default())
-    }
-
-    async fn install_snapshot(&mut self, meta: &Meta, snapshot: Box<ByteBuf>) -> StorageResult<()> {
+    pub async fn install(&self, meta: &Meta, snapshot: ByteBuf) {
         let is_apart = self.0.borrow().options.installs_apart;
         if is_apart {
-            self.stored().await?;
+            self.stored().await;
         }
-        self.keep(meta, &snapshot).await?;
+        self.keep(meta, &snapshot).await;
         let mut disk = self.0.borrow_mut();
         disk.applied = meta.last_log_id;
         disk.membership = meta.last_membership.clone();
         let below = meta.last_log_id.map_or(0, |last| last.index + 1);
-        disk.machine_ops.push(MachineOp::Restore(below, *snapshot));
-        Ok(())
+        disk.machine_ops.push(MachineOp::Restore(below, snapshot));
     }
 
-    async fn get_current_snapshot(&mut self) -> StorageResult<Option<Snapshot<Types>>> {
-        let found = self.0.borrow().snapshot();
-        Ok(found.map(|(meta, state)| Snapshot {
-            meta,
-            snapshot: Box::new(state),
-        }))
+    pub fn current_snapshot(&self) -> Option<(Meta, ByteBuf)> {
+        self.0.borrow().snapshot()
+    }
+}
+
+impl Disk {
+    fn snapshot(&self) -> Option<(Meta, ByteBuf)> {
+        // The bytes are empty until the first snapshot.
+        bincode::deserialize(self.log.snapshot()).ok()
+    }
+
+    fn last(&self) -> Option<LogId> {
+        let end = self.log.end();
+        let last = self.log.get(end.saturating_sub(1), end)?;
+        last.first().map(|entry| entry.log_id)
     }
 }
 
 /// Builds a snapshot of the state at the time of `get_snapshot_builder`.
 pub struct Builder(Store, Meta, Option<oneshot::Receiver<Vec<u8>>>);
 
-impl RaftSnapshotBuilder<Types> for Builder {
-    async fn build_snapshot(&mut self) -> StorageResult<Snapshot<Types>> {
+impl Builder {
+    /// Returns the snapshot once it is durable.
+    pub async fn build(&mut self) -> (Meta, ByteBuf) {
         let state = self.2.take().expect("a builder is used once");
         let state = ByteBuf::from(state.await.expect("the state machine replies"));
-        self.0.keep(&self.1, &state).await?;
-        Ok(Snapshot {
-            meta: self.1.clone(),
-            snapshot: Box::new(state),
-        })
+        self.0.keep(&self.1, &state).await;
+        (self.1.clone(), state)
     }
 }
