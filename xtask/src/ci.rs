@@ -1,4 +1,4 @@
-//! `ci`: the checks that a change must pass. This command installs nothing; `.ci/run` does that.
+//! `ci`: the checks that a change must pass. It installs no system package; `.ci/run` does that.
 //!
 //! The default steps reuse the build of `cargo test --workspace`. `--full` adds the long sweeps and
 //! the steps that need a build of their own.
@@ -110,7 +110,7 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     // These steps have wall-clock timeouts, so they get the machine to themselves.
     let mut exclusive = vec![
         Step::new("tests", cargo::command(), "test --workspace"),
-        Step::new("browser", Command::new(&build.xtask_sim), "browser"),
+        Step::new("browser", Command::new(&build.xtask), "browser"),
     ];
 
     let all = concurrent.iter().chain(&exclusive);

@@ -6,8 +6,8 @@ use clap::{Args, Parser};
 
 use crate::cargo::DevBuild;
 use crate::{
-    bench_server, check_api, check_install, ci, compare_profiles, harness_template, mutants, pgo,
-    run_in_workspace, subjects, suite_weights, tidy,
+    bench_server, browser, check_api, check_install, ci, compare_profiles, harness_template,
+    mutants, pgo, run_in_workspace, subjects, suite_weights, tidy,
 };
 
 /// Development commands.
@@ -27,7 +27,7 @@ enum Task {
     #[command(alias = "published")]
     PublishedBugs(Forwarded),
     /// Click through HTML reports in a headless browser
-    Browser(Forwarded),
+    Browser(browser::Arguments),
     /// Create a package with `synod new-harness`, then build, test and sweep it
     #[command(alias = "guest")]
     HarnessTemplate(harness_template::Arguments),
@@ -74,6 +74,7 @@ pub fn main() -> ExitCode {
     run_in_workspace(|root| match task {
         Task::Ci(arguments) => ci::run(root, &arguments),
         Task::Tidy => tidy::run(root),
+        Task::Browser(arguments) => browser::run(&arguments),
         Task::HarnessTemplate(arguments) => harness_template::run(root, &arguments),
         Task::CompareProfiles => compare_profiles::run(),
         Task::CheckApi(arguments) => check_api::run(root, &arguments),
@@ -86,7 +87,6 @@ pub fn main() -> ExitCode {
         Task::Bless(_)
         | Task::CheckIsolation(_)
         | Task::PublishedBugs(_)
-        | Task::Browser(_)
         | Task::Explore(_)
         | Task::ModelCheck(_)
         | Task::Bench(_)

@@ -5,6 +5,7 @@
 //! package `xtask-sim`, which also uses the public items of this library.
 
 mod bench_server;
+mod browser;
 pub mod cargo;
 mod check_api;
 mod check_install;

@@ -10,7 +10,6 @@ use clap::Parser;
 use synod_sim as _;
 
 mod bench;
-mod browser;
 mod check_isolation;
 mod diskless_bugs;
 mod explore;
@@ -34,8 +33,6 @@ enum Task {
     /// Verify the detection claims in sim/docs/bugs-of-others.md
     #[command(alias = "published")]
     PublishedBugs,
-    /// Click through HTML reports in a headless browser
-    Browser(browser::Arguments),
     /// Search random schedules of in-memory replicas for a violation
     Explore(explore::Arguments),
     /// Visit every state of small, bounded models of the replicas
@@ -70,7 +67,6 @@ fn main() -> ExitCode {
         Task::Bless => golden::bless(),
         Task::CheckIsolation => check_isolation::run(),
         Task::PublishedBugs => published_bugs::run(),
-        Task::Browser(arguments) => browser::run(&arguments),
         Task::Explore(arguments) => explore::run(&arguments),
         Task::ModelCheck(arguments) => model_check::run(&arguments),
         Task::Bench(arguments) => bench::run(root, &arguments),
