@@ -2,13 +2,15 @@
 //!
 //! | observer | output |
 //! |---|---|
-//! | [`EventLogRecorder`](event_log::EventLogRecorder) | the human-readable event log |
+//! | [`EventLogRecorder`](event_log::EventLogRecorder) | the event log, as text and as typed records |
 //! | [`HistoryRecorder`](history_recorder::HistoryRecorder) | the client history, as JSON lines |
 //! | [`SpacetimeRecorder`](spacetime::SpacetimeRecorder) | the data for the HTML report's diagram |
 
 pub mod event;
 pub mod event_log;
+pub mod event_record;
 pub mod history_recorder;
+#[doc(hidden)]
 pub mod line_kind;
 pub mod log_capture;
 pub(crate) mod names;

@@ -6,7 +6,7 @@ use std::fmt::{self, Display, Formatter};
 use clap::Args;
 use synod_adapter::time::Instant;
 use synod_check::trace::event_log::Line;
-use synod_check::trace::line_kind::LineKind;
+use synod_check::trace::event_record::{EventKind, EventRecord};
 use synod_scenario::units::{Time, parse};
 
 use crate::units;
@@ -63,25 +63,26 @@ impl Display for RunPoint {
     }
 }
 
+/// The error for text that is not a [`RunPoint`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum RunPointError {
+    /// The text starts with `#`, but no number follows.
+    #[error("expected an event number, such as #4711")]
+    EventNumber,
+    /// The text is not a time with a unit.
+    #[error("expected a time with its unit, such as 1500ms, or an event number, such as #4711")]
+    Time,
+}
+
 /// Parses a point in a run: a time with its unit, or `#` and an event number.
-///
-/// # Errors
-/// Fails if `text` is neither.
-pub fn parse_run_point(text: &str) -> Result<RunPoint, String> {
+pub fn parse_run_point(text: &str) -> Result<RunPoint, RunPointError> {
     if let Some(number) = text.strip_prefix('#') {
-        let number = number.parse();
-        return number
-            .map(RunPoint::Event)
-            .map_err(|_| "expected an event number, such as #4711".to_owned());
+        let number = number.parse().map_err(|_| RunPointError::EventNumber)?;
+        return Ok(RunPoint::Event(number));
     }
-    let time = parse::<Time>(text)
-        .ok()
-        .and_then(|time| u64::try_from(time).ok());
-    time.map(|time| RunPoint::Time(Instant(time)))
-        .ok_or_else(|| {
-            "expected a time with its unit, such as 1500ms, or an event number, such as #4711"
-                .to_owned()
-        })
+    let time = parse::<Time>(text).map_err(|_| RunPointError::Time)?;
+    let time = u64::try_from(time).map_err(|_| RunPointError::Time)?;
+    Ok(RunPoint::Time(Instant(time)))
 }
 
 impl EventFilter {
@@ -156,9 +157,9 @@ impl EventFilter {
             || self.until.is_some()
     }
 
-    /// Returns whether `line` matches the filter.
+    /// Returns whether `line`, whose record is `event`, matches the filter.
     #[must_use]
-    pub fn matches(&self, line: &Line) -> bool {
+    pub fn matches(&self, line: &Line, event: &EventRecord) -> bool {
         let about = &line.about;
         let in_slots = |slot| {
             about
@@ -178,18 +179,18 @@ impl EventFilter {
             && self
                 .kind
                 .as_ref()
-                .is_none_or(|kind| kinds(line).any(|one| one == kind))
+                .is_none_or(|kind| kinds((line, event)).any(|one| one == kind))
             && !self.from.is_some_and(before)
             && !self.until.is_some_and(|bound| bound.is_before(line))
     }
 
-    /// Returns a warning for a filter that matches no line of `tale`. For a kind or node that does not
+    /// Returns a warning for a filter that matches no line of `log`. For a kind or node that does not
     /// occur, the warning lists those that do.
     #[must_use]
-    pub fn no_match_warning(&self, tale: &[Line]) -> String {
-        let nodes = tale.iter().flat_map(|line| &line.about.nodes);
+    pub fn no_match_warning(&self, log: &[Line], events: &[EventRecord]) -> String {
+        let nodes = log.iter().flat_map(|line| &line.about.nodes);
         let occurring: [BTreeSet<&str>; 2] = [
-            tale.iter().flat_map(kinds).collect(),
+            log.iter().zip(events).flat_map(kinds).collect(),
             nodes.map(String::as_str).collect(),
         ];
         for (requested, occurring) in [&self.kind, &self.node].into_iter().zip(occurring) {
@@ -216,14 +217,14 @@ impl EventFilter {
 
 /// Returns the `--kind` values that match `line`: its tag, the verb of its text if that differs,
 /// and for a fault also the fault's name.
-fn kinds(line: &Line) -> impl Iterator<Item = &str> {
-    let alias = match line.kind() {
-        LineKind::Fault { name, .. } => Some(name),
-        LineKind::Accept => Some("accepts"),
-        LineKind::Commit => Some("commits"),
-        LineKind::Invocation { .. } => Some("invokes"),
-        LineKind::FileSync | LineKind::DirectorySync => Some("persists"),
-        LineKind::Note => Some("logs"),
+fn kinds<'a>((line, event): (&'a Line, &'a EventRecord)) -> impl Iterator<Item = &'a str> {
+    let alias = match &event.kind {
+        EventKind::Fault(_, fault) => Some(fault.name()),
+        EventKind::Accept => Some("accepts"),
+        EventKind::Commit(_) => Some("commits"),
+        EventKind::Invocation(_) => Some("invokes"),
+        EventKind::FileSync | EventKind::DirectorySync => Some("persists"),
+        _ if line.is_note() => Some("logs"),
         _ => None,
     };
     line.about.kind.as_deref().into_iter().chain(alias)
@@ -232,7 +233,9 @@ fn kinds(line: &Line) -> impl Iterator<Item = &str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use synod_adapter::ids::{FaultNumber, Node};
     use synod_check::trace::event_log::LogDepth;
+    use synod_check::trace::event_record::{FaultIdentity, FaultStage};
     use synod_check::trace::tags::LineTags;
 
     #[test]
@@ -261,7 +264,8 @@ mod tests {
             from: at("#40"),
             until: at("2ms"),
         };
-        assert!(all.matches(&line) && EventFilter::default().matches(&line));
+        let mut event = EventRecord::default();
+        assert!(all.matches(&line, &event) && EventFilter::default().matches(&line, &event));
         for other in [
             EventFilter {
                 slot: Some(7),
@@ -296,22 +300,23 @@ mod tests {
                 ..all.clone()
             },
         ] {
-            assert!(!other.matches(&line), "{other:?}");
+            assert!(!other.matches(&line, &event), "{other:?}");
         }
         let fault = Line {
             about: LineTags {
                 kind: Some("begins".to_owned()),
                 ..LineTags::default()
             },
-            text: "disk-full r1 begins".to_owned(),
             ..line.clone()
         };
+        let identity = FaultIdentity::new("disk-full", FaultNumber(1), [Node(0)]);
+        event.kind = EventKind::Fault(FaultStage::Begins, identity.into());
         for (kind, wanted) in [("disk-full", true), ("begins", true), ("r1", false)] {
             let narrow = EventFilter {
                 kind: Some(kind.to_owned()),
                 ..EventFilter::default()
             };
-            assert_eq!(narrow.matches(&fault), wanted, "{kind}");
+            assert_eq!(narrow.matches(&fault, &event), wanted, "{kind}");
         }
         let accept = Line {
             about: LineTags {
@@ -321,8 +326,13 @@ mod tests {
             },
             ..line.clone()
         };
-        assert_eq!(Vec::from_iter(kinds(&accept)), ["votes", "accepts"]);
-        let unmet = |narrow: EventFilter| narrow.no_match_warning(std::slice::from_ref(&line));
+        event.kind = EventKind::Accept;
+        assert_eq!(
+            Vec::from_iter(kinds((&accept, &event))),
+            ["votes", "accepts"]
+        );
+        let (log, events) = ([line], [event]);
+        let unmet = |narrow: EventFilter| narrow.no_match_warning(&log, &events);
         assert!(unmet(EventFilter::for_node("r3")).ends_with("no `r3`; it has r1, r2"));
         assert!(unmet(EventFilter::for_slot(7)).contains("all the filters"));
         assert!(

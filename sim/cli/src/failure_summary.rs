@@ -23,19 +23,18 @@ mod suspects;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use synod_check::checkers::filter::EXPECTATION;
-use synod_check::trace::event_log::Line;
+use synod_check::trace::event_record::EventRecord;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::model::Scenario;
 use synod_sweep::job::JobReport;
+use synod_sweep::rerecord::event_records;
 
 use crate::event_filter::EventFilter;
 use counterexample::Counterexample;
-use lines::LineExt;
+use lines::{Entry, final_states};
 pub(crate) use scenario::scenario_of;
-use suspects::{Mentions, Suspects};
+use suspects::{Mentions, Suspects, add_new};
 
 /// The number of events before the failure that a suggested command shows in full.
 const RECENT_EVENTS: u64 = 200;
@@ -43,26 +42,30 @@ const RECENT_EVENTS: u64 = 200;
 /// Returns the failure summary of a run, or an empty string if the report has no event log.
 ///
 /// `again` is the command that replays the run. The scenario's `title` and `why` are included if it
-/// belongs to the standard library.
+/// belongs to the standard library. The report lacks the typed events, so the run is repeated from
+/// its reproducer.
 #[must_use]
 pub fn failure_summary_of(report: &JobReport, again: &str) -> String {
-    let scenario = scenario::in_library(&report.line.record.scenario);
-    failure_summary(report, scenario.as_ref(), again)
+    failure_summary(report, &event_records(report), None, again)
 }
 
-/// As [`failure_summary_of`], for a caller that knows the run's scenario.
+/// Returns the failure summary of a run with these `events`. Without a `scenario`, it is looked up
+/// in the standard library.
 pub(crate) fn failure_summary(
     report: &JobReport,
-    scenario: Option<&Scenario>,
+    events: &[EventRecord],
+    scenario: Option<Scenario>,
     replay_command: &str,
 ) -> String {
+    let entries = report.tale.iter().cloned().zip(events.iter().cloned());
+    let log: Vec<Entry> = entries.map(|(line, event)| Entry { line, event }).collect();
     let record = &report.line.record;
     let message = record.message.as_deref().unwrap_or_default();
     // Linearizability is checked after the run, so its violation can be long before the end.
-    let counterexample = Counterexample::find(report, message);
+    let counterexample = Counterexample::find(report, &log, message);
     let log = match &counterexample {
-        Some(counterexample) => &report.tale[..=counterexample.position],
-        None => &report.tale,
+        Some(counterexample) => &log[..=counterexample.position],
+        None => &log[..],
     };
     let Some(last) = log.last() else {
         return String::new();
@@ -71,7 +74,13 @@ pub(crate) fn failure_summary(
     let is_stall = record.verdict == Verdict::Liveness;
     let is_whole_log = log.len() == report.tale.len();
 
-    let mentions = Mentions::parse(&format!("{message} {}", anomaly.unwrap_or_default()));
+    let mut mentions = Mentions::parse(message);
+    if let Some(found) = &counterexample {
+        for value in &found.values {
+            add_new(&mut mentions.values, Some(value.clone()));
+        }
+        add_new(&mut mentions.events, found.event);
+    }
     let suspects = if is_stall {
         Suspects::of_stall(log, mentions)
     } else if is_check_of_final_state(record, &mentions, last) {
@@ -88,7 +97,8 @@ pub(crate) fn failure_summary(
         None if !suspects.has_trigger || !causes.contains(&(log.len() - 1)) => out.push('\n'),
         None => out.push_str(&format!(": {}\n", rows::shortened(&last.text))),
     }
-    out.extend(scenario.map(scenario::describe));
+    let scenario = scenario.or_else(|| scenario::in_library(&record.scenario));
+    out.extend(scenario.as_ref().map(scenario::describe));
     out.push_str(&section(
         &format!("Events that led to the failure{}", suspects.caption()),
         rows::render(log, &causes, suspects.replica.as_deref()),
@@ -113,38 +123,21 @@ pub(crate) fn failure_summary(
 }
 
 /// Formats the state of each replica at the end of `log`, which is a prefix of the report's log.
-fn replicas_section(report: &JobReport, log: &[Line]) -> String {
+fn replicas_section(report: &JobReport, log: &[Entry]) -> String {
     const HEADING: &str = "Replicas at the failure";
     if log.len() == report.tale.len() {
         return section(HEADING, &report.replicas);
     }
-    let states = log.iter().filter_map(|line| line.state.as_ref());
-    let states: BTreeMap<_, _> = states.map(|state| (&state.node, &state.aspects)).collect();
+    let states = final_states(log);
     if states.is_empty() {
         return section("Replicas at the end of the run", &report.replicas);
     }
-    let rows = states.into_iter().map(|(node, fields)| {
-        let [status, boot, role, promised, accepted, committed, applied] = fields;
-        let has_stopped = status == "down" || status == "halted";
-        let details = [
-            (if has_stopped { "was " } else { "" }, role),
-            ("promised ", promised),
-            ("last accepted ", accepted),
-            ("last committed slot ", committed),
-            ("last applied slot ", applied),
-        ];
-        let details: String = details
-            .iter()
-            .filter(|(_, value)| !value.is_empty() && *value != "follower")
-            .map(|(label, value)| format!(", {label}{value}"))
-            .collect();
-        format!("{node} {status}, boot {boot}{details}")
-    });
+    let rows = states.iter().map(|(node, state)| format!("{node} {state}"));
     section(HEADING, rows)
 }
 
 /// Returns whether the run failed at a deadline or at its end, so that its last event is arbitrary.
-fn is_check_of_final_state(record: &RunRecord, mentions: &Mentions, last: &Line) -> bool {
+fn is_check_of_final_state(record: &RunRecord, mentions: &Mentions, last: &Entry) -> bool {
     let message = record.message.as_deref().unwrap_or_default();
     match record.check.as_deref() {
         Some("convergence" | "file-leak") => true,
@@ -170,7 +163,7 @@ pub(crate) fn section(heading: &str, rows: impl IntoIterator<Item = impl AsRef<s
 fn next_commands(
     replay: &str,
     filter: &EventFilter,
-    last: &Line,
+    last: &Entry,
     is_whole_log: bool,
 ) -> Vec<String> {
     let mut recent = format!(" --from '#{}'", last.number.saturating_sub(RECENT_EVENTS));

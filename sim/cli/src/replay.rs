@@ -8,6 +8,7 @@ use clap::Args;
 use serde::Serialize;
 use synod_check::checkers::filter::CheckFilter;
 use synod_check::trace::event_log::{Line, LogDepth, text_of};
+use synod_check::trace::event_record::EventRecord;
 use synod_check::verdict::OUT_OF_MEMORY;
 use synod_external::Engine;
 use synod_reports::record::{NO_DIGEST, RunRecord, Verdict};
@@ -15,7 +16,7 @@ use synod_reports::table::{duration, grouped};
 use synod_scenario::plan::run_length;
 use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::build;
-use synod_sweep::job::JobReport;
+use synod_sweep::job::{DetailedReport, JobReport};
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::pool::{HarnessError, WorkerPool};
 use synod_sweep::result_folder::{HTML_REPORT_FILE, REPRO_FILE, SHRUNK_FILE};
@@ -98,7 +99,7 @@ pub fn run(arguments: &ReplayArgs, global: &GlobalOptions) -> u8 {
     } else {
         Artifacts::Story
     };
-    let replayed = match execute(
+    let (replayed, events) = match execute(
         &arguments.which,
         &arguments.run,
         &arguments.work,
@@ -117,7 +118,7 @@ pub fn run(arguments: &ReplayArgs, global: &GlobalOptions) -> u8 {
     let compared = compared(report, &arguments.run);
     match arguments.format {
         Format::Human => {
-            match event_log_output(arguments, report, global.verbose) {
+            match event_log_output(arguments, report, &events, global.verbose) {
                 Ok(output) => print(&output),
                 Err(failed) => return failed.report(),
             }
@@ -130,7 +131,7 @@ pub fn run(arguments: &ReplayArgs, global: &GlobalOptions) -> u8 {
             ));
             if record.verdict.is_failure() && !global.quiet {
                 let scenario = scenario_of(&arguments.which.target, &record.scenario);
-                print(&failure_summary(report, scenario.as_ref(), again));
+                print(&failure_summary(report, &events, scenario, again));
             }
         }
         format @ (Format::Json | Format::Jsonl) => {
@@ -186,6 +187,7 @@ pub fn exit_status(replayed: &ReplayedRun, options: &RunOptions) -> u8 {
 fn event_log_output(
     arguments: &ReplayArgs,
     report: &JobReport,
+    events: &[EventRecord],
     verbose: u8,
 ) -> Result<String, CommandError> {
     let (look, narrow) = (&arguments.look, &arguments.narrow);
@@ -196,22 +198,27 @@ fn event_log_output(
         0 | 1 => LogDepth::Story,
         _ => LogDepth::Wire,
     };
-    let wants = |line: &Line| line.depth <= deepest && narrow.matches(line);
+    let selected = |log: &[Line], events: &[EventRecord]| -> Vec<Line> {
+        let wants = |(line, event): &(&Line, &EventRecord)| {
+            line.depth <= deepest && narrow.matches(line, event)
+        };
+        let lines = log.iter().zip(events).filter(wants);
+        lines.map(|(line, _)| line.clone()).collect()
+    };
     let mut seen = String::new();
     if let Some(which) = look.diff_target(&arguments.which) {
-        let other = replay_run(&which, &arguments.run, &arguments.work, Artifacts::Story)?;
-        let named = arguments.which.to_arguments(&arguments.run);
-        let (one, two) = (
-            (&named[..], tale),
-            (&other.named[..], &other.report.tale[..]),
-        );
-        let compares = |line: &Line| wants(line) && (narrow.is_set() || !line.is_note());
-        seen.push_str(&inspect::describe_divergence(one, two, compares, Line::eq));
+        let (run, work) = (&arguments.run, &arguments.work);
+        let (other, other_events) = execute(&which, run, work, Artifacts::Story, false)?;
+        seen.push_str(&inspect::describe_divergence(
+            (&arguments.which.to_arguments(run), &selected(tale, events)),
+            (&other.named, &selected(&other.report.tale, &other_events)),
+            |line| narrow.is_set() || !line.is_note(),
+            Line::eq,
+        ));
     } else if verbose > 0 || narrow.is_set() && !look.has_state() || look.has_break() {
-        let lines = tale.iter().filter(|line| wants(line));
-        seen.extend(lines.map(|line| format!("{line}\n")));
+        seen = text_of(&selected(tale, events), deepest);
         if seen.is_empty() && narrow.is_set() {
-            warn(&narrow.no_match_warning(tale));
+            warn(&narrow.no_match_warning(tale, events));
         }
     }
     seen.push_str(&look.states(tale, narrow));
@@ -238,16 +245,17 @@ pub fn replay_run(
     work: &WorkerOptions,
     keep: Artifacts,
 ) -> Result<ReplayedRun, CommandError> {
-    execute(which, options, work, keep, false)
+    Ok(execute(which, options, work, keep, false)?.0)
 }
 
+/// As [`replay_run`], with the typed record of each line of the event log.
 fn execute(
     which: &RunSelector,
     options: &RunOptions,
     work: &WorkerOptions,
     keep: Artifacts,
     shows_printed: bool,
-) -> Result<ReplayedRun, CommandError> {
+) -> Result<(ReplayedRun, Vec<EventRecord>), CommandError> {
     let (mut settings, mut source, target) = which.resolve(options)?;
     settings.shows_printed = shows_printed;
     settings.length = run_length::length(&source.plan(&target)?.plan.end);
@@ -272,33 +280,35 @@ fn execute(
             target,
             keep,
         });
-        let worked = pool.work(&mut place, &mut || item.take(), &mut |done| {
+        let worked = pool.work_in_detail(&mut place, &mut || item.take(), &mut |done| {
             report = Some(done);
             ControlFlow::Break(())
         });
         report_or_failure(worked, report)
     };
-    let mut report = run_keeping(keep)?;
+    let mut run = run_keeping(keep)?;
     // The event log, and not a replica, may have used up the memory.
-    if report.line.record.check.as_deref() == Some(OUT_OF_MEMORY) {
+    if run.report.line.record.check.as_deref() == Some(OUT_OF_MEMORY) {
         let unlogged = run_keeping(Artifacts::Line)?;
-        if unlogged.line.record.verdict != Verdict::Lost {
+        if unlogged.report.line.record.verdict != Verdict::Lost {
             warn("the event log does not fit in a worker's memory; `--in-process` has no limit");
-            report = unlogged;
+            run = unlogged;
         }
     }
     let named = which.to_arguments(options);
-    Ok(ReplayedRun {
+    let (report, again) = (run.report, format!("{} replay {named}", invocation()));
+    let replayed = ReplayedRun {
         report,
-        again: format!("{} replay {named}", invocation()),
         named,
-    })
+        again,
+    };
+    Ok((replayed, run.events))
 }
 
 fn report_or_failure(
     worked: Result<(), HarnessError>,
-    report: Option<JobReport>,
-) -> Result<JobReport, CommandError> {
+    report: Option<DetailedReport>,
+) -> Result<DetailedReport, CommandError> {
     worked?;
     report.ok_or_else(|| CommandError {
         status: exit::INTERRUPTED,

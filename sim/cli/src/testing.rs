@@ -6,12 +6,12 @@ use std::path::Path;
 
 use synod_adapter::catalog;
 use synod_adapter::process::Subject;
-use synod_sweep::job::{JobReport, execute};
+use synod_sweep::job::{DetailedReport, execute_in_detail};
 use synod_sweep::scenario_source;
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 
 use crate::exit;
-use crate::failure_summary::failure_summary_of;
+use crate::failure_summary::failure_summary;
 use crate::run_selector::flags_for;
 use crate::terminal::shell_quote;
 
@@ -79,10 +79,10 @@ fn run_seeds(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), S
             target: Target::Scenario(scenario.clone(), seed),
             keep,
         };
-        execute(source.as_mut(), settings, &item, &mut |_| ())
+        execute_in_detail(source.as_mut(), settings, &item, &mut |_| ())
     };
     for seed in seeds {
-        let record = run(seed, Artifacts::Line)?.line.record;
+        let record = run(seed, Artifacts::Line)?.report.line.record;
         if exit::run_status(record.verdict, record.check.as_deref()) != exit::PASSED {
             return Err(failure_text(&run(seed, Artifacts::Story)?, name, settings));
         }
@@ -90,8 +90,8 @@ fn run_seeds(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), S
     Ok(())
 }
 
-fn failure_text(report: &JobReport, name: &str, settings: &Settings) -> String {
-    let record = &report.line.record;
+fn failure_text(run: &DetailedReport, name: &str, settings: &Settings) -> String {
+    let record = &run.report.line.record;
     let again = format!(
         "synod replay {} --seed {}{}",
         shell_quote(name),
@@ -105,6 +105,6 @@ fn failure_text(report: &JobReport, name: &str, settings: &Settings) -> String {
         record.verdict.name(),
         record.check.as_deref().unwrap_or_default(),
         record.message.as_deref().unwrap_or_default(),
-        failure_summary_of(report, &again)
+        failure_summary(&run.report, &run.events, None, &again)
     )
 }

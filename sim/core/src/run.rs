@@ -30,6 +30,7 @@ pub use synod_check::checkers::suite::Checks;
 use synod_check::checkers::suite::Suite;
 use synod_check::panics::catch_panic;
 use synod_check::trace::event_log::{EventLogRecorder, Line};
+use synod_check::trace::event_record::EventRecord;
 use synod_check::trace::history_recorder::HistoryRecorder;
 use synod_check::trace::log_capture;
 use synod_check::trace::spacetime::SpacetimeRecorder;
@@ -193,6 +194,16 @@ impl RunOutcome {
     }
 }
 
+/// The results of a run that [`RunOutcome`], which cannot gain fields, lacks.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct RunDetails {
+    /// How often each fault of the plan took effect.
+    pub effects: BTreeMap<FaultNumber, u64>,
+    /// The typed record of each line of [`RunOutcome::tale`].
+    pub events: Vec<EventRecord>,
+}
+
 /// Returns the names of all checks: first the trace checkers, then the checks that the run driver
 /// performs itself.
 pub fn checks() -> impl Iterator<Item = &'static str> {
@@ -222,7 +233,7 @@ pub fn is_check_enabled(check: &str, checks: Checks, jury: &CheckFilter) -> bool
 /// The verdict is inconclusive if the system under test is not in the catalog.
 #[must_use]
 pub fn run(spec: &RunSpec) -> RunOutcome {
-    run_with_effect_counts(spec, &mut BTreeMap::new())
+    run_in_detail(spec, &mut RunDetails::default())
 }
 
 /// As [`run`], and stores in `effects` how often each fault of the plan took effect.
@@ -230,6 +241,14 @@ pub fn run_with_effect_counts(
     spec: &RunSpec,
     effects: &mut BTreeMap<FaultNumber, u64>,
 ) -> RunOutcome {
+    let mut details = RunDetails::default();
+    let outcome = run_in_detail(spec, &mut details);
+    *effects = details.effects;
+    outcome
+}
+
+/// As [`run`], and stores the further results in `details`.
+pub fn run_in_detail(spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {
     let Some(subject) = catalog::find(&spec.subject) else {
         let message = format!("there is no subject {:?}", spec.subject);
         let failure = Failure::undecided(InconclusiveReason::Subject, message);
@@ -248,11 +267,11 @@ pub fn run_with_effect_counts(
     };
     // A plan that lists its branches replays the result of an earlier search.
     if spec.plan.strategy == Strategy::Branching && spec.plan.branches.is_empty() {
-        run_branching(spec, subject, &new_checker, effects)
+        run_branching(spec, subject, &new_checker, details)
     } else {
         let run = Run::completed(spec, subject, new_checker());
-        *effects = run.world.effects_by_fault();
-        run.into_outcome(spec)
+        details.effects = run.world.effects_by_fault();
+        run.into_outcome(spec, &mut details.events)
     }
 }
 
@@ -265,15 +284,16 @@ fn run_branching(
     spec: &RunSpec,
     subject: &'static dyn Subject,
     new_checker: &dyn Fn() -> RunChecker,
-    effects: &mut BTreeMap<FaultNumber, u64>,
+    details: &mut RunDetails,
 ) -> RunOutcome {
     let mut trunk = Run::start(spec, subject, new_checker());
     let searched = branch_search::search(&mut trunk);
-    *effects = trunk.world.effects_by_fault();
+    details.effects = trunk.world.effects_by_fault();
     if let Some(branches) = searched.failed {
         let mut replay = spec.clone();
         replay.plan.branches.clone_from(&branches);
-        let mut outcome = run_with_checker(&replay, subject, new_checker());
+        let run = Run::completed(&replay, subject, new_checker());
+        let mut outcome = run.into_outcome(&replay, &mut details.events);
         if matches!(outcome.record.verdict, Verdict::Pass | Verdict::Excused) {
             let message = "a branch failed, but passed when it was replayed from the start; \
                            check that `Process::fork` copies all state";
@@ -285,7 +305,7 @@ fn run_branching(
         };
     }
     let passed = trunk.failure.is_none();
-    let mut outcome = trunk.into_outcome(spec);
+    let mut outcome = trunk.into_outcome(spec, &mut details.events);
     if passed {
         outcome.record.digest = format!("{:016x}", searched.digest);
         outcome.record.cells = searched.coverage.cells;
@@ -323,7 +343,7 @@ pub fn run_with_checker<J: TestOracle>(
     subject: &'static dyn Subject,
     judge: J,
 ) -> RunOutcome {
-    Run::completed(spec, subject, judge).into_outcome(spec)
+    Run::completed(spec, subject, judge).into_outcome(spec, &mut Vec::new())
 }
 
 /// Checks that compare replicas, and so do not apply to a cluster of one.
@@ -454,7 +474,7 @@ impl<J: TestOracle> Run<J> {
             .collect()
     }
 
-    fn into_outcome(mut self, spec: &RunSpec) -> RunOutcome {
+    fn into_outcome(mut self, spec: &RunSpec, events: &mut Vec<EventRecord>) -> RunOutcome {
         if self.final_stats.is_none() {
             self.snapshot_stats();
         }
@@ -501,7 +521,7 @@ impl<J: TestOracle> Run<J> {
             });
         let spacetime = spacetime.map(|it| it.ended(self.world.messages_in_flight()));
         let history = recorder.map(HistoryRecorder::into_history);
-        let (tale, mut replicas) = teller.map(EventLogRecorder::into_lines).unwrap_or_default();
+        let (tale, mut replicas) = teller.map(|log| log.finish(events)).unwrap_or_default();
         if self.world.is_healed() {
             let condition = match self.plan.heal.others {
                 NonCoreFault::Gone => "kept down",

@@ -1,12 +1,11 @@
 //! Executes one job of a sweep: builds the plan, runs it, and collects the requested artifacts.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 use synod_adapter::catalog::{self, default_subject};
 use synod_check::trace::event_log::Line;
+use synod_check::trace::event_record::EventRecord;
 use synod_core::run::final_verdict::{self, Rerun};
-use synod_core::run::{Recording, RunSpec};
+use synod_core::run::{Recording, RunDetails, RunSpec};
 use synod_external::{Engine, first_differing_line};
 use synod_reports::line::ResultLine;
 use synod_reports::page::html::html;
@@ -93,6 +92,16 @@ impl JobReport {
     }
 }
 
+/// A [`JobReport`] with the artifacts that it lacks, because it cannot gain fields.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct DetailedReport {
+    /// The report.
+    pub report: JobReport,
+    /// The typed record of each line of [`JobReport::tale`].
+    pub events: Vec<EventRecord>,
+}
+
 /// Executes a job. `announce` is called with the scenario's name before the plan is built, so that
 /// a later hang or crash can be attributed to the run.
 ///
@@ -104,6 +113,19 @@ pub fn execute(
     item: &Job,
     announce: &mut dyn FnMut(&str),
 ) -> Result<JobReport, String> {
+    execute_in_detail(source, settings, item, announce).map(|detailed| detailed.report)
+}
+
+/// As [`execute`], with the typed records of the event log.
+///
+/// # Errors
+/// Fails as [`execute`] does.
+pub fn execute_in_detail(
+    source: &mut dyn PlanSource,
+    settings: &Settings,
+    item: &Job,
+    announce: &mut dyn FnMut(&str),
+) -> Result<DetailedReport, String> {
     let started = cpu_time_of_runs();
     let scenario = source.scenario(&item.target)?;
     announce(&scenario);
@@ -120,6 +142,7 @@ pub fn execute(
     for kind in &settings.without {
         remove_fault_kind(&mut spec.plan, kind);
     }
+    let mut details = RunDetails::default();
     let mut report = if let Artifacts::Plan(check) = &item.keep {
         JobReport::new(
             item.number,
@@ -134,13 +157,13 @@ pub fn execute(
         } else {
             Rerun::Skip
         };
-        // Only the first execution counts effects; later ones belong to the determinism check.
-        let mut effects = None;
-        let decided = final_verdict::decide(&spec, rerun, &mut |spec| match effects {
-            None => source.run_counting(spec, effects.insert(BTreeMap::new())),
-            Some(_) => source.run(spec),
+        // Only the first execution has details; later ones belong to the determinism check.
+        let mut first = Some(&mut details);
+        let decided = final_verdict::decide(&spec, rerun, &mut |spec| match first.take() {
+            Some(details) => source.run_in_detail(spec, details),
+            None => source.run(spec),
         });
-        let (mut outcome, effects) = (decided.outcome, effects.unwrap_or_default());
+        let mut outcome = decided.outcome;
         if outcome.record.verdict == Verdict::Nondeterministic
             && Engine::installed().is_some()
             && let Some(difference) = first_differing_line(|| drop(source.run(&spec)))
@@ -167,7 +190,7 @@ pub fn execute(
             .as_deref()
             .map(|seen| page::of_run(&line.record, outcome.history.as_deref(), seen, rows));
         let draws = source.entry_draws(&item.target, &spec.subject);
-        entry_counts::add(&mut line, &spec, &draws, &effects);
+        entry_counts::add(&mut line, &spec, &draws, &details.effects);
         JobReport {
             page,
             history: outcome.history,
@@ -196,7 +219,8 @@ pub fn execute(
         }
         _ => 0,
     };
-    Ok(report)
+    let events = details.events;
+    Ok(DetailedReport { report, events })
 }
 
 /// Returns the inputs of a run and its check scope. `settings` override the scenario file.

@@ -85,6 +85,8 @@ pub mod pool;
 #[doc(hidden)]
 pub mod released;
 mod reorder;
+#[doc(hidden)]
+pub mod rerecord;
 mod reruns;
 pub mod resource_usage;
 pub mod result_folder;

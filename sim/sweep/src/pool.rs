@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use synod_core::run::final_verdict::Cause;
 use synod_scenario::plan::run_length;
 
-use crate::job::{JobReport, execute};
+use crate::job::{DetailedReport, JobReport, execute_in_detail};
 use crate::lost_run;
 use crate::settings::{Job, Settings, Target};
 use crate::source::PlanSource;
@@ -72,6 +72,19 @@ impl WorkerPool<'_> {
         next: &mut (dyn FnMut() -> Option<Job> + Send),
         sink: &mut dyn FnMut(JobReport) -> ControlFlow<()>,
     ) -> Result<(), HarnessError> {
+        self.work_in_detail(place, next, &mut |detailed| sink(detailed.report))
+    }
+
+    /// As [`Self::work`], with the typed records of each event log.
+    ///
+    /// # Errors
+    /// Fails as [`Self::work`] does.
+    pub fn work_in_detail(
+        &self,
+        place: &mut Executor<'_>,
+        next: &mut (dyn FnMut() -> Option<Job> + Send),
+        sink: &mut dyn FnMut(DetailedReport) -> ControlFlow<()>,
+    ) -> Result<(), HarnessError> {
         match place {
             Executor::Here(source) => self.work_in_process(*source, next, sink),
             Executor::Children(program, arguments) => {
@@ -92,12 +105,12 @@ impl WorkerPool<'_> {
         &self,
         source: &mut dyn PlanSource,
         next: &mut dyn FnMut() -> Option<Job>,
-        sink: &mut dyn FnMut(JobReport) -> ControlFlow<()>,
+        sink: &mut dyn FnMut(DetailedReport) -> ControlFlow<()>,
     ) -> Result<(), HarnessError> {
         while !self.is_draining() {
             let Some(item) = next() else { break };
-            let report =
-                execute(source, self.settings, &item, &mut |_| ()).map_err(HarnessError)?;
+            let report = execute_in_detail(source, self.settings, &item, &mut |_| ())
+                .map_err(HarnessError)?;
             if sink(report).is_break() {
                 break;
             }
@@ -110,7 +123,7 @@ impl WorkerPool<'_> {
         program: &PathBuf,
         arguments: &[String],
         next: &mut (dyn FnMut() -> Option<Job> + Send),
-        sink: &mut dyn FnMut(JobReport) -> ControlFlow<()>,
+        sink: &mut dyn FnMut(DetailedReport) -> ControlFlow<()>,
     ) -> Result<(), HarnessError> {
         let next = Mutex::new(next);
         let next = || (next.lock().unwrap_or_else(PoisonError::into_inner))();
@@ -157,7 +170,7 @@ struct Supervisor<'a> {
     arguments: &'a [String],
     next: &'a (dyn Fn() -> Option<Job> + Sync),
     stopping: &'a AtomicBool,
-    sender: Sender<Result<JobReport, HarnessError>>,
+    sender: Sender<Result<DetailedReport, HarnessError>>,
 }
 
 /// The reason why a supervisor stopped serving a worker.
@@ -210,7 +223,7 @@ impl Supervisor<'_> {
         self.pool.halt.load(Ordering::Relaxed) || self.stopping.load(Ordering::Relaxed)
     }
 
-    fn send(&self, report: Result<JobReport, HarnessError>) {
+    fn send(&self, report: Result<DetailedReport, HarnessError>) {
         // The receiver is gone only if the pool is already shutting down.
         let _ = self.sender.send(report);
     }
@@ -250,7 +263,8 @@ impl Supervisor<'_> {
             };
             child.send_jobs(pending.iter().skip(sent));
             sent = pending.len();
-            match child.receive() {
+            let (received, events) = child.receive_with_events();
+            match received {
                 Received::Said(WorkerMessage::Start { seed, scenario, .. }) => {
                     (began, started) = (true, Some((seed, scenario)));
                     child.restart_timers();
@@ -261,7 +275,8 @@ impl Supervisor<'_> {
                         sent -= 1;
                         started = None;
                         child.restart_timers();
-                        self.send(Ok(*report));
+                        let report = *report;
+                        self.send(Ok(DetailedReport { report, events }));
                     }
                 }
                 Received::Said(WorkerMessage::Fail(reason)) => {
@@ -306,10 +321,9 @@ impl Supervisor<'_> {
             Target::Mix(seed) | Target::Scenario(_, seed) => seed,
             Target::Repro(_) => announced,
         };
-        self.send(Ok(JobReport::new(
-            item.number,
-            lost_run::line(&scenario, seed, death.check, death.words),
-        )));
+        let line = lost_run::line(&scenario, seed, death.check, death.words);
+        let (report, events) = (JobReport::new(item.number, line), Vec::new());
+        self.send(Ok(DetailedReport { report, events }));
     }
 }
 

@@ -8,7 +8,9 @@ use synod_adapter::ids::FaultNumber;
 use synod_adapter::process::Subject;
 use synod_check::checkers::filter::CheckFilter;
 use synod_core::known_names::names;
-use synod_core::run::{RunOutcome, RunSpec, checks, run_with_effect_counts};
+use synod_core::run::{
+    RunDetails, RunOutcome, RunSpec, checks, run_in_detail, run_with_effect_counts,
+};
 use synod_external::Engine;
 use synod_reports::record::NO_DIGEST;
 use synod_scenario::default_suite::DefaultSuite;
@@ -429,47 +431,7 @@ impl PlanSource for ScenarioSource {
             (Target::Mix(seed) | Target::Scenario(_, seed), _) => *seed,
             (Target::Repro(path), None) => return Err(format!("{path} is not a reproducer")),
         };
-        let plan = draw(scenario, seed);
-        let repro = scenario.repro.as_ref();
-        let is_edited = |repro: &Repro| {
-            let recorded = repro.plan.as_ref();
-            recorded.is_some_and(|recorded| *recorded != reproducer::fingerprint(&plan, repro))
-        };
-        let edited = repro.is_some_and(is_edited);
-        // In a sweep, a reproducer is listed under its own name. In a replay, it takes the name of
-        // its original scenario.
-        let plan = Plan {
-            scenario: name,
-            ..plan
-        };
-        let subject = repro
-            .and_then(|repro| repro.subject.clone())
-            .or_else(|| scenario.subject.clone());
-        let judges = repro.map(check_scope).transpose()?.flatten();
-        let origin = repro.map(|repro| ReproMetadata {
-            subject: subject
-                .clone()
-                .unwrap_or_else(|| default_subject().to_owned()),
-            bug: repro.bug.clone(),
-            only: check_filter(repro),
-            judges: judges.unwrap_or_default(),
-            check: repro.check.clone(),
-            digest: repro.digest.clone().unwrap_or_else(|| NO_DIGEST.to_owned()),
-            build: repro.build.clone().unwrap_or_default(),
-            edited,
-        });
-        let (bug, only) = (
-            repro.and_then(|repro| repro.bug.clone()),
-            repro.map(check_filter).unwrap_or_default(),
-        );
-        Ok(LoadedPlan {
-            plan,
-            bug,
-            only,
-            judges,
-            subject,
-            origin,
-        })
+        loaded_plan(scenario, name, seed)
     }
 
     fn pin(&self, plan: &Plan, origin: &ReproMetadata) -> String {
@@ -482,6 +444,10 @@ impl PlanSource for ScenarioSource {
         effects: &mut BTreeMap<FaultNumber, u64>,
     ) -> RunOutcome {
         run_with_effect_counts(spec, effects)
+    }
+
+    fn run_in_detail(&mut self, spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {
+        run_in_detail(spec, details)
     }
 
     fn entry_draws(&mut self, target: &Target, subject: &str) -> Vec<EntryDraw> {
@@ -500,6 +466,55 @@ impl PlanSource for ScenarioSource {
         }
         entry_draws(scenario, *seed)
     }
+}
+
+/// Draws the plan of `scenario` for `seed`, and lists it under `name`.
+pub(crate) fn loaded_plan(
+    scenario: &Scenario,
+    name: String,
+    seed: u64,
+) -> Result<LoadedPlan, String> {
+    let plan = draw(scenario, seed);
+    let repro = scenario.repro.as_ref();
+    let is_edited = |repro: &Repro| {
+        let recorded = repro.plan.as_ref();
+        recorded.is_some_and(|recorded| *recorded != reproducer::fingerprint(&plan, repro))
+    };
+    let edited = repro.is_some_and(is_edited);
+    // In a sweep, a reproducer is listed under its own name. In a replay, it takes the name of
+    // its original scenario.
+    let plan = Plan {
+        scenario: name,
+        ..plan
+    };
+    let subject = repro
+        .and_then(|repro| repro.subject.clone())
+        .or_else(|| scenario.subject.clone());
+    let judges = repro.map(check_scope).transpose()?.flatten();
+    let origin = repro.map(|repro| ReproMetadata {
+        subject: subject
+            .clone()
+            .unwrap_or_else(|| default_subject().to_owned()),
+        bug: repro.bug.clone(),
+        only: check_filter(repro),
+        judges: judges.unwrap_or_default(),
+        check: repro.check.clone(),
+        digest: repro.digest.clone().unwrap_or_else(|| NO_DIGEST.to_owned()),
+        build: repro.build.clone().unwrap_or_default(),
+        edited,
+    });
+    let (bug, only) = (
+        repro.and_then(|repro| repro.bug.clone()),
+        repro.map(check_filter).unwrap_or_default(),
+    );
+    Ok(LoadedPlan {
+        plan,
+        bug,
+        only,
+        judges,
+        subject,
+        origin,
+    })
 }
 
 /// Returns the `[repro]` section for a reproducer of `plan`.

@@ -13,7 +13,7 @@ use synod_adapter::time::Span;
 use synod_check::checkers::filter::CheckFilter;
 use synod_core::known_names::library_subject;
 use synod_core::run::final_verdict::required_failure;
-use synod_core::run::{Checks, RunOutcome, RunSpec};
+use synod_core::run::{Checks, RunDetails, RunOutcome, RunSpec};
 use synod_core::world::counters::{Effect, Milestone};
 use synod_core::world::script_cursor::is_client_visible;
 use synod_reports::summary::ScenarioRequirements;
@@ -95,6 +95,11 @@ pub trait PlanSource {
         _effects: &mut BTreeMap<FaultNumber, u64>,
     ) -> RunOutcome {
         self.run(spec)
+    }
+
+    /// As [`run_counting`](Self::run_counting), with all [`RunDetails`] that the source can supply.
+    fn run_in_detail(&mut self, spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {
+        self.run_counting(spec, &mut details.effects)
     }
 
     /// The steps and nemesis faults whose effects are counted separately when `subject` runs

@@ -16,11 +16,12 @@ use std::io::{BufRead, BufReader, Write};
 use std::sync::mpsc;
 use std::time::Duration;
 
+use synod_check::trace::event_record::EventRecord;
 use synod_core::watchdog;
 use synod_external::Engine;
 use synod_scenario::plan::run_length;
 
-use crate::job::execute;
+use crate::job::{DetailedReport, execute_in_detail};
 use crate::lost_run::HUNG_STEP_PREFIX;
 use crate::memory_limit;
 use crate::resource_usage::{own_cpu_time, own_peak_rss};
@@ -72,6 +73,14 @@ impl WorkerMessage {
             _ => None,
         }
     }
+}
+
+/// The word of the protocol line that has a job's event records. It precedes the job's `done`.
+const EVENTS: &str = "events";
+
+/// Parses the event records in a line of a worker's output, if it has them.
+pub(crate) fn parse_events(line: &str) -> Option<Vec<EventRecord>> {
+    serde_json::from_str(line.strip_prefix(PROTOCOL_PREFIX)?.strip_prefix(EVENTS)?).ok()
 }
 
 /// The environment variable that tells a worker that its first job killed the previous worker. The
@@ -139,16 +148,19 @@ pub fn work_from(
             Target::Mix(seed) | Target::Scenario(_, seed) => seed,
             Target::Repro(_) => 0,
         };
-        let done = execute(source.as_mut(), &settings, &item, &mut |scenario| {
+        let done = execute_in_detail(source.as_mut(), &settings, &item, &mut |scenario| {
             send("start", &format!("{} {seed} {scenario}", item.number))
         });
         watchdog::set_step_logging(false);
         match done {
-            Ok(mut report) => {
+            Ok(DetailedReport { mut report, events }) => {
                 if jobs.is_multiple_of(16) {
                     report.rss = own_peak_rss();
                 }
                 jobs = jobs.wrapping_add(1);
+                if !events.is_empty() {
+                    send(EVENTS, &json(&events));
+                }
                 send("done", &json(&report));
             }
             Err(reason) => send("fail", &json(&reason)),

@@ -8,6 +8,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use synod_check::trace::event_record::EventRecord;
 use synod_core::run::final_verdict::Cause;
 use synod_core::watchdog::STEP_LOG_PREFIX;
 
@@ -16,7 +17,7 @@ use crate::lost_run::HUNG_STEP_PREFIX;
 use crate::memory_limit::is_allocation_failure;
 use crate::resource_usage::process_cpu_time;
 use crate::settings::{Job, Settings};
-use crate::worker::{LOG_STEPS_ENV, WorkerMessage};
+use crate::worker::{LOG_STEPS_ENV, WorkerMessage, parse_events};
 
 /// The environment variable that keeps the allocator from returning freed memory to the system.
 /// The next run needs that memory again, and the page faults would cost about 6% of a sweep's time.
@@ -42,7 +43,7 @@ const MAX_STDERR_LINES: usize = 20;
 pub struct WorkerProcess {
     process: std::process::Child,
     stdin: Option<ChildStdin>,
-    messages: Receiver<WorkerMessage>,
+    messages: Receiver<(WorkerMessage, Vec<EventRecord>)>,
     diagnostics: Arc<Mutex<Diagnostics>>,
     stderr_reader: Option<std::thread::JoinHandle<()>>,
     shows_printed: bool,
@@ -115,11 +116,16 @@ impl WorkerProcess {
         let (sender, messages) = mpsc::channel();
         let stdout = process.stdout.take().expect("stdout is piped");
         std::thread::spawn(move || {
+            let mut events = Vec::new();
             for line in lines_of(stdout) {
-                match WorkerMessage::parse(&line).map(|message| sender.send(message)) {
-                    None => printed(&line),
-                    Some(Ok(())) => {}
-                    Some(Err(_)) => return,
+                if let Some(message) = WorkerMessage::parse(&line) {
+                    if sender.send((message, std::mem::take(&mut events))).is_err() {
+                        return;
+                    }
+                } else if let Some(parsed) = parse_events(&line) {
+                    events = parsed;
+                } else {
+                    printed(&line);
                 }
             }
         });
@@ -178,10 +184,15 @@ impl WorkerProcess {
 
     /// Waits up to 100 ms for the worker's next message.
     pub fn receive(&self) -> Received {
+        self.receive_with_events().0
+    }
+
+    /// As [`Self::receive`], with the event records that belong to the message.
+    pub(crate) fn receive_with_events(&self) -> (Received, Vec<EventRecord>) {
         match self.messages.recv_timeout(Duration::from_millis(100)) {
-            Ok(message) => Received::Said(message),
-            Err(RecvTimeoutError::Timeout) => Received::Nothing,
-            Err(RecvTimeoutError::Disconnected) => Received::Gone,
+            Ok((message, events)) => (Received::Said(message), events),
+            Err(RecvTimeoutError::Timeout) => (Received::Nothing, Vec::new()),
+            Err(RecvTimeoutError::Disconnected) => (Received::Gone, Vec::new()),
         }
     }
 

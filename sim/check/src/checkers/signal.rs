@@ -85,6 +85,8 @@ impl SignalMask {
     /// [`Notice`](crate::trace::notice::Notice)s, which a checker receives in
     /// [`on_notice`](crate::checkers::checker::Checker::on_notice).
     pub const NOTICES: Self = Self(4096);
+    /// No kind.
+    pub(crate) const NOTHING: Self = Self(0);
     /// All kinds.
     pub const ALL: Self = Self(8191);
 

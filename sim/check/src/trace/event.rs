@@ -2,6 +2,7 @@
 
 use std::fmt::Arguments;
 
+use serde::{Deserialize, Serialize};
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::{Client, Endpoint, Node};
 use synod_adapter::time::Instant;
@@ -224,7 +225,8 @@ pub enum Event<'a> {
         /// The encoded message.
         bytes: &'a [u8],
     },
-    /// A fault of the plan changed its stage.
+    /// A fault of the plan changed its stage. A [`Notice::Fault`](super::notice::Notice::Fault)
+    /// precedes this event.
     Fault {
         /// The stage: `begins` or `ends` for a lasting fault, and `happens` for an instantaneous
         /// one. A fault with a trigger `waits` when it is armed, and `never came` if the trigger
@@ -245,7 +247,7 @@ pub enum Event<'a> {
 }
 
 /// The effect of a fault on a message.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum MessageFate {
     /// The message, or this copy of it, is dropped.
     Lost,

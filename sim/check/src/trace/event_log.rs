@@ -1,7 +1,6 @@
-//! The human-readable event log of a run.
+//! The event log of a run: a human-readable [`Line`] and a typed [`EventRecord`] for each event.
 //!
-//! The text of a line is for people and may change. Programs should use [`Line::about`] and
-//! [`Line::kind`].
+//! The text of a line is for people and may change. Programs use [`Line::about`] and the record.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Formatter};
@@ -15,14 +14,16 @@ use synod_adapter::process::{FactLevel, Reader, Subject};
 use synod_adapter::time::Instant;
 use synod_linearizability::history::operation::Call;
 use synod_port::files::DiskError;
+use synod_reports::table::count;
 
 use crate::trace::event::{Event, Outcome, Stamp};
-use crate::trace::names::{OperationNames, completion, describe_call};
+use crate::trace::event_record::{EventKind, EventRecord};
+use crate::trace::names::{OperationNames, completion, describe_call, value_labels};
 use crate::trace::notice::Notice;
 use crate::trace::notice_line::NoticeLine;
 use crate::trace::observer::Observer;
-use crate::trace::pretty::{Pretty, unnamed_value};
-use crate::trace::replica_summary::ReplicaSummaries;
+use crate::trace::pretty::{Pretty, message_fault_cause, unnamed_value};
+use crate::trace::replica_summary::{ReplicaSummaries, ReplicaSummary};
 use crate::trace::tags::{LineTags, NOTE};
 
 /// The verbosity level from which a line is shown.
@@ -94,18 +95,19 @@ pub struct EventLogRecorder {
     reader: Option<&'static dyn Reader>,
     names: OperationNames,
     lines: Vec<Line>,
+    records: Vec<EventRecord>,
     /// The (line index, value hash) pairs to replace with the value's operations at the end of the
     /// run.
     hashes: Vec<(usize, u64)>,
-    /// The tags of the current event.
-    about: LineTags,
-    /// The latest operation of each process.
-    calls: BTreeMap<u32, Call>,
+    /// The record of the next [`Event::Fault`], from the notice that precedes it.
+    next_fault: EventKind,
+    /// The files of the next [`Event::Effect`], from the notices that precede it.
+    next_files: Vec<String>,
+    /// The latest operation of each process, and its request.
+    calls: BTreeMap<u32, (Call, (u64, u64))>,
     summaries: ReplicaSummaries,
     /// The last logged state of each replica.
-    logged_states: BTreeMap<Node, [String; 7]>,
-    /// The state change caused by the current event.
-    state: Option<ReplicaState>,
+    logged_states: BTreeMap<Node, ReplicaSummary>,
     /// The system under test, if it does not report campaigns and leadership. Both are then
     /// inferred from its messages.
     uninstrumented: Option<&'static dyn Subject>,
@@ -122,12 +124,13 @@ impl EventLogRecorder {
             reader: subject.and_then(|subject| subject.reader()),
             names: OperationNames::new(subject),
             lines: Vec::new(),
+            records: Vec::new(),
             hashes: Vec::new(),
-            about: LineTags::default(),
+            next_fault: EventKind::Other,
+            next_files: Vec::new(),
             calls: BTreeMap::new(),
             summaries: ReplicaSummaries::default(),
             logged_states: BTreeMap::new(),
-            state: None,
             uninstrumented: subject.filter(|subject| subject.tells_facts() != FactLevel::All),
             roles: BTreeMap::new(),
         }
@@ -135,30 +138,46 @@ impl EventLogRecorder {
 
     /// Returns the event log, and one line per replica with its final state.
     #[must_use]
-    pub fn into_lines(mut self) -> (Vec<Line>, Vec<String>) {
+    pub fn into_lines(self) -> (Vec<Line>, Vec<String>) {
+        self.finish(&mut Vec::new())
+    }
+
+    /// As [`Self::into_lines`], and stores the record of each line in `records`.
+    pub fn finish(mut self, records: &mut Vec<EventRecord>) -> (Vec<Line>, Vec<String>) {
         for (line, value) in self.hashes {
             if let Some(name) = self.names.value(value) {
                 let text = &mut self.lines[line].text;
                 *text = text.replacen(&unnamed_value(value), name, 1);
             }
+            if self.records[line].kind == EventKind::Accept {
+                self.records[line].values = self.names.value_labels(value).to_vec();
+            }
         }
         if self.uninstrumented.is_some() {
             self.summaries.mark_roles_inferred();
         }
+        *records = self.records;
         (self.lines, self.summaries.lines())
     }
 
-    fn push_line(&mut self, depth: LogDepth, stamp: Stamp, text: fmt::Arguments<'_>) {
-        if let Some(value) = self.about.value {
+    fn push(
+        &mut self,
+        stamp: Stamp,
+        about: LineTags,
+        (depth, text): (LogDepth, String),
+        record: EventRecord,
+    ) {
+        if let Some(value) = about.value {
             self.hashes.push((self.lines.len(), value));
         }
+        self.records.push(record);
         self.lines.push(Line {
             depth,
             time: stamp.time,
             number: stamp.number,
-            about: std::mem::take(&mut self.about),
-            state: self.state.take(),
-            text: text.to_string(),
+            about,
+            state: None,
+            text,
         });
     }
 
@@ -178,20 +197,200 @@ impl EventLogRecorder {
         }
     }
 
-    /// Describes the outcome of the latest operation of `process`.
-    fn outcome_text(&self, process: u32, outcome: &Outcome) -> String {
-        let operation = self.calls.get(&process).map(describe_call);
-        completion(operation.as_deref().unwrap_or("its operation"), outcome)
+    /// Adds the state of `node` to the last line if it differs from the last logged state.
+    fn log_state(&mut self, node: Node) {
+        let state = self.summaries.get(node);
+        if self.logged_states.insert(node, state) != Some(state)
+            && let (Some(line), Some(record)) = (self.lines.last_mut(), self.records.last_mut())
+        {
+            record.state = Some(Box::new(state));
+            line.state = Some(ReplicaState {
+                node: node.to_string(),
+                aspects: self.summaries.fields(node),
+            });
+        }
     }
 
-    /// Returns the state of `node` if it differs from the last logged state.
-    fn changed(&mut self, node: Node) -> Option<ReplicaState> {
-        let aspects = self.summaries.fields(node);
-        let before = self.logged_states.insert(node, aspects.clone());
-        (before.as_ref() != Some(&aspects)).then(|| ReplicaState {
-            node: node.to_string(),
-            aspects,
-        })
+    /// Describes the outcome of the latest operation of `process`, and completes `record` with it.
+    fn outcome(&self, process: u32, outcome: &Outcome, record: &mut EventRecord) -> String {
+        let Some((call, request)) = self.calls.get(&process) else {
+            return completion("its operation", outcome);
+        };
+        (record.request, record.values) = (Some(*request), value_labels(call));
+        completion(&describe_call(call), outcome)
+    }
+
+    /// Returns the depth and the text of `event`, and stores the details that it shows in `record`.
+    fn describe(&mut self, event: &Event<'_>, record: &mut EventRecord) -> (LogDepth, String) {
+        use LogDepth::{Story, Wire};
+        match *event {
+            Event::Boot { node, boot: 1 } => (Story, format!("{node} starts")),
+            Event::Boot { node, boot } => (Story, format!("{node} restarts (boot {boot})")),
+            Event::Ready(node) => (Story, format!("{node} is ready")),
+            Event::Killed(node) => (Story, format!("{node} is killed")),
+            Event::PowerLost(node) => (Story, format!("{node} loses power")),
+            Event::Halted { node, reason, .. } => (Story, format!("{node} halts: {reason}")),
+            Event::Noted { node, text } => (Story, format!("{node} logs: {text}")),
+            Event::Paused(node) => (Story, format!("{node} is paused")),
+            Event::Resumed(node) => (Story, format!("{node} is resumed")),
+            Event::Session {
+                node,
+                peer,
+                session,
+                begins,
+            } => {
+                let change = if begins { "established" } else { "closed" };
+                let text = format!("{node}: link session {session} with {peer} is {change}");
+                (Story, text)
+            }
+            Event::DiskFailed { node, what, error } => {
+                let error = match error {
+                    DiskError::NoSpace => "the disk is full (no space left)",
+                    DiskError::Io => "I/O error",
+                    DiskError::NotFound => "no such file",
+                    DiskError::Exists => "the file exists",
+                };
+                let text = format!("disk error at {node}: {what} fails: {error}");
+                (Story, text)
+            }
+            Event::Contacts(peers) => (Wire, format!("reachable peers per replica: {peers:?}")),
+            Event::Lull => {
+                let text = "an observation period for leader stability begins";
+                (Story, text.to_owned())
+            }
+            Event::Fault { kind, detail } => {
+                record.kind = std::mem::take(&mut self.next_fault);
+                let stage = match kind {
+                    "happens" => "is injected",
+                    "waits" => "is armed",
+                    "never came" => "was never triggered",
+                    stage => stage,
+                };
+                (Story, format!("{detail} {stage}"))
+            }
+            Event::Effect { node, kind, harm } => match harm {
+                Some(harm) => {
+                    record.files = std::mem::take(&mut self.next_files);
+                    (Story, format!("{kind} at {node}: {harm}"))
+                }
+                None => (Wire, format!("{kind} at {node}")),
+            },
+            Event::Fact { node, fact } => (
+                Story,
+                format!("{node} {}", self.describe_fact(fact, record)),
+            ),
+            Event::Invoked {
+                process,
+                call,
+                client,
+                request,
+            } => {
+                (record.request, record.values) = (Some(request), value_labels(call));
+                let (call, id) = (describe_call(call), request_id(request));
+                let text = format!("{client} invokes {call} as process {process}{id}");
+                (Story, text)
+            }
+            Event::Returned {
+                process,
+                outcome,
+                client,
+            } => {
+                let outcome = self.outcome(process, outcome, record);
+                (Story, format!("{client} (process {process}): {outcome}"))
+            }
+            Event::Learned {
+                process,
+                outcome,
+                client,
+            } => {
+                let outcome = self.outcome(process, outcome, record);
+                let text = format!("{client} (process {process}): late reply, {outcome}");
+                (Story, text)
+            }
+            Event::Reread {
+                client,
+                call,
+                since,
+                outcome,
+                process,
+            } => {
+                let reply = format!("second reply to the read at #{}", since.number);
+                let outcome = completion(&describe_call(call), outcome);
+                let text = format!("{client} (process {process}): {reply}, {outcome}");
+                (Story, text)
+            }
+            Event::Answered {
+                client,
+                session,
+                sequence,
+                outcome,
+            } => {
+                record.request = Some((session, sequence));
+                let outcome = completion(&self.names.request(client, (session, sequence)), outcome);
+                (Wire, format!("{client} handles a reply: {outcome}"))
+            }
+            Event::SessionGone { client, session } => (
+                Story,
+                format!("{client} is told unexpectedly that its session {session} expired"),
+            ),
+            Event::Sent { from, to, bytes } => {
+                let message = self.names.decode(from, to, bytes, record);
+                (Wire, format!("{from} sends to {to}: {message}"))
+            }
+            Event::Delivered { from, to, bytes } => {
+                let message = self.names.decode(from, to, bytes, record);
+                (Wire, format!("{to} receives from {from}: {message}"))
+            }
+            Event::Befell {
+                fate,
+                why,
+                from,
+                to,
+                bytes,
+            } => {
+                let message = self.names.decode(from, to, bytes, record);
+                let (fate, cause) = (Pretty(fate), message_fault_cause(why));
+                (Wire, format!("{from} to {to}: {message} {fate} {cause}"))
+            }
+            Event::Synced {
+                node,
+                file,
+                sectors,
+            } => {
+                record.files = vec![file.to_string()];
+                let sectors = count(sectors.len() as u64, "sector");
+                (Wire, format!("{node} persists {sectors} of {file}"))
+            }
+            Event::NamesSynced { node, names } => {
+                record.files = names.iter().map(ToString::to_string).collect();
+                let names = record.files.join(" ");
+                (Wire, format!("{node} persists its directory: {names}"))
+            }
+        }
+    }
+
+    fn describe_fact(&mut self, fact: &Fact, record: &mut EventRecord) -> String {
+        match *fact {
+            Fact::Executed {
+                slot,
+                index,
+                session,
+                sequence,
+            } => {
+                record.request = Some((session, sequence));
+                let request = self.names.client_request(session, sequence);
+                let id = request_id((session, sequence));
+                return format!("executes {request} at log position {slot}.{index}{id}");
+            }
+            Fact::Voted { value, .. }
+            | Fact::Chosen { value, .. }
+            | Fact::Applied { value, .. } => {
+                self.hashes.push((self.lines.len(), value));
+            }
+            Fact::FoundDamage(file) => record.files = vec![file.to_string()],
+            _ => {}
+        }
+        Pretty(fact).to_string()
     }
 }
 
@@ -220,331 +419,52 @@ impl Observer for EventLogRecorder {
             self.names.on_configuration(slot, configuration);
             self.summaries.on_configuration(*node, configuration);
         }
+        match *notice {
+            Notice::Fault(stage, fault) => {
+                self.next_fault = EventKind::Fault(stage, Box::new(fault.clone()));
+            }
+            Notice::FileAffected(file) => self.next_files.push(file.to_string()),
+            _ => {}
+        }
         if let Some(line) = NoticeLine::of(stamp, notice) {
-            self.about = line.tags;
-            self.push_line(line.depth, stamp, format_args!("{}", line.text));
+            let record = EventRecord::default();
+            self.push(stamp, line.tags, (line.depth, line.text), record);
         }
         ControlFlow::Continue(())
     }
 
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
-        use LogDepth::{Story, Wire};
-        if let Event::Sent {
-            from: Endpoint::Node(node),
-            to: Endpoint::Node(_),
-            bytes,
-        } = event
-        {
-            self.infer_role(stamp, *node, bytes);
-        }
-        if let Event::Boot { node, .. } = event {
-            self.roles.remove(node);
-        }
-        if let Event::Invoked { process, call, .. } = event {
-            self.calls.insert(*process, (*call).clone());
-        }
-        self.names.on(event);
-        self.about = LineTags::of(event, self.reader, |process| {
-            self.calls.get(&process).map(|call| call.key.clone())
-        });
-        self.state = self.summaries.on(event).and_then(|node| self.changed(node));
-        match event {
-            Event::Boot { node, boot: 1 } => {
-                self.push_line(Story, stamp, format_args!("{node} starts"))
-            }
-            Event::Boot { node, boot } => {
-                self.push_line(Story, stamp, format_args!("{node} restarts (boot {boot})"))
-            }
-            Event::Ready(node) => self.push_line(Story, stamp, format_args!("{node} is ready")),
-            Event::Killed(node) => self.push_line(Story, stamp, format_args!("{node} is killed")),
-            Event::PowerLost(node) => {
-                self.push_line(Story, stamp, format_args!("{node} loses power"))
-            }
-            Event::Halted { node, reason, .. } => {
-                self.push_line(Story, stamp, format_args!("{node} halts: {reason}"))
-            }
-            Event::Noted { node, text } => {
-                self.push_line(Story, stamp, format_args!("{node} logs: {text}"));
-            }
-            Event::Paused(node) => self.push_line(Story, stamp, format_args!("{node} is paused")),
-            Event::Resumed(node) => self.push_line(Story, stamp, format_args!("{node} is resumed")),
-            Event::Session {
-                node,
-                peer,
-                session,
-                begins,
-            } => {
-                let change = if *begins { "established" } else { "closed" };
-                self.push_line(
-                    Story,
-                    stamp,
-                    format_args!("{node}: link session {session} with {peer} is {change}"),
-                );
-            }
-            Event::DiskFailed { node, what, error } => {
-                let error = match error {
-                    DiskError::NoSpace => "the disk is full (no space left)",
-                    DiskError::Io => "I/O error",
-                    DiskError::NotFound => "no such file",
-                    DiskError::Exists => "the file exists",
-                };
-                self.push_line(
-                    Story,
-                    stamp,
-                    format_args!("disk error at {node}: {what} fails: {error}"),
-                );
-            }
-            Event::Contacts(contacts) => self.push_line(
-                Wire,
-                stamp,
-                format_args!("reachable peers per replica: {contacts:?}"),
-            ),
-            Event::Lull => self.push_line(
-                Story,
-                stamp,
-                format_args!("an observation period for leader stability begins"),
-            ),
-            Event::Fault { kind, detail } => {
-                let stage = match *kind {
-                    "happens" => "is injected",
-                    "waits" => "is armed",
-                    "never came" => "was never triggered",
-                    stage => stage,
-                };
-                self.push_line(Story, stamp, format_args!("{detail} {stage}"));
-            }
-            Event::Effect {
-                node,
-                kind,
-                harm: Some(harm),
-            } => self.push_line(Story, stamp, format_args!("{kind} at {node}: {harm}")),
-            Event::Effect { node, kind, .. } => {
-                self.push_line(Wire, stamp, format_args!("{kind} at {node}"))
-            }
-            Event::Fact {
-                node,
-                fact:
-                    Fact::Executed {
-                        slot,
-                        index,
-                        session,
-                        sequence,
-                    },
-            } => {
-                let request = self.names.client_request(*session, *sequence);
-                let id = request_id((*session, *sequence));
-                self.push_line(
-                    Story,
-                    stamp,
-                    format_args!("{node} executes {request} at log position {slot}.{index}{id}"),
-                );
-            }
-            Event::Fact { node, fact } => {
-                if let Fact::Voted { value, .. }
-                | Fact::Chosen { value, .. }
-                | Fact::Applied { value, .. } = fact
-                {
-                    self.hashes.push((self.lines.len(), *value));
-                }
-                self.push_line(Story, stamp, format_args!("{node} {}", Pretty(*fact)));
-            }
+        match *event {
+            Event::Sent {
+                from: Endpoint::Node(node),
+                to: Endpoint::Node(_),
+                bytes,
+            } => self.infer_role(stamp, node, bytes),
+            Event::Boot { node, .. } => _ = self.roles.remove(&node),
             Event::Invoked {
                 process,
                 call,
-                client,
                 request,
-            } => self.push_line(
-                Story,
-                stamp,
-                format_args!(
-                    "{client} invokes {} as process {process}{}",
-                    describe_call(call),
-                    request_id(*request)
-                ),
-            ),
-            Event::Returned {
-                process,
-                outcome,
-                client,
-            } => {
-                let outcome = self.outcome_text(*process, outcome);
-                self.push_line(
-                    Story,
-                    stamp,
-                    format_args!("{client} (process {process}): {outcome}"),
-                );
-            }
-            Event::Learned {
-                process,
-                outcome,
-                client,
-            } => {
-                let outcome = self.outcome_text(*process, outcome);
-                self.push_line(
-                    Story,
-                    stamp,
-                    format_args!("{client} (process {process}): late reply, {outcome}"),
-                );
-            }
-            Event::Reread {
-                client,
-                call,
-                since,
-                outcome,
-                process,
-            } => self.push_line(
-                Story,
-                stamp,
-                format_args!(
-                    "{client} (process {process}): second reply to the read at #{}, {}",
-                    since.number,
-                    completion(&describe_call(call), outcome)
-                ),
-            ),
-            Event::Answered {
-                client,
-                session,
-                sequence,
-                outcome,
-            } => {
-                let request = self.names.request(*client, (*session, *sequence));
-                self.push_line(
-                    Wire,
-                    stamp,
-                    format_args!(
-                        "{client} handles a reply: {}",
-                        completion(&request, outcome)
-                    ),
-                );
-            }
-            Event::SessionGone { client, session } => self.push_line(
-                Story,
-                stamp,
-                format_args!("{client} is told unexpectedly that its session {session} expired"),
-            ),
-            Event::Sent { from, to, bytes } => {
-                let message = self.names.message(*from, *to, bytes);
-                self.push_line(Wire, stamp, format_args!("{from} sends to {to}: {message}"));
-            }
-            Event::Delivered { from, to, bytes } => {
-                let message = self.names.message(*from, *to, bytes);
-                self.push_line(
-                    Wire,
-                    stamp,
-                    format_args!("{to} receives from {from}: {message}"),
-                );
-            }
-            Event::Befell {
-                fate,
-                why,
-                from,
-                to,
-                bytes,
-            } => {
-                let message = self.names.message(*from, *to, bytes);
-                let fate = Pretty(*fate);
-                self.push_line(
-                    Wire,
-                    stamp,
-                    format_args!("{from} to {to}: {message} {fate}: {why}"),
-                );
-            }
-            Event::Synced {
-                node,
-                file,
-                sectors,
-            } => {
-                let count = sectors.len();
-                let unit = if count == 1 { "sector" } else { "sectors" };
-                self.push_line(
-                    Wire,
-                    stamp,
-                    format_args!("{node} persists {count} {unit} of {file}"),
-                );
-            }
-            Event::NamesSynced { node, names } => {
-                let names: Vec<String> = names.iter().map(ToString::to_string).collect();
-                let names = names.join(" ");
-                self.push_line(
-                    Wire,
-                    stamp,
-                    format_args!("{node} persists its directory: {names}"),
-                );
-            }
+                ..
+            } => _ = self.calls.insert(process, (call.clone(), request)),
+            _ => {}
+        }
+        self.names.on(event);
+        let tags = LineTags::of(event, self.reader, |process| {
+            self.calls.get(&process).map(|(call, _)| call.key.clone())
+        });
+        let mut record = EventRecord {
+            kind: EventKind::of(event),
+            ..EventRecord::default()
+        };
+        let description = self.describe(event, &mut record);
+        self.push(stamp, tags, description, record);
+        if let Some(node) = self.summaries.on(event) {
+            self.log_state(node);
         }
         ControlFlow::Continue(())
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use synod_adapter::ids::Client;
-    use synod_adapter::time::Instant;
-    use synod_builtin::primary_copy::PrimaryCopy;
-
-    #[test]
-    fn messages_need_a_higher_verbosity_than_instrumentation_events() {
-        let mut teller = EventLogRecorder::new(None);
-        let stamp = Stamp {
-            time: Instant(1_500_000),
-            number: 7,
-        };
-        let fact = Fact::Voted {
-            slot: 3,
-            ballot: (2, 0),
-            value: 0xabcd_ef01_0000_0000,
-        };
-        let (from, to) = (Endpoint::Node(Node(0)), Endpoint::Client(Client(1)));
-        for event in [
-            Event::Fact {
-                node: Node(1),
-                fact: &fact,
-            },
-            Event::Sent {
-                from,
-                to,
-                bytes: b"xyz",
-            },
-        ] {
-            assert_eq!(teller.on(stamp, &event), ControlFlow::Continue(()));
-        }
-        let actual: Vec<(LogDepth, String)> = teller
-            .into_lines()
-            .0
-            .into_iter()
-            .map(|line| (line.depth, line.to_string()))
-            .collect();
-        let lines = [
-            (
-                LogDepth::Story,
-                "0.001500 #7 r2 accepts slot 3 at ballot 2.r1: value abcdef01",
-            ),
-            (LogDepth::Wire, "0.001500 #7 r1 sends to c2: 3 bytes"),
-        ];
-        assert_eq!(actual, lines.map(|(depth, text)| (depth, text.to_owned())));
-    }
-
-    #[test]
-    fn leadership_is_inferred_from_messages_without_instrumentation() {
-        let mut teller = EventLogRecorder::new(Some(&PrimaryCopy));
-        let heartbeat = [&b"H"[..], &3_u64.to_le_bytes()].concat();
-        let [from, to] = [1, 0].map(|node| Endpoint::Node(Node(node)));
-        for number in 7..9 {
-            let stamp = Stamp {
-                time: Instant(0),
-                number,
-            };
-            let bytes = &heartbeat;
-            let _ = teller.on(stamp, &Event::Sent { from, to, bytes });
-        }
-        let (lines, replicas) = teller.into_lines();
-        let leads = lines.iter().filter(|line| line.depth == LogDepth::Story);
-        let leads: Vec<String> = leads.map(ToString::to_string).collect();
-        assert_eq!(leads, ["0.000000 #7 r2 becomes leader at ballot 3.r2"]);
-        assert!(
-            replicas[1].contains("last seen as leader at ballot 3.r2"),
-            "{replicas:?}"
-        );
-    }
-}
+mod tests;

@@ -1,8 +1,5 @@
-//! A typed view of an event log line, for programs that select lines.
-//!
-//! [`Line`] and its tags are a released format and cannot gain fields. This module derives a
-//! [`LineKind`] from the tags, and decodes from the text only the details that the tags lack. It is
-//! the one place that may depend on the wording of [`EventLogRecorder`](crate::trace::event_log::EventLogRecorder).
+//! The released [`Line::kind`], which decodes a line that has no
+//! [`EventRecord`](super::event_record::EventRecord) from its tags and text. Synod does not use it.
 
 use crate::trace::event::MessageFate;
 use crate::trace::event_log::Line;
@@ -60,7 +57,7 @@ pub enum LineKind<'a> {
     Other,
 }
 
-const FATES: [MessageFate; 7] = [
+pub(super) const FATES: [MessageFate; 7] = [
     MessageFate::Lost,
     MessageFate::Waits,
     MessageFate::Late,
@@ -72,6 +69,7 @@ const FATES: [MessageFate; 7] = [
 
 impl Line {
     /// Returns the type of event that the line describes.
+    #[doc(hidden)]
     #[must_use]
     pub fn kind(&self) -> LineKind<'_> {
         // The number of nodes comes first, because an engine may give its messages any type name.
@@ -118,10 +116,15 @@ impl Line {
     }
 
     fn message_fault<'a>(&'a self, cause: &'a str) -> Option<LineKind<'a>> {
-        let (_route, rest) = self.text.split_once(": ")?;
-        let rest = rest.strip_suffix(cause)?.strip_suffix(": ")?;
-        let has_fate = |fate: &MessageFate| rest.ends_with(&format!(" {}", Pretty(*fate)));
-        let fate = FATES.into_iter().find(has_fate)?;
+        let (route, rest) = self.text.split_once(": ")?;
+        route.split(' ').nth(1).filter(|word| *word == "to")?;
+        let phrases = FATES.map(|fate| (fate, format!(" {}", Pretty(fate))));
+        // A stored log of a release says `is lost`.
+        let phrases = phrases
+            .into_iter()
+            .chain([(MessageFate::Lost, " is lost:".to_owned())]);
+        let found = phrases.filter_map(|(fate, phrase)| Some((rest.rfind(&phrase)?, fate)));
+        let (_, fate) = found.max_by_key(|(offset, _)| *offset)?;
         // An undecodable message is described as `N bytes`.
         let first_word = rest.split([' ', '(']).next();
         Some(LineKind::MessageFault {
@@ -129,187 +132,5 @@ impl Line {
             cause,
             message: first_word.filter(|word| word.parse::<usize>().is_err()),
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use synod_adapter::fact::Fact;
-    use synod_adapter::ids::{Client, Endpoint, Node};
-    use synod_adapter::process::{Session, Subject};
-    use synod_builtin::paxos::Synod;
-    use synod_linearizability::history::operation::{Action, Call, Return};
-    use synod_port::files::DiskError;
-
-    use super::*;
-    use crate::trace::event::{Event, Outcome, Stamp};
-    use crate::trace::event_log::EventLogRecorder;
-    use crate::trace::observer::Observer;
-
-    const CLIENT: Client = Client(0);
-    const NODE: Node = Node(0);
-
-    fn put() -> Call {
-        Call {
-            key: b"x"[..].into(),
-            action: Action::Put(b"p0.1"[..].into()),
-        }
-    }
-
-    /// Returns the line of `event` in a log in which process 7 has invoked [`put`].
-    fn line_of(event: &Event<'_>) -> Line {
-        let mut log = EventLogRecorder::new(Some(&Synod));
-        let _ = log.on(Stamp::default(), &invoked(&put()));
-        let _ = log.on(Stamp::default(), event);
-        log.into_lines().0.pop().expect("every event has a line")
-    }
-
-    fn invoked(call: &Call) -> Event<'_> {
-        Event::Invoked {
-            process: 7,
-            client: CLIENT,
-            request: (1, 0),
-            call,
-        }
-    }
-
-    #[test]
-    fn client_lines_carry_their_process() {
-        let (call, process, client) = (put(), 7, CLIENT);
-        let line = line_of(&invoked(&call));
-        assert_eq!(
-            line.text,
-            "c1 invokes put(x, p0.1) as process 7 (request 0 of session 1)"
-        );
-        assert_eq!(line.kind(), LineKind::Invocation { process });
-        assert!(line.mentions("p0.1") && !line.mentions("0.1"));
-
-        let returned = |outcome| Event::Returned {
-            process,
-            client,
-            outcome,
-        };
-        let outcome = &Outcome::Ok {
-            result: Return::Done,
-            place: None,
-        };
-        let late = Event::Learned {
-            process,
-            client,
-            outcome,
-        };
-        let second = Event::Reread {
-            process,
-            client,
-            call: &Call {
-                action: Action::Get,
-                ..put()
-            },
-            since: Stamp::default(),
-            outcome: &Outcome::Ok {
-                result: Return::Value(None),
-                place: None,
-            },
-        };
-        for (event, text) in [
-            (returned(outcome), "put(x, p0.1) returns ok"),
-            (
-                returned(&Outcome::Fail),
-                "put(x, p0.1) fails without effect",
-            ),
-            (returned(&Outcome::Unknown), "timed out, outcome unknown"),
-            (late, "late reply, put(x, p0.1) returns ok"),
-            (
-                second,
-                "second reply to the read at #0, get(x) returns absent",
-            ),
-        ] {
-            let line = line_of(&event);
-            assert_eq!(line.text, format!("c1 (process 7): {text}"));
-            assert_eq!(line.kind(), LineKind::Completion { process });
-        }
-    }
-
-    #[test]
-    fn message_faults_carry_their_fate_cause_and_message_type() {
-        let (from, to) = (Endpoint::Client(CLIENT), Endpoint::Node(NODE));
-        let request = Synod.dialect().request(Session(1), 0, 0, &put());
-        for (bytes, message) in [(&request[..], Some("put")), (b"xyz", None)] {
-            assert_eq!(
-                line_of(&Event::Sent { from, to, bytes }).kind(),
-                LineKind::Message
-            );
-            for fate in FATES {
-                let cause = "network.loss";
-                let event = Event::Befell {
-                    fate,
-                    why: cause,
-                    from,
-                    to,
-                    bytes,
-                };
-                let expected = LineKind::MessageFault {
-                    fate,
-                    cause,
-                    message,
-                };
-                assert_eq!(line_of(&event).kind(), expected);
-            }
-        }
-    }
-
-    #[test]
-    fn fault_lines_carry_their_name_and_stage() {
-        for stage in ["begins", "ends", "happens", "waits", "never came"] {
-            let line = line_of(&Event::Fault {
-                kind: stage,
-                detail: format_args!("pause {NODE}"),
-            });
-            let name = "pause";
-            assert_eq!(line.kind(), LineKind::Fault { name, stage });
-        }
-    }
-
-    #[test]
-    fn replica_lines_are_classified() {
-        let (node, slot, ballot, value) = (NODE, 4, (1, 0), 7);
-        let accepted = Fact::Voted {
-            slot,
-            ballot,
-            value,
-        };
-        let (committed, led) = (Fact::Chosen { slot, value }, Fact::Led(ballot));
-        let fact = |fact| Event::Fact { node, fact };
-        let disk_error = Event::DiskFailed {
-            node,
-            what: "write",
-            error: DiskError::Io,
-        };
-        let synced = Event::Synced {
-            node,
-            file: synod_builtin::paxos::reader::media::test_files::name("log-00000001"),
-            sectors: &[],
-        };
-        for (event, kind) in [
-            (fact(&accepted), LineKind::Accept),
-            (fact(&committed), LineKind::Commit),
-            (fact(&led), LineKind::LeaderChange),
-            (disk_error, LineKind::DiskError),
-            (synced, LineKind::FileSync),
-            (
-                Event::NamesSynced { node, names: &[] },
-                LineKind::DirectorySync,
-            ),
-            (
-                Event::Noted {
-                    node,
-                    text: "hello",
-                },
-                LineKind::Note,
-            ),
-            (Event::Ready(node), LineKind::Other),
-        ] {
-            assert_eq!(line_of(&event).kind(), kind);
-        }
     }
 }

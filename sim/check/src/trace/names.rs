@@ -11,6 +11,7 @@ use synod_adapter::process::{
 use synod_linearizability::history::operation::{Action, Call, FILLER, Return, Text};
 
 use crate::trace::event::{Event, Outcome};
+use crate::trace::event_record::{EventRecord, MessageContent, value_label};
 use crate::trace::pretty::{Pretty, unnamed_value};
 
 /// The number of bytes after which a key or value is truncated.
@@ -29,12 +30,12 @@ pub struct OperationNames {
     /// Whether the system under test reports executed requests, without which values cannot be
     /// named.
     reports_executions: bool,
-    /// The client and the formatted operation of each request.
-    operations: BTreeMap<Request, (Client, String)>,
-    /// The operations that each replica has executed since it last applied a slot.
-    executed: BTreeMap<Node, Vec<String>>,
-    /// The formatted operations of each applied value, by the value's hash.
-    values: BTreeMap<u64, String>,
+    /// The client and the operation of each request.
+    operations: BTreeMap<Request, (Client, Call)>,
+    /// The requests that each replica has executed since it last applied a slot.
+    executed: BTreeMap<Node, Vec<(u64, u64)>>,
+    /// The description and the workload values of each applied log value, by its hash.
+    values: BTreeMap<u64, (String, Vec<String>)>,
     /// The hash of the value that was applied in each slot.
     applied: BTreeMap<u64, u64>,
 }
@@ -50,7 +51,7 @@ impl OperationNames {
             operations: BTreeMap::new(),
             executed: BTreeMap::new(),
             applied: BTreeMap::new(),
-            values: BTreeMap::from([(value_hash(b""), "no-op".to_owned())]),
+            values: BTreeMap::from([(value_hash(b""), ("no-op".to_owned(), Vec::new()))]),
         }
     }
 
@@ -63,7 +64,7 @@ impl OperationNames {
                 call,
                 ..
             } => {
-                let operation = (*client, describe_call(call));
+                let operation = (*client, (*call).clone());
                 self.operations
                     .insert(request_key(*client, *request), operation);
             }
@@ -71,19 +72,16 @@ impl OperationNames {
                 Fact::Executed {
                     session, sequence, ..
                 } => {
-                    let name = self.client_request(*session, *sequence);
-                    self.executed.entry(*node).or_default().push(name);
+                    let executed = self.executed.entry(*node).or_default();
+                    executed.push((*session, *sequence));
                 }
                 Fact::Applied { slot, value, .. } if self.reports_executions => {
                     self.applied.insert(*slot, *value);
-                    // A slot that only opens sessions or repeats requests executes nothing.
-                    let executed = self.executed.remove(node);
-                    self.values.entry(*value).or_insert_with(|| {
-                        executed.map_or_else(
-                            || format!("no new operation (hash {})", Pretty(*value)),
-                            |executed| join_truncated(&executed, " and "),
-                        )
-                    });
+                    let executed = self.executed.remove(node).unwrap_or_default();
+                    if !self.values.contains_key(value) {
+                        self.values
+                            .insert(*value, self.describe_batch(*value, &executed));
+                    }
                 }
                 _ => {}
             },
@@ -94,36 +92,62 @@ impl OperationNames {
         }
     }
 
+    /// Describes the log value `hash`, whose slot executed `requests`, and lists the workload values
+    /// in that description.
+    fn describe_batch(&self, hash: u64, requests: &[(u64, u64)]) -> (String, Vec<String>) {
+        // A slot that only opens sessions or repeats requests executes nothing.
+        if requests.is_empty() {
+            return (
+                format!("no new operation (hash {})", Pretty(hash)),
+                Vec::new(),
+            );
+        }
+        let name = |&(session, sequence): &_| self.client_request(session, sequence);
+        let names: Vec<String> = requests.iter().map(name).collect();
+        let listed = requests.iter().take(LISTED_MAX);
+        let listed = listed.filter_map(|&(session, at)| self.operations.get(&(Ok(session), at)));
+        let values = listed.flat_map(|(_, call)| value_labels(call)).collect();
+        (join_truncated(&names, " and "), values)
+    }
+
     /// Names the value in `slot` as the command that installs `configuration`.
     pub fn on_configuration(&mut self, slot: u64, configuration: &Configuration) {
         if let Some(value) = self.applied.get(&slot) {
             let Configuration { epoch, version, .. } = configuration;
             let name = format!("the change to epoch {epoch} at version {version}");
-            self.values.insert(*value, name);
+            self.values.insert(*value, (name, Vec::new()));
         }
     }
 
     /// Returns the operations in the value with this hash, once a replica has applied it.
     #[must_use]
     pub fn value(&self, hash: u64) -> Option<&str> {
-        self.values.get(&hash).map(String::as_str)
+        self.values.get(&hash).map(|(name, _)| &name[..])
+    }
+
+    /// Returns the labels of the workload values in [`Self::value`].
+    pub(super) fn value_labels(&self, hash: u64) -> &[String] {
+        self.values.get(&hash).map_or(&[], |(_, labels)| labels)
+    }
+
+    /// Returns the operation in a client's request.
+    pub(super) fn call(&self, client: Client, request: (u64, u64)) -> Option<&Call> {
+        let known = self.operations.get(&request_key(client, request));
+        known.map(|(_, call)| call)
     }
 
     /// Describes the operation in a client's request, such as `put(k1, v)`.
     #[must_use]
     pub fn request(&self, client: Client, request: (u64, u64)) -> String {
-        let known = self.operations.get(&request_key(client, request));
-        known.map_or_else(
-            || describe_by_number(request),
-            |(_, operation)| operation.clone(),
-        )
+        let call = self.call(client, request);
+        call.map_or_else(|| describe_by_number(request), describe_call)
     }
 
     /// Describes the operation in a session's request with its client, such as `c1's put(k1, v)`.
     #[must_use]
     pub fn client_request(&self, session: u64, sequence: u64) -> String {
         match self.operations.get(&(Ok(session), sequence)) {
-            Some((client, operation)) => format!("{client}'s {operation}"),
+            Some((client, call)) => format!("{client}'s {}", describe_call(call)),
             None => describe_by_number((session, sequence)),
         }
     }
@@ -131,36 +155,74 @@ impl OperationNames {
     /// Describes an encoded message. A message that cannot be decoded is described by its length.
     #[must_use]
     pub fn message(&self, from: Endpoint, to: Endpoint, bytes: &[u8]) -> String {
+        self.decode(from, to, bytes, &mut EventRecord::default())
+    }
+
+    /// As [`Self::message`], and stores the message's content and request in `record`.
+    pub(super) fn decode(
+        &self,
+        from: Endpoint,
+        to: Endpoint,
+        bytes: &[u8],
+        record: &mut EventRecord,
+    ) -> String {
         let decoded = self.subject.and_then(|subject| match (from, to) {
             (Endpoint::Client(client), _) => {
                 let (Session(session), sequence) = subject.dialect().asked(bytes)?;
-                Some(self.request(client, (session, sequence)))
+                Some(self.decode_request(client, (session, sequence), record))
             }
             (_, Endpoint::Client(client)) => {
-                Some(self.describe_reply(client, &subject.dialect().reply(bytes)?))
+                Some(self.decode_reply(client, &subject.dialect().reply(bytes)?, record))
             }
             _ => {
                 let reader = subject.reader()?;
+                let message = reader.describe(bytes)?;
                 let content = reader.content(bytes).map(|text| format!(" {text}"));
-                Some(describe_message(&reader.describe(bytes)?) + &content.unwrap_or_default())
+                let text = describe_message(&message) + &content.unwrap_or_default();
+                record.message = Some(match message.claim {
+                    Claim::Promise(_) => MessageContent::Promise,
+                    Claim::Votes(_, slots) => MessageContent::Accepted(slots),
+                    _ => MessageContent::Peer(message.kind.to_owned()),
+                });
+                Some(text)
             }
         });
         decoded.unwrap_or_else(|| format!("{} bytes", bytes.len()))
     }
 
-    fn describe_reply(&self, client: Client, answer: &ClientReply) -> String {
-        match answer {
-            ClientReply::Registered { session, .. } => format!("session {} is open", session.0),
+    fn decode_request(
+        &self,
+        client: Client,
+        request: (u64, u64),
+        record: &mut EventRecord,
+    ) -> String {
+        record.request = Some(request);
+        record.message = Some(MessageContent::Client(
+            self.call(client, request).map(action_name),
+        ));
+        self.request(client, request)
+    }
+
+    fn decode_reply(
+        &self,
+        client: Client,
+        reply: &ClientReply,
+        record: &mut EventRecord,
+    ) -> String {
+        match *reply {
+            ClientReply::Registered { session, .. } => {
+                record.message = Some(MessageContent::Client(None));
+                format!("session {} is open", session.0)
+            }
             ClientReply::Done {
                 session,
                 sequence,
-                result,
+                ref result,
                 ..
-            } => format!(
-                "{} returns {}",
-                self.request(client, (session.0, *sequence)),
-                describe_result(result)
-            ),
+            } => {
+                let request = self.decode_request(client, (session.0, sequence), record);
+                format!("{request} returns {}", describe_result(result))
+            }
             ClientReply::Refused {
                 session,
                 sequence,
@@ -172,16 +234,29 @@ impl OperationNames {
                     Refusal::Never => "permanent failure".to_owned(),
                     Refusal::SessionGone => "session expired".to_owned(),
                 };
-                match self
-                    .operations
-                    .get(&request_key(client, (session.0, *sequence)))
-                {
-                    Some((_, operation)) => format!("{operation} is rejected ({reason})"),
-                    None => format!("request is rejected ({reason})"),
-                }
+                let call = self.call(client, (session.0, sequence));
+                record.request = Some((session.0, sequence));
+                record.message = Some(MessageContent::Rejection(call.map(action_name)));
+                let request = call.map_or_else(|| "request".to_owned(), describe_call);
+                format!("{request} is rejected ({reason})")
             }
         }
     }
+}
+
+fn action_name(call: &Call) -> String {
+    Action::KINDS[call.action.kind()].to_owned()
+}
+
+/// Returns the labels of the workload values in `call`. The value that it writes comes last.
+pub(super) fn value_labels(call: &Call) -> Vec<String> {
+    let values = match &call.action {
+        Action::Get | Action::Delete => [None, None],
+        Action::Put(new) | Action::Append(new) => [None, Some(new)],
+        Action::Cas { expected, new } => [expected.as_ref(), Some(new)],
+    };
+    let label = |value: &Text| Some(value_label(str::from_utf8(value).ok()?)?.to_owned());
+    values.into_iter().flatten().filter_map(label).collect()
 }
 
 fn describe_by_number((session, sequence): (u64, u64)) -> String {
@@ -335,6 +410,7 @@ mod tests {
             names.on(&Event::Fact { node, fact });
         }
         assert_eq!(names.value(11), Some("c2's put(k1, p0.1)"));
+        assert_eq!(names.value_labels(11), ["p0.1"]);
         let empty = format!("no new operation (hash {})", Pretty(12_u64));
         assert_eq!(names.value(12), Some(empty.as_str()));
     }

@@ -4,8 +4,10 @@ use synod_adapter::event::Event as EngineEvent;
 use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::Node;
 use synod_adapter::time::Instant;
+use synod_port::files::FileName;
 
 use crate::checkers::signal::SignalMask;
+use crate::trace::event_record::{FaultIdentity, FaultStage};
 use crate::trace::weak_read::WeakRead;
 
 /// An observation that the simulator passes to
@@ -58,6 +60,10 @@ pub enum Notice<'a> {
     /// A replica has reported all instrumentation events of one step. Only a run that can change
     /// its membership has this notice.
     Reported(Node),
+    /// The next event is an [`Event::Fault`](super::event::Event::Fault) about this fault.
+    Fault(FaultStage, &'a FaultIdentity),
+    /// The next [`Event::Effect`](super::event::Event::Effect) with a description concerns this file.
+    FileAffected(FileName),
 }
 
 impl Notice<'_> {
@@ -68,6 +74,7 @@ impl Notice<'_> {
         match self {
             Self::ReadFeatures { .. } => SignalMask::CLIENTS.union(SignalMask::NOTICES),
             Self::WeakRead(_) => SignalMask::CLIENTS,
+            Self::Fault(..) | Self::FileAffected(_) => SignalMask::NOTHING,
             _ => SignalMask::NOTICES,
         }
     }
@@ -76,12 +83,9 @@ impl Notice<'_> {
     #[inline]
     #[must_use]
     pub const fn is_logged(&self) -> bool {
-        !matches!(
+        matches!(
             self,
-            Self::ReadFeatures { .. }
-                | Self::Founded(_)
-                | Self::Formatted { .. }
-                | Self::Reported(_)
+            Self::Engine { .. } | Self::Lease { .. } | Self::WeakRead(_)
         )
     }
 }

@@ -38,7 +38,7 @@ impl fmt::Display for Pretty<u64> {
 impl fmt::Display for Pretty<MessageFate> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         f.write_str(match self.0 {
-            MessageFate::Lost => "is lost",
+            MessageFate::Lost => "is dropped",
             MessageFate::Waits => "is held back",
             MessageFate::Late => "is delayed",
             MessageFate::Again => "is duplicated",
@@ -47,6 +47,22 @@ impl fmt::Display for Pretty<MessageFate> {
             MessageFate::Told => "is overridden",
         })
     }
+}
+
+/// Says why a message was affected. `cause` is a name from the fault counters, which `--kind` takes.
+pub(super) fn message_fault_cause(cause: &str) -> String {
+    let agent = match cause {
+        "partition" => return "by a partition".to_owned(),
+        "clog" => "a clogged link",
+        "slow-link" => "a slow link",
+        "network.queue" => "limited bandwidth",
+        "network.loss" => "random packet loss",
+        "network.duplicate" | "network.corrupt" => "a random network fault",
+        "reorder" => "varying latency",
+        "override" => "the scenario",
+        _ => "a targeted fault",
+    };
+    format!("by {agent} ({cause})")
 }
 
 impl fmt::Display for Pretty<&Fact> {

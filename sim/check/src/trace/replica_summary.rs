@@ -1,7 +1,9 @@
 //! Tracks a short summary of each replica's state, from lifecycle and instrumentation events.
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
 
+use serde::{Deserialize, Serialize};
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::Node;
 use synod_adapter::membership::Configuration;
@@ -10,16 +12,53 @@ use crate::trace::event::Event;
 use crate::trace::pretty::Pretty;
 
 /// The role of a replica that is not a follower.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 enum Role {
     Candidate,
     Leader,
 }
 
+/// The status of a replica's process.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum ReplicaStatus {
+    /// The process has crashed, or has never started.
+    #[default]
+    Down,
+    /// The process has started but is not ready.
+    Recovering,
+    /// The process is running.
+    Up,
+    /// The process is paused.
+    Paused,
+    /// The process has stopped itself.
+    Halted,
+}
+
+impl ReplicaStatus {
+    /// Returns whether the replica has no process.
+    #[must_use]
+    pub const fn has_stopped(self) -> bool {
+        matches!(self, Self::Down | Self::Halted)
+    }
+
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Down => "down",
+            Self::Recovering => "recovering",
+            Self::Up => "up",
+            Self::Paused => "paused",
+            Self::Halted => "halted",
+        }
+    }
+}
+
 /// The state of one replica in its current boot.
-#[derive(Clone, Default, Debug)]
-struct ReplicaSummary {
-    status: Option<&'static str>,
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ReplicaSummary {
+    /// The status of the process.
+    pub status: ReplicaStatus,
     boot: u64,
     role: Option<(Role, BallotPair)>,
     /// Whether the role was inferred from messages, which do not show when a role ends.
@@ -29,9 +68,8 @@ struct ReplicaSummary {
     accepted: Option<(u64, BallotPair)>,
     /// The highest committed slot.
     committed: Option<u64>,
-    applied: Option<u64>,
-    /// The adopted configuration, unless it has the founding members.
-    configuration: Option<Configuration>,
+    /// The highest applied slot.
+    pub applied: Option<u64>,
 }
 
 /// The labels of the fields of a replica's state. The last three are the highest such slots.
@@ -47,59 +85,69 @@ pub const STATE_FIELDS: [&str; 7] = [
 
 /// The state summaries of all replicas.
 #[derive(Clone, Default, Debug)]
-pub struct ReplicaSummaries(Vec<ReplicaSummary>);
+pub struct ReplicaSummaries {
+    replicas: Vec<ReplicaSummary>,
+    /// The configuration that each replica has adopted.
+    configurations: BTreeMap<Node, Configuration>,
+}
 
 impl ReplicaSummaries {
     /// Applies an event, and returns the replica whose state it may have changed.
     pub fn on(&mut self, event: &Event<'_>) -> Option<Node> {
         let (node, status) = match event {
-            Event::Boot { node, .. } => (node, "recovering"),
-            Event::Ready(node) | Event::Resumed(node) => (node, "up"),
-            Event::Killed(node) | Event::PowerLost(node) => (node, "down"),
-            Event::Halted { node, .. } => (node, "halted"),
-            Event::Paused(node) => (node, "paused"),
+            Event::Boot { node, .. } => (node, ReplicaStatus::Recovering),
+            Event::Ready(node) | Event::Resumed(node) => (node, ReplicaStatus::Up),
+            Event::Killed(node) | Event::PowerLost(node) => (node, ReplicaStatus::Down),
+            Event::Halted { node, .. } => (node, ReplicaStatus::Halted),
+            Event::Paused(node) => (node, ReplicaStatus::Paused),
             Event::Fact { node, fact } => {
                 self.entry(*node).on_fact(fact);
                 return Some(*node);
             }
             _ => return None,
         };
-        let portrait = self.entry(*node);
         if let Event::Boot { boot, .. } = event {
-            *portrait = ReplicaSummary {
+            self.configurations.remove(node);
+            *self.entry(*node) = ReplicaSummary {
                 boot: *boot,
                 ..ReplicaSummary::default()
             };
         }
-        portrait.status = Some(status);
+        self.entry(*node).status = status;
         Some(*node)
     }
 
     /// Records that `node` has adopted `configuration`.
     pub fn on_configuration(&mut self, node: Node, configuration: &Configuration) {
-        self.entry(node).configuration = (configuration.epoch > 0).then(|| configuration.clone());
+        self.entry(node);
+        self.configurations.insert(node, configuration.clone());
+    }
+
+    /// Returns the state of `node`.
+    pub(super) fn get(&self, node: Node) -> ReplicaSummary {
+        let replica = self.replicas.get(usize::from(node.0));
+        replica.copied().unwrap_or_default()
     }
 
     fn entry(&mut self, node: Node) -> &mut ReplicaSummary {
         let at = usize::from(node.0);
-        if self.0.len() <= at {
-            self.0.resize_with(at + 1, ReplicaSummary::default);
+        if self.replicas.len() <= at {
+            self.replicas.resize_with(at + 1, ReplicaSummary::default);
         }
-        &mut self.0[at]
+        &mut self.replicas[at]
     }
 
     /// Returns the state of `node` in the order of [`STATE_FIELDS`]. An unknown field is empty.
     #[must_use]
     pub fn fields(&self, node: Node) -> [String; 7] {
-        let replica = self.0.get(usize::from(node.0)).cloned();
-        let replica = replica.unwrap_or_default();
+        let replica = self.get(node);
         let slot = |slot: Option<u64>| slot.map_or_else(String::new, |slot| slot.to_string());
         let promised = replica.promised.map(|ballot| Pretty(ballot).to_string());
         let accepted = replica
             .accepted
             .map(|(slot, ballot)| format!("slot {slot} at ballot {}", Pretty(ballot)));
         [
-            replica.status.unwrap_or("down").to_owned(),
+            replica.status.name().to_owned(),
             replica.boot.to_string(),
             replica.role().unwrap_or_else(|| "follower".to_owned()),
             promised.unwrap_or_default(),
@@ -112,23 +160,30 @@ impl ReplicaSummaries {
     /// Marks all roles as inferred from messages. Such a role may have ended unnoticed, so it is
     /// shown as "last seen as".
     pub fn mark_roles_inferred(&mut self) {
-        for portrait in &mut self.0 {
-            portrait.is_inferred = true;
+        for summary in &mut self.replicas {
+            summary.is_inferred = true;
         }
     }
 
     /// Returns one line of text per replica.
     #[must_use]
     pub fn lines(&self) -> Vec<String> {
-        let nodes = (0..).map(Node);
-        let lines = nodes.zip(&self.0);
-        lines
-            .map(|(node, replica)| format!("{node} {replica}"))
-            .collect()
+        let line = |(node, replica)| match self.configurations.get(&node) {
+            // Epoch 0 has the founding members.
+            Some(adopted) if adopted.epoch > 0 => format!("{node} {replica}, in {adopted}"),
+            _ => format!("{node} {replica}"),
+        };
+        (0..).map(Node).zip(&self.replicas).map(line).collect()
     }
 }
 
 impl ReplicaSummary {
+    /// Returns whether the replica is neither leader nor candidate.
+    #[must_use]
+    pub const fn is_follower(&self) -> bool {
+        self.role.is_none()
+    }
+
     fn role(&self) -> Option<String> {
         let (role, ballot) = self.role?;
         let role = match (role, self.is_inferred) {
@@ -182,10 +237,13 @@ impl ReplicaSummary {
 
 impl Display for ReplicaSummary {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{}, boot {}", self.status.unwrap_or("down"), self.boot)?;
+        write!(f, "{}, boot {}", self.status.name(), self.boot)?;
         if let Some(role) = self.role() {
-            let has_stopped = matches!(self.status, Some("down" | "halted"));
-            let tense = if has_stopped { "was " } else { "" };
+            let tense = if self.status.has_stopped() {
+                "was "
+            } else {
+                ""
+            };
             write!(f, ", {tense}{role}")?;
         }
         if let Some(promised) = self.promised {
@@ -204,9 +262,6 @@ impl Display for ReplicaSummary {
         if let Some(slot) = self.applied {
             write!(f, ", last applied slot {slot}")?;
         }
-        if let Some(configuration) = &self.configuration {
-            write!(f, ", in {configuration}")?;
-        }
         Ok(())
     }
 }
@@ -217,7 +272,7 @@ mod tests {
 
     #[test]
     fn summary_shows_the_current_state() {
-        let mut portraits = ReplicaSummaries::default();
+        let mut summaries = ReplicaSummaries::default();
         let node = Node(1);
         let voted = |slot| Fact::Voted {
             slot,
@@ -232,13 +287,13 @@ mod tests {
             Event::Fact { node, fact: &four },
             Event::Fact { node, fact: &three },
         ] {
-            portraits.on(&event);
+            summaries.on(&event);
         }
         let expected = [
             "r1 down, boot 0",
             "r2 up, boot 1, leader at ballot 2.r2, last accepted slot 4 at ballot 2.r2",
         ];
-        assert_eq!(portraits.lines(), expected);
+        assert_eq!(summaries.lines(), expected);
         let aspects = [
             "up",
             "1",
@@ -248,16 +303,16 @@ mod tests {
             "",
             "",
         ];
-        assert_eq!(portraits.fields(node), aspects);
+        assert_eq!(summaries.fields(node), aspects);
         let (campaigned, promised) = (Fact::Campaigned((3, 1)), Fact::Promised((3, 2)));
         for fact in [&campaigned, &promised] {
-            portraits.on(&Event::Fact { node, fact });
+            summaries.on(&Event::Fact { node, fact });
         }
-        assert_eq!(portraits.fields(node)[2], "follower");
-        portraits.on(&Event::Fact { node, fact: &led });
-        portraits.on(&Event::Killed(node));
-        assert!(portraits.lines()[1].starts_with("r2 down, boot 1, was leader"));
-        portraits.on(&Event::Boot { node, boot: 2 });
-        assert_eq!(portraits.lines()[1], "r2 recovering, boot 2");
+        assert_eq!(summaries.fields(node)[2], "follower");
+        summaries.on(&Event::Fact { node, fact: &led });
+        summaries.on(&Event::Killed(node));
+        assert!(summaries.lines()[1].starts_with("r2 down, boot 1, was leader"));
+        summaries.on(&Event::Boot { node, boot: 2 });
+        assert_eq!(summaries.lines()[1], "r2 recovering, boot 2");
     }
 }

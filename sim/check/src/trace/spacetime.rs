@@ -16,6 +16,7 @@ use synod_adapter::process::{Claim, Subject};
 use synod_port::files::DiskError;
 
 use crate::trace::event::{Event, MessageFate, Stamp};
+use crate::trace::event_record::FaultIdentity;
 use crate::trace::notice::Notice;
 use crate::trace::observer::Observer;
 use crate::trace::replica_summary::ReplicaSummaries;
@@ -120,6 +121,8 @@ pub struct SpacetimeRecorder {
     /// The last ballot at which each replica's messages showed it as leader (`true`) or as
     /// candidate.
     inferred_ballots: BTreeMap<(Node, bool), BallotPair>,
+    /// The fault of each fault row, by event number.
+    faults: BTreeMap<u64, Arc<FaultIdentity>>,
     last: Stamp,
 }
 
@@ -147,6 +150,7 @@ impl SpacetimeRecorder {
             arriving: None,
             in_flight: BTreeSet::new(),
             inferred_ballots: BTreeMap::new(),
+            faults: BTreeMap::new(),
             last: Stamp::default(),
         }
     }
@@ -167,6 +171,12 @@ impl SpacetimeRecorder {
     #[must_use]
     pub fn span_rows(&self) -> &[Row] {
         &self.lasting
+    }
+
+    /// Returns the fault that `row` begins, ends or injects.
+    #[must_use]
+    pub fn fault(&self, row: &Row) -> Option<&FaultIdentity> {
+        self.faults.get(&row.stamp.number).map(Arc::as_ref)
     }
 
     /// Returns the number of discarded rows that the report would have drawn ([`RowKind::is_shown`]).
@@ -429,6 +439,8 @@ impl Observer for SpacetimeRecorder {
             self.last = stamp;
             let text = Arc::from(event.to_string());
             self.push(stamp, RowKind::Effect(event.kind(), *node, Some(text)));
+        } else if let Notice::Fault(_, fault) = *notice {
+            self.faults.insert(stamp.number, Arc::new(fault.clone()));
         }
         ControlFlow::Continue(())
     }

@@ -9,10 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use synod_adapter::fact::BallotPair;
 use synod_adapter::time::Span;
 use synod_check::trace::event::MessageFate;
-use synod_check::trace::event_log::Line;
-use synod_check::trace::line_kind::LineKind;
+use synod_check::trace::event_record::EventKind::{
+    Apply, Delivery, DirectorySync, DiskError, Election, Execution, FileSync, Install, Promise,
+    StepDown,
+};
+use synod_check::trace::event_record::{EventKind, FaultIdentity, FaultStage};
+use synod_check::trace::replica_summary::ReplicaStatus;
 
-use super::lines::{LineExt, last, positions};
+use super::lines::{Entry, last, positions};
 use super::operation::Operation;
 use super::rows::trim;
 use super::suspects::Suspects;
@@ -37,7 +41,7 @@ const IN_FLIGHT_MAX: Span = Span::from_millis(100);
 const SELF_EVIDENT_FAULTS: [&str; 3] = ["kill", "power-loss", "pause"];
 
 /// Returns the positions in `log` of the events that bear on `suspects`.
-pub(super) fn select(log: &[Line], suspects: &Suspects) -> BTreeSet<usize> {
+pub(super) fn select(log: &[Entry], suspects: &Suspects) -> BTreeSet<usize> {
     let replica = suspects.replica.as_deref().unwrap_or_default();
     let mut selected = BTreeSet::new();
 
@@ -98,18 +102,15 @@ pub(super) fn select(log: &[Line], suspects: &Suspects) -> BTreeSet<usize> {
 }
 
 /// Returns the accepts and commits of `slot`, its execution at `replica`, and its replies.
-fn slot_steps(log: &[Line], slot: u64, replica: &str) -> Vec<usize> {
-    let of_slot = |line: &Line| line.covers(slot) && line.about.nodes.len() == 1;
+fn slot_steps(log: &[Entry], slot: u64, replica: &str) -> Vec<usize> {
+    let of_slot = |line: &Entry| line.covers(slot) && line.about.nodes.len() == 1;
     let mut seen = BTreeSet::new();
     let is_informative = |position: &usize| {
         let line = &log[*position];
         match line.kind() {
-            LineKind::Accept | LineKind::Completion { .. } => true,
+            EventKind::Accept | EventKind::Completion { .. } => true,
             // Of the peers, only the first to commit each value is of interest.
-            LineKind::Commit => {
-                let is_first = seen.insert(line.text.split_once(' ').map(|(_, rest)| rest));
-                is_first || line.involves(replica)
-            }
+            EventKind::Commit(value) => seen.insert(*value) || line.involves(replica),
             _ => line.involves(replica),
         }
     };
@@ -118,20 +119,21 @@ fn slot_steps(log: &[Line], slot: u64, replica: &str) -> Vec<usize> {
 
 /// Returns the messages about `slot` that `replica` sent or received, and those that were lost or
 /// duplicated. A promise is included if it could have reported an accept of the slot.
-fn slot_messages(log: &[Line], slot: u64, replica: &str) -> Vec<usize> {
-    let is_accept = |line: &Line| line.covers(slot) && line.kind() == LineKind::Accept;
+fn slot_messages(log: &[Entry], slot: u64, replica: &str) -> Vec<usize> {
+    let is_accept = |line: &Entry| line.covers(slot) && line.is(EventKind::Accept);
     let first_accept = log.iter().position(is_accept);
-    let of_slot = |line: &Line| line.covers(slot) && line.about.nodes.len() == 2;
+    let of_slot = |line: &Entry| line.covers(slot) && line.about.nodes.len() == 2;
     let is_informative = |position: &usize| {
         let line = &log[*position];
         if line.is_promise_message() {
             let could_report = first_accept.is_some_and(|accept| accept < *position);
             return could_report
-                && (line.is_delivery() || line.is_send() && line.actor() == Some(replica));
+                && (line.is(Delivery)
+                    || line.is(EventKind::Send) && line.actor() == Some(replica));
         }
         match line.kind() {
-            LineKind::MessageFault { fate, .. } => {
-                line.is_loss() || fate == MessageFate::Again && line.involves(replica)
+            EventKind::MessageFault(fate) => {
+                line.is_loss() || *fate == MessageFate::Again && line.involves(replica)
             }
             _ => line.actor() == Some(replica),
         }
@@ -140,29 +142,29 @@ fn slot_messages(log: &[Line], slot: u64, replica: &str) -> Vec<usize> {
 }
 
 /// Returns the last event at which `replica` advanced its applied index.
-fn last_progress(log: &[Line], replica: &str) -> Option<usize> {
-    let is_progress = |line: &Line| line.is_step_of(replica, &["applies", "installs"]);
+fn last_progress(log: &[Entry], replica: &str) -> Option<usize> {
+    let is_progress = |line: &Entry| line.is_step_of(replica, &[Apply, Install]);
     log.iter().rposition(is_progress)
 }
 
 /// Returns the message that `replica` was handling at the end of `log`, if any.
-fn last_input(log: &[Line], replica: &str) -> Option<usize> {
-    let is_input = |line: &Line| line.is_delivery() && line.actor() == Some(replica);
+fn last_input(log: &[Entry], replica: &str) -> Option<usize> {
+    let is_input = |line: &Entry| line.is(Delivery) && line.actor() == Some(replica);
     let input = log.iter().rposition(is_input)?;
     (log[input].time == log.last()?.time).then_some(input)
 }
 
 /// Returns the last events at `replica`.
-fn recent_activity(log: &[Line], replica: &str) -> Vec<usize> {
-    let at_replica = |line: &Line| line.actor() == Some(replica) && !line.is_loss();
+fn recent_activity(log: &[Entry], replica: &str) -> Vec<usize> {
+    let at_replica = |line: &Entry| line.actor() == Some(replica) && !line.is_loss();
     last(2 * MINOR_ROWS, positions(log, 0, at_replica))
 }
 
 /// Returns the last message that `replica` received from each peer, which shows whether it is cut
 /// off.
-fn last_contacts(log: &[Line], replica: &str) -> Vec<usize> {
-    let from_peer = |line: &Line| {
-        line.is_delivery() && line.actor() == Some(replica) && line.client().is_none()
+fn last_contacts(log: &[Entry], replica: &str) -> Vec<usize> {
+    let from_peer = |line: &Entry| {
+        line.is(Delivery) && line.actor() == Some(replica) && line.client().is_none()
     };
     let by_sender: BTreeMap<_, _> = positions(log, 0, from_peer)
         .map(|position| (&log[position].about.nodes[0], position))
@@ -173,36 +175,32 @@ fn last_contacts(log: &[Line], replica: &str) -> Vec<usize> {
 
 /// Returns the corruption of each selected message that was neither delivered nor lost. A corrupted
 /// message cannot be decoded, so it has no tags and is taken to be the next on the same link.
-fn corruptions(log: &[Line], selected: &BTreeSet<usize>) -> Vec<usize> {
+fn corruptions(log: &[Entry], selected: &BTreeSet<usize>) -> Vec<usize> {
     let corruption_of = |&send: &usize| {
         let sent = &log[send].about;
         let on_link = || positions(log, send + 1, |line| line.about.nodes == sent.nodes);
         let is_accounted_for = on_link().any(|position| {
-            let Line { about, .. } = &log[position];
+            let about = &log[position].about;
             (about.slots, about.ballot) == (sent.slots, sent.ballot)
-                && (log[position].is_delivery() || log[position].is_loss())
+                && (log[position].is(Delivery) || log[position].is_loss())
         });
-        let is_corruption = |position: &usize| {
-            let kind = log[*position].kind();
-            matches!(kind, LineKind::MessageFault { fate, .. } if fate == MessageFate::Damaged)
-        };
+        let is_corruption = |at: &usize| log[*at].is(EventKind::MessageFault(MessageFate::Damaged));
         let corruption = on_link().find(is_corruption)?;
         let delay = log[corruption].time - log[send].time;
         (!is_accounted_for && delay < IN_FLIGHT_MAX).then_some(corruption)
     };
-    let is_send = |position: &&usize| log[**position].is_send();
+    let is_send = |position: &&usize| log[**position].is(EventKind::Send);
     let found = selected.iter().filter(is_send).filter_map(corruption_of);
     found.take(MINOR_ROWS).collect()
 }
 
 /// Returns the event that marks a selected delivery as a duplicate, which directly precedes it.
-fn duplications(log: &[Line], selected: &BTreeSet<usize>) -> Vec<usize> {
+fn duplications(log: &[Entry], selected: &BTreeSet<usize>) -> Vec<usize> {
     let duplication_of = |&delivery: &usize| {
         let before = delivery.checked_sub(1)?;
-        let kind = log[before].kind();
-        (log[delivery].is_delivery()
+        (log[delivery].is(Delivery)
             && log[before].about.nodes == log[delivery].about.nodes
-            && matches!(kind, LineKind::MessageFault { fate, .. } if fate == MessageFate::Again))
+            && log[before].is(EventKind::MessageFault(MessageFate::Again)))
         .then_some(before)
     };
     last(MINOR_ROWS, selected.iter().filter_map(duplication_of))
@@ -210,17 +208,21 @@ fn duplications(log: &[Line], selected: &BTreeSet<usize>) -> Vec<usize> {
 
 /// Returns the last invocations in `session`, its last executions at `replica`, and the same events
 /// for its `request`.
-fn session_requests(log: &[Line], session: u64, request: Option<u64>, replica: &str) -> Vec<usize> {
-    let suffix = format!(" of session {session})");
-    let in_session = |line: &Line| line.text.ends_with(&suffix);
-    let is_invocation = |line: &Line| in_session(line) && line.invoked().is_some();
-    let is_execution = |line: &Line| in_session(line) && line.is_step_of(replica, &["executes"]);
+fn session_requests(
+    log: &[Entry],
+    session: u64,
+    request: Option<u64>,
+    replica: &str,
+) -> Vec<usize> {
+    let in_session = |line: &Entry| line.event.request.is_some_and(|(own, _)| own == session);
+    let is_invocation = |line: &Entry| in_session(line) && line.is_invocation();
+    let is_execution = |line: &Entry| in_session(line) && line.is_step_of(replica, &[Execution]);
     let mut found = last(MINOR_ROWS, positions(log, 0, is_invocation));
     found.extend(last(MINOR_ROWS, positions(log, 0, is_execution)));
     if let Some(request) = request {
-        let suffix = format!("(request {request}{suffix}");
-        let of_request = |line: &Line| {
-            line.text.ends_with(&suffix) && (is_invocation(line) || is_execution(line))
+        let of_request = |line: &Entry| {
+            line.event.request == Some((session, request))
+                && (is_invocation(line) || is_execution(line))
         };
         found.extend(positions(log, 0, of_request).take(MINOR_ROWS));
     }
@@ -228,19 +230,19 @@ fn session_requests(log: &[Line], session: u64, request: Option<u64>, replica: &
 }
 
 /// Returns the crash, halt or pause of each replica that is not running at the end of `log`.
-fn absences(log: &[Line]) -> Vec<usize> {
+fn absences(log: &[Entry]) -> Vec<usize> {
     let latest: BTreeMap<_, _> = positions(log, 0, |line| line.new_status().is_some())
         .map(|position| (log[position].actor(), position))
         .collect();
-    let is_absent =
-        |at: &usize| matches!(log[*at].new_status(), Some("down" | "halted" | "paused"));
+    use ReplicaStatus::{Down, Halted, Paused};
+    let is_absent = |at: &usize| matches!(log[*at].new_status(), Some(Down | Halted | Paused));
     latest.into_values().filter(is_absent).collect()
 }
 
 /// Returns the ballots that the failure names, those of the `selected` events, and the ballot of
 /// the latest leader.
-fn ballots(log: &[Line], suspects: &Suspects, selected: &BTreeSet<usize>) -> BTreeSet<BallotPair> {
-    let latest_election = log.iter().rfind(|line| line.is_step(&["leads"]));
+fn ballots(log: &[Entry], suspects: &Suspects, selected: &BTreeSet<usize>) -> BTreeSet<BallotPair> {
+    let latest_election = log.iter().rfind(|line| line.is(Election));
     let lines = selected.iter().map(|&position| &log[position]);
     let ballots = lines
         .chain(latest_election)
@@ -250,11 +252,11 @@ fn ballots(log: &[Line], suspects: &Suspects, selected: &BTreeSet<usize>) -> BTr
 
 /// Returns when the owner of each of `ballots` became leader and stepped down, and when `replica`
 /// campaigned at the ballot or promised it.
-fn elections(log: &[Line], ballots: &BTreeSet<BallotPair>, replica: &str) -> Vec<usize> {
-    let is_election = |line: &Line| {
+fn elections(log: &[Entry], ballots: &BTreeSet<BallotPair>, replica: &str) -> Vec<usize> {
+    let is_election = |line: &Entry| {
         let is_suspect = line.about.ballot.is_some_and(|b| ballots.contains(&b));
         is_suspect
-            && (line.kind() == LineKind::LeaderChange || line.is_step_of(replica, &["promises"]))
+            && (line.is(Election) || line.is(StepDown) || line.is_step_of(replica, &[Promise]))
     };
     positions(log, 0, is_election).collect()
 }
@@ -262,21 +264,21 @@ fn elections(log: &[Line], ballots: &BTreeSet<BallotPair>, replica: &str) -> Vec
 /// Returns the disk errors that closely follow each selected accept at its replica. If the failure
 /// is about the disks, the fsyncs are included too.
 fn fsyncs_after_accepts(
-    log: &[Line],
+    log: &[Entry],
     suspects: &Suspects,
     selected: &BTreeSet<usize>,
 ) -> Vec<usize> {
     let mut found = BTreeSet::new();
     for &accept in selected {
-        let (LineKind::Accept, Some(acceptor)) = (log[accept].kind(), log[accept].actor()) else {
+        let (EventKind::Accept, Some(acceptor)) = (log[accept].kind(), log[accept].actor()) else {
             continue;
         };
         // The event log does not say which fsync covers an accept, and one of another file can
         // come first.
-        let is_disk_event = |line: &Line| line.is_step_of(acceptor, &["sync", "disk-error"]);
+        let is_disk_event = |line: &Entry| line.is_step_of(acceptor, &[FileSync, DiskError]);
         let next = positions(log, accept, is_disk_event).take(3);
         found.extend(next.enumerate().filter_map(|(nth, position)| {
-            let is_error = log[position].kind() == LineKind::DiskError;
+            let is_error = log[position].is(DiskError);
             (is_error || suspects.mentions.is_about_disk && nth < 2).then_some(position)
         }));
     }
@@ -285,17 +287,17 @@ fn fsyncs_after_accepts(
 
 /// Returns the crashes, data losses and recoveries from position `start` on. For `replica`, the
 /// period is extended back to its last crash, since its state stems from that recovery.
-fn disruptions(log: &[Line], start: usize, replica: &str) -> Vec<usize> {
-    let own = |line: &Line| line.involves(replica);
-    let has_stopped = |line: &Line| matches!(line.new_status(), Some("down" | "halted"));
+fn disruptions(log: &[Entry], start: usize, replica: &str) -> Vec<usize> {
+    let own = |line: &Entry| line.involves(replica);
+    let has_stopped = |line: &Entry| line.new_status().is_some_and(ReplicaStatus::has_stopped);
     let last_crash = log.iter().rposition(|line| own(line) && has_stopped(line));
     let own_start = last_crash.map_or(start, |crash| crash.min(start));
     let of_replica = positions(log, own_start, |line| own(line) && line.is_disruption());
-    let is_of_peer = |line: &Line| !own(line) && !line.is_step(&["installs"]);
+    let is_of_peer = |line: &Entry| !own(line) && !line.is(Install);
     let of_peers = positions(log, start, |line| is_of_peer(line) && line.is_disruption());
     // Corruption can lie unnoticed for a long time.
     let old_losses = positions(&log[..own_start], 0, |line| {
-        own(line) && line.is_data_loss()
+        own(line) && line.is(EventKind::Damage)
     });
     let mut selected = trim(log, of_replica.collect(), DISRUPTION_ROWS);
     selected.extend(trim(log, of_peers.collect(), DISRUPTION_ROWS));
@@ -305,13 +307,13 @@ fn disruptions(log: &[Line], start: usize, replica: &str) -> Vec<usize> {
 
 /// Returns the start and end of the faults that were active from position `start` on. A fault that
 /// affected one of the `selected` messages takes precedence, and then the most recent.
-fn faults(log: &[Line], start: usize, selected: &BTreeSet<usize>) -> Vec<usize> {
+fn faults(log: &[Entry], start: usize, selected: &BTreeSet<usize>) -> Vec<usize> {
     let mut faults = fault_spans(log);
     faults.retain(|span| span.end.is_none_or(|end| end >= start));
-    faults.retain(|span| !SELF_EVIDENT_FAULTS.contains(&span.name));
+    faults.retain(|span| !SELF_EVIDENT_FAULTS.contains(&span.fault.name()));
     faults.sort_by_key(|span| {
         let mut during = selected.range(span.start..span.end.unwrap_or(log.len()));
-        let is_cause = during.any(|&at| log[at].about.kind.as_deref() == Some(span.name));
+        let is_cause = during.any(|&at| log[at].about.kind.as_deref() == Some(span.fault.name()));
         (is_cause, span.end.is_none(), span.start)
     });
     let kept = faults.iter().rev().take(MINOR_ROWS);
@@ -322,30 +324,28 @@ fn faults(log: &[Line], start: usize, selected: &BTreeSet<usize>) -> Vec<usize> 
 
 /// The period in which a fault was active, as positions in the event log.
 struct FaultSpan<'a> {
-    name: &'a str,
+    fault: &'a FaultIdentity,
     start: usize,
     /// `None` if the fault was still active at the failure. An instantaneous fault ends at `start`.
     end: Option<usize>,
 }
 
 /// Pairs the start of each fault with its end.
-fn fault_spans(log: &[Line]) -> Vec<FaultSpan<'_>> {
-    // The two lines of a fault differ only in their last word.
-    let fault_at = |position: usize| log[position].text.rsplit_once(' ').map(|(fault, _)| fault);
+fn fault_spans(log: &[Entry]) -> Vec<FaultSpan<'_>> {
     let mut spans: Vec<FaultSpan<'_>> = Vec::new();
     for (position, line) in log.iter().enumerate() {
-        let LineKind::Fault { name, stage } = line.kind() else {
+        let EventKind::Fault(stage, fault) = line.kind() else {
             continue;
         };
         match stage {
-            "begins" | "happens" => spans.push(FaultSpan {
-                name,
+            FaultStage::Begins | FaultStage::Injected => spans.push(FaultSpan {
+                fault,
                 start: position,
-                end: (stage == "happens").then_some(position),
+                end: (*stage == FaultStage::Injected).then_some(position),
             }),
-            "ends" => {
+            FaultStage::Ends => {
                 let mut open = spans.iter_mut().filter(|span| span.end.is_none());
-                if let Some(span) = open.find(|span| fault_at(span.start) == fault_at(position)) {
+                if let Some(span) = open.find(|span| *span.fault == **fault) {
                     span.end = Some(position);
                 }
             }
@@ -357,15 +357,21 @@ fn fault_spans(log: &[Line]) -> Vec<FaultSpan<'_>> {
 
 /// Returns the last fsyncs and disk errors of `replica` if the failure is about durability, and the
 /// first and last use of each file that the failure names.
-fn disk_activity(log: &[Line], suspects: &Suspects, replica: &str) -> Vec<usize> {
+fn disk_activity(log: &[Entry], suspects: &Suspects, replica: &str) -> Vec<usize> {
     let mut selected = Vec::new();
     for file in suspects.mentions.files.iter().take(1) {
-        let mut uses = positions(log, 0, |line| line.involves(replica) && line.mentions(file));
+        // An engine's log output and halt reasons are free text.
+        let is_from_engine =
+            |line: &Entry| line.is_note() || line.new_status() == Some(ReplicaStatus::Halted);
+        let names_file = |line: &Entry| {
+            line.event.files.contains(file) || is_from_engine(line) && line.mentions(file)
+        };
+        let mut uses = positions(log, 0, |line| line.involves(replica) && names_file(line));
         selected.extend(uses.next().into_iter().chain(uses.next_back()));
     }
     if suspects.mentions.is_about_durability {
-        let of_files = |line: &Line| line.is_step_of(replica, &["sync", "disk-error"]);
-        let of_directory = |line: &Line| line.is_step_of(replica, &["sync-directory"]);
+        let of_files = |line: &Entry| line.is_step_of(replica, &[FileSync, DiskError]);
+        let of_directory = |line: &Entry| line.is_step_of(replica, &[DirectorySync]);
         selected.extend(last(MINOR_ROWS - 1, positions(log, 0, of_files)));
         selected.extend(log.iter().rposition(of_directory));
     }

@@ -1,11 +1,13 @@
 //! Locates a linearizability violation in the event log.
 
-use synod_check::trace::line_kind::LineKind;
+use synod_check::trace::event_record::{EventKind, value_label};
 use synod_check::verdict::linearizability::LINEARIZABILITY;
-use synod_linearizability::checker::explanation::text::summary;
+use synod_linearizability::checker::explanation::text::Summary;
 use synod_linearizability::history::recorded::RecordedOperation;
 use synod_sweep::job::JobReport;
 use synod_sweep::page::run::{find_counterexample, parse_history};
+
+use super::lines::Entry;
 
 /// The operation that cannot be linearized.
 pub(super) struct Counterexample {
@@ -13,11 +15,15 @@ pub(super) struct Counterexample {
     pub(super) position: usize,
     /// The anomaly in one sentence, such as `c3 saw p0.1, after p1.2 was acknowledged at #4`.
     pub(super) description: String,
+    /// The workload values in the description.
+    pub(super) values: Vec<String>,
+    /// The number of the event in the description.
+    pub(super) event: Option<u64>,
 }
 
 impl Counterexample {
     /// Returns the counterexample if the run, or an audit of it, violated linearizability.
-    pub(super) fn find(report: &JobReport, message: &str) -> Option<Self> {
+    pub(super) fn find(report: &JobReport, log: &[Entry], message: &str) -> Option<Self> {
         let is_direct = report.line.record.check.as_deref() == Some(LINEARIZABILITY);
         if !is_direct && !message.contains(&format!("({LINEARIZABILITY})")) {
             return None;
@@ -27,24 +33,31 @@ impl Counterexample {
         // Two events can share a number where a run forks, so the process must match too.
         let position_of = |operation: &RecordedOperation, event: u64| {
             let name = history.processes.get(operation.process as usize)?;
-            report.tale.iter().position(|line| {
+            log.iter().position(|line| {
                 line.number == event
                     && matches!(
                         line.kind(),
-                        LineKind::Invocation { process } | LineKind::Completion { process }
+                        EventKind::Invocation(process) | EventKind::Completion { process, .. }
                             if process.to_string() == name.to_string()
                     )
             })
         };
         let client_of = |operation: &RecordedOperation| {
             let invocation = position_of(operation, operation.call);
-            let client = invocation.and_then(|position| report.tale[position].about.nodes.first());
+            let client = invocation.and_then(|position| log[position].about.nodes.first());
             client.cloned().unwrap_or_default()
         };
         let operation = &history.operations[explanation.operation as usize];
+        let summary = Summary::of(&history, &explanation, &client_of);
+        let label = |value| {
+            let (_, bytes) = history.values.get(value)?;
+            Some(value_label(str::from_utf8(bytes).ok()?)?.to_owned())
+        };
         Some(Self {
             position: position_of(operation, operation.ret)?,
-            description: summary(&history, &explanation, client_of),
+            description: summary.text,
+            values: summary.values.into_iter().filter_map(label).collect(),
+            event: summary.earlier_completion,
         })
     }
 }

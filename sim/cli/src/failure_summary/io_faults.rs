@@ -6,12 +6,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use synod_check::trace::event_log::Line;
-use synod_check::trace::line_kind::LineKind;
+use synod_check::trace::event_record::{EventKind, MessageContent};
 use synod_core::world::counters::Effect;
 use synod_reports::table::grouped;
 
-use super::lines::LineExt;
+use super::lines::Entry;
 
 /// The maximum number of lines in a section.
 const GROUPS_MAX: usize = 5;
@@ -29,8 +28,8 @@ enum Relevance {
 
 /// Events that share a line.
 struct Group<'a> {
-    first: &'a Line,
-    last: &'a Line,
+    first: &'a Entry,
+    last: &'a Entry,
     count: u64,
 }
 
@@ -39,7 +38,7 @@ struct Group<'a> {
 struct Groups<'a>(BTreeMap<(Relevance, String), Group<'a>>);
 
 impl<'a> Groups<'a> {
-    fn add(&mut self, relevance: Relevance, key: String, line: &'a Line) {
+    fn add(&mut self, relevance: Relevance, key: String, line: &'a Entry) {
         let new = Group {
             first: line,
             last: line,
@@ -70,6 +69,7 @@ impl<'a> Groups<'a> {
 
         let mut out = format!("\n{title} ({}):\n", grouped(total));
         for Group { first, last, count } in &kept {
+            let last = &last.line;
             out.push_str(&match count {
                 1 => format!("  {last}\n"),
                 _ => format!(
@@ -90,17 +90,17 @@ impl<'a> Groups<'a> {
 
 /// Returns the sections on disk errors and lost messages, which are empty if the run had none.
 /// `message` is the failure's message, and `slot` is the slot that the failure involves.
-pub(super) fn sections(log: &[Line], message: &str, slot: Option<u64>) -> String {
+pub(super) fn sections(log: &[Entry], message: &str, slot: Option<u64>) -> String {
     let disk = disk_errors(log, message, slot).section("Disk errors in the whole run");
-    disk + &lost_messages(log, slot).section("Lost or corrupted messages in the whole run")
+    disk + &lost_messages(log, slot).section("Dropped or corrupted messages in the whole run")
 }
 
-fn is_about(line: &Line, slot: Option<u64>) -> bool {
+fn is_about(line: &Entry, slot: Option<u64>) -> bool {
     // A promise covers all later slots, so it is seldom about the failing one.
     slot.is_some_and(|slot| line.covers(slot)) && !line.is_promise_message()
 }
 
-fn disk_errors<'a>(log: &'a [Line], message: &str, slot: Option<u64>) -> Groups<'a> {
+fn disk_errors<'a>(log: &'a [Entry], message: &str, slot: Option<u64>) -> Groups<'a> {
     let named: BTreeSet<&str> = message.split(|c: char| !c.is_alphanumeric()).collect();
     let mut groups = Groups::default();
     // A replica's first error after it accepted a value in the slot may have lost that accept.
@@ -110,8 +110,8 @@ fn disk_errors<'a>(log: &'a [Line], message: &str, slot: Option<u64>) -> Groups<
             continue;
         };
         match line.kind() {
-            LineKind::Accept if is_about(line, slot) => _ = has_accepted.insert(replica),
-            LineKind::DiskError => {
+            EventKind::Accept if is_about(line, slot) => _ = has_accepted.insert(replica),
+            EventKind::DiskError => {
                 let relevance = if has_accepted.remove(replica) {
                     Relevance::AboutSlot
                 } else if named.contains(replica) {
@@ -127,44 +127,45 @@ fn disk_errors<'a>(log: &'a [Line], message: &str, slot: Option<u64>) -> Groups<
     groups
 }
 
-fn lost_messages(log: &[Line], slot: Option<u64>) -> Groups<'_> {
+fn lost_messages(log: &[Entry], slot: Option<u64>) -> Groups<'_> {
     let mut groups = Groups::default();
     let mut previous = None;
     for line in log {
-        let effect = line.about.kind.as_deref().and_then(Effect::named);
-        let is_overridden = std::mem::replace(&mut previous, effect) == Some(Effect::Override);
+        let effect = line.about.kind.as_deref();
+        let is_overridden =
+            std::mem::replace(&mut previous, effect) == Some(Effect::Override.name());
         let Some(cause) = effect.filter(|_| line.is_loss()) else {
             continue;
         };
         let (relevance, key) = if is_about(line, slot) {
             (Relevance::AboutSlot, route_and_kind(line))
-        } else if is_overridden || matches!(cause, Effect::Lose | Effect::Corrupt) {
+        } else if is_overridden
+            || matches!(Effect::named(cause), Some(Effect::Lose | Effect::Corrupt))
+        {
             (Relevance::Targeted, route_and_kind(line))
         } else {
             (Relevance::Background, String::new())
         };
-        groups.add(relevance, format!("{} {key}", cause.name()), line);
+        groups.add(relevance, format!("{cause} {key}"), line);
     }
     groups
 }
 
 /// Returns the sender, the receiver and the type of a message that a fault affected.
-fn route_and_kind(line: &Line) -> String {
-    let kind = match line.kind() {
-        LineKind::MessageFault { message, .. } => message,
+fn route_and_kind(line: &Entry) -> String {
+    let kind = match &line.event.message {
+        Some(MessageContent::Promise) => Some("promise"),
+        Some(MessageContent::Accepted(_)) => Some("accepted"),
+        Some(MessageContent::Peer(kind)) => Some(&kind[..]),
+        Some(MessageContent::Client(name) | MessageContent::Rejection(name)) => name.as_deref(),
         _ => None,
     };
-    format!(
-        "{} {}",
-        line.about.nodes.join(" "),
-        kind.unwrap_or_default()
-    )
+    format!("{:?} {kind:?}", line.about.nodes)
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::failure_summary::failure_summary_of;
-    use crate::failure_summary::tests::{first_failure, rows_of};
+    use crate::failure_summary::tests::{first_failure, rows_of, summarize};
 
     /// Returns the summary of a script whose last step fails, seconds after `steps`.
     fn summary_of(steps: &str) -> String {
@@ -175,7 +176,7 @@ mod tests {
              [[step]];at = '8s';expect = {{ halted = 'r1', within = '100ms' }}"
         );
         std::fs::write(&file, text.replace(';', "\n")).expect("the folder is writable");
-        failure_summary_of(&first_failure(&file.to_string_lossy(), None), "synod")
+        summarize(&first_failure(&file.to_string_lossy(), None))
     }
 
     #[test]
@@ -203,11 +204,11 @@ mod tests {
             let summary = summary_of(&format!(
                 "network.loss = '10%';{fault};[[step]];campaign = 'r2'"
             ));
-            let losses = rows_of(&summary, "Lost or corrupted messages");
+            let losses = rows_of(&summary, "Dropped or corrupted messages");
             assert_eq!(losses.len(), 2, "{summary}");
             assert!(losses[0].contains("r2 to r3: prepare"), "{summary}");
             assert!(
-                losses[1].contains("network.loss (the last of "),
+                losses[1].contains("(network.loss) (the last of "),
                 "{summary}"
             );
         }
@@ -222,8 +223,7 @@ mod tests {
     #[test]
     fn the_failed_sync_behind_an_injected_bug_is_shown() {
         for bug in ["fsync-retry-trusted", "fsync-error-ignored"] {
-            let summary =
-                failure_summary_of(&first_failure("storage/failed-sync", Some(bug)), "synod");
+            let summary = summarize(&first_failure("storage/failed-sync", Some(bug)));
             let errors = rows_of(&summary, "Disk errors in the whole run");
             assert!(
                 errors.iter().any(|row| row.contains(": sync fails")),

@@ -1,9 +1,9 @@
 //! Finds the events of one client operation in the event log.
 
-use synod_check::trace::event_log::Line;
-use synod_check::trace::line_kind::LineKind;
+use synod_check::trace::event_record::EventKind;
+use synod_check::trace::event_record::EventKind::Delivery;
 
-use super::lines::{LineExt, positions};
+use super::lines::{Entry, positions};
 
 /// The path of a client operation, as positions in the event log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -18,46 +18,48 @@ pub(super) struct Operation {
 
 impl Operation {
     /// Returns the operation that the event at `position` completes or replies to.
-    pub(super) fn ending_at(log: &[Line], position: usize) -> Option<Self> {
+    pub(super) fn ending_at(log: &[Entry], position: usize) -> Option<Self> {
         let end = &log[position];
         let client = end.client()?;
         // A client can have several operations in flight.
-        let is_invocation = |line: &Line| match (line.kind(), end.kind()) {
-            (LineKind::Invocation { process }, LineKind::Completion { process: ended }) => {
-                process == ended
+        let is_invocation = |line: &Entry| match (line.kind(), end.kind()) {
+            (EventKind::Invocation(invoked), EventKind::Completion { process, .. }) => {
+                invoked == process
             }
             _ => {
-                line.involves(client) && line.invoked().is_some_and(|call| end.text.contains(call))
+                line.is_invocation()
+                    && line.involves(client)
+                    && line.event.request == end.event.request
             }
         };
         Self::invoked_at(log, log[..=position].iter().rposition(is_invocation)?)
     }
 
     /// Returns the operation that wrote `value`.
-    pub(super) fn writing(log: &[Line], value: &str) -> Option<Self> {
-        let writes = |line: &Line| line.has_value(value) && line.invoked().is_some();
+    pub(super) fn writing(log: &[Entry], value: &String) -> Option<Self> {
+        let writes = |line: &Entry| line.event.values.contains(value) && line.is_invocation();
         Self::invoked_at(log, log.iter().position(writes)?)
     }
 
-    fn invoked_at(log: &[Line], invocation: usize) -> Option<Self> {
-        let LineKind::Invocation { process } = log[invocation].kind() else {
+    fn invoked_at(log: &[Entry], invocation: usize) -> Option<Self> {
+        let EventKind::Invocation(invoked) = log[invocation].kind() else {
             return None;
         };
-        let (client, call) = (log[invocation].client()?, log[invocation].invoked()?);
-        let completes = |line: &Line| line.kind() == LineKind::Completion { process };
+        let (client, request) = (log[invocation].client()?, log[invocation].event.request);
+        let completes = |line: &Entry| matches!(line.kind(), EventKind::Completion { process, .. } if process == invoked);
         let completion = positions(log, invocation, completes).next();
         let log = &log[..completion.unwrap_or(log.len())];
 
-        let at_replica = |line: &Line| {
-            line.involves(client) && line.actor() != Some(client) && line.text.contains(call)
+        let at_replica = |line: &Entry| {
+            line.involves(client) && line.actor() != Some(client) && line.event.request == request
         };
-        let is_reply = |line: &Line| at_replica(line) && line.is_send();
+        let is_reply = |line: &Entry| at_replica(line) && line.is(EventKind::Send);
         let reply = positions(log, invocation, is_reply).next_back();
         // A rejection that did not complete the operation is only a detour.
-        let reply = reply.filter(|reply| completion.is_some() || !log[*reply].mentions("rejected"));
+        let reply = reply.filter(|reply| completion.is_some() || !log[*reply].is_rejection());
         let server = reply.and_then(|reply| log[reply].actor());
-        let is_request = |line: &Line| {
-            at_replica(line) && line.is_delivery() && (server.is_none() || line.actor() == server)
+        let is_request = |line: &Entry| {
+            at_replica(line) && line.is(Delivery) && (server.is_none() || line.actor() == server)
         };
         let before_reply = &log[..reply.unwrap_or(log.len())];
         Some(Self {
@@ -69,7 +71,7 @@ impl Operation {
     }
 
     /// Returns the replica that replied.
-    pub(super) fn server<'a>(&self, log: &'a [Line]) -> Option<&'a str> {
+    pub(super) fn server<'a>(&self, log: &'a [Entry]) -> Option<&'a str> {
         log[self.reply?].actor()
     }
 

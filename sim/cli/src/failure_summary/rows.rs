@@ -6,10 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use synod_check::trace::event_log::Line;
+use synod_check::trace::event_record::EventKind::Delivery;
 use synod_reports::table::grouped;
 
-use super::lines::{LineExt, is_replica};
+use super::lines::{Entry, is_replica};
 
 /// The number of characters after which the text of an event is cut.
 const TEXT_MAX: usize = 180;
@@ -27,7 +27,7 @@ pub(super) fn shortened(text: &str) -> String {
 
 /// Reduces the ascending `positions` to at most `limit` rows. The first third of the rows shows how
 /// the thread began, and the rest how it ended.
-pub(super) fn trim(log: &[Line], mut positions: Vec<usize>, limit: usize) -> Vec<usize> {
+pub(super) fn trim(log: &[Entry], mut positions: Vec<usize>, limit: usize) -> Vec<usize> {
     let mut first_and_last: BTreeMap<&str, [usize; 2]> = BTreeMap::new();
     for &position in &positions {
         let entry = first_and_last.entry(&log[position].text);
@@ -45,7 +45,7 @@ pub(super) fn trim(log: &[Line], mut positions: Vec<usize>, limit: usize) -> Vec
 /// Formats the `selected` events in time order. An event at `suspect` never joins the row of another
 /// replica.
 pub(super) fn render(
-    log: &[Line],
+    log: &[Entry],
     selected: &BTreeSet<usize>,
     suspect: Option<&str>,
 ) -> Vec<String> {
@@ -80,7 +80,7 @@ pub(super) fn render(
 
 /// Groups ascending positions into rows.
 fn group(
-    log: &[Line],
+    log: &[Entry],
     positions: impl IntoIterator<Item = usize>,
     suspect: Option<&str>,
 ) -> Vec<Vec<usize>> {
@@ -116,10 +116,10 @@ struct Variant<'a> {
 }
 
 /// Returns how `other` differs from `first`, if the only difference is one replica.
-fn variant<'a>(first: &Line, other: &'a Line) -> Option<Variant<'a>> {
+fn variant<'a>(first: &Entry, other: &'a Entry) -> Option<Variant<'a>> {
     let (preposition, old, new) = match (&first.about.nodes[..], &other.about.nodes[..]) {
         ([old], [new]) => ("", old, new),
-        ([from, old], [same, new]) if from == same && !first.is_delivery() => ("to ", old, new),
+        ([from, old], [same, new]) if from == same && !first.is(Delivery) => ("to ", old, new),
         ([from, old], [same, new]) if from == same => ("", old, new),
         ([old, to], [new, same]) if to == same => ("from ", old, new),
         _ => return None,

@@ -7,11 +7,11 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use synod_adapter::time::Instant;
-use synod_check::trace::event_log::Line;
-use synod_check::trace::line_kind::LineKind;
+use synod_check::trace::event_record::EventKind;
+use synod_check::trace::event_record::EventKind::{Apply, Delivery, Install};
 use synod_reports::table::grouped;
 
-use super::lines::{LineExt, is_replica};
+use super::lines::{Entry, is_replica};
 use super::rows::shortened;
 use super::section;
 use super::suspects::Suspects;
@@ -22,18 +22,17 @@ const ROWS_MAX: usize = 14;
 /// Events of one type.
 struct Activity<'a> {
     count: u64,
-    latest: &'a Line,
+    latest: &'a Entry,
     /// The replicas at which the events occurred.
     replicas: BTreeSet<&'a str>,
 }
 
 /// Returns the section that counts the events of the steady state. That is the second half of the
 /// time since the last fault or the suspect's last progress, so the recovery from it is left out.
-pub(super) fn activity_section(log: &[Line], suspects: &Suspects) -> String {
+pub(super) fn activity_section(log: &[Entry], suspects: &Suspects) -> String {
     let replica = suspects.replica.as_deref().unwrap_or_default();
-    let is_change = |line: &&Line| {
-        matches!(line.kind(), LineKind::Fault { .. })
-            || line.is_step_of(replica, &["applies", "installs"])
+    let is_change = |line: &&Entry| {
+        matches!(line.kind(), EventKind::Fault(..)) || line.is_step_of(replica, &[Apply, Install])
     };
     let (Some(change), Some(end)) = (log.iter().rfind(is_change).or(log.first()), log.last())
     else {
@@ -46,23 +45,26 @@ pub(super) fn activity_section(log: &[Line], suspects: &Suspects) -> String {
 }
 
 /// Counts the events of `log` by type, those of `suspect` apart from those of its peers.
-fn activity(log: &[Line], suspect: &str) -> Vec<String> {
+fn activity(log: &[Entry], suspect: &str) -> Vec<String> {
     let mut by_type: BTreeMap<_, Activity<'_>> = BTreeMap::new();
     for line in log {
         let Some(replica) = line.actor().filter(|name| is_replica(name)) else {
             continue;
         };
         let is_counted = match line.kind() {
-            LineKind::Message => line.is_send() || line.client().is_some(),
-            LineKind::MessageFault { .. } => line.is_loss() && line.client().is_none(),
-            LineKind::FileSync | LineKind::DirectorySync | LineKind::Note => false,
-            _ => !line.is_step(&["executes", "learns"]),
+            Delivery => line.client().is_some(),
+            EventKind::MessageFault(_) => line.is_loss() && line.client().is_none(),
+            EventKind::FileSync
+            | EventKind::DirectorySync
+            | EventKind::Execution
+            | EventKind::Commit(_) => false,
+            _ => !line.is_note(),
         };
         if !is_counted {
             continue;
         }
-        let is_rejection = line.client().is_some() && line.mentions("rejected");
-        let event_type = (line.about.kind.as_deref(), line.is_send(), is_rejection);
+        let (is_send, is_rejection) = (line.is(EventKind::Send), line.is_rejection());
+        let event_type = (line.about.kind.as_deref(), is_send, is_rejection);
         let activity = by_type.entry((replica == suspect, event_type));
         let activity = activity.or_insert_with(|| Activity {
             count: 0,

@@ -1,13 +1,12 @@
 //! Works out which replica, slots, ballots and client operations a failure involves.
 
-use std::collections::BTreeMap;
-
 use synod_adapter::fact::{BallotPair, ROUNDS_PER_ERA};
-use synod_check::trace::event_log::Line;
-use synod_check::trace::line_kind::LineKind;
+use synod_check::trace::event_record::EventKind::{Apply, Delivery};
+use synod_check::trace::event_record::{EventKind, value_label};
 use synod_check::trace::pretty::Pretty;
+use synod_check::trace::replica_summary::ReplicaStatus;
 
-use super::lines::{LineExt, is_replica};
+use super::lines::{Entry, final_states, is_replica};
 use super::operation::Operation;
 use crate::event_filter::EventFilter;
 
@@ -73,9 +72,7 @@ impl Mentions {
             let is_file = word.contains('-') && word.ends_with(|c: char| c.is_ascii_digit());
             add_new(&mut found.replicas, is_replica(word).then(|| word.into()));
             add_new(&mut found.ballots, ballot(word));
-            // A list of appended values is a read's result, and its first value is not special.
-            let value = workload_value(word).filter(|_| !word.contains(';'));
-            add_new(&mut found.values, value.map(str::to_owned));
+            add_new(&mut found.values, value_label(word).map(str::to_owned));
             add_new(&mut found.events, event);
             add_new(&mut found.files, is_file.then(|| word.to_owned()));
             found.is_about_disk |= ["durable", "disk"].contains(&word);
@@ -95,7 +92,7 @@ impl Mentions {
     }
 }
 
-fn add_new<T: PartialEq>(list: &mut Vec<T>, item: Option<T>) {
+pub(super) fn add_new<T: PartialEq>(list: &mut Vec<T>, item: Option<T>) {
     if let Some(item) = item.filter(|item| !list.contains(item)) {
         list.push(item);
     }
@@ -108,14 +105,6 @@ fn ballot(word: &str) -> Option<BallotPair> {
     let (era, round) = round.split_once('.').unwrap_or(("0", round));
     let first_round = era.parse::<u64>().ok()?.checked_mul(ROUNDS_PER_ERA)?;
     Some((first_round.checked_add(round.parse().ok()?)?, owner))
-}
-
-/// Returns the workload value at the start of `word`, without any padding: `p2.117`.
-fn workload_value(word: &str) -> Option<&str> {
-    let (process, rest) = word.strip_prefix('p')?.split_once('.')?;
-    process.parse::<u32>().ok()?;
-    let digits = rest.bytes().take_while(u8::is_ascii_digit).count();
-    (digits > 0).then(|| &word[..word.len() - rest.len() + digits])
 }
 
 /// What a failure involves: the mentions in its message, completed from the event log.
@@ -135,11 +124,9 @@ pub(super) struct Suspects {
 
 impl Suspects {
     /// Returns the suspects of a failure that the last event of `log` revealed.
-    pub(super) fn of_violation(log: &[Line], mentions: Mentions) -> Self {
+    pub(super) fn of_violation(log: &[Entry], mentions: Mentions) -> Self {
         let last = log.last();
-        let actor = last
-            .and_then(LineExt::actor)
-            .filter(|name| is_replica(name));
+        let actor = last.and_then(Entry::actor).filter(|name| is_replica(name));
         let is_about_result =
             mentions.key.is_some() || actor.is_none() && mentions.replicas.is_empty();
         let end = log.len().checked_sub(1).filter(|_| is_about_result);
@@ -156,7 +143,7 @@ impl Suspects {
             values.extend(slots.first().and_then(|slot| value_in(log, *slot)));
         }
         // A request fails in the slot that is being applied, which the message may not name.
-        let input = last.filter(|line| mentions.session.is_some() && line.is_delivery());
+        let input = last.filter(|line| mentions.session.is_some() && line.is(Delivery));
         if let Some((slot, _)) = input.and_then(|line| line.about.slots)
             && !slots.is_empty()
             && !slots.contains(&slot)
@@ -164,11 +151,8 @@ impl Suspects {
             slots.insert(0, slot);
         }
         for value in &values {
-            let accepts = log
-                .iter()
-                .rev()
-                .filter(|line| line.kind() == LineKind::Accept);
-            for line in accepts.filter(|line| line.has_value(value)) {
+            let accepts = log.iter().rev().filter(|line| line.is(EventKind::Accept));
+            for line in accepts.filter(|line| line.event.values.contains(value)) {
                 add_new(&mut slots, line.about.slots.map(|range| range.0));
             }
         }
@@ -199,31 +183,31 @@ impl Suspects {
 
     /// Returns the suspects of a liveness failure: the running replica that has applied least, and
     /// the first slot that it has not applied.
-    pub(super) fn of_stall(log: &[Line], mentions: Mentions) -> Self {
-        let states = log.iter().filter_map(|line| line.state.as_ref());
-        let states: BTreeMap<_, _> = states.map(|state| (&state.node, &state.aspects)).collect();
-        let laggard = states
-            .iter()
-            .filter(|(node, _)| mentions.replicas.is_empty() || mentions.replicas.contains(node))
-            .filter(|(_, [status, ..])| status != "down")
-            .map(|(node, [_, _, role, .., applied])| {
-                // Among equals, the leader is the replica that should act.
-                (applied.parse::<u64>().ok(), role == "follower", *node)
-            })
+    pub(super) fn of_stall(log: &[Entry], mentions: Mentions) -> Self {
+        let is_named = |node: &str| {
+            mentions.replicas.is_empty() || mentions.replicas.iter().any(|it| it == node)
+        };
+        let laggard = final_states(log)
+            .into_iter()
+            .filter(|(node, state)| is_named(node) && state.status != ReplicaStatus::Down)
+            // Among equals, the leader is the replica that should act.
+            .map(|(node, state)| (state.applied, state.is_follower(), node.to_owned()))
             .min();
-        let replica = laggard.map(|(.., node)| node).or(mentions.replicas.first());
+        let applied = laggard.as_ref().and_then(|(applied, ..)| *applied);
+        let replica = laggard
+            .map(|(.., node)| node)
+            .or(mentions.replicas.first().cloned());
         let mut slots = mentions.slots.clone();
-        let applied = laggard.and_then(|(applied, ..)| applied);
         // The replicas of an audit report no progress, so follow the last slot before its fork.
         let last_applied = || {
-            let line = log.iter().rfind(|line| line.is_step(&["applies"]))?;
+            let line = log.iter().rfind(|line| line.is(Apply))?;
             Some(line.about.slots?.0)
         };
         let stuck = applied.map(|slot| slot.saturating_add(1));
         add_new(&mut slots, stuck.or_else(last_applied));
         slots.truncate(SLOTS_MAX);
         Self {
-            replica: replica.cloned(),
+            replica,
             mentions,
             slots,
             operations: Vec::new(),
@@ -278,8 +262,7 @@ impl Suspects {
 
 /// Returns the last workload value that was accepted in `slot`. The last value of an operation is
 /// the one that it writes.
-fn value_in(log: &[Line], slot: u64) -> Option<String> {
-    let is_accept = |line: &&Line| line.covers(slot) && line.kind() == LineKind::Accept;
-    let words = log.iter().rev().find(is_accept)?.text.split(' ');
-    words.rev().find_map(workload_value).map(str::to_owned)
+fn value_in(log: &[Entry], slot: u64) -> Option<String> {
+    let is_accept = |line: &&Entry| line.covers(slot) && line.is(EventKind::Accept);
+    log.iter().rfind(is_accept)?.event.values.last().cloned()
 }

@@ -1,22 +1,28 @@
 //! Tests that the failure summaries of real runs contain the events that explain them.
 
+use synod_adapter::ids::{Client, Endpoint, FaultNumber, Node};
 use synod_adapter::time::Instant;
-use synod_check::trace::event_log::LogDepth;
-use synod_check::trace::tags::LineTags;
+use synod_check::trace::event::{Event, Outcome, Stamp};
+use synod_check::trace::event_log::EventLogRecorder;
+use synod_check::trace::event_record::{FaultIdentity, FaultStage};
+use synod_check::trace::history_recorder::HistoryRecorder;
+use synod_check::trace::notice::Notice;
+use synod_check::trace::observer::Observer;
+use synod_linearizability::history::operation::{Action, Call, Return};
 use synod_reports::line::ResultLine;
-use synod_sweep::job::execute;
+use synod_sweep::job::{DetailedReport, execute_in_detail};
 use synod_sweep::scenario_source;
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 
 use super::*;
 
 /// Returns the first failing run of a scenario among 40 seeds, with its event log.
-pub(super) fn first_failure(scenario: &str, bug: Option<&str>) -> JobReport {
+pub(super) fn first_failure(scenario: &str, bug: Option<&str>) -> DetailedReport {
     first_failure_from(0, scenario, bug)
 }
 
 /// As [`first_failure`], but skips the seeds below `first_seed`.
-fn first_failure_from(first_seed: u64, scenario: &str, bug: Option<&str>) -> JobReport {
+fn first_failure_from(first_seed: u64, scenario: &str, bug: Option<&str>) -> DetailedReport {
     let settings = Settings {
         scenarios: vec![scenario.to_owned()],
         bug: bug.map(str::to_owned),
@@ -30,12 +36,23 @@ fn first_failure_from(first_seed: u64, scenario: &str, bug: Option<&str>) -> Job
             target: Target::Scenario(selection.names[0].clone(), seed),
             keep,
         };
-        execute(source.as_mut(), &settings, &item, &mut |_| ()).expect("the seed has a plan")
+        execute_in_detail(source.as_mut(), &settings, &item, &mut |_| ())
+            .expect("the seed has a plan")
     };
-    let seed = (first_seed..first_seed + 40)
-        .find(|seed| run(*seed, Artifacts::Line).line.record.verdict.is_failure());
+    let seed = (first_seed..first_seed + 40).find(|seed| {
+        run(*seed, Artifacts::Line)
+            .report
+            .line
+            .record
+            .verdict
+            .is_failure()
+    });
     let seed = seed.unwrap_or_else(|| panic!("{scenario} does not fail with {bug:?}"));
     run(seed, Artifacts::Story)
+}
+
+pub(super) fn summarize(run: &DetailedReport) -> String {
+    failure_summary(&run.report, &run.events, None, "synod replay x")
 }
 
 /// Returns the rows of the section whose heading starts with `heading`.
@@ -51,10 +68,7 @@ fn assert_explains(scenario: &str, bug: &str, expected: &[&str]) -> String {
 }
 
 fn assert_explains_from(first_seed: u64, scenario: &str, bug: &str, expected: &[&str]) -> String {
-    let summary = failure_summary_of(
-        &first_failure_from(first_seed, scenario, Some(bug)),
-        "synod replay x",
-    );
+    let summary = summarize(&first_failure_from(first_seed, scenario, Some(bug)));
     let events = rows_of(&summary, "Events that led to the failure");
     let mut remaining = events.iter();
     for part in expected {
@@ -82,7 +96,7 @@ fn wrong_commit_shows_the_partition_and_both_values() {
     let expected = [
         "partition",
         "accepts slot",
-        "is lost: partition",
+        "is dropped by a partition",
         "becomes leader",
         "accepts slot",
         "commits slot",
@@ -137,7 +151,7 @@ fn stale_read_shows_the_write_and_the_isolated_replica_that_replied() {
 
 #[test]
 fn stall_shows_the_stuck_slot_and_that_nothing_is_retransmitted() {
-    let expected = ["is killed", "accepts slot", "is lost"];
+    let expected = ["is killed", "accepts slot", "is dropped"];
     let summary = assert_explains("safety/crowded-sessions", "no-accept-retransmit", &expected);
     let activity = rows_of(&summary, "Everything that the replicas did").concat();
     assert!(activity.contains(": heartbeat("), "{summary}");
@@ -171,7 +185,7 @@ fn duplicate_delivery_is_marked() {
     // Earlier seeds fail in an audit, whose first line names the duplicate.
     let bug = Some("promise-counted-twice");
     let report = first_failure_from(40, "safety/promises-held-back", bug);
-    let summary = failure_summary_of(&report, "synod replay x");
+    let summary = summarize(&report);
     let events = rows_of(&summary, "Events that led to the failure").concat();
     assert!(events.contains(") is duplicated"), "{summary}");
 }
@@ -187,13 +201,14 @@ fn observed_value_of_a_failed_operation_has_a_note() {
 
 #[test]
 fn only_triggers_that_did_not_fire_are_listed() {
-    let log = log_of(&[
-        (&[], Some("waits"), "kill r1 (trigger: x) is armed"),
-        (&[], Some("waits"), "kill r2 (trigger: x) is armed"),
-        (&[], Some("waits"), "clog (trigger: x) is armed"),
-        (&["r2"], Some("died-at-moment"), "died-at-moment at r2"),
-        (&[], Some("begins"), "clog from r1 to r2 begins"),
-    ]);
+    let mut log = TestLog::new();
+    log.fault(FaultStage::Armed, "kill", Node(0));
+    log.fault(FaultStage::Armed, "kill", Node(1));
+    log.fault(FaultStage::Armed, "clog", Node(0));
+    let (node, kind, harm) = (Node(1), "died-at-moment", None);
+    log.add(&Event::Effect { node, kind, harm });
+    log.fault(FaultStage::Begins, "clog", Node(0));
+    let log = log.entries();
     assert_eq!(notes::unfired_triggers(&log), [log[0].to_string()]);
 }
 
@@ -202,7 +217,11 @@ fn sections_are_in_reading_order() {
     let report = first_failure("safety/small-pages", Some("accept-below-promise"));
     let scenario = scenario_of("safety/small-pages", "safety/small-pages");
     let title = scenario.expect("the scenario is in the library").title;
-    let summary = failure_summary_of(&report, "synod replay x");
+    let summary = summarize(&report);
+    assert_eq!(
+        failure_summary_of(&report.report, "synod replay x"),
+        summary
+    );
     let parts = [
         "  at       event #",
         &format!("  scenario {}", title.split(' ').next().unwrap_or_default()),
@@ -224,64 +243,70 @@ fn report_without_an_event_log_has_no_summary() {
     );
 }
 
-/// Builds an event log from (nodes, kind, text), with event numbers from 1.
-fn log_of(events: &[(&[&str], Option<&str>, &str)]) -> Vec<Line> {
-    let line = |(number, (nodes, kind, text)): (u64, &(&[&str], Option<&str>, &str))| Line {
-        depth: LogDepth::Story,
-        time: Instant(number * 1_000_000),
-        number,
-        about: LineTags {
-            nodes: nodes.iter().map(|node| (*node).to_owned()).collect(),
-            kind: kind.map(str::to_owned),
-            ..LineTags::default()
-        },
-        state: None,
-        text: (*text).to_owned(),
-    };
-    (1..).zip(events).map(line).collect()
+/// Records events that are 1 ms apart, with numbers from 1.
+struct TestLog((EventLogRecorder, HistoryRecorder), Stamp);
+
+impl TestLog {
+    fn new() -> Self {
+        let recorders = (EventLogRecorder::new(None), HistoryRecorder::default());
+        Self(recorders, Stamp::default())
+    }
+
+    fn add(&mut self, event: &Event<'_>) {
+        self.1.number += 1;
+        self.1.time = Instant(self.1.number * 1_000_000);
+        let _ = self.0.on(self.1, event);
+    }
+
+    fn fault(&mut self, stage: FaultStage, name: &str, node: Node) {
+        let fault = FaultIdentity::new(name, FaultNumber::NONE, [node]);
+        let _ = self.0.on_notice(self.1, &Notice::Fault(stage, &fault));
+        let (kind, detail) = (stage.name(), format_args!("any text"));
+        self.add(&Event::Fault { kind, detail });
+    }
+
+    fn entries(self) -> Vec<Entry> {
+        let mut events = Vec::new();
+        let entries = self.0.0.finish(&mut events).0.into_iter().zip(events);
+        entries.map(|(line, event)| Entry { line, event }).collect()
+    }
 }
 
 #[test]
 fn linearizability_violation_ends_at_the_operation_that_shows_it() {
-    let tale = log_of(&[
-        (
-            &["c1"],
-            Some("asks"),
-            "c1 invokes put(k, p0.1) as process 0",
-        ),
-        (&["c1"], None, "c1 (process 0): put(k, p0.1) returns ok"),
-        (
-            &["c2"],
-            Some("asks"),
-            "c2 invokes put(k, p1.2) as process 1",
-        ),
-        (&["c2"], None, "c2 (process 1): put(k, p1.2) returns ok"),
-        (&["c3"], Some("asks"), "c3 invokes get(k) as process 12"),
-        (&["c3"], None, "c3 (process 12): get(k) returns p0.1"),
-        (&["r1"], None, "r1 is paused"),
-    ]);
-    let history = [
-        (0, "write", "invoke", r#""p0.1""#),
-        (0, "write", "ok", r#""p0.1""#),
-        (1, "write", "invoke", r#""p1.2""#),
-        (1, "write", "ok", r#""p1.2""#),
-        (12, "read", "invoke", "null"),
-        (12, "read", "ok", r#""p0.1""#),
-    ];
-    let history = (1..).zip(history).map(|(time, (process, f, kind, value))| {
-        let line = format!(r#""process":{process},"type":"{kind}","f":"{f}","value":{value}"#);
-        format!("{{{line},\"key\":\"k\",\"time\":{time}}}\n")
-    });
+    let mut log = TestLog::new();
+    let (old, new) = (b"p0.1"[..].into(), b"p1.2"[..].into());
+    for (client, process, action, result) in [
+        (Client(0), 0, Action::Put(Clone::clone(&old)), Return::Done),
+        (Client(1), 1, Action::Put(new), Return::Done),
+        (Client(2), 12, Action::Get, Return::Value(Some(old))),
+    ] {
+        let (key, request, place) = (b"k"[..].into(), (0, 0), None);
+        let (call, outcome) = (&Call { key, action }, &Outcome::Ok { result, place });
+        log.add(&Event::Invoked {
+            process,
+            client,
+            request,
+            call,
+        });
+        log.add(&Event::Returned {
+            process,
+            client,
+            outcome,
+        });
+    }
+    log.add(&Event::Paused(Node(0)));
+    let ((log, history), mut events) = (log.0, Vec::new());
     let mut record = RunRecord::blank("a/b", 1, Verdict::Safety);
     record.check = Some("linearizability".to_owned());
     record.message = Some("the history of key k is not linearizable".to_owned());
     let report = JobReport {
-        tale,
-        history: Some(history.collect()),
+        tale: log.finish(&mut events).0,
+        history: Some(history.into_history()),
         replicas: vec!["r1 paused".to_owned()],
         ..JobReport::new(0, ResultLine::new(record))
     };
-    let summary = failure_summary_of(&report, "synod replay x.toml");
+    let summary = failure_summary(&report, &events, None, "synod replay x.toml");
     for part in [
         "event #6, 0.006000 s: c3 saw p0.1, after p1.2 was acknowledged at #4\n",
         "get(k) returns p0.1\n\nReplicas at the end of the run:\n",
@@ -294,25 +319,26 @@ fn linearizability_violation_ends_at_the_operation_that_shows_it() {
 
 #[test]
 fn broadcasts_share_a_row_and_retransmissions_are_counted() {
-    let to_r2 = (&["r1", "r2"][..], Some("ping"), "r1 sends to r2: ping");
-    let to_r3 = (&["r1", "r3"][..], Some("ping"), "r1 sends to r3: ping");
-    let log = log_of(&[to_r2, to_r3, to_r2, to_r2, to_r2]);
+    let (mut log, from, bytes) = (TestLog::new(), Endpoint::Node(Node(0)), b"ping");
+    for to in [1, 2, 1, 1, 1].map(|to| Endpoint::Node(Node(to))) {
+        log.add(&Event::Sent { from, to, bytes });
+    }
+    let log = log.entries();
     let kept = rows::trim(&log, (0..5).collect(), 10);
     assert_eq!(
         rows::render(&log, &kept.into_iter().collect(), None),
         [
-            "0.001000 #1 r1 sends to r2: ping (also to r3)",
-            "0.005000 #5 r1 sends to r2: ping (4 times since #1)",
+            "0.001000 #1 r1 sends to r2: 4 bytes (also to r3)",
+            "0.005000 #5 r1 sends to r2: 4 bytes (4 times since #1)",
         ]
     );
 }
 
 #[test]
 fn long_thread_keeps_its_start_and_its_end() {
-    let texts: Vec<String> = (0..100).map(|n| format!("event {n}")).collect();
-    let events = texts.iter().map(|text| (&[][..], None, &text[..]));
-    let log = log_of(&events.collect::<Vec<_>>());
-    let kept = rows::trim(&log, (0..100).collect(), 6);
+    let (mut log, node) = (TestLog::new(), Node(0));
+    (0..100).for_each(|boot| log.add(&Event::Boot { node, boot }));
+    let kept = rows::trim(&log.entries(), (0..100).collect(), 6);
     assert_eq!(kept, [0, 1, 96, 97, 98, 99]);
 }
 

@@ -4,9 +4,10 @@
 use std::fmt::Arguments;
 use std::ops::ControlFlow;
 
-use synod_adapter::ids::{Endpoint, Node};
+use synod_adapter::ids::{Endpoint, FaultNumber, Node};
 use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::{Event, MessageFate, Stamp};
+use synod_check::trace::event_record::{FaultIdentity, FaultStage};
 use synod_check::trace::log_capture;
 use synod_check::trace::notice::Notice;
 use synod_check::trace::observer::Observer;
@@ -162,12 +163,18 @@ impl Context<'_> {
         }
     }
 
+    /// Traces a change of a fault's stage. `detail` describes the fault and starts with its name.
+    pub fn emit_fault(&mut self, stage: FaultStage, fault: &FaultIdentity, detail: Arguments<'_>) {
+        let kind = stage.name();
+        self.notify(&Notice::Fault(stage, fault));
+        self.emit(&Event::Fault { kind, detail });
+    }
+
     /// Marks the point in the event log where a fork leaves the original run.
     pub fn emit_fork_start(&mut self, circumstances: &str) {
-        self.emit(&Event::Fault {
-            kind: "begins",
-            detail: format_args!("fork of the run, in which {circumstances},"),
-        });
+        let fork = FaultIdentity::new("fork", FaultNumber::NONE, []);
+        let detail = format_args!("fork of the run, in which {circumstances},");
+        self.emit_fault(FaultStage::Begins, &fork, detail);
     }
 
     /// Mixes an event into the digest, together with the current time.

@@ -21,7 +21,7 @@ use synod_reports::table::{duration, grouped};
 
 use crate::build;
 use crate::page::rows::{RowCollector, at, state};
-use crate::page::spans::spans;
+use crate::page::spans::spans_of;
 use crate::page::{counterexample, stall, transition};
 
 /// The number of messages and other events that fit into an HTML report.
@@ -54,6 +54,7 @@ pub fn of_run(
         let found = operations.iter().find(|one| one.id == why.operation);
         found.and_then(|one| one.ret)
     });
+    let rows = seen.span_rows().iter().chain(seen.rows());
     let mut page = Page {
         title: format!("{} seed {}", record.scenario, record.seed),
         verdict: record.verdict.name().to_owned(),
@@ -63,7 +64,7 @@ pub fn of_run(
         figures: figures(record),
         end,
         violation: failed.then(|| stuck.unwrap_or(end)),
-        spans: spans(seen.span_rows().iter().chain(seen.rows()), end),
+        spans: spans_of(rows, &|row| seen.fault(row).cloned(), end),
         aspects: STATE_FIELDS.map(str::to_owned).to_vec(),
         waits: waits(record, history.as_ref(), &operations),
         ..Page::default()

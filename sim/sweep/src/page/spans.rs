@@ -3,16 +3,21 @@
 use std::collections::BTreeMap;
 
 use synod_adapter::fact::{BallotPair, Fact};
-use synod_adapter::ids::Node;
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_check::trace::event_record::FaultIdentity;
 use synod_check::trace::pretty::Pretty;
 use synod_check::trace::spacetime::{Row, RowKind};
 use synod_reports::page::model::{EventPosition, Span, SpanKind};
 
 /// Returns the spans of a run, ordered by their start. A span that is still open extends to `end`.
-#[must_use]
-pub fn spans<'a>(rows: impl Iterator<Item = &'a Row>, end: EventPosition) -> Vec<Span> {
+/// `fault_of` identifies the fault of a row.
+pub(super) fn spans_of<'a>(
+    rows: impl Iterator<Item = &'a Row>,
+    fault_of: &dyn Fn(&Row) -> Option<FaultIdentity>,
+    end: EventPosition,
+) -> Vec<Span> {
     let mut spans = Spans::default();
-    rows.for_each(|row| spans.on(row));
+    rows.for_each(|row| spans.on(row, fault_of));
     for (at, _) in spans.open {
         spans.all[at].to = end;
     }
@@ -29,7 +34,7 @@ struct Spans {
 }
 
 impl Spans {
-    fn on(&mut self, row: &Row) {
+    fn on(&mut self, row: &Row, fault_of: &dyn Fn(&Row) -> Option<FaultIdentity>) {
         let at = EventPosition {
             number: row.stamp.number,
             time: row.stamp.time.0,
@@ -68,12 +73,17 @@ impl Spans {
             RowKind::Halted(node, _) => self.down("halted", at, lane(node)),
             RowKind::Paused(node) => self.begin(SpanKind::Paused, String::new(), at, lane(node)),
             RowKind::Resumed(node) => self.end(at, &lane(node), &[SpanKind::Paused]),
-            RowKind::FaultBegins(detail) => self.fault(detail, at),
-            RowKind::FaultHappens(detail) => {
-                self.fault(detail, at);
-                self.open.pop();
+            RowKind::FaultBegins(_) | RowKind::FaultHappens(_) | RowKind::FaultEnds(_) => {
+                let Some(fault) = fault_of(row) else { return };
+                let lanes: Vec<u16> = fault.replicas().map(|node| node.0.into()).collect();
+                if let RowKind::FaultEnds(_) = row.what {
+                    return self.end_fault(at, fault.name(), &lanes);
+                }
+                self.begin(SpanKind::Fault, fault.name().to_owned(), at, lanes);
+                if let RowKind::FaultHappens(_) = row.what {
+                    self.open.pop();
+                }
             }
-            RowKind::FaultEnds(detail) => self.end_fault(at, &fault(detail)),
             _ => {}
         }
     }
@@ -117,16 +127,10 @@ impl Spans {
         });
     }
 
-    fn fault(&mut self, detail: &str, at: EventPosition) {
-        let (kind, lanes) = fault(detail);
-        self.begin(SpanKind::Fault, kind, at, lanes);
-    }
-
-    /// Ends the oldest matching fault. The event does not distinguish between identical faults.
-    fn end_fault(&mut self, at: EventPosition, (kind, lanes): &(String, Vec<u16>)) {
-        let is_match = |span: &Span| {
-            span.sort == SpanKind::Fault && span.name == *kind && span.lanes == *lanes
-        };
+    /// Ends the oldest matching fault.
+    fn end_fault(&mut self, at: EventPosition, kind: &str, lanes: &[u16]) {
+        let is_match =
+            |span: &Span| span.sort == SpanKind::Fault && span.name == kind && span.lanes == lanes;
         let found = self
             .open
             .iter()
@@ -138,13 +142,22 @@ impl Spans {
     }
 }
 
-/// Parses a fault's description into its kind and the lanes of the replicas that it names.
-fn fault(detail: &str) -> (String, Vec<u16>) {
-    let mut words = detail.split_whitespace();
-    let kind = words.next().unwrap_or_default().to_owned();
-    let number = |word: &str| word.strip_prefix('r')?.parse::<u16>().ok();
-    let lanes = words.filter_map(number).filter_map(|it| it.checked_sub(1));
-    (kind, lanes.collect())
+/// The released form of [`spans_of`], which has only the rows and so decodes each fault from its
+/// description. Synod does not use it.
+#[must_use]
+pub fn spans<'a>(rows: impl Iterator<Item = &'a Row>, end: EventPosition) -> Vec<Span> {
+    let described = |row: &Row| {
+        let (RowKind::FaultBegins(text) | RowKind::FaultHappens(text) | RowKind::FaultEnds(text)) =
+            &row.what
+        else {
+            return None;
+        };
+        let mut words = text.split_whitespace();
+        let node = |word: &str| word.strip_prefix('r')?.parse::<u8>().ok()?.checked_sub(1);
+        let (name, replicas) = (words.next()?, words.filter_map(node).map(Node));
+        Some(FaultIdentity::new(name, FaultNumber::NONE, replicas))
+    };
+    spans_of(rows, &described, end)
 }
 
 #[cfg(test)]

@@ -73,7 +73,7 @@ fn arrows_agree_with_the_event_log() {
                 .text
                 .strip_prefix(&format!("{from} sends to {to}: "));
             let content = content.expect("the arrow starts at a send");
-            if logs(sent.number + 1, " is lost: ") {
+            if logs(sent.number + 1, " is dropped by ") {
                 losses += 1;
                 assert_eq!(message.delivered, [], "{place}");
                 assert!(!page.in_flight().contains(&sent.number), "{place}");
@@ -87,7 +87,7 @@ fn arrows_agree_with_the_event_log() {
                     .text
                     .strip_prefix(&format!("{to} receives from {from}: "));
                 let got = got.expect("the arrow ends at a delivery");
-                if logs(at.number - 1, " is corrupted: ") {
+                if logs(at.number - 1, " is corrupted by ") {
                     corruptions += 1;
                     assert!(
                         page.happenings
@@ -97,7 +97,7 @@ fn arrows_agree_with_the_event_log() {
                 } else {
                     assert_eq!(got, content, "{place}");
                 }
-                if logs(at.number - 1, " is duplicated: ") {
+                if logs(at.number - 1, " is duplicated by ") {
                     copies += 1;
                 } else {
                     assert_eq!(at.time - sent.time, LATENCY_NS, "{place}");

@@ -4,29 +4,36 @@ use std::fmt::{self, Display, Formatter};
 
 use synod_adapter::assumptions::Clocks;
 use synod_adapter::time::Span;
+use synod_check::trace::event_record::{FaultIdentity, FaultStage};
 use synod_scenario::fault::{Fault, LinkFault, MessageFault, Trigger};
 use synod_scenario::units::{Drift, Offset, Rate, Time, Unit, show_decimal};
 use synod_scenario::value::name;
 
 use super::ActiveFault;
 use crate::world::clock::bounded_drift;
+use crate::world::context::Context;
 use crate::world::network::partition::between;
 use crate::world::scheduled_event::Port;
 
 impl ActiveFault {
-    /// Describes the fault for the event log of a cluster with `replicas` replicas, whose clocks
-    /// stay within `clocks`.
-    pub const fn describe(&self, replicas: u16, clocks: Clocks) -> FaultDescription<'_> {
-        FaultDescription {
+    /// Traces that the fault has reached `stage`, in a cluster whose clocks stay within `clocks`.
+    pub(in crate::world) fn trace(&self, ctx: &mut Context<'_>, stage: FaultStage, clocks: Clocks) {
+        let cut = self.cuts.iter().flat_map(|(from, to)| [from, to]);
+        let linked = self.from.iter().chain(&self.to).chain(cut);
+        let linked = linked.filter_map(|port| ctx.replica_at(*port));
+        let targets = self.nodes.iter().copied().chain(linked);
+        let identity = FaultIdentity::new(self.fault.kind(), self.number, targets);
+        let description = FaultDescription {
             fault: self,
-            replicas,
+            replicas: ctx.replicas,
             clocks,
-        }
+        };
+        ctx.emit_fault(stage, &identity, format_args!("{description}"));
     }
 }
 
 /// The kind, targets and strength of a fault. The text is formatted only if an observer reads it.
-pub(crate) struct FaultDescription<'a> {
+struct FaultDescription<'a> {
     fault: &'a ActiveFault,
     replicas: u16,
     clocks: Clocks,

@@ -1,6 +1,7 @@
 //! Injecting disk corruption, and keeping the record of it up to date.
 
 use synod_adapter::ids::{FaultNumber, Node};
+use synod_check::trace::notice::Notice;
 use synod_scenario::choices::FaultSite;
 
 use super::DynSimulation;
@@ -42,6 +43,7 @@ impl DynSimulation<'_> {
         let location = Digest::content(sector.file.as_bytes()) ^ u64::from(sector.sector);
         self.ctx
             .mix_digest(DigestTag::Rotten, node.0.into(), location);
+        self.ctx.notify(&Notice::FileAffected(sector.file));
         let injected = &mut self.storage_checks.injected;
         injected.record_corruption(node, sector, self.ctx.now);
     }

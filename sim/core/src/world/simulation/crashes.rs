@@ -6,6 +6,8 @@ use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::Output;
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
+use synod_check::trace::notice::Notice;
+use synod_scenario::choices::unsynced::UnsyncedItem;
 use synod_scenario::choices::{DecisionTarget, FaultSite, StreamKey, Topic};
 use synod_scenario::fault::CrashTiming;
 
@@ -271,6 +273,7 @@ impl DynSimulation<'_> {
             let delay = Span(self.ctx.choices.draw(label, range));
             self.ctx
                 .schedule_after(delay, ScheduledEvent::LateWrite(node, ticket));
+            self.ctx.notify(&Notice::FileAffected(file));
             let detail = format_args!("a write to {file} lands {delay} after the kill");
             self.ctx
                 .count_storage_effect(Effect::LateWrites, node, detail);
@@ -305,19 +308,24 @@ impl DynSimulation<'_> {
     pub(super) fn count_lost_data(&mut self, node: Node, report: &PowerReport) {
         self.count_torn_writes(node, report.torn_writes + report.under_way.torn_writes);
         let lost = report.sectors.iter();
-        let (words, sectors): (Vec<_>, Vec<_>) = lost.partition(|it| it.part.as_word().is_some());
+        let (words, sectors): (Vec<_>, Vec<_>) = lost
+            .copied()
+            .partition(|it: &UnsyncedItem| it.part.as_word().is_some());
+        self.name_files(&words);
         let (count, words) = (
             u32::try_from(words.len()).unwrap_or(u32::MAX),
             DisplayLost(&words),
         );
         let words = format_args!("the power loss discards unfenced {words}");
         self.count_losses(Effect::LostWords, node, count, &words);
+        self.name_files(&sectors);
         let sectors: &dyn Display = match sectors[..] {
             [] => &"sectors of a removed file",
             _ => &DisplayLost(&sectors),
         };
         let sectors = format_args!("the power loss discards unsynced {sectors}");
         self.count_losses(Effect::LostSectors, node, report.lost_sectors, &sectors);
+        self.name_files(&report.names);
         let names: &dyn Display = match report.names[..] {
             [] => &"an unsynced change to the directory",
             _ => &DisplayLost(&report.names),
@@ -325,6 +333,13 @@ impl DynSimulation<'_> {
         let names = format_args!("the power loss undoes {names}");
         let reverted_names = report.lost_names + report.returned_names;
         self.count_losses(Effect::LostNames, node, reverted_names, &names);
+    }
+
+    /// Names the files of `lost` as those of the next traced effect.
+    fn name_files(&mut self, lost: &[UnsyncedItem]) {
+        for of_file in lost.chunk_by(|one, next| one.file == next.file) {
+            self.ctx.notify(&Notice::FileAffected(of_file[0].file));
+        }
     }
 
     fn count_torn_writes(&mut self, node: Node, count: u32) {

@@ -3,6 +3,7 @@
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
+use synod_check::trace::event_record::FaultStage;
 use synod_scenario::fault::{Fault, FaultBudget};
 
 use super::DynSimulation;
@@ -82,14 +83,12 @@ impl DynSimulation<'_> {
         }
         if let Some(active) = self.nemesis.active.last() {
             let clocks = self.config.respected_assumptions().clocks;
-            self.ctx.emit(&Event::Fault {
-                kind: match fault {
-                    _ if fault.trigger().is_some() => "waits",
-                    _ if is_instantaneous => "happens",
-                    _ => "begins",
-                },
-                detail: format_args!("{}", active.describe(self.ctx.replicas, clocks)),
-            });
+            let stage = match fault {
+                _ if fault.trigger().is_some() => FaultStage::Armed,
+                _ if is_instantaneous => FaultStage::Injected,
+                _ => FaultStage::Begins,
+            };
+            active.trace(&mut self.ctx, stage, clocks);
         }
         if is_instantaneous {
             self.nemesis.active.pop();
@@ -234,10 +233,12 @@ impl DynSimulation<'_> {
         let never_fired =
             is_waiting || ended.fault.trigger().is_some() && ended.nodes.iter().all(is_still_armed);
         let clocks = self.config.respected_assumptions().clocks;
-        self.ctx.emit(&Event::Fault {
-            kind: if never_fired { "never came" } else { "ends" },
-            detail: format_args!("{}", ended.describe(self.ctx.replicas, clocks)),
-        });
+        let stage = if never_fired {
+            FaultStage::Expired
+        } else {
+            FaultStage::Ends
+        };
+        ended.trace(&mut self.ctx, stage, clocks);
         if !ended.cuts.is_empty() {
             self.network.restore(&mut self.ctx, &ended.cuts);
             self.on_connectivity_change();

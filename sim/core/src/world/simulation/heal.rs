@@ -1,7 +1,7 @@
 //! Ending many faults at once: a `heal` step of the script, and the end of the fault phase.
 
-use synod_adapter::ids::Node;
-use synod_check::trace::event::Event;
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_check::trace::event_record::{FaultIdentity, FaultStage};
 use synod_scenario::fault::NonCoreFault;
 use synod_scenario::plan::HealScope;
 
@@ -41,10 +41,9 @@ impl DynSimulation<'_> {
     /// Ends all faults and restarts the `core`. The other replicas keep the fault `others`.
     pub fn end_fault_phase(&mut self, core: &[Node], others: NonCoreFault) {
         if self.config.follows_membership || core != self.config.plan.heal.core {
-            self.ctx.emit(&Event::Fault {
-                kind: "begins",
-                detail: format_args!("healed phase, whose core is {},", format_nodes(core)),
-            });
+            let heal = FaultIdentity::new("healed", FaultNumber::NONE, core.iter().copied());
+            let detail = format_args!("healed phase, whose core is {},", format_nodes(core));
+            self.ctx.emit_fault(FaultStage::Begins, &heal, detail);
         }
         self.nemesis.phase = RunPhase::Healed;
         self.clients.stop();

@@ -1,5 +1,6 @@
 //! Renders operations and counterexamples as text.
 
+use std::cell::{Cell, RefCell};
 use std::fmt::Write;
 
 use crate::checker::contradiction::Contradiction;
@@ -170,48 +171,81 @@ pub fn summary(
     explanation: &Explanation,
     client_name: impl Fn(&RecordedOperation) -> String,
 ) -> String {
-    let of = |number: u32| &history.operations[number as usize];
-    let show = |shown| match shown {
-        ABSENT => "nil".to_owned(),
-        shown => value(history, shown, 48).trim_matches('"').to_owned(),
-    };
-    let made = |number: u32| match of(number).asked {
-        Invocation::Write(new) | Invocation::Append(new) | Invocation::Cas { new, .. } => show(new),
-        other => format!("a {}", other.name()),
-    };
-    let describe = |number: u32| match (of(number).asked, of(number).outcome) {
-        (_, Outcome::Saw(found)) | (Invocation::Read, Outcome::Ok(found)) => {
-            format!("{} saw {}", client_name(of(number)), show(found))
-        }
-        _ => format!("{} was acknowledged", made(number)),
-    };
-    let after = |late: u32, before: u32| {
-        let ended = of(before).ret;
-        format!("{}, after {} at #{ended}", describe(late), describe(before))
-    };
-    let found = describe(explanation.operation);
-    match explanation.contradiction {
-        Some(Contradiction::Backwards { first, second }) => after(first, second),
-        Some(Contradiction::Torn {
-            to,
-            other_from: Some(before),
-            other_to,
-            ..
-        }) if other_to != explanation.operation => after(to, before),
-        Some(Contradiction::Torn {
-            from: Some(before),
-            other_to,
-            ..
-        }) => after(other_to, before),
-        Some(Contradiction::Forked { one, other }) => {
-            let [one, other] = [one, other].map(made);
-            format!("{found}, but {one} and {other} were both applied to the same version")
-        }
-        Some(Contradiction::Unwritten { .. } | Contradiction::Unmade { .. }) => {
-            format!("{found}, which no operation can have written by then")
-        }
-        Some(Contradiction::Torn { .. } | Contradiction::Differs { .. }) | None => {
-            format!("{found}, which no linearization allows")
+    Summary::of(history, explanation, &client_name).text
+}
+
+/// The text of [`summary`], and what it refers to.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Summary {
+    /// The sentence.
+    pub text: String,
+    /// The values in the sentence, in order.
+    pub values: Vec<ValueId>,
+    /// The time at which the earlier operation in the sentence completed, if there is one.
+    pub earlier_completion: Option<u64>,
+}
+
+impl Summary {
+    /// Summarises a violation as [`summary`] does.
+    #[must_use]
+    pub fn of(
+        history: &RecordedHistory,
+        explanation: &Explanation,
+        client_name: &dyn Fn(&RecordedOperation) -> String,
+    ) -> Self {
+        let (values, earlier_completion) = (RefCell::new(Vec::new()), Cell::new(None));
+        let of = |number: u32| &history.operations[number as usize];
+        let show = |shown| {
+            values.borrow_mut().push(shown);
+            value(history, shown, 48).trim_matches('"').to_owned()
+        };
+        let made = |number: u32| match of(number).asked {
+            Invocation::Write(new) | Invocation::Append(new) | Invocation::Cas { new, .. } => {
+                show(new)
+            }
+            other => format!("a {}", other.name()),
+        };
+        let describe = |number: u32| match (of(number).asked, of(number).outcome) {
+            (_, Outcome::Saw(found)) | (Invocation::Read, Outcome::Ok(found)) => {
+                format!("{} saw {}", client_name(of(number)), show(found))
+            }
+            _ => format!("{} was acknowledged", made(number)),
+        };
+        let after = |late: u32, before: u32| {
+            let ended = of(before).ret;
+            earlier_completion.set(Some(ended));
+            format!("{}, after {} at #{ended}", describe(late), describe(before))
+        };
+        let found = || describe(explanation.operation);
+        let text = match explanation.contradiction {
+            Some(Contradiction::Backwards { first, second }) => after(first, second),
+            Some(Contradiction::Torn {
+                to,
+                other_from: Some(before),
+                other_to,
+                ..
+            }) if other_to != explanation.operation => after(to, before),
+            Some(Contradiction::Torn {
+                from: Some(before),
+                other_to,
+                ..
+            }) => after(other_to, before),
+            Some(Contradiction::Forked { one, other }) => {
+                let (found, one, other) = (found(), made(one), made(other));
+                format!("{found}, but {one} and {other} were both applied to the same version")
+            }
+            Some(Contradiction::Unwritten { .. } | Contradiction::Unmade { .. }) => {
+                format!("{}, which no operation can have written by then", found())
+            }
+            Some(Contradiction::Torn { .. } | Contradiction::Differs { .. }) | None => {
+                format!("{}, which no linearization allows", found())
+            }
+        };
+        Self {
+            text,
+            values: values.take(),
+            earlier_completion: earlier_completion.get(),
         }
     }
 }

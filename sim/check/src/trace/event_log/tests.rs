@@ -1,0 +1,291 @@
+//! Tests the text and the record of each type of event, and the released [`Line::kind`].
+
+use synod_adapter::ids::{Client, FaultNumber};
+use synod_adapter::process::Session;
+use synod_builtin::paxos::Synod;
+use synod_builtin::primary_copy::PrimaryCopy;
+use synod_linearizability::history::operation::{Action, Return};
+
+use super::*;
+use crate::trace::event_record::{FaultIdentity, FaultStage, MessageContent};
+use crate::trace::line_kind::{FATES, LineKind};
+
+const CLIENT: Client = Client(0);
+const NODE: Node = Node(0);
+
+fn put() -> Call {
+    Call {
+        key: b"x"[..].into(),
+        action: Action::Put(b"p0.1"[..].into()),
+    }
+}
+
+/// Returns the line and the record of `event` in a log in which process 7 has invoked [`put`].
+fn logged(event: &Event<'_>) -> (Line, EventRecord) {
+    logged_after(&Notice::Reported(NODE), event)
+}
+
+fn logged_after(notice: &Notice<'_>, event: &Event<'_>) -> (Line, EventRecord) {
+    let (mut log, mut records) = (EventLogRecorder::new(Some(&Synod)), Vec::new());
+    let _ = log.on(Stamp::default(), &invoked(&put()));
+    let _ = log.on_notice(Stamp::default(), notice);
+    let _ = log.on(Stamp::default(), event);
+    let last = log.finish(&mut records).0.pop().zip(records.pop());
+    last.expect("every event has a line")
+}
+
+fn invoked(call: &Call) -> Event<'_> {
+    Event::Invoked {
+        process: 7,
+        client: CLIENT,
+        request: (1, 0),
+        call,
+    }
+}
+
+#[test]
+fn client_lines_carry_their_process() {
+    let (call, process, client) = (put(), 7, CLIENT);
+    let (line, record) = logged(&invoked(&call));
+    assert_eq!(record.kind, EventKind::Invocation(process));
+    assert_eq!(
+        (record.request, record.values),
+        (Some((1, 0)), vec!["p0.1".to_owned()])
+    );
+    assert_eq!(
+        line.text,
+        "c1 invokes put(x, p0.1) as process 7 (request 0 of session 1)"
+    );
+    assert_eq!(line.kind(), LineKind::Invocation { process });
+    assert!(line.mentions("p0.1") && !line.mentions("0.1"));
+
+    let returned = |outcome| Event::Returned {
+        process,
+        client,
+        outcome,
+    };
+    let outcome = &Outcome::Ok {
+        result: Return::Done,
+        place: None,
+    };
+    let late = Event::Learned {
+        process,
+        client,
+        outcome,
+    };
+    let second = Event::Reread {
+        process,
+        client,
+        call: &Call {
+            action: Action::Get,
+            ..put()
+        },
+        since: Stamp::default(),
+        outcome: &Outcome::Ok {
+            result: Return::Value(None),
+            place: None,
+        },
+    };
+    for (event, text) in [
+        (returned(outcome), "put(x, p0.1) returns ok"),
+        (
+            returned(&Outcome::Fail),
+            "put(x, p0.1) fails without effect",
+        ),
+        (returned(&Outcome::Unknown), "timed out, outcome unknown"),
+        (late, "late reply, put(x, p0.1) returns ok"),
+        (
+            second,
+            "second reply to the read at #0, get(x) returns absent",
+        ),
+    ] {
+        let (line, record) = logged(&event);
+        let has_failed = text.ends_with("without effect");
+        assert_eq!(
+            record.kind,
+            EventKind::Completion {
+                process,
+                has_failed
+            }
+        );
+        assert_eq!(line.text, format!("c1 (process 7): {text}"));
+        assert_eq!(line.kind(), LineKind::Completion { process });
+    }
+}
+
+#[test]
+fn message_faults_carry_their_fate_cause_and_message_type() {
+    let (from, to) = (Endpoint::Client(CLIENT), Endpoint::Node(NODE));
+    let request = Synod.dialect().request(Session(1), 0, 0, &put());
+    for (bytes, message) in [(&request[..], Some("put")), (b"xyz", None)] {
+        let (line, record) = logged(&Event::Sent { from, to, bytes });
+        assert_eq!(
+            (line.kind(), record.kind),
+            (LineKind::Message, EventKind::Send)
+        );
+        let content = message.map(|name| MessageContent::Client(Some(name.to_owned())));
+        assert_eq!(record.message, content);
+        for fate in FATES {
+            let cause = "network.loss";
+            let event = Event::Befell {
+                fate,
+                why: cause,
+                from,
+                to,
+                bytes,
+            };
+            let expected = LineKind::MessageFault {
+                fate,
+                cause,
+                message,
+            };
+            let (mut line, record) = logged(&event);
+            assert_eq!(record.kind, EventKind::MessageFault(fate));
+            assert!(line.text.ends_with(" by random packet loss (network.loss)"));
+            assert_eq!(line.kind(), expected);
+            line.text = line
+                .text
+                .replace("dropped by random packet loss (", "lost: ");
+            assert_eq!(line.kind(), expected);
+        }
+    }
+}
+
+#[test]
+fn fault_lines_carry_their_name_and_stage() {
+    use FaultStage::{Armed, Begins, Ends, Expired, Injected};
+    let (name, fault) = ("pause", FaultIdentity::new("pause", FaultNumber(1), [NODE]));
+    for stage in [Begins, Ends, Injected, Armed, Expired] {
+        let (kind, detail) = (stage.name(), format_args!("pause r1"));
+        let notice = Notice::Fault(stage, &fault);
+        let (line, record) = logged_after(&notice, &Event::Fault { kind, detail });
+        assert_eq!(record.kind, EventKind::Fault(stage, fault.clone().into()));
+        assert_eq!(line.kind(), LineKind::Fault { name, stage: kind });
+    }
+}
+
+#[test]
+fn replica_lines_are_classified() {
+    let (node, slot, ballot, value) = (NODE, 4, (1, 0), 7);
+    let accepted = Fact::Voted {
+        slot,
+        ballot,
+        value,
+    };
+    let (committed, led) = (Fact::Chosen { slot, value }, Fact::Led(ballot));
+    let fact = |fact| Event::Fact { node, fact };
+    let disk_error = Event::DiskFailed {
+        node,
+        what: "write",
+        error: DiskError::Io,
+    };
+    let file = synod_builtin::paxos::reader::media::test_files::name("log-00000001");
+    let (sectors, names, text) = (&[][..], &[][..], "hello");
+    let (synced, names_synced) = (
+        Event::Synced {
+            node,
+            file,
+            sectors,
+        },
+        Event::NamesSynced { node, names },
+    );
+    let effect = |kind| Event::Effect {
+        node,
+        kind,
+        harm: Some(format_args!("harm")),
+    };
+    for (event, kind, released) in [
+        (fact(&accepted), EventKind::Accept, LineKind::Accept),
+        (
+            fact(&committed),
+            EventKind::Commit(Some(7)),
+            LineKind::Commit,
+        ),
+        (fact(&led), EventKind::Election, LineKind::LeaderChange),
+        (disk_error, EventKind::DiskError, LineKind::DiskError),
+        (synced, EventKind::FileSync, LineKind::FileSync),
+        (
+            names_synced,
+            EventKind::DirectorySync,
+            LineKind::DirectorySync,
+        ),
+        (
+            Event::Noted { node, text },
+            EventKind::Other,
+            LineKind::Note,
+        ),
+        (Event::Ready(node), EventKind::Ready, LineKind::Other),
+        (effect("any-fault"), EventKind::Damage, LineKind::Other),
+        (effect("operator"), EventKind::Other, LineKind::Other),
+    ] {
+        let (line, record) = logged(&event);
+        assert_eq!((record.kind, line.kind()), (kind, released));
+    }
+    let (_, record) = logged_after(&Notice::FileAffected(file), &effect("bit-rot"));
+    assert_eq!(record.files, ["log-00000001"]);
+}
+
+#[test]
+fn messages_need_a_higher_verbosity_than_instrumentation_events() {
+    let mut log = EventLogRecorder::new(None);
+    let stamp = Stamp {
+        time: Instant(1_500_000),
+        number: 7,
+    };
+    let fact = Fact::Voted {
+        slot: 3,
+        ballot: (2, 0),
+        value: 0xabcd_ef01_0000_0000,
+    };
+    let (from, to) = (Endpoint::Node(Node(0)), Endpoint::Client(Client(1)));
+    for event in [
+        Event::Fact {
+            node: Node(1),
+            fact: &fact,
+        },
+        Event::Sent {
+            from,
+            to,
+            bytes: b"xyz",
+        },
+    ] {
+        assert_eq!(log.on(stamp, &event), ControlFlow::Continue(()));
+    }
+    let actual: Vec<(LogDepth, String)> = log
+        .into_lines()
+        .0
+        .into_iter()
+        .map(|line| (line.depth, line.to_string()))
+        .collect();
+    let lines = [
+        (
+            LogDepth::Story,
+            "0.001500 #7 r2 accepts slot 3 at ballot 2.r1: value abcdef01",
+        ),
+        (LogDepth::Wire, "0.001500 #7 r1 sends to c2: 3 bytes"),
+    ];
+    assert_eq!(actual, lines.map(|(depth, text)| (depth, text.to_owned())));
+}
+
+#[test]
+fn leadership_is_inferred_from_messages_without_instrumentation() {
+    let mut log = EventLogRecorder::new(Some(&PrimaryCopy));
+    let heartbeat = [&b"H"[..], &3_u64.to_le_bytes()].concat();
+    let [from, to] = [1, 0].map(|node| Endpoint::Node(Node(node)));
+    for number in 7..9 {
+        let stamp = Stamp {
+            time: Instant(0),
+            number,
+        };
+        let bytes = &heartbeat;
+        let _ = log.on(stamp, &Event::Sent { from, to, bytes });
+    }
+    let (lines, replicas) = log.into_lines();
+    let leads = lines.iter().filter(|line| line.depth == LogDepth::Story);
+    let leads: Vec<String> = leads.map(ToString::to_string).collect();
+    assert_eq!(leads, ["0.000000 #7 r2 becomes leader at ballot 3.r2"]);
+    assert!(
+        replicas[1].contains("last seen as leader at ballot 3.r2"),
+        "{replicas:?}"
+    );
+}

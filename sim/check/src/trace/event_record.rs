@@ -1,0 +1,242 @@
+//! The typed form of an event log line, for programs that select lines.
+//!
+//! [`Line`](super::event_log::Line) cannot gain fields, so each line has an [`EventRecord`] at the
+//! same index of a second list. The record holds what the line's tags lack.
+
+use serde::{Deserialize, Serialize};
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::{FaultNumber, Node};
+
+use crate::trace::event::{Event, MessageFate, Outcome};
+use crate::trace::replica_summary::ReplicaSummary;
+
+/// The kinds of [`Event::Effect`] that report a decision of the simulator, and not a fault's effect.
+const REMARKS: [&str; 3] = ["operator", "excused", "fault-budget"];
+
+/// The type and the details of a logged event.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct EventRecord {
+    /// The type of the event.
+    pub kind: EventKind,
+    /// The session and sequence number of the client request that the event concerns. An engine
+    /// without sessions has session 0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub request: Option<(u64, u64)>,
+    /// The [labels](value_label) of the values in an operation, or in the listed operations of an
+    /// accept. The value that an operation writes comes last.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub values: Vec<String>,
+    /// The files that were synced, damaged or found corrupt.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub files: Vec<String>,
+    /// The content of a message, if it can be decoded.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub message: Option<MessageContent>,
+    /// The new state of the replica, if the event changed it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub state: Option<Box<ReplicaSummary>>,
+}
+
+/// The type of a logged event.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum EventKind {
+    /// A client invoked an operation as this process of the history.
+    Invocation(u32),
+    /// An operation completed, timed out, or received a late or second reply.
+    Completion {
+        /// The process in the history.
+        process: u32,
+        /// Whether the client was told that the operation has no effect.
+        has_failed: bool,
+    },
+    /// A message was sent.
+    Send,
+    /// A message was delivered.
+    Delivery,
+    /// A fault affected a message. The line's `kind` tag names the cause.
+    MessageFault(MessageFate),
+    /// A fault changed its stage.
+    Fault(FaultStage, Box<FaultIdentity>),
+    /// A fault changed a replica's disk, state or software. The line's `kind` tag names the effect.
+    Damage,
+    /// A replica started, crashed, halted, paused or resumed.
+    StatusChange,
+    /// A replica finished recovery.
+    Ready,
+    /// A replica took a step to rebuild its state, other than installing a snapshot.
+    Recovery,
+    /// A replica installed a snapshot.
+    Install,
+    /// A replica promised a ballot.
+    Promise,
+    /// A replica became leader.
+    Election,
+    /// A leader stepped down.
+    StepDown,
+    /// A replica accepted a value.
+    Accept,
+    /// A replica committed the value with this hash, or without a hash all slots up to one.
+    Commit(Option<u64>),
+    /// A replica executed a request.
+    Execution,
+    /// A replica applied a slot.
+    Apply,
+    /// A disk operation failed.
+    DiskError,
+    /// Sectors of a file became durable.
+    FileSync,
+    /// The directory became durable.
+    DirectorySync,
+    /// Any other event.
+    #[default]
+    Other,
+}
+
+impl EventKind {
+    /// Returns the type of `event`. That of a fault is in the notice that precedes it.
+    pub(super) fn of(event: &Event<'_>) -> Self {
+        match *event {
+            Event::Invoked { process, .. } => Self::Invocation(process),
+            Event::Returned {
+                process, outcome, ..
+            }
+            | Event::Learned {
+                process, outcome, ..
+            }
+            | Event::Reread {
+                process, outcome, ..
+            } => Self::Completion {
+                process,
+                has_failed: *outcome == Outcome::Fail,
+            },
+            Event::Sent { .. } => Self::Send,
+            Event::Delivered { .. } => Self::Delivery,
+            Event::Befell { fate, .. } => Self::MessageFault(fate),
+            Event::Effect { kind, harm, .. } if harm.is_some() && !REMARKS.contains(&kind) => {
+                Self::Damage
+            }
+            Event::Boot { .. }
+            | Event::Killed(_)
+            | Event::PowerLost(_)
+            | Event::Halted { .. }
+            | Event::Paused(_)
+            | Event::Resumed(_) => Self::StatusChange,
+            Event::Ready(_) => Self::Ready,
+            Event::DiskFailed { .. } => Self::DiskError,
+            Event::Synced { .. } => Self::FileSync,
+            Event::NamesSynced { .. } => Self::DirectorySync,
+            Event::Fact { fact, .. } => match *fact {
+                Fact::Recovered { .. }
+                | Fact::FellBack
+                | Fact::Resumed
+                | Fact::FoundDamage(_)
+                | Fact::Repairs { .. }
+                | Fact::Repaired { .. } => Self::Recovery,
+                Fact::Installed { .. } => Self::Install,
+                Fact::Promised(_) => Self::Promise,
+                Fact::Campaigned(_) => Self::Other,
+                Fact::Led(_) => Self::Election,
+                Fact::SteppedDown(_) => Self::StepDown,
+                Fact::Voted { .. } => Self::Accept,
+                Fact::Chosen { value, .. } => Self::Commit(Some(value)),
+                Fact::Decided { .. } => Self::Commit(None),
+                Fact::Executed { .. } => Self::Execution,
+                Fact::Applied { .. } => Self::Apply,
+            },
+            _ => Self::Other,
+        }
+    }
+}
+
+/// The content of a message.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum MessageContent {
+    /// A promise (phase 1b).
+    Promise,
+    /// An acknowledgement of the accepts in these slots (phase 2b).
+    Accepted(Vec<u64>),
+    /// Another message between replicas, with its type.
+    Peer(String),
+    /// A request or its result, with the operation's name if it is known.
+    Client(Option<String>),
+    /// A replica's refusal of a request, with the operation's name if it is known.
+    Rejection(Option<String>),
+}
+
+/// A stage in the life of a fault.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum FaultStage {
+    /// A lasting fault began.
+    Begins,
+    /// A lasting fault ended.
+    Ends,
+    /// An instantaneous fault was injected.
+    Injected,
+    /// A fault began to wait for its trigger.
+    Armed,
+    /// A fault expired before its trigger fired.
+    Expired,
+}
+
+impl FaultStage {
+    /// Returns the stage's spelling in [`Event::Fault`](super::event::Event::Fault) and `--kind`.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Begins => "begins",
+            Self::Ends => "ends",
+            Self::Injected => "happens",
+            Self::Armed => "waits",
+            Self::Expired => "never came",
+        }
+    }
+}
+
+/// Identifies a fault of any kind. All stages of a fault have the same identity.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct FaultIdentity {
+    name: String,
+    number: u16,
+    replicas: Vec<u8>,
+}
+
+impl FaultIdentity {
+    /// Identifies the fault `number` of the kind `name`, which targets `replicas` or their links.
+    pub fn new(name: &str, number: FaultNumber, replicas: impl IntoIterator<Item = Node>) -> Self {
+        let mut replicas: Vec<u8> = replicas.into_iter().map(|node| node.0).collect();
+        replicas.sort_unstable();
+        replicas.dedup();
+        Self {
+            name: name.to_owned(),
+            number: number.0,
+            replicas,
+        }
+    }
+
+    /// Returns the kind of the fault, such as `pause`.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Returns the targeted replicas, in ascending order.
+    pub fn replicas(&self) -> impl Iterator<Item = Node> {
+        self.replicas.iter().copied().map(Node)
+    }
+}
+
+/// Returns the unique label of a value that the workload wrote, without any padding: `p2.117`.
+/// Returns `None` for any other value, and for a list of appended values.
+#[must_use]
+pub fn value_label(value: &str) -> Option<&str> {
+    let (process, rest) = value.strip_prefix('p')?.split_once('.')?;
+    process.parse::<u32>().ok()?;
+    let digits = rest.bytes().take_while(u8::is_ascii_digit).count();
+    let is_list = rest.trim_end_matches(';').contains(';');
+    (digits > 0 && !is_list).then(|| &value[..value.len() - rest.len() + digits])
+}
