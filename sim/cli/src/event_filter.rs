@@ -7,6 +7,7 @@ use clap::Args;
 use synod_adapter::time::Instant;
 use synod_check::trace::event_log::Line;
 use synod_check::trace::event_record::{EventKind, EventRecord};
+use synod_reports::aliases::{COUNTERS, MESSAGES};
 use synod_scenario::units::{Time, parse};
 
 use crate::units;
@@ -215,9 +216,10 @@ impl EventFilter {
     }
 }
 
-/// Returns the `--kind` values that match `line`: its tag, the verb of its text if that differs,
-/// and for a fault also the fault's name.
+/// Returns the `--kind` values that match `line`: its tag, and the word that its text uses instead
+/// if that differs. For a fault, that word is the fault's name.
 fn kinds<'a>((line, event): (&'a Line, &'a EventRecord)) -> impl Iterator<Item = &'a str> {
+    let tag = line.about.kind.as_deref();
     let alias = match &event.kind {
         EventKind::Fault(_, fault) => Some(fault.name()),
         EventKind::Accept => Some("accepts"),
@@ -225,9 +227,10 @@ fn kinds<'a>((line, event): (&'a Line, &'a EventRecord)) -> impl Iterator<Item =
         EventKind::Invocation(_) => Some("invokes"),
         EventKind::FileSync | EventKind::DirectorySync => Some("persists"),
         _ if line.is_note() => Some("logs"),
-        _ => None,
+        EventKind::Send | EventKind::Delivery => tag.map(|kind| MESSAGES.shown(kind)),
+        _ => tag.map(|kind| COUNTERS.shown(kind)),
     };
-    line.about.kind.as_deref().into_iter().chain(alias)
+    tag.into_iter().chain(alias)
 }
 
 #[cfg(test)]
@@ -331,6 +334,14 @@ mod tests {
             Vec::from_iter(kinds((&accept, &event))),
             ["votes", "accepts"]
         );
+        for (kind, names) in [
+            (EventKind::Send, ["canvass", "pre-vote"]),
+            (EventKind::Other, ["died-in-step", "crash-in-step"]),
+        ] {
+            let mut line = line.clone();
+            (event.kind, line.about.kind) = (kind, Some(names[0].to_owned()));
+            assert_eq!(Vec::from_iter(kinds((&line, &event))), names);
+        }
         let (log, events) = ([line], [event]);
         let unmet = |narrow: EventFilter| narrow.no_match_warning(&log, &events);
         assert!(unmet(EventFilter::for_node("r3")).ends_with("no `r3`; it has r1, r2"));

@@ -102,7 +102,7 @@ fn last_quorum_audit_log_shows_the_isolated_quorum() {
     assert!(
         fork.iter()
             .skip_while(before_isolation)
-            .any(|line| line.contains(" canvass-reply(")),
+            .any(|line| line.contains(" pre-vote-reply(")),
         "the isolated quorum must exchange pre-votes: {fork:?}"
     );
 }

@@ -13,7 +13,7 @@ use synod_adapter::ids::{Endpoint, Node};
 use synod_adapter::process::{FactLevel, Reader, Subject};
 use synod_adapter::time::Instant;
 use synod_linearizability::history::operation::Call;
-use synod_port::files::DiskError;
+use synod_reports::aliases::COUNTERS;
 use synod_reports::table::count;
 
 use crate::trace::event::{Event, Outcome, Stamp};
@@ -244,12 +244,7 @@ impl EventLogRecorder {
                 (Story, text)
             }
             Event::DiskFailed { node, what, error } => {
-                let error = match error {
-                    DiskError::NoSpace => "the disk is full (no space left)",
-                    DiskError::Io => "I/O error",
-                    DiskError::NotFound => "no such file",
-                    DiskError::Exists => "the file exists",
-                };
+                let error = Pretty(error);
                 let text = format!("disk error at {node}: {what} fails: {error}");
                 (Story, text)
             }
@@ -268,13 +263,14 @@ impl EventLogRecorder {
                 };
                 (Story, format!("{detail} {stage}"))
             }
-            Event::Effect { node, kind, harm } => match harm {
-                Some(harm) => {
-                    record.files = std::mem::take(&mut self.next_files);
-                    (Story, format!("{kind} at {node}: {harm}"))
-                }
-                None => (Wire, format!("{kind} at {node}")),
-            },
+            Event::Effect { node, kind, harm } => {
+                let effect = format!("{} at {node}", COUNTERS.shown(kind));
+                let Some(harm) = harm else {
+                    return (Wire, effect);
+                };
+                record.files = std::mem::take(&mut self.next_files);
+                (Story, format!("{effect}: {harm}"))
+            }
             Event::Fact { node, fact } => (
                 Story,
                 format!("{node} {}", self.describe_fact(fact, record)),

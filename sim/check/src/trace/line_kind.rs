@@ -1,6 +1,8 @@
 //! The released [`Line::kind`], which decodes a line that has no
 //! [`EventRecord`](super::event_record::EventRecord) from its tags and text. Synod does not use it.
 
+use synod_reports::aliases::MESSAGES;
+
 use crate::trace::event::MessageFate;
 use crate::trace::event_log::Line;
 use crate::trace::pretty::Pretty;
@@ -126,7 +128,10 @@ impl Line {
         let found = phrases.filter_map(|(fate, phrase)| Some((rest.rfind(&phrase)?, fate)));
         let (_, fate) = found.max_by_key(|(offset, _)| *offset)?;
         // An undecodable message is described as `N bytes`.
-        let first_word = rest.split([' ', '(']).next();
+        let first_word = rest
+            .split([' ', '('])
+            .next()
+            .map(|word| MESSAGES.stored(word));
         Some(LineKind::MessageFault {
             fate,
             cause,

@@ -9,6 +9,7 @@ use synod_adapter::process::{
     Claim, ClientReply, FactLevel, MessageInfo, Refusal, Session, Subject,
 };
 use synod_linearizability::history::operation::{Action, Call, FILLER, Return, Text};
+use synod_reports::aliases::MESSAGES;
 
 use crate::trace::event::{Event, Outcome};
 use crate::trace::event_record::{EventRecord, MessageContent, value_label};
@@ -301,10 +302,11 @@ fn describe_message(message: &MessageInfo) -> String {
         (_, slot) => slot.map(|slot| format!("slot {slot}")),
     };
     let details: Vec<String> = ballot.into_iter().chain(body).collect();
+    let kind = MESSAGES.shown(message.kind);
     if details.is_empty() {
-        return message.kind.to_owned();
+        return kind.to_owned();
     }
-    format!("{}({})", message.kind, details.join(", "))
+    format!("{kind}({})", details.join(", "))
 }
 
 fn join_truncated(all: &[String], separator: &str) -> String {

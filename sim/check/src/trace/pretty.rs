@@ -3,6 +3,7 @@
 use std::fmt::{self, Formatter};
 
 use synod_adapter::fact::{BallotPair, Fact, ROUNDS_PER_ERA};
+use synod_port::files::DiskError;
 
 use crate::trace::event::MessageFate;
 
@@ -45,6 +46,17 @@ impl fmt::Display for Pretty<MessageFate> {
             MessageFate::Damaged => "is corrupted",
             MessageFate::Overtaken => "is reordered",
             MessageFate::Told => "is overridden",
+        })
+    }
+}
+
+impl fmt::Display for Pretty<DiskError> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(match self.0 {
+            DiskError::NoSpace => "the disk is full (no space left)",
+            DiskError::Io => "I/O error",
+            DiskError::NotFound => "no such file",
+            DiskError::Exists => "the file exists",
         })
     }
 }

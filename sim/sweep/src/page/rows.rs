@@ -1,7 +1,6 @@
 //! Converts the rows of a space-time recording into the HTML report's messages and events.
 
 use std::collections::BTreeMap;
-use std::iter;
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::{Endpoint, Node};
@@ -9,6 +8,7 @@ use synod_check::trace::event::Stamp;
 use synod_check::trace::pretty::Pretty;
 use synod_check::trace::replica_summary::ReplicaSummaries;
 use synod_check::trace::spacetime::{Row, RowKind};
+use synod_reports::aliases::{COUNTERS, MESSAGES};
 use synod_reports::page::model::{EventPosition, Message, ReportEvent, StateChange};
 
 /// Converts an event's stamp into the report's type.
@@ -92,7 +92,7 @@ impl<'a> RowCollector<'a> {
                 self.messages.push(Message {
                     from: (self.lane_of)(*from),
                     to: (self.lane_of)(*to),
-                    kind: self.kinds.number(kind),
+                    kind: self.kinds.number(MESSAGES.shown(kind)),
                     sent: Some(at(row.stamp)),
                     delivered: Vec::new(),
                     slots: *slots,
@@ -194,7 +194,7 @@ fn describe(what: &RowKind) -> Option<Description> {
         RowKind::Paused(node) => plain(node, "is paused"),
         RowKind::Resumed(node) => plain(node, "is resumed"),
         RowKind::DiskFailed(node, what, error) => {
-            let text = format!("has a disk error: {what} fails: {error:?}");
+            let text = format!("has a disk error: {what} fails: {}", Pretty(*error));
             Some((Some(*node), "disk error", None, text))
         }
         RowKind::Fact(node, fact) => {
@@ -202,8 +202,10 @@ fn describe(what: &RowKind) -> Option<Description> {
             Some((Some(*node), kind, slot, Pretty(fact).to_string()))
         }
         RowKind::Effect(kind, node, harm) => {
-            let harm = harm.iter().map(|harm| format!(": {harm}"));
-            let text = iter::once((*kind).to_owned()).chain(harm).collect();
+            let kind = COUNTERS.shown(kind);
+            let text = harm
+                .as_ref()
+                .map_or_else(|| kind.to_owned(), |harm| format!("{kind}: {harm}"));
             Some((Some(*node), kind, None, text))
         }
         RowKind::FaultBegins(detail) => Some((None, "fault", None, format!("{detail} begins"))),

@@ -5,6 +5,7 @@ use synod_adapter::process::Session;
 use synod_builtin::paxos::Synod;
 use synod_builtin::primary_copy::PrimaryCopy;
 use synod_linearizability::history::operation::{Action, Return};
+use synod_port::files::DiskError;
 
 use super::*;
 use crate::trace::event_record::{FaultIdentity, FaultStage, MessageContent};

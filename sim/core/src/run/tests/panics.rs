@@ -121,7 +121,7 @@ fn failure_that_does_not_replay_is_nondeterministic() {
         ..spec(testing::plan(3))
     };
     let checker = || RunChecker::new(3, None, Checks::Client, CheckFilter::none());
-    let record = run_branching(&spec, &COPIED, &checker, &mut BTreeMap::new()).record;
+    let record = run_branching(&spec, &COPIED, &checker, &mut RunDetails::default()).record;
     assert_eq!(record.verdict, Verdict::Nondeterministic, "{record:?}");
 }
 
