@@ -49,7 +49,14 @@ impl Trial {
     pub fn build_arguments(&self) -> &'static [&'static str] {
         match self {
             Self::Sweep(_) => &["build", "--package", "synod-sim", "--bin", "synod"],
-            Self::Tests => &["test", "--no-run", "--package", "synod-engine"],
+            Self::Tests => &[
+                "test",
+                "--no-run",
+                "--package",
+                "synod-engine",
+                "--lib",
+                "--tests",
+            ],
         }
     }
 
