@@ -3,7 +3,7 @@
 
 use crate::ids::{Ballot, ClientAddr, Lsn, NodeId, Slot};
 use crate::io::Halt;
-use crate::message::{Message, Reply};
+use crate::message::{Message, Outcome, Reply, RequestId};
 use crate::record::Record;
 use crate::snapshot::{Snapshot, SnapshotChunk};
 
@@ -50,4 +50,21 @@ pub struct Effects {
     pub part: Option<SnapshotChunk>,
     /// If set, the node must halt permanently and discard the other effects.
     pub halt: Option<Halt>,
+}
+
+impl Effects {
+    #[inline]
+    pub(crate) fn send(&mut self, to: NodeId, message: Message) {
+        self.sends.push((Destination::One(to), message));
+    }
+
+    #[inline]
+    pub(crate) fn broadcast(&mut self, message: Message) {
+        self.sends.push((Destination::Peers, message));
+    }
+
+    #[inline]
+    pub(crate) fn reply(&mut self, client: ClientAddr, to: RequestId, outcome: Outcome) {
+        self.replies.push((client, Reply { to, outcome }));
+    }
 }

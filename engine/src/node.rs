@@ -461,7 +461,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             (Some(StoreEvent::Compact), Some(replica)) => replica.on_compact(fx),
             (Some(StoreEvent::MeasureOpenSlots), Some(replica)) => {
                 if let Some(store) = &mut self.store {
-                    store.on_open_bytes(replica.uncommitted_bytes());
+                    store.on_open_bytes(replica.core.uncommitted_bytes());
                 }
             }
             (Some(_), None) => {
@@ -490,8 +490,9 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         let replica = self.replica.insert(replica);
         let lease = self.store.as_ref().map(Store::earlier_lease);
         let lease = injected::restart_waits_out_new_lease(lease, replica.probe_mut());
-        replica.wait_out_lease(now.mono, lease.unwrap_or_default());
-        replica.stream_snapshots();
+        let (grantor, lease) = (&mut replica.grantor, lease.unwrap_or_default());
+        grantor.wait_out_lease(now.mono, lease, &mut replica.core.probe);
+        replica.snapshots.use_files();
         let mut snapshot = snapshot_io::take_loaded(&mut self.loader, snapshot);
         if let Some(persistence) = self.persistence.take() {
             let resumes = self.store.as_ref().is_some_and(Store::resumes);
@@ -531,7 +532,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                 || self
                     .replica
                     .as_ref()
-                    .is_some_and(Replica::has_controls_to_send)
+                    .is_some_and(|replica| !replica.core.controls.is_empty())
             {
                 self.send_frames(out);
             }
@@ -582,7 +583,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// Shortens the wait of the next boot, once the leases of earlier boots have ended.
     fn forget_ended_grants(&mut self, now: Mono) {
         if let (Some(store), Some(replica)) = (&mut self.store, &self.replica)
-            && replica.has_waited_out_lease(now)
+            && replica.grantor.has_waited_out_lease(now)
         {
             store.forget_earlier_lease();
         }
@@ -611,19 +612,19 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         contract!(
             replica.probe(),
             CorruptSnapshotIsReplaced,
-            replica.awaits_snapshot() || replica.is_repairing() || !store.needs_snapshot(),
+            replica.snapshots.is_writing() || replica.is_repairing() || !store.needs_snapshot(),
             "a snapshot is corrupt, but no replacement snapshot is pending"
         );
         contract!(
             replica.probe(),
             WaitingReplyHasPendingWrite,
-            replica.backlog() == 0 || !store.is_idle(),
+            replica.core.outbox.is_empty() || !store.is_idle(),
             "a reply waits for a record or promise to become durable, but the store is idle"
         );
         contract!(
             replica.probe(),
             AwaitedSnapshotIsWritten,
-            !replica.awaits_snapshot() || store.is_saving_snapshot(),
+            !replica.snapshots.is_writing() || store.is_saving_snapshot(),
             "the replica waits for a snapshot to become durable, but the store is not writing one"
         );
     }

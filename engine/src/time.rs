@@ -25,6 +25,11 @@ impl Span {
         Self(self.0.saturating_mul(2))
     }
 
+    /// This span multiplied by `factor`, saturating.
+    pub(crate) const fn times(self, factor: u64) -> Self {
+        Self(self.0.saturating_mul(factor))
+    }
+
     /// Returns this timeout after `failures` failed attempts. It doubles after every second
     /// failure, up to 8 times the original, because frequent retries make a slow link slower.
     #[must_use]

@@ -124,7 +124,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         if out.wants_notifications() {
             replica.drain_notifications().for_each(|it| out.notify(it));
         } else {
-            replica.discard_notifications();
+            replica.core.notifications.discard();
         }
     }
 }

@@ -31,7 +31,7 @@ pub(super) fn restart_waits_out_new_lease(
 pub(super) fn promise_is_not_written<M: StreamingStateMachine, P: Probe>(
     replica: Option<&mut Replica<M, P, M::Checkpoint>>,
 ) -> bool {
-    replica.is_some_and(Replica::bug_uninitialized_member_forgets_promise)
+    replica.is_some_and(|replica| replica.core.bug_uninitialized_member_forgets_promise())
 }
 
 /// Returns `is_other_disk`, except that some bugs admit a founder on any disk. A replica that starts

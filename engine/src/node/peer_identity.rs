@@ -50,7 +50,8 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         let is_other_disk = is_founder && known.is_some_and(|known| known != incarnation.disk());
         let is_other_disk = injected::reformatted_founder_admitted(is_other_disk, self.probe_mut());
         if let Some(replica) = self.replica.as_mut().filter(|_| is_other_disk) {
-            replica.send_control(Destination::One(peer), Control::UnknownDisk { incarnation });
+            let unknown = Control::UnknownDisk { incarnation };
+            replica.core.send_control(Destination::One(peer), unknown);
         }
         self.drops.stale += u64::from(is_earlier_boot || is_other_disk);
         !is_earlier_boot && !is_other_disk

@@ -1,7 +1,6 @@
 //! Moves the bytes of snapshots between the replica and the store, a piece at a time.
 
 use super::Node;
-use crate::effects::Destination;
 use crate::io::Sink;
 use crate::log::disk::Disk;
 use crate::log::store::Store;
@@ -44,7 +43,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             return;
         };
         let disk = &mut Disk::new(&mut self.ops, out);
-        if let Some(below) = replica.announce_snapshot() {
+        if let Some(below) = replica.snapshots.announce() {
             store.begin_snapshot(below, disk, replica.probe_mut());
         }
         if let Some(at) = store.wanted_snapshot_offset() {
@@ -52,30 +51,24 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                 store.write_snapshot_group(state, last, disk, probe);
             });
         }
-        for (to, id, at) in replica.take_chunk_requests() {
+        for (to, id, at) in replica.snapshots.take_chunk_requests() {
             // A full disk or corruption may have cost the file. The peer then gets an offer.
             let wanted = store.fetch_snapshot(id).map(|file| (file, at));
-            let offer = || {
-                Some((
-                    store.fetch_snapshot(replica.retained_snapshots().last()?)?,
-                    0,
-                ))
-            };
+            let newest = replica.snapshots.retained().last();
+            let offer = || Some((store.fetch_snapshot(newest?)?, 0));
             if let Some((file, at)) = wanted.or_else(offer)
                 && let Some(chunk) = store.read_chunk(to, file, at, disk)
             {
-                let send = (Destination::One(to), chunk.into());
-                self.effects.sends.push(send);
+                self.effects.send(to, chunk.into());
             }
         }
-        replica.drop_obsolete_download();
-        replica.throttle_download(now, store.is_behind_with_chunks(), &mut self.effects);
+        replica.pace_download(now, store.is_behind_with_chunks(), &mut self.effects);
     }
 
     /// Removes the files of the older snapshots that the replica no longer retains for peers.
     pub(super) fn release_snapshots(&mut self, out: &mut impl Sink) {
         if let (Some(store), Some(replica)) = (&mut self.store, &self.replica) {
-            let is_wanted = |id| replica.retained_snapshots().any(|retained| retained == id);
+            let is_wanted = |id| replica.snapshots.retained().any(|retained| retained == id);
             store.release_snapshots(is_wanted, &mut Disk::new(&mut self.ops, out));
         }
     }

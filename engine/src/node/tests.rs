@@ -688,7 +688,7 @@ fn backlog_stays_bounded_on_a_hung_disk() {
             chosen_below: Slot(0),
         };
         deliver(&mut host, 0, &message);
-        host.node.replica().expect("the node has booted").backlog()
+        host.node.replica().unwrap().core.outbox.len()
     };
     let backlog = config(1, 3).backlog;
     let most = backlog as u64;

@@ -4,36 +4,23 @@
 //! dropped and the snapshot is not installed. The exception is a snapshot that is fetched during a
 //! log repair, which is installed in memory at once.
 
+pub(super) mod downloads;
+pub(super) mod snapshots;
+
 use super::Replica;
-use super::snapshot_write::SnapshotWrite;
-use super::snapshots::Storage;
-use crate::bugs::Bug;
+use super::prelude::*;
 use crate::codec::Malformed;
-use crate::command::Value;
-use crate::contract;
-use crate::effects::Effects;
-use crate::fact::Fact;
-use crate::ids::Slot;
-use crate::probe::Probe;
-use crate::roles::executor::Executor;
 use crate::roles::executor::snapshot_loader::SnapshotLoader;
-use crate::safety_contract;
-use crate::snapshot::{Snapshot, SnapshotId};
-use crate::streaming::StreamingStateMachine;
-use crate::time::Mono;
+use crate::snapshot::{Snapshot, SnapshotChunk, SnapshotId};
+use downloads::ChunkAction;
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
-    /// Counts the value that the chosen log gets next, and returns whether a snapshot is due after it. The result depends
-    /// only on the log, so all replicas take snapshots at the same slots.
+    /// Counts the value that the chosen log gets next. Returns whether a snapshot is due after it.
     pub(super) fn count_for_snapshot(&mut self, value: &Value) -> bool {
-        let below = self.chosen_log.end().next();
-        let (slots, bytes) = (self.config.snapshot_slots, self.config.snapshot_bytes);
-        self.snapshots.applied_bytes += value.0.len() as u64;
-        let is_due = (slots > 0 && below.0.is_multiple_of(slots))
-            || (bytes > 0 && self.snapshots.applied_bytes >= bytes);
+        let below = self.core.chosen_log.end().next();
+        let is_due = self.snapshots.count(below, value, &self.core.config);
         if is_due {
-            self.snapshots.applied_bytes = 0;
-            self.superseded.reset();
+            self.log.on_snapshot_due();
         }
         is_due
     }
@@ -41,8 +28,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Takes an extra snapshot now. Does nothing if the newest snapshot is up to date, another is
     /// in progress, or the log is being repaired.
     pub fn on_snapshot(&mut self, fx: &mut Effects) {
-        let newest = self.snapshots.durable.back();
-        if newest.is_none_or(|newest| newest.name.below < self.executor.applied_below()) {
+        if self.snapshots.newest() < Some(self.applied()) {
             self.take_snapshot(fx);
         }
     }
@@ -50,21 +36,23 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Handles corruption that a snapshot of all slots below `below` will make obsolete.
     pub(crate) fn on_corruption(&mut self, below: Slot, fx: &mut Effects) {
         // A snapshot that is already being saved may depend on the corrupt file.
-        let was_saving = self.is_saving();
+        let was_saving = self.snapshots.is_saving();
         self.take_snapshot(fx);
-        if was_saving || self.pending_snapshot_index().unwrap_or_default() < below {
-            self.snapshots.replacement_index = self.snapshots.replacement_index.max(Some(below));
+        if was_saving || self.snapshots.pending().unwrap_or_default() < below {
+            self.snapshots.require_replacement(below);
         }
+    }
+
+    /// Takes a snapshot to free disk space. A peer's snapshot that did not fit is fetched again
+    /// afterwards.
+    pub(crate) fn on_compact(&mut self, fx: &mut Effects) {
+        self.snapshots.cancel_write();
+        self.take_snapshot(fx);
     }
 
     /// Takes the snapshot that replaces corrupt data, once enough slots are applied.
     pub(super) fn take_replacement_snapshot(&mut self, fx: &mut Effects) {
-        let applied = self.executor.applied_below();
-        if self
-            .snapshots
-            .replacement_index
-            .is_some_and(|below| below <= applied)
-        {
+        if self.snapshots.is_replacement_due(self.applied()) {
             self.take_snapshot(fx);
         }
     }
@@ -72,131 +60,50 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Starts a snapshot, unless another is in progress or the log is being repaired.
     pub(super) fn take_snapshot(&mut self, fx: &mut Effects) {
         // Any durable snapshot ends a repair, so take none while repairing.
-        if !self.awaits_snapshot() && self.repair.is_none() {
+        if !self.snapshots.is_writing() && !self.repair.is_running() {
             self.start_snapshot(fx);
         }
     }
 
     /// Starts a snapshot of the applied state.
     pub(super) fn start_snapshot(&mut self, fx: &mut Effects) {
-        let mut write = SnapshotWrite::local(self.executor.freeze(&mut self.probe));
-        if self.probe.contracts() || self.bug_install_older_snapshot() {
-            write.start_check(self.executor.machine());
-        }
-        self.begin_snapshot_write(write, fx);
-    }
-
-    /// Starts to serialise and save a snapshot, in place of any snapshot in progress.
-    pub(super) fn begin_snapshot_write(
-        &mut self,
-        write: SnapshotWrite<M, M::Checkpoint>,
-        fx: &mut Effects,
-    ) {
-        contract!(
-            self.probe,
-            LocalSnapshotIsNotInterrupted,
-            !self.awaits_snapshot() || write.below() > self.learner.chosen_below(),
-            "a local snapshot at slot {} replaces a snapshot that is still being written",
-            write.below()
-        );
-        self.snapshot_write = Some(write);
+        self.snapshots.write_local(&self.executor, &mut self.core);
         self.continue_snapshot(fx);
-    }
-
-    /// Whether a snapshot is in progress whose serialisation does not wait for the disk.
-    #[inline]
-    pub(super) fn has_bytes_to_serialise(&self) -> bool {
-        let write = self.snapshot_write.as_ref();
-        write.is_some_and(|write| write.can_serialise(self.snapshots.storage))
     }
 
     /// Serialises about `message_bytes` more of the snapshot in progress, so that a large state
     /// does not block other work.
     pub(super) fn continue_snapshot(&mut self, fx: &mut Effects) {
-        self.bug_unfrozen_snapshot();
-        let storage = self.snapshots.storage;
-        let write = self.snapshot_write.as_mut();
-        let Some(write) = write.filter(|write| write.can_serialise(storage)) else {
-            return;
-        };
-        let max_bytes = match storage {
-            Storage::Memory if write.is_fetched => usize::MAX,
-            _ => self.config.message_bytes as usize,
-        };
-        write.serialise(max_bytes, self.executor.machine());
-        if write.frozen.is_complete() {
-            self.check_snapshot();
-            self.on_snapshot_serialised(fx);
-        }
-    }
-
-    /// Asserts that the bytes of the complete snapshot restore its state, if they were loaded.
-    fn check_snapshot(&mut self) {
-        let Some(write) = &mut self.snapshot_write else {
-            return;
-        };
-        let Some(check) = write.check.take() else {
-            return;
-        };
-        write.loaded = check.finish(&self.executor).ok();
-        contract!(
-            self.probe,
-            SnapshotRestoresState,
-            (write.loaded.as_ref()).is_some_and(|loaded| write.frozen.matches(loaded)),
-            "loading the snapshot at slot {} does not restore the state from which it was taken",
-            write.below()
-        );
-    }
-
-    /// Logs the commit index of a local snapshot. If the snapshot is corrupted later, the previous
-    /// snapshot and the log can then restore the same state.
-    fn on_snapshot_serialised(&mut self, fx: &mut Effects) {
-        let Some(write) = &mut self.snapshot_write else {
-            return;
-        };
-        if std::mem::replace(&mut write.was_serialised, true) {
+        let is_complete = self.snapshots.serialise(&self.executor, &mut self.core, fx);
+        if !is_complete || self.repair.is_running() {
             return;
         }
-        let wanted = &mut self.snapshots.replacement_index;
-        wanted.take_if(|below| *below <= write.below());
-        if self.snapshots.storage == Storage::Memory {
-            fx.snapshot = Some(write.frozen.snapshot().clone());
+        // With this record, the previous snapshot and the log can restore the same state. On a full
+        // disk a needless record could begin a segment, and so make another snapshot due.
+        let applied = self.applied();
+        if !self.log.is_low_on_space() || self.log.logged_chosen() < applied {
+            self.log.log_commit(applied, &mut self.core, fx);
         }
-        let (is_local, applied) = (!write.is_fetched, self.executor.applied_below());
-        // On a full disk a needless record could begin a segment, and so make another snapshot due.
-        let is_needless = self.is_low_on_space() && self.logged_chosen >= applied;
-        if is_local && self.repair.is_none() && !is_needless {
-            self.log_commit_index(applied, fx);
-        }
-    }
-
-    /// The first slot after the snapshot that is being serialised or saved, if there is such a
-    /// snapshot.
-    pub(super) fn pending_snapshot_index(&self) -> Option<Slot> {
-        self.snapshot_write.as_ref().map(SnapshotWrite::below)
     }
 
     /// Handles the news that the snapshot of all slots below `below` is durable.
     pub fn on_saved(&mut self, now: Mono, below: Slot, fx: &mut Effects) {
-        let write = &mut self.snapshot_write;
-        let Some(saved) = write.take_if(|it| it.frozen.is_complete() && it.below() == below) else {
+        let Some((id, content, loaded)) = self.snapshots.take_saved(below) else {
             return;
         };
-        let chosen = self.learner.chosen_below();
+        let chosen = self.core.chosen_below();
         if self.flip(Bug::InstallOlderSnapshot, below > chosen, below != chosen)
-            && let Some(executor) = saved.loaded
+            && let Some(executor) = loaded
         {
             self.install_snapshot(now, below, executor, fx);
-        } else if self.logged_chosen < below && self.has_unlogged_values() {
-            self.log_installed(below, fx);
-        } else if self.logged_chosen < below && self.repair.is_none() {
+        } else if self.log.logged_chosen() < below && self.log.has_unlogged_values() {
+            self.log.log_installed(below, &mut self.core, fx);
+        } else if self.log.logged_chosen() < below && !self.repair.is_running() {
             // The snapshot was fetched, but catch-up has meanwhile logged the same slots.
-            self.log_commit_index(below, fx);
+            self.log.log_commit(below, &mut self.core, fx);
         }
-        let is_in_memory = self.snapshots.storage == Storage::Memory;
-        let content = is_in_memory.then(|| saved.frozen.snapshot().clone());
-        self.retain_snapshot(saved.frozen.id(), content);
-        self.end_repair(now);
+        self.retain_snapshot(id, content);
+        self.repair.end(now, self.applied(), &mut self.core);
         self.activate_era(now, fx);
         self.take_replacement_snapshot(fx);
     }
@@ -204,8 +111,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Retains a snapshot for peers, and drops the values that no retained snapshot needs.
     pub(super) fn retain_snapshot(&mut self, id: SnapshotId, content: Option<Snapshot>) {
         let kept_from = self.snapshots.retain(id, content);
-        let kept_from = self.bug_snapshot_restart_loop(kept_from);
-        self.chosen_log.compact_below(kept_from);
+        let kept_from = self.snapshots.bug_restart_loop(kept_from, &mut self.core);
+        self.core.chosen_log.compact_below(kept_from);
     }
 
     /// Replaces the applied state with `executor`, the state of a snapshot of the slots below
@@ -218,46 +125,144 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         fx: &mut Effects,
     ) {
         contract!(
-            self.probe,
+            self.core.probe,
             NoInstallDuringSnapshotWrite,
-            !self.awaits_snapshot(),
+            !self.snapshots.is_writing(),
             "the snapshot at slot {below} is installed while another snapshot is being written"
         );
-        let chosen = self.learner.chosen_below();
+        let chosen = self.core.chosen_below();
         safety_contract!(
-            self.probe,
+            self.core.probe,
             InstalledSnapshotIsNewer,
             below > chosen,
             "the installed snapshot at slot {below} is not ahead of the commit index {chosen}"
         );
         // Another leader must have chosen the slots that this replica lacks.
         self.step_down(now, fx);
-        self.cancel_commit();
+        if let Some(persistence) = &mut self.persistence {
+            persistence.cancel();
+        }
         self.executor = executor;
         self.bug_installed_membership();
-        self.snapshots.applied_bytes = 0;
-        self.learner.skip_to(below, &mut self.probe);
-        self.chosen_log.restart(below);
-        self.acceptor.truncate_below(below, &mut self.probe);
-        self.bug_install_resets_promise();
-        self.log_installed(below, fx);
+        self.snapshots.on_install();
+        let core = &mut self.core;
+        core.learner.skip_to(below, &mut core.probe);
+        core.chosen_log.restart(below);
+        core.acceptor.truncate_below(below, &mut core.probe);
+        core.bug_install_resets_promise();
+        self.log.log_installed(below, core, fx);
         let state = self.executor.digest();
-        self.probe.fact(|| Fact::Installed { below, state });
+        self.core.probe.fact(|| Fact::Installed { below, state });
         self.apply_chosen(now, fx);
         self.request_catch_up(now, fx);
     }
 
     /// Returns the state in a snapshot, all of whose bytes `loader` has received.
-    pub(super) fn finish_loading(
-        &self,
-        loader: SnapshotLoader<M>,
-    ) -> Result<Executor<M>, Malformed> {
+    pub(super) fn load_state(&self, loader: SnapshotLoader<M>) -> Result<Executor<M>, Malformed> {
         let loaded = loader.finish(&self.executor)?;
         match loaded.membership() {
-            Some(it) if it.version > self.options.max_version => {
+            Some(it) if it.version > self.core.options.max_version => {
                 Err(Malformed::Unknown("cluster version"))
             }
             _ => Ok(loaded),
         }
+    }
+
+    /// Handles a chunk from a peer: decides whether it belongs to the snapshot download, and if so
+    /// adds it.
+    pub(super) fn on_snapshot_part(
+        &mut self,
+        now: Mono,
+        from: NodeId,
+        chunk: &SnapshotChunk,
+        fx: &mut Effects,
+    ) {
+        let chosen = self.core.chosen_below();
+        // Ignore the chunk while another snapshot is in progress, if that snapshot is ahead of the
+        // commit index, ends a repair (it must be the newest at that time), or has to free disk
+        // space first.
+        let takes_precedence = |awaited: Slot| {
+            self.repair.is_running() || self.log.is_low_on_space() || awaited > chosen
+        };
+        if self.snapshots.pending().is_some_and(takes_precedence) {
+            return;
+        }
+        let peers = self.eras.catch_up_sources(&self.core).len();
+        match self.downloads.on_chunk(from, chunk, peers, &mut self.core) {
+            None => {}
+            Some(ChunkAction::Ask(request)) => fx.send(from, request),
+            Some(ChunkAction::SkipSource) => {
+                self.core.chosen_log.skip_source(now);
+                self.request_catch_up(now, fx);
+            }
+            Some(ChunkAction::Append) => {
+                let (core, machine) = (&mut self.core, self.executor.machine());
+                core.chosen_log.continue_with_source(from, now);
+                if let Some(loader) = self.downloads.append(now, from, chunk, machine, core, fx) {
+                    self.complete_download(now, chunk.of, loader, fx);
+                }
+            }
+        }
+    }
+
+    /// Saves or installs the downloaded snapshot `name`.
+    fn complete_download(
+        &mut self,
+        now: Mono,
+        name: SnapshotId,
+        loader: SnapshotLoader<M>,
+        fx: &mut Effects,
+    ) {
+        let Ok(loaded) = self.load_state(loader) else {
+            // The checksum matches, so a newer state machine may have written the snapshot.
+            fx.halt = Some(Halt::SnapshotForeign);
+            return;
+        };
+        self.core.bug_crash_mid_install(name.below, fx);
+        if !self.repair.is_running() {
+            self.snapshots.write_fetched(loaded, &mut self.core);
+            return self.continue_snapshot(fx);
+        }
+        let is_in_memory = self.snapshots.is_in_memory();
+        let content = is_in_memory.then(|| loaded.save(&mut self.core.probe));
+        self.install_snapshot(now, name.below, loaded, fx);
+        self.retain_snapshot(content.as_ref().map_or(name, |it| it.id()), content);
+    }
+
+    /// Whether a snapshot is being written, served or fetched.
+    #[inline]
+    pub(crate) const fn is_streaming(&self) -> bool {
+        self.snapshots.is_streaming() || self.downloads.is_running()
+    }
+
+    /// See [`Snapshots::write_group`].
+    pub(crate) fn write_snapshot_group(
+        &mut self,
+        at: u64,
+        store: impl FnOnce(&[u8], Option<SnapshotId>, &mut P),
+    ) {
+        let machine = self.executor.machine();
+        self.snapshots
+            .write_group(at, machine, &mut self.core.probe, store);
+    }
+
+    /// See [`Downloads::resume`].
+    pub(crate) fn resume_download(&mut self, saved: &SnapshotChunk) {
+        if saved.of.below > self.core.chosen_below() {
+            self.downloads.resume(saved, self.executor.machine());
+        }
+    }
+
+    /// Drops a download that catch-up has made needless. Otherwise stops requesting chunks while
+    /// the disk is behind with those received, and then resumes.
+    pub(crate) fn pace_download(&mut self, now: Mono, is_behind: bool, fx: &mut Effects) {
+        self.downloads.drop_below(self.core.chosen_below());
+        self.downloads
+            .throttle(now, is_behind, &self.core.probe, fx);
+    }
+
+    /// The bytes of snapshots that wait in the replica to be written or decoded.
+    pub(crate) fn buffered_snapshot_bytes(&self) -> u64 {
+        self.snapshots.buffered_bytes() + self.downloads.buffered_bytes()
     }
 }

@@ -1,22 +1,17 @@
 //! Unit tests of the replica. Most assertions have a test that violates them on purpose.
 
-use super::pending_requests::{PendingRead, Reader, RequestKey};
-use super::repair_state::RepairState;
-use super::serve::MAX_READ_BYTES_PER_STEP;
+use super::clients::commands::RequestKey;
+use super::reads::MAX_READ_BYTES_PER_STEP;
 use super::*;
-use crate::bugs::Bug;
-use crate::command::Value;
-use crate::effects::Destination;
-use crate::ids::{ClusterId, CommandPosition};
-use crate::io::Halt;
+use crate::ids::ClusterId;
 use crate::key_value::{KeyValue, Operation};
-use crate::message::{Outcome, RequestId};
-use crate::outbox::AfterPromise;
+use crate::message::{Reply, Request};
+use crate::outbox::{Ack, AfterPromise, Outbox};
 use crate::probe::FullProbe;
-use crate::record::Record;
+use crate::roles::acceptor::Acceptor;
 use crate::roles::executor::CommandOutcome;
 use crate::snapshot::Snapshot;
-use crate::time::{Span, Wall};
+use crate::time::Wall;
 
 mod bugs;
 mod invariants;
@@ -24,6 +19,8 @@ mod low_space;
 mod repairs;
 mod rewrites;
 mod snapshots;
+
+type TestReplica = Replica<KeyValue, FullProbe>;
 
 const BALLOT: Ballot = Ballot {
     round: 1,
@@ -35,45 +32,53 @@ const CLOCKS: Now = Now {
     wall: Wall(0),
 };
 
-fn replica(bug: Option<Bug>) -> (Replica<KeyValue, FullProbe>, Effects) {
+fn replica(bug: Option<Bug>) -> (TestReplica, Effects) {
     booted(bug, Recovered::default())
 }
 
-fn booted(bug: Option<Bug>, recovered: Recovered) -> (Replica<KeyValue, FullProbe>, Effects) {
+fn booted(bug: Option<Bug>, recovered: Recovered) -> (TestReplica, Effects) {
     let (config, mut fx) = (Config::new(ClusterId(1), NodeId(0), 3), Effects::default());
-    let replica = Replica::new(
-        config,
-        [7; 32],
-        recovered,
-        KeyValue::default(),
-        FullProbe::new(bug),
-        CLOCKS,
-        &mut fx,
-    );
+    let (machine, probe) = (KeyValue::default(), FullProbe::new(bug));
+    let replica = Replica::new(config, [7; 32], recovered, machine, probe, CLOCKS, &mut fx);
     (replica, fx)
 }
 
 /// Returns a leader at `BALLOT` whose phase 1 recovered the slots below `recovered_end`.
-fn leader(bug: Option<Bug>, recovered_end: Slot) -> (Replica<KeyValue, FullProbe>, Effects) {
+fn leader(bug: Option<Bug>, recovered_end: Slot) -> (TestReplica, Effects) {
     let (mut replica, fx) = replica(bug);
-    replica.outbox = Outbox::new(BALLOT);
-    replica.acceptor.on_prepare(BALLOT, &mut replica.probe);
-    replica.elector.campaign(BALLOT, NOW, &mut replica.probe);
-    replica.elector.lead(BALLOT, NOW, &mut replica.probe);
-    replica.proposer.lead_without_phase1(BALLOT, recovered_end);
+    promise_durably(&mut replica.core, BALLOT);
+    let core = &mut replica.core;
+    core.elector.campaign(BALLOT, NOW, &mut core.probe);
+    core.elector.lead(BALLOT, NOW, &mut core.probe);
+    core.proposer.lead_without_phase1(BALLOT, recovered_end);
     (replica, fx)
+}
+
+fn promise(core: &mut Core<FullProbe>, ballot: Ballot) {
+    core.acceptor.on_prepare(ballot, &mut core.probe);
+}
+
+fn promise_durably(core: &mut Core<FullProbe>, ballot: Ballot) {
+    promise(core, ballot);
+    core.outbox = Outbox::new(ballot);
+}
+
+fn read(replica: &mut TestReplica, nonce: u64, operation: &[u8], fx: &mut Effects) {
+    let operation = operation.into();
+    let read = Request::Read { nonce, operation };
+    replica.on_request(CLOCKS, ClientAddr(1), read, fx);
 }
 
 #[test]
 #[should_panic(expected = "contract CatchUpReplyIsBounded")]
 fn oversized_catch_up_reply_fails_an_assertion() {
     let (mut replica, mut fx) = replica(Some(Bug::RepairFromUndecidedCopy));
-    replica.config.message_bytes = 1;
-    replica.acceptor.on_prepare(BALLOT, &mut replica.probe);
-    let (acceptor, librarian) = (&mut replica.acceptor, &mut replica.chosen_log);
+    replica.core.config.message_bytes = 1;
+    promise(&mut replica.core, BALLOT);
+    let (acceptor, librarian) = (&mut replica.core.acceptor, &mut replica.core.chosen_log);
     let value = || Value([0].into());
-    librarian.push(Slot(0), value(), &mut replica.probe);
-    acceptor.store_accept(BALLOT, Slot(1), value(), Lsn(1), &mut replica.probe);
+    librarian.push(Slot(0), value(), &mut replica.core.probe);
+    acceptor.store_accept(BALLOT, Slot(1), value(), Lsn(1), &mut replica.core.probe);
     replica.on_catch_up(NodeId(1), Slot(0), &mut fx);
 }
 
@@ -81,23 +86,20 @@ fn oversized_catch_up_reply_fails_an_assertion() {
 fn window_is_retransmitted_to_a_peer_that_acknowledged_a_later_heartbeat() {
     let sent_again = |bug| {
         let (mut replica, mut fx) = leader(bug, Slot(0));
-        replica.last_led = Some(BALLOT);
+        replica.ballots.on_lead(BALLOT);
         replica.heartbeat(NOW, &mut fx);
         for slot in (0..3).map(Slot) {
             replica.propose(NOW, slot, Value([1].into()), &mut fx);
         }
         replica.heartbeat(NOW, &mut fx);
-        let round = replica.reads.round;
+        let round = replica.reads.round();
         replica.on_heartbeat_reply(NOW, NodeId(1), BALLOT, round, &mut fx);
         replica.on_heartbeat_reply(NOW, NodeId(2), BALLOT, round - 1, &mut fx);
         fx.sends.clear();
-        replica.retransmit(NOW + replica.config.retransmit, &mut fx);
-        let to = |peer| {
-            fx.sends
-                .iter()
-                .filter(move |(to, _)| *to == Destination::One(peer))
-        };
-        [1, 2].map(|peer| to(NodeId(peer)).count())
+        let later = NOW + replica.core.config.retransmit;
+        replica.core.retransmit(later, &mut fx);
+        let sent_to = |peer| fx.sends.iter().filter(|(to, _)| *to == peer).count();
+        [1, 2].map(|peer| sent_to(Destination::One(NodeId(peer))))
     };
     assert_eq!(sent_again(None), [3, 1]);
     assert_eq!(sent_again(Some(Bug::OverdueIsLost)), [3, 3]);
@@ -109,8 +111,7 @@ fn follower_without_heartbeats_replies_before_its_fsync() {
         let (mut replica, mut fx) = replica(bug);
         replica.repair = lost;
         let leader = BALLOT.next_for(NodeId(1));
-        replica.acceptor.on_prepare(leader, &mut replica.probe);
-        replica.outbox = Outbox::new(leader);
+        promise_durably(&mut replica.core, leader);
         let answered = |ms: &u64| {
             let (now, value) = (NOW + Span::from_millis(*ms), Value([1].into()));
             replica.on_accept(now, leader.node, leader, Slot(*ms), value, Slot(0), &mut fx);
@@ -124,15 +125,10 @@ fn follower_without_heartbeats_replies_before_its_fsync() {
         values.filter(answered).collect::<Vec<_>>()
     };
     let until_the_disk_hangs: Vec<_> = (100..=4_900).step_by(100).collect();
-    assert_eq!(answers(None, None), until_the_disk_hangs);
-    assert_eq!(answers(Some(Bug::SilentUntilSynced), None), []);
+    assert_eq!(answers(None, Repair::default()), until_the_disk_hangs);
+    assert_eq!(answers(Some(Bug::SilentUntilSynced), Repair::default()), []);
     // A replica that cannot accept must not keep the leader in office.
-    let lost = RepairState {
-        max_lost_ballot: BALLOT,
-        target: None,
-        last_copied_record: Lsn(0),
-    };
-    assert_eq!(answers(None, Some(lost)), []);
+    assert_eq!(answers(None, Repair::of(BALLOT)), []);
 }
 
 #[test]
@@ -141,14 +137,13 @@ fn accepts_after_a_missing_slot_are_scanned_once() {
     // examined.
     let (mut replica, mut fx) = replica(Some(Bug::CommitAppliesStaleBallotEntry));
     let leader = BALLOT.next_for(NodeId(1));
-    replica.acceptor.on_prepare(leader, &mut replica.probe);
-    replica.outbox = Outbox::new(leader);
+    promise_durably(&mut replica.core, leader);
     for slot in (1..=2000).map(Slot) {
         let value = Value([1].into());
         replica.on_accept(NOW, leader.node, leader, slot, value, slot, &mut fx);
     }
-    assert_eq!(replica.learner.chosen_end(), Slot(2000));
-    let scans = replica.probe.count().reached;
+    assert_eq!(replica.core.learner.chosen_end(), Slot(2000));
+    let scans = replica.core.probe.count().reached;
     assert!(scans < 5000, "{scans} scans of 2000 accepts");
 }
 
@@ -156,17 +151,15 @@ fn accepts_after_a_missing_slot_are_scanned_once() {
 fn recent_slot_from_a_lagging_peer_is_valid() {
     let newest = Slot(2 * validate::MAX_SLOT_DISTANCE);
     let (mut behind, mut fx) = replica(None);
-    behind
-        .learner
-        .choose(newest, Value::noop(), &mut behind.probe);
-    behind.send_chosen(NodeId(1), newest, &mut fx);
+    behind.core.learner.choose(newest, Value::noop(), &mut ());
+    behind.core.send_chosen(NodeId(1), newest, &mut fx);
     let (_, observed) = fx.sends.pop().expect("the chosen value is sent");
     let (mut other, _) = replica(None);
     assert!(
         !other.is_valid_message(NodeId(0), &observed),
         "the slot is far ahead of both replicas"
     );
-    other.learner.resume(newest, &mut other.probe);
+    other.core.learner.resume(newest, &mut other.core.probe);
     assert!(other.is_valid_message(NodeId(0), &observed));
 }
 
@@ -174,13 +167,14 @@ fn recent_slot_from_a_lagging_peer_is_valid() {
 fn leader_with_a_hung_disk_resigns_sooner_if_followers_commit_without_it() {
     let stays = |patience: u64, hangs: bool, votes: &[u8]| {
         let (mut replica, mut fx) = leader(None, Slot(0));
-        replica.learner.lead(BALLOT, &mut replica.probe);
+        replica.core.learner.lead(BALLOT, &mut replica.core.probe);
         if hangs {
-            replica.append_record(Record::Installed { slot: Slot(0) }, &mut fx);
+            let record = Record::Installed { slot: Slot(0) };
+            replica.log.append(record, &mut replica.core, &mut fx);
         }
-        let later = Mono(patience * (replica.config.election_max.0 + 1));
+        let later = Mono(patience * (replica.core.config.election_max.0 + 1));
         for mono in [NOW, later] {
-            replica.elector.on_peer_reply(NodeId(1), mono);
+            replica.core.elector.on_peer_reply(NodeId(1), mono);
             replica.on_deadline(Now { mono, ..CLOCKS }, &mut fx);
             if mono == NOW && hangs {
                 replica.propose(NOW, Slot(0), Value::noop(), &mut fx);
@@ -189,7 +183,7 @@ fn leader_with_a_hung_disk_resigns_sooner_if_followers_commit_without_it() {
                 }
             }
         }
-        replica.elector.leads().is_some()
+        replica.core.elector.leads().is_some()
     };
     assert!(stays(HUNG_DISK_TIMEOUTS, false, &[]));
     assert!(stays(SLOW_DISK_TIMEOUTS, true, &[1]));
@@ -211,7 +205,7 @@ fn duplicate_catch_up_reply_triggers_no_request() {
 #[should_panic(expected = "contract LeaderAcceptsItsProposal")]
 fn leader_that_does_not_accept_its_proposal_fails_an_assertion() {
     let (mut replica, mut fx) = leader(None, Slot(0));
-    replica.outbox = Outbox::default();
+    replica.core.outbox = Outbox::default();
     replica.propose(NOW, Slot(0), Value::noop(), &mut fx);
 }
 
@@ -219,7 +213,7 @@ fn leader_that_does_not_accept_its_proposal_fails_an_assertion() {
 #[should_panic(expected = "contract HeartbeatReplyMatchesBallot")]
 fn counting_a_heartbeat_reply_of_an_earlier_ballot_fails_an_assertion() {
     let (mut replica, mut fx) = leader(Some(Bug::AnswerOfAnyLeadership), Slot(0));
-    replica.last_led = Some(BALLOT);
+    replica.ballots.on_lead(BALLOT);
     let earlier = Ballot { round: 0, ..BALLOT };
     replica.on_heartbeat_reply(NOW, NodeId(1), earlier, 1, &mut fx);
 }
@@ -228,9 +222,7 @@ fn counting_a_heartbeat_reply_of_an_earlier_ballot_fails_an_assertion() {
 #[should_panic(expected = "contract LeaderHoldsItsPromise")]
 fn leading_after_a_higher_promise_fails_an_assertion() {
     let (mut replica, mut fx) = leader(None, Slot(0));
-    replica
-        .acceptor
-        .on_prepare(BALLOT.next_for(NodeId(1)), &mut replica.probe);
+    promise(&mut replica.core, BALLOT.next_for(NodeId(1)));
     replica.heartbeat(NOW, &mut fx);
 }
 
@@ -238,9 +230,7 @@ fn leading_after_a_higher_promise_fails_an_assertion() {
 #[should_panic(expected = "contract ProposalsAboveChosen")]
 fn proposal_in_a_chosen_slot_fails_an_assertion() {
     let (mut replica, mut fx) = leader(None, Slot(0));
-    replica
-        .learner
-        .choose(Slot(0), Value::noop(), &mut replica.probe);
+    replica.core.learner.choose(Slot(0), Value::noop(), &mut ());
     replica.propose(NOW, Slot(0), Value::noop(), &mut fx);
 }
 
@@ -255,14 +245,8 @@ fn acting_before_the_promise_is_durable_fails_an_assertion() {
 #[should_panic(expected = "contract OneBVotesWithinPromise")]
 fn reporting_an_accept_above_the_promise_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
-    let mut lenient = FullProbe::without_assertions(None);
-    replica.acceptor.store_accept(
-        BALLOT.next_for(NodeId(1)),
-        Slot(0),
-        Value::noop(),
-        Lsn(0),
-        &mut lenient,
-    );
+    let (acceptor, above) = (&mut replica.core.acceptor, BALLOT.next_for(NodeId(1)));
+    acceptor.store_accept(above, Slot(0), Value::noop(), Lsn(0), &mut ());
     replica.on_prepare(NOW, NodeId(0), BALLOT, Slot(0), &mut fx);
 }
 
@@ -270,10 +254,8 @@ fn reporting_an_accept_above_the_promise_fails_an_assertion() {
 fn repeated_prepare_gets_a_single_accept() {
     let (mut replica, mut fx) = replica(None);
     for slot in (0..4).map(Slot) {
-        let value = Value([7].into());
-        replica
-            .acceptor
-            .store_accept(Ballot::ZERO, slot, value, Lsn(1), &mut replica.probe);
+        let (acceptor, value) = (&mut replica.core.acceptor, Value([7].into()));
+        acceptor.store_accept(Ballot::ZERO, slot, value, Lsn(1), &mut ());
     }
     let votes = |fx: &mut Effects| {
         fx.sends
@@ -296,14 +278,14 @@ fn repeated_prepare_gets_a_single_accept() {
 fn acknowledge_missing_accept(promise_is_durable: bool) {
     let (mut replica, mut fx) = replica(None);
     if promise_is_durable {
-        replica.outbox = Outbox::new(BALLOT);
+        replica.core.outbox = Outbox::new(BALLOT);
     }
     let ack = Ack {
         to: NodeId(1),
         ballot: BALLOT,
         slot: Slot(0),
     };
-    replica.acknowledge(NOW, &[ack], &mut fx);
+    replica.core.acknowledge(NOW, &[ack], &mut fx);
 }
 
 #[test]
@@ -322,7 +304,7 @@ fn acknowledgement_without_a_durable_promise_fails_an_assertion() {
 #[should_panic(expected = "contract LoggedChosenMonotonic")]
 fn logged_commit_index_ahead_of_the_learner_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
-    replica.logged_chosen = Slot(9);
+    replica.log.resume(Slot(9), Slot(0));
     replica.learn(NOW, Slot(0), Value::noop(), &mut fx);
 }
 
@@ -330,7 +312,7 @@ fn logged_commit_index_ahead_of_the_learner_fails_an_assertion() {
 #[should_panic(expected = "contract AppliedIndexMatchesCommitIndex")]
 fn committed_slot_that_is_not_applied_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
-    replica.learner.resume(Slot(2), &mut replica.probe);
+    replica.core.learner.resume(Slot(2), &mut ());
     replica.apply_chosen(NOW, &mut fx);
 }
 
@@ -338,33 +320,19 @@ fn committed_slot_that_is_not_applied_fails_an_assertion() {
 #[should_panic(expected = "contract ReadIndexCoversRecovery")]
 fn read_index_below_the_recovered_slots_fails_an_assertion() {
     let (mut replica, mut fx) = leader(Some(Bug::ReadBeforeRecoveryCommits), Slot(5));
-    let read = Request::Read {
-        nonce: 1,
-        operation: [].into(),
-    };
-    replica.serve(NOW, ClientAddr(1), read, &mut fx);
+    read(&mut replica, 1, &[], &mut fx);
 }
 
 #[test]
 fn read_gets_busy_when_the_queue_is_full() {
     let (mut replica, mut fx) = leader(None, Slot(0));
-    let most = replica.config.queue as u64;
+    let most = replica.core.config.queue as u64;
     for nonce in 0..=most {
-        let operation = [].into();
-        replica.serve(
-            NOW,
-            ClientAddr(1),
-            Request::Read { nonce, operation },
-            &mut fx,
-        );
+        read(&mut replica, nonce, &[], &mut fx);
     }
-    assert_eq!(replica.reads.queue.len() as u64, most);
-    let observed: Vec<_> = fx
-        .replies
-        .iter()
-        .map(|(_, reply)| (reply.to, reply.outcome.clone()))
-        .collect();
-    assert_eq!(observed, [(RequestId::Nonce(most), Outcome::Busy)]);
+    assert_eq!(replica.reads.len() as u64, most);
+    let (to, outcome) = (RequestId::Nonce(most), Outcome::Busy);
+    assert_eq!(fx.replies, [(ClientAddr(1), Reply { to, outcome })]);
 }
 
 #[test]
@@ -375,34 +343,21 @@ fn read_results_per_step_are_bounded_in_bytes() {
     let put = encoded(Operation::Put { key, value });
     machine.apply(CommandPosition::default(), &put, &mut Vec::new());
     replica.executor = Executor::new(machine, 4, 0);
+    let get = encoded(Operation::Get { key });
     for _ in 0..3 {
-        read_waits(&mut replica, Slot(0));
-        let read = replica.reads.queue.back_mut().expect("a read is queued");
-        if let Reader::Client { operation, .. } = &mut read.reader {
-            *operation = encoded(Operation::Get { key }).into();
-        }
+        replica.reads.force(&get, Slot(0), [0; 3]);
     }
     replica.serve_reads(&mut fx);
-    let busy = fx
-        .replies
-        .iter()
-        .map(|(_, reply)| reply.outcome == Outcome::Busy);
+    let replies = fx.replies.iter();
+    let busy = replies.map(|(_, reply)| reply.outcome == Outcome::Busy);
     assert_eq!(busy.collect::<Vec<_>>(), [false, true, true]);
 }
 
 #[test]
 fn read_larger_than_a_batch_is_refused() {
     let (mut replica, mut fx) = leader(None, Slot(0));
-    let operation = vec![0; replica.config.batch_bytes as usize + 1].into();
-    replica.serve(
-        NOW,
-        ClientAddr(1),
-        Request::Read {
-            nonce: 1,
-            operation,
-        },
-        &mut fx,
-    );
+    let operation = vec![0; replica.core.config.batch_bytes as usize + 1];
+    read(&mut replica, 1, &operation, &mut fx);
     assert_eq!(fx.replies[0].1.outcome, Outcome::TooLarge);
 }
 
@@ -412,24 +367,11 @@ fn encoded(operation: Operation<'_>) -> Vec<u8> {
     bytes
 }
 
-/// Queues a confirmed read with the read index `below`.
-fn read_waits(replica: &mut Replica<KeyValue, FullProbe>, below: Slot) {
-    replica.reads.queue.push_back(PendingRead {
-        reader: Reader::Client {
-            from: ClientAddr(1),
-            id: RequestId::Nonce(1),
-            operation: [].into(),
-        },
-        read_index: below,
-        round: 0,
-    });
-}
-
 #[test]
 #[should_panic(expected = "contract ReadSeesItsIndex")]
 fn read_before_its_index_is_applied_fails_an_assertion() {
     let (mut replica, mut fx) = replica(Some(Bug::ReadIgnoresApplyLag));
-    read_waits(&mut replica, Slot(1));
+    replica.reads.force(&[], Slot(1), [0; 3]);
     replica.serve_reads(&mut fx);
 }
 
@@ -441,11 +383,10 @@ fn reply_for_an_unapplied_slot_fails_an_assertion() {
         slot: Slot(5),
         index: 0,
     };
-    replica.reply_to_command(
-        RequestKey::of(RequestId::Nonce(1), ClientAddr(1)),
-        CommandOutcome::Done(place),
-        &mut fx,
-    );
+    let key = RequestKey::of(RequestId::Nonce(1), ClientAddr(1));
+    let (commands, executor) = (&mut replica.commands, &mut replica.executor);
+    let ended = CommandOutcome::Done(place);
+    commands.reply_to_command(key, ended, executor, &replica.core.probe, &mut fx);
 }
 
 #[test]
@@ -475,9 +416,10 @@ fn missing_committed_slot_halts_recovery() {
 #[test]
 fn recovered_values_respect_the_window() {
     let (mut replica, mut fx) = leader(None, Slot(0));
-    let window = replica.config.window;
+    let window = replica.core.config.window;
+    let proposer = &mut replica.core.proposer;
     for slot in 0..3 * window {
-        replica.proposer.propose_again(Slot(slot), Value::noop());
+        proposer.propose_again(Slot(slot), Value::noop());
     }
     replica.fill_window(NOW, &mut fx);
     let accepts = |fx: &Effects| {
@@ -496,29 +438,18 @@ fn recovered_values_respect_the_window() {
 #[should_panic(expected = "contract DeposedLeaderIsNotFollowed")]
 fn following_a_deposed_leader_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
-    replica
-        .acceptor
-        .on_prepare(BALLOT.next_for(NodeId(2)), &mut replica.probe);
-    let ballot = Ballot {
-        node: NodeId(1),
-        ..BALLOT
-    };
-    replica.follow(NOW, NodeId(1), ballot, &mut fx);
+    promise(&mut replica.core, BALLOT.next_for(NodeId(2)));
+    replica.follow(NOW, NodeId(1), Ballot::ZERO.next_for(NodeId(1)), &mut fx);
 }
 
 #[test]
 #[should_panic(expected = "contract NewLeaderHasNoQueuedReads")]
 fn read_left_from_an_earlier_ballot_fails_an_assertion() {
     let (mut replica, mut fx) = leader(Some(Bug::ReadsSurviveStepDown), Slot(0));
-    let operation = [].into();
-    let read = Request::Read {
-        nonce: 1,
-        operation,
-    };
-    replica.serve(NOW, ClientAddr(1), read, &mut fx);
+    read(&mut replica, 1, &[], &mut fx);
     replica.step_down(NOW, &mut fx);
     let next = BALLOT.next_for(NodeId(0));
-    replica.elector.campaign(next, NOW, &mut replica.probe);
+    replica.core.elector.campaign(next, NOW, &mut ());
     replica.become_leader(NOW, next, &mut fx);
 }
 
@@ -539,12 +470,12 @@ fn pre_vote_reply_starts_catch_up() {
 #[test]
 fn disk_backlog_is_bounded_in_bytes() {
     for (batch, behind) in [(1 << 14, false), (1 << 24, true)] {
-        let (mut replica, mut fx) = replica(None);
-        replica.config.batch_bytes = batch;
-        for _ in 0..2 * replica.config.window {
-            replica.log_commit_index(Slot(0), &mut fx);
+        let (mut replica, _) = replica(None);
+        replica.core.config.batch_bytes = batch;
+        for _ in 0..2 * replica.core.config.window {
+            replica.core.outbox.append();
         }
-        assert_eq!(replica.is_backlog_full(), behind);
+        assert_eq!(replica.core.is_backlog_full(), behind);
     }
 }
 
@@ -552,22 +483,14 @@ fn disk_backlog_is_bounded_in_bytes() {
 #[should_panic(expected = "contract RepairCoversLostSlots")]
 fn ending_a_repair_without_a_bound_fails_an_assertion() {
     let (mut replica, _) = replica(None);
-    replica.repair = Some(RepairState {
-        max_lost_ballot: BALLOT,
-        target: None,
-        last_copied_record: Lsn(0),
-    });
-    replica.end_repair(Mono(0));
+    replica.repair = Repair::of(BALLOT);
+    replica.repair.end(NOW, Slot(0), &mut replica.core);
 }
 
 #[test]
 fn repair_ends_without_a_leader_once_its_bound_is_known() {
     let (mut replica, mut fx) = replica(None);
-    replica.repair = Some(RepairState {
-        max_lost_ballot: BALLOT,
-        target: None,
-        last_copied_record: Lsn(0),
-    });
+    replica.repair = Repair::of(BALLOT);
     let above = BALLOT.next_for(NodeId(1));
     let heartbeat = Message::Heartbeat {
         ballot: above,
@@ -589,13 +512,9 @@ fn repair_ends_without_a_leader_once_its_bound_is_known() {
 #[test]
 fn repairing_follower_stops_replying_when_its_snapshot_hangs() {
     let (mut replica, _) = replica(None);
-    replica.repair = Some(RepairState {
-        max_lost_ballot: BALLOT,
-        target: None,
-        last_copied_record: Lsn(0),
-    });
+    replica.repair = Repair::of(BALLOT);
     replica.start_snapshot(&mut Effects::default());
-    let later = Mono(HUNG_DISK_TIMEOUTS * (replica.config.election_max.0 + 1));
+    let later = Mono(HUNG_DISK_TIMEOUTS * (replica.core.config.election_max.0 + 1));
     let mut answers = |mono| {
         let mut fx = Effects::default();
         let heartbeat = Message::Heartbeat {

@@ -5,10 +5,8 @@
 //! message is dropped before any role sees it.
 
 use super::Replica;
-use crate::ids::{Ballot, Era, NodeId, Slot};
+use super::prelude::*;
 use crate::membership::MAX_NODES;
-use crate::message::{Message, Vote};
-use crate::streaming::StreamingStateMachine;
 
 /// The most rounds by which a received ballot may exceed the highest known ballot of its era. A
 /// cluster cannot hold this many elections while a replica is down.
@@ -27,7 +25,7 @@ pub const MAX_SLOT_DISTANCE: u64 = 1 << 20;
 ///
 /// An acceptor can hold such an accept because its commit index fell back at a restart, or because
 /// release 0.1.0 wrote its log.
-pub(super) fn end_page_within_span(votes: &mut Vec<Vote>, base: Slot) -> Option<Slot> {
+pub(crate) fn end_page_within_span(votes: &mut Vec<Vote>, base: Slot) -> Option<Slot> {
     let near = votes.partition_point(|vote| vote.slot.since(base) <= MAX_SLOT_DISTANCE);
     let next = votes.get(near).map(|vote| vote.slot);
     votes.truncate(near);
@@ -38,19 +36,21 @@ impl<M: StreamingStateMachine, P> Replica<M, P, M::Checkpoint> {
     /// Whether a correct peer `from` could have sent `message` to this replica.
     #[must_use]
     pub fn is_valid_message(&self, from: NodeId, message: &Message) -> bool {
-        let me = self.config.node;
+        let me = self.core.config.node;
         let known = |ballot: &Ballot| {
             let (nodes, base) = match ballot.era() {
-                Era::FOUNDING => (self.config.nodes, self.highest_ballot),
-                _ if !self.options.has_controls() => (self.config.nodes, self.highest_ballot),
+                Era::FOUNDING => (self.core.config.nodes, self.ballots.highest()),
+                _ if !self.core.options.has_controls() => {
+                    (self.core.config.nodes, self.ballots.highest())
+                }
                 // The replica's state has to reach a later era before it acts on the era's ballots.
-                era => (MAX_NODES, self.highest_ballot.max(era.lowest_ballot())),
+                era => (MAX_NODES, self.ballots.highest().max(era.lowest_ballot())),
             };
             ballot.node.0 < nodes && ballot.round <= base.round.saturating_add(MAX_ROUND_JUMP)
         };
         let near = |slot: Slot, chosen_below: Slot| {
             slot.since(chosen_below) <= MAX_SLOT_DISTANCE
-                || slot.since(self.learner.chosen_end()) <= MAX_SLOT_DISTANCE
+                || slot.since(self.core.learner.chosen_end()) <= MAX_SLOT_DISTANCE
         };
         match message {
             // A leader or candidate uses a ballot of its own.

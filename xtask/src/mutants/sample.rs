@@ -45,7 +45,7 @@ const TEST_ONLY_FUNCTIONS: [&str; 16] = [
     "Outbox::len",
     "PendingCommands::drain",
     "PromiseWriter::all_files",
-    "Replica<M, P>::election_state",
+    "Replica<M, P, M::Checkpoint>::election_state",
     "Session::digest",
     "SnapshotFiles::files",
     "SnapshotFiles::is_retained",

@@ -10,16 +10,21 @@ const RIVAL: Ballot = Ballot {
     node: NodeId(2),
 };
 
+const fn origin(node: u8, client: u64) -> Origin {
+    Origin {
+        node: NodeId(node),
+        incarnation: Incarnation(0),
+        client: ClientAddr(client),
+    }
+}
+
 #[test]
 fn heartbeat_at_a_lower_ballot_of_the_same_round_is_rejected() {
     let refused = |bug| {
         let (mut replica, mut fx) = replica(bug);
-        replica.probe = FullProbe::without_assertions(bug);
-        replica.acceptor.on_prepare(RIVAL, &mut replica.probe);
-        let lower = Ballot {
-            round: 1,
-            node: NodeId(1),
-        };
+        replica.core.probe = FullProbe::without_assertions(bug);
+        promise(&mut replica.core, RIVAL);
+        let lower = Ballot::ZERO.next_for(NodeId(1));
         replica.on_heartbeat(NOW, NodeId(1), lower, 1, (Slot(0), Slot(0)), &mut fx);
         matches!(
             fx.sends[..],
@@ -34,7 +39,7 @@ fn heartbeat_at_a_lower_ballot_of_the_same_round_is_rejected() {
 fn lagging_candidate_gets_a_promise() {
     let promised = |bug| {
         let (mut replica, mut fx) = replica(bug);
-        replica.learner.resume(Slot(3), &mut replica.probe);
+        replica.core.learner.resume(Slot(3), &mut ());
         replica.on_prepare(NOW, NodeId(2), RIVAL, Slot(2), &mut fx);
         fx.promise
     };
@@ -47,7 +52,7 @@ fn refused_pre_vote_raises_the_next_ballot() {
     let seen = |bug| {
         let (mut replica, mut fx) = replica(bug);
         replica.on_pre_vote_reply(NOW, NodeId(2), BALLOT, false, (RIVAL, Slot(0)), &mut fx);
-        replica.highest_ballot
+        replica.ballots.highest()
     };
     assert_eq!(seen(None), RIVAL);
     assert_eq!(seen(Some(Bug::RefusalTeachesNoBallot)), Ballot::ZERO);
@@ -61,7 +66,7 @@ fn retry_of_a_request_from_an_earlier_ballot_is_proposed() {
         let id = RequestId::Numbered(session, sequence);
         let client = ClientAddr(1);
         replica
-            .pending_commands
+            .commands
             .insert(RequestKey::of(id, client), client, Ballot::ZERO);
         let request = Request::Apply {
             session,
@@ -69,7 +74,7 @@ fn retry_of_a_request_from_an_earlier_ballot_is_proposed() {
             answered_below: sequence,
             operation: [].into(),
         };
-        replica.serve(NOW, ClientAddr(1), request, &mut fx);
+        replica.on_request(CLOCKS, ClientAddr(1), request, &mut fx);
         !fx.sends.is_empty()
     };
     assert!(proposed(None));
@@ -80,26 +85,13 @@ fn retry_of_a_request_from_an_earlier_ballot_is_proposed() {
 fn half_of_the_replicas_are_not_a_quorum() {
     let chosen = |bug| {
         let config = Config::new(ClusterId(1), NodeId(0), 4);
-        let mut replica = Replica::new(
-            config,
-            [7; 32],
-            Recovered::default(),
-            KeyValue::default(),
-            FullProbe::new(bug),
-            Now::default(),
-            &mut Effects::default(),
-        );
-        replica.learner.lead(BALLOT, &mut replica.probe);
-        let mut vote = |voter| {
-            let learner = &mut replica.learner;
-            learner.on_ack(
-                NodeId(voter),
-                BALLOT,
-                Slot(0),
-                replica.members.quorum(),
-                &mut replica.probe,
-            )
-        };
+        let (recovered, fx) = (Recovered::default(), &mut Effects::default());
+        let (machine, probe) = (KeyValue::default(), FullProbe::new(bug));
+        let mut replica = Replica::new(config, [7; 32], recovered, machine, probe, CLOCKS, fx);
+        let core = &mut replica.core;
+        let (learner, quorum) = (&mut core.learner, core.members.quorum());
+        learner.lead(BALLOT, &mut core.probe);
+        let mut vote = |id| learner.on_ack(NodeId(id), BALLOT, Slot(0), quorum, &mut core.probe);
         vote(0) || vote(1)
     };
     assert!(!chosen(None));
@@ -111,14 +103,9 @@ fn session_is_not_given_to_another_client_with_the_same_nonce() {
     let answered = |bug, node| {
         let (mut replica, mut fx) = leader(bug, Slot(0));
         let nonce = 5;
-        replica.serve(NOW, ClientAddr(1), Request::Register { nonce }, &mut fx);
+        replica.on_request(CLOCKS, ClientAddr(1), Request::Register { nonce }, &mut fx);
         let mut batch = BatchBuilder::new();
-        let origin = Origin {
-            node: NodeId(node),
-            incarnation: Incarnation(0),
-            client: ClientAddr(1),
-        };
-        batch.push_register(nonce, origin);
+        batch.push_register(nonce, origin(node, 1));
         replica.apply(NOW, Slot(0), &batch.finish(), &mut fx);
         fx.replies.len()
     };
@@ -134,12 +121,7 @@ fn unused_session_is_not_evicted_during_its_grace_period() {
         let (mut replica, mut fx) = leader(bug, Slot(0));
         replica.executor = Executor::new(KeyValue::default(), 1, 0);
         let mut batch = BatchBuilder::new();
-        let origin = Origin {
-            node: NodeId(0),
-            incarnation: Incarnation(0),
-            client: ClientAddr(1),
-        };
-        batch.push_register(5, origin);
+        batch.push_register(5, origin(0, 1));
         replica.apply(NOW, Slot(0), &batch.finish(), &mut fx);
         if is_used {
             let session = SessionId::at(CommandPosition::default());
@@ -148,9 +130,9 @@ fn unused_session_is_not_evicted_during_its_grace_period() {
         }
         let mut ask = |client, at| {
             fx.replies.clear();
-            let at = NOW + Span::from_millis(at);
-            let register = Request::Register { nonce: 5 };
-            replica.serve(at, ClientAddr(client), register, &mut fx);
+            let mono = NOW + Span::from_millis(at);
+            let (now, register) = (Now { mono, ..CLOCKS }, Request::Register { nonce: 5 });
+            replica.on_request(now, ClientAddr(client), register, &mut fx);
             fx.replies
                 .iter()
                 .any(|(_, reply)| reply.outcome == Outcome::Busy)
@@ -177,12 +159,7 @@ fn session_with_a_pending_command_is_not_idle() {
         let session = SessionId::at(CommandPosition::default());
         let mut batch = BatchBuilder::new();
         for (slot, client) in [(0, 1), (2, 2)] {
-            let origin = Origin {
-                node: NodeId(0),
-                incarnation: Incarnation(0),
-                client: ClientAddr(client),
-            };
-            batch.push_register(5, origin);
+            batch.push_register(5, origin(0, client));
             replica.apply(NOW, Slot(slot), &batch.finish(), &mut fx);
             if slot == 0 {
                 batch.push_apply(session, Sequence(0), Sequence(0), &[]);
@@ -196,11 +173,11 @@ fn session_with_a_pending_command_is_not_idle() {
                 answered_below: Sequence(1),
                 operation: [].into(),
             };
-            replica.serve(NOW, ClientAddr(1), request, &mut fx);
+            replica.on_request(CLOCKS, ClientAddr(1), request, &mut fx);
         }
         fx.replies.clear();
         let register = Request::Register { nonce: 5 };
-        replica.serve(NOW, ClientAddr(3), register, &mut fx);
+        replica.on_request(CLOCKS, ClientAddr(3), register, &mut fx);
         !fx.replies.is_empty()
     };
     assert!(!refused(false));

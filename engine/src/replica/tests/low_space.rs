@@ -7,37 +7,15 @@ use crate::log::store::SpaceLevel;
 /// whose commit index is `committed`.
 fn accepts_when_low(held: &[u64], committed: u64) -> bool {
     let (mut replica, mut fx) = replica(None);
-    let (leader, ballot) = (
-        NodeId(1),
-        Ballot {
-            round: 1,
-            node: NodeId(1),
-        },
-    );
-    replica.outbox = Outbox::new(ballot);
-    replica.acceptor.on_prepare(ballot, &mut replica.probe);
-    for slot in held {
-        replica.on_accept(
-            NOW,
-            leader,
-            ballot,
-            Slot(*slot),
-            Value::noop(),
-            Slot(0),
-            &mut fx,
-        );
+    let (leader, ballot) = (NodeId(1), Ballot::ZERO.next_for(NodeId(1)));
+    promise_durably(&mut replica.core, ballot);
+    for slot in held.iter().copied().map(Slot) {
+        replica.on_accept(NOW, leader, ballot, slot, Value::noop(), Slot(0), &mut fx);
     }
     replica.on_space(NOW, SpaceLevel::Low, &mut fx);
-    replica.on_accept(
-        NOW,
-        leader,
-        ballot,
-        Slot(5),
-        Value::noop(),
-        Slot(committed),
-        &mut fx,
-    );
-    replica.acceptor.accepted(Slot(5)).is_some()
+    let (value, committed) = (Value::noop(), Slot(committed));
+    replica.on_accept(NOW, leader, ballot, Slot(5), value, committed, &mut fx);
+    replica.core.acceptor.accepted(Slot(5)).is_some()
 }
 
 #[test]

@@ -30,7 +30,7 @@ fn without(lost: u64) -> Recovered {
 
 /// Two of three replicas, with disks that complete at once. The third replica is down.
 struct Pair {
-    replicas: Vec<Replica<KeyValue, FullProbe>>,
+    replicas: Vec<TestReplica>,
     effects: Vec<Effects>,
     logged: [u64; 2],
     now: Now,
@@ -85,10 +85,7 @@ impl Pair {
             if let Some(snapshot) = done.snapshot {
                 replica.on_saved(now.mono, snapshot.below, fx);
             }
-            let (other, from) = (
-                1 - node,
-                NodeId(u8::try_from(node).expect("the index is 0 or 1")),
-            );
+            let (other, from) = (1 - node, NodeId(u8::try_from(node).unwrap()));
             for (to, message) in done.sends {
                 if to == Destination::Peers || to == Destination::One(NodeId(1 - from.0)) {
                     let fx = &mut self.effects[other];
@@ -105,9 +102,9 @@ fn majority_of_corrupt_replicas_repair_each_other() {
     assert!(pair.replicas.iter().all(Replica::is_repairing));
     pair.run_for(10);
     for replica in &pair.replicas {
-        assert!(!replica.is_repairing());
+        assert!(!replica.repair.is_running());
         // Slot 5 was uncommitted, so the next leader must recover it.
-        assert_eq!(replica.chosen_log.get(Slot(5)), Some(&value(5)));
+        assert_eq!(replica.core.chosen_log.get(Slot(5)), Some(&value(5)));
     }
 }
 

@@ -5,12 +5,11 @@ use crate::effects::LogRewrite;
 
 /// Durably accepts slots 1 and 2 at a peer's next ballot, and clears the records of those accepts
 /// from `fx`.
-fn accept_at_next_ballot(replica: &mut Replica<KeyValue, FullProbe>, fx: &mut Effects) -> Ballot {
-    let ballot = replica.acceptor.promised().next_for(NodeId(1));
-    replica.acceptor.on_prepare(ballot, &mut replica.probe);
-    replica
-        .outbox
-        .on_promise_durable(ballot, &mut replica.probe);
+fn accept_at_next_ballot(replica: &mut TestReplica, fx: &mut Effects) -> Ballot {
+    let ballot = replica.core.acceptor.promised().next_for(NodeId(1));
+    let core = &mut replica.core;
+    promise(core, ballot);
+    core.outbox.on_promise_durable(ballot, &mut core.probe);
     for slot in [Slot(1), Slot(2)] {
         replica.on_accept(NOW, ballot.node, ballot, slot, Value::noop(), Slot(0), fx);
     }
@@ -19,15 +18,15 @@ fn accept_at_next_ballot(replica: &mut Replica<KeyValue, FullProbe>, fx: &mut Ef
     ballot
 }
 
-fn durable(replica: &mut Replica<KeyValue, FullProbe>, fx: &mut Effects) {
-    let last = replica.outbox.append();
+fn durable(replica: &mut TestReplica, fx: &mut Effects) {
+    let last = replica.core.outbox.append();
     replica.on_durable(CLOCKS, last, fx);
 }
 
 #[test]
 fn eight_segments_of_superseded_accepts_trigger_a_rewrite_and_a_snapshot() {
     let (mut replica, mut fx) = replica(None);
-    replica.config.segment_bytes = replica.config.block_bytes;
+    replica.core.config.segment_bytes = replica.core.config.block_bytes;
     for _ in 0..9 {
         accept_at_next_ballot(&mut replica, &mut fx);
         assert_eq!(fx.rewritten, None);
@@ -59,7 +58,7 @@ fn rewrite_with_superseded_accept() -> (Ballot, Vec<Record>) {
     (ballot, fx.records)
 }
 
-fn booted_from(promised: Ballot, records: Vec<Record>) -> (Replica<KeyValue, FullProbe>, Effects) {
+fn booted_from(promised: Ballot, records: Vec<Record>) -> (TestReplica, Effects) {
     let recovered = Recovered {
         promised,
         records,

@@ -2,13 +2,13 @@
 
 use super::*;
 
-/// Returns the first 10 of the 100 bytes of a snapshot of the slots below `below`.
-fn first_chunk(below: u64) -> Message {
+/// Returns 10 of the 100 bytes of a snapshot of the slots below `below`.
+fn chunk(below: u64, at: u64) -> Message {
     Message::SnapshotPart {
         below: Slot(below),
         length: 100,
         sum: 0,
-        at: 0,
+        at,
         bytes: [0; 10].into(),
     }
 }
@@ -75,11 +75,11 @@ fn large_state_is_serialised_in_consecutive_steps() {
         state.apply(CommandPosition::default(), &put, &mut Vec::new());
     }
     replica.executor = Executor::new(state, 256, 0);
-    replica.config.message_bytes = 1;
+    replica.core.config.message_bytes = 1;
     replica.on_snapshot(&mut fx);
     let mut steps = 0;
     while fx.snapshot.is_none() {
-        assert!(replica.awaits_snapshot() && !replica.is_saving());
+        assert!(replica.snapshots.is_writing() && !replica.snapshots.is_saving());
         assert_eq!(
             replica.deadline(),
             Some(Mono(0)),
@@ -89,14 +89,15 @@ fn large_state_is_serialised_in_consecutive_steps() {
         replica.on_deadline(CLOCKS, &mut fx);
         steps += 1;
     }
-    assert!(steps > 3 && replica.is_saving());
+    assert!(steps > 3 && replica.snapshots.is_saving());
     assert!(replica.deadline() > Some(Mono(0)));
 }
 
 #[test]
 fn no_snapshot_is_due_when_both_limits_are_zero() {
     let (mut replica, _) = replica(None);
-    (replica.config.snapshot_slots, replica.config.snapshot_bytes) = (0, 0);
+    let config = &mut replica.core.config;
+    (config.snapshot_slots, config.snapshot_bytes) = (0, 0);
     assert!(!replica.count_for_snapshot(&Value([1].into())));
 }
 
@@ -104,14 +105,14 @@ fn no_snapshot_is_due_when_both_limits_are_zero() {
 #[should_panic(expected = "contract DueSnapshotIsTaken")]
 fn skipping_a_due_snapshot_fails_an_assertion() {
     let (mut replica, mut fx) = leader(Some(Bug::LeaderTakesNoSnapshots), Slot(0));
-    replica.config.snapshot_slots = 1;
-    let probe = &mut replica.probe;
-    replica.learner.choose(Slot(0), Value::noop(), probe);
+    replica.core.config.snapshot_slots = 1;
+    let probe = &mut replica.core.probe;
+    replica.core.learner.choose(Slot(0), Value::noop(), probe);
     replica.apply_chosen(NOW, &mut fx);
 }
 
 /// Returns a replica that is saving its own snapshot.
-fn saving() -> (Replica<KeyValue, FullProbe>, Effects) {
+fn saving() -> (TestReplica, Effects) {
     let (mut replica, mut fx) = replica(None);
     replica.start_snapshot(&mut fx);
     (replica, fx)
@@ -137,7 +138,7 @@ fn starting_from_a_snapshot_ahead_of_the_log_is_logged() {
         let (mut source, mut fx) = replica(None);
         (0..9).for_each(|slot| source.learn(NOW, Slot(slot), Value::noop(), &mut fx));
         source.apply_chosen(NOW, &mut fx);
-        let snapshot = Some(source.executor.save(&mut source.probe));
+        let snapshot = Some(source.executor.save(&mut source.core.probe));
         let recovered = Recovered {
             snapshot,
             records,
@@ -166,16 +167,9 @@ fn snapshot_logs_its_commit_index() {
 #[test]
 fn duplicate_chunk_triggers_no_request() {
     let (mut replica, mut fx) = replica(None);
-    let part = |at: u64| Message::SnapshotPart {
-        below: Slot(9),
-        length: 100,
-        sum: 0,
-        at,
-        bytes: [0; 10].into(),
-    };
     let mut asked = |from, at| {
         fx.sends.clear();
-        replica.on_message(CLOCKS, NodeId(from), part(at), &mut fx);
+        replica.on_message(CLOCKS, NodeId(from), chunk(9, at), &mut fx);
         let ask = |at| Message::FetchSnapshot { below: Slot(9), at };
         fx.sends
             .pop()
@@ -191,17 +185,10 @@ fn duplicate_chunk_triggers_no_request() {
 #[test]
 fn stalled_download_is_retried_before_switching_snapshots() {
     let (mut replica, mut fx) = replica(None);
-    let part = |below, at| Message::SnapshotPart {
-        below: Slot(below),
-        length: 100,
-        sum: 0,
-        at,
-        bytes: [0; 10].into(),
-    };
-    replica.chosen_log.on_peer_commit_index(Slot(20), NodeId(1));
+    replica.core.on_peer_commit_index(Slot(20), NodeId(1));
     let mut asked_for = |replica: &mut Replica<_, _>, offered, at| {
-        replica.chosen_log.continue_with_source(NodeId(1), NOW);
-        replica.on_message(CLOCKS, NodeId(1), part(offered, at), &mut fx);
+        replica.core.chosen_log.continue_with_source(NodeId(1), NOW);
+        replica.on_message(CLOCKS, NodeId(1), chunk(offered, at), &mut fx);
         match fx.sends.pop() {
             Some((_, Message::FetchSnapshot { below, at })) => (below.0, at),
             other => panic!("{other:?}"),
@@ -211,7 +198,7 @@ fn stalled_download_is_retried_before_switching_snapshots() {
     // A peer responds again and offers a newer snapshot. The replica switches only after a last
     // retry.
     for next in [(9, 10), (12, 10)] {
-        while replica.snapshots.next_request(Slot(0), 2) != (Message::CatchUp { from: Slot(0) }) {}
+        while replica.downloads.next_request(Slot(0), 2) != (Message::CatchUp { from: Slot(0) }) {}
         assert_eq!(asked_for(&mut replica, 12, 0), next);
     }
 }
@@ -219,15 +206,15 @@ fn stalled_download_is_retried_before_switching_snapshots() {
 #[test]
 fn last_retry_of_a_download_asks_each_peer_once() {
     let (mut replica, mut fx) = replica(None);
-    let retries = |replica: &mut Replica<KeyValue, FullProbe>| {
-        std::iter::repeat_with(|| replica.snapshots.next_request(Slot(0), 2))
+    let retries = |replica: &mut TestReplica| {
+        std::iter::repeat_with(|| replica.downloads.next_request(Slot(0), 2))
             .take_while(|request| matches!(request, Message::FetchSnapshot { .. }))
             .count()
     };
-    replica.chosen_log.on_peer_commit_index(Slot(20), NodeId(1));
-    replica.on_message(CLOCKS, NodeId(1), first_chunk(9), &mut fx);
+    replica.core.on_peer_commit_index(Slot(20), NodeId(1));
+    replica.on_message(CLOCKS, NodeId(1), chunk(9, 0), &mut fx);
     assert_eq!(retries(&mut replica), 7);
-    replica.on_message(CLOCKS, NodeId(1), first_chunk(12), &mut fx);
+    replica.on_message(CLOCKS, NodeId(1), chunk(12, 0), &mut fx);
     assert_eq!(retries(&mut replica), 1, "the sender was asked at once");
 }
 
@@ -236,10 +223,10 @@ fn source_with_only_an_obsolete_snapshot_is_skipped_at_once() {
     let (mut replica, mut fx) = replica(None);
     replica.learn(NOW, Slot(0), Value::noop(), &mut fx);
     replica.apply_chosen(NOW, &mut fx);
-    replica.chosen_log.on_peer_commit_index(Slot(20), NodeId(1));
-    replica.on_message(CLOCKS, NodeId(1), first_chunk(9), &mut fx);
+    replica.core.on_peer_commit_index(Slot(20), NodeId(1));
+    replica.on_message(CLOCKS, NodeId(1), chunk(9, 0), &mut fx);
     fx.sends.clear();
-    replica.on_message(CLOCKS, NodeId(1), first_chunk(1), &mut fx);
+    replica.on_message(CLOCKS, NodeId(1), chunk(1, 0), &mut fx);
     let request = Message::FetchSnapshot {
         below: Slot(9),
         at: 10,
@@ -266,14 +253,14 @@ fn undecodable_snapshot_halts_the_replica() {
 fn request_for_compacted_slots_is_offered_the_newest_snapshot() {
     let (mut replica, mut fx) = replica(None);
     for below in [4, 8] {
-        let snapshot = replica.executor.save(&mut replica.probe);
+        let snapshot = replica.executor.save(&mut replica.core.probe);
         let snapshot = Snapshot {
             below: Slot(below),
             ..snapshot
         };
         replica.snapshots.retain(snapshot.id(), Some(snapshot));
     }
-    replica.chosen_log.restart(Slot(8));
+    replica.core.chosen_log.restart(Slot(8));
     replica.on_catch_up(NodeId(1), Slot(4), &mut fx);
     let [(_, Message::SnapshotPart { below, .. })] = &fx.sends[..] else {
         panic!("{:?}", fx.sends);
@@ -284,11 +271,11 @@ fn request_for_compacted_slots_is_offered_the_newest_snapshot() {
 #[test]
 fn download_is_dropped_once_catch_up_has_passed_it() {
     let (mut replica, mut fx) = replica(None);
-    replica.on_message(CLOCKS, NodeId(1), first_chunk(2), &mut fx);
+    replica.on_message(CLOCKS, NodeId(1), chunk(2, 0), &mut fx);
     for (slot, is_needed) in [(0, true), (1, false)] {
         replica.learn(NOW, Slot(slot), Value::noop(), &mut fx);
         replica.apply_chosen(NOW, &mut fx);
-        replica.drop_obsolete_download();
+        replica.pace_download(NOW, false, &mut fx);
         assert_eq!(replica.is_streaming(), is_needed, "after slot {slot}");
     }
 }

@@ -1,0 +1,180 @@
+//! What a replica's log holds, and whether there is room for more.
+//!
+//! A replica whose disk is nearly full stops the growth of its log until it has compacted it.
+//!
+//! A leader answers writes with `Busy`, and resigns if the shortage lasts. A follower ignores
+//! accepts for new slots, and all accepts while it lags. It still catches up, but in memory only: a
+//! snapshot then makes those slots durable.
+
+mod cleaning;
+mod superseded;
+
+use crate::log::store::SpaceLevel;
+use crate::outbox::Ack;
+use crate::replica::SLOW_DISK_TIMEOUTS;
+use crate::replica::prelude::*;
+use crate::replica::validate::MAX_SLOT_DISTANCE;
+use superseded::SupersededAccepts;
+
+/// The commit index is logged with the next record once it has advanced by this many slots.
+const COMMIT_RECORD_INTERVAL: u64 = 8;
+
+/// The state of a replica's log, apart from the progress of its writes.
+#[derive(Clone, Hash, Debug, Default)]
+pub(crate) struct LogState {
+    /// The commit index that is recorded in the log.
+    logged_chosen: Slot,
+    /// The end of the chosen values that were applied without a log record, for lack of disk space.
+    unlogged_below: Slot,
+    /// The end of the accepts that were uncommitted at startup.
+    startup_accepts_end: Slot,
+    /// While disk space is low: the time when the shortage began or when this replica became
+    /// leader, whichever is later.
+    low_space_since: Option<Mono>,
+    superseded: SupersededAccepts,
+}
+
+impl LogState {
+    /// Continues a recovered log, with this commit index and end of its uncommitted accepts.
+    pub const fn resume(&mut self, logged_chosen: Slot, accepts_end: Slot) {
+        (self.logged_chosen, self.startup_accepts_end) = (logged_chosen, accepts_end);
+    }
+
+    pub const fn logged_chosen(&self) -> Slot {
+        self.logged_chosen
+    }
+
+    /// The end of the [unlogged values](Self::has_unlogged_values), if there are any.
+    pub fn unlogged_below(&self) -> Option<Slot> {
+        self.has_unlogged_values().then_some(self.unlogged_below)
+    }
+
+    pub fn on_space(&mut self, now: Mono, level: SpaceLevel) {
+        self.low_space_since = (level == SpaceLevel::Low).then_some(now);
+    }
+
+    /// Whether the replica takes no new commands for lack of disk space.
+    pub const fn is_low_on_space(&self) -> bool {
+        self.low_space_since.is_some()
+    }
+
+    /// Whether a chosen value was applied that neither the log nor a durable snapshot holds. Until
+    /// a snapshot covers it, the log must not claim a higher commit index.
+    pub fn has_unlogged_values(&self) -> bool {
+        self.unlogged_below > self.logged_chosen
+    }
+
+    /// Whether this acceptor takes a peer's accept for `slot` now. The leader retransmits an accept
+    /// that is ignored. If space is scarce, it takes only those below the highest accepted slot,
+    /// since the log cannot be compacted before they are chosen.
+    pub fn has_room_for(&self, slot: Slot, core: &Core<impl Probe>) -> bool {
+        let is_near = slot.since(core.chosen_below()) <= MAX_SLOT_DISTANCE;
+        let has_space = !self.is_low_on_space() || slot < core.acceptor.end();
+        is_near && !core.is_backlog_full() && has_space
+    }
+
+    /// Whether this follower ignores the accepts of the leader of `ballot`, whose commit index is
+    /// `committed`, until it has caught up. Only catching up lets it compact its log, and that needs
+    /// no vote of its own. Further accepts could take the room for the snapshot, and for a boot.
+    #[inline]
+    pub fn saves_space(&self, ballot: Ballot, committed: Slot, core: &Core<impl Probe>) -> bool {
+        let next = core.chosen_below();
+        self.is_low_on_space()
+            && next < committed
+            && (core.acceptor.accepted(next)).is_none_or(|accept| accept.ballot != ballot)
+    }
+
+    /// Whether this leader has been short of space for so long that another replica should lead.
+    pub fn leads_without_space(&mut self, now: Mono, core: &Core<impl Probe>) -> bool {
+        let limit = core.config.election_max.times(SLOW_DISK_TIMEOUTS);
+        let Some(since) = &mut self.low_space_since else {
+            return false;
+        };
+        // Each new leader gets the full time, so that reads continue when every disk is full.
+        if core.leads().is_none() || core.members.is_sole_voter() {
+            *since = now;
+        }
+        now - *since > limit
+    }
+
+    /// Logs and stores a new accept, and queues `ack` until its record is durable.
+    pub fn store(&mut self, ack: Ack, value: Value, core: &mut Core<impl Probe>, fx: &mut Effects) {
+        let Ack { ballot, slot, .. } = ack;
+        if let Some(old) = core.acceptor.accepted(slot) {
+            self.superseded.add(&old.value);
+        }
+        let record = Record::Vote {
+            slot,
+            ballot,
+            value: value.clone(),
+        };
+        let lsn = self.append(record, core, fx);
+        core.acceptor
+            .store_accept(ballot, slot, value, lsn, &mut core.probe);
+        core.outbox.after_record(lsn, ack, &mut core.probe);
+    }
+
+    /// Logs a chosen value, unless the slot's latest record holds it or disk space is low.
+    pub fn log_learned(
+        &mut self,
+        slot: Slot,
+        value: &Value,
+        core: &mut Core<impl Probe>,
+        fx: &mut Effects,
+    ) {
+        let accepted = core.acceptor.accepted(slot);
+        let is_logged = accepted.is_some_and(|cast| cast.value == *value);
+        if !is_logged && self.is_low_on_space() {
+            self.unlogged_below = self.unlogged_below.max(slot.next());
+        } else if !core.flip(Bug::LearnedValueOnlyInMemory, is_logged, accepted.is_some()) {
+            let value = value.clone();
+            self.append(Record::Learned { slot, value }, core, fx);
+        }
+    }
+
+    /// Appends `record` to the log, after a commit index record if that is due.
+    pub fn append(&mut self, record: Record, core: &mut Core<impl Probe>, fx: &mut Effects) -> Lsn {
+        let chosen = core.chosen_below();
+        contract!(
+            core.probe,
+            LoggedChosenMonotonic,
+            chosen >= self.logged_chosen,
+            "the commit index {chosen} is below the logged commit index {}",
+            self.logged_chosen
+        );
+        if chosen.since(self.logged_chosen) >= COMMIT_RECORD_INTERVAL {
+            self.log_commit(chosen, core, fx);
+        }
+        fx.records.push(record);
+        core.outbox.append()
+    }
+
+    /// Logs the commit index `chosen`. This asserts that the latest record of each earlier slot
+    /// holds the chosen value.
+    pub fn log_commit(&mut self, chosen: Slot, core: &mut Core<impl Probe>, fx: &mut Effects) {
+        if self.has_unlogged_values() {
+            return;
+        }
+        self.logged_chosen = chosen;
+        core.outbox.append();
+        let slot = core.flip_to_target(Bug::HintFromHeardCommitPoint, chosen);
+        let end = core.learner.chosen_end().max(core.acceptor.end());
+        fx.records.push(Record::ChosenBelow { slot, end });
+    }
+
+    /// Logs the commit index once it covers the accepts that were uncommitted at startup. Otherwise
+    /// an idle cluster would accept those slots again at every restart, each time in a new segment.
+    pub fn log_startup_commit(&mut self, core: &mut Core<impl Probe>, fx: &mut Effects) {
+        let chosen = core.chosen_below();
+        if self.startup_accepts_end > self.logged_chosen && chosen >= self.startup_accepts_end {
+            self.log_commit(chosen, core, fx);
+        }
+    }
+
+    /// Logs that only a snapshot holds the chosen values below `below`.
+    pub fn log_installed(&mut self, below: Slot, core: &mut Core<impl Probe>, fx: &mut Effects) {
+        self.logged_chosen = below;
+        core.outbox.append();
+        fx.records.push(Record::Installed { slot: below });
+    }
+}
