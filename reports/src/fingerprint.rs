@@ -1,14 +1,21 @@
 //! Fingerprints, which group the runs that fail in the same way.
 //!
-//! A fingerprint hashes the check's name, the failure message without its seed-specific values, and
-//! any panic location. Users store fingerprints in `--known` files and issue trackers, so the
-//! computation must never change.
+//! A fingerprint hashes the check's name, the failure's *identity* without its seed-specific values,
+//! and any panic location. The identity of a failure that Synod's checks report comes from its kind.
+//! Otherwise it is the message. Users store fingerprints in `--known` files and issue trackers, so
+//! the computation must never change.
+//!
+//! A result record cannot gain a field, so a message that differs from its identity carries the
+//! hash in a tag at its end.
 
 mod reworded;
 
 use std::collections::BTreeSet;
 
 use xxhash_rust::xxh3::xxh3_64;
+
+#[doc(hidden)]
+pub use self::reworded::released_template;
 
 /// The prefix of a failure message from a run with faults outside the fault model of the system
 /// under test. The prefix is part of the fingerprint.
@@ -25,17 +32,37 @@ pub fn with_note(message: String, note: Option<String>) -> String {
     }
 }
 
+const TAG: &str = " [synod-fingerprint: ";
+
+/// Returns `message`, tagged if necessary so that it has the fingerprint of `identity`.
+#[doc(hidden)]
+#[must_use]
+pub fn with_fingerprint_of(check: &str, message: String, identity: &str) -> String {
+    if message == identity {
+        return message;
+    }
+    format!("{message}{TAG}{:08x}]", hash(check, identity))
+}
+
+/// Returns the hash in the tag of `message`, if it has one.
+fn tagged_hash(message: &str) -> Option<u64> {
+    let (digits, _) = message.rsplit_once(TAG)?.1.split_once(']')?;
+    u64::from_str_radix(digits, 16)
+        .ok()
+        .filter(|_| digits.len() == 8)
+}
+
+fn hash(check: &str, identity: &str) -> u64 {
+    let identity = reworded::released_wording(identity);
+    let (text, site) = split_site(&identity);
+    let site = site.map_or("", portable_site);
+    xxh3_64(format!("{check}\n{}\n{site}", normalise(text)).as_bytes()) >> 32
+}
+
 /// Returns the fingerprint of a failure: the check's name and eight hexadecimal digits. It is safe
 /// to use as a directory name.
 #[must_use]
 pub fn fingerprint(check: &str, message: &str) -> String {
-    let message = reworded::released_wording(message);
-    let (text, site) = split_site(&message);
-    let key = format!(
-        "{check}\n{}\n{}",
-        normalise(text),
-        site.map_or("", portable_site)
-    );
     let name: String = check
         .chars()
         .map(|c| {
@@ -50,7 +77,7 @@ pub fn fingerprint(check: &str, message: &str) -> String {
     format!(
         "{}-{:08x}",
         if name.is_empty() { "failure" } else { &name },
-        xxh3_64(key.as_bytes()) >> 32
+        tagged_hash(message).unwrap_or_else(|| hash(check, message))
     )
 }
 

@@ -6,6 +6,7 @@ use crate::workspace::{files_below, read};
 
 mod files;
 mod imports;
+mod kinds;
 mod reworded;
 mod source;
 
@@ -15,6 +16,7 @@ use source::Source;
 pub fn run(root: &Path) -> Result<(), String> {
     let mut problems = files::check_top_level(root)?;
     let mut phrases = reworded::Phrases::default();
+    let mut kinds = kinds::Kinds::default();
     for file in files_below(root, "rs")? {
         let path = file.strip_prefix(root).unwrap_or(&file).to_string_lossy();
         match Source::parse(&path, &read(&file)?) {
@@ -22,12 +24,14 @@ pub fn run(root: &Path) -> Result<(), String> {
                 problems.extend(files::check_module_comment(&source));
                 problems.extend(files::check_includes(&source));
                 problems.extend(imports::check(&source));
+                problems.extend(kinds.add(&source));
                 phrases.add(&source);
             }
             Err(error) => problems.push(format!("{path}: {error}")),
         }
     }
     problems.extend(reworded::check(root, &phrases)?);
+    problems.extend(kinds.check(&read(&root.join(kinds::TABLE))?));
     for problem in &problems {
         println!("{problem}");
     }

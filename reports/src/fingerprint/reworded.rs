@@ -1,8 +1,8 @@
 //! Translates a failure message back to the wording in which it was first released.
 //!
-//! A fingerprint hashes the message, and users keep fingerprints in `--known` files and issue
-//! markers. Rewording a message therefore needs a row in `reworded/`, with the current wording, a
-//! tab, and the released wording:
+//! `kinds.tsv` is a fixed record of how the releases worded the failures that have a kind. Any other
+//! message is hashed as text, so rewording it needs a row in `reworded/`, with the current wording,
+//! a tab, and the released wording:
 //!
 //! - `{name}` stands for one word or one quoted string, and `{name*}` for any text, which is
 //!   translated in turn.
@@ -20,13 +20,14 @@ use regex_lite::{Captures, Regex};
 const TABLES: &[&str] = &[
     include_str!("reworded/engine-replica.tsv"),
     include_str!("reworded/engine-log.tsv"),
-    include_str!("reworded/checkers.tsv"),
     include_str!("reworded/run.tsv"),
     include_str!("reworded/world.tsv"),
     include_str!("reworded/adapter.tsv"),
     include_str!("reworded/linearizability.tsv"),
     include_str!("reworded/sweep.tsv"),
 ];
+
+const KINDS: &str = include_str!("kinds.tsv");
 
 const CONTRACTS: &str = include_str!("reworded/contracts.tsv");
 
@@ -40,7 +41,8 @@ static ROWS: LazyLock<Vec<Row>> = LazyLock::new(|| {
             &format!("contract {}: {{text*}}{})", row[1], row[2]),
         )
     });
-    messages.chain(contracts).collect()
+    let kinds = rows(KINDS).filter_map(|row| Some(Row::new(row[1], row.get(2)?)));
+    messages.chain(kinds).chain(contracts).collect()
 });
 
 fn rows(table: &str) -> impl Iterator<Item = Vec<&str>> {
@@ -48,6 +50,15 @@ fn rows(table: &str) -> impl Iterator<Item = Vec<&str>> {
         .lines()
         .filter(|line| !line.is_empty() && !line.starts_with("# "));
     lines.map(|line| line.split('\t').collect())
+}
+
+/// Returns the sentence that identifies failures of `kind`, if a release wrote them as bare text.
+#[doc(hidden)]
+#[must_use]
+pub fn released_template(kind: &str) -> Option<&'static str> {
+    let mut rows = KINDS.lines();
+    let columns = rows.find_map(|row| row.strip_prefix(kind)?.strip_prefix('\t'))?;
+    columns.split('\t').next()
 }
 
 /// Returns `message` in its released wording. A released message is returned unchanged.

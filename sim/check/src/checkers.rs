@@ -47,6 +47,28 @@ pub(crate) mod stability;
 pub mod suite;
 pub(crate) mod tallies;
 
+// Checkers receive a signal in this order, which decides which of two violations is reported.
+registry::checkers! {
+    agreement::AgreementChecker,
+    reply_consistency::ReplyConsistencyChecker,
+    ballots::BallotChecker,
+    before_durable::SendAfterSyncChecker,
+    convergence::ConvergenceChecker,
+    durability::DurabilityChecker,
+    exactly_once::ExactlyOnceChecker,
+    lease::LeaseChecker,
+    log_order::LogOrderChecker,
+    prefix::PrefixChecker,
+    progress::ProgressChecker,
+    promises::PromiseChecker,
+    proposals::ProposalChecker,
+    read_position::ReadPositionChecker,
+    read_prefix::ReadPrefixChecker,
+    read_staleness::ReadStalenessChecker,
+    session_order::SessionOrderChecker,
+    stability::StabilityChecker,
+}
+
 #[cfg(test)]
 mod membership_tests;
 #[cfg(test)]

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | [`trace`] | the events, and recorders for the event log, client history and HTML report |
 //! | [`checkers`] | one checker per property, a Multi-Paxos reference model, and their suite |
+//! | [`reason`] | the typed reason for a failure, which gives its message and its fingerprint |
 //! | [`verdict`] | the suite combined with the linearizability check, and the classes of failures |
 //! | [`panics`] | catching a panic with its source location |
 //!
@@ -39,16 +40,18 @@
 //! assert!(commit(0, 7).is_continue());
 //! assert!(commit(1, 8).is_break());
 //!
-//! let violation = suite.violation().expect("the values differ");
-//! assert_eq!(violation.check, "agreement");
+//! let failure = suite.failure().expect("the values differ");
+//! assert_eq!(failure.check, "agreement");
+//! assert_eq!(failure.reason.involved().slots, [4]);
 //! assert_eq!(
-//!     violation.message,
+//!     failure.message(),
 //!     "r2 committed a different value in slot 4 than r1 did earlier"
 //! );
 //! ```
 
 pub mod checkers;
 pub mod panics;
+pub mod reason;
 #[doc(hidden)]
 pub mod released;
 pub mod trace;

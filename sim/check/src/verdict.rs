@@ -6,14 +6,15 @@ mod deliveries;
 pub mod inconclusive;
 pub mod linearizability;
 pub mod run_checker;
+mod run_failure;
 mod visited_states;
 
 use std::collections::BTreeMap;
 
 use synod_adapter::ids::Node;
-use synod_adapter::process::{HANG_PREFIX, MISUSE_PREFIX};
 use synod_reports::record::{Cells, Deliveries, Verdict};
 
+pub use self::run_failure::RunFailure;
 use crate::checkers::registry::Violation;
 use crate::panics::CaughtPanic;
 use crate::trace::event::InFlightReply;
@@ -42,7 +43,7 @@ pub const PORT: &str = "port";
 /// The check name for a run that gave a different result when it was repeated.
 pub const DETERMINISM: &str = "determinism";
 
-/// The reason why a run did not pass.
+/// The reason why a run did not pass, as text. [`RunFailure`] is the typed form.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Failure {
     /// The class of the failure: `Safety`, `Liveness`, `Expectation`, `Panic`, `Lost`, `Excused` or
@@ -71,25 +72,10 @@ impl Failure {
         Self::new(Verdict::Inconclusive, reason.name(), message)
     }
 
-    /// Classifies a panic in the system under test by the prefix of its message.
-    ///
-    /// A failed engine assertion (`contract `) is a safety violation. Misuse of the adapter
-    /// interface (`port: `) is a panic under the check [`PORT`], and any other panic falls under
-    /// [`PANIC`].
+    /// Classifies a panic in the system under test; see [`RunFailure::of_panic`].
     #[must_use]
     pub fn of_panic(panic: &CaughtPanic) -> Self {
-        if let Some(misuse) = panic.message.strip_prefix(MISUSE_PREFIX) {
-            return Self::new(Verdict::Panic, PORT, misuse);
-        }
-        if let Some(hang) = panic.message.strip_prefix(HANG_PREFIX) {
-            return Self::new(Verdict::Lost, HANG, hang);
-        }
-        let (class, check) = if panic.message.starts_with("contract ") {
-            (Verdict::Safety, "contract")
-        } else {
-            (Verdict::Panic, PANIC)
-        };
-        Self::new(class, check, panic.to_string())
+        RunFailure::of_panic(panic).into()
     }
 }
 
@@ -178,6 +164,17 @@ pub trait TestOracle: Observer {
     /// that were healed, are ready, and had time to catch up.
     fn close(&mut self, ready_core: &[Node]) -> FinalCheck;
 
+    /// Returns [`violation`](Self::violation) in its typed form.
+    fn failure(&self) -> Option<RunFailure> {
+        self.violation().map(RunFailure::from)
+    }
+
+    /// Like [`close`](Self::close), with a typed result: a safety violation, or an inconclusive
+    /// result if a check exceeded its budget.
+    fn check_end(&mut self, ready_core: &[Node]) -> Option<RunFailure> {
+        self.close(ready_core).into_failure()
+    }
+
     /// Returns the number of comparisons that each enabled check has made.
     fn checked(&self) -> Vec<(&'static str, u64)> {
         Vec::new()
@@ -257,11 +254,17 @@ impl<One: TestOracle, Two: TestOracle> TestOracle for (One, Two) {
     }
 
     fn close(&mut self, ready_core: &[Node]) -> FinalCheck {
-        match (self.0.close(ready_core), self.1.close(ready_core)) {
-            (FinalCheck::Passed, other)
-            | (FinalCheck::Unknown { .. }, other @ FinalCheck::Failed(_)) => other,
-            (one, _) => one,
-        }
+        FinalCheck::of(self.check_end(ready_core))
+    }
+
+    fn failure(&self) -> Option<RunFailure> {
+        self.0.failure().or_else(|| self.1.failure())
+    }
+
+    fn check_end(&mut self, ready_core: &[Node]) -> Option<RunFailure> {
+        let results = [self.0.check_end(ready_core), self.1.check_end(ready_core)];
+        let failures = results.into_iter().flatten();
+        failures.min_by_key(|failure| failure.class == Verdict::Inconclusive)
     }
 }
 

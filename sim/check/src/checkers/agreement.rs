@@ -14,8 +14,17 @@ use crate::checkers::checker::Checker;
 use crate::checkers::cow_vec::CowVec;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::reference_model::reported_epoch::has_same_members;
-use crate::checkers::signal::{Finding, Signal, SignalMask};
+use crate::checkers::signal::{CheckResult, Signal, SignalMask};
 use crate::trace::notice::Notice;
+
+crate::reasons! {
+    commit_out_of_reach(node: Replica, slot: Slot) =
+        "{node} committed slot {slot}, which is beyond any slot that a run can reach";
+    conflicting_commit(node: Replica, slot: Slot, by: Replica) =
+        "{node} committed a different value in slot {slot} than {by} did earlier";
+    conflicting_members(node: Replica, epoch: Number, by: Replica) =
+        "{node} adopted different members in epoch {epoch} than {by} did earlier";
+}
 
 /// The first value that was committed in a slot, and the replica that reported it.
 #[derive(Clone, Copy, Default, Debug)]
@@ -46,16 +55,14 @@ impl Checker for AgreementChecker {
         }
     }
 
-    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         let Signal::Fact(node, Fact::Chosen { slot, value } | Fact::Applied { slot, value, .. }) =
             *signal
         else {
             return Ok(());
         };
         let Some(first) = self.slots.entry(*slot) else {
-            return Err(format!(
-                "{node} committed slot {slot}, which is beyond any slot that a run can reach"
-            ));
+            return Err(commit_out_of_reach(node, *slot));
         };
         match first.by {
             None => {
@@ -67,16 +74,14 @@ impl Checker for AgreementChecker {
             Some(by) => {
                 self.checked += 1;
                 if first.value != *value {
-                    return Err(format!(
-                        "{node} committed a different value in slot {slot} than {by} did earlier"
-                    ));
+                    return Err(conflicting_commit(node, *slot, by));
                 }
             }
         }
         Ok(())
     }
 
-    fn on_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+    fn check_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> CheckResult {
         let Notice::Engine {
             node,
             event: Event::ConfigurationAdopted { configuration, .. },
@@ -90,9 +95,7 @@ impl Checker for AgreementChecker {
         if has_same_members(first, configuration) {
             return Ok(());
         }
-        Err(format!(
-            "{node} adopted different members in epoch {epoch} than {by} did earlier"
-        ))
+        Err(conflicting_members(node, epoch, *by))
     }
 
     fn checked(&self) -> u64 {

@@ -18,8 +18,20 @@ use std::rc::Rc;
 
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 
-use crate::checkers::signal::Finding;
+use crate::checkers::checker::Checker;
+use crate::checkers::exactly_once::ExactlyOnceChecker;
+use crate::checkers::signal::{CheckResult, Finding, to_finding};
 use crate::trace::event::Outcome;
+
+crate::reasons! {
+    read_duplicate_append(key: Key, tag: Detail, read: Number, appended: Number) =
+        "a read of key {key} returned \"{tag}\" more often than it was appended ({read} read, \
+         {appended} appended)";
+    read_misses_append(key: Key, tag: Detail) =
+        "a read of key {key} did not return \"{tag}\", although that append was acknowledged \
+         before the read began";
+    read_unknown_bytes(key: Key) = "a read of key {key} returned bytes that no client appended";
+}
 
 /// The counters of one tag.
 #[derive(Clone, Copy, Default, Debug)]
@@ -115,6 +127,10 @@ impl AppendChecker {
     /// # Errors
     /// Returns the violation message if the value has an unknown, duplicate or missing tag.
     pub fn returned(&mut self, process: u32, outcome: &Outcome) -> Finding {
+        to_finding(ExactlyOnceChecker::NAME, self.check_reply(process, outcome))
+    }
+
+    pub(super) fn check_reply(&mut self, process: u32, outcome: &Outcome) -> CheckResult {
         let Some(at) = self.pending.iter().position(|(open, _)| *open == process) else {
             return Ok(());
         };
@@ -131,6 +147,13 @@ impl AppendChecker {
     /// # Errors
     /// Returns the violation message if the value has an unknown, duplicate or missing tag.
     pub fn returned_late(&mut self, process: u32, outcome: &Outcome) -> Finding {
+        to_finding(
+            ExactlyOnceChecker::NAME,
+            self.check_late_reply(process, outcome),
+        )
+    }
+
+    pub(super) fn check_late_reply(&mut self, process: u32, outcome: &Outcome) -> CheckResult {
         match self.unknown.iter().position(|(known, _)| *known == process) {
             Some(at) => {
                 let open = self.unknown.swap_remove(at).1;
@@ -140,7 +163,7 @@ impl AppendChecker {
         }
     }
 
-    fn complete(&mut self, open: PendingOperation, outcome: &Outcome) -> Finding {
+    fn complete(&mut self, open: PendingOperation, outcome: &Outcome) -> CheckResult {
         match (open, outcome) {
             (PendingOperation::Append { key, tag }, Outcome::Ok { .. }) => {
                 if let Some(Some(known)) = self.keys.get_mut(&key) {
@@ -164,10 +187,7 @@ impl AppendChecker {
                 if let Some(Some(known)) = self.keys.get_mut(&key) {
                     self.checked += 1;
                     let value = value.clone().unwrap_or_default();
-                    let found = Rc::make_mut(known).read(&value, acknowledged);
-                    return found.map_err(|problem| {
-                        format!("a read of key {} {problem}", String::from_utf8_lossy(&key))
-                    });
+                    return Rc::make_mut(known).read(&key, &value, acknowledged);
                 }
             }
             _ => {}
@@ -210,8 +230,8 @@ impl KeyState {
     }
 
     /// Splits `value` into tags and checks them. The first `acknowledged` acknowledged tags must be
-    /// present. An error is the predicate of a sentence about the read.
-    fn read(&mut self, value: &Text, acknowledged: usize) -> Finding {
+    /// present.
+    fn read(&mut self, key: &[u8], value: &Text, acknowledged: usize) -> CheckResult {
         let mut rest = match value.strip_prefix(&*self.value) {
             Some(rest) => rest,
             None => {
@@ -228,7 +248,7 @@ impl KeyState {
             let Some((text, tag, after)) =
                 tag.and_then(|(text, tag)| Some((text, tag, rest.strip_prefix(&**text)?)))
             else {
-                return Err("returned bytes that no client appended".to_owned());
+                return Err(read_unknown_bytes(key.to_vec()));
             };
             rest = after;
             tag.seen = if tag.generation == self.generation {
@@ -238,10 +258,11 @@ impl KeyState {
             };
             tag.generation = self.generation;
             if tag.seen > tag.appended {
-                let text = String::from_utf8_lossy(text);
-                return Err(format!(
-                    "returned \"{text}\" more often than it was appended ({} read, {} appended)",
-                    tag.seen, tag.appended
+                return Err(read_duplicate_append(
+                    key.to_vec(),
+                    String::from_utf8_lossy(text).into(),
+                    tag.seen.into(),
+                    tag.appended.into(),
                 ));
             }
         }
@@ -255,10 +276,9 @@ impl KeyState {
                 .get(text)
                 .is_some_and(|tag| tag.generation == self.generation && tag.seen > 0)
             {
-                return Err(format!(
-                    "did not return \"{}\", although that append was acknowledged before the read \
-                     began",
-                    String::from_utf8_lossy(text)
+                return Err(read_misses_append(
+                    key.to_vec(),
+                    String::from_utf8_lossy(text).into(),
                 ));
             }
         }

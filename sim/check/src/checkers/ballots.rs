@@ -14,8 +14,26 @@ use synod_adapter::process::DurableRecord;
 
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask, replica_entry};
+use crate::checkers::signal::{CheckResult, PackedBallot, Signal, SignalMask, replica_entry};
 use crate::trace::notice::Notice;
+
+crate::reasons! {
+    durable_promise_lowered(node: Replica, before: Ballot, ballot: Ballot) =
+        "{node} overwrote its durable promise of ballot {before} with the lower ballot {ballot}";
+    restart_below_durable_promise(node: Replica, promised: Ballot, durable: Ballot) =
+        "{node} restarted with a promise of ballot {promised}, although it had a durable promise \
+         of the higher ballot {durable}";
+    restart_below_own_ballot(node: Replica, promised: Ballot, led: Ballot) =
+        "{node} restarted with a promise of ballot {promised}, although it had been leader at the \
+         higher ballot {led}";
+    promise_lowered(node: Replica, before: Ballot, ballot: Ballot) =
+        "{node} lowered its promise from ballot {before} to ballot {ballot}";
+    led_foreign_ballot(node: Replica, ballot: Ballot) =
+        "{node} became leader at ballot {ballot}, which belongs to another replica";
+    led_old_ballot(node: Replica, ballot: Ballot, before: Ballot) =
+        "{node} became leader at ballot {ballot}, which is not higher than ballot {before}, at \
+         which it had led before";
+}
 
 /// The latest ballots of one replica.
 #[derive(Clone, Copy, Default, Debug)]
@@ -50,7 +68,7 @@ impl Checker for BallotChecker {
         }
     }
 
-    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         match *signal {
             Signal::Boot(node) => replica_entry(&mut self.nodes, node)?.memory = PackedBallot::NONE,
             Signal::Durable(node, DurableRecord::Promise(ballot)) => {
@@ -61,10 +79,7 @@ impl Checker for BallotChecker {
                 self.checked += 1;
                 let before = std::mem::replace(&mut seen.durable, ballot);
                 if ballot < before {
-                    return Err(format!(
-                        "{node} overwrote its durable promise of ballot {before} with the lower \
-                         ballot {ballot}"
-                    ));
+                    return Err(durable_promise_lowered(node, before, ballot));
                 }
             }
             Signal::Fact(node, Fact::Recovered { promised, .. }) => {
@@ -75,18 +90,10 @@ impl Checker for BallotChecker {
                 self.checked += 1;
                 seen.memory = promised;
                 if promised < seen.durable {
-                    return Err(format!(
-                        "{node} restarted with a promise of ballot {promised}, although it had a \
-                         durable promise of the higher ballot {}",
-                        seen.durable
-                    ));
+                    return Err(restart_below_durable_promise(node, promised, seen.durable));
                 }
                 if promised < seen.led {
-                    return Err(format!(
-                        "{node} restarted with a promise of ballot {promised}, although it had \
-                         been leader at the higher ballot {}",
-                        seen.led
-                    ));
+                    return Err(restart_below_own_ballot(node, promised, seen.led));
                 }
             }
             Signal::Fact(node, Fact::Promised(ballot)) => {
@@ -97,9 +104,7 @@ impl Checker for BallotChecker {
                 self.checked += 1;
                 let before = std::mem::replace(&mut seen.memory, ballot);
                 if ballot < before {
-                    return Err(format!(
-                        "{node} lowered its promise from ballot {before} to ballot {ballot}"
-                    ));
+                    return Err(promise_lowered(node, before, ballot));
                 }
             }
             Signal::Fact(node, Fact::Led(ballot)) => {
@@ -109,16 +114,11 @@ impl Checker for BallotChecker {
                 );
                 self.checked += 1;
                 if ballot.owner() != node {
-                    return Err(format!(
-                        "{node} became leader at ballot {ballot}, which belongs to another replica"
-                    ));
+                    return Err(led_foreign_ballot(node, ballot));
                 }
                 let before = std::mem::replace(&mut seen.led, ballot);
                 if ballot <= before {
-                    return Err(format!(
-                        "{node} became leader at ballot {ballot}, which is not higher than ballot \
-                         {before}, at which it had led before"
-                    ));
+                    return Err(led_old_ballot(node, ballot, before));
                 }
             }
             _ => {}
@@ -126,7 +126,7 @@ impl Checker for BallotChecker {
         Ok(())
     }
 
-    fn on_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+    fn check_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> CheckResult {
         if let Notice::Formatted { node, .. } = *notice {
             *replica_entry(&mut self.nodes, node)? = ReplicaBallots::default();
         }
@@ -141,6 +141,7 @@ impl Checker for BallotChecker {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::checkers::signal::Finding;
     use synod_adapter::ids::Node;
 
     fn after(signals: &[Signal<'_>]) -> Finding {

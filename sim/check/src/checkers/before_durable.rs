@@ -15,8 +15,29 @@ use synod_adapter::process::Claim;
 use crate::checkers::checker::Checker;
 use crate::checkers::durable_prefix::DurablePrefix;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask, replica_entry};
+use crate::checkers::signal::{CheckResult, PackedBallot, Signal, SignalMask, replica_entry};
+use crate::reason::FailureReason;
 use crate::trace::notice::Notice;
+
+crate::reasons! {
+    dismissed_too_early(removed: Replica) =
+        "{removed} was told that it is no longer needed before a quorum of its successors had the \
+         log on disk";
+    earlier_epoch_not_durable(action: Cause, ballot: Ballot, epoch: Number, slot: Slot) =
+        "{action} at ballot {ballot} of epoch {epoch} before the earlier slot {slot} was durable \
+         on its disk";
+    accept_not_durable(node: Replica, slot: Slot, ballot: Ballot) =
+        "{node} acknowledged its accept for slot {slot} at ballot {ballot} before that accept was \
+         durable";
+    promise_not_durable(action: Cause, ballot: Ballot, durable: Ballot) =
+        "{action} for ballot {ballot} while its durable promise was only ballot {durable}";
+    sent_promise(node: Replica) = "{node} sent a promise";
+    sent_acknowledgement(node: Replica) = "{node} acknowledged an accept";
+    sent_proposal(node: Replica) = "{node} proposed a value";
+}
+
+/// Describes the message that a replica sent.
+type Action = fn(Node) -> FailureReason;
 
 /// Checks that promises and accepts are durable before a message announces them.
 #[derive(Clone, Debug)]
@@ -39,7 +60,7 @@ impl Checker for SendAfterSyncChecker {
         }
     }
 
-    fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         let can_change = model.epochs().can_change();
         match *signal {
             Signal::Claim(node, claim) if can_change => {
@@ -55,7 +76,7 @@ impl Checker for SendAfterSyncChecker {
         }
     }
 
-    fn on_notice(&mut self, model: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+    fn check_notice(&mut self, model: &ReferenceModel, notice: &Notice<'_>) -> CheckResult {
         match *notice {
             Notice::Formatted { node, .. } => {
                 *replica_entry(&mut self.prefixes, node)? = DurablePrefix::default();
@@ -76,7 +97,7 @@ impl Checker for SendAfterSyncChecker {
 
 impl SendAfterSyncChecker {
     /// Checks that a quorum of some epoch without `removed` holds all slots before that epoch.
-    fn check_dismissal(&mut self, model: &ReferenceModel, removed: Node) -> Finding {
+    fn check_dismissal(&mut self, model: &ReferenceModel, removed: Node) -> CheckResult {
         self.checked += 1;
         for epoch in model.epochs().since_removal_of(removed) {
             // An erased disk may have held the slots when the cluster relied on it.
@@ -93,10 +114,7 @@ impl SendAfterSyncChecker {
                 return Ok(());
             }
         }
-        Err(format!(
-            "{removed} was told that it is no longer needed before a quorum of its successors had \
-             the log on disk"
-        ))
+        Err(dismissed_too_early(removed))
     }
 
     /// Checks that a voter which uses a ballot has every slot before that ballot's epoch on disk.
@@ -105,25 +123,26 @@ impl SendAfterSyncChecker {
         model: &ReferenceModel,
         node: Node,
         claim: &Claim,
-    ) -> Finding {
-        let (action, ballot) = match claim {
+    ) -> CheckResult {
+        let (action, ballot): (Action, _) = match claim {
             Claim::Nothing => return Ok(()),
-            Claim::Promise(promise) => ("sent a promise", promise.ballot),
-            Claim::Votes(ballot, _) => ("acknowledged an accept", *ballot),
-            Claim::Proposal { ballot, .. } => ("proposed a value", *ballot),
+            Claim::Promise(promise) => (sent_promise, promise.ballot),
+            Claim::Votes(ballot, _) => (sent_acknowledgement, *ballot),
+            Claim::Proposal { ballot, .. } => (sent_proposal, *ballot),
         };
         let ballot = PackedBallot::of(ballot);
         let epochs = model.epochs();
-        epochs.check_has_begun(ballot, format_args!("{node} {action}"))?;
+        epochs.check_has_begun(ballot, || action(node))?;
         let voted_in = epochs
             .of(ballot)
             .filter(|it| it.quorum.count(1 << node.0) > 0);
         let first_slot = voted_in.map_or(0, |epoch| epoch.first_slot);
         match replica_entry(&mut self.prefixes, node)?.first_missing(model, node, first_slot) {
-            Some(slot) => Err(format!(
-                "{node} {action} at ballot {ballot} of epoch {} before the earlier slot {slot} was \
-                 durable on its disk",
-                epochs.number_of(ballot)
+            Some(slot) => Err(earlier_epoch_not_durable(
+                action(node),
+                ballot,
+                epochs.number_of(ballot),
+                slot,
             )),
             None => Ok(()),
         }
@@ -135,48 +154,41 @@ impl SendAfterSyncChecker {
         model: &ReferenceModel,
         node: Node,
         claim: &Claim,
-    ) -> Finding {
+    ) -> CheckResult {
         match claim {
             Claim::Nothing | Claim::Proposal { .. } => Ok(()),
             Claim::Promise(promise) => self.check_promise_is_durable(
                 model,
                 node,
-                "sent a promise",
+                sent_promise,
                 PackedBallot::of(promise.ballot),
             ),
             Claim::Votes(ballot, slots) => {
                 let ballot = PackedBallot::of(*ballot);
-                self.check_promise_is_durable(model, node, "acknowledged an accept", ballot)?;
+                self.check_promise_is_durable(model, node, sent_acknowledgement, ballot)?;
                 match slots
                     .iter()
                     .find(|slot| !model.tallies().has_accepted(node, **slot, ballot))
                 {
-                    Some(slot) => Err(format!(
-                        "{node} acknowledged its accept for slot {slot} at ballot {ballot} before \
-                         that accept was durable"
-                    )),
+                    Some(slot) => Err(accept_not_durable(node, *slot, ballot)),
                     None => Ok(()),
                 }
             }
         }
     }
 
-    /// Checks that `node` has durably promised at least `ballot`. `action` names the sent message
-    /// in a violation message.
+    /// Checks that `node` has durably promised at least `ballot`.
     fn check_promise_is_durable(
         &mut self,
         model: &ReferenceModel,
         node: Node,
-        action: &str,
+        action: Action,
         ballot: PackedBallot,
-    ) -> Finding {
+    ) -> CheckResult {
         self.checked += 1;
         let durable = model.promised(node);
         if durable < ballot {
-            return Err(format!(
-                "{node} {action} for ballot {ballot} while its durable promise was only ballot \
-                 {durable}"
-            ));
+            return Err(promise_not_durable(action(node), ballot, durable));
         }
         Ok(())
     }

@@ -1,13 +1,12 @@
 //! The [`Checker`] trait.
 //!
-//! To add a checker, implement the trait in a new file and add a line to the `checkers!` list in
-//! `suite.rs`. A checker must not influence the run. It is on the hot path, so it must not format
-//! any text until it finds a violation.
+//! A checker must not influence the run. It is on the hot path, so it must not format any text. It
+//! declares its violations with `reasons!`, and is listed in `checkers.rs`.
 
 use synod_adapter::ids::Node;
 
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, Signal, SignalMask};
+use crate::checkers::signal::{CheckResult, Finding, Signal, SignalMask, to_finding};
 use crate::trace::notice::Notice;
 
 /// Checks one property of a run, one [`Signal`] at a time.
@@ -15,7 +14,7 @@ pub trait Checker: Clone {
     /// The check's name in verdicts and on the command line.
     const NAME: &'static str;
 
-    /// The kinds of signals that [`hear`](Self::hear) is called with.
+    /// The kinds of signals that [`check_signal`](Self::check_signal) is called with.
     const HEARS: SignalMask;
 
     /// Whether the checker queries the reference model. If so, the suite keeps the model up to date
@@ -40,15 +39,17 @@ pub trait Checker: Clone {
     /// Checks one signal. The reference model has already processed the signal.
     ///
     /// # Errors
-    /// Returns the violation message.
-    fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding;
+    /// Returns the reason why the property is violated.
+    fn check_signal(&mut self, _model: &ReferenceModel, _signal: &Signal<'_>) -> CheckResult {
+        Ok(())
+    }
 
     /// Checks one notice, if [`HEARS`](Self::HEARS) contains its [kind](Notice::kind). The reference
     /// model has already processed the notice.
     ///
     /// # Errors
-    /// Returns the violation message.
-    fn on_notice(&mut self, _model: &ReferenceModel, _notice: &Notice<'_>) -> Finding {
+    /// Returns the reason why the property is violated.
+    fn check_notice(&mut self, _model: &ReferenceModel, _notice: &Notice<'_>) -> CheckResult {
         Ok(())
     }
 
@@ -56,8 +57,8 @@ pub trait Checker: Clone {
     /// are ready, and had time to catch up.
     ///
     /// # Errors
-    /// Returns the violation message.
-    fn close(&mut self, _model: &ReferenceModel, _ready_core: &[Node]) -> Finding {
+    /// Returns the reason why the property is violated.
+    fn check_end(&mut self, _model: &ReferenceModel, _ready_core: &[Node]) -> CheckResult {
         Ok(())
     }
 
@@ -73,5 +74,22 @@ pub trait Checker: Clone {
     /// Returns the checker's approximate heap usage in bytes, for the run's memory limit.
     fn bytes(&self) -> u64 {
         0
+    }
+
+    /// Calls [`check_signal`](Self::check_signal) and renders its result. The suite does not call
+    /// this method or the next two.
+    #[doc(hidden)]
+    fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+        to_finding(Self::NAME, self.check_signal(model, signal))
+    }
+
+    #[doc(hidden)]
+    fn on_notice(&mut self, model: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+        to_finding(Self::NAME, self.check_notice(model, notice))
+    }
+
+    #[doc(hidden)]
+    fn close(&mut self, model: &ReferenceModel, ready_core: &[Node]) -> Finding {
+        to_finding(Self::NAME, self.check_end(model, ready_core))
     }
 }

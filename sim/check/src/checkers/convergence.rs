@@ -11,7 +11,16 @@ use synod_adapter::ids::Node;
 
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, Signal, SignalMask, replica_entry};
+use crate::checkers::signal::{CheckResult, Signal, SignalMask, replica_entry};
+
+crate::reasons! {
+    final_prefixes_differ(node: Replica, here: Number, other: Replica, there: Number) =
+        "the replicas did not converge: at the end of the run {node} had applied {here} slots and \
+         {other} had applied {there}";
+    final_states_differ(node: Replica, other: Replica) =
+        "the replicas did not converge: {node} and {other} applied the same slots but ended in \
+         different states";
+}
 
 /// The applied prefix of a replica in its current boot.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
@@ -40,7 +49,7 @@ impl Checker for ConvergenceChecker {
         }
     }
 
-    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         match *signal {
             Signal::Boot(node) => *replica_entry(&mut self.nodes, node)? = AppliedPrefix::default(),
             Signal::Fact(node, Fact::Installed { below, state }) => {
@@ -60,7 +69,7 @@ impl Checker for ConvergenceChecker {
         Ok(())
     }
 
-    fn close(&mut self, _: &ReferenceModel, ready_core: &[Node]) -> Finding {
+    fn check_end(&mut self, _: &ReferenceModel, ready_core: &[Node]) -> CheckResult {
         if self
             .nodes
             .iter()
@@ -77,17 +86,10 @@ impl Checker for ConvergenceChecker {
             };
             self.checked += 1;
             if here.below != there.below {
-                return Err(format!(
-                    "the replicas did not converge: at the end of the run {node} had applied {} \
-                     slots and {other} had applied {}",
-                    here.below, there.below
-                ));
+                return Err(final_prefixes_differ(*node, here.below, other, there.below));
             }
             if here.state != there.state {
-                return Err(format!(
-                    "the replicas did not converge: {node} and {other} applied the same slots but \
-                     ended in different states"
-                ));
+                return Err(final_states_differ(*node, other));
             }
         }
         Ok(())
@@ -101,6 +103,7 @@ impl Checker for ConvergenceChecker {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::checkers::signal::Finding;
 
     fn end(applied: &[(u8, u64, u64)], core: &[u8]) -> (Finding, u64) {
         let (model, mut convergence) = (ReferenceModel::new(3, false), ConvergenceChecker::new(3));

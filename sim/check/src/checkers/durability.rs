@@ -10,7 +10,17 @@ use synod_adapter::process::Acknowledgement;
 
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, Signal, SignalMask};
+use crate::checkers::signal::{CheckResult, Signal, SignalMask};
+
+crate::reasons! {
+    early_registration(node: Replica, slot: Slot, missing: Slot) =
+        "{node} replied to a session registration at slot {slot} before a quorum had slot \
+         {missing} on disk";
+    early_reply(node: Replica, slot: Slot, missing: Slot) =
+        "{node} replied to an operation at slot {slot} before a quorum had slot {missing} on disk";
+    early_read(node: Replica, slot: Slot, missing: Slot) =
+        "{node} replied to a read at slot {slot} before a quorum had slot {missing} on disk";
+}
 
 /// Checks that a reply depends only on slots that a majority has on disk.
 #[derive(Clone, Debug)]
@@ -27,29 +37,23 @@ impl Checker for DurabilityChecker {
         Self { checked: 0 }
     }
 
-    fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         let Signal::Acknowledged(node, acknowledged) = *signal else {
             return Ok(());
         };
         if !model.reads_disks() {
             return Ok(());
         }
-        let (request, below) = match *acknowledged {
-            Acknowledgement::Registered { slot } => {
-                ("a session registration", slot.saturating_add(1))
-            }
-            Acknowledgement::Done { slot, .. } => ("an operation", slot.saturating_add(1)),
-            Acknowledgement::Read { below } => ("a read", below),
+        let (reason, below): (fn(_, _, _) -> _, _) = match *acknowledged {
+            Acknowledgement::Registered { slot } => (early_registration, slot.saturating_add(1)),
+            Acknowledgement::Done { slot, .. } => (early_reply, slot.saturating_add(1)),
+            Acknowledgement::Read { below } => (early_read, below),
         };
         self.checked += 1;
         if below <= model.chosen_below() {
             return Ok(());
         }
-        Err(format!(
-            "{node} replied to {request} at slot {} before a quorum had slot {} on disk",
-            below - 1,
-            model.chosen_below()
-        ))
+        Err(reason(node, below - 1, model.chosen_below()))
     }
 
     fn checked(&self) -> u64 {

@@ -14,7 +14,22 @@ use crate::checkers::appends::AppendChecker;
 use crate::checkers::checker::Checker;
 use crate::checkers::cow_vec::SessionTable;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, Signal, SignalMask};
+use crate::checkers::signal::{CheckResult, Signal, SignalMask};
+use crate::reason::FailureReason;
+
+crate::reasons! {
+    request_out_of_reach(node: Replica, verb: Cause, sequence: Request, session: Session) =
+        "{node} {verb} request {sequence} of session {session}, which is beyond any request \
+         number that a run can reach";
+    request_at_two_positions(
+        node: Replica, verb: Cause, sequence: Request, session: Session, here: Position,
+        other: Replica, first: Cause, there: Position
+    ) =
+        "{node} {verb} request {sequence} of session {session} at log position {here}, but \
+         {other} had already {first} it at position {there}";
+    executed() = "executed";
+    acknowledged() = "acknowledged";
+}
 
 /// The first log position that was reported for a request, and the source of that report.
 #[derive(Clone, Copy, Default, Debug)]
@@ -35,10 +50,10 @@ enum PositionSource {
 }
 
 impl PositionSource {
-    const fn past_tense(self) -> &'static str {
+    fn verb(self) -> FailureReason {
         match self {
-            Self::Execute => "executed",
-            Self::Acknowledge => "acknowledged",
+            Self::Execute => executed(),
+            Self::Acknowledge => acknowledged(),
         }
     }
 }
@@ -66,7 +81,7 @@ impl Checker for ExactlyOnceChecker {
         }
     }
 
-    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         match *signal {
             Signal::Fact(
                 node,
@@ -101,8 +116,8 @@ impl Checker for ExactlyOnceChecker {
                 self.appends.invoked(process, call);
                 Ok(())
             }
-            Signal::Returned(process, outcome) => self.appends.returned(process, outcome),
-            Signal::Learned(process, outcome) => self.appends.returned_late(process, outcome),
+            Signal::Returned(process, outcome) => self.appends.check_reply(process, outcome),
+            Signal::Learned(process, outcome) => self.appends.check_late_reply(process, outcome),
             _ => Ok(()),
         }
     }
@@ -123,19 +138,15 @@ impl ExactlyOnceChecker {
         did: PositionSource,
         (session, sequence): (u64, u64),
         (slot, index): (u64, u16),
-    ) -> Finding {
+    ) -> CheckResult {
         let here = FirstPosition {
             slot_plus_one: slot.saturating_add(1),
             index,
             node,
             source: did,
         };
-        let verb = did.past_tense();
         let Some(place) = self.positions.entry(session, sequence) else {
-            return Err(format!(
-                "{node} {verb} request {sequence} of session {session}, which is beyond any \
-                 request number that a run can reach"
-            ));
+            return Err(request_out_of_reach(node, did.verb(), sequence, session));
         };
         if place.slot_plus_one == 0 {
             *place = here;
@@ -145,13 +156,15 @@ impl ExactlyOnceChecker {
         if (place.slot_plus_one, place.index) == (here.slot_plus_one, here.index) {
             return Ok(());
         }
-        let first = place.source.past_tense();
-        Err(format!(
-            "{node} {verb} request {sequence} of session {session} at log position {slot}.{index}, \
-             but {} had already {first} it at position {}.{}",
+        Err(request_at_two_positions(
+            node,
+            did.verb(),
+            sequence,
+            session,
+            (slot, index),
             place.node,
-            place.slot_plus_one - 1,
-            place.index
+            place.source.verb(),
+            (place.slot_plus_one - 1, place.index),
         ))
     }
 }

@@ -12,8 +12,16 @@ use synod_adapter::time::Instant;
 
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask};
+use crate::checkers::signal::{CheckResult, PackedBallot, Signal, SignalMask};
 use crate::trace::notice::Notice;
+
+crate::reasons! {
+    chosen_during_lease(slot: Slot, ballot: Ballot, holder: Replica, leased: Ballot) =
+        "slot {slot} was chosen at ballot {ballot} while {holder} held a lease at ballot {leased}";
+    overlapping_leases(node: Replica, ballot: Ballot, other: Replica, leased: Ballot) =
+        "{node} holds a lease at ballot {ballot} while the lease of {other} at ballot {leased} \
+         has not ended";
+}
 
 #[derive(Clone, Copy, Debug)]
 struct Lease {
@@ -55,7 +63,7 @@ impl Checker for LeaseChecker {
         }
     }
 
-    fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         let before = std::mem::replace(&mut self.chosen_below, model.chosen_below());
         let (Some(lease), Signal::Durable(_, DurableRecord::Vote { slot, ballot, .. })) =
             (self.held(model), signal)
@@ -70,13 +78,15 @@ impl Checker for LeaseChecker {
         if ballot == lease.ballot {
             return Ok(());
         }
-        Err(format!(
-            "slot {slot} was chosen at ballot {ballot} while {} held a lease at ballot {}",
-            lease.holder, lease.ballot
+        Err(chosen_during_lease(
+            *slot,
+            ballot,
+            lease.holder,
+            lease.ballot,
         ))
     }
 
-    fn on_notice(&mut self, model: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+    fn check_notice(&mut self, model: &ReferenceModel, notice: &Notice<'_>) -> CheckResult {
         self.is_active |= matches!(notice, Notice::ReadFeatures { leases: true, .. });
         let Notice::Lease {
             node,
@@ -90,11 +100,9 @@ impl Checker for LeaseChecker {
         let (ballot, is_held) = (PackedBallot::of(ballot), until > model.now());
         self.checked += u64::from(is_held);
         match self.held(model) {
-            Some(other) if other.holder != node && is_held => Err(format!(
-                "{node} holds a lease at ballot {ballot} while the lease of {} at ballot {} has not \
-                 ended",
-                other.holder, other.ballot
-            )),
+            Some(other) if other.holder != node && is_held => {
+                Err(overlapping_leases(node, ballot, other.holder, other.ballot))
+            }
             Some(other) if other.holder != node => Ok(()),
             _ => {
                 self.latest = Some(Lease {
@@ -119,6 +127,7 @@ impl Checker for LeaseChecker {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::checkers::signal::Finding;
 
     struct Run(ReferenceModel, LeaseChecker);
 

@@ -17,8 +17,19 @@ use synod_linearizability::history::operation::{Action, Return};
 
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, READ_INDEX, Signal, SignalMask, operation_at};
+use crate::checkers::signal::{CheckResult, READ_INDEX, Signal, SignalMask, operation_at};
 use crate::trace::event::Outcome;
+
+crate::reasons! {
+    read_from_the_future(read: Cause, put: Cause) =
+        "{read} returned a value that was written only later in the log, by {put}";
+    stale_read(slot: Slot, before: Cause) =
+        "stale read: a read saw the log only up to slot {slot}, although it was invoked after \
+         {before} had completed";
+    real_time_order_violated(here: Position, before: Cause) =
+        "real-time order violated: an operation took effect at log position {here}, although it \
+         was invoked after {before} had completed";
+}
 
 /// A log position: a slot and an index in its batch.
 type LogPosition = (u64, u16);
@@ -69,7 +80,7 @@ impl Checker for LogOrderChecker {
         }
     }
 
-    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         match *signal {
             Signal::Invoked(process, call) => {
                 if let Action::Put(value) | Action::Cas { new: value, .. } = &call.action {
@@ -124,7 +135,7 @@ impl LogOrderChecker {
         value: u64,
         put: Option<LogPosition>,
         read: Option<LogPosition>,
-    ) -> Finding {
+    ) -> CheckResult {
         let shown = self.value_uses.entry(value).or_default();
         shown.put = shown.put.or(put);
         shown.read = match (shown.read, read) {
@@ -133,18 +144,20 @@ impl LogOrderChecker {
         };
         let is_unique = || shown.writes == 1 && !self.append_last_bytes.contains(&shown.last_byte);
         match (shown.put, shown.read) {
-            (Some(put), Some(read)) if put > read && is_unique() => Err(format!(
-                "{} returned a value that was written only later in the log, by {}",
-                operation_at(read),
-                operation_at(put)
-            )),
+            (Some(put), Some(read)) if put > read && is_unique() => {
+                Err(read_from_the_future(operation_at(read), operation_at(put)))
+            }
             _ => Ok(()),
         }
     }
 
     /// Checks that an operation at position `here` follows `before`, the highest position that was
     /// acknowledged when the operation was invoked.
-    fn check_real_time_order(&mut self, before: Option<LogPosition>, here: LogPosition) -> Finding {
+    fn check_real_time_order(
+        &mut self,
+        before: Option<LogPosition>,
+        here: LogPosition,
+    ) -> CheckResult {
         self.highest = self.highest.max(Some(here));
         let Some(before) = before else { return Ok(()) };
         self.checked += 1;
@@ -152,17 +165,9 @@ impl LogOrderChecker {
         if here > before || (here == before && index == READ_INDEX) {
             Ok(())
         } else if index == READ_INDEX {
-            Err(format!(
-                "stale read: a read saw the log only up to slot {slot}, although it was invoked \
-                 after {} had completed",
-                operation_at(before)
-            ))
+            Err(stale_read(slot, operation_at(before)))
         } else {
-            Err(format!(
-                "real-time order violated: an operation took effect at log position \
-                 {slot}.{index}, although it was invoked after {} had completed",
-                operation_at(before)
-            ))
+            Err(real_time_order_violated(here, operation_at(before)))
         }
     }
 }
@@ -172,6 +177,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
+    use crate::checkers::signal::Finding;
     use synod_linearizability::history::operation::{Call, Text};
 
     /// A process invokes an operation, completes it at a position, times out, or gets a late reply.

@@ -14,8 +14,27 @@ use synod_adapter::ids::Node;
 use crate::checkers::checker::Checker;
 use crate::checkers::cow_vec::CowVec;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, Signal, SignalMask, replica_entry};
+use crate::checkers::signal::{CheckResult, Signal, SignalMask, replica_entry};
 use crate::trace::pretty::Pretty;
+
+crate::reasons! {
+    state_rolled_back(node: Replica, below: Slot, applied: Slot) =
+        "{node} rolled its state back: it installed a snapshot that ends before slot {below} \
+         after it had applied slot {applied}";
+    applied_before_commit(node: Replica, slot: Slot, below: Number) =
+        "{node} applied slot {slot} before committing it: it had committed only the slots below \
+         {below}";
+    applied_out_of_order(node: Replica, slot: Slot, next: Number) =
+        "{node} applied slot {slot} out of order: the next slot to apply was {next}";
+    skipped_log_at_start(node: Replica, slot: Slot, below: Number) =
+        "{node} skipped part of the log after starting: it applied slot {slot} first, but had \
+         recovered only the slots below {below}";
+    apply_out_of_reach(node: Replica, slot: Slot) =
+        "{node} applied slot {slot}, which is beyond any slot that a run can reach";
+    states_diverged(slot: Slot, node: Replica, here: Detail, by: Replica, there: Detail) =
+        "the state machines diverged: after slot {slot}, {node} has state digest {here} but {by} \
+         had {there}";
+}
 
 /// The progress of one replica in its current boot.
 #[derive(Clone, Copy, Default, Debug)]
@@ -58,7 +77,7 @@ impl Checker for PrefixChecker {
         }
     }
 
-    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         match *signal {
             Signal::Boot(node) => {
                 let applier = replica_entry(&mut self.nodes, node)?;
@@ -80,11 +99,7 @@ impl Checker for PrefixChecker {
             Signal::Fact(node, Fact::Installed { below, state }) => {
                 let applier = replica_entry(&mut self.nodes, node)?;
                 if let Some(next) = applier.next.filter(|next| next > below) {
-                    return Err(format!(
-                        "{node} rolled its state back: it installed a snapshot that ends before \
-                         slot {below} after it had applied slot {}",
-                        next - 1
-                    ));
+                    return Err(state_rolled_back(node, *below, next - 1));
                 }
                 applier.next = Some(*below);
                 if let Some(last) = below.checked_sub(1) {
@@ -106,27 +121,18 @@ impl Checker for PrefixChecker {
 }
 
 impl PrefixChecker {
-    fn check_applied(&mut self, node: Node, slot: u64, digest: u64) -> Finding {
+    fn check_applied(&mut self, node: Node, slot: u64, digest: u64) -> CheckResult {
         let applier = replica_entry(&mut self.nodes, node)?;
         self.checked += 1;
         if let Some(below) = applier.decided.filter(|below| *below <= slot) {
-            return Err(format!(
-                "{node} applied slot {slot} before committing it: it had committed only the slots \
-                 below {below}"
-            ));
+            return Err(applied_before_commit(node, slot, below));
         }
         match applier.next {
             Some(next) if slot != next => {
-                return Err(format!(
-                    "{node} applied slot {slot} out of order: the next slot to apply was {next}"
-                ));
+                return Err(applied_out_of_order(node, slot, next));
             }
             None if slot > applier.recovered => {
-                return Err(format!(
-                    "{node} skipped part of the log after starting: it applied slot {slot} first, \
-                     but had recovered only the slots below {}",
-                    applier.recovered
-                ));
+                return Err(skipped_log_at_start(node, slot, applier.recovered));
             }
             _ => applier.next = Some(slot.saturating_add(1)),
         }
@@ -134,14 +140,12 @@ impl PrefixChecker {
     }
 
     /// Checks the state of `node` after `slot` against the first state reported for that slot.
-    fn check_state(&mut self, node: Node, slot: u64, digest: u64) -> Finding {
+    fn check_state(&mut self, node: Node, slot: u64, digest: u64) -> CheckResult {
         if digest == 0 {
             return Ok(());
         }
         let Some(state) = self.states.entry(slot) else {
-            return Err(format!(
-                "{node} applied slot {slot}, which is beyond any slot that a run can reach"
-            ));
+            return Err(apply_out_of_reach(node, slot));
         };
         match state.by {
             None => {
@@ -151,12 +155,8 @@ impl PrefixChecker {
                 }
             }
             Some(by) if state.digest != digest => {
-                return Err(format!(
-                    "the state machines diverged: after slot {slot}, {node} has state digest {} \
-                     but {by} had {}",
-                    Pretty(digest),
-                    Pretty(state.digest)
-                ));
+                let [here, there] = [digest, state.digest].map(|it| Pretty(it).to_string());
+                return Err(states_diverged(slot, node, here, by, there));
             }
             Some(_) => {}
         }
@@ -167,6 +167,7 @@ impl PrefixChecker {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::checkers::signal::Finding;
 
     fn run(steps: &[(u8, Option<(u64, u64)>)]) -> Finding {
         let (model, mut prefix) = (ReferenceModel::new(3, false), PrefixChecker::new(3));

@@ -7,7 +7,7 @@
 
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, Signal, SignalMask};
+use crate::checkers::signal::{CheckResult, Signal, SignalMask};
 use crate::trace::event::Outcome;
 
 /// Counts successful operations for the `progress` check.
@@ -25,7 +25,7 @@ impl Checker for ProgressChecker {
         Self { checked: 0 }
     }
 
-    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         if let Signal::Returned(_, Outcome::Ok { .. }) = signal {
             self.checked += 1;
         }

@@ -28,7 +28,33 @@ use synod_adapter::process::{Claim, DurableRecord, Promise, PromiseEntry};
 
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask, replica_entry};
+use crate::checkers::signal::{CheckResult, PackedBallot, Signal, SignalMask, replica_entry};
+
+crate::reasons! {
+    reported_unchosen_value(node: Replica, promised: Ballot, slot: Slot) =
+        "{node} sent a promise for ballot {promised} that reports a value as chosen for slot \
+         {slot}, but no quorum has that value on disk";
+    reported_higher_accept(node: Replica, promised: Ballot, slot: Slot, ballot: Ballot) =
+        "{node} sent a promise for ballot {promised} that reports an accept for slot {slot} at \
+         the higher ballot {ballot}";
+    reported_unproposed_value(node: Replica, promised: Ballot, slot: Slot, ballot: Ballot) =
+        "{node} sent a promise for ballot {promised} that reports an accept for slot {slot} at \
+         ballot {ballot} with a value that was never proposed at that ballot";
+    omitted_accept(node: Replica, promised: Ballot, slot: Slot, ballot: Ballot) =
+        "{node} sent a promise for ballot {promised} that omits the accept on its disk for slot \
+         {slot} at ballot {ballot}";
+    reported_old_accept(
+        node: Replica, promised: Ballot, slot: Slot, ballot: Ballot, higher: Ballot
+    ) =
+        "{node} sent a promise for ballot {promised} that reports an accept for slot {slot} at \
+         ballot {ballot}, but its disk holds one at the higher ballot {higher}";
+    accept_below_accept(node: Replica, slot: Slot, ballot: Ballot, highest: Ballot) =
+        "{node} accepted slot {slot} at ballot {ballot}, although it had already accepted a value \
+         at the higher ballot {highest}";
+    accept_after_promise(node: Replica, slot: Slot, ballot: Ballot, promised: Ballot) =
+        "{node} stored an accept for slot {slot} at ballot {ballot} after sending a promise for \
+         the higher ballot {promised} that did not report it";
+}
 
 /// Checks that promises are truthful and are kept.
 #[derive(Clone, Debug)]
@@ -54,7 +80,7 @@ impl Checker for PromiseChecker {
         }
     }
 
-    fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         if !model.reads_disks() {
             return Ok(());
         }
@@ -94,35 +120,34 @@ impl Checker for PromiseChecker {
 }
 
 /// Checks that every report in a promise matches a value that was proposed or chosen.
-fn check_reports_are_possible(model: &ReferenceModel, node: Node, promise: &Promise) -> Finding {
+fn check_reports_are_possible(
+    model: &ReferenceModel,
+    node: Node,
+    promise: &Promise,
+) -> CheckResult {
     let promised = PackedBallot::of(promise.ballot);
     for report in &promise.reports {
         let PromiseEntry { slot, value, .. } = *report;
         let ballot = PackedBallot::of(report.ballot);
         if report.chosen {
             if model.chosen(slot) != Some(value) {
-                return Err(format!(
-                    "{node} sent a promise for ballot {promised} that reports a value as chosen \
-                     for slot {slot}, but no quorum has that value on disk"
-                ));
+                return Err(reported_unchosen_value(node, promised, slot));
             }
         } else if ballot > promised {
-            return Err(format!(
-                "{node} sent a promise for ballot {promised} that reports an accept for slot \
-                 {slot} at the higher ballot {ballot}"
-            ));
+            return Err(reported_higher_accept(node, promised, slot, ballot));
         } else if model.tallies().proposed(slot, ballot) != Some(value) {
-            return Err(format!(
-                "{node} sent a promise for ballot {promised} that reports an accept for slot \
-                 {slot} at ballot {ballot} with a value that was never proposed at that ballot"
-            ));
+            return Err(reported_unproposed_value(node, promised, slot, ballot));
         }
     }
     Ok(())
 }
 
 /// Checks that a promise reports the sender's highest durable accept in every slot that it covers.
-fn check_reports_are_complete(model: &ReferenceModel, node: Node, promise: &Promise) -> Finding {
+fn check_reports_are_complete(
+    model: &ReferenceModel,
+    node: Node,
+    promise: &Promise,
+) -> CheckResult {
     let promised = PackedBallot::of(promise.ballot);
     let slots = (promise.from, promise.next.unwrap_or(u64::MAX));
     let mut reports = promise.reports.iter().peekable();
@@ -132,18 +157,16 @@ fn check_reports_are_complete(model: &ReferenceModel, node: Node, promise: &Prom
             None if model.may_have_lost(node, slot, vote.ballot) => {}
             None if model.epochs().is_superseded(vote.ballot, promised) => {}
             None => {
-                return Err(format!(
-                    "{node} sent a promise for ballot {promised} that omits the accept on its disk \
-                     for slot {slot} at ballot {}",
-                    vote.ballot
-                ));
+                return Err(omitted_accept(node, promised, slot, vote.ballot));
             }
             Some(report) if !accounts_for(report, vote.ballot) => {
-                return Err(format!(
-                    "{node} sent a promise for ballot {promised} that reports an accept for slot \
-                     {slot} at ballot {}, but its disk holds one at the higher ballot {}",
-                    PackedBallot::of(report.ballot),
-                    vote.ballot
+                let reported = PackedBallot::of(report.ballot);
+                return Err(reported_old_accept(
+                    node,
+                    promised,
+                    slot,
+                    reported,
+                    vote.ballot,
                 ));
             }
             Some(_) => {}
@@ -166,16 +189,13 @@ impl PromiseChecker {
         node: Node,
         slot: u64,
         ballot: PackedBallot,
-    ) -> Finding {
+    ) -> CheckResult {
         let Some(highest) = replica_entry(&mut self.highest, node)? else {
             return Ok(());
         };
         self.checked += 1;
         if ballot < *highest && !model.is_rewritten() {
-            return Err(format!(
-                "{node} accepted slot {slot} at ballot {ballot}, although it had already accepted \
-                 a value at the higher ballot {highest}"
-            ));
+            return Err(accept_below_accept(node, slot, ballot, *highest));
         }
         *highest = ballot.max(*highest);
         Ok(())
@@ -190,7 +210,7 @@ impl PromiseChecker {
         slot: u64,
         ballot: PackedBallot,
         value: u64,
-    ) -> Finding {
+    ) -> CheckResult {
         let is_down = replica_entry(&mut self.highest, node)?.is_none();
         if is_down && model.may_have_lost(node, slot, ballot) {
             return Ok(());
@@ -205,10 +225,7 @@ impl PromiseChecker {
                 report.chosen || PackedBallot::of(report.ballot) > ballot || report.value == value
             };
             if !report.is_some_and(|report| accounts_for(report, ballot) && same(report)) {
-                return Err(format!(
-                    "{node} stored an accept for slot {slot} at ballot {ballot} after sending a \
-                     promise for the higher ballot {promised} that did not report it"
-                ));
+                return Err(accept_after_promise(node, slot, ballot, promised));
             }
         }
         Ok(())
@@ -220,6 +237,7 @@ mod tests {
     use synod_adapter::fact::Fact;
 
     use super::*;
+    use crate::checkers::signal::Finding;
 
     const R1: Node = Node(0);
 

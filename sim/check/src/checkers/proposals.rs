@@ -27,7 +27,25 @@ use synod_adapter::process::{Claim, PromiseEntry};
 
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask};
+use crate::checkers::signal::{CheckResult, PackedBallot, Signal, SignalMask};
+
+crate::reasons! {
+    proposed_at_foreign_ballot(node: Replica, slot: Slot, ballot: Ballot) =
+        "{node} proposed a value for slot {slot} at ballot {ballot}, which belongs to another \
+         replica";
+    proposed_unsafe_value(leader: Replica, slot: Slot, ballot: Ballot) =
+        "{leader} proposed a value for slot {slot} at ballot {ballot}, but the promises that it \
+         received require a different, previously accepted value";
+    proposed_without_quorum(leader: Replica, slot: Slot, ballot: Ballot) =
+        "{leader} proposed a value for slot {slot} at ballot {ballot} before a quorum had sent it \
+         promises that cover that slot";
+    proposed_behind_possible_stop(leader: Replica, slot: Slot, ballot: Ballot, stop: Slot) =
+        "{leader} proposed a value for slot {slot} at ballot {ballot}, but the promises that it \
+         received show that the stop in slot {stop} may be chosen";
+    proposed_unsafe_stop(leader: Replica, slot: Slot, ballot: Ballot, later: Slot) =
+        "{leader} proposed a stop for slot {slot} at ballot {ballot}, but the promises that it \
+         received show that the later slot {later} may be chosen";
+}
 
 /// The precedence of a report in phase 1. A chosen value outranks every accept, and accepts rank by
 /// ballot. The default stands for no accept and ranks lowest.
@@ -67,7 +85,7 @@ impl Checker for ProposalChecker {
         }
     }
 
-    fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         let Signal::Claim(
             node,
             Claim::Proposal {
@@ -87,10 +105,7 @@ impl Checker for ProposalChecker {
         }
         self.checked += 1;
         if ballot.owner() != node {
-            return Err(format!(
-                "{node} proposed a value for slot {slot} at ballot {ballot}, which belongs to \
-                 another replica"
-            ));
+            return Err(proposed_at_foreign_ballot(node, *slot, ballot));
         }
         if model.chosen(*slot) == Some(*value) {
             return Ok(());
@@ -149,25 +164,19 @@ impl Phase1<'_> {
             && (self.model.tallies().after(slot)).any(|(_, tally)| is_between(tally.ballot))
     }
 
-    fn check_value_is_safe(&self, slot: u64, value: u64) -> Finding {
-        let Self { leader, ballot, .. } = self;
+    fn check_value_is_safe(&self, slot: u64, value: u64) -> CheckResult {
+        let Self { leader, ballot, .. } = *self;
         if self.has_majority(slot, |it| it.value == value || self.is_void_stop(slot, it)) {
             Ok(())
         } else if self.has_majority(slot, |_| true) {
-            Err(format!(
-                "{leader} proposed a value for slot {slot} at ballot {ballot}, but the promises \
-                 that it received require a different, previously accepted value"
-            ))
+            Err(proposed_unsafe_value(leader, slot, ballot))
         } else {
-            Err(format!(
-                "{leader} proposed a value for slot {slot} at ballot {ballot} before a quorum had \
-                 sent it promises that cover that slot"
-            ))
+            Err(proposed_without_quorum(leader, slot, ballot))
         }
     }
 
     /// Checks that no stop of a lower ballot may be chosen in a slot before `slot`.
-    fn check_earlier_stops(&self, slot: u64) -> Finding {
+    fn check_earlier_stops(&self, slot: u64) -> CheckResult {
         let Self { leader, ballot, .. } = *self;
         for stop in self.model.epochs().stops_before(slot, ballot) {
             let chosen = self.model.chosen(stop.slot);
@@ -177,10 +186,8 @@ impl Phase1<'_> {
                 && chosen.is_none_or(|value| value == stop.value)
                 && !self.has_majority(stop.slot, is_harmless)
             {
-                return Err(format!(
-                    "{leader} proposed a value for slot {slot} at ballot {ballot}, but the promises \
-                     that it received show that the stop in slot {} may be chosen",
-                    stop.slot
+                return Err(proposed_behind_possible_stop(
+                    leader, slot, ballot, stop.slot,
                 ));
             }
         }
@@ -188,7 +195,7 @@ impl Phase1<'_> {
     }
 
     /// If `value` is a stop, checks that no value of a lower ballot may be chosen behind it.
-    fn check_later_slots(&self, slot: u64, value: u64) -> Finding {
+    fn check_later_slots(&self, slot: u64, value: u64) -> CheckResult {
         let Self { leader, ballot, .. } = *self;
         if !self.model.epochs().is_stop(ballot, value) {
             return Ok(());
@@ -200,10 +207,7 @@ impl Phase1<'_> {
         let is_ruled_out = |it: &SlotReport| !it.rank.chosen && it.rank.ballot < earlier;
         let mut later = self.model.tallies().after(slot);
         match later.find(|(later, _)| !self.has_majority(*later, is_ruled_out)) {
-            Some((later, _)) => Err(format!(
-                "{leader} proposed a stop for slot {slot} at ballot {ballot}, but the promises that \
-                 it received show that the later slot {later} may be chosen"
-            )),
+            Some((later, _)) => Err(proposed_unsafe_stop(leader, slot, ballot, later)),
             None => Ok(()),
         }
     }
@@ -270,6 +274,7 @@ fn rank(report: &PromiseEntry) -> Rank {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::checkers::signal::Finding;
     use synod_adapter::fact::Fact;
     use synod_adapter::process::{DurableRecord, Promise};
 

@@ -7,8 +7,14 @@ use synod_adapter::reads::ReadMode;
 
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, Signal, SignalMask};
+use crate::checkers::signal::{CheckResult, SignalMask};
 use crate::trace::notice::Notice;
+
+crate::reasons! {
+    read_before_position(node: Replica, slot: Slot, position: Number) =
+        "{node} served a read without slot {slot}, although the client required every slot below \
+         {position}";
+}
 
 /// Checks that a read reaches the position that its client asked for.
 #[derive(Clone, Debug)]
@@ -30,12 +36,7 @@ impl Checker for ReadPositionChecker {
         }
     }
 
-    #[inline]
-    fn hear(&mut self, _: &ReferenceModel, _: &Signal<'_>) -> Finding {
-        Ok(())
-    }
-
-    fn on_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+    fn check_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> CheckResult {
         self.is_active |= matches!(
             notice,
             Notice::ReadFeatures {
@@ -48,11 +49,7 @@ impl Checker for ReadPositionChecker {
         {
             self.checked += 1;
             if read.below < position {
-                return Err(format!(
-                    "{} served a read without slot {}, although the client required every slot \
-                     below {position}",
-                    read.node, read.below
-                ));
+                return Err(read_before_position(read.node, read.below, position));
             }
         }
         Ok(())

@@ -15,10 +15,15 @@ use synod_linearizability::history::operation::{Action, Call, Return, Text};
 
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, Signal, SignalMask};
+use crate::checkers::signal::{CheckResult, Signal, SignalMask};
 use crate::trace::event::Outcome;
 use crate::trace::notice::Notice;
 use crate::trace::weak_read::WeakRead;
+
+crate::reasons! {
+    read_matches_no_prefix(node: Replica, key: Key, below: Number) =
+        "{node} returned a value that key {key} does not have after the slots below {below}";
+}
 
 /// The effect of a write on its key.
 #[derive(Clone, Debug)]
@@ -61,7 +66,7 @@ impl Checker for ReadPrefixChecker {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         match *signal {
             _ if !self.is_active => {}
             Signal::Invoked(process, call) => self.on_invoked(model.now(), process, call),
@@ -73,7 +78,7 @@ impl Checker for ReadPrefixChecker {
         Ok(())
     }
 
-    fn on_notice(&mut self, model: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+    fn check_notice(&mut self, model: &ReferenceModel, notice: &Notice<'_>) -> CheckResult {
         match *notice {
             Notice::ReadFeatures {
                 positions,
@@ -90,7 +95,7 @@ impl Checker for ReadPrefixChecker {
         Ok(())
     }
 
-    fn close(&mut self, _: &ReferenceModel, _: &[Node]) -> Finding {
+    fn check_end(&mut self, _: &ReferenceModel, _: &[Node]) -> CheckResult {
         for (key, invoked, write) in std::mem::take(&mut self.pending).into_values() {
             let history = self.keys.entry(key).or_default();
             history.unplaced.push((invoked, write));
@@ -143,7 +148,7 @@ impl ReadPrefixChecker {
 }
 
 impl KeyHistory {
-    fn check(mut self) -> Finding {
+    fn check(mut self) -> CheckResult {
         self.placed.sort_by_key(|(place, _)| *place);
         self.reads.sort_by_key(|(_, read)| read.below);
         let (mut value, mut below, mut placed) = (&None, 0, &self.placed[..]);
@@ -160,11 +165,10 @@ impl KeyHistory {
                     found
                 }
                 _ => {
-                    return Err(format!(
-                        "{} returned a value that key {} does not have after the slots below {}",
+                    return Err(read_matches_no_prefix(
                         read.node,
-                        String::from_utf8_lossy(&read.key),
-                        read.below
+                        read.key.to_vec(),
+                        read.below,
                     ));
                 }
             };
@@ -226,6 +230,7 @@ mod tests {
     use synod_adapter::reads::ReadMode;
 
     use super::*;
+    use crate::checkers::signal::Finding;
 
     fn text(text: &str) -> Text {
         text.as_bytes().into()

@@ -9,9 +9,15 @@ use synod_adapter::time::Instant;
 
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, READ_INDEX, Signal, SignalMask};
+use crate::checkers::signal::{CheckResult, READ_INDEX, Signal, SignalMask};
 use crate::trace::event::Outcome;
 use crate::trace::notice::Notice;
+
+crate::reasons! {
+    read_too_stale(node: Replica, slot: Slot) =
+        "{node} served a read without slot {slot}, whose operation had completed more than the \
+         staleness bound before the read was invoked";
+}
 
 /// Checks that a read is no staler than its bound.
 #[derive(Clone, Debug)]
@@ -35,7 +41,7 @@ impl Checker for ReadStalenessChecker {
     }
 
     #[inline]
-    fn hear(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, model: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         if let Some(completed) = &mut self.completed
             && let Signal::Returned(_, outcome) | Signal::Learned(_, outcome) = signal
             && let Outcome::Ok { place, .. } = outcome
@@ -48,7 +54,7 @@ impl Checker for ReadStalenessChecker {
         Ok(())
     }
 
-    fn on_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+    fn check_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> CheckResult {
         if let Notice::ReadFeatures {
             staleness: true, ..
         } = notice
@@ -69,11 +75,7 @@ impl Checker for ReadStalenessChecker {
         if read.below > *slot {
             return Ok(());
         }
-        Err(format!(
-            "{} served a read without slot {slot}, whose operation had completed more than the \
-             staleness bound before the read was invoked",
-            read.node
-        ))
+        Err(read_too_stale(read.node, *slot))
     }
 
     fn applies(&self) -> bool {
@@ -96,6 +98,7 @@ mod tests {
     use synod_linearizability::history::operation::Return;
 
     use super::*;
+    use crate::checkers::signal::Finding;
     use crate::trace::weak_read::WeakRead;
 
     /// Checks a read with a bound of 50, after slot 3 was acknowledged at time 100.

@@ -38,9 +38,75 @@ use self::epochs::{Epochs, Quorum};
 use self::reported_epoch::ReportedEpoch;
 use crate::checkers::cow_vec::CowVec;
 use crate::checkers::sent_promises::SentPromises;
-use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask, replica_entry};
+use crate::checkers::signal::{
+    CheckResult, Finding, PackedBallot, Signal, SignalMask, replica_entry, to_finding,
+};
 use crate::checkers::tallies::{Tallies, Tally, TallyError};
+use crate::reason::FailureReason;
 use crate::trace::notice::Notice;
+
+crate::reasons! {
+    accept_below_earlier_promise(node: Replica, slot: Slot, ballot: Ballot, floor: Ballot) =
+        "{node} accepted slot {slot} at ballot {ballot}, although it had promised the higher \
+         ballot {floor} before it restarted";
+    chosen_with_lost_accept(slot: Slot, ballot: Ballot, first: Replica) =
+        "slot {slot} was chosen at ballot {ballot} by a quorum that depends on an accept that \
+         {first} may have lost when its log was corrupted";
+    value_out_of_reach(node: Replica, verb: Cause, slot: Slot) =
+        "{node} {verb} a value for slot {slot}, which is beyond any slot that a run can reach";
+    value_differs_from_chosen(
+        node: Replica, verb: Cause, slot: Slot, ballot: Ballot, chosen: Ballot
+    ) =
+        "{node} {verb} a value for slot {slot} at ballot {ballot}, but a different value was \
+         already chosen at ballot {chosen}";
+    two_values_chosen(slot: Slot, first: Ballot, ballot: Ballot) =
+        "two different values were chosen for slot {slot}, at ballot {first} and at ballot \
+         {ballot}";
+    chosen_below_other_proposal(slot: Slot, ballot: Ballot, higher: Ballot) =
+        "a value was chosen for slot {slot} at ballot {ballot}, but a different value had been \
+         proposed at the higher ballot {higher}";
+    restart_below_accept(node: Replica, promised: Ballot, higher: Ballot) =
+        "{node} restarted with a promise of ballot {promised}, although it had accepted a value \
+         at the higher ballot {higher}";
+    restart_with_unchosen_slot(node: Replica, slot: Slot) =
+        "{node} restarted with slot {slot} marked as committed, but no quorum has it on disk";
+    repair_with_unchosen_slot(node: Replica, chosen_below: Slot) =
+        "{node} repaired its corrupt log and marked slot {chosen_below} as committed, but no \
+         quorum has it on disk";
+    repair_from_old_leader(node: Replica, ballot: Ballot, promised: Ballot) =
+        "{node} repaired its corrupt log from the leader of ballot {ballot}, but it had promised \
+         ballot {promised}, so that leader's quorum may have relied on its lost accepts";
+    repair_misses_chosen_slot(
+        node: Replica, ballot: Ballot, below: Number, slot: Slot, chosen: Ballot
+    ) =
+        "{node} rejoined quorums after repairing its corrupt log from the leader of ballot \
+         {ballot}, but it recovered only the slots below {below} and may have lost its accept for \
+         slot {slot}, which was chosen at ballot {chosen}";
+    accept_below_promise(node: Replica, slot: Slot, ballot: Ballot, memory: Ballot) =
+        "{node} accepted slot {slot} at ballot {ballot}, although it had promised the higher \
+         ballot {memory}";
+    accept_without_leader(node: Replica, slot: Slot, ballot: Ballot) =
+        "{node} accepted slot {slot} at ballot {ballot}, but no replica had become leader at that \
+         ballot";
+    leader_without_quorum(node: Replica, ballot: Ballot, some: Number, all: Number) =
+        "{node} became leader at ballot {ballot} without a quorum: only {some} of {all} replicas \
+         had a durable promise of that ballot or higher";
+    learned_wrong_value(node: Replica, verb: Cause, slot: Slot) =
+        "{node} {verb} a value for slot {slot}, but a quorum has a different value on disk";
+    learned_unchosen_slot(node: Replica, verb: Cause, slot: Slot) =
+        "{node} {verb} slot {slot}, but no quorum has it on disk";
+    two_values_at_ballot(node: Replica, verb: Cause, slot: Slot, ballot: Ballot) =
+        "{node} {verb} a value for slot {slot} at ballot {ballot}, but a different value had been \
+         proposed at the same ballot";
+    became_leader(node: Replica) = "{node} became leader";
+    proposed() = "proposed";
+    accepted() = "accepted";
+    committed() = "committed";
+    applied() = "applied";
+}
+
+/// Names what a replica did with a value.
+type Verb = fn() -> FailureReason;
 
 /// The chosen value of a slot.
 #[derive(Clone, Copy, Default, Debug)]
@@ -251,6 +317,14 @@ impl ReferenceModel {
         notice: &Notice<'_>,
         reader: Option<&'static dyn Reader>,
     ) -> Finding {
+        to_finding(NAME, self.check_notice(notice, reader))
+    }
+
+    pub(crate) fn check_notice(
+        &mut self,
+        notice: &Notice<'_>,
+        reader: Option<&'static dyn Reader>,
+    ) -> CheckResult {
         match *notice {
             Notice::Founded(founders) => {
                 let replicas = u8::try_from(self.acceptors.len()).unwrap_or(u8::MAX);
@@ -278,7 +352,7 @@ impl ReferenceModel {
     }
 
     /// Checks that `node` is in the epoch of its applied state, unless it is still recovering.
-    fn check_reported_epoch(&mut self, node: Node) -> Finding {
+    fn check_reported_epoch(&mut self, node: Node) -> CheckResult {
         let acceptor = replica_entry(&mut self.acceptors, node)?;
         match acceptor.floor {
             Some(_) => acceptor.reported.check_follows_state(&self.epochs, node),
@@ -287,7 +361,7 @@ impl ReferenceModel {
     }
 
     /// Gives `node` an empty disk. The old disk's promises and accepts stay with the old member.
-    fn on_formatted(&mut self, node: Node, is_founder: bool) -> Finding {
+    fn on_formatted(&mut self, node: Node, is_founder: bool) -> CheckResult {
         let old = std::mem::take(replica_entry(&mut self.acceptors, node)?);
         let promised = old.promised.max(old.accepted);
         let bit = self
@@ -303,6 +377,10 @@ impl ReferenceModel {
     /// # Errors
     /// Returns the violation message if the signal is not a legal step of Multi-Paxos.
     pub fn step(&mut self, signal: &Signal<'_>) -> Finding {
+        to_finding(NAME, self.check_signal(signal))
+    }
+
+    pub(crate) fn check_signal(&mut self, signal: &Signal<'_>) -> CheckResult {
         match *signal {
             Signal::Boot(node) => {
                 let acceptor = replica_entry(&mut self.acceptors, node)?;
@@ -348,7 +426,7 @@ impl ReferenceModel {
                 },
             ) => {
                 let ballot = PackedBallot::of(*ballot);
-                let stops = self.check_stops((node, "accepted"), (*slot, ballot, *value));
+                let stops = self.check_stops((node, accepted), (*slot, ballot, *value));
                 stops.and(self.on_durable_accept(node, *slot, ballot, *value))
             }
             Signal::Claim(node, Claim::Promise(promise)) => {
@@ -368,9 +446,9 @@ impl ReferenceModel {
                 },
             ) => {
                 let ballot = PackedBallot::of(*ballot);
-                let stops = self.check_stops((node, "proposed"), (*slot, ballot, *value));
+                let stops = self.check_stops((node, proposed), (*slot, ballot, *value));
                 stops.and(
-                    self.propose(node, "proposed", *slot, ballot, *value)
+                    self.propose(node, proposed, *slot, ballot, *value)
                         .map(drop),
                 )
             }
@@ -381,7 +459,7 @@ impl ReferenceModel {
 
     /// Checks a proposed or accepted value against the stops of its epoch.
     #[inline]
-    fn check_stops(&mut self, by: (Node, &str), proposal: (u64, PackedBallot, u64)) -> Finding {
+    fn check_stops(&mut self, by: (Node, Verb), proposal: (u64, PackedBallot, u64)) -> CheckResult {
         if self.epochs.can_change() {
             self.epochs.on_proposal(&self.tallies, by, proposal)
         } else {
@@ -396,14 +474,14 @@ impl ReferenceModel {
         slot: u64,
         ballot: PackedBallot,
         value: u64,
-    ) -> Finding {
+    ) -> CheckResult {
         let acceptor = replica_entry(&mut self.acceptors, node)?;
         acceptor.accepted = acceptor.accepted.max(ballot);
         // A repair rewrites the intact part of the log, including old accepts that were not yet
         // durable.
         let floor = acceptor.floor.filter(|_| acceptor.open_repair.is_none());
         let quorum = self.epochs.quorum(ballot);
-        let tally = self.propose(node, "accepted", slot, ballot, value)?;
+        let tally = self.propose(node, accepted, slot, ballot, value)?;
         let bit = 1 << node.0;
         let (before, voters) = (tally.voters, tally.voters | bit);
         tally.voters = voters;
@@ -416,10 +494,9 @@ impl ReferenceModel {
             self.choose(slot, ballot, value)?;
         }
         match floor {
-            Some(floor) if ballot < floor => Err(format!(
-                "{node} accepted slot {slot} at ballot {ballot}, although it had promised the \
-                 higher ballot {floor} before it restarted"
-            )),
+            Some(floor) if ballot < floor => {
+                Err(accept_below_earlier_promise(node, slot, ballot, floor))
+            }
             _ => Ok(()),
         }
     }
@@ -432,7 +509,7 @@ impl ReferenceModel {
         ballot: PackedBallot,
         voters: u64,
         quorum: Quorum,
-    ) -> Finding {
+    ) -> CheckResult {
         let nodes = (0..).map(Node).take(self.acceptors.len());
         let has_lost = |node: &Node| {
             let lost = self.lost_accepts(*node, slot, ballot);
@@ -442,36 +519,29 @@ impl ReferenceModel {
         let lost: Vec<Node> = nodes.filter(has_lost).collect();
         let kept = lost.iter().fold(voters, |all, node| all & !(1 << node.0));
         match lost.first() {
-            Some(first) if !quorum.is_reached(kept) => Err(format!(
-                "slot {slot} was chosen at ballot {ballot} by a quorum that depends on an accept \
-                 that {first} may have lost when its log was corrupted"
-            )),
+            Some(first) if !quorum.is_reached(kept) => {
+                Err(chosen_with_lost_accept(slot, ballot, *first))
+            }
             _ => Ok(()),
         }
     }
 
     /// Records that a value was proposed or durably accepted, and returns the tally of its ballot.
-    /// `verb` names the action in a violation message.
     fn propose(
         &mut self,
         node: Node,
-        verb: &str,
+        verb: Verb,
         slot: u64,
         ballot: PackedBallot,
         value: u64,
-    ) -> Result<&mut Tally, String> {
+    ) -> Result<&mut Tally, FailureReason> {
         self.checked += 1;
         self.check_against_chosen(node, verb, slot, ballot, value)?;
         self.tallies
             .entry(slot, ballot, value)
             .map_err(|refused| match refused {
-                TallyError::OutOfReach => {
-                    format!(
-                        "{node} {verb} a value for slot {slot}, which is beyond any slot that a \
-                         run can reach"
-                    )
-                }
-                TallyError::AnotherValue => second_value_message(node, verb, slot, ballot),
+                TallyError::OutOfReach => value_out_of_reach(node, verb(), slot),
+                TallyError::AnotherValue => two_values_at_ballot(node, verb(), slot, ballot),
             })
     }
 
@@ -479,21 +549,23 @@ impl ReferenceModel {
     fn check_against_chosen(
         &self,
         node: Node,
-        verb: &str,
+        verb: Verb,
         slot: u64,
         ballot: PackedBallot,
         value: u64,
-    ) -> Finding {
+    ) -> CheckResult {
         match self.chosen.get(slot) {
             Some(chosen)
                 if chosen.ballot > PackedBallot::NONE
                     && ballot > chosen.ballot
                     && value != chosen.value =>
             {
-                Err(format!(
-                    "{node} {verb} a value for slot {slot} at ballot {ballot}, but a different \
-                     value was already chosen at ballot {}",
-                    chosen.ballot
+                Err(value_differs_from_chosen(
+                    node,
+                    verb(),
+                    slot,
+                    ballot,
+                    chosen.ballot,
                 ))
             }
             _ => Ok(()),
@@ -501,7 +573,7 @@ impl ReferenceModel {
     }
 
     /// Records that a majority has durably accepted `value` at `ballot`.
-    fn choose(&mut self, slot: u64, ballot: PackedBallot, value: u64) -> Finding {
+    fn choose(&mut self, slot: u64, ballot: PackedBallot, value: u64) -> CheckResult {
         // The model must keep following the log after a violation if its own check is disabled.
         let stops = if self.epochs.can_change() {
             self.epochs.on_chosen(&self.tallies, (slot, ballot, value))
@@ -511,17 +583,13 @@ impl ReferenceModel {
         self.choose_in_slot(slot, ballot, value).and(stops)
     }
 
-    fn choose_in_slot(&mut self, slot: u64, ballot: PackedBallot, value: u64) -> Finding {
+    fn choose_in_slot(&mut self, slot: u64, ballot: PackedBallot, value: u64) -> CheckResult {
         let Some(chosen) = self.chosen.entry(slot) else {
             return Ok(());
         };
         let first = chosen.ballot == PackedBallot::NONE;
         if !first && chosen.value != value {
-            return Err(format!(
-                "two different values were chosen for slot {slot}, at ballot {} and at ballot \
-                 {ballot}",
-                chosen.ballot
-            ));
+            return Err(two_values_chosen(slot, chosen.ballot, ballot));
         }
         if !first && chosen.ballot <= ballot {
             return Ok(());
@@ -533,11 +601,7 @@ impl ReferenceModel {
             .iter()
             .find(|tally| tally.ballot > ballot && tally.value != value)
         {
-            return Err(format!(
-                "a value was chosen for slot {slot} at ballot {ballot}, but a different value had \
-                 been proposed at the higher ballot {}",
-                other.ballot
-            ));
+            return Err(chosen_below_other_proposal(slot, ballot, other.ballot));
         }
         while let Some(value) = self.chosen(self.chosen_below) {
             self.epochs.on_prefix_chosen(self.chosen_below, value);
@@ -547,7 +611,7 @@ impl ReferenceModel {
     }
 
     /// Checks an instrumentation event.
-    fn on_fact(&mut self, node: Node, fact: &Fact) -> Finding {
+    fn on_fact(&mut self, node: Node, fact: &Fact) -> CheckResult {
         if self.epochs.can_change() {
             let reported = &mut replica_entry(&mut self.acceptors, node)?.reported;
             reported.on_fact(fact);
@@ -573,8 +637,8 @@ impl ReferenceModel {
                 value,
             } => self.on_memory_accept(node, slot, PackedBallot::of(ballot), value),
             Fact::Led(ballot) => self.on_elected(node, PackedBallot::of(ballot)),
-            Fact::Chosen { slot, value } => self.check_is_chosen(node, slot, value, "committed"),
-            Fact::Applied { slot, value, .. } => self.check_is_chosen(node, slot, value, "applied"),
+            Fact::Chosen { slot, value } => self.check_is_chosen(node, slot, value, committed),
+            Fact::Applied { slot, value, .. } => self.check_is_chosen(node, slot, value, applied),
             Fact::Repairs { is_chosen } => {
                 let finding = match replica_entry(&mut self.acceptors, node)?.open_repair {
                     Some(RepairStart::EarlierBoot) => self.close_earlier_repair(node),
@@ -599,7 +663,12 @@ impl ReferenceModel {
         }
     }
 
-    fn on_recovered(&mut self, node: Node, promised: PackedBallot, chosen_below: u64) -> Finding {
+    fn on_recovered(
+        &mut self,
+        node: Node,
+        promised: PackedBallot,
+        chosen_below: u64,
+    ) -> CheckResult {
         let acceptor = replica_entry(&mut self.acceptors, node)?;
         acceptor.promised_in_memory = promised;
         if !self.has_disk_reader {
@@ -607,17 +676,10 @@ impl ReferenceModel {
         }
         self.checked += 1;
         if promised < acceptor.accepted {
-            return Err(format!(
-                "{node} restarted with a promise of ballot {promised}, although it had accepted a \
-                 value at the higher ballot {}",
-                acceptor.accepted
-            ));
+            return Err(restart_below_accept(node, promised, acceptor.accepted));
         }
         if chosen_below > self.chosen_below {
-            return Err(format!(
-                "{node} restarted with slot {} marked as committed, but no quorum has it on disk",
-                self.chosen_below
-            ));
+            return Err(restart_with_unchosen_slot(node, self.chosen_below));
         }
         Ok(())
     }
@@ -628,7 +690,7 @@ impl ReferenceModel {
     /// the repair was complete. The lost accepts were at or below the replica's promise, so the
     /// first leader with a higher ballot bounds them. If the log showed that they were all in
     /// chosen slots, the repair may not have needed that leader.
-    fn close_earlier_repair(&mut self, node: Node) -> Finding {
+    fn close_earlier_repair(&mut self, node: Node) -> CheckResult {
         let acceptor = replica_entry(&mut self.acceptors, node)?;
         acceptor.open_repair = None;
         let Some(from) = acceptor.repair_snapshot.take() else {
@@ -658,17 +720,14 @@ impl ReferenceModel {
     /// `ballot` is that of the leader which the repair relied on, and the replica has recovered all
     /// slots below `below`. A `ballot` of `NONE` means that the log itself showed the lost accepts
     /// to be in those slots. The slots must then be chosen, and no missing accept is excused.
-    fn on_repaired(&mut self, node: Node, ballot: PackedBallot, below: u64) -> Finding {
+    fn on_repaired(&mut self, node: Node, ballot: PackedBallot, below: u64) -> CheckResult {
         self.checked += 1;
         let chosen_below = self.chosen_below;
         let acceptor = replica_entry(&mut self.acceptors, node)?;
         (acceptor.open_repair, acceptor.repair_snapshot) = (None, None);
         if ballot == PackedBallot::NONE {
             return if below > chosen_below {
-                Err(format!(
-                    "{node} repaired its corrupt log and marked slot {chosen_below} as committed, \
-                     but no quorum has it on disk"
-                ))
+                Err(repair_with_unchosen_slot(node, chosen_below))
             } else {
                 Ok(())
             };
@@ -679,21 +738,18 @@ impl ReferenceModel {
             is_uncertain: false,
         });
         if acceptor.promised >= ballot {
-            return Err(format!(
-                "{node} repaired its corrupt log from the leader of ballot {ballot}, but it had \
-                 promised ballot {}, so that leader's quorum may have relied on its lost accepts",
-                acceptor.promised
-            ));
+            return Err(repair_from_old_leader(node, ballot, acceptor.promised));
         }
         let is_chosen_earlier = |(_, chosen): &(u64, &Chosen)| {
             chosen.ballot > PackedBallot::NONE && chosen.ballot < ballot
         };
         match self.chosen.range(below, u64::MAX).find(is_chosen_earlier) {
-            Some((slot, chosen)) => Err(format!(
-                "{node} rejoined quorums after repairing its corrupt log from the leader of ballot \
-                 {ballot}, but it recovered only the slots below {below} and may have lost its \
-                 accept for slot {slot}, which was chosen at ballot {}",
-                chosen.ballot
+            Some((slot, chosen)) => Err(repair_misses_chosen_slot(
+                node,
+                ballot,
+                below,
+                slot,
+                chosen.ballot,
             )),
             None => Ok(()),
         }
@@ -719,39 +775,31 @@ impl ReferenceModel {
         slot: u64,
         ballot: PackedBallot,
         value: u64,
-    ) -> Finding {
+    ) -> CheckResult {
         let acceptor = replica_entry(&mut self.acceptors, node)?;
         let memory = acceptor.promised_in_memory;
         acceptor.promised_in_memory = memory.max(ballot);
         if ballot < memory {
-            return Err(format!(
-                "{node} accepted slot {slot} at ballot {ballot}, although it had promised the \
-                 higher ballot {memory}"
-            ));
+            return Err(accept_below_promise(node, slot, ballot, memory));
         }
         if self.leader_ballots.binary_search(&ballot).is_err() {
-            return Err(format!(
-                "{node} accepted slot {slot} at ballot {ballot}, but no replica had become leader \
-                 at that ballot"
-            ));
+            return Err(accept_without_leader(node, slot, ballot));
         }
         if ballot.owner() == node {
-            return self
-                .propose(node, "accepted", slot, ballot, value)
-                .map(drop);
+            return self.propose(node, accepted, slot, ballot, value).map(drop);
         }
         self.checked += 1;
-        self.check_against_chosen(node, "accepted", slot, ballot, value)?;
+        self.check_against_chosen(node, accepted, slot, ballot, value)?;
         match self.tallies.proposed(slot, ballot) {
-            Some(proposed) if proposed != value => {
-                Err(second_value_message(node, "accepted", slot, ballot))
+            Some(other) if other != value => {
+                Err(two_values_at_ballot(node, accepted(), slot, ballot))
             }
             _ => Ok(()),
         }
     }
 
     /// Checks a replica's report that it completed phase 1 at `ballot`.
-    fn on_elected(&mut self, node: Node, ballot: PackedBallot) -> Finding {
+    fn on_elected(&mut self, node: Node, ballot: PackedBallot) -> CheckResult {
         self.checked += 1;
         if let Err(at) = self.leader_ballots.binary_search(&ballot) {
             self.leader_ballots.insert(at, ballot);
@@ -760,46 +808,31 @@ impl ReferenceModel {
             return Ok(());
         }
         let epochs = &self.epochs;
-        epochs.check_has_begun(ballot, format_args!("{node} became leader"))?;
+        epochs.check_has_begun(ballot, || became_leader(node))?;
         let acceptors = self.acceptors.iter().enumerate();
         let promised = acceptors.filter(|(_, acceptor)| acceptor.promised >= ballot);
         let erased = epochs.disks().erased_with_promise(ballot);
         let promised = promised.fold(erased, |disks, (bit, _)| disks | 1 << bit);
         let quorum = epochs.quorum(ballot);
         if !quorum.is_reached(promised) {
-            return Err(format!(
-                "{node} became leader at ballot {ballot} without a quorum: only {} of {} \
-                 replicas had a durable promise of that ballot or higher",
-                quorum.count(promised),
-                quorum.voters
-            ));
+            let (some, all) = (quorum.count(promised), quorum.voters);
+            return Err(leader_without_quorum(node, ballot, some.into(), all.into()));
         }
         Ok(())
     }
 
     /// Checks that a value which a replica committed or applied is the chosen one.
-    fn check_is_chosen(&mut self, node: Node, slot: u64, value: u64, verb: &str) -> Finding {
+    fn check_is_chosen(&mut self, node: Node, slot: u64, value: u64, verb: Verb) -> CheckResult {
         if !self.has_disk_reader {
             return Ok(());
         }
         self.checked += 1;
         match self.chosen(slot) {
             Some(chosen) if chosen == value => Ok(()),
-            Some(_) => Err(format!(
-                "{node} {verb} a value for slot {slot}, but a quorum has a different value on disk"
-            )),
-            None => Err(format!(
-                "{node} {verb} slot {slot}, but no quorum has it on disk"
-            )),
+            Some(_) => Err(learned_wrong_value(node, verb(), slot)),
+            None => Err(learned_unchosen_slot(node, verb(), slot)),
         }
     }
-}
-
-fn second_value_message(node: Node, verb: &str, slot: u64, ballot: PackedBallot) -> String {
-    format!(
-        "{node} {verb} a value for slot {slot} at ballot {ballot}, but a different value had been \
-         proposed at the same ballot"
-    )
 }
 
 #[cfg(test)]

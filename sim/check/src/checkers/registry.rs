@@ -1,12 +1,11 @@
 //! [`Violation`], and the `checkers!` macro.
 //!
-//! The macro turns a list of checkers into one struct with static dispatch. Checkers receive a
-//! signal in list order, so that order decides which of two violations is reported. A set of checks
-//! is a `u32` with one bit per entry of `Checkers::NAMES`.
+//! The macro turns a list of checkers into one struct with static dispatch. A set of checks is a
+//! `u32` with one bit per entry of `Checkers::NAMES`.
 
-use crate::checkers::signal::Finding;
+use crate::reason::FailureReason;
 
-/// A violated property.
+/// A violated property, as text. [`RunFailure`](crate::verdict::RunFailure) is the typed form.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Violation {
     /// The name of the check that found the violation.
@@ -15,17 +14,23 @@ pub struct Violation {
     pub message: String,
 }
 
-/// Attaches the name of a check to its finding.
-#[inline]
-pub(crate) fn to_violation(check: &'static str, finding: Finding) -> Result<(), Violation> {
-    finding.map_err(|message| Violation { check, message })
-}
+/// `Ok`, or the name of a check and the reason why it failed.
+pub(crate) type SuiteResult = Result<(), (&'static str, FailureReason)>;
 
 /// The reference model's bit in a set of checks. The checkers' bits follow in list order.
 pub(crate) const MODEL_BIT: u32 = 1;
 
 macro_rules! checkers {
-    ($($field:ident: $checker:ty,)+) => {
+    ($($field:ident::$checker:ident,)+) => {
+        use synod_adapter::ids::Node;
+
+        use self::checker::Checker;
+        use self::reference_model::ReferenceModel;
+        use self::registry::{MODEL_BIT, SuiteResult};
+        use self::signal::{Signal, SignalMask};
+        use crate::trace::notice::Notice;
+        $(use self::$field::$checker;)+
+
         /// One instance of every checker.
         #[derive(Clone)]
         struct Checkers {
@@ -83,58 +88,58 @@ macro_rules! checkers {
             /// Passes a signal to the checkers in `listening`. Only those in `enabled` may report a
             /// violation.
             #[inline]
-            fn hear(
+            fn check_signal(
                 &mut self,
                 (listening, enabled): (u32, u32),
                 kind: SignalMask,
                 model: &ReferenceModel,
                 signal: &Signal<'_>,
-            ) -> Result<(), Violation> {
+            ) -> SuiteResult {
                 let mut bit = MODEL_BIT;
                 $(
                     bit <<= 1;
                     if <$checker>::HEARS.intersects(kind)
                         && listening & bit != 0
-                        && let Err(message) = self.$field.hear(model, signal)
+                        && let Err(reason) = self.$field.check_signal(model, signal)
                         && enabled & bit != 0
                     {
-                        return Err(Violation { check: <$checker>::NAME, message });
+                        return Err((<$checker>::NAME, reason));
                     }
                 )+
                 Ok(())
             }
 
-            /// Like `hear`, for a notice.
-            fn on_notice(
+            /// Like `check_signal`, for a notice.
+            fn check_notice(
                 &mut self,
                 (listening, enabled): (u32, u32),
                 model: &ReferenceModel,
                 notice: &Notice<'_>,
-            ) -> Result<(), Violation> {
+            ) -> SuiteResult {
                 let mut bit = MODEL_BIT;
                 $(
                     bit <<= 1;
                     if <$checker>::HEARS.intersects(notice.kind()) && listening & bit != 0
-                        && let Err(message) = self.$field.on_notice(model, notice)
+                        && let Err(reason) = self.$field.check_notice(model, notice)
                         && enabled & bit != 0
                     {
-                        return Err(Violation { check: <$checker>::NAME, message });
+                        return Err((<$checker>::NAME, reason));
                     }
                 )+
                 Ok(())
             }
 
-            fn close(
+            fn check_end(
                 &mut self,
                 enabled: u32,
                 model: &ReferenceModel,
                 ready_core: &[Node],
-            ) -> Result<(), Violation> {
+            ) -> SuiteResult {
                 let mut bit = MODEL_BIT;
                 $(
                     bit <<= 1;
-                    if enabled & bit != 0 {
-                        to_violation(<$checker>::NAME, self.$field.close(model, ready_core))?;
+                    if enabled & bit != 0 && let Err(reason) = self.$field.check_end(model, ready_core) {
+                        return Err((<$checker>::NAME, reason));
                     }
                 )+
                 Ok(())

@@ -17,8 +17,28 @@ use xxhash_rust::xxh3::Xxh3;
 use crate::checkers::checker::Checker;
 use crate::checkers::cow_vec::SessionTable;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, Signal, SignalMask};
+use crate::checkers::signal::{CheckResult, Signal, SignalMask};
 use crate::trace::event::Outcome;
+
+crate::reasons! {
+    session_expired_early(client: Client, session: Session) =
+        "{client} was told that its session {session} expired, although the session table was \
+         never full";
+    success_after_failure(client: Client, request: Request, session: Session) =
+        "{client} received conflicting replies to request {request} of session {session}: first a \
+         definite failure, then success";
+    failure_after_success(client: Client, request: Request, session: Session) =
+        "{client} received conflicting replies to request {request} of session {session}: first \
+         success, then a definite failure";
+    conflicting_positions(
+        client: Client, request: Request, session: Session, first: Detail, second: Detail
+    ) =
+        "{client} received conflicting replies to request {request} of session {session}: first \
+         log position {first}, then {second}";
+    conflicting_results(client: Client, request: Request, session: Session) =
+        "{client} received conflicting replies to request {request} of session {session}: the \
+         results differ";
+}
 
 /// A summary of a reply.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
@@ -53,15 +73,12 @@ impl Checker for ReplyConsistencyChecker {
         }
     }
 
-    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         match *signal {
             Signal::Answered(client, request, outcome) => {
                 self.check_reply(client, request, outcome)
             }
-            Signal::SessionGone(client, session) => Err(format!(
-                "{client} was told that its session {session} expired, although the session table \
-                 was never full"
-            )),
+            Signal::SessionGone(client, session) => Err(session_expired_early(client, session)),
             _ => Ok(()),
         }
     }
@@ -81,7 +98,7 @@ impl ReplyConsistencyChecker {
         client: Client,
         (session, sequence): (u64, u64),
         outcome: &Outcome,
-    ) -> Finding {
+    ) -> CheckResult {
         // Without sessions each client counts its own requests.
         let owner = if session == 0 {
             u64::MAX - u64::from(client.0)
@@ -97,24 +114,19 @@ impl ReplyConsistencyChecker {
             return Ok(());
         }
         self.checked += 1;
-        let conflict = match (*first, reply) {
-            (first, reply) if first == reply => return Ok(()),
-            (ReplySummary::Failed, _) => "first a definite failure, then success".to_owned(),
-            (_, ReplySummary::Failed) => "first success, then a definite failure".to_owned(),
-            _ if session == 0 => return Ok(()),
+        match (*first, reply) {
+            (first, reply) if first == reply => Ok(()),
+            (ReplySummary::Failed, _) => Err(success_after_failure(client, sequence, session)),
+            (_, ReplySummary::Failed) => Err(failure_after_success(client, sequence, session)),
+            _ if session == 0 => Ok(()),
             (ReplySummary::Done(one, before), ReplySummary::Done(other, now)) if one == other => {
-                format!(
-                    "first log position {}, then {}",
-                    position_text(before),
-                    position_text(now)
-                )
+                let (first, second) = (position_text(before), position_text(now));
+                Err(conflicting_positions(
+                    client, sequence, session, first, second,
+                ))
             }
-            _ => "the results differ".to_owned(),
-        };
-        Err(format!(
-            "{client} received conflicting replies to request {sequence} of session {session}: \
-             {conflict}"
-        ))
+            _ => Err(conflicting_results(client, sequence, session)),
+        }
     }
 }
 
@@ -152,6 +164,7 @@ fn hash(result: &Return) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::checkers::signal::Finding;
     use synod_linearizability::history::operation::Text;
 
     fn ok(result: Return, place: (u64, u16)) -> Outcome {

@@ -18,9 +18,21 @@ use crate::checkers::checker::Checker;
 use crate::checkers::cow_vec::SessionTable;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{
-    Finding, READ_INDEX, Signal, SignalMask, operation_at, replica_entry,
+    CheckResult, READ_INDEX, Signal, SignalMask, operation_at, replica_entry,
 };
 use crate::trace::event::Outcome;
+
+crate::reasons! {
+    executed_out_of_order(node: Replica, here: Position, before: Position) =
+        "{node} executed log position {here} out of order: it had already executed position \
+         {before}";
+    result_changed(node: Replica, sequence: Request, session: Session) =
+        "{node} replied to request {sequence} of session {session} with a result that differs \
+         from an earlier reply to the same request";
+    program_order_violated(process: Number, before: Cause, here: Cause) =
+        "program order violated: process {process} completed {before} and then {here}, which is \
+         not later in the log";
+}
 
 /// Checks that results are stable and that execution follows log order and program order.
 #[derive(Clone, Debug)]
@@ -50,7 +62,7 @@ impl Checker for SessionOrderChecker {
         }
     }
 
-    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         match *signal {
             Signal::Boot(node) => *replica_entry(&mut self.executed, node)? = None,
             Signal::Fact(node, Fact::Executed { slot, index, .. }) => {
@@ -58,11 +70,7 @@ impl Checker for SessionOrderChecker {
                 let before = replica_entry(&mut self.executed, node)?.replace(here);
                 self.checked += 1;
                 if let Some(before) = before.filter(|before| *before >= here) {
-                    return Err(format!(
-                        "{node} executed log position {}.{} out of order: it had already executed \
-                         position {}.{}",
-                        here.0, here.1, before.0, before.1
-                    ));
+                    return Err(executed_out_of_order(node, here, before));
                 }
             }
             Signal::Acknowledged(
@@ -83,10 +91,7 @@ impl Checker for SessionOrderChecker {
                 if before != 0 {
                     self.checked += 1;
                     if before != result {
-                        return Err(format!(
-                            "{node} replied to request {sequence} of session {session} with a \
-                             result that differs from an earlier reply to the same request"
-                        ));
+                        return Err(result_changed(node, *sequence, *session));
                     }
                 }
             }
@@ -100,12 +105,8 @@ impl Checker for SessionOrderChecker {
                 if let Some(before) = before {
                     self.checked += 1;
                     if before > *here || (before == *here && here.1 != READ_INDEX) {
-                        return Err(format!(
-                            "program order violated: process {process} completed {} and then {}, \
-                             which is not later in the log",
-                            operation_at(before),
-                            operation_at(*here)
-                        ));
+                        let (before, here) = (operation_at(before), operation_at(*here));
+                        return Err(program_order_violated(process.into(), before, here));
                     }
                 }
             }
@@ -129,6 +130,7 @@ impl Checker for SessionOrderChecker {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::checkers::signal::Finding;
     use synod_adapter::ids::Node;
     use synod_linearizability::history::operation::Return;
 

@@ -5,16 +5,26 @@ use synod_adapter::ids::{Client, Node};
 use synod_adapter::process::{Acknowledgement, Claim, DurableRecord, FactLevel, Promise, Subject};
 use synod_linearizability::history::operation::Call;
 
+use crate::reason::FailureReason;
 use crate::trace::event::Outcome;
 use crate::trace::pretty::Pretty;
 
-/// The result of a check: `Ok`, or one sentence that states the violation.
-///
-/// The sentence names replicas, slots and ballots, but no times. It feeds the failure's
-/// fingerprint, so rewording it needs a row in `reports/src/fingerprint/reworded/checkers.tsv`. The
-/// failure summary focuses on the first `slot N` in the sentence, or else on its first key or
-/// replica.
+crate::reasons! {
+    unknown_replica(node: Replica) =
+        "a checker received an event for {node}, which is outside the cluster";
+    read_up_to(slot: Slot) = "a read of the log up to slot {slot}";
+    operation_in(position: Position) = "an operation at log position {position}";
+}
+
+/// The result of a check: `Ok`, or the reason why the property is violated.
+pub type CheckResult = Result<(), FailureReason>;
+
+/// A [`CheckResult`] with its reason rendered as a message.
 pub type Finding = Result<(), String>;
+
+pub(crate) fn to_finding(check: &str, result: CheckResult) -> Finding {
+    result.map_err(|reason| reason.to_message(check))
+}
 
 /// An event of the run, decoded into protocol terms for the checkers.
 #[derive(Clone, Copy, Debug)]
@@ -243,10 +253,10 @@ impl std::fmt::Display for PackedBallot {
 }
 
 /// Returns the entry of `node` in a per-replica table, or a violation if there is no such replica.
-pub(crate) fn replica_entry<T>(nodes: &mut [T], node: Node) -> Result<&mut T, String> {
-    nodes.get_mut(usize::from(node.0)).ok_or_else(|| {
-        format!("a checker received an event for {node}, which is outside the cluster")
-    })
+pub(crate) fn replica_entry<T>(nodes: &mut [T], node: Node) -> Result<&mut T, FailureReason> {
+    nodes
+        .get_mut(usize::from(node.0))
+        .ok_or_else(|| unknown_replica(node))
 }
 
 /// The index in a read's log position, whose slot is the last one that the read saw.
@@ -254,10 +264,10 @@ pub(crate) fn replica_entry<T>(nodes: &mut [T], node: Node) -> Result<&mut T, St
 pub(crate) const READ_INDEX: u16 = u16::MAX;
 
 /// Describes the operation at a log position, for a violation message.
-pub(crate) fn operation_at((slot, index): (u64, u16)) -> String {
+pub(crate) fn operation_at((slot, index): (u64, u16)) -> FailureReason {
     if index == READ_INDEX {
-        format!("a read of the log up to slot {slot}")
+        read_up_to(slot)
     } else {
-        format!("an operation at log position {slot}.{index}")
+        operation_in((slot, index))
     }
 }

@@ -19,8 +19,17 @@ use synod_adapter::membership::Configuration;
 
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
-use crate::checkers::signal::{Finding, PackedBallot, Signal, SignalMask};
+use crate::checkers::signal::{CheckResult, PackedBallot, Signal, SignalMask};
 use crate::trace::notice::Notice;
+
+crate::reasons! {
+    removed_voter_campaigns(node: Replica, periods: Number) =
+        "{node} is no longer a voter, but still campaigned after {periods} consecutive \
+         observation periods with such campaigns";
+    endless_elections(periods: Number, from: Ballot, to: Ballot) =
+        "elections did not stop after the faults were healed: the highest ballot rose in \
+         {periods} consecutive observation periods, from {from} to {to}";
+}
 
 /// The number of consecutive periods with a rising ballot at which the check fails.
 const RISING_PERIODS_LIMIT: u32 = 5;
@@ -66,7 +75,7 @@ impl Checker for StabilityChecker {
         }
     }
 
-    fn hear(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> Finding {
+    fn check_signal(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         match *signal {
             Signal::Fact(node, Fact::Campaigned(ballot)) => {
                 self.highest = self.highest.max(PackedBallot::of(*ballot));
@@ -82,7 +91,7 @@ impl Checker for StabilityChecker {
         Ok(())
     }
 
-    fn on_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> Finding {
+    fn check_notice(&mut self, _: &ReferenceModel, notice: &Notice<'_>) -> CheckResult {
         if let Notice::Engine {
             event: Event::ConfigurationAdopted { configuration, .. },
             ..
@@ -101,7 +110,7 @@ impl Checker for StabilityChecker {
 
 impl StabilityChecker {
     /// Ends the current observation period, if any, and starts the next.
-    fn start_period(&mut self) -> Finding {
+    fn start_period(&mut self) -> CheckResult {
         let removed = self.removed_candidate.take();
         let Some(before) = self.at_period_start.replace(self.highest) else {
             return Ok(());
@@ -109,10 +118,7 @@ impl StabilityChecker {
         self.checked += 1;
         self.removed_periods = removed.map_or(0, |_| self.removed_periods + 1);
         if let Some(node) = removed.filter(|_| self.removed_periods >= RISING_PERIODS_LIMIT) {
-            return Err(format!(
-                "{node} is no longer a voter, but still campaigned after \
-                 {RISING_PERIODS_LIMIT} consecutive observation periods with such campaigns"
-            ));
+            return Err(removed_voter_campaigns(node, RISING_PERIODS_LIMIT.into()));
         }
         if self.highest == before {
             self.rising_periods = 0;
@@ -126,16 +132,14 @@ impl StabilityChecker {
             return Ok(());
         }
         let (from, to) = (self.rising_from, self.highest);
-        Err(format!(
-            "elections did not stop after the faults were healed: the highest ballot rose in \
-             {RISING_PERIODS_LIMIT} consecutive observation periods, from {from} to {to}"
-        ))
+        Err(endless_elections(RISING_PERIODS_LIMIT.into(), from, to))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::checkers::signal::Finding;
     use synod_adapter::ids::Node;
 
     /// Returns the finding of a run in which r1 campaigns `campaigns[i]` times in period `i`.

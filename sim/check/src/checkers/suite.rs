@@ -9,32 +9,20 @@ use std::ops::ControlFlow;
 use synod_adapter::ids::{Endpoint, Node};
 use synod_adapter::process::{Claim, DurableRecord, Reader, Stop, StorageReader, Subject};
 
-use crate::checkers::agreement::AgreementChecker;
-use crate::checkers::ballots::BallotChecker;
-use crate::checkers::before_durable::SendAfterSyncChecker;
-use crate::checkers::checker::Checker;
-use crate::checkers::convergence::ConvergenceChecker;
-use crate::checkers::durability::DurabilityChecker;
-use crate::checkers::exactly_once::ExactlyOnceChecker;
+use crate::checkers::Checkers;
 use crate::checkers::filter::{CheckFilter, FENCING_AUDIT, LAST_QUORUM_AUDIT};
-use crate::checkers::lease::LeaseChecker;
-use crate::checkers::log_order::LogOrderChecker;
-use crate::checkers::prefix::PrefixChecker;
-use crate::checkers::progress::ProgressChecker;
-use crate::checkers::promises::PromiseChecker;
-use crate::checkers::proposals::ProposalChecker;
-use crate::checkers::read_position::ReadPositionChecker;
-use crate::checkers::read_prefix::ReadPrefixChecker;
-use crate::checkers::read_staleness::ReadStalenessChecker;
 use crate::checkers::reference_model::{self, ReferenceModel};
-use crate::checkers::registry::{MODEL_BIT, Violation, checkers, to_violation};
-use crate::checkers::reply_consistency::ReplyConsistencyChecker;
-use crate::checkers::session_order::SessionOrderChecker;
+use crate::checkers::registry::{MODEL_BIT, SuiteResult, Violation};
 use crate::checkers::signal::{Signal, SignalMask};
-use crate::checkers::stability::StabilityChecker;
+use crate::reason::FailureReason;
 use crate::trace::event::{Event, Stamp};
 use crate::trace::notice::Notice;
 use crate::trace::observer::Observer;
+use crate::verdict::RunFailure;
+
+crate::reasons! {
+    contradictory_write(node: Replica, contradiction: Cause) = "{node} wrote {contradiction}";
+}
 
 /// The scope of checking, as selected by `--checks`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -59,27 +47,6 @@ pub struct SuiteConfig {
     pub jury: CheckFilter,
 }
 
-checkers! {
-    agreement: AgreementChecker,
-    answers: ReplyConsistencyChecker,
-    ballots: BallotChecker,
-    before_durable: SendAfterSyncChecker,
-    convergence: ConvergenceChecker,
-    durability: DurabilityChecker,
-    exactly_once: ExactlyOnceChecker,
-    lease: LeaseChecker,
-    log_order: LogOrderChecker,
-    prefix: PrefixChecker,
-    progress: ProgressChecker,
-    promises: PromiseChecker,
-    proposals: ProposalChecker,
-    read_position: ReadPositionChecker,
-    read_prefix: ReadPrefixChecker,
-    read_staleness: ReadStalenessChecker,
-    session_order: SessionOrderChecker,
-    stability: StabilityChecker,
-}
-
 /// The reference model and all checkers of a run.
 #[derive(Clone)]
 pub struct Suite {
@@ -101,7 +68,8 @@ pub struct Suite {
     uses_model: bool,
     /// A reusable buffer for the records that a disk reader decodes.
     record_buffer: Vec<DurableRecord>,
-    violation: Option<Violation>,
+    /// The first violation, and its rendered form.
+    violation: Option<(RunFailure, Violation)>,
 }
 
 impl Suite {
@@ -190,17 +158,26 @@ impl Suite {
     /// Returns the first violation.
     #[must_use]
     pub const fn violation(&self) -> Option<&Violation> {
-        self.violation.as_ref()
+        match &self.violation {
+            Some((_, violation)) => Some(violation),
+            None => None,
+        }
+    }
+
+    /// Returns the first violation in its typed form.
+    #[must_use]
+    pub fn failure(&self) -> Option<&RunFailure> {
+        self.violation.as_ref().map(|(failure, _)| failure)
     }
 
     /// Runs the end-of-run checks. `ready_core` lists the replicas that were healed, are ready, and
     /// had time to catch up.
     pub fn close(&mut self, ready_core: &[Node]) {
         if self.violation.is_none() {
-            self.violation = self
+            let result = self
                 .checkers
-                .close(self.enabled, &self.model, ready_core)
-                .err();
+                .check_end(self.enabled, &self.model, ready_core);
+            let _ = self.record(result);
         }
     }
 
@@ -256,29 +233,40 @@ impl Suite {
 
     /// Checks a signal, and records the violation if there is one.
     fn dispatch(&mut self, signal: &Signal<'_>) -> ControlFlow<()> {
-        match self.check_signal(signal) {
-            Ok(()) => ControlFlow::Continue(()),
-            Err(violation) => {
-                self.violation = Some(violation);
-                ControlFlow::Break(())
-            }
-        }
+        let result = self.check_signal(signal);
+        self.record(result)
     }
 
     #[inline]
-    fn check_signal(&mut self, signal: &Signal<'_>) -> Result<(), Violation> {
+    fn record(&mut self, result: SuiteResult) -> ControlFlow<()> {
+        result.map_or_else(
+            |(check, reason)| self.fail(check, reason),
+            ControlFlow::Continue,
+        )
+    }
+
+    #[cold]
+    fn fail(&mut self, check: &'static str, reason: FailureReason) -> ControlFlow<()> {
+        let failure = RunFailure::safety(check, reason);
+        let violation = failure.to_violation();
+        self.violation = Some((failure, violation));
+        ControlFlow::Break(())
+    }
+
+    #[inline]
+    fn check_signal(&mut self, signal: &Signal<'_>) -> SuiteResult {
         let kind = signal.kind();
         if self.uses_model && reference_model::SUBSCRIPTIONS.intersects(kind) {
-            let finding = self.model.step(signal);
+            let result = self.model.check_signal(signal);
             if self.enabled & MODEL_BIT != 0 {
-                to_violation(reference_model::NAME, finding)?;
+                result.map_err(|reason| (reference_model::NAME, reason))?;
             }
         }
         self.checkers
-            .hear((self.listening, self.enabled), kind, &self.model, signal)
+            .check_signal((self.listening, self.enabled), kind, &self.model, signal)
     }
 
-    fn check_notice(&mut self, notice: &Notice<'_>) -> Result<(), Violation> {
+    fn check_notice(&mut self, notice: &Notice<'_>) -> SuiteResult {
         if let Notice::Formatted { node, .. } = notice
             && let Some(media) = self.disk_readers.get_mut(usize::from(node.0))
             && let Some(blank) = self.reader.and_then(Reader::media)
@@ -287,13 +275,13 @@ impl Suite {
             self.corrupted_disks &= !(1 << node.0);
         }
         if self.uses_model {
-            let finding = self.model.on_notice(notice, self.reader);
+            let result = self.model.check_notice(notice, self.reader);
             if self.enabled & MODEL_BIT != 0 {
-                to_violation(reference_model::NAME, finding)?;
+                result.map_err(|reason| (reference_model::NAME, reason))?;
             }
         }
         self.checkers
-            .on_notice((self.listening, self.enabled), &self.model, notice)
+            .check_notice((self.listening, self.enabled), &self.model, notice)
     }
 
     /// Calls `decode` on the disk reader of `node`, and checks each durable record that it finds.
@@ -311,11 +299,8 @@ impl Suite {
             && self.enabled & MODEL_BIT != 0
             && self.corrupted_disks >> node.0 & 1 == 0
         {
-            self.violation = Some(Violation {
-                check: reference_model::NAME,
-                message: format!("{node} wrote {contradiction}"),
-            });
-            return ControlFlow::Break(());
+            let reason = contradictory_write(node, FailureReason::text(contradiction));
+            return self.fail(reference_model::NAME, reason);
         }
         if self.model.epochs().can_change() {
             let mut stops: Vec<Stop> = Vec::new();
@@ -385,7 +370,8 @@ impl Observer for Suite {
     fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
         if self.violation.is_none() && self.subscribed.intersects(notice.kind()) {
             self.model.set_now(stamp.time);
-            self.violation = self.check_notice(notice).err();
+            let result = self.check_notice(notice);
+            self.record(result)?;
         }
         match self.violation {
             Some(_) => ControlFlow::Break(()),

@@ -1,7 +1,7 @@
 //! Triggers every violation message and compares its fingerprint with that of the 0.1.0 wording.
 //!
-//! A failure here means that a message was reworded without a matching row in
-//! `reports/src/fingerprint/reworded/checkers.tsv`.
+//! A failure here means that a violation no longer matches the row of its kind in
+//! `reports/src/fingerprint/kinds.tsv`.
 
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::{Client, Node};
@@ -20,7 +20,7 @@ use super::log_order::LogOrderChecker;
 use super::prefix::PrefixChecker;
 use super::promises::PromiseChecker;
 use super::proposals::ProposalChecker;
-use super::reference_model::ReferenceModel;
+use super::reference_model::{NAME, ReferenceModel};
 use super::reply_consistency::ReplyConsistencyChecker;
 use super::session_order::SessionOrderChecker;
 use super::signal::Signal;
@@ -41,10 +41,10 @@ const HUGE: u64 = 1 << 40;
 const READ: u16 = u16::MAX;
 
 #[track_caller]
-fn assert_same_fingerprint(message: &str, released: &str) {
+fn assert_same_fingerprint(check: &str, message: &str, released: &str) {
     assert_eq!(
-        fingerprint("check", message),
-        fingerprint("check", released),
+        fingerprint(check, message),
+        fingerprint(check, released),
         "{message}"
     );
 }
@@ -59,7 +59,7 @@ fn check<C: Checker>(steps: &[Step], released: &str) {
         checker.hear(&model, step)
     });
     let finding = finding.and_then(|()| checker.close(&model, &[R1, R2]));
-    assert_same_fingerprint(&finding.expect_err(released), released);
+    assert_same_fingerprint(C::NAME, &finding.expect_err(released), released);
 }
 
 /// Like [`check`], for the reference model.
@@ -67,7 +67,7 @@ fn check<C: Checker>(steps: &[Step], released: &str) {
 fn check_model(steps: &[Step], released: &str) {
     let mut model = ReferenceModel::new(3, true);
     let finding = steps.iter().try_for_each(|step| model.step(step));
-    assert_same_fingerprint(&finding.expect_err(released), released);
+    assert_same_fingerprint(NAME, &finding.expect_err(released), released);
 }
 
 fn leak<T>(value: T) -> &'static T {

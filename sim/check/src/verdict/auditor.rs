@@ -9,7 +9,6 @@ use std::ops::ControlFlow;
 use std::rc::Rc;
 
 use synod_adapter::ids::Node;
-use synod_linearizability::checker::contradiction::Contradiction;
 use synod_linearizability::checker::final_reads::FinalReadChecker;
 use synod_linearizability::checker::pipeline::PartitionVerdict;
 use synod_linearizability::history::operation::{Action, Return, Text};
@@ -17,11 +16,14 @@ use synod_linearizability::history::recorded::LogPosition;
 
 use crate::checkers::registry::Violation;
 use crate::checkers::suite::Suite;
+use crate::reason::FailureReason;
 use crate::trace::event::{Event, InFlightReply, Outcome, Stamp};
 use crate::trace::notice::Notice;
 use crate::trace::observer::Observer;
-use crate::verdict::linearizability::{BUDGET, budget_exceeded, not_linearizable};
-use crate::verdict::{FinalCheck, TestOracle};
+use crate::verdict::linearizability::{
+    BUDGET, budget_exceeded, not_linearizable, read_got_write_reply,
+};
+use crate::verdict::{FinalCheck, RunFailure, TestOracle};
 
 /// Checks one fork of an audit. Clone it for each further fork.
 #[derive(Clone)]
@@ -74,11 +76,11 @@ impl Auditor {
         });
     }
 
-    fn check_reads(&self) -> FinalCheck {
-        let mut closing = FinalCheck::Passed;
+    fn check_reads(&self) -> Option<RunFailure> {
+        let mut closing = None;
         for Read { key, result, place } in &self.reads {
             let Return::Value(value) = result else {
-                return not_linearizable(key, Some("a read received the reply of a write"));
+                return Some(not_linearizable(key, Some(read_got_write_reply())));
             };
             match self
                 .before
@@ -87,9 +89,10 @@ impl Auditor {
             {
                 PartitionVerdict::Linearizable => {}
                 PartitionVerdict::NotLinearizable(found) => {
-                    return not_linearizable(key, found.as_ref().map(Contradiction::description));
+                    let anomaly = found.map(|it| FailureReason::text(it.description()));
+                    return Some(not_linearizable(key, anomaly));
                 }
-                PartitionVerdict::Unknown(reason) => closing = budget_exceeded(key, reason),
+                PartitionVerdict::Unknown(reason) => closing = Some(budget_exceeded(key, reason)),
             }
         }
         closing
@@ -127,12 +130,17 @@ impl TestOracle for Auditor {
         self.clone()
     }
 
+    fn failure(&self) -> Option<RunFailure> {
+        self.suite.failure().cloned()
+    }
+
     fn close(&mut self, ready_core: &[Node]) -> FinalCheck {
+        FinalCheck::of(self.check_end(ready_core))
+    }
+
+    fn check_end(&mut self, ready_core: &[Node]) -> Option<RunFailure> {
         self.suite.close(ready_core);
-        match self.suite.violation() {
-            Some(violation) => FinalCheck::Failed(violation.clone()),
-            None => self.check_reads(),
-        }
+        self.failure().or_else(|| self.check_reads())
     }
 }
 
@@ -161,7 +169,7 @@ mod tests {
                     place: None,
                 },
             );
-            auditor.check_reads() == FinalCheck::Passed
+            auditor.check_reads().is_none()
         };
         let answers = [Return::Value(None), Return::Done, Return::Mismatch(None)];
         assert_eq!(answers.map(passes), [true, false, false]);

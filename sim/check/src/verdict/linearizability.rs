@@ -1,9 +1,18 @@
 //! The budget and the messages of the `linearizability` check, for whole runs and for audits.
 
 use synod_linearizability::checker::budget::{Budget, Exhausted};
+use synod_reports::record::Verdict;
 
-use crate::checkers::registry::Violation;
-use crate::verdict::FinalCheck;
+use crate::reason::FailureReason;
+use crate::verdict::RunFailure;
+
+crate::reasons! {
+    history_not_linearizable(key: Key) = "the history of key {key} is not linearizable";
+    search_gave_up(key: Key, budget: Cause) =
+        "the linearizability search for key {key} gave up: {budget}; to shorten it, return a log \
+         position (`place`) in replies, or use fewer clients or more keys";
+    pub(super) read_got_write_reply() = "a read received the reply of a write";
+}
 
 /// The name under which linearizability is reported.
 pub const LINEARIZABILITY: &str = "linearizability";
@@ -14,30 +23,18 @@ pub(super) const BUDGET: Budget = Budget {
     bytes: 192 << 20,
 };
 
-/// Returns the failure for a key that is not linearizable. `nature` names the anomaly, if known.
-pub(super) fn not_linearizable(key: &[u8], nature: Option<&str>) -> FinalCheck {
-    let key = String::from_utf8_lossy(key);
-    let mut message = format!("the history of key {key} is not linearizable");
-    if let Some(nature) = nature {
-        message += &format!(": {nature}");
-    }
-    FinalCheck::Failed(Violation {
-        check: LINEARIZABILITY,
-        message,
-    })
+/// Returns the failure for a key that is not linearizable. `anomaly` describes why, if known.
+pub(super) fn not_linearizable(key: &[u8], anomaly: Option<FailureReason>) -> RunFailure {
+    let parts = [history_not_linearizable(key.to_vec())]
+        .into_iter()
+        .chain(anomaly);
+    RunFailure::safety(LINEARIZABILITY, FailureReason::list(parts.collect(), ": "))
 }
 
 /// Returns the result for a key whose search exceeded the budget.
-pub(super) fn budget_exceeded(key: &[u8], reason: Exhausted) -> FinalCheck {
-    let message = format!(
-        "the linearizability search for key {} gave up: {reason}; to shorten it, return a log \
-         position (`place`) in replies, or use fewer clients or more keys",
-        String::from_utf8_lossy(key)
-    );
-    FinalCheck::Unknown {
-        check: LINEARIZABILITY,
-        message,
-    }
+pub(super) fn budget_exceeded(key: &[u8], budget: Exhausted) -> RunFailure {
+    let reason = search_gave_up(key.to_vec(), FailureReason::text(budget.to_string()));
+    RunFailure::new(Verdict::Inconclusive, LINEARIZABILITY, reason)
 }
 
 #[cfg(test)]
@@ -58,11 +55,7 @@ mod tests {
                  allows; answers with a `place`, fewer clients or more keys make it short",
             ),
         ] {
-            let (FinalCheck::Failed(Violation { check, message })
-            | FinalCheck::Unknown { check, message }) = result
-            else {
-                panic!("expected a message like: {released}");
-            };
+            let (check, message) = (result.check, result.message());
             assert_eq!(fingerprint(check, &message), fingerprint(check, released));
         }
     }

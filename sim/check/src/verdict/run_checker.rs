@@ -15,6 +15,7 @@ use synod_linearizability::history::recorded::LogPosition;
 use crate::checkers::filter::CheckFilter;
 use crate::checkers::registry::Violation;
 use crate::checkers::suite::{Checks, Suite, SuiteConfig};
+use crate::reason::FailureReason;
 use crate::trace::event::{Event, InFlightReply, Outcome, Stamp};
 use crate::trace::notice::Notice;
 use crate::trace::observer::Observer;
@@ -23,7 +24,7 @@ use crate::verdict::auditor::Auditor;
 use crate::verdict::deliveries::DeliveryCounter;
 use crate::verdict::linearizability::{BUDGET, LINEARIZABILITY, budget_exceeded, not_linearizable};
 use crate::verdict::visited_states::VisitedStates;
-use crate::verdict::{FinalCheck, Phase, RunCoverage, TestOracle};
+use crate::verdict::{FinalCheck, Phase, RunCoverage, RunFailure, TestOracle};
 
 /// Runs all enabled checkers and the linearizability check on a run, and measures its coverage.
 #[derive(Clone)]
@@ -70,9 +71,9 @@ impl RunChecker {
         }
     }
 
-    fn check_history(&mut self) -> FinalCheck {
+    fn check_history(&mut self) -> Option<RunFailure> {
         if !self.checks_linearizability {
-            return FinalCheck::Passed;
+            return None;
         }
         self.checked_operations = self.history.operations() as u64;
         let Report {
@@ -83,12 +84,15 @@ impl RunChecker {
             history.values.bytes(history.keys[key as usize]).to_vec()
         };
         match verdict {
-            Verdict::Linearizable => FinalCheck::Passed,
-            Verdict::NotLinearizable { key: number } => not_linearizable(&key(number), nature),
+            Verdict::Linearizable => None,
+            Verdict::NotLinearizable { key: number } => Some(not_linearizable(
+                &key(number),
+                nature.map(FailureReason::text),
+            )),
             Verdict::Unknown {
                 key: number,
                 reason,
-            } => budget_exceeded(&key(number), reason),
+            } => Some(budget_exceeded(&key(number), reason)),
         }
     }
 }
@@ -170,12 +174,17 @@ impl TestOracle for RunChecker {
         self.checks_linearizability = true;
     }
 
+    fn failure(&self) -> Option<RunFailure> {
+        self.suite.failure().cloned()
+    }
+
     fn close(&mut self, ready_core: &[Node]) -> FinalCheck {
+        FinalCheck::of(self.check_end(ready_core))
+    }
+
+    fn check_end(&mut self, ready_core: &[Node]) -> Option<RunFailure> {
         self.suite.close(ready_core);
-        match self.suite.violation() {
-            Some(violation) => FinalCheck::Failed(violation.clone()),
-            None => self.check_history(),
-        }
+        self.failure().or_else(|| self.check_history())
     }
 
     fn checked(&self) -> Vec<(&'static str, u64)> {

@@ -12,9 +12,30 @@ use synod_adapter::ids::Node;
 use synod_adapter::membership::{Configuration, Member};
 use synod_adapter::process::{Reader, Stop};
 
+use super::Verb;
 use super::disks::Disks;
-use crate::checkers::signal::{Finding, PackedBallot};
+use crate::checkers::signal::{CheckResult, PackedBallot};
 use crate::checkers::tallies::Tallies;
+use crate::reason::FailureReason;
+
+crate::reasons! {
+    epoch_not_begun(action: Cause, ballot: Ballot, epoch: Number) =
+        "{action} at ballot {ballot} of epoch {epoch}, but no quorum has chosen all slots up to \
+         the stop that begins that epoch";
+    value_behind_stop(node: Replica, verb: Cause, slot: Slot, ballot: Ballot, stop: Slot) =
+        "{node} {verb} a value for slot {slot} at ballot {ballot}, behind the stop that ends its \
+         epoch in slot {stop}";
+    stop_before_value(node: Replica, verb: Cause, slot: Slot, ballot: Ballot, later: Slot) =
+        "{node} {verb} a stop for slot {slot} at ballot {ballot}, but that ballot also has a \
+         value for the later slot {later}";
+    stop_chosen_before_value(slot: Slot, ballot: Ballot, later: Slot, other: Ballot) =
+        "a stop was chosen for slot {slot} at ballot {ballot}, but the later slot {later} has a \
+         value at ballot {other} of the same epoch";
+    chosen_behind_stop(slot: Slot, ballot: Ballot, stop: Slot) =
+        "slot {slot} was chosen at ballot {ballot}, behind the stop that ends its epoch in slot \
+         {stop}";
+    used_slot(node: Replica, verb: Cause, slot: Slot) = "{node} {verb} slot {slot}";
+}
 
 /// The majorities of one epoch's voters.
 #[derive(Clone, Copy, Debug)]
@@ -195,14 +216,14 @@ impl Epochs {
     }
 
     /// Checks that the epoch of `ballot` has begun. `action` describes the use of the ballot.
-    pub fn check_has_begun(&self, ballot: PackedBallot, action: fmt::Arguments<'_>) -> Finding {
+    pub fn check_has_begun(
+        &self,
+        ballot: PackedBallot,
+        action: impl FnOnce() -> FailureReason,
+    ) -> CheckResult {
         match self.of(ballot) {
             Some(_) => Ok(()),
-            None => Err(format!(
-                "{action} at ballot {ballot} of epoch {}, but no quorum has chosen all slots up \
-                 to the stop that begins that epoch",
-                self.number_of(ballot)
-            )),
+            None => Err(epoch_not_begun(action(), ballot, self.number_of(ballot))),
         }
     }
 
@@ -210,20 +231,16 @@ impl Epochs {
     pub fn on_proposal(
         &mut self,
         tallies: &Tallies,
-        (node, verb): (Node, &str),
+        (node, verb): (Node, Verb),
         (slot, ballot, value): (u64, PackedBallot, u64),
-    ) -> Finding {
-        self.check_has_begun(ballot, format_args!("{node} {verb} slot {slot}"))?;
+    ) -> CheckResult {
+        self.check_has_begun(ballot, || used_slot(node, verb(), slot))?;
         let is_own = |stop: &ProposedStop| stop.ballot == ballot;
         let own = self.stops_before(slot, ballot).copied().find(is_own);
         let chosen = self.of(ballot).and_then(|epoch| epoch.end);
         let chosen = chosen.filter(|stop| stop.slot < slot && stop.ballot <= ballot);
         if let Some(stop) = own.or(chosen) {
-            return Err(format!(
-                "{node} {verb} a value for slot {slot} at ballot {ballot}, behind the stop that \
-                 ends its epoch in slot {}",
-                stop.slot
-            ));
+            return Err(value_behind_stop(node, verb(), slot, ballot, stop.slot));
         }
         if !self.is_stop(ballot, value) {
             return Ok(());
@@ -233,10 +250,7 @@ impl Epochs {
             self.proposed.push(stop);
         }
         match tallies.after(slot).find(|(_, it)| it.ballot == ballot) {
-            Some((later, _)) => Err(format!(
-                "{node} {verb} a stop for slot {slot} at ballot {ballot}, but that ballot also has \
-                 a value for the later slot {later}"
-            )),
+            Some((later, _)) => Err(stop_before_value(node, verb(), slot, ballot, later)),
             None => Ok(()),
         }
     }
@@ -256,12 +270,12 @@ impl Epochs {
         &mut self,
         tallies: &Tallies,
         (slot, ballot, value): (u64, PackedBallot, u64),
-    ) -> Finding {
+    ) -> CheckResult {
         let Some(&Epoch { end, quorum, .. }) = self.of(ballot) else {
             return Ok(());
         };
         if let Some(stop) = end.filter(|stop| stop.slot < slot) {
-            return Err(chosen_behind_stop_message(slot, ballot, stop));
+            return Err(chosen_behind_stop(slot, ballot, stop.slot));
         }
         if !self.is_stop(ballot, value) {
             return Ok(());
@@ -272,14 +286,10 @@ impl Epochs {
                 continue;
             }
             if quorum.is_reached(tally.voters) {
-                return Err(chosen_behind_stop_message(later, tally.ballot, stop));
+                return Err(chosen_behind_stop(later, tally.ballot, stop.slot));
             }
             if tally.ballot >= ballot {
-                return Err(format!(
-                    "a stop was chosen for slot {slot} at ballot {ballot}, but the later slot \
-                     {later} has a value at ballot {} of the same epoch",
-                    tally.ballot
-                ));
+                return Err(stop_chosen_before_value(slot, ballot, later, tally.ballot));
             }
         }
         let is_ended = |epoch: &&mut Epoch| epoch.configuration.epoch == stop.epoch;
@@ -310,11 +320,4 @@ impl Epochs {
             end: None,
         });
     }
-}
-
-fn chosen_behind_stop_message(slot: u64, ballot: PackedBallot, stop: ProposedStop) -> String {
-    format!(
-        "slot {slot} was chosen at ballot {ballot}, behind the stop that ends its epoch in slot {}",
-        stop.slot
-    )
 }

@@ -5,7 +5,27 @@ use synod_adapter::ids::Node;
 use synod_adapter::membership::Configuration;
 
 use super::epochs::Epochs;
-use crate::checkers::signal::{Finding, PackedBallot};
+use crate::checkers::signal::{CheckResult, PackedBallot};
+
+crate::reasons! {
+    adopted_unchosen_epoch(node: Replica, number: Number) =
+        "{node} adopted epoch {number}, but no quorum has chosen all slots up to the stop that \
+         begins that epoch";
+    adopted_wrong_members(node: Replica, number: Number) =
+        "{node} adopted epoch {number} with other members than the log has chosen";
+    wrong_first_slot(node: Replica, number: Number, first_slot: Slot, expected: Slot) =
+        "{node} began epoch {number} at slot {first_slot}, but the chosen stop makes it begin at \
+         slot {expected}";
+    epoch_differs_from_log(node: Replica, epoch: Number, slot: Slot, least: Number) =
+        "{node} is in epoch {epoch} after applying the log up to slot {slot}, but that log leads \
+         to epoch {least}";
+    non_voter_campaigned(node: Replica, ballot: Ballot, number: Number) =
+        "{node} campaigned at ballot {ballot}, but it is not a voter of epoch {number}";
+    campaigned_in_old_epoch(node: Replica, ballot: Ballot, number: Number, adopted: Number) =
+        "{node} campaigned at ballot {ballot} of epoch {number}, although it had already adopted \
+         epoch {adopted}";
+    campaigned(node: Replica) = "{node} campaigned";
+}
 
 /// The epoch and the applied index that a replica has reported in its current boot.
 #[derive(Clone, Copy, Default, Debug)]
@@ -34,44 +54,31 @@ impl ReportedEpoch {
         epochs: &Epochs,
         node: Node,
         (adopted, first_slot): (&Configuration, u64),
-    ) -> Finding {
+    ) -> CheckResult {
         let number = adopted.epoch;
         self.epoch = number;
         let Some(epoch) = epochs.get(number) else {
-            return Err(format!(
-                "{node} adopted epoch {number}, but no quorum has chosen all slots up to the stop \
-                 that begins that epoch"
-            ));
+            return Err(adopted_unchosen_epoch(node, number));
         };
         if !has_same_members(adopted, &epoch.configuration) {
-            return Err(format!(
-                "{node} adopted epoch {number} with other members than the log has chosen"
-            ));
+            return Err(adopted_wrong_members(node, number));
         }
         // A replica reports the first epoch only when something other than its members changes.
         if number > 0 && first_slot != epoch.first_slot {
-            return Err(format!(
-                "{node} began epoch {number} at slot {first_slot}, but the chosen stop makes it \
-                 begin at slot {}",
-                epoch.first_slot
-            ));
+            return Err(wrong_first_slot(node, number, first_slot, epoch.first_slot));
         }
         Ok(())
     }
 
     /// Checks, between two steps, that `node` is in the epoch of its applied state.
-    pub(super) fn check_follows_state(&self, epochs: &Epochs, node: Node) -> Finding {
+    pub(super) fn check_follows_state(&self, epochs: &Epochs, node: Node) -> CheckResult {
         let least = epochs.number_at(self.applied);
         let most = epochs.number_at(self.applied.max(self.recovered));
         if (least..=most).contains(&self.epoch) {
             return Ok(());
         }
-        Err(format!(
-            "{node} is in epoch {} after applying the log up to slot {}, but that log leads to \
-             epoch {least}",
-            self.epoch,
-            self.applied.saturating_sub(1)
-        ))
+        let last = self.applied.saturating_sub(1);
+        Err(epoch_differs_from_log(node, self.epoch, last, least))
     }
 
     /// Checks that `node` may be a candidate at `ballot`.
@@ -80,21 +87,15 @@ impl ReportedEpoch {
         epochs: &Epochs,
         node: Node,
         ballot: PackedBallot,
-    ) -> Finding {
-        epochs.check_has_begun(ballot, format_args!("{node} campaigned"))?;
+    ) -> CheckResult {
+        epochs.check_has_begun(ballot, || campaigned(node))?;
         let number = epochs.number_of(ballot);
         if !epochs.is_voter(node, ballot) {
-            return Err(format!(
-                "{node} campaigned at ballot {ballot}, but it is not a voter of epoch {number}"
-            ));
+            return Err(non_voter_campaigned(node, ballot, number));
         }
         // The facts of a step precede its other events, so `epoch` is never ahead of the campaign.
         if number < self.epoch {
-            return Err(format!(
-                "{node} campaigned at ballot {ballot} of epoch {number}, although it had already \
-                 adopted epoch {}",
-                self.epoch
-            ));
+            return Err(campaigned_in_old_epoch(node, ballot, number, self.epoch));
         }
         Ok(())
     }

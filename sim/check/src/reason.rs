@@ -1,0 +1,162 @@
+//! Typed reasons for a failure, from which its message and its fingerprint are derived.
+//!
+//! `reasons!` declares each *kind* of reason with its parameters and its sentence.
+//! The fingerprint depends on the name of the kind, so the sentence can be reworded freely. Text
+//! that Synod does not write, such as a panic message, has no kind and is hashed as it is.
+
+mod involved;
+#[doc(hidden)]
+pub mod value;
+
+use std::fmt::{self, Formatter};
+
+use synod_reports::fingerprint::{released_template, with_fingerprint_of};
+
+pub use self::involved::Involved;
+use self::value::Value;
+
+/// Declares kinds of [`FailureReason`](crate::reason::FailureReason), each as a function from its
+/// parameters to a reason. A parameter's type is a variant of `reason::value::Value`.
+///
+/// A name is unique in the workspace, and must not change after a release. List the replica and the
+/// slot at fault first, because the failure summary follows them.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! reasons {
+    ($($visibility:vis $name:ident($($parameter:ident: $role:ident),*) = $template:literal;)+) => {$(
+        #[cold]
+        $visibility fn $name(
+            $($parameter: $crate::reason::value::$role),*
+        ) -> $crate::reason::FailureReason {
+            $(let $parameter = $crate::reason::value::Value::$role($parameter);)*
+            // Makes the compiler check the placeholders.
+            let _ = format_args!($template);
+            let values = vec![$((stringify!($parameter), $parameter)),*];
+            $crate::reason::FailureReason::new(stringify!($name), $template, values)
+        }
+    )+};
+}
+
+/// Why a check failed. It is displayed as the failure's message.
+#[derive(Clone, Debug)]
+pub struct FailureReason(Box<Content>);
+
+#[derive(Clone, Debug)]
+enum Content {
+    Typed {
+        kind: &'static str,
+        template: &'static str,
+        values: Vec<(&'static str, Value)>,
+    },
+    Text(String),
+    List(Vec<FailureReason>, &'static str),
+}
+
+impl FailureReason {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn new(
+        kind: &'static str,
+        template: &'static str,
+        values: Vec<(&'static str, Value)>,
+    ) -> Self {
+        Self(Box::new(Content::Typed {
+            kind,
+            template,
+            values,
+        }))
+    }
+
+    /// Creates a reason without a kind. Its fingerprint depends on `text`.
+    #[must_use]
+    pub fn text(text: impl Into<String>) -> Self {
+        Self(Box::new(Content::Text(text.into())))
+    }
+
+    /// Combines several reasons, with `separator` between their messages.
+    #[must_use]
+    pub fn list(reasons: Vec<Self>, separator: &'static str) -> Self {
+        Self(Box::new(Content::List(reasons, separator)))
+    }
+
+    /// Returns the stable name of the kind. A list has the kind of its first reason.
+    #[must_use]
+    pub fn kind(&self) -> Option<&'static str> {
+        match &*self.0 {
+            Content::Typed { kind, .. } => Some(kind),
+            Content::Text(_) => None,
+            Content::List(reasons, _) => reasons.first()?.kind(),
+        }
+    }
+
+    /// Returns what the failure is about. Text without a kind contributes nothing.
+    #[must_use]
+    pub fn involved(&self) -> Involved {
+        let mut involved = Involved::default();
+        self.add_to(&mut involved);
+        involved
+    }
+
+    fn add_to(&self, involved: &mut Involved) {
+        match &*self.0 {
+            Content::Typed { values, .. } => values.iter().for_each(|(_, it)| involved.add(it)),
+            Content::Text(_) => {}
+            Content::List(reasons, _) => reasons.iter().for_each(|it| it.add_to(involved)),
+        }
+    }
+
+    /// Returns the message for a released type, which has only text. Such a message always gives
+    /// the fingerprint of this reason under `check`.
+    pub(crate) fn to_message(&self, check: &str) -> String {
+        with_fingerprint_of(check, self.to_string(), &self.identity())
+    }
+
+    /// Returns the text that the fingerprint hashes: the kind, and the identities of the causes. A
+    /// kind that was released as a bare sentence is identified by that sentence.
+    fn identity(&self) -> String {
+        match &*self.0 {
+            Content::Typed { kind, values, .. } => match released_template(kind) {
+                Some(template) => fill(template, values, Self::identity),
+                None => {
+                    let causes = values.iter().filter_map(|(_, value)| value.cause());
+                    causes.fold((*kind).to_owned(), |all, it| all + ": " + &it.identity())
+                }
+            },
+            Content::Text(text) => text.clone(),
+            Content::List(reasons, separator) => join(reasons, separator, Self::identity),
+        }
+    }
+}
+
+impl fmt::Display for FailureReason {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(&match &*self.0 {
+            Content::Typed {
+                template, values, ..
+            } => fill(template, values, Self::to_string),
+            Content::Text(text) => text.clone(),
+            Content::List(reasons, separator) => join(reasons, separator, Self::to_string),
+        })
+    }
+}
+
+type Render = fn(&FailureReason) -> String;
+
+/// Replaces each `{name}` or `{name*}` in `template` with its value. `render` formats the causes.
+fn fill(template: &str, values: &[(&str, Value)], render: Render) -> String {
+    let piece = |(index, piece): (usize, &str)| {
+        let is_placeholder = |name: &str| index % 2 == 1 && name == piece.trim_end_matches('*');
+        match values.iter().find(|(name, _)| is_placeholder(name)) {
+            Some((_, value)) => value.cause().map_or_else(|| value.to_string(), render),
+            None => piece.to_owned(),
+        }
+    };
+    template.split(['{', '}']).enumerate().map(piece).collect()
+}
+
+fn join(reasons: &[FailureReason], separator: &str, render: Render) -> String {
+    Vec::from_iter(reasons.iter().map(render)).join(separator)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,61 @@
+//! A fingerprint follows the kind of a reason, and not its sentence.
+
+use synod_adapter::ids::Node;
+use synod_reports::fingerprint::{fingerprint, with_note};
+
+use super::*;
+use crate::checkers::signal::PackedBallot;
+
+crate::reasons! {
+    conflicting_commit(slot: Slot, node: Replica, by: Replica) = "{by}, {node} differ in {slot}";
+    lost_key(key: Key, ballot: Ballot, cause: Cause) = "{key} was lost at {ballot}: {cause}";
+}
+
+fn fingerprint_of(reason: &FailureReason) -> String {
+    fingerprint("agreement", &reason.to_message("agreement"))
+}
+
+#[test]
+fn rewording_a_released_kind_keeps_its_fingerprint() {
+    let reworded = conflicting_commit(4, Node(1), Node(0));
+    assert_eq!(reworded.to_string(), "r1, r2 differ in 4");
+    for released in [
+        "r2 has another value in slot 4 than r1",
+        "r2 committed a different value in slot 4 than r1 did earlier",
+    ] {
+        let expected = fingerprint("agreement", released);
+        assert_eq!(fingerprint_of(&reworded), expected);
+        let noted = with_note(reworded.to_message("agreement"), Some("a full disk".into()));
+        assert_eq!(fingerprint("agreement", &noted), expected);
+    }
+}
+
+#[test]
+fn a_new_kind_is_identified_by_its_name_and_its_causes() {
+    let cause = || FailureReason::text("boom");
+    let lost = fingerprint_of(&lost_key(b"a".to_vec(), PackedBallot::MAX, cause()));
+    let other = |kind, cause| {
+        let values = vec![("why", Value::Cause(cause))];
+        fingerprint_of(&FailureReason::new(kind, "{why}, so it is gone", values))
+    };
+    assert_eq!(lost, other("lost_key", cause()));
+    assert_ne!(lost, other("lost_value", cause()));
+    assert_ne!(lost, other("lost_key", FailureReason::text("bang")));
+}
+
+#[test]
+fn involved_includes_the_causes() {
+    let cause = conflicting_commit(4, Node(1), Node(1));
+    let reason = lost_key(b"a b".to_vec(), PackedBallot::of((2, 1)), cause);
+    let expected = Involved {
+        replicas: vec![Node(1)],
+        slots: vec![4],
+        ballots: vec![(2, 1)],
+        key: Some("a b".to_owned()),
+        ..Involved::default()
+    };
+    assert_eq!(
+        (reason.kind(), reason.involved()),
+        (Some("lost_key"), expected)
+    );
+}

@@ -1,0 +1,60 @@
+//! The types that the parameters of a reason can have.
+
+use std::fmt::{self, Formatter};
+
+/// Declares [`Value`], and for each variant an alias by which `reasons!` finds its type.
+macro_rules! values {
+    ($($(#[$doc:meta])* $role:ident($type:ty),)+) => {
+        /// The value of a parameter.
+        #[derive(Clone, Debug)]
+        #[non_exhaustive]
+        pub enum Value {
+            $($(#[$doc])* $role($type),)+
+        }
+
+        $(pub type $role = $type;)+
+    };
+}
+
+values! {
+    Replica(synod_adapter::ids::Node),
+    Slot(u64),
+    /// A slot and an index in its batch.
+    Position((u64, u16)),
+    Ballot(crate::checkers::signal::PackedBallot),
+    Client(synod_adapter::ids::Client),
+    Session(u64),
+    /// The sequence number of a request in its session.
+    Request(u64),
+    Key(Vec<u8>),
+    /// A count, an epoch, or any other number that identifies nothing to follow.
+    Number(u64),
+    /// A detail that varies by run, such as a file name or a duration.
+    Detail(String),
+    /// A nested reason, which is part of the fingerprint.
+    Cause(super::FailureReason),
+}
+
+impl Value {
+    pub(super) const fn cause(&self) -> Option<&Cause> {
+        match self {
+            Self::Cause(cause) => Some(cause),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for Value {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Replica(node) => node.fmt(f),
+            Self::Slot(n) | Self::Session(n) | Self::Request(n) | Self::Number(n) => n.fmt(f),
+            Self::Position((slot, index)) => write!(f, "{slot}.{index}"),
+            Self::Ballot(ballot) => ballot.fmt(f),
+            Self::Client(client) => client.fmt(f),
+            Self::Key(key) => String::from_utf8_lossy(key).fmt(f),
+            Self::Detail(text) => text.fmt(f),
+            Self::Cause(cause) => cause.fmt(f),
+        }
+    }
+}

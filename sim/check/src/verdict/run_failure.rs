@@ -1,0 +1,117 @@
+//! The typed form of a failure, and its conversions to the released types that hold only text.
+
+use synod_adapter::process::{HANG_PREFIX, MISUSE_PREFIX};
+use synod_reports::fingerprint::with_note;
+use synod_reports::record::Verdict;
+
+use super::{Failure, FinalCheck, HANG, PANIC, PORT};
+use crate::checkers::filter::CONTRACT;
+use crate::checkers::registry::Violation;
+use crate::panics::CaughtPanic;
+use crate::reason::FailureReason;
+
+/// The reason why a run did not pass, with the check that found it.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct RunFailure {
+    /// The class of the failure.
+    pub class: Verdict,
+    /// The check's name.
+    pub check: &'static str,
+    /// The kind of failure, and what it is about.
+    pub reason: FailureReason,
+    /// The circumstances, which do not affect the fingerprint.
+    pub note: Option<String>,
+}
+
+impl RunFailure {
+    /// Creates a failure without a note.
+    #[must_use]
+    pub const fn new(class: Verdict, check: &'static str, reason: FailureReason) -> Self {
+        Self {
+            class,
+            check,
+            reason,
+            note: None,
+        }
+    }
+
+    /// Creates a safety violation.
+    #[must_use]
+    pub const fn safety(check: &'static str, reason: FailureReason) -> Self {
+        Self::new(Verdict::Safety, check, reason)
+    }
+
+    /// Classifies a panic in the system under test by the prefix of its message.
+    ///
+    /// A failed engine assertion (`contract `) is a safety violation. Misuse of the adapter
+    /// interface (`port: `) is a panic under the check [`PORT`], and any other panic falls under
+    /// [`PANIC`].
+    #[must_use]
+    pub fn of_panic(panic: &CaughtPanic) -> Self {
+        let (class, check, text) = if let Some(misuse) = panic.message.strip_prefix(MISUSE_PREFIX) {
+            (Verdict::Panic, PORT, misuse.to_owned())
+        } else if let Some(hang) = panic.message.strip_prefix(HANG_PREFIX) {
+            (Verdict::Lost, HANG, hang.to_owned())
+        } else if panic.message.starts_with("contract ") {
+            (Verdict::Safety, CONTRACT, panic.to_string())
+        } else {
+            (Verdict::Panic, PANIC, panic.to_string())
+        };
+        Self::new(class, check, FailureReason::text(text))
+    }
+
+    /// Adds `note`, unless the failure already has one.
+    #[must_use]
+    pub fn with_note(mut self, note: Option<String>) -> Self {
+        self.note = self.note.or(note);
+        self
+    }
+
+    /// Renders the message of a result record.
+    #[must_use]
+    pub fn message(&self) -> String {
+        with_note(self.reason.to_message(self.check), self.note.clone())
+    }
+
+    pub(crate) fn to_violation(&self) -> Violation {
+        let (check, message) = (self.check, self.message());
+        Violation { check, message }
+    }
+}
+
+impl From<Violation> for RunFailure {
+    fn from(violation: Violation) -> Self {
+        Self::safety(violation.check, FailureReason::text(violation.message))
+    }
+}
+
+impl From<RunFailure> for Failure {
+    fn from(failure: RunFailure) -> Self {
+        Self::new(failure.class, failure.check, failure.message())
+    }
+}
+
+impl FinalCheck {
+    pub(super) fn of(failure: Option<RunFailure>) -> Self {
+        match failure {
+            None => Self::Passed,
+            Some(unknown) if unknown.class == Verdict::Inconclusive => Self::Unknown {
+                check: unknown.check,
+                message: unknown.message(),
+            },
+            Some(failure) => Self::Failed(failure.to_violation()),
+        }
+    }
+
+    pub(super) fn into_failure(self) -> Option<RunFailure> {
+        match self {
+            Self::Passed => None,
+            Self::Failed(violation) => Some(violation.into()),
+            Self::Unknown { check, message } => {
+                let reason = FailureReason::text(message);
+                Some(RunFailure::new(Verdict::Inconclusive, check, reason))
+            }
+        }
+    }
+}
