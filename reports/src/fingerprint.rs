@@ -203,6 +203,7 @@ fn portable_site(site: &str) -> &str {
 #[must_use]
 pub fn split_site(message: &str) -> (&str, Option<&str>) {
     let split = || {
+        let message = message.rsplit_once(TAG).map_or(message, |(text, _)| text);
         let (text, place) = message.trim_end().strip_suffix(')')?.rsplit_once(" (")?;
         let (file, line) = place.rsplit_once(':')?;
         let number = !line.is_empty() && line.bytes().all(|byte| byte.is_ascii_digit());

@@ -20,7 +20,6 @@ use regex_lite::{Captures, Regex};
 const TABLES: &[&str] = &[
     include_str!("reworded/engine-replica.tsv"),
     include_str!("reworded/engine-log.tsv"),
-    include_str!("reworded/run.tsv"),
     include_str!("reworded/world.tsv"),
     include_str!("reworded/adapter.tsv"),
     include_str!("reworded/linearizability.tsv"),

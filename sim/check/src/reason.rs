@@ -89,7 +89,7 @@ impl FailureReason {
         }
     }
 
-    /// Returns what the failure is about. Text without a kind contributes nothing.
+    /// Returns what the failure is about.
     #[must_use]
     pub fn involved(&self) -> Involved {
         let mut involved = Involved::default();
@@ -100,7 +100,7 @@ impl FailureReason {
     fn add_to(&self, involved: &mut Involved) {
         match &*self.0 {
             Content::Typed { values, .. } => values.iter().for_each(|(_, it)| involved.add(it)),
-            Content::Text(_) => {}
+            Content::Text(text) => involved.texts.push(text.clone()),
             Content::List(reasons, _) => reasons.iter().for_each(|it| it.add_to(involved)),
         }
     }

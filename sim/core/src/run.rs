@@ -29,6 +29,7 @@ use synod_check::checkers::reply_consistency::ReplyConsistencyChecker;
 pub use synod_check::checkers::suite::Checks;
 use synod_check::checkers::suite::Suite;
 use synod_check::panics::catch_panic;
+use synod_check::reason::FailureReason;
 use synod_check::trace::event_log::{EventLogRecorder, Line};
 use synod_check::trace::event_record::EventRecord;
 use synod_check::trace::history_recorder::HistoryRecorder;
@@ -36,7 +37,7 @@ use synod_check::trace::log_capture;
 use synod_check::trace::spacetime::SpacetimeRecorder;
 use synod_check::verdict::inconclusive::InconclusiveReason;
 use synod_check::verdict::run_checker::RunChecker;
-use synod_check::verdict::{Failure, PORT, TestOracle};
+use synod_check::verdict::{Failure, PORT, RunFailure, TestOracle};
 use synod_reports::fingerprint::BEYOND_CONTRACT;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::choices::overrides::Override;
@@ -251,11 +252,12 @@ pub fn run_with_effect_counts(
 pub fn run_in_detail(spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {
     let Some(subject) = catalog::find(&spec.subject) else {
         let message = format!("there is no subject {:?}", spec.subject);
-        let failure = Failure::undecided(InconclusiveReason::Subject, message);
+        let failure =
+            RunFailure::undecided(InconclusiveReason::Subject, FailureReason::text(message));
         return RunOutcome::of(record_with_verdict(&spec.plan, Some(failure)));
     };
     if let Some(message) = invalid_declaration(subject, &spec.setup()) {
-        let failure = Failure::new(Verdict::Panic, PORT, message);
+        let failure = RunFailure::new(Verdict::Panic, PORT, FailureReason::text(message));
         return RunOutcome::of(record_with_verdict(&spec.plan, Some(failure)));
     }
     let new_checker = || {
@@ -482,12 +484,15 @@ impl<J: TestOracle> Run<J> {
             .final_stats
             .take()
             .expect("`freeze` has stored the counters");
-        let mut record = record_with_verdict(&spec.plan, self.failure.take());
-        if self.world.exceeds_fault_model() {
-            record.message = record
-                .message
-                .map(|message| format!("{BEYOND_CONTRACT}{message}"));
+        let mut failure = self.failure.take();
+        if let Some(failure) = failure
+            .as_mut()
+            .filter(|_| self.world.exceeds_fault_model())
+        {
+            let parts = vec![FailureReason::text(BEYOND_CONTRACT), failure.reason.clone()];
+            failure.reason = FailureReason::list(parts, "");
         }
+        let mut record = record_with_verdict(&spec.plan, failure);
         record.digest = format!("{:016x}", frozen.digest);
         record.events = frozen.events;
         record.messages_delivered = frozen.delivered;
@@ -571,17 +576,13 @@ const fn seconds(at: Instant) -> f64 {
 }
 
 /// Returns a record with only the verdict filled in.
-fn record_with_verdict(plan: &Plan, failure: Option<Failure>) -> RunRecord {
+fn record_with_verdict(plan: &Plan, failure: Option<RunFailure>) -> RunRecord {
     let passed = RunRecord::blank(&plan.scenario, plan.seed, Verdict::Pass);
     match failure {
-        Some(Failure {
-            class,
-            check,
-            message,
-        }) => RunRecord {
-            verdict: class,
-            check: Some(check),
-            message: Some(message),
+        Some(failure) => RunRecord {
+            verdict: failure.class,
+            check: Some(failure.check.to_owned()),
+            message: Some(failure.message()),
             ..passed
         },
         None => passed,

@@ -1,43 +1,48 @@
 //! What a failure is about.
 
+use serde::{Deserialize, Serialize};
 use synod_adapter::fact::BallotPair;
-use synod_adapter::ids::{Client, Node};
+use synod_adapter::ids::Node;
 
 use super::value::Value;
 
 /// The replicas, slots, ballots and client operation of a failure. Each list has the most relevant
 /// item first, and no duplicates.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Involved {
-    /// The replicas.
-    pub replicas: Vec<Node>,
+    replicas: Vec<u8>,
     /// The slots.
     pub slots: Vec<u64>,
     /// The ballots.
     pub ballots: Vec<BallotPair>,
-    /// The operation's client.
-    pub client: Option<Client>,
     /// The operation's session.
     pub session: Option<u64>,
     /// The operation's sequence number in its session.
     pub request: Option<u64>,
     /// The operation's key.
     pub key: Option<String>,
+    /// The parts of the message that have no type, such as a panic message or a file name.
+    pub texts: Vec<String>,
 }
 
 impl Involved {
+    /// Returns the replicas.
+    pub fn replicas(&self) -> impl Iterator<Item = Node> {
+        self.replicas.iter().copied().map(Node)
+    }
+
     pub(super) fn add(&mut self, value: &Value) {
         match value {
-            Value::Replica(node) => add_new(&mut self.replicas, *node),
+            Value::Replica(node) => add_new(&mut self.replicas, node.0),
             Value::Slot(slot) | Value::Position((slot, _)) => add_new(&mut self.slots, *slot),
             Value::Ballot(ballot) => add_new(&mut self.ballots, ballot.pair()),
-            Value::Client(client) => self.client = self.client.or(Some(*client)),
             Value::Session(session) => self.session = self.session.or(Some(*session)),
             Value::Request(request) => self.request = self.request.or(Some(*request)),
             Value::Key(_) => _ = self.key.get_or_insert_with(|| value.to_string()),
             Value::Cause(cause) => cause.add_to(self),
-            Value::Number(_) | Value::Detail(_) => {}
+            Value::Detail(text) => self.texts.push(text.clone()),
+            Value::Client(_) | Value::Number(_) | Value::Context(_) => {}
         }
     }
 }

@@ -47,15 +47,9 @@ fn a_new_kind_is_identified_by_its_name_and_its_causes() {
 fn involved_includes_the_causes() {
     let cause = conflicting_commit(4, Node(1), Node(1));
     let reason = lost_key(b"a b".to_vec(), PackedBallot::of((2, 1)), cause);
-    let expected = Involved {
-        replicas: vec![Node(1)],
-        slots: vec![4],
-        ballots: vec![(2, 1)],
-        key: Some("a b".to_owned()),
-        ..Involved::default()
-    };
-    assert_eq!(
-        (reason.kind(), reason.involved()),
-        (Some("lost_key"), expected)
-    );
+    let involved = reason.involved();
+    assert_eq!(reason.kind(), Some("lost_key"));
+    assert_eq!(Vec::from_iter(involved.replicas()), [Node(1)]);
+    assert_eq!((involved.slots, involved.ballots), (vec![4], vec![(2, 1)]));
+    assert_eq!(involved.key.as_deref(), Some("a b"));
 }

@@ -29,7 +29,9 @@ values! {
     Key(Vec<u8>),
     /// A count, an epoch, or any other number that identifies nothing to follow.
     Number(u64),
-    /// A detail that varies by run, such as a file name or a duration.
+    /// Text that identifies nothing to follow, such as a duration or the description of a fork.
+    Context(String),
+    /// Text that names something to follow, such as a file or a value.
     Detail(String),
     /// A nested reason, which is part of the fingerprint.
     Cause(super::FailureReason),
@@ -53,7 +55,7 @@ impl fmt::Display for Value {
             Self::Ballot(ballot) => ballot.fmt(f),
             Self::Client(client) => client.fmt(f),
             Self::Key(key) => String::from_utf8_lossy(key).fmt(f),
-            Self::Detail(text) => text.fmt(f),
+            Self::Context(text) | Self::Detail(text) => text.fmt(f),
             Self::Cause(cause) => cause.fmt(f),
         }
     }

@@ -4,6 +4,7 @@ use synod_adapter::process::{HANG_PREFIX, MISUSE_PREFIX};
 use synod_reports::fingerprint::with_note;
 use synod_reports::record::Verdict;
 
+use super::inconclusive::InconclusiveReason;
 use super::{Failure, FinalCheck, HANG, PANIC, PORT};
 use crate::checkers::filter::CONTRACT;
 use crate::checkers::registry::Violation;
@@ -40,6 +41,12 @@ impl RunFailure {
     #[must_use]
     pub const fn safety(check: &'static str, reason: FailureReason) -> Self {
         Self::new(Verdict::Safety, check, reason)
+    }
+
+    /// Creates the result of an inconclusive run.
+    #[must_use]
+    pub const fn undecided(cause: InconclusiveReason, reason: FailureReason) -> Self {
+        Self::new(Verdict::Inconclusive, cause.name(), reason)
     }
 
     /// Classifies a panic in the system under test by the prefix of its message.

@@ -23,7 +23,7 @@ use synod_adapter::catalog;
 use synod_adapter::ids::Node;
 use synod_adapter::process::Subject;
 use synod_check::panics::catch_panic;
-use synod_check::verdict::Failure;
+use synod_check::verdict::RunFailure;
 use synod_check::verdict::run_checker::RunChecker;
 use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
 use synod_scenario::choices::unsynced::UnsyncedItem;
@@ -367,7 +367,7 @@ impl CrashSearch<'_> {
         }
         let failure = match catch_panic(|| fork.crash_and_finish(&strike)) {
             Ok(()) => fork.failure.take(),
-            Err(panic) => Some(Failure::of_panic(&panic)),
+            Err(panic) => Some(RunFailure::of_panic(&panic)),
         };
         let compared = fork
             .comparison_counts()
@@ -395,13 +395,13 @@ impl CrashSearch<'_> {
     }
 
     /// Replays a failed fork from the start, and records either the failure or nondeterminism.
-    fn confirm_failure(&mut self, strike: CrashPoint, failure: &Failure) {
+    fn confirm_failure(&mut self, strike: CrashPoint, failure: &RunFailure) {
         let mut strikes = self.spec.plan.strikes.clone();
         strikes.push(strike.clone());
         let before = std::mem::replace(&mut self.spec.plan.strikes, strikes.clone());
         let outcome = self.replay();
         self.spec.plan.strikes = before;
-        if outcome.record.message.as_ref() == Some(&failure.message) {
+        if outcome.record.message == Some(failure.message()) {
             self.record_failure(strikes, outcome);
         } else {
             self.report.nondeterministic.push(strike);

@@ -3,18 +3,40 @@
 use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
 use synod_check::checkers::filter::LAST_QUORUM_AUDIT;
-use synod_check::checkers::registry::Violation;
 use synod_check::panics::catch_panic;
+use synod_check::reason::FailureReason;
 use synod_check::trace::observer::Observer;
 use synod_check::verdict::inconclusive::InconclusiveReason;
-use synod_check::verdict::{Failure, FinalCheck, TestOracle};
-use synod_reports::fingerprint::with_note;
+use synod_check::verdict::{RunFailure, TestOracle};
 use synod_reports::record::Verdict;
 
 use super::state::{Run, StepResult, check_fork};
 use crate::world::injected_faults::RequiredAvailability;
 use crate::world::quorum_audit::{QuorumReadResult, describe_survivors, format_nodes};
 use crate::world::world::World;
+
+synod_check::reasons! {
+    script_too_long(limit: Context) = "the script did not finish within the time limit of {limit}";
+    quorum_wrong_result(outage: Cause, members: Detail, check: Context, cause: Cause) =
+        "after {outage} on all replicas, the quorum {members} on its own returned a wrong result \
+         ({check}): {cause}";
+    quorum_unverified(members: Detail, outage: Cause, check: Context, cause: Cause) =
+        "the results of the quorum {members} after {outage} could not be verified ({check}): \
+         {cause}";
+    quorum_out_of_events(members: Detail) =
+        "the audit of the quorum {members} used up the run's event budget before it had read \
+         every key";
+    quorum_stalled(
+        outage: Cause, members: Detail, requests: Cause, within: Context, symptoms: Cause
+    ) =
+        "after {outage} on all replicas, the quorum {members} on its own did not answer \
+         {requests} within {within}: {symptoms}";
+    one_outage() = "a power loss";
+    two_outages() = "two power losses";
+    all_reads() = "every read";
+    all_reads_and_a_write() = "every read and a write";
+    quorum_is_ready() = "all its replicas are up and report that they are ready";
+}
 
 /// The time that an audited quorum has to answer, in maximum election timeouts.
 const AUDIT_TIMEOUT_ELECTIONS: u64 = 20;
@@ -55,8 +77,8 @@ impl<J: TestOracle> Run<J> {
             _ if script_is_done => self.world.run_until(heal_at),
             _ => {
                 let limit = Span(end.0);
-                let message = format!("the script did not finish within the time limit of {limit}");
-                return Err(Failure::undecided(InconclusiveReason::Time, message));
+                let reason = script_too_long(limit.to_string());
+                return Err(RunFailure::undecided(InconclusiveReason::Time, reason));
             }
         }
         if self.world.take_audit() {
@@ -135,7 +157,7 @@ impl<J: TestOracle> Run<J> {
         recovered: &World<J::Auditor>,
         within: Span,
         last: Outage,
-    ) -> Result<(), (Outage, Failure)> {
+    ) -> Result<(), (Outage, RunFailure)> {
         if self.world.required_availability(quorum) == RequiredAvailability::Nothing {
             return Ok(());
         }
@@ -178,57 +200,47 @@ impl<J: TestOracle> Run<J> {
         &mut self,
         quorum: &[Node],
         fork: &mut World<J::Auditor>,
-        answered: Result<QuorumReadResult, Failure>,
+        answered: Result<QuorumReadResult, RunFailure>,
         within: Span,
         outage: Outage,
     ) -> StepResult {
         let owed = self.world.required_availability(quorum);
         let (cause, requests) = match outage {
-            Outage::First => ("a power loss", "every read"),
-            Outage::Second => ("two power losses", "every read and a write"),
+            Outage::First => (one_outage(), all_reads()),
+            Outage::Second => (two_outages(), all_reads_and_a_write()),
         };
         let members = format_nodes(quorum);
-        let failure = |class, message| Failure::new(class, LAST_QUORUM_AUDIT, message);
+        let failure = |class, reason| RunFailure::new(class, LAST_QUORUM_AUDIT, reason);
         match check_fork(fork.observer_mut(), &answered) {
-            FinalCheck::Passed => {}
-            FinalCheck::Failed(Violation { check, message }) => {
-                let message = format!(
-                    "after {cause} on all replicas, the quorum {members} on its own returned \
-                     a wrong result ({check}): {message}"
-                );
-                return Err(failure(Verdict::Safety, message));
+            None => {}
+            Some(wrong) if wrong.class == Verdict::Safety => {
+                let reason = quorum_wrong_result(cause, members, wrong.check.into(), wrong.reason);
+                return Err(failure(Verdict::Safety, reason));
             }
-            FinalCheck::Unknown { check, message } => {
-                let message = format!(
-                    "the results of the quorum {members} after {cause} could not be verified \
-                     ({check}): {message}"
+            Some(unknown) => {
+                let reason = quorum_unverified(
+                    members.clone(),
+                    cause.clone(),
+                    unknown.check.into(),
+                    unknown.reason,
                 );
                 self.inconclusive_audit
-                    .get_or_insert(failure(Verdict::Inconclusive, message));
+                    .get_or_insert(failure(Verdict::Inconclusive, reason));
             }
         }
         match (answered?, owed) {
             (QuorumReadResult::OutOfEvents, _) => {
-                let message = format!(
-                    "the audit of the quorum {members} used up the run's event budget before it \
-                     had read every key"
-                );
-                Err(failure(Verdict::Inconclusive, message))
+                let reason = quorum_out_of_events(members);
+                Err(failure(Verdict::Inconclusive, reason))
             }
             (QuorumReadResult::TooFew(symptoms), RequiredAvailability::Answers) => {
                 let symptoms = if symptoms.is_empty() {
-                    "all its replicas are up and report that they are ready".to_owned()
+                    quorum_is_ready()
                 } else {
-                    symptoms.join(", ")
+                    FailureReason::text(symptoms.join(", "))
                 };
-                let message = format!(
-                    "after {cause} on all replicas, the quorum {members} on its own did not \
-                     answer {requests} within {within}: {symptoms}"
-                );
-                Err(failure(
-                    Verdict::Liveness,
-                    with_note(message, fork.full_disks()),
-                ))
+                let reason = quorum_stalled(cause, members, requests, within.to_string(), symptoms);
+                Err(failure(Verdict::Liveness, reason).with_note(fork.full_disks()))
             }
             _ => Ok(()),
         }

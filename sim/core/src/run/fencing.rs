@@ -5,14 +5,25 @@
 
 use synod_adapter::time::Span;
 use synod_check::checkers::filter::FENCING_AUDIT;
-use synod_check::checkers::registry::Violation;
+use synod_check::reason::FailureReason;
 use synod_check::trace::observer::Observer;
-use synod_check::verdict::{Failure, FinalCheck, TestOracle};
+use synod_check::verdict::{RunFailure, TestOracle};
 use synod_reports::record::Verdict;
 
 use super::state::{Run, StepResult, check_fork};
 use crate::world::fencing_audit::{FencingFault, FencingSample};
 use crate::world::world::World;
+
+synod_check::reasons! {
+    fencing_unverified(sample: Cause, check: Context, cause: Cause) =
+        "{sample}, but the audit could not verify that older leaders are fenced ({check}): \
+         {cause}";
+    fence_broken(sample: Cause, fault: Cause, check: Context, cause: Cause) =
+        "{sample}, {fault}, and then wrongly accepted a proposal with a lower ballot ({check}): \
+         {cause}";
+    violation_in_fork(fork: Context, check: Context, cause: Cause) =
+        "in a fork where {fork} ({check}): {cause}";
+}
 
 /// The timeout of each round of client requests in a fork, in maximum election timeouts.
 const ROUND_TIMEOUT_ELECTIONS: u64 = 4;
@@ -40,7 +51,6 @@ impl<J: TestOracle> Run<J> {
         let (_, election) = self.plan.cluster.knobs.election_timeout;
         let within = Span(election.0.saturating_mul(ROUND_TIMEOUT_ELECTIONS));
         let before = self.world.bug();
-        let (pledged, fault) = (pledge.description(), trial.description());
         let description = pledge.fork_description(trial);
         let result = self.in_fork(&mut fork, before, &description, |fork| {
             fork.apply_fencing_fault(pledge, trial);
@@ -48,35 +58,35 @@ impl<J: TestOracle> Run<J> {
             complete_trial(fork, pledge, trial, within);
         });
         let closing = check_fork(&mut fork.observer_mut().0, &result);
-        if result.is_err() || matches!(closing, FinalCheck::Failed(_)) {
+        if result.is_err()
+            || closing
+                .as_ref()
+                .is_some_and(|it| it.class == Verdict::Safety)
+        {
             self.check_history_before(FENCING_AUDIT)?;
             // Report the fork's event log and history, which contain the failure.
             self.world.observer_mut().1 = fork.observer_mut().1.take();
         }
-        match closing {
-            FinalCheck::Passed => result,
-            FinalCheck::Unknown { check, message } => {
-                let message = format!(
-                    "{pledged}, but the audit could not verify that older leaders are fenced \
-                     ({check}): {message}"
-                );
-                self.inconclusive_audit.get_or_insert_with(|| {
-                    Failure::new(Verdict::Inconclusive, FENCING_AUDIT, message)
-                });
-                result
-            }
-            FinalCheck::Failed(Violation { check, message }) => {
-                let message = if fork.is_fence_broken() {
-                    format!(
-                        "{pledged}, {fault}, and then wrongly accepted a proposal with a lower \
-                         ballot ({check}): {message}"
-                    )
-                } else {
-                    format!("in a fork where {description} ({check}): {message}")
-                };
-                Err(Failure::new(Verdict::Safety, FENCING_AUDIT, message))
-            }
+        let Some(end) = closing else { return result };
+        let (check, pledged) = (end.check, FailureReason::text(pledge.description()));
+        if end.class == Verdict::Inconclusive {
+            let reason = fencing_unverified(pledged, check.into(), end.reason);
+            let failure = RunFailure::new(Verdict::Inconclusive, FENCING_AUDIT, reason);
+            self.inconclusive_audit.get_or_insert(failure);
+            return result;
         }
+        let reason = if fork.is_fence_broken() {
+            let fault = trial.description();
+            fence_broken(
+                pledged,
+                FailureReason::text(fault),
+                check.into(),
+                end.reason,
+            )
+        } else {
+            violation_in_fork(description, check.into(), end.reason)
+        };
+        Err(RunFailure::safety(FENCING_AUDIT, reason))
     }
 }
 

@@ -5,11 +5,21 @@ use synod_adapter::time::{Instant, Span};
 use synod_check::checkers::checker::Checker;
 use synod_check::checkers::filter::{CLOSING_AUDIT, FILE_LEAK};
 use synod_check::checkers::progress::ProgressChecker;
-use synod_check::verdict::{self, Failure, FinalCheck, TestOracle};
-use synod_reports::record::Verdict;
+use synod_check::reason::FailureReason;
+use synod_check::verdict::{self, RunFailure, TestOracle};
 
 use super::state::{Phase, Run, StepResult};
 use crate::world::leaked_files::LeakedFiles;
+
+synod_check::reasons! {
+    final_reads_stalled(within: Context, answered: Number, asked: Number) =
+        "the healed cluster did not answer all final reads within {within}: {answered} of {asked} \
+         keys were read";
+    no_catch_up(within: Context, symptoms: Cause) =
+        "a healed replica did not catch up within {within} of the final reads: {symptoms}";
+    file_leaked(node: Replica, file: Detail) =
+        "{node} leaked {file}: it no longer uses the file, but has not removed it";
+}
 
 /// The length of one idle period, in maximum election timeouts. A candidate that backs off, or
 /// waits for promises from slow disks, campaigns again within this time.
@@ -39,12 +49,14 @@ impl<J: TestOracle> Run<J> {
         }
         if self.world.next_at().is_none_or(|at| at > end) {
             let within = self.plan.heal.progress_within;
-            let mut symptoms = vec![format!(
-                "the healed cluster did not answer all final reads within {within}: \
-                 {answered} of {asked} keys were read"
+            let mut symptoms = vec![final_reads_stalled(
+                within.to_string(),
+                answered as u64,
+                asked as u64,
             )];
-            symptoms.extend(self.world.describe_lagging(&self.healed_members()));
-            self.report_stall(CLOSING_AUDIT, &symptoms)?;
+            let lagging = self.world.describe_lagging(&self.healed_members());
+            symptoms.extend(lagging.into_iter().map(FailureReason::text));
+            self.report_stall(CLOSING_AUDIT, symptoms)?;
             return self.finish_final_reads();
         }
         self.handle_event()
@@ -77,12 +89,11 @@ impl<J: TestOracle> Run<J> {
             return self.end_idle_period(0);
         }
         if self.world.next_at().is_none_or(|at| at > end) {
-            let message = format!(
-                "a healed replica did not catch up within {} of the final reads: {}",
-                self.plan.heal.progress_within,
-                behind.join("; ")
+            let reason = no_catch_up(
+                self.plan.heal.progress_within.to_string(),
+                FailureReason::text(behind.join("; ")),
             );
-            self.report_stall(ProgressChecker::NAME, &[message])?;
+            self.report_stall(ProgressChecker::NAME, vec![reason])?;
             return self.end_idle_period(0);
         }
         self.handle_event()
@@ -123,10 +134,8 @@ impl<J: TestOracle> Run<J> {
         match first.filter(|_| self.check_filter.is_enabled(FILE_LEAK)) {
             None => Ok(()),
             Some((node, file)) => {
-                let message = format!(
-                    "{node} leaked {file}: it no longer uses the file, but has not removed it"
-                );
-                Err(Failure::new(Verdict::Safety, FILE_LEAK, message))
+                let reason = file_leaked(node, file.to_string());
+                Err(RunFailure::safety(FILE_LEAK, reason))
             }
         }
     }
@@ -137,12 +146,7 @@ impl<J: TestOracle> Run<J> {
         self.core.retain(|node| self.world.must_converge(*node));
         let caught_up = |node: &Node| self.world.describe_lagging(&[*node]).is_empty();
         let ready: Vec<Node> = self.core.iter().copied().filter(caught_up).collect();
-        match self.world.observer_mut().0.close(&ready) {
-            FinalCheck::Passed => self.check_file_leaks(),
-            FinalCheck::Failed(violation) => Err(violation.into()),
-            FinalCheck::Unknown { check, message } => {
-                Err(Failure::new(Verdict::Inconclusive, check, message))
-            }
-        }
+        let failure = self.world.observer_mut().0.check_end(&ready);
+        failure.map_or_else(|| self.check_file_leaks(), Err)
     }
 }

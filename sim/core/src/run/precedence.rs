@@ -3,13 +3,17 @@
 //! Linearizability is checked at the end of a run, but a fork inherits the history so far. An audit
 //! is therefore often the first to notice a violation that needs none of its faults.
 
-use synod_check::checkers::registry::Violation;
 use synod_check::trace::event::InFlightReply;
 use synod_check::trace::observer::Observer;
-use synod_check::verdict::{Failure, FinalCheck, TestOracle};
+use synod_check::verdict::{RunFailure, TestOracle};
 use synod_reports::record::Verdict;
 
 use super::state::{Run, StepResult};
+
+synod_check::reasons! {
+    wrong_before_audit(check: Context, cause: Cause) =
+        "the history was wrong before the audit began ({check}): {cause}";
+}
 
 impl<J: TestOracle> Run<J> {
     /// Fails if the history was already wrong when the failed `audit` forked. Call this before the
@@ -17,27 +21,27 @@ impl<J: TestOracle> Run<J> {
     ///
     /// The replies in flight count as received, as they do in the audit, unless the history is wrong
     /// without them.
-    pub(super) fn check_history_before(&mut self, audit: &str) -> StepResult {
+    pub(super) fn check_history_before(&mut self, audit: &'static str) -> StepResult {
         let sent = self.world.sent();
         self.check_history_with(&[], audit)?;
         self.check_history_with(&sent, audit)
     }
 
-    fn check_history_with(&mut self, replies: &[InFlightReply], audit: &str) -> StepResult {
+    fn check_history_with(&mut self, replies: &[InFlightReply], audit: &'static str) -> StepResult {
         let mut judge = self.world.observer().0.clone();
         judge.judge_clients();
         receive(&mut judge, replies);
-        let FinalCheck::Failed(violation) = judge.close(&[]) else {
+        let end = judge.check_end(&[]);
+        let Some(violation) = end.filter(|it| it.class == Verdict::Safety) else {
             return Ok(());
         };
         receive(&mut self.world.observer_mut().1, replies);
         if self.check_filter.is_enabled(violation.check) {
-            return Err(violation.into());
+            return Err(violation);
         }
         // A disabled check must not fail a run, so the failure stays the audit's.
-        let Violation { check, message } = violation;
-        let message = format!("the history was wrong before the audit began ({check}): {message}");
-        Err(Failure::new(Verdict::Safety, audit, message))
+        let reason = wrong_before_audit(violation.check.to_owned(), violation.reason);
+        Err(RunFailure::safety(audit, reason))
     }
 }
 

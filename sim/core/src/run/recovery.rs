@@ -6,7 +6,8 @@ use synod_adapter::time::{Instant, Span};
 use synod_check::checkers::checker::Checker;
 use synod_check::checkers::filter::{CheckFilter, RECOVERY_TIME};
 use synod_check::checkers::progress::ProgressChecker;
-use synod_check::verdict::{self, Failure, TestOracle};
+use synod_check::reason::FailureReason;
+use synod_check::verdict::{self, RunFailure, TestOracle};
 use synod_reports::record::Verdict;
 use synod_scenario::choices::Branch;
 use synod_scenario::plan::Plan;
@@ -14,6 +15,19 @@ use synod_scenario::plan::Plan;
 use super::decision_source;
 use super::state::{Phase, Run, StepResult, WriteRound};
 use crate::world::world::World;
+
+synod_check::reasons! {
+    nth_write(round: Number, rounds: Number) = "write {round} of {rounds}";
+    no_recovery(within: Context, answered: Number, asked: Number, write: Cause) =
+        "the cluster did not recover within {within} of the heal: {answered} of {asked} clients \
+         completed {write}";
+    requests_unanswered(in_flight: Number) =
+        "{in_flight} requests that were in flight at the heal got no reply";
+    slow_recovery(times: Context, reruns: Number, within: Context) =
+        "recovery is too slow: the first write after the heal took {times} in this run and \
+         {reruns} re-runs, but `heal.first-answer-within` is {within}";
+    first_write() = "a write";
+}
 
 /// The number of consecutive writes that each workload client performs after the heal.
 const ROUNDS: usize = 5;
@@ -77,21 +91,17 @@ impl<J: TestOracle> Run<J> {
         }
         if self.world.next_at().is_none_or(|at| at > end) {
             let write = match number {
-                0 => "a write".to_owned(),
-                _ => format!("write {} of {ROUNDS}", number + 1),
+                0 => first_write(),
+                _ => nth_write(number as u64 + 1, ROUNDS as u64),
             };
-            let within = self.plan.heal.progress_within;
-            let mut symptoms = vec![format!(
-                "the cluster did not recover within {within} of the heal: \
-                 {answered} of {asked} clients completed {write}"
-            )];
+            let within = self.plan.heal.progress_within.to_string();
+            let mut symptoms = vec![no_recovery(within, answered as u64, asked as u64, write)];
             if in_flight > 0 {
-                symptoms.push(format!(
-                    "{in_flight} requests that were in flight at the heal got no reply"
-                ));
+                symptoms.push(requests_unanswered(in_flight as u64));
             }
-            symptoms.extend(self.world.describe_lagging(&self.core));
-            self.report_stall(ProgressChecker::NAME, &symptoms)?;
+            let lagging = self.world.describe_lagging(&self.core);
+            symptoms.extend(lagging.into_iter().map(FailureReason::text));
+            self.report_stall(ProgressChecker::NAME, symptoms)?;
             if !self.is_past_corruption_budget() {
                 self.latencies.round.resize(asked, (end - begin).0 / 1000);
             }
@@ -151,14 +161,10 @@ impl<J: TestOracle> Run<J> {
             longest.push(slowest(&waits));
         }
         let longest: Vec<String> = longest.iter().map(ToString::to_string).collect();
-        Err(Failure::new(
+        Err(RunFailure::new(
             Verdict::Liveness,
             RECOVERY_TIME,
-            format!(
-                "recovery is too slow: the first write after the heal took {} in this run and \
-                 {CONFIRMATIONS} re-runs, but `heal.first-answer-within` is {within}",
-                longest.join(", ")
-            ),
+            slow_recovery(longest.join(", "), CONFIRMATIONS, within.to_string()),
         ))
     }
 
@@ -183,7 +189,7 @@ impl<J: TestOracle> Run<J> {
     }
 
     /// Runs until the first round of writes ends, and returns its latencies in microseconds.
-    fn first_write_latencies(mut self) -> Result<Vec<u64>, Failure> {
+    fn first_write_latencies(mut self) -> Result<Vec<u64>, RunFailure> {
         let is_before = |phase| {
             matches!(
                 phase,

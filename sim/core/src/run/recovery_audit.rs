@@ -4,13 +4,20 @@ use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
 use synod_check::checkers::checker::Checker;
 use synod_check::checkers::progress::ProgressChecker;
-use synod_check::verdict::{Failure, TestOracle};
-use synod_reports::fingerprint::with_note;
+use synod_check::reason::FailureReason;
+use synod_check::verdict::{RunFailure, TestOracle};
 use synod_reports::record::Verdict;
 
 use super::state::{Run, StepResult};
 use crate::world::quorum_audit::format_nodes;
 use crate::world::recovery_audit::RecoveryStall;
+
+synod_check::reasons! {
+    stall_in_fork(fork: Context, stall: Cause) = "in a fork where {fork}: {stall}";
+    no_write(within: Context) = "no write completed within {within}";
+    silent_voter(node: Replica, within: Context) =
+        "the intact voter {node} accepted no proposal during {within} of writes";
+}
 
 impl<J: TestOracle> Run<J> {
     /// Checks that `core` would recover under load if all faults ended now. It gets the time that the
@@ -25,24 +32,21 @@ impl<J: TestOracle> Run<J> {
         let stall = self.in_fork(&mut fork, self.world.bug(), &description, |fork| {
             fork.recover_under_load(core, &description, within)
         });
-        let place = format!("in a fork where {description}");
-        let result = stall.and_then(|stall| match (fork.observer().0.violation(), stall) {
-            (Some(mut violation), _) => {
+        let result = stall.and_then(|stall| match (fork.observer().0.failure(), stall) {
+            (Some(violation), _) => {
                 // As a note, the fork leaves the violation its usual fingerprint.
-                violation.message = with_note(violation.message, Some(place));
-                Err(violation.into())
+                Err(violation.with_note(Some(format!("in a fork where {description}"))))
             }
             (None, Some(stall)) => {
+                let reason = stall_in_fork(description, describe(stall, within));
                 let note = self
                     .world
                     .full_disks()
                     .map(|full| format!("{full} until the fork"));
-                let message = with_note(format!("{place}: {}", describe(stall, within)), note);
-                Err(Failure::new(
-                    Verdict::Liveness,
-                    ProgressChecker::NAME,
-                    message,
-                ))
+                Err(
+                    RunFailure::new(Verdict::Liveness, ProgressChecker::NAME, reason)
+                        .with_note(note),
+                )
             }
             (None, None) => Ok(()),
         });
@@ -54,14 +58,13 @@ impl<J: TestOracle> Run<J> {
     }
 }
 
-fn describe(stall: RecoveryStall, within: Span) -> String {
+fn describe(stall: RecoveryStall, within: Span) -> FailureReason {
     match stall {
-        RecoveryStall::NoWrite(mut symptoms) => {
-            symptoms.insert(0, format!("no write completed within {within}"));
-            symptoms.join("; ")
+        RecoveryStall::NoWrite(lagging) => {
+            let mut symptoms = Vec::from_iter(lagging.into_iter().map(FailureReason::text));
+            symptoms.insert(0, no_write(within.to_string()));
+            FailureReason::list(symptoms, "; ")
         }
-        RecoveryStall::SilentVoter(node) => {
-            format!("the intact voter {node} accepted no proposal during {within} of writes")
-        }
+        RecoveryStall::SilentVoter(node) => silent_voter(node, within.to_string()),
     }
 }

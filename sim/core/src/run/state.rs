@@ -10,16 +10,16 @@ use std::sync::Arc;
 use synod_adapter::ids::Node;
 use synod_adapter::time::Instant;
 use synod_check::checkers::checker::Checker;
-use synod_check::checkers::filter::{CheckFilter, OPERATOR, UNEXPLAINED_HALT};
+use synod_check::checkers::filter::{CheckFilter, EXPECTATION, OPERATOR, UNEXPLAINED_HALT};
 use synod_check::checkers::progress::ProgressChecker;
 use synod_check::panics::{CaughtPanic, catch_panic};
+use synod_check::reason::FailureReason;
 use synod_check::trace::event_log::EventLogRecorder;
 use synod_check::trace::history_recorder::HistoryRecorder;
 use synod_check::trace::observer::Observer;
 use synod_check::trace::spacetime::SpacetimeRecorder;
 use synod_check::verdict::inconclusive::InconclusiveReason;
-use synod_check::verdict::{Failure, FinalCheck, OUT_OF_MEMORY, TestOracle};
-use synod_reports::fingerprint::with_note;
+use synod_check::verdict::{OUT_OF_MEMORY, RunFailure, TestOracle};
 use synod_reports::record::{Operations, ServiceMetrics, Verdict};
 use synod_scenario::choices::Branch;
 use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
@@ -28,6 +28,26 @@ use synod_scenario::plan::{Plan, run_length};
 
 use super::milestones::MilestoneCounts;
 use crate::world::world::{UnexplainedHalt, World};
+
+synod_check::reasons! {
+    plan_not_reached(parts: Cause) = "the run never reached these parts of its plan: {parts}";
+    out_of_events(budget: Number) =
+        "the run used up its budget of {budget} events; if it is only long, raise `[end] events`";
+    time_stands_still(events: Number) = "simulated time did not advance for {events} events";
+    deadline_always_due(node: Replica, now: Context) =
+        "{node} keeps setting its deadline to {now} or earlier";
+    out_of_memory(limit: Number, event: Number) =
+        "the run exceeded its memory limit of {limit} MiB before event #{event}";
+    largest_replica(node: Replica, size: Number) = "{node} uses the most, {size} MiB";
+    panic_in_fork(fork: Context, panic: Cause) = "in a fork where {fork}: {panic}";
+    halt_despite_copy(node: Replica, reason: Cause) =
+        "{node} halted, but it can recover from the corruption on its disk: {reason}";
+    false_corruption(node: Replica, reason: Cause) =
+        "{node} reported corruption, but its disk has no injected corruption: {reason}";
+    halt_without_fault(node: Replica, reason: Cause) =
+        "{node} halted, but no injected fault explains the halt: {reason}";
+    silent_observer() = "an observer stopped the run without reporting a violation";
+}
 
 /// The memory limit of the simulated world, about 100 times a typical run's use.
 ///
@@ -153,18 +173,18 @@ pub(super) struct Run<J: TestOracle> {
     pub(super) latencies: WriteLatencies,
     /// The number of campaigns before the current idle period.
     pub(super) campaigns: u64,
-    pub(super) failure: Option<Failure>,
+    pub(super) failure: Option<RunFailure>,
     /// The first inconclusive audit. The run continues and may still fail, but cannot pass.
-    pub(super) inconclusive_audit: Option<Failure>,
+    pub(super) inconclusive_audit: Option<RunFailure>,
     /// The first excused stall of a run that has continued past it.
-    pub(super) excused_stall: Option<Failure>,
+    pub(super) excused_stall: Option<RunFailure>,
     pub(super) final_stats: Option<StatsSnapshot>,
     /// Whether a panic destroyed a process's counters of the injected bug.
     pub(super) bug_counts_lost: bool,
 }
 
 /// The result of advancing a run. An error ends the run.
-pub(super) type StepResult = Result<(), Failure>;
+pub(super) type StepResult = Result<(), RunFailure>;
 
 /// Runs the final checks of a fork that ended with `result`.
 ///
@@ -172,12 +192,11 @@ pub(super) type StepResult = Result<(), Failure>;
 /// a failed assertion, which is equally severe and happened first.
 pub(super) fn check_fork<T>(
     judge: &mut impl TestOracle,
-    result: &Result<T, Failure>,
-) -> FinalCheck {
-    match (result, judge.violation()) {
-        (Err(failure), _) if failure.class == Verdict::Safety => FinalCheck::Passed,
-        (_, Some(violation)) => FinalCheck::Failed(violation),
-        (_, None) => judge.close(&[]),
+    result: &Result<T, RunFailure>,
+) -> Option<RunFailure> {
+    match result {
+        Err(failure) if failure.class == Verdict::Safety => None,
+        _ => judge.failure().or_else(|| judge.check_end(&[])),
     }
 }
 
@@ -286,14 +305,14 @@ impl<J: TestOracle> Run<J> {
         };
         let failure = ended.err().or(self.excused_stall.take());
         let inconclusive = self.inconclusive_audit.take();
-        let fails = |failure: &Failure| failure.class != Verdict::Excused;
+        let fails = |failure: &RunFailure| failure.class != Verdict::Excused;
         self.failure = failure.clone().filter(fails).or(inconclusive).or(failure);
     }
 
     /// Ends the run after a panic. If the final checks also panic, reports the first panic.
     pub(super) fn record_panic(&mut self, panic: &CaughtPanic) {
         self.bug_counts_lost |= self.world.drop_poisoned_processes();
-        let failure = Failure::of_panic(panic);
+        let failure = RunFailure::of_panic(panic);
         let most_severe = catch_panic(|| self.most_severe_failure(failure.clone()));
         self.failure = Some(most_severe.unwrap_or(failure));
     }
@@ -301,19 +320,16 @@ impl<J: TestOracle> Run<J> {
     /// Checks the history of a run that `failure` ended early, and returns the more severe result.
     ///
     /// Without this, a known stall would hide a lost write in the same run.
-    pub(super) fn most_severe_failure(&mut self, mut failure: Failure) -> Failure {
+    pub(super) fn most_severe_failure(&mut self, mut failure: RunFailure) -> RunFailure {
         if matches!(failure.class, Verdict::Liveness | Verdict::Expectation) {
-            failure.message = with_note(failure.message, self.world.full_disks());
+            failure = failure.with_note(self.world.full_disks());
         }
         if self.phase == Phase::Finished || failure.class == Verdict::Safety {
             return failure;
         }
-        match self.world.observer_mut().0.close(&[]) {
-            FinalCheck::Failed(violation) => violation.into(),
-            FinalCheck::Unknown { check, message } if failure.class == Verdict::Excused => {
-                Failure::new(Verdict::Inconclusive, check, message)
-            }
-            FinalCheck::Passed | FinalCheck::Unknown { .. } => failure,
+        match self.world.observer_mut().0.check_end(&[]) {
+            Some(end) if end.class == Verdict::Safety || failure.class == Verdict::Excused => end,
+            _ => failure,
         }
     }
 
@@ -394,22 +410,16 @@ impl<J: TestOracle> Run<J> {
         if unmatched.is_empty() {
             return Ok(());
         }
-        let message = format!(
-            "the run never reached these parts of its plan: {}",
-            unmatched.join("; ")
-        );
-        Err(Failure::undecided(InconclusiveReason::Unmatched, message))
+        let reason = plan_not_reached(FailureReason::text(unmatched.join("; ")));
+        Err(RunFailure::undecided(InconclusiveReason::Unmatched, reason))
     }
 
     /// Handles one event, and enforces the limits on events, memory and stopped time.
     pub(super) fn handle_event(&mut self) -> StepResult {
         let budget = self.plan.end.events;
         if self.world.events() >= budget {
-            let message = format!(
-                "the run used up its budget of {budget} events; if it is only long, raise \
-                 `[end] events`"
-            );
-            return Err(Failure::undecided(InconclusiveReason::Events, message));
+            let reason = out_of_events(budget);
+            return Err(RunFailure::undecided(InconclusiveReason::Events, reason));
         }
         let before = self.world.now();
         self.world.advance();
@@ -431,16 +441,15 @@ impl<J: TestOracle> Run<J> {
         if self.events_at_this_instant != MAX_EVENTS_PER_INSTANT {
             return Ok(());
         }
-        let mut message =
-            format!("simulated time did not advance for {MAX_EVENTS_PER_INSTANT} events");
+        let mut reason = time_stands_still(MAX_EVENTS_PER_INSTANT.into());
         if let Some(node) = self.world.first_overdue() {
-            let now = self.world.now();
-            message += &format!(": {node} keeps setting its deadline to {now} or earlier");
+            let cause = deadline_always_due(node, self.world.now().to_string());
+            reason = FailureReason::list(vec![reason, cause], ": ");
         }
         Err(if self.check_filter.is_enabled(ProgressChecker::NAME) {
-            Failure::new(Verdict::Liveness, ProgressChecker::NAME, message)
+            RunFailure::new(Verdict::Liveness, ProgressChecker::NAME, reason)
         } else {
-            Failure::undecided(InconclusiveReason::Events, message)
+            RunFailure::undecided(InconclusiveReason::Events, reason)
         })
     }
 
@@ -451,15 +460,11 @@ impl<J: TestOracle> Run<J> {
         if self.world.accounted_bytes() <= limit {
             return Ok(());
         }
-        let mut message = format!(
-            "the run exceeded its memory limit of {} MiB before event #{}",
-            limit >> 20,
-            self.world.number()
-        );
+        let mut reason = out_of_memory(limit >> 20, self.world.number());
         if let Some((node, bytes)) = self.world.largest_by_memory() {
-            message += &format!("; {node} uses the most, {} MiB", bytes >> 20);
+            reason = FailureReason::list(vec![reason, largest_replica(node, bytes >> 20)], "; ");
         }
-        Err(Failure::new(Verdict::Lost, OUT_OF_MEMORY, message))
+        Err(RunFailure::new(Verdict::Lost, OUT_OF_MEMORY, reason))
     }
 
     /// Fails if a replica halted without cause, an expectation failed or a checker stopped the run.
@@ -469,13 +474,14 @@ impl<J: TestOracle> Run<J> {
             return self.check_command_results();
         }
         if let Some(failure) = self.world.failure() {
-            return Err(failure.clone());
+            let reason = FailureReason::text(&failure.message);
+            return Err(RunFailure::new(failure.class, EXPECTATION, reason));
         }
-        match self.world.observer().0.violation() {
-            Some(violation) => Err(violation.into()),
-            None => Err(Failure::undecided(
+        match self.world.observer().0.failure() {
+            Some(failure) => Err(failure),
+            None => Err(RunFailure::undecided(
                 InconclusiveReason::Observer,
-                "an observer stopped the run without reporting a violation",
+                silent_observer(),
             )),
         }
     }
@@ -483,7 +489,7 @@ impl<J: TestOracle> Run<J> {
     fn check_command_results(&self) -> StepResult {
         match self.world.command_results().violation() {
             Some(wrong) if self.check_filter.is_enabled(OPERATOR) => {
-                Err(Failure::new(Verdict::Safety, OPERATOR, wrong))
+                Err(RunFailure::safety(OPERATOR, FailureReason::text(wrong)))
             }
             _ => Ok(()),
         }
@@ -491,7 +497,7 @@ impl<J: TestOracle> Run<J> {
 
     /// Handles the next event if it is due by `end`. Otherwise advances the time to `end` and
     /// returns true.
-    pub(super) fn handle_event_until(&mut self, end: Instant) -> Result<bool, Failure> {
+    pub(super) fn handle_event_until(&mut self, end: Instant) -> Result<bool, RunFailure> {
         if self.world.next_at().is_some_and(|at| at <= end) {
             self.handle_event()?;
             return Ok(false);
@@ -509,14 +515,14 @@ impl<J: TestOracle> Run<J> {
         bug_before: (u64, u64),
         description: &str,
         act: impl FnOnce(&mut World<A>) -> T,
-    ) -> Result<T, Failure> {
+    ) -> Result<T, RunFailure> {
         let result = catch_panic(|| act(fork));
         self.bug_counts_lost |= result.is_err() && fork.drop_poisoned_processes();
         self.world.count_audit(fork, bug_before);
         result.map_err(|panic| {
-            let failure = Failure::of_panic(&panic);
-            let message = format!("in a fork where {description}: {}", failure.message);
-            Failure { message, ..failure }
+            let mut failure = RunFailure::of_panic(&panic);
+            failure.reason = panic_in_fork(description.to_owned(), failure.reason);
+            failure
         })
     }
 
@@ -550,14 +556,15 @@ impl<J: TestOracle> Run<J> {
             return Ok(());
         }
         let UnexplainedHalt { node, reason, .. } = halt;
-        let message = if self.world.injected_faults().copy_lost(*node) {
-            format!("{node} halted, but it can recover from the corruption on its disk: {reason}")
+        let text = FailureReason::text(reason);
+        let reason = if self.world.injected_faults().copy_lost(*node) {
+            halt_despite_copy(*node, text)
         } else if halt.damaged {
-            format!("{node} reported corruption, but its disk has no injected corruption: {reason}")
+            false_corruption(*node, text)
         } else {
-            format!("{node} halted, but no injected fault explains the halt: {reason}")
+            halt_without_fault(*node, text)
         };
-        Err(Failure::new(Verdict::Safety, UNEXPLAINED_HALT, message))
+        Err(RunFailure::safety(UNEXPLAINED_HALT, reason))
     }
 
     /// Whether a disk was corrupted or lost in a scenario with no corruption budget, or a
@@ -578,16 +585,21 @@ impl<J: TestOracle> Run<J> {
     /// The stall is excused only if lost data leaves the core without a quorum. Past its corruption
     /// budget, the run then continues, because it must still give no wrong answer. It also continues
     /// if `check` is disabled.
-    pub(super) fn report_stall(&mut self, check: &str, symptoms: &[String]) -> StepResult {
+    pub(super) fn report_stall(
+        &mut self,
+        check: &'static str,
+        symptoms: Vec<FailureReason>,
+    ) -> StepResult {
         if !self.check_filter.is_enabled(check) {
             return Ok(());
         }
-        let symptoms = symptoms.join("; ");
+        let symptoms = FailureReason::list(symptoms, "; ");
         let excuse = self.world.excuse_for_stall(&self.healed);
         let Some(excuse) = excuse.filter(|_| self.world.unexplained_halt().is_none()) else {
-            return Err(Failure::new(Verdict::Liveness, check, symptoms));
+            return Err(RunFailure::new(Verdict::Liveness, check, symptoms));
         };
-        let stall = Failure::new(Verdict::Excused, check, format!("{excuse}; {symptoms}"));
+        let reason = FailureReason::list(vec![FailureReason::text(excuse), symptoms], "; ");
+        let stall = RunFailure::new(Verdict::Excused, check, reason);
         if !self.is_past_corruption_budget() {
             return Err(stall);
         }

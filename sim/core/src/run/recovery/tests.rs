@@ -207,7 +207,7 @@ fn replica_restarts_if_a_disk_error_reaches_it_after_the_heal() {
         }
         let before = run.world.halts();
         run.run_to_completion();
-        assert_eq!(run.failure, None, "{seed}");
+        assert!(run.failure.is_none(), "{seed}: {:?}", run.failure);
         late += run.world.halts() - before;
     }
     assert!(late > 0, "no replica halted after the heal");
