@@ -2,10 +2,12 @@
 
 use std::process::Command;
 
+use anyhow::{Context, Result};
+
 use crate::cargo;
 
 /// Runs `xtask-servers` with `arguments`, and exits with its status.
-pub fn run(arguments: &[String]) -> Result<(), String> {
+pub fn run(arguments: &[String]) -> Result<()> {
     // Separate builds give the server the features that it has for its users.
     let build = |package| {
         let programs =
@@ -16,6 +18,6 @@ pub fn run(arguments: &[String]) -> Result<(), String> {
         .args(arguments)
         .env("SYNOD_KV", build("synod-kv")?)
         .status();
-    let status = status.map_err(|error| format!("cannot start xtask-servers: {error}"))?;
+    let status = status.context("cannot start xtask-servers")?;
     std::process::exit(status.code().unwrap_or(1))
 }

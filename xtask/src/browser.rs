@@ -4,6 +4,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::Result;
+
 use crate::cargo::DevBuild;
 use crate::process;
 
@@ -19,7 +21,7 @@ pub struct Arguments {
 }
 
 /// Installs Playwright in [`VENV`] if it is missing, and runs the script.
-pub fn run(arguments: &Arguments) -> Result<(), String> {
+pub fn run(arguments: &Arguments) -> Result<()> {
     let python = Path::new(VENV).join("bin/python");
     if !Path::new(VENV).join("bin/pip").exists() {
         process::stdout(Command::new("python3").args(["-m", "venv", VENV]))?;

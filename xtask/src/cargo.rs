@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::process::Command;
 
+use anyhow::{Context, Result};
 use serde_json::Value;
 
 use crate::process;
@@ -13,7 +14,7 @@ pub fn command() -> Command {
 }
 
 /// Runs a cargo build command and returns the paths of the programs that it built.
-pub fn build(cargo: &mut Command) -> Result<Vec<PathBuf>, String> {
+pub fn build(cargo: &mut Command) -> Result<Vec<PathBuf>> {
     let messages = process::stdout(cargo.args(["--message-format", "json-render-diagnostics"]))?;
     let program = |line| {
         let message: Value = serde_json::from_str(line).ok()?;
@@ -23,10 +24,10 @@ pub fn build(cargo: &mut Command) -> Result<Vec<PathBuf>, String> {
 }
 
 /// Returns the path of the program called `name` among the results of [`build`].
-pub fn find_program(programs: &[PathBuf], name: &str) -> Result<PathBuf, String> {
+pub fn find_program(programs: &[PathBuf], name: &str) -> Result<PathBuf> {
     let is_named = |path: &&PathBuf| path.file_stem().is_some_and(|stem| stem == name);
     let program = programs.iter().find(is_named).cloned();
-    program.ok_or_else(|| format!("cargo built no program called {name}"))
+    program.with_context(|| format!("cargo built no program called {name}"))
 }
 
 /// The workspace's programs in the dev profile, which optimises the simulation crates.
@@ -38,7 +39,7 @@ pub(crate) struct DevBuild {
 
 impl DevBuild {
     /// Builds the programs, sharing every crate with `cargo test --workspace`.
-    pub fn new() -> Result<Self, String> {
+    pub fn new() -> Result<Self> {
         // The features of a dependency vary with the selected packages, and with whether
         // dev-dependencies are in use. `--examples` is the cheapest way to put them in use.
         let programs = build(command().args(["build", "--workspace", "--bins", "--examples"]))?;

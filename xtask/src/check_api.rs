@@ -10,7 +10,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::process;
-use crate::workspace::error_at;
+use crate::workspace::path_context;
 
 mod exports;
 mod rustdoc;
@@ -19,6 +19,7 @@ mod signature;
 #[cfg(test)]
 mod tests;
 
+use anyhow::{Context, Result, bail};
 use exports::public_paths;
 use rustdoc::Libraries;
 use shape::Shape;
@@ -39,12 +40,13 @@ pub struct Arguments {
 }
 
 /// Prints every break, and returns an error if there was one.
-pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
+pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
     let Arguments { baseline, package } = arguments;
     let folder = root.join("target/check-api");
     let revision = format!("{baseline}^{{commit}}");
     let commit = process::stdout(Command::new("git").args(["rev-parse", "--verify", &revision]))
-        .map_err(|_| {
+        .ok()
+        .with_context(|| {
             format!("no commit {baseline}; in a shallow clone, run `git fetch --unshallow`")
         })?;
     let source = folder.join(&commit);
@@ -61,14 +63,14 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     if comparison.breaks.is_empty() {
         Ok(())
     } else {
-        Err("the released API is broken; see sim/docs/compatibility.md".to_owned())
+        bail!("the released API is broken; see sim/docs/compatibility.md")
     }
 }
 
 /// Writes the files of `commit` to `folder`. They get the commit's time, so a repeated extraction
 /// causes no rebuild.
-fn extract(commit: &str, folder: &Path) -> Result<(), String> {
-    fs::create_dir_all(folder).map_err(error_at(folder))?;
+fn extract(commit: &str, folder: &Path) -> Result<()> {
+    fs::create_dir_all(folder).with_context(path_context(folder))?;
     let archive = folder.with_extension("tar");
     process::stdout(
         Command::new("git")
@@ -81,7 +83,7 @@ fn extract(commit: &str, folder: &Path) -> Result<(), String> {
             .arg(&archive)
             .current_dir(folder),
     )?;
-    fs::remove_file(&archive).map_err(error_at(&archive))
+    fs::remove_file(&archive).with_context(path_context(&archive))
 }
 
 struct Comparison {

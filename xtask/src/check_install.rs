@@ -9,9 +9,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::{Context, Result, bail};
 use serde::Deserialize;
 
-use crate::workspace::{self, error_at};
+use crate::workspace::{self, path_context};
 use crate::{cargo, process};
 
 /// The package that contains the `synod` program.
@@ -44,18 +45,18 @@ struct Folders {
 }
 
 /// Installs `synod` both ways, and returns an error unless both give the same passing sweep.
-pub fn run(root: &Path) -> Result<(), String> {
+pub fn run(root: &Path) -> Result<()> {
     let folders = Folders {
         repository: root.join("target/check-install/repository"),
         build: root.join("target/check-install/build"),
         temporary: std::env::temp_dir().join(format!("synod-install-{}", std::process::id())),
     };
-    fs::create_dir(&folders.temporary).map_err(error_at(&folders.temporary))?;
+    fs::create_dir(&folders.temporary).with_context(path_context(&folders.temporary))?;
     let result = check(root, &folders);
     result.and(workspace::remove_folder(&folders.temporary))
 }
 
-fn check(root: &Path, folders: &Folders) -> Result<(), String> {
+fn check(root: &Path, folders: &Folders) -> Result<()> {
     commit_working_tree(root, &folders.repository)?;
     let unpacked = unpack_packages(folders)?;
     let url = format!("file://{}", folders.repository.display());
@@ -63,16 +64,16 @@ fn check(root: &Path, folders: &Folders) -> Result<(), String> {
     let path = unpacked.to_string_lossy();
     let from_package = install_and_sweep(folders, "package", &["--path", &path])?;
     if from_git != from_package {
-        return Err(format!(
+        bail!(
             "the sweep has digest {from_git} when installed from git, and {from_package} when \
              installed from packages"
-        ));
+        );
     }
     println!("both installations ran {RUNS} seeds with digest {from_git}");
     Ok(())
 }
 
-fn commit_working_tree(root: &Path, repository: &Path) -> Result<(), String> {
+fn commit_working_tree(root: &Path, repository: &Path) -> Result<()> {
     workspace::remove_folder(repository)?;
     workspace::copy_tree(root, repository)?;
     let commit = "-c user.name=xtask -c user.email=xtask@example.invalid -c commit.gpgsign=false \
@@ -86,7 +87,7 @@ fn commit_working_tree(root: &Path, repository: &Path) -> Result<(), String> {
 
 /// Packages every publishable crate, unpacks the archives, and returns the folder of [`PACKAGE`].
 /// Its dependencies are patched to the other unpacked folders, in place of a registry.
-fn unpack_packages(folders: &Folders) -> Result<PathBuf, String> {
+fn unpack_packages(folders: &Folders) -> Result<PathBuf> {
     let cargo_in = |folder: &Path| {
         let mut cargo = cargo::command();
         cargo
@@ -96,15 +97,14 @@ fn unpack_packages(folders: &Folders) -> Result<PathBuf, String> {
     };
     let metadata = ["metadata", "--no-deps", "--format-version", "1"];
     let metadata = process::stdout(cargo_in(&folders.repository).args(metadata))?;
-    let Metadata { mut packages } =
-        serde_json::from_str(&metadata).map_err(|error| format!("cargo metadata: {error}"))?;
+    let Metadata { mut packages } = serde_json::from_str(&metadata).context("cargo metadata")?;
     packages.retain(|package| !package.publish.as_ref().is_some_and(Vec::is_empty));
     let selection = packages.iter().flat_map(|package| ["-p", &package.name]);
     let package = ["package", "--quiet", "--no-verify"];
     process::stdout(cargo_in(&folders.repository).args(package).args(selection))?;
 
     let unpacked = folders.temporary.join("unpacked");
-    fs::create_dir(&unpacked).map_err(error_at(&unpacked))?;
+    fs::create_dir(&unpacked).with_context(path_context(&unpacked))?;
     let (mut patches, mut main) = ("[patch.crates-io]\n".to_owned(), None);
     for Package { name, version, .. } in &packages {
         let folder = format!("{name}-{version}");
@@ -118,7 +118,7 @@ fn unpack_packages(folders: &Folders) -> Result<PathBuf, String> {
             patches += &format!("{name} = {{ path = \"{folder}\" }}\n");
         }
     }
-    let main = main.ok_or_else(|| format!("{PACKAGE} is not publishable"))?;
+    let main = main.with_context(|| format!("{PACKAGE} is not publishable"))?;
     workspace::write(&unpacked.join(".cargo/config.toml"), patches)?;
     // Records the patches in the lock file, and keeps the versions of all other dependencies.
     process::stdout(cargo_in(&main).args(["fetch", "--quiet"]))?;
@@ -126,7 +126,7 @@ fn unpack_packages(folders: &Folders) -> Result<PathBuf, String> {
 }
 
 /// Runs `cargo install` with the arguments `source`, and returns the digest of a short sweep.
-fn install_and_sweep(folders: &Folders, name: &str, source: &[&str]) -> Result<String, String> {
+fn install_and_sweep(folders: &Folders, name: &str, source: &[&str]) -> Result<String> {
     let prefix = folders.temporary.join(name);
     process::stdout(
         cargo::command()
@@ -142,7 +142,7 @@ fn install_and_sweep(folders: &Folders, name: &str, source: &[&str]) -> Result<S
     let summary = process::sweep(synod.current_dir(&prefix), &format!("--seeds 0..{RUNS}"))?;
     if summary.runs != RUNS {
         let runs = summary.runs;
-        return Err(format!("{name}: the sweep had {runs} runs, not {RUNS}"));
+        bail!("{name}: the sweep had {runs} runs, not {RUNS}");
     }
     Ok(summary.digest)
 }

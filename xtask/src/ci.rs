@@ -10,9 +10,11 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::Instant;
 
+use anyhow::{Context, Result, bail, ensure};
+
 use crate::cargo::{self, DevBuild};
 use crate::subjects;
-use crate::workspace::{error_at, files_below};
+use crate::workspace::{files_below, path_context};
 
 /// The folder for each step's log and sweep results.
 const OUT: &str = "target/ci";
@@ -74,22 +76,20 @@ impl Step {
             Err(error) => {
                 let output = fs::read(&log).unwrap_or_default();
                 let output = String::from_utf8_lossy(&output);
-                println!("{output}{error}\n== {name}: FAILED in {seconds:.1} s");
+                println!("{output}{error:#}\n== {name}: FAILED in {seconds:.1} s");
             }
         }
         result.is_ok()
     }
 
-    fn run_commands(&mut self, log: &Path) -> Result<(), String> {
-        let file = File::create(log).map_err(error_at(log))?;
-        let output = || file.try_clone().map_err(error_at(log));
+    fn run_commands(&mut self, log: &Path) -> Result<()> {
+        let file = File::create(log).with_context(path_context(log))?;
+        let output = || file.try_clone().with_context(path_context(log));
         for command in &mut self.commands {
             command.stdin(Stdio::null());
             let status = command.stdout(output()?).stderr(output()?).status();
-            let status = status.map_err(|error| format!("cannot start {command:?}: {error}"))?;
-            if !status.success() {
-                return Err(format!("{command:?} failed with {status}"));
-            }
+            let status = status.with_context(|| format!("cannot start {command:?}"))?;
+            ensure!(status.success(), "{command:?} failed with {status}");
         }
         Ok(())
     }
@@ -101,7 +101,7 @@ fn with_arguments(mut command: Command, arguments: &str) -> Command {
 }
 
 /// Runs every step, even after a failure, and returns an error that names the failed steps.
-pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
+pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
     let build = DevBuild::new()?;
     let mut concurrent = default_steps(root, &build)?;
     if arguments.full {
@@ -118,21 +118,21 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     let mut skipped: Vec<&str> = arguments.skip.iter().map(String::as_str).collect();
     if let Some(unknown) = skipped.iter().find(|name| !names.contains(name)) {
         let names = names.join(", ");
-        return Err(format!("unknown step `{unknown}`; the steps are {names}"));
+        bail!("unknown step `{unknown}`; the steps are {names}");
     }
     skipped.extend(arguments.without_tests.then_some("tests"));
     for steps in [&mut concurrent, &mut exclusive] {
         steps.retain(|step| !skipped.contains(&step.name.as_str()));
     }
 
-    fs::create_dir_all(OUT).map_err(error_at(Path::new(OUT)))?;
-    fs::copy(COMMITTED_COSTS, COSTS).map_err(error_at(Path::new(COMMITTED_COSTS)))?;
+    fs::create_dir_all(OUT).context(OUT)?;
+    fs::copy(COMMITTED_COSTS, COSTS).context(COMMITTED_COSTS)?;
     let mut failed = run_steps(concurrent, CONCURRENT_STEPS);
     failed.extend(run_steps(exclusive, 1));
     if failed.is_empty() {
         Ok(())
     } else {
-        Err(format!("failed: {}; logs are in {OUT}", failed.join(", ")))
+        bail!("failed: {}; logs are in {OUT}", failed.join(", "))
     }
 }
 
@@ -164,7 +164,7 @@ fn run_steps(steps: Vec<Step>, threads: usize) -> Vec<String> {
     })
 }
 
-fn default_steps(root: &Path, build: &DevBuild) -> Result<Vec<Step>, String> {
+fn default_steps(root: &Path, build: &DevBuild) -> Result<Vec<Step>> {
     let xtask_sim = |name| Step::new(name, Command::new(&build.xtask_sim), name);
     let hunt = format!("hunt --no-progress --until-found --runs 2000 {HUNTED_BUGS}");
     Ok(vec![
@@ -222,7 +222,7 @@ fn synod_step(build: &DevBuild, name: &str, arguments: &str) -> Step {
 }
 
 /// Returns a step that checks the workspace, the standalone packages and the harness template.
-fn rustfmt_step(root: &Path) -> Result<Step, String> {
+fn rustfmt_step(root: &Path) -> Result<Step> {
     let mut step = Step::new("rustfmt", cargo::command(), "fmt --all --check");
     for package in standalone_packages(root)? {
         let mut cargo = with_arguments(cargo::command(), "fmt --check");
@@ -236,7 +236,7 @@ fn rustfmt_step(root: &Path) -> Result<Step, String> {
 }
 
 /// Returns a step that lints the packages that the workspace excludes.
-fn standalone_clippy_step(root: &Path) -> Result<Step, String> {
+fn standalone_clippy_step(root: &Path) -> Result<Step> {
     let clippy = |package| {
         let mut cargo = with_arguments(cargo::command(), CLIPPY);
         cargo
@@ -253,7 +253,7 @@ fn standalone_clippy_step(root: &Path) -> Result<Step, String> {
 }
 
 /// Returns the folders of the packages that the workspace excludes.
-fn standalone_packages(root: &Path) -> Result<Vec<PathBuf>, String> {
+fn standalone_packages(root: &Path) -> Result<Vec<PathBuf>> {
     let adapters = subjects::package_names(root)?.into_iter();
     let adapters = adapters.map(|name| root.join(subjects::FOLDER).join(name));
     Ok(adapters

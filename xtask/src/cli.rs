@@ -2,6 +2,7 @@
 
 use std::process::{Command, ExitCode};
 
+use anyhow::{Context, Result, bail};
 use clap::{Args, Parser};
 
 use crate::cargo::DevBuild;
@@ -95,14 +96,14 @@ pub fn main() -> ExitCode {
 }
 
 /// Builds `xtask-sim`, runs it with this program's arguments, and exits with its status.
-fn forward() -> Result<(), String> {
+fn forward() -> Result<()> {
     let status = Command::new(DevBuild::new()?.xtask_sim)
         .args(std::env::args_os().skip(1))
         .status()
-        .map_err(|error| format!("cannot start xtask-sim: {error}"))?;
+        .context("cannot start xtask-sim")?;
     match status.code() {
         Some(code) => std::process::exit(code),
-        None => Err(format!("xtask-sim failed with {status}")),
+        None => bail!("xtask-sim failed with {status}"),
     }
 }
 

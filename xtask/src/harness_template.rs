@@ -7,6 +7,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::{Result, bail};
+
 use crate::cargo::{self, DevBuild};
 use crate::process;
 use crate::workspace::{read, remove_folder, write};
@@ -25,7 +27,7 @@ pub struct Arguments {
 }
 
 /// Creates the package under `target/`, and returns an error for the first step that fails.
-pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
+pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
     let package = Package::create(root)?;
     process::stdout(&mut package.cargo("test"))?;
     for (line, status) in [
@@ -57,7 +59,7 @@ struct Package {
 }
 
 impl Package {
-    fn create(root: &Path) -> Result<Self, String> {
+    fn create(root: &Path) -> Result<Self> {
         let parent = root.join("target/harness-template");
         let (folder, build) = (parent.join(PACKAGE_NAME), parent.join("build"));
         remove_folder(&folder)?;
@@ -80,7 +82,7 @@ impl Package {
 
     /// Replaces the engine with `abd`, written against the public paths of `synod_sim`. Removes the
     /// package's scenarios, so that it uses the built-in ones.
-    fn replace_engine_with_abd(&self, root: &Path) -> Result<(), String> {
+    fn replace_engine_with_abd(&self, root: &Path) -> Result<()> {
         let source = read(&root.join("sim/builtin/src/abd.rs"))?
             .replace("synod_adapter::", "synod_sim::adapter::")
             .replace("synod_linearizability::", "synod_sim::linearizability::")
@@ -93,14 +95,14 @@ impl Package {
 
     /// Sweeps `seeds` seeds with the built-in `abd` and with its copy, and returns the CPU seconds
     /// of each. Returns an error if their digests differ.
-    fn compare_with_built_in(&self, seeds: u64) -> Result<[f64; 2], String> {
+    fn compare_with_built_in(&self, seeds: u64) -> Result<[f64; 2]> {
         let sweep = |subject: &str| {
             let options = format!("safety/weather-3 -j 1 --seeds 0..{seeds} --subject {subject}");
             process::sweep(&mut self.cargo("run"), &options)
         };
         let [built_in, copy] = [sweep("abd")?, sweep("abd-outside")?];
         if built_in.digest != copy.digest {
-            return Err("the copy of abd has other digests than the built-in adapter".to_owned());
+            bail!("the copy of abd has other digests than the built-in adapter");
         }
         Ok([built_in.cpu_seconds, copy.cpu_seconds])
     }

@@ -19,6 +19,7 @@ mod survivors;
 mod test_only_code;
 mod trial;
 
+use anyhow::{Result, bail, ensure};
 use list::{List, Mutant};
 use results::{Detector, Outcome, Results};
 use runner::Runner;
@@ -80,13 +81,13 @@ impl Arguments {
 }
 
 /// Runs the command.
-pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
+pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
     let survivors = Survivors::read(root)?;
     if arguments.list {
         return sample::draw(root, &survivors);
     }
     if arguments.long && arguments.by == Detector::Tests {
-        return Err("--long applies only to sweeps, not to --by tests".to_owned());
+        bail!("--long applies only to sweeps, not to --by tests");
     }
     let (list, mut results) = match &arguments.file {
         Some(file) => (List::read(file)?, Results::default()),
@@ -95,9 +96,7 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     if arguments.file.is_none() && !sample::is_current(root, &list)? {
         let message = "the engine has changed since the sample was drawn; run `cargo xtask mutants \
                        --list`";
-        if arguments.id.is_empty() {
-            return Err(message.to_owned());
-        }
+        ensure!(!arguments.id.is_empty(), message);
         eprintln!("warning: {message}");
     }
     let (current, stale): (Vec<_>, Vec<_>) =
@@ -116,13 +115,11 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     if !stale.is_empty() {
         let ids: Vec<&str> = stale.iter().map(|mutant| mutant.id.as_str()).collect();
         let (count, total, ids) = (ids.len(), list.mutants.len(), ids.join(" "));
-        return Err(format!(
-            "{count} of {total} mutants do not apply to the current source: {ids}"
-        ));
+        bail!("{count} of {total} mutants do not apply to the current source: {ids}");
     }
     // Survivors of a user's list are the result that was asked for, not a failure.
     if arguments.file.is_none() && counts.unexplained * 20 > counts.tried {
-        return Err("more than 5% of the mutants survived without a known reason".to_owned());
+        bail!("more than 5% of the mutants survived without a known reason");
     }
     Ok(())
 }

@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::SystemTime;
 
+use anyhow::{Result, bail};
+
 use crate::process::stdout;
 use crate::{cargo, workspace};
 
@@ -30,7 +32,7 @@ const LAYOUT_FLAGS: &[&str] = if cfg!(all(target_os = "linux", target_arch = "x8
 ///
 /// # Errors
 /// A build or the training run failed, or the toolchain has no `llvm-profdata`.
-pub fn build() -> Result<PathBuf, String> {
+pub fn build() -> Result<PathBuf> {
     let profdata = find_llvm_profdata()?;
     let folder = workspace::root().join("target").join(FOLDER);
     let (counts, profile) = (folder.join("counts"), folder.join("profile"));
@@ -56,14 +58,14 @@ pub fn build() -> Result<PathBuf, String> {
 ///
 /// # Errors
 /// The program's path is unknown.
-pub fn is_running_pgo_build() -> Result<bool, String> {
-    let program = std::env::current_exe().map_err(|error| error.to_string())?;
+pub fn is_running_pgo_build() -> Result<bool> {
+    let program = std::env::current_exe()?;
     Ok(program.components().any(|part| part.as_os_str() == FOLDER))
 }
 
 /// Builds `programs` with these compiler flags and returns their folder. Passes `--target`, because
 /// without it cargo also applies the flags to build scripts and macros.
-fn compile(target_dir: &Path, programs: &[&str], flags: &[&str]) -> Result<PathBuf, String> {
+fn compile(target_dir: &Path, programs: &[&str], flags: &[&str]) -> Result<PathBuf> {
     let host = stdout(Command::new("rustc").args(["--print", "host-tuple"]))?;
     stdout(
         cargo::command()
@@ -82,7 +84,7 @@ fn compile(target_dir: &Path, programs: &[&str], flags: &[&str]) -> Result<PathB
 
 /// Returns the path of the tool that merges raw counts into a profile: `LLVM_PROFDATA` if set, or
 /// else the toolchain's own. The tool must come from the same LLVM version as the compiler.
-fn find_llvm_profdata() -> Result<PathBuf, String> {
+fn find_llvm_profdata() -> Result<PathBuf> {
     if let Some(path) = std::env::var_os("LLVM_PROFDATA") {
         return Ok(path.into());
     }
@@ -93,11 +95,11 @@ fn find_llvm_profdata() -> Result<PathBuf, String> {
     if tool.exists() {
         Ok(tool)
     } else {
-        Err(format!(
+        bail!(
             "{} does not exist; run `rustup component add llvm-tools`, or set LLVM_PROFDATA to the \
              tool of the LLVM version that `rustc -vV` shows",
             tool.display()
-        ))
+        )
     }
 }
 

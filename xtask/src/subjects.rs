@@ -6,6 +6,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use anyhow::{Context, Result, bail};
 use clap::Args;
 use serde::Deserialize;
 use synod_reports::summary::Summary;
@@ -46,14 +47,12 @@ pub(crate) struct Arguments {
 }
 
 /// Runs the command. A failure that a sweep finds is a result, not an error.
-pub(crate) fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
+pub(crate) fn run(root: &Path, arguments: &Arguments) -> Result<()> {
     let all = package_names(root)?;
     let unknown = arguments.subjects.iter().find(|name| !all.contains(name));
     if let Some(name) = unknown {
         let all = all.join(", ");
-        return Err(format!(
-            "no package `{name}` in {FOLDER}; the packages are {all}"
-        ));
+        bail!("no package `{name}` in {FOLDER}; the packages are {all}");
     }
     let chosen = if arguments.subjects.is_empty() {
         &all
@@ -64,7 +63,7 @@ pub(crate) fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
         let rows = chosen
             .iter()
             .map(|name| replay_reproducers(root, name, &arguments.options));
-        let rows = rows.collect::<Result<Vec<_>, _>>()?.concat();
+        let rows = rows.collect::<Result<Vec<_>>>()?.concat();
         let heading = ["subject", "reproducer", "recorded check", "result now"];
         print!("{}", table::plain(&heading, &rows));
         return Ok(());
@@ -75,15 +74,15 @@ pub(crate) fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
             let summary = sweep(root, name, &arguments.seeds, &arguments.options)?;
             Ok(row(name, &summary))
         })
-        .collect::<Result<Vec<_>, String>>()?;
+        .collect::<Result<Vec<_>>>()?;
     let heading = ["subject", "seeds", "CPU", "seeds per CPU minute", "result"];
     print!("{}", table::plain(&heading, &rows));
     Ok(())
 }
 
 /// Returns the sorted folder names of the adapter packages.
-pub(crate) fn package_names(root: &Path) -> Result<Vec<String>, String> {
-    let entries = fs::read_dir(root.join(FOLDER)).map_err(|error| format!("{FOLDER}: {error}"))?;
+pub(crate) fn package_names(root: &Path) -> Result<Vec<String>> {
+    let entries = fs::read_dir(root.join(FOLDER)).context(FOLDER)?;
     let mut names: Vec<String> = entries
         .filter_map(Result::ok)
         .filter(|entry| entry.path().join("Cargo.toml").is_file())
@@ -105,12 +104,12 @@ fn command(root: &Path, name: &str) -> Command {
 }
 
 /// Returns the sorted file names of a package's reproducers.
-fn reproducers(root: &Path, name: &str) -> Result<Vec<String>, String> {
+fn reproducers(root: &Path, name: &str) -> Result<Vec<String>> {
     let folder = root.join(FOLDER).join(name).join(FOUND);
     if !folder.exists() {
         return Ok(Vec::new());
     }
-    let entries = fs::read_dir(&folder).map_err(|error| format!("{folder:?}: {error}"))?;
+    let entries = fs::read_dir(&folder).with_context(|| format!("{folder:?}"))?;
     let files = entries
         .filter_map(Result::ok)
         .map(|entry| entry.file_name().to_string_lossy().into_owned());
@@ -147,11 +146,7 @@ impl Replayed {
 }
 
 /// Replays each reproducer of a package, and returns a table row for each.
-fn replay_reproducers(
-    root: &Path,
-    name: &str,
-    options: &[String],
-) -> Result<Vec<Vec<String>>, String> {
+fn replay_reproducers(root: &Path, name: &str, options: &[String]) -> Result<Vec<Vec<String>>> {
     let row = |file: String| {
         eprintln!("{name}: {file}");
         let output = command(root, name)
@@ -160,7 +155,7 @@ fn replay_reproducers(
             .args(options)
             .stderr(Stdio::inherit())
             .output()
-            .map_err(|error| format!("cargo: {error}"))?;
+            .context("cargo")?;
         let [recorded, now] = match serde_json::from_slice::<Replayed>(&output.stdout) {
             Ok(replayed) => replayed.cells(),
             // The command has printed the cause on standard error.
@@ -180,7 +175,7 @@ pub fn sweep(
     name: &str,
     seeds: &str,
     options: &[impl AsRef<OsStr>],
-) -> Result<Summary, String> {
+) -> Result<Summary> {
     let package = root.join(FOLDER).join(name);
     eprintln!("{name}: building, then sweeping seeds {seeds}");
     let status = command(root, name)
@@ -189,13 +184,13 @@ pub fn sweep(
         .args(options)
         .stdout(Stdio::null())
         .status()
-        .map_err(|error| format!("cargo: {error}"))?;
+        .context("cargo")?;
     if !matches!(status.code(), Some(0 | 1 | 3..=5)) {
-        return Err(format!("the sweep of {name} failed with {status}"));
+        bail!("the sweep of {name} failed with {status}");
     }
     let path = package.join("target/synod/latest/summary.json");
-    let text = fs::read_to_string(&path).map_err(|error| format!("{path:?}: {error}"))?;
-    serde_json::from_str(&text).map_err(|error| format!("{path:?}: {error}"))
+    let text = fs::read_to_string(&path).with_context(|| format!("{path:?}"))?;
+    serde_json::from_str(&text).with_context(|| format!("{path:?}"))
 }
 
 fn row(name: &str, summary: &Summary) -> Vec<String> {

@@ -11,6 +11,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
 use synod_reports::hunt::HuntRow;
 use synod_reports::table;
@@ -48,7 +49,7 @@ const STEP_SIZE: f64 = 0.1;
 type Rates = Vec<f64>;
 
 /// Prints the current and the suggested share and weight of each scenario.
-pub fn run(arguments: &Arguments) -> Result<(), String> {
+pub fn run(arguments: &Arguments) -> Result<()> {
     let weights = weights()?;
     let names: Vec<&str> = weights.keys().map(String::as_str).collect();
     let mut bugs = Vec::new();
@@ -56,9 +57,7 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
         bugs.extend(rates(hunt, &names)?);
     }
     if bugs.iter().flatten().all(|rate| *rate <= 0.0) {
-        return Err(
-            "these hunts detected no bug in a scenario of the default suite; see --help".to_owned(),
-        );
+        bail!("these hunts detected no bug in a scenario of the default suite; see --help");
     }
     let total: f64 = weights.values().sum();
     let current: Vec<f64> = weights.values().map(|weight| weight / total).collect();
@@ -98,17 +97,16 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
 }
 
 /// Returns the weight of each scenario of the default suite. Weight 0 excludes a scenario.
-fn weights() -> Result<BTreeMap<String, f64>, String> {
+fn weights() -> Result<BTreeMap<String, f64>> {
     let mut weights = BTreeMap::new();
     for folder in ["liveness", "safety", "smoke", "storage"] {
         let path = Path::new("scenarios").join(folder);
-        let entries = std::fs::read_dir(&path).map_err(|error| format!("{path:?}: {error}"))?;
+        let entries = std::fs::read_dir(&path).with_context(|| format!("{path:?}"))?;
         for entry in entries {
-            let path = entry.map_err(|error| error.to_string())?.path();
-            let text =
-                std::fs::read_to_string(&path).map_err(|error| format!("{path:?}: {error}"))?;
+            let path = entry?.path();
+            let text = std::fs::read_to_string(&path).with_context(|| format!("{path:?}"))?;
             let scenario: toml::Table =
-                toml::from_str(&text).map_err(|error| format!("{path:?}: {error}"))?;
+                toml::from_str(&text).with_context(|| format!("{path:?}"))?;
             let weight = scenario.get("weight").and_then(toml::Value::as_integer);
             if weight == Some(0) {
                 continue;
@@ -122,13 +120,12 @@ fn weights() -> Result<BTreeMap<String, f64>, String> {
 }
 
 /// Returns the rates of each bug that was detected in the file `hunt`.
-fn rates(hunt: &Path, names: &[&str]) -> Result<Vec<Rates>, String> {
-    let text =
-        std::fs::read_to_string(hunt).map_err(|error| format!("{}: {error}", hunt.display()))?;
+fn rates(hunt: &Path, names: &[&str]) -> Result<Vec<Rates>> {
+    let text = std::fs::read_to_string(hunt).with_context(|| hunt.display().to_string())?;
     let mut bugs = Vec::new();
     for line in text.lines() {
         let row: HuntRow = serde_json::from_str(line).map_err(|error| {
-            format!(
+            anyhow!(
                 "{}: {error}; expected the output of `synod hunt --format jsonl`",
                 hunt.display()
             )

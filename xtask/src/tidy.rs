@@ -10,10 +10,11 @@ mod kinds;
 mod reworded;
 mod source;
 
+use anyhow::{Result, bail};
 use source::Source;
 
 /// Prints every violation, and returns an error if there was one.
-pub fn run(root: &Path) -> Result<(), String> {
+pub fn run(root: &Path) -> Result<()> {
     let mut problems = files::check_top_level(root)?;
     let mut phrases = reworded::Phrases::default();
     let mut kinds = kinds::Kinds::default();
@@ -27,7 +28,7 @@ pub fn run(root: &Path) -> Result<(), String> {
                 problems.extend(kinds.add(&source));
                 phrases.add(&source);
             }
-            Err(error) => problems.push(format!("{path}: {error}")),
+            Err(error) => problems.push(format!("{path}: {error:#}")),
         }
     }
     problems.extend(reworded::check(root, &phrases)?);
@@ -37,7 +38,7 @@ pub fn run(root: &Path) -> Result<(), String> {
     }
     match problems.len() {
         0 => Ok(()),
-        1 => Err("tidy found 1 problem".to_owned()),
-        count => Err(format!("tidy found {count} problems")),
+        1 => bail!("tidy found 1 problem"),
+        count => bail!("tidy found {count} problems"),
     }
 }

@@ -6,6 +6,8 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
+use anyhow::{Context, Result};
+
 use crate::process;
 
 /// Returns the workspace's root folder.
@@ -15,53 +17,55 @@ pub fn root() -> &'static Path {
 }
 
 /// Changes to the workspace's root folder, runs `task` with that folder, and prints its error.
-pub fn run_in_workspace(task: impl FnOnce(&Path) -> Result<(), String>) -> ExitCode {
-    let entered = std::env::set_current_dir(root()).map_err(error_at(root()));
+pub fn run_in_workspace(task: impl FnOnce(&Path) -> Result<()>) -> ExitCode {
+    let entered = std::env::set_current_dir(root()).with_context(path_context(root()));
     match entered.and_then(|()| task(root())) {
         Ok(()) => ExitCode::SUCCESS,
-        Err(message) => {
-            eprintln!("error: {message}");
+        Err(error) => {
+            eprintln!("error: {error:#}");
             ExitCode::FAILURE
         }
     }
 }
 
-/// Returns a function that puts `path` in front of an I/O error.
-pub fn error_at(path: &Path) -> impl Fn(std::io::Error) -> String {
-    move |error| format!("{}: {error}", path.display())
+/// Returns the context that puts `path` in front of an error.
+pub fn path_context(path: &Path) -> impl Fn() -> String {
+    move || path.display().to_string()
 }
 
-pub fn read(file: &Path) -> Result<String, String> {
-    fs::read_to_string(file).map_err(error_at(file))
+pub fn read(file: &Path) -> Result<String> {
+    fs::read_to_string(file).with_context(path_context(file))
 }
 
 /// Writes `file` and creates its folder. A file that already has this content is left alone, so
 /// that cargo does not rebuild it.
-pub fn write(file: &Path, content: impl AsRef<[u8]>) -> Result<(), String> {
+pub fn write(file: &Path, content: impl AsRef<[u8]>) -> Result<()> {
     if fs::read(file).is_ok_and(|old| old == content.as_ref()) {
         return Ok(());
     }
     fs::create_dir_all(file.parent().unwrap_or(file))
         .and_then(|()| fs::write(file, content))
-        .map_err(error_at(file))
+        .with_context(path_context(file))
 }
 
 /// Removes `folder` and its contents, if it exists.
-pub fn remove_folder(folder: &Path) -> Result<(), String> {
+pub fn remove_folder(folder: &Path) -> Result<()> {
     match fs::remove_dir_all(folder) {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(error_at(folder)(error)),
+        Err(error) if error.kind() != ErrorKind::NotFound => {
+            Err(error).with_context(path_context(folder))
+        }
         _ => Ok(()),
     }
 }
 
 /// Returns the sorted paths of the files with this extension below `folder`. Skips symbolic links,
 /// hidden folders and folders named `target`.
-pub fn files_below(folder: &Path, extension: &str) -> Result<Vec<PathBuf>, String> {
+pub fn files_below(folder: &Path, extension: &str) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
-    for entry in fs::read_dir(folder).map_err(error_at(folder))? {
-        let entry = entry.map_err(error_at(folder))?;
+    for entry in fs::read_dir(folder).with_context(path_context(folder))? {
+        let entry = entry.with_context(path_context(folder))?;
         let (path, name) = (entry.path(), entry.file_name());
-        let kind = entry.file_type().map_err(error_at(&path))?;
+        let kind = entry.file_type().with_context(path_context(&path))?;
         if kind.is_dir() && name != "target" && !name.to_string_lossy().starts_with('.') {
             files.extend(files_below(&path, extension)?);
         } else if kind.is_file() && path.extension().is_some_and(|found| found == extension) {
@@ -74,7 +78,7 @@ pub fn files_below(folder: &Path, extension: &str) -> Result<Vec<PathBuf>, Strin
 
 /// Copies the files of the working tree that git does not ignore from `root` to `copy`, and returns
 /// their relative paths. Symbolic links stay links.
-pub fn copy_tree(root: &Path, copy: &Path) -> Result<Vec<String>, String> {
+pub fn copy_tree(root: &Path, copy: &Path) -> Result<Vec<String>> {
     let list = [
         "ls-files",
         "--cached",
@@ -90,7 +94,7 @@ pub fn copy_tree(root: &Path, copy: &Path) -> Result<Vec<String>, String> {
             if !fs::read_link(&to).is_ok_and(|old| old == target) {
                 fs::create_dir_all(to.parent().unwrap_or(&to))
                     .and_then(|()| symlink(target, &to))
-                    .map_err(error_at(&to))?;
+                    .with_context(path_context(&to))?;
             }
         } else if let Ok(bytes) = fs::read(&from) {
             write(&to, bytes)?;

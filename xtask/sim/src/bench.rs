@@ -16,6 +16,7 @@ use synod_sweep::scenario_source;
 use synod_sweep::settings::Settings;
 use synod_sweep::worker_process::RETAIN_MEMORY_ENV;
 
+use anyhow::{Context, Error, Result, bail, ensure};
 use xtask::{pgo, subjects};
 
 mod baseline;
@@ -57,7 +58,7 @@ pub struct Arguments {
 }
 
 /// Measures and prints the figures. A missed floor is shown in the table and is not an error.
-pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
+pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
     if arguments.train {
         return measure(arguments, 1, &workload::TRAINING).map(drop);
     }
@@ -87,9 +88,7 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     };
     if figures.is_empty() {
         let only = &arguments.only;
-        return Err(format!(
-            "no figure's name contains `{only}`; `--quick` without `--only` lists the figures"
-        ));
+        bail!("no figure's name contains `{only}`; `--quick` without `--only` lists the figures");
     }
     output::print(
         &figures,
@@ -109,18 +108,15 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
 }
 
 /// Runs this command again in the profile-guided build, with the environment of a sweep worker.
-fn rerun_in_pgo_build() -> Result<(), String> {
+fn rerun_in_pgo_build() -> Result<()> {
     let program = pgo::build()?.join("xtask-sim");
     let status = Command::new(&program)
         .args(std::env::args_os().skip(1))
         .envs([RETAIN_MEMORY_ENV])
         .status()
-        .map_err(|error| format!("{}: {error}", program.display()))?;
-    if status.success() {
-        Ok(())
-    } else {
-        Err(format!("the measurement failed with {status}"))
-    }
+        .with_context(|| program.display().to_string())?;
+    ensure!(status.success(), "the measurement failed with {status}");
+    Ok(())
 }
 
 /// Measures the seeds of the default suite per CPU minute for each adapter, with one worker.
@@ -129,7 +125,7 @@ fn measure_subjects(
     times: u64,
     size: &workload::Size,
     only: &str,
-) -> Result<Vec<Measurement>, String> {
+) -> Result<Vec<Measurement>> {
     let seeds = format!("{}..{}", size.suite.start, size.suite.end);
     let figure = |(name, options): &(&str, &[&str])| {
         let options = [options, &["--jobs", "1"][..]].concat();
@@ -137,7 +133,7 @@ fn measure_subjects(
             let summary = subjects::sweep(root, name, &seeds, &options)?;
             Ok(summary.seeds_per_cpu_minute().unwrap_or(0.0))
         };
-        let speeds = (0..times).map(speed).collect::<Result<Vec<_>, String>>()?;
+        let speeds = (0..times).map(speed).collect::<Result<Vec<_>>>()?;
         Ok(Measurement::new(name, "seeds per CPU minute", &speeds))
     };
     let wanted = workload::SUBJECTS
@@ -150,16 +146,17 @@ fn measure(
     arguments: &Arguments,
     times: u64,
     size: &workload::Size,
-) -> Result<(Vec<Measurement>, Vec<String>), String> {
+) -> Result<(Vec<Measurement>, Vec<String>)> {
     let wanted = |figure: &Measurement| figure.name.contains(&arguments.only);
     let any = |names: &[&str]| names.iter().any(|name| name.contains(&arguments.only));
     let (mut figures, mut notes) = (Vec::new(), Vec::new());
     if any(&goals::SINGLE_THREAD) {
-        figures.extend(single_thread::measure_all(
-            times,
-            &workload::single_thread(size)?,
-            &mut |what| eprintln!("{what}"),
-        )?);
+        figures.extend(
+            single_thread::measure_all(times, &workload::single_thread(size)?, &mut |what| {
+                eprintln!("{what}")
+            })
+            .map_err(Error::msg)?,
+        );
     }
     if any(&goals::COMMANDS) {
         figures.extend(engine::figures(times, size.commands));
@@ -168,26 +165,27 @@ fn measure(
         figures.push(engine::boot(times, size.log_commands));
     }
     if any(&goals::SUITE) {
-        let selection = scenario_source::select(&Settings::default())?;
+        let selection = scenario_source::select(&Settings::default()).map_err(Error::msg)?;
         eprintln!(
             "{} seeds of the default suite ({} scenarios), with one worker and with two",
             size.suite.end - size.suite.start,
             selection.names.len()
         );
-        let program = std::env::current_exe().map_err(|error| error.to_string())?;
+        let program = std::env::current_exe()?;
         let mut open = || {
             Ok(Executor::Children(
                 program.clone(),
                 vec!["worker".to_owned()],
             ))
         };
-        figures.extend(
-            default_suite::measure(times, &size.suite, &mut open, &mut || ())
-                .map_err(|broken| broken.0)?,
-        );
+        figures.extend(default_suite::measure(
+            times,
+            &size.suite,
+            &mut open,
+            &mut || (),
+        )?);
         if let Some(seeds) = &size.rates {
-            let kinds =
-                default_suite::fault_kind_shares(seeds, &mut open).map_err(|broken| broken.0)?;
+            let kinds = default_suite::fault_kind_shares(seeds, &mut open)?;
             let (figure, below) = workload::rates(&kinds);
             figures.push(figure);
             notes.extend(below);

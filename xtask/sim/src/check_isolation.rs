@@ -4,6 +4,7 @@
 
 use std::time::Instant;
 
+use anyhow::{Error, Result, ensure};
 use synod_check::checkers::filter::CheckFilter;
 use synod_reports::table;
 use synod_sweep::job::execute;
@@ -48,7 +49,7 @@ const ROWS: [(&str, &str, u64); 29] = [
 ];
 
 /// Prints a table of detections, and returns an error that names each check that missed its bug.
-pub fn run() -> Result<(), String> {
+pub fn run() -> Result<()> {
     let (mut rows, mut misses) = (Vec::new(), Vec::new());
     for (check, bug, max_runs) in ROWS {
         let started = Instant::now();
@@ -68,29 +69,27 @@ pub fn run() -> Result<(), String> {
     }
     let heading = ["check", "bug", "runs", "limit", "time"];
     print!("{}", table::plain(&heading, &rows));
-    if misses.is_empty() {
-        Ok(())
-    } else {
-        Err(misses.join("\n"))
-    }
+    ensure!(misses.is_empty(), misses.join("\n"));
+    Ok(())
 }
 
 /// Returns the number of runs until `check` fails, or `None` if it does not within `max_runs`. The
 /// only other possible failure is a panic, which does not count.
-fn runs_to_detect(check: &str, bug: &str, max_runs: u64) -> Result<Option<u64>, String> {
+fn runs_to_detect(check: &str, bug: &str, max_runs: u64) -> Result<Option<u64>> {
     let settings = Settings {
         bug: Some(bug.to_owned()),
         only: CheckFilter::only([check]),
         ..Settings::default()
     };
-    let mut source = scenario_source::open(&settings)?;
+    let mut source = scenario_source::open(&settings).map_err(Error::msg)?;
     for number in 0..max_runs {
         let item = Job {
             number,
             target: Target::Mix(FIRST_SEED + number),
             keep: Artifacts::Line,
         };
-        let record = execute(source.as_mut(), &settings, &item, &mut |_| ())?
+        let record = execute(source.as_mut(), &settings, &item, &mut |_| ())
+            .map_err(Error::msg)?
             .line
             .record;
         if record.verdict.is_failure() && record.check.as_deref() == Some(check) {

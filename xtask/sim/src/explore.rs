@@ -1,6 +1,7 @@
 //! `explore`: runs the randomised search of [`synod_explore`]. It measures how soon a strategy
 //! finds an injected bug, or looks for a violation in the unmodified engine.
 
+use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueEnum};
 use synod_check::panics::catch_panic;
 use synod_engine::bugs::Bug;
@@ -67,7 +68,7 @@ const STEPS_PER_SEARCH: u64 = 1_000_000;
 
 /// Runs the tries. Returns an error for a violation without an injected bug, or for an injected bug
 /// that was not found.
-pub fn run(arguments: &Arguments) -> Result<(), String> {
+pub fn run(arguments: &Arguments) -> Result<()> {
     let bug = arguments.bug;
     let mut tries = Vec::new();
     for try_seed in arguments.seed..arguments.seed + arguments.tries {
@@ -75,13 +76,13 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
         // The search catches failed assertions itself. `catch_panic` keeps their panics from being
         // printed.
         let tried = catch_panic(|| try_once(arguments, bug, try_seed, trace))
-            .map_err(|panic| format!("the search itself panicked: {panic}"))?;
+            .map_err(|panic| anyhow!("the search itself panicked: {panic}"))?;
         tries.push(tried);
     }
     println!("{}", summary(&tries));
     match (bug, tries.iter().any(|(_, found)| *found)) {
-        (None, true) => Err("found a violation without an injected bug".to_owned()),
-        (Some(_), false) => Err("the injected bug was not found".to_owned()),
+        (None, true) => bail!("found a violation without an injected bug"),
+        (Some(_), false) => bail!("the injected bug was not found"),
         _ => Ok(()),
     }
 }

@@ -7,6 +7,7 @@ use std::process::ExitCode;
 
 use clap::Parser;
 // Links the built-in engines and scenarios.
+use anyhow::bail;
 use synod_sim as _;
 
 mod bench;
@@ -76,7 +77,7 @@ fn main() -> ExitCode {
         }
         Task::Worker => match synod_sweep::worker::work() {
             0 => Ok(()),
-            status => Err(format!("the worker exited with status {status}")),
+            status => bail!("the worker exited with status {status}"),
         },
     })
 }

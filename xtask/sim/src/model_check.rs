@@ -1,6 +1,7 @@
 //! `model-check`: visits every state of small, bounded models of in-memory replicas, called worlds.
 //! See [`synod_explore::worlds`].
 
+use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueEnum};
 use synod_check::panics::catch_panic;
 use synod_engine::bugs::Bug;
@@ -113,16 +114,16 @@ enum Reduction {
 }
 
 /// Searches the selected models. The help text lists the conditions for an error.
-pub fn run(arguments: &Arguments) -> Result<(), String> {
+pub fn run(arguments: &Arguments) -> Result<()> {
     let bug = arguments.bug;
     let mut problems = Vec::new();
     let mut found = false;
     for (name, bounds) in selected_worlds(arguments) {
         if bounds.corruptions > bounds.restarts {
-            return Err(format!(
+            bail!(
                 "{name}: each corruption needs a restart; pass at least `--restarts {}`",
                 bounds.corruptions
-            ));
+            );
         }
         let plan = SearchConfig {
             bounds,
@@ -137,7 +138,7 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
             max_bytes: arguments.memory << 20,
         };
         match catch_panic(|| search_world(arguments, name, plan))
-            .map_err(|panic| format!("the search itself panicked: {panic}"))?
+            .map_err(|panic| anyhow!("the search itself panicked: {panic}"))?
         {
             SearchEnd::Violation(_) if bug.is_some() => {
                 found = true;
@@ -157,19 +158,16 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
     }
     match problems.as_slice() {
         [] => Ok(()),
-        problems => Err(problems.join("; ")),
+        problems => bail!(problems.join("; ")),
     }
 }
 
-fn parse_world_name(name: &str) -> Result<String, String> {
+fn parse_world_name(name: &str) -> Result<String> {
     let names: Vec<&str> = WORLDS.iter().map(|world| world.name).collect();
     if names.contains(&name) {
         Ok(name.to_owned())
     } else {
-        Err(format!(
-            "unknown model {name}; the models are {}",
-            names.join(", ")
-        ))
+        bail!("unknown model {name}; the models are {}", names.join(", "))
     }
 }
 

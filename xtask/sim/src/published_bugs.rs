@@ -3,6 +3,7 @@
 
 use std::fs;
 
+use anyhow::{Context, Error, Result, bail};
 use synod_sweep::injectable_bugs::bugs;
 use synod_sweep::job::execute;
 use synod_sweep::scenario_source;
@@ -27,11 +28,11 @@ struct ScenarioGroup {
 }
 
 /// Runs every claim of the page, and returns an error that lists the false ones.
-pub fn run() -> Result<(), String> {
-    let page = fs::read_to_string(PAGE).map_err(|error| format!("{PAGE}: {error}"))?;
+pub fn run() -> Result<()> {
+    let page = fs::read_to_string(PAGE).context(PAGE)?;
     let claims = parse_claims(&page);
     if claims.is_empty() {
-        return Err(format!("{PAGE} has no claims in the expected format"));
+        bail!("{PAGE} has no claims in the expected format");
     }
     let (mut detections, mut problems) = (0, Vec::new());
     for Claim { groups, bugs } in claims {
@@ -62,27 +63,25 @@ pub fn run() -> Result<(), String> {
         Ok(())
     } else {
         let problems = problems.join("\n");
-        Err(format!(
-            "claims of {PAGE} are false for {SEEDS} seeds:\n{problems}"
-        ))
+        bail!("claims of {PAGE} are false for {SEEDS} seeds:\n{problems}")
     }
 }
 
 /// Returns whether one of `checks` fails within [`SEEDS`] seeds of `scenario` with `bug` injected.
-fn is_detected(scenario: &str, bug: &str, checks: &[String]) -> Result<bool, String> {
+fn is_detected(scenario: &str, bug: &str, checks: &[String]) -> Result<bool> {
     let settings = Settings {
         scenarios: vec![scenario.to_owned()],
         bug: Some(bug.to_owned()),
         ..Settings::default()
     };
-    let mut source = scenario_source::open(&settings)?;
+    let mut source = scenario_source::open(&settings).map_err(Error::msg)?;
     for number in 0..SEEDS {
         let item = Job {
             number,
             target: Target::Scenario(scenario.to_owned(), number),
             keep: Artifacts::Line,
         };
-        let report = execute(source.as_mut(), &settings, &item, &mut |_| ())?;
+        let report = execute(source.as_mut(), &settings, &item, &mut |_| ()).map_err(Error::msg)?;
         let record = report.line.record;
         let named = record.check.is_some_and(|check| checks.contains(&check));
         if named && record.verdict.is_failure() {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
 use crate::workspace::{read, remove_folder};
@@ -23,7 +24,7 @@ pub struct Libraries {
 
 impl Libraries {
     /// Documents `packages`, or every library without `publish = false` if none is named.
-    pub fn document(workspace: &Path, target: &Path, packages: &[String]) -> Result<Self, String> {
+    pub fn document(workspace: &Path, target: &Path, packages: &[String]) -> Result<Self> {
         let mut metadata = cargo::command();
         metadata.args(["metadata", "--no-deps", "--format-version=1"]);
         let metadata = parse(&process::stdout(metadata.current_dir(workspace))?)?;
@@ -51,12 +52,12 @@ impl Libraries {
             }
         }
         if files.len() < packages.len().max(1) {
-            return Err(format!("{} lacks a library to check", workspace.display()));
+            bail!("{} lacks a library to check", workspace.display());
         }
         remove_folder(&target.join("doc"))?;
         process::stdout(&mut doc)?;
         let crates = files.iter().map(|file| parse(&read(file)?));
-        Ok(Self::new(crates.collect::<Result<_, _>>()?))
+        Ok(Self::new(crates.collect::<Result<_>>()?))
     }
 
     fn new(crates: Vec<Value>) -> Self {
@@ -165,8 +166,8 @@ fn definition_key(summary: &Value) -> String {
     format!("{} {}", summary["kind"], summary["path"])
 }
 
-fn parse(json: &str) -> Result<Value, String> {
-    serde_json::from_str(json).map_err(|error| format!("cargo wrote invalid JSON: {error}"))
+fn parse(json: &str) -> Result<Value> {
+    serde_json::from_str(json).context("cargo wrote invalid JSON")
 }
 
 /// Returns the variant name of a serialised enum.

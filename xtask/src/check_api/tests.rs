@@ -97,7 +97,7 @@ const CASES: &[(&str, &str, Option<&str>)] = &[
 ];
 
 /// Documents the crate `inner`, with one module per source, and `facade`, which re-exports them.
-fn document<'a>(sources: impl Iterator<Item = &'a str>) -> Result<Libraries, String> {
+fn document<'a>(sources: impl Iterator<Item = &'a str>) -> Result<Libraries> {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let root = folder.path();
     let package =
@@ -119,7 +119,7 @@ fn document<'a>(sources: impl Iterator<Item = &'a str>) -> Result<Libraries, Str
 }
 
 #[test]
-fn breaks_are_reported_and_compatible_changes_are_not() -> Result<(), String> {
+fn breaks_are_reported_and_compatible_changes_are_not() -> Result<()> {
     let released = document(CASES.iter().map(|case| case.0))?;
     let current = document(CASES.iter().map(|case| case.1))?;
     let breaks = compare(&released, &current).breaks;

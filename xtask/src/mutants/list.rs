@@ -4,6 +4,7 @@
 use std::ops::Range;
 use std::path::Path;
 
+use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 
 use super::rust_source::RustSource;
@@ -43,8 +44,8 @@ pub struct List {
 }
 
 impl List {
-    pub fn read(file: &Path) -> Result<Self, String> {
-        toml::from_str(&read(file)?).map_err(|error| format!("{}: {error}", file.display()))
+    pub fn read(file: &Path) -> Result<Self> {
+        toml::from_str(&read(file)?).with_context(|| file.display().to_string())
     }
 }
 

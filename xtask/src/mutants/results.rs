@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Result};
 use clap::ValueEnum;
 use synod_reports::table;
 
@@ -81,26 +82,27 @@ impl Results {
     }
 
     /// Reads the stored outcomes. A missing file has none.
-    pub fn read(root: &Path, detector: Detector) -> Result<Self, String> {
+    pub fn read(root: &Path, detector: Detector) -> Result<Self> {
         let file = Self::file(root, detector);
         let text = fs::read_to_string(&file).unwrap_or_default();
         let parse = |line: &str| {
-            Outcome::from_line(line).ok_or(format!("{}: invalid line: {line}", file.display()))
+            Outcome::from_line(line)
+                .with_context(|| format!("{}: invalid line: {line}", file.display()))
         };
         Ok(Self {
-            outcomes: text.lines().map(parse).collect::<Result<_, _>>()?,
+            outcomes: text.lines().map(parse).collect::<Result<_>>()?,
             file: Some(file),
         })
     }
 
     /// Discards the stored outcomes of all detectors.
-    pub fn clear(root: &Path) -> Result<(), String> {
+    pub fn clear(root: &Path) -> Result<()> {
         let mut detectors = Detector::value_variants().iter();
         detectors.try_for_each(|detector| write(&Self::file(root, *detector), ""))
     }
 
     /// Prints and stores the outcome of `mutant`.
-    pub fn record(&mut self, mutant: &Mutant, outcome: Outcome) -> Result<(), String> {
+    pub fn record(&mut self, mutant: &Mutant, outcome: Outcome) -> Result<()> {
         println!("{} {}: {outcome:?}", mutant.id, mutant.name);
         self.outcomes.insert(mutant.id.clone(), outcome);
         let Some(file) = &self.file else {

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::channel;
 use std::thread;
 
+use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
 use super::list::Mutant;
@@ -36,7 +37,7 @@ pub struct Runner<'a> {
 
 impl<'a> Runner<'a> {
     /// Creates or updates the copy of the working tree at `root`.
-    pub fn new(root: &'a Path, mutants: &[&'a Mutant]) -> Result<Self, String> {
+    pub fn new(root: &'a Path, mutants: &[&'a Mutant]) -> Result<Self> {
         let out = root.join(OUT);
         let tree = out.join("tree");
         let mut files = workspace::copy_tree(root, &tree)?;
@@ -55,7 +56,7 @@ impl<'a> Runner<'a> {
 
     /// Tries every mutant and records its outcome. Returns an error if the tree does not build or
     /// pass without a mutant.
-    pub fn run(&self, trial: &Trial, results: &mut Results) -> Result<(), String> {
+    pub fn run(&self, trial: &Trial, results: &mut Results) -> Result<()> {
         let embedded = self.embed_mutants()?;
         let programs = self.build(trial)?;
         for file in self.files.iter().map(String::as_str).chain([CRATE_ROOT]) {
@@ -63,7 +64,7 @@ impl<'a> Runner<'a> {
         }
         let baseline = trial.run(&self.tree, &programs, 0, &self.sweep_folder(0))?;
         if !matches!(baseline, Outcome::Survived(_)) {
-            return Err(format!("the tree fails without a mutant: {baseline:?}"));
+            bail!("the tree fails without a mutant: {baseline:?}");
         }
         let mutants = self.mutants.iter().copied();
         let (shared, separate): (Vec<_>, Vec<_>) =
@@ -76,7 +77,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Embeds all mutants that compile together in the copy, and returns their numbers.
-    fn embed_mutants(&self) -> Result<BTreeSet<usize>, String> {
+    fn embed_mutants(&self) -> Result<BTreeSet<usize>> {
         let crate_root = schemata::with_selector(&self.read_original(CRATE_ROOT)?);
         self.write_copy(CRATE_ROOT, &crate_root)?;
         let mut remaining = self.mutants.clone();
@@ -87,7 +88,7 @@ impl<'a> Runner<'a> {
                 let mut mutants = remaining.clone();
                 mutants.retain(|(_, mutant)| mutant.file == *file);
                 let schema = schemata::embed(&self.read_original(file)?, &mutants)
-                    .map_err(|error| format!("{file}: {error}"))?;
+                    .with_context(|| file.to_string())?;
                 self.write_copy(file, &schema.text)?;
                 copies.insert(file.as_str(), schema.copies);
             }
@@ -102,9 +103,7 @@ impl<'a> Runner<'a> {
             };
             let broken: BTreeSet<usize> = errors.iter().filter_map(mutant_at).collect();
             if broken.is_empty() {
-                return Err(format!(
-                    "the engine has compile errors outside any mutant: {errors:?}"
-                ));
+                bail!("the engine has compile errors outside any mutant: {errors:?}");
             }
             println!("{} mutants do not compile with the others", broken.len());
             remaining.retain(|(number, _)| !broken.contains(number));
@@ -118,7 +117,7 @@ impl<'a> Runner<'a> {
         programs: &[PathBuf],
         trial: &Trial,
         results: &mut Results,
-    ) -> Result<(), String> {
+    ) -> Result<()> {
         let next = AtomicUsize::new(0);
         let (sender, receiver) = channel();
         thread::scope(|scope| {
@@ -137,17 +136,17 @@ impl<'a> Runner<'a> {
             }
             drop(sender);
             for (mutant, outcome) in receiver {
-                let outcome = outcome.map_err(|error| format!("{}: {error}", mutant.id))?;
+                let outcome = outcome.with_context(|| mutant.id.clone())?;
                 results.record(mutant, outcome)?;
             }
             Ok(())
         })
     }
 
-    fn try_separate_build(&self, mutant: &Mutant, trial: &Trial) -> Result<Outcome, String> {
+    fn try_separate_build(&self, mutant: &Mutant, trial: &Trial) -> Result<Outcome> {
         let original = self.read_original(&mutant.file)?;
         let mutated = mutant.apply(&original);
-        let mutated = mutated.ok_or_else(|| format!("{} changed during the run", mutant.file))?;
+        let mutated = mutated.with_context(|| format!("{} changed during the run", mutant.file))?;
         self.write_copy(&mutant.file, &mutated)?;
         let outcome = if self.compile_errors()?.is_empty() {
             trial.run(&self.tree, &self.build(trial)?, 0, &self.sweep_folder(0))?
@@ -158,11 +157,11 @@ impl<'a> Runner<'a> {
         Ok(outcome)
     }
 
-    fn read_original(&self, file: &str) -> Result<String, String> {
+    fn read_original(&self, file: &str) -> Result<String> {
         workspace::read(&self.root.join(file))
     }
 
-    fn write_copy(&self, file: &str, text: &str) -> Result<(), String> {
+    fn write_copy(&self, file: &str, text: &str) -> Result<()> {
         workspace::write(&self.tree.join(file), text)
     }
 
@@ -187,15 +186,15 @@ impl<'a> Runner<'a> {
 
     /// Returns the relative path and the byte offset of each compile error in the engine. An error
     /// in a macro also gives the positions of the macro's calls.
-    fn compile_errors(&self) -> Result<Vec<(String, usize)>, String> {
+    fn compile_errors(&self) -> Result<Vec<(String, usize)>> {
         let output = self
             .cargo(&["check", "--package", "synod-engine"])
             .args(["--message-format", "json"])
             .output()
-            .map_err(|error| format!("cargo check: {error}"))?;
+            .context("cargo check")?;
         let mut positions = Vec::new();
         for line in String::from_utf8_lossy(&output.stdout).lines() {
-            let line: Value = serde_json::from_str(line).map_err(|error| error.to_string())?;
+            let line: Value = serde_json::from_str(line)?;
             if line["message"]["level"] != "error" {
                 continue;
             }
@@ -209,13 +208,13 @@ impl<'a> Runner<'a> {
             }
         }
         if positions.is_empty() && !output.status.success() {
-            return Err("cargo check failed without a source position".to_owned());
+            bail!("cargo check failed without a source position");
         }
         Ok(positions)
     }
 
     /// Builds the programs that `trial` runs, and returns their paths.
-    fn build(&self, trial: &Trial) -> Result<Vec<PathBuf>, String> {
+    fn build(&self, trial: &Trial) -> Result<Vec<PathBuf>> {
         cargo::build(&mut self.cargo(trial.build_arguments()))
     }
 }

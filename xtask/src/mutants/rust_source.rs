@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use anyhow::{Result, anyhow};
 use proc_macro2::{Ident, TokenStream, TokenTree};
 use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
@@ -29,8 +30,8 @@ pub struct Function {
 }
 
 impl RustSource {
-    pub fn parse(text: &str) -> Result<Self, String> {
-        let describe = |error: syn::Error| format!("line {}: {error}", error.span().start().line);
+    pub fn parse(text: &str) -> Result<Self> {
+        let describe = |error: syn::Error| anyhow!("line {}: {error}", error.span().start().line);
         let stream: TokenStream = syn::parse_str(text).map_err(describe)?;
         let syntax: syn::File = syn::parse2(stream.clone()).map_err(describe)?;
         let mut items = FunctionCollector::default();

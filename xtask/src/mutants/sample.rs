@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Result, anyhow};
 use serde::Deserialize;
 use xxhash_rust::xxh3::{Xxh3, xxh3_64_with_seed};
 
@@ -88,17 +89,17 @@ fn list_file(root: &Path) -> PathBuf {
 }
 
 /// Reads the sample that [`draw`] wrote.
-pub fn read(root: &Path) -> Result<List, String> {
+pub fn read(root: &Path) -> Result<List> {
     List::read(&list_file(root))
-        .map_err(|error| format!("{error}; draw a sample with `cargo xtask mutants --list`"))
+        .map_err(|error| anyhow!("{error:#}; draw a sample with `cargo xtask mutants --list`"))
 }
 
 /// Returns whether `sample` was drawn from the engine's current source.
-pub fn is_current(root: &Path, sample: &List) -> Result<bool, String> {
+pub fn is_current(root: &Path, sample: &List) -> Result<bool> {
     Ok(sample.engine_hash == engine_hash(root)?)
 }
 
-fn engine_hash(root: &Path) -> Result<String, String> {
+fn engine_hash(root: &Path) -> Result<String> {
     let mut hash = Xxh3::new();
     for file in workspace::files_below(&root.join("engine/src"), "rs")? {
         hash.update(workspace::read(&file)?.as_bytes());
@@ -108,7 +109,7 @@ fn engine_hash(root: &Path) -> Result<String, String> {
 
 /// Draws and writes the sample. Discards the stored results if the engine has changed, and warns of
 /// names in `survivors` and [`TEST_ONLY_FUNCTIONS`] that no longer exist.
-pub fn draw(root: &Path, survivors: &Survivors) -> Result<(), String> {
+pub fn draw(root: &Path, survivors: &Survivors) -> Result<()> {
     let candidates = list_candidates()?;
     let mut mutants = production_mutants(root, &candidates)?;
     for name in TEST_ONLY_FUNCTIONS {
@@ -137,19 +138,19 @@ pub fn draw(root: &Path, survivors: &Survivors) -> Result<(), String> {
     if !read(root).is_ok_and(|old| old.engine_hash == list.engine_hash) {
         Results::clear(root)?;
     }
-    let text = toml::to_string_pretty(&list).map_err(|error| error.to_string())?;
+    let text = toml::to_string_pretty(&list)?;
     workspace::write(&list_file(root), text)
 }
 
-fn list_candidates() -> Result<Vec<Candidate>, String> {
+fn list_candidates() -> Result<Vec<Candidate>> {
     let arguments = ["mutants", "--list", "--json", "--package", "synod-engine"];
     let json = process::stdout(cargo::command().args(arguments))
-        .map_err(|error| format!("{error}\nThis needs `cargo install cargo-mutants`."))?;
-    serde_json::from_str(&json).map_err(|error| format!("the output of cargo-mutants: {error}"))
+        .map_err(|error| anyhow!("{error:#}\nThis needs `cargo install cargo-mutants`."))?;
+    serde_json::from_str(&json).context("the output of cargo-mutants")
 }
 
 /// Returns the candidates that change the behaviour of a production build.
-fn production_mutants(root: &Path, candidates: &[Candidate]) -> Result<Vec<Mutant>, String> {
+fn production_mutants(root: &Path, candidates: &[Candidate]) -> Result<Vec<Mutant>> {
     let mut by_file: BTreeMap<&str, Vec<&Candidate>> = BTreeMap::new();
     for candidate in candidates.iter().filter(|it| it.may_be_production_code()) {
         by_file.entry(&candidate.file).or_default().push(candidate);
@@ -157,7 +158,7 @@ fn production_mutants(root: &Path, candidates: &[Candidate]) -> Result<Vec<Mutan
     let mut mutants = Vec::new();
     for (file, candidates) in by_file {
         let text = workspace::read(&root.join(file))?;
-        let test_only = test_only_code::find(&text).map_err(|error| format!("{file}: {error}"))?;
+        let test_only = test_only_code::find(&text).with_context(|| file.to_string())?;
         for candidate in candidates {
             let span = candidate.span.start.offset(&text)..candidate.span.end.offset(&text);
             if !covers(&test_only, &span) {

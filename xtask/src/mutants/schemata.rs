@@ -5,6 +5,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use anyhow::Result;
+
 use super::list::Mutant;
 use super::rust_source::RustSource;
 
@@ -31,7 +33,7 @@ pub struct Schema {
 
 /// Embeds numbered mutants in `text`. Leaves out a mutant that does not apply, is outside any
 /// function, or is in a function that returns `impl Trait`, where a copy could have another type.
-pub fn embed(text: &str, mutants: &[(usize, &Mutant)]) -> Result<Schema, String> {
+pub fn embed(text: &str, mutants: &[(usize, &Mutant)]) -> Result<Schema> {
     let source = RustSource::parse(text)?;
     let mut copies_by_body: BTreeMap<usize, Vec<(usize, String)>> = BTreeMap::new();
     for (number, mutant) in mutants {

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use anyhow::{Context, Result};
 use serde::Deserialize;
 
 use super::list::Mutant;
@@ -45,8 +46,8 @@ pub struct Survivors {
 }
 
 impl Survivors {
-    pub fn read(root: &Path) -> Result<Self, String> {
-        toml::from_str(&read(&root.join(FILE))?).map_err(|error| format!("{FILE}: {error}"))
+    pub fn read(root: &Path) -> Result<Self> {
+        toml::from_str(&read(&root.join(FILE))?).context(FILE)
     }
 
     /// Returns the entry that explains why `mutant` survives.

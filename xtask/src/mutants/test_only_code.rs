@@ -3,6 +3,7 @@
 
 use std::ops::Range;
 
+use anyhow::Result;
 use syn::visit::{self, Visit};
 use syn::{BinOp, Expr, Lit, Pat, Stmt, UnOp};
 
@@ -14,7 +15,7 @@ use super::rust_source::{RustSource, contains, covers, span};
 /// - the buggy value in `flip(bug, correct, buggy)`;
 /// - the condition and block of an `if` that is only taken when a bug is injected;
 /// - variables and private functions that are used only in these ranges.
-pub fn find(text: &str) -> Result<Vec<Range<usize>>, String> {
+pub fn find(text: &str) -> Result<Vec<Range<usize>>> {
     let source = RustSource::parse(text)?;
     let mut finder = Finder::default();
     finder.visit_file(&source.syntax);

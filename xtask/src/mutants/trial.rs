@@ -8,6 +8,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread;
 use std::time::Duration;
 
+use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
 use super::results::{Detector, Outcome};
@@ -68,7 +69,7 @@ impl Trial {
         programs: &[PathBuf],
         number: usize,
         folder: &Path,
-    ) -> Result<Outcome, String> {
+    ) -> Result<Outcome> {
         let start = |program: &Path| {
             let mut command = Command::new(program);
             command
@@ -78,7 +79,7 @@ impl Trial {
         };
         match self {
             Self::Sweep(seeds) => {
-                let program = programs.first().ok_or("cargo built no program")?;
+                let program = programs.first().context("cargo built no program")?;
                 sweep(start(program).current_dir(tree), seeds, folder)
             }
             Self::Tests => {
@@ -97,7 +98,7 @@ impl Trial {
     }
 }
 
-fn sweep(synod: &mut Command, seeds: &Range<u64>, folder: &Path) -> Result<Outcome, String> {
+fn sweep(synod: &mut Command, seeds: &Range<u64>, folder: &Path) -> Result<Outcome> {
     let output = synod
         .args(["sweep", "--seeds"])
         .arg(format!("{}..{}", seeds.start, seeds.end))
@@ -112,9 +113,8 @@ fn sweep(synod: &mut Command, seeds: &Range<u64>, folder: &Path) -> Result<Outco
         .args(["--format", "json", "--no-progress", "--quiet", "--out"])
         .arg(folder)
         .output()
-        .map_err(|error| format!("synod: {error}"))?;
-    let summary: Value = serde_json::from_slice(&output.stdout)
-        .map_err(|error| format!("the sweep's summary: {error}"))?;
+        .context("synod")?;
+    let summary: Value = serde_json::from_slice(&output.stdout).context("the sweep's summary")?;
     // A mutant in the long sweep has already passed the seeds of the short one.
     let runs = seeds.start - SHORT.start + summary["runs"].as_u64().unwrap_or_default();
     let check = summary["failures"][0]["check"].as_str();
@@ -123,13 +123,13 @@ fn sweep(synod: &mut Command, seeds: &Range<u64>, folder: &Path) -> Result<Outco
         (_, Some(check)) => Outcome::Killed(check.to_owned(), runs),
         (Some(4), None) => Outcome::Killed("vacuous".to_owned(), runs),
         (Some(5), None) => Outcome::Killed("determinism".to_owned(), runs),
-        (status, None) => return Err(format!("the sweep ended with {status:?}")),
+        (status, None) => bail!("the sweep ended with {status:?}"),
     })
 }
 
 /// Returns the name of the first test that fails, without waiting for the remaining tests. Returns
 /// `hang` if the tests time out, and `abort` if their process dies.
-fn first_failing_test(tests: &mut Command) -> Result<Option<String>, String> {
+fn first_failing_test(tests: &mut Command) -> Result<Option<String>> {
     let mut child = tests
         // Gives every mutant the same cases, and no failing case of an earlier mutant.
         .env("PROPTEST_RNG_SEED", "1")
@@ -137,9 +137,9 @@ fn first_failing_test(tests: &mut Command) -> Result<Option<String>, String> {
         .env("PROPTEST_MAX_SHRINK_ITERS", "0")
         .stdout(Stdio::piped())
         .spawn()
-        .map_err(|error| format!("cannot start the tests: {error}"))?;
+        .context("cannot start the tests")?;
     let lines = child.stdout.take().map(read_lines_in_background);
-    let lines = lines.ok_or("the tests have no standard output")?;
+    let lines = lines.context("the tests have no standard output")?;
     let failing = loop {
         match lines.recv_timeout(TEST_TIMEOUT) {
             Ok(line) => {
@@ -155,7 +155,7 @@ fn first_failing_test(tests: &mut Command) -> Result<Option<String>, String> {
         // The process may have exited already.
         let _ = child.kill();
     }
-    let status = child.wait().map_err(|error| error.to_string())?;
+    let status = child.wait()?;
     Ok(failing.or_else(|| (!status.success()).then(|| "abort".to_owned())))
 }
 

@@ -3,8 +3,10 @@
 use std::fs;
 use std::path::Path;
 
+use anyhow::{Context, Result};
+
 use super::source::{Source, is_ident, string_value};
-use crate::workspace::error_at;
+use crate::workspace::path_context;
 
 /// The entries that the workspace's root may have, besides hidden ones.
 const TOP_LEVEL: [&str; 11] = [
@@ -22,8 +24,8 @@ const TOP_LEVEL: [&str; 11] = [
 ];
 
 /// Reports each entry of `root` that is not in [`TOP_LEVEL`].
-pub fn check_top_level(root: &Path) -> Result<Vec<String>, String> {
-    let entries = fs::read_dir(root).map_err(error_at(root))?;
+pub fn check_top_level(root: &Path) -> Result<Vec<String>> {
+    let entries = fs::read_dir(root).with_context(path_context(root))?;
     let allowed = TOP_LEVEL.join(", ");
     let mut problems: Vec<String> = entries
         .flatten()

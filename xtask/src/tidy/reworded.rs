@@ -12,6 +12,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use anyhow::Result;
 use proc_macro2::TokenTree;
 
 use super::source::{Source, is_ident, string_value};
@@ -86,7 +87,7 @@ fn between_placeholders(template: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Reports each row whose current wording the source cannot produce.
-pub fn check(root: &Path, phrases: &Phrases) -> Result<Vec<String>, String> {
+pub fn check(root: &Path, phrases: &Phrases) -> Result<Vec<String>> {
     let mut problems = Vec::new();
     for file in files_below(&root.join(TABLES), "tsv")? {
         let name = file.file_name().unwrap_or_default().to_string_lossy();

@@ -1,5 +1,6 @@
 //! A source file as the tidy rules see it.
 
+use anyhow::{Result, anyhow};
 use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
 
 /// A Rust file without its tests.
@@ -13,14 +14,14 @@ pub struct Source {
 }
 
 impl Source {
-    pub fn parse(path: &str, text: &str) -> Result<Self, String> {
+    pub fn parse(path: &str, text: &str) -> Result<Self> {
         let mut tokens = Vec::new();
         if !path.ends_with("/tests.rs") && !path.contains("/tests/") && !path.contains("/benches/")
         {
             // The rules need no syntax tree, and building one makes `tidy` several times slower.
             let stream = text
                 .parse::<TokenStream>()
-                .map_err(|error| error.to_string())?;
+                .map_err(|error| anyhow!("{error}"))?;
             flatten_without_tests(stream, &mut tokens);
         }
         Ok(Self {

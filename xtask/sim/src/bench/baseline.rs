@@ -8,6 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::{Context, Result};
 use serde_json::Value;
 use synod_reports::measurement::Measurement;
 use xtask::cargo;
@@ -20,12 +21,7 @@ use super::workload::Size;
 pub const RELEASE: &str = "1659d97";
 
 /// Returns, for each of [`SPEEDS`], how many times as fast as `revision` this checkout is.
-pub fn measure(
-    root: &Path,
-    revision: &str,
-    pairs: u64,
-    size: &Size,
-) -> Result<Vec<Measurement>, String> {
+pub fn measure(root: &Path, revision: &str, pairs: u64, size: &Size) -> Result<Vec<Measurement>> {
     let folder = export(root, revision)?;
     // An exported commit never changes, so an earlier build of it is still valid.
     if !program(&folder).exists() {
@@ -33,7 +29,7 @@ pub fn measure(
     }
     build(root)?;
     let seeds = format!("{}..{}", size.suite.start, size.suite.end);
-    let bench = |checkout: &Path| -> Result<Value, String> {
+    let bench = |checkout: &Path| -> Result<Value> {
         let arguments = [
             "bench", "--times", "1", "--format", "json", "--seeds", &seeds,
         ];
@@ -42,7 +38,7 @@ pub fn measure(
                 .args(arguments)
                 .current_dir(&folder),
         )?;
-        serde_json::from_str(&json).map_err(|error| format!("`synod bench`: {error}"))
+        serde_json::from_str(&json).context("`synod bench`")
     };
     let mut results = Vec::new();
     for pair in 1..=pairs {
@@ -53,14 +49,14 @@ pub fn measure(
 }
 
 /// Turns pairs of `synod bench` results, each with the baseline first, into speedups.
-fn speedups(pairs: &[(Value, Value)]) -> Result<Vec<Measurement>, String> {
+fn speedups(pairs: &[(Value, Value)]) -> Result<Vec<Measurement>> {
     let figure = |(name, better): &(&str, Better)| {
         let median = |figures: &Value| {
             let mut figures = figures.as_array().into_iter().flatten();
             let found = figures.find(|figure| figure["name"] == *name);
             found
                 .and_then(|figure| figure["median"].as_f64())
-                .ok_or_else(|| format!("`synod bench` printed no figure `{name}`"))
+                .with_context(|| format!("`synod bench` printed no figure `{name}`"))
         };
         let speedup = |(old, new): &(Value, Value)| {
             Ok(match better {
@@ -68,14 +64,14 @@ fn speedups(pairs: &[(Value, Value)]) -> Result<Vec<Measurement>, String> {
                 Better::Less => median(old)? / median(new)?,
             })
         };
-        let ratios: Vec<f64> = pairs.iter().map(speedup).collect::<Result<_, String>>()?;
+        let ratios: Vec<f64> = pairs.iter().map(speedup).collect::<Result<_>>()?;
         Ok(Measurement::new(name, SPEEDUP, &ratios))
     };
     SPEEDS.iter().map(figure).collect()
 }
 
 /// Extracts the files of `revision` below `target/baseline`, and returns their folder.
-fn export(root: &Path, revision: &str) -> Result<PathBuf, String> {
+fn export(root: &Path, revision: &str) -> Result<PathBuf> {
     let git = |arguments: &[&str]| stdout(Command::new("git").current_dir(root).args(arguments));
     let commit = git(&[
         "rev-parse",
@@ -83,10 +79,11 @@ fn export(root: &Path, revision: &str) -> Result<PathBuf, String> {
         "--end-of-options",
         &format!("{revision}^{{commit}}"),
     ])
-    .map_err(|_| format!("the baseline `{revision}` is not a commit of this repository"))?;
+    .ok()
+    .with_context(|| format!("the baseline `{revision}` is not a commit of this repository"))?;
     let relative = format!("target/baseline/{commit}");
     let folder = root.join(&relative);
-    fs::create_dir_all(&folder).map_err(|error| format!("{relative}: {error}"))?;
+    fs::create_dir_all(&folder).with_context(|| relative.clone())?;
     git(&[
         "archive",
         "--output",
@@ -101,7 +98,7 @@ fn export(root: &Path, revision: &str) -> Result<PathBuf, String> {
     Ok(folder)
 }
 
-fn build(checkout: &Path) -> Result<(), String> {
+fn build(checkout: &Path) -> Result<()> {
     eprintln!("building {}", checkout.display());
     let arguments = ["build", "--quiet", "--release", "--target-dir", "target"];
     stdout(cargo::command().current_dir(checkout).args(arguments)).map(drop)

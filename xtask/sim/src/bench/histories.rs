@@ -6,6 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 use synod_linearizability::checker::breadth_first::{Remember, SearchResult, search};
 use synod_linearizability::checker::budget::Budget;
@@ -157,8 +158,8 @@ impl Input {
     }
 
     /// Measures the input `times` times, each in a new child process.
-    pub fn measure(&self, times: u64) -> Result<Vec<Measurement>, String> {
-        let program = std::env::current_exe().map_err(|error| error.to_string())?;
+    pub fn measure(&self, times: u64) -> Result<Vec<Measurement>> {
+        let program = std::env::current_exe()?;
         let mut costs = Vec::new();
         for _ in 0..times {
             let mut command = Command::new(&program);
@@ -168,12 +169,12 @@ impl Input {
             if let Self::Folder(_, _, folder) = self {
                 command.arg(folder);
             }
-            let output = command
-                .stderr(std::process::Stdio::inherit())
-                .output()
-                .map_err(|error| error.to_string())?;
+            let output = command.stderr(std::process::Stdio::inherit()).output()?;
             let cost: Cost = serde_json::from_slice(&output.stdout)
-                .map_err(|_| format!("{} could not be measured: {}", self.name(), output.status))?;
+                .ok()
+                .with_context(|| {
+                    format!("{} could not be measured: {}", self.name(), output.status)
+                })?;
             costs.push(cost);
         }
         let of = |value: &dyn Fn(&Cost) -> Option<f64>| {
@@ -199,12 +200,12 @@ impl Input {
 
 /// Measures the input `name` once and prints its [`Cost`] as JSON. Returns an error if the verdict
 /// is wrong or comes from the wrong algorithm.
-pub fn measure_in_this_process(name: &str, folder: Option<&Path>) -> Result<(), String> {
+pub fn measure_in_this_process(name: &str, folder: Option<&Path>) -> Result<()> {
     let known = all(folder, &mut Vec::new());
     let input = known
         .iter()
         .find(|input| input.name() == name)
-        .ok_or_else(|| format!("there is no history `{name}`"))?;
+        .with_context(|| format!("there is no history `{name}`"))?;
     let seconds = match input {
         Input::Generated(at) => time_generated(&GENERATED[*at])?,
         Input::Folder(_, part, folder) => time_recorded(folder, part)?,
@@ -220,7 +221,7 @@ pub fn measure_in_this_process(name: &str, folder: Option<&Path>) -> Result<(), 
     Ok(())
 }
 
-fn time_generated(spec: &GeneratedHistory) -> Result<f64, String> {
+fn time_generated(spec: &GeneratedHistory) -> Result<f64> {
     let history = generate(spec.shape);
     let (methods, seconds) = timed(|| match spec.algorithm {
         Algorithm::BreadthFirstOnly => search_finds_order(&history).then_some([0, 0, 1, 0, 0]),
@@ -237,14 +238,14 @@ fn time_generated(spec: &GeneratedHistory) -> Result<f64, String> {
     };
     match methods {
         Some(methods) if methods == expected => Ok(seconds),
-        Some(methods) => Err(format!(
+        Some(methods) => bail!(
             "{}: the keys decided per algorithm are {methods:?}, expected {expected:?}",
             spec.name
-        )),
-        None => Err(format!(
+        ),
+        None => bail!(
             "{}: the history is linearizable, but the checker did not confirm it",
             spec.name
-        )),
+        ),
     }
 }
 
@@ -264,22 +265,21 @@ fn search_finds_order(history: &RecordedHistory) -> bool {
 
 /// Reads the histories whose path starts with `part`, and returns the CPU seconds to check them
 /// all.
-fn time_recorded(folder: &Path, part: &str) -> Result<f64, String> {
+fn time_recorded(folder: &Path, part: &str) -> Result<f64> {
     let verdicts = std::fs::read_to_string(folder.join("verdicts.tsv"))
-        .map_err(|error| format!("{}: {error}", folder.display()))?;
+        .with_context(|| folder.display().to_string())?;
     let mut histories = Vec::new();
     for line in verdicts.lines().filter(|line| line.starts_with(part)) {
         let [file, model, linearizable] = line.split('\t').collect::<Vec<_>>()[..] else {
-            return Err(format!("invalid line in verdicts.tsv: {line}"));
+            bail!("invalid line in verdicts.tsv: {line}");
         };
         let model = if model == "register" {
             BuiltinModel::Register
         } else {
             BuiltinModel::KeyValue
         };
-        let bytes = std::fs::read(folder.join(file)).map_err(|error| format!("{file}: {error}"))?;
-        let history =
-            read(&bytes[..], Format::Auto, model).map_err(|error| format!("{file}: {error}"))?;
+        let bytes = std::fs::read(folder.join(file)).with_context(|| file.to_string())?;
+        let history = read(&bytes[..], Format::Auto, model).with_context(|| file.to_string())?;
         histories.push((file, history, linearizable == "true"));
     }
     let (wrong, seconds) = timed(|| {
@@ -295,7 +295,7 @@ fn time_recorded(folder: &Path, part: &str) -> Result<f64, String> {
     if wrong.is_empty() {
         Ok(seconds)
     } else {
-        Err(format!("wrong verdicts: {}", wrong.join(", ")))
+        bail!("wrong verdicts: {}", wrong.join(", "))
     }
 }
 

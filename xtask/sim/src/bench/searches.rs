@@ -4,6 +4,7 @@
 use std::fs;
 use std::path::Path;
 
+use anyhow::{Context, Result, bail};
 use synod_linearizability::checker::benchmark_histories::{BenchmarkHistory, all};
 use synod_linearizability::checker::breadth_first::{Remember, SearchResult, search};
 use synod_linearizability::checker::budget::Budget;
@@ -18,7 +19,7 @@ use synod_sweep::bench::single_thread::timed;
 
 /// Prints the timings for each history whose name contains `only`, and returns an error for a wrong
 /// verdict. Given a `folder`, writes the histories there as `good-NAME.jsonl` or `bad-NAME.jsonl`.
-pub fn run(only: &str, folder: Option<&Path>) -> Result<(), String> {
+pub fn run(only: &str, folder: Option<&Path>) -> Result<()> {
     for known in all() {
         if !known.name.contains(only) {
             continue;
@@ -31,15 +32,15 @@ pub fn run(only: &str, folder: Option<&Path>) -> Result<(), String> {
     Ok(())
 }
 
-fn write(folder: &Path, known: &BenchmarkHistory) -> Result<(), String> {
+fn write(folder: &Path, known: &BenchmarkHistory) -> Result<()> {
     let verdict = if known.linearizable { "good" } else { "bad" };
     let file = folder.join(format!("{verdict}-{}.jsonl", known.name));
-    let fail = |error: std::io::Error| format!("{}: {error}", file.display());
-    let out = fs::File::create(&file).map_err(fail)?;
-    jsonl::write(&known.history, std::io::BufWriter::new(out)).map_err(fail)
+    fs::File::create(&file)
+        .and_then(|out| jsonl::write(&known.history, std::io::BufWriter::new(out)))
+        .with_context(|| file.display().to_string())
 }
 
-fn measure(known: &BenchmarkHistory) -> Result<(), String> {
+fn measure(known: &BenchmarkHistory) -> Result<()> {
     let history = &known.history;
     let (report, seconds) = fastest_of_five(&mut || check(history, Budget::default()));
     let verdict = match report.verdict {
@@ -89,7 +90,7 @@ fn measure(known: &BenchmarkHistory) -> Result<(), String> {
         }),
     ];
     if is_correct.contains(&false) || verdict.is_some_and(|verdict| verdict != known.linearizable) {
-        return Err(format!("{}: a verdict is wrong", known.name));
+        bail!("{}: a verdict is wrong", known.name);
     }
     Ok(())
 }

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use anyhow::Result;
 use synod_adapter::time::Span;
 use synod_core::known_names::names;
 use synod_reports::measurement::Measurement;
@@ -132,9 +133,8 @@ const MIN_RATES: [(&str, f64); 48] = [
 ];
 
 /// Returns the workload of the single-threaded figures.
-pub fn single_thread(size: &Size) -> Result<BenchmarkSizes, String> {
-    let scenario = parse("bench/five-replicas", FIVE_REPLICAS, &[], &names())
-        .map_err(|error| error.to_string())?;
+pub fn single_thread(size: &Size) -> Result<BenchmarkSizes> {
+    let scenario = parse("bench/five-replicas", FIVE_REPLICAS, &[], &names())?;
     let idle = Span::from_secs(size.idle_seconds);
     Ok(BenchmarkSizes {
         pings: size.pings,
