@@ -18,6 +18,7 @@ mod format;
 mod function;
 mod json;
 mod json_stream;
+mod line_error;
 mod loaded;
 mod log_line;
 

@@ -5,6 +5,7 @@ use crate::history::input::convention::{ConventionOverrides, Conventions};
 use crate::history::input::edn::Edn;
 use crate::history::input::error::InputError;
 use crate::history::input::event::{Event, Parsed};
+use crate::history::input::line_error::ParseError;
 use crate::history::input::loaded::LoadedHistory;
 use crate::history::input::outcome::Interpretation;
 use crate::history::input::pairing::Pairing;
@@ -61,13 +62,14 @@ impl HistoryBuilder {
     }
 
     /// Takes the result of parsing a line. An error is returned only when reading should stop.
-    pub fn add(&mut self, line: u32, parsed: Result<Parsed, String>) -> Result<(), InputError> {
+    pub fn add(&mut self, line: u32, parsed: Result<Parsed, ParseError>) -> Result<(), InputError> {
         match parsed {
             Ok(Parsed::Event(event)) => self.add_event(event, ProcessOrder::Sequential),
             Ok(Parsed::Nemesis) => self.has_nemesis = true,
             Ok(Parsed::Other) => {}
             Ok(Parsed::ListAppend) => return Err(InputError::at(line, transaction::LIST_APPEND)),
-            Err(message) => {
+            Err(cause) => {
+                let message = cause.to_string();
                 let same = |error: &&InputError| matches!(error, InputError::Line { message: known, .. } if *known == message);
                 if self.errors.iter().filter(same).count() < REPEATS_MAX {
                     self.errors.push(InputError::at(line, message));
@@ -106,8 +108,8 @@ impl HistoryBuilder {
     fn pair_released(&mut self) {
         for (event, layout) in self.detector.release() {
             let line = event.line;
-            if let Err(message) = self.pairing.add(event, layout) {
-                self.errors.push(InputError::at(line, message));
+            if let Err(cause) = self.pairing.add(event, layout) {
+                self.errors.push(InputError::at(line, cause));
                 return;
             }
         }

@@ -1,6 +1,7 @@
 //! A reader for EDN and for the other forms that Clojure prints: regexes, vars, metadata,
 //! namespaced maps and `#<Object>`. [`Edn`] also represents the values of the other formats.
 
+use crate::history::input::line_error::SyntaxError;
 use crate::history::input::text::is_comment;
 use crate::history::values::{ABSENT, ValueId, ValueKind, Values};
 
@@ -212,7 +213,7 @@ impl<'t> Reader<'t> {
     }
 
     /// Skips white space, comments and discarded forms (`#_`), even if no form follows them.
-    fn skip_blank(&mut self, depth: usize) -> Result<(), String> {
+    fn skip_blank(&mut self, depth: usize) -> Result<(), SyntaxError> {
         while let Some(byte) = self.peek() {
             if byte == b';' || depth == 0 && self.at_comment_line() {
                 while self.peek().is_some_and(|byte| byte != b'\n') {
@@ -243,7 +244,7 @@ impl<'t> Reader<'t> {
     }
 
     /// If a vector or list starts here, consumes its opening bracket and returns the closing one.
-    pub fn enter(&mut self) -> Result<Option<u8>, String> {
+    pub fn enter(&mut self) -> Result<Option<u8>, SyntaxError> {
         self.skip_blank(0)?;
         let end = match self.peek() {
             Some(b'[') => b']',
@@ -255,7 +256,7 @@ impl<'t> Reader<'t> {
     }
 
     /// Consumes the closing bracket `end` if it comes next, and returns whether it did.
-    pub fn leave(&mut self, end: u8) -> Result<bool, String> {
+    pub fn leave(&mut self, end: u8) -> Result<bool, SyntaxError> {
         self.skip_blank(0)?;
         let ends = self.peek() == Some(end);
         if ends {
@@ -265,7 +266,7 @@ impl<'t> Reader<'t> {
     }
 
     /// Returns the next form and its first line, or `None` at the end of the text.
-    pub fn next(&mut self) -> Result<Option<(u32, Edn)>, String> {
+    pub fn next(&mut self) -> Result<Option<(u32, Edn)>, SyntaxError> {
         self.skip_blank(0)?;
         if self.peek().is_none() {
             return Ok(None);
@@ -274,13 +275,13 @@ impl<'t> Reader<'t> {
         self.form(0).map(|form| Some((line, form)))
     }
 
-    fn form(&mut self, depth: usize) -> Result<Edn, String> {
+    fn form(&mut self, depth: usize) -> Result<Edn, SyntaxError> {
         if depth > MAX_DEPTH {
-            return Err(format!("forms are nested deeper than {MAX_DEPTH}"));
+            return Err(SyntaxError::TooDeep("forms", MAX_DEPTH));
         }
         self.skip_blank(depth)?;
         match self.peek() {
-            None => Err("the text ends inside a form".into()),
+            None => Err(SyntaxError::EndInForm),
             Some(b'"') => self.string(),
             Some(b'[') => Ok(Edn::List(self.items(b']', depth)?)),
             Some(b'(') => Ok(Edn::List(self.items(b')', depth)?)),
@@ -292,13 +293,13 @@ impl<'t> Reader<'t> {
                 self.form(depth + 1)?;
                 self.form(depth + 1)
             }
-            Some(byte @ (b']' | b')' | b'}')) => Err(format!("unmatched `{}`", char::from(byte))),
+            Some(byte @ (b']' | b')' | b'}')) => Err(SyntaxError::Unmatched(byte.into())),
             Some(_) => self.atom(),
         }
     }
 
     /// Reads a form that starts with `#`.
-    fn dispatch(&mut self, depth: usize) -> Result<Edn, String> {
+    fn dispatch(&mut self, depth: usize) -> Result<Edn, SyntaxError> {
         let start = self.at;
         self.skip();
         match self.peek() {
@@ -312,7 +313,7 @@ impl<'t> Reader<'t> {
         Ok(Edn::Other(self.text[start..self.at].into()))
     }
 
-    fn tagged(&mut self, depth: usize) -> Result<Edn, String> {
+    fn tagged(&mut self, depth: usize) -> Result<Edn, SyntaxError> {
         // The tag may touch the form that follows it: `#jepsen.history.Op{...}`.
         let tag = self.word();
         let form = self.form(depth + 1)?;
@@ -331,11 +332,11 @@ impl<'t> Reader<'t> {
     }
 
     /// Steps over a regex literal. Its escapes are not those of a string.
-    fn regex(&mut self) -> Result<(), String> {
+    fn regex(&mut self) -> Result<(), SyntaxError> {
         self.skip();
         let mut escaped = false;
         loop {
-            let byte = self.peek().ok_or("unterminated regex")?;
+            let byte = self.peek().ok_or(SyntaxError::Unterminated("regex"))?;
             self.skip();
             if byte == b'"' && !escaped {
                 return Ok(());
@@ -345,10 +346,10 @@ impl<'t> Reader<'t> {
     }
 
     /// Steps over `#<Class text>`, which is how Clojure before 1.7 prints Java objects.
-    fn unreadable_object(&mut self) -> Result<(), String> {
+    fn unreadable_object(&mut self) -> Result<(), SyntaxError> {
         let mut open = 0usize;
         loop {
-            let byte = self.peek().ok_or("a `#<` has no closing `>`")?;
+            let byte = self.peek().ok_or(SyntaxError::UnclosedJavaObject)?;
             self.skip();
             match byte {
                 b'<' => open += 1,
@@ -359,7 +360,7 @@ impl<'t> Reader<'t> {
         }
     }
 
-    fn items(&mut self, end: u8, depth: usize) -> Result<Vec<Edn>, String> {
+    fn items(&mut self, end: u8, depth: usize) -> Result<Vec<Edn>, SyntaxError> {
         self.skip();
         let mut items = Vec::new();
         loop {
@@ -372,10 +373,10 @@ impl<'t> Reader<'t> {
         }
     }
 
-    fn map(&mut self, depth: usize) -> Result<Edn, String> {
+    fn map(&mut self, depth: usize) -> Result<Edn, SyntaxError> {
         let items = self.items(b'}', depth)?;
         if items.len() % 2 == 1 {
-            return Err("a map has a key without a value".into());
+            return Err(SyntaxError::KeyWithoutValue);
         }
         let mut items = items.into_iter();
         let mut pairs = Vec::with_capacity(items.len() / 2);
@@ -385,13 +386,13 @@ impl<'t> Reader<'t> {
         Ok(Edn::Map(pairs))
     }
 
-    fn string(&mut self) -> Result<Edn, String> {
+    fn string(&mut self) -> Result<Edn, SyntaxError> {
         self.skip();
         let mut text = String::new();
         loop {
             let rest = &self.text[self.at..];
             let Some(end) = rest.find(['"', '\\']) else {
-                return Err("unterminated string".into());
+                return Err(SyntaxError::Unterminated("string"));
             };
             self.line = self.line.saturating_add(
                 u32::try_from(rest[..end].matches('\n').count()).unwrap_or(u32::MAX),
@@ -402,7 +403,7 @@ impl<'t> Reader<'t> {
                 return Ok(Edn::Text(text));
             }
             let Some(escaped) = self.text[self.at..].chars().next() else {
-                return Err("unterminated string".into());
+                return Err(SyntaxError::Unterminated("string"));
             };
             self.at += escaped.len_utf8();
             text.push(match escaped {
@@ -413,27 +414,26 @@ impl<'t> Reader<'t> {
                 'f' => '\u{c}',
                 '"' | '\\' | '/' | '\'' => escaped,
                 'u' => self.escaped_unit()?,
-                other => return Err(format!("a string has an unknown escape `\\{other}`")),
+                other => return Err(SyntaxError::UnknownEscape(other)),
             });
         }
     }
 
     /// Reads the digits of a `\u` escape: one UTF-16 code unit, or a surrogate pair.
-    fn escaped_unit(&mut self) -> Result<char, String> {
+    fn escaped_unit(&mut self) -> Result<char, SyntaxError> {
         let unit = |at: usize| {
             self.text
                 .get(at..at + 4)
                 .and_then(|digits| u16::from_str_radix(digits, 16).ok())
         };
-        let wrong = "a string has an invalid `\\u` escape";
-        let first = unit(self.at).ok_or(wrong)?;
+        let first = unit(self.at).ok_or(SyntaxError::UnicodeEscape)?;
         let escaped = self.text[self.at + 4..].starts_with("\\u");
         let second = unit(self.at + 6).filter(|_| escaped && (0xd800..0xdc00).contains(&first));
         self.at += if second.is_some() { 10 } else { 4 };
         char::decode_utf16([first].into_iter().chain(second))
             .next()
             .and_then(Result::ok)
-            .ok_or_else(|| wrong.into())
+            .ok_or(SyntaxError::UnicodeEscape)
     }
 
     fn word(&mut self) -> &'t str {
@@ -446,7 +446,7 @@ impl<'t> Reader<'t> {
         &rest[..end]
     }
 
-    fn atom(&mut self) -> Result<Edn, String> {
+    fn atom(&mut self) -> Result<Edn, SyntaxError> {
         if self.peek() == Some(b'\\') {
             // A character literal may be a delimiter, such as `\(`.
             let first: String = self.text[self.at..].chars().take(2).collect();
@@ -456,7 +456,7 @@ impl<'t> Reader<'t> {
         let word = self.word();
         if word.is_empty() {
             let next = self.text[self.at..].chars().next().unwrap_or(' ');
-            return Err(format!("unexpected {next:?}"));
+            return Err(SyntaxError::Unexpected(next));
         }
         if word == "nil" {
             return Ok(Edn::Nil);

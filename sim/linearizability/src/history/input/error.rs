@@ -50,10 +50,10 @@ impl InputError {
         }
     }
 
-    pub(super) fn at(line: u32, message: impl Into<String>) -> Self {
+    pub(super) fn at(line: u32, message: impl ToString) -> Self {
         Self::Line {
             line,
-            message: message.into(),
+            message: message.to_string(),
         }
     }
 }

@@ -13,7 +13,8 @@ use serde::Deserialize;
 use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind};
 use crate::history::input::function::Function;
-use crate::history::input::json::{Object, describe};
+use crate::history::input::json::Object;
+use crate::history::input::line_error::ParseError;
 use crate::history::input::porcupine::Interval;
 use crate::history::input::time::Timestamp;
 
@@ -195,13 +196,13 @@ impl EtcdOperation {
     }
 
     /// Parses the request and the response in `object`.
-    pub fn parse(mut interval: Interval, object: &Object<'_>) -> Result<Self, String> {
-        let explain = |part: &str, error| format!("in the etcd {part}: {}", describe(&error));
+    pub fn parse(mut interval: Interval, object: &Object<'_>) -> Result<Self, ParseError> {
         let request: Request = serde_json::from_str(object.find(&["input"]).unwrap_or("null"))
-            .map_err(|error| explain("request", error))?;
+            .map_err(|error| ParseError::EtcdJson("request", error))?;
+        let output = object.find(&["output"]);
         let response: Response =
-            serde_json::from_str(object.find(&["output"]).ok_or("missing field `Output`")?)
-                .map_err(|error| explain("response", error))?;
+            serde_json::from_str(output.ok_or(ParseError::MissingField("Output"))?)
+                .map_err(|error| ParseError::EtcdJson("response", error))?;
         let failed = response.error.is_some_and(|error| !error.is_empty());
         if failed || response.persisted || !response.client_error.is_empty() {
             interval.ret = None;
@@ -219,12 +220,12 @@ impl EtcdOperation {
         };
         match request.r#type {
             RequestType::Range => {
-                let range = request.range.ok_or("the range request has no `Range`")?;
+                let range = request.range.ok_or(ParseError::EtcdMissingPart("Range"))?;
                 operation.steps.push(Step::Range { range });
                 operation.results.extend(response.range);
             }
             RequestType::Txn => {
-                let txn = request.txn.ok_or("the txn request has no `Txn`")?;
+                let txn = request.txn.ok_or(ParseError::EtcdMissingPart("Txn"))?;
                 let outcome = response.txn.filter(|_| is_known).unwrap_or_default();
                 operation.conditions = txn.conditions.unwrap_or_default();
                 operation.steps = txn.operations_on_success.unwrap_or_default();
@@ -245,9 +246,7 @@ impl EtcdOperation {
         let has_no_result =
             |(at, step)| matches!(step, &Step::Range { .. }) && at >= operation.results.len();
         if operation.steps.iter().enumerate().any(has_no_result) {
-            return Err(
-                "the etcd response has neither an error nor the result of the range".into(),
-            );
+            return Err(ParseError::EtcdNoResult);
         }
         Ok(operation)
     }

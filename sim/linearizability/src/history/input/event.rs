@@ -8,6 +8,7 @@ use std::fmt;
 use crate::history::data_type::DataType;
 use crate::history::input::edn::Edn;
 use crate::history::input::function::Function;
+use crate::history::input::line_error::ParseError;
 use crate::history::input::time::Timestamp;
 use crate::history::input::transaction;
 use crate::history::recorded::LogPosition;
@@ -54,14 +55,17 @@ impl ProcessId {
     }
 
     /// The process that a field's value identifies.
-    pub fn of(value: &Edn) -> Result<Self, String> {
+    pub fn of(value: &Edn) -> Result<Self, ParseError> {
         match value.untagged() {
             Edn::Integer(name) | Edn::Keyword(name) => Ok(Self::named(name)),
             Edn::Text(name) => Ok(Self::named(name.strip_prefix(':').unwrap_or(name))),
             Edn::Other(symbol) if symbol.starts_with(char::is_alphabetic) => {
                 Ok(Self::named(symbol))
             }
-            _ => Err("the process must be an integer or a name".into()),
+            _ => Err(ParseError::InvalidField(
+                "the process",
+                "an integer or a name",
+            )),
         }
     }
 
@@ -142,15 +146,14 @@ impl Event {
         name: &str,
         value: Option<Edn>,
         data_type: DataType,
-    ) -> Result<Self, String> {
-        let functions = data_type.functions();
+    ) -> Result<Self, ParseError> {
         let function = match Function::named(name) {
             // Jepsen's multi-register workloads call a transaction that only reads a `:read`.
             Some(Function::Read | Function::Write) if data_type == DataType::MultiRegister => {
                 Function::Txn
             }
             Some(function) => function,
-            None => return Err(format!("unknown f {name:?}: expected {functions}")),
+            None => return Err(ParseError::UnknownFunction(name.into(), data_type)),
         };
         let is_transaction = matches!(function, Function::Read)
             && kind == Kind::Invoke
@@ -162,12 +165,8 @@ impl Event {
         }
         .data_types();
         if !fitting.contains(&data_type) {
-            let names: Vec<&str> = fitting.iter().map(|other| other.name()).collect();
-            return Err(format!(
-                "the {} model has only {functions}; this operation needs `--model {}`",
-                data_type.name(),
-                names.join("` or `--model ")
-            ));
+            let names = fitting.iter().map(|other| other.name()).collect();
+            return Err(ParseError::WrongModel(data_type, names));
         }
         Ok(Self {
             get_or_put: name.eq_ignore_ascii_case("get") || name.eq_ignore_ascii_case("put"),

@@ -12,6 +12,7 @@ use serde::de::{Deserializer, Error, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
 use crate::history::input::edn::Edn;
+use crate::history::input::line_error::SyntaxError;
 
 /// The most fields that an operation may have. Fields are looked up by linear search.
 const FIELDS_MAX: usize = 1000;
@@ -20,21 +21,21 @@ const FIELDS_MAX: usize = 1000;
 const MAX_DEPTH: usize = 64;
 
 /// The largest absolute exponent. The limit keeps a short number from expanding to gigabytes.
-const EXPONENT_MAX: usize = 1000;
+pub const EXPONENT_MAX: usize = 1000;
 
 /// Converts well-formed JSON text to a value.
 ///
 /// # Errors
 /// The value is nested too deeply, or a number has a huge exponent.
-pub fn value(text: &str) -> Result<Edn, String> {
+pub fn value(text: &str) -> Result<Edn, SyntaxError> {
     nested(text, 0)
 }
 
-fn nested(text: &str, depth: usize) -> Result<Edn, String> {
+fn nested(text: &str, depth: usize) -> Result<Edn, SyntaxError> {
     if depth > MAX_DEPTH {
-        return Err(format!("values are nested deeper than {MAX_DEPTH}"));
+        return Err(SyntaxError::TooDeep("values", MAX_DEPTH));
     }
-    let wrong = |error: serde_json::Error| error.to_string();
+    let wrong = SyntaxError::JsonValue;
     Ok(match text.as_bytes().first() {
         Some(b'n') => Edn::Nil,
         Some(b't' | b'f') => Edn::Other(text.into()),
@@ -70,8 +71,8 @@ pub struct Object<'a>(Vec<(Cow<'a, str>, &'a RawValue)>);
 
 impl<'a> Object<'a> {
     /// Parses an object. A duplicate field is an error.
-    pub fn parse(text: &'a str) -> Result<Self, String> {
-        serde_json::from_str(text).map_err(|error| describe(&error))
+    pub fn parse(text: &'a str) -> Result<Self, SyntaxError> {
+        serde_json::from_str(text).map_err(SyntaxError::JsonDocument)
     }
 
     /// The name and the JSON text of each field.
@@ -94,7 +95,7 @@ impl<'a> Object<'a> {
     }
 
     /// Like [`Object::find`], but converts the field.
-    pub fn find_value(&self, names: &[&str]) -> Result<Option<Edn>, String> {
+    pub fn find_value(&self, names: &[&str]) -> Result<Option<Edn>, SyntaxError> {
         self.find(names).map(value).transpose()
     }
 }
@@ -140,7 +141,7 @@ pub fn describe(error: &serde_json::Error) -> String {
 }
 
 /// Returns a number as exact decimal digits, without an exponent or redundant zeros.
-pub fn number(text: &str) -> Result<Cow<'_, str>, String> {
+pub fn number(text: &str) -> Result<Cow<'_, str>, SyntaxError> {
     let (minus, unsigned) = text
         .strip_prefix('-')
         .map_or(("", text), |unsigned| ("-", unsigned));
@@ -153,7 +154,7 @@ pub fn number(text: &str) -> Result<Cow<'_, str>, String> {
     if digits.bytes().all(|byte| byte == b'0') {
         return Ok("0".into());
     }
-    let far = || format!("the exponent of {text:.40} is beyond {EXPONENT_MAX}");
+    let far = || SyntaxError::Exponent(text.into());
     let (back, places) = match exponent.strip_prefix('-') {
         Some(places) => (true, places),
         None => (false, exponent.strip_prefix('+').unwrap_or(exponent)),

@@ -3,12 +3,11 @@
 //! The objects may be one per line, indented over several lines, or in arrays. Comments and commas
 //! between them are skipped.
 
+use crate::history::input::line_error::SyntaxError;
 use crate::history::input::text::{Line, TEXT_MAX_BYTES, is_comment};
 
 /// A line number, and the text of the object that starts there or an error.
-pub type Item = (u32, Result<String, String>);
-
-const CUT_OFF: &str = "the object that starts here is cut off or lacks a closing bracket";
+pub type Item = (u32, Result<String, SyntaxError>);
 
 /// An incremental splitter.
 #[derive(Default)]
@@ -33,7 +32,7 @@ impl JsonSplitter {
             && rest.starts_with('{')
             && !self.object.trim_end().ends_with(['[', ',', ':'])
         {
-            items.push(self.abandon(CUT_OFF.into()));
+            items.push(self.abandon(SyntaxError::ObjectCutOff));
         }
         while !rest.is_empty() {
             rest = if self.in_block_comment {
@@ -49,7 +48,7 @@ impl JsonSplitter {
         if self.depth > 0 {
             self.object.push('\n');
             if self.object.len() as u64 >= TEXT_MAX_BYTES {
-                items.push(self.abandon(format!("the object has {TEXT_MAX_BYTES} bytes or more")));
+                items.push(self.abandon(SyntaxError::ObjectTooLong));
             }
         }
     }
@@ -57,7 +56,7 @@ impl JsonSplitter {
     /// Returns an error if the text ended inside an object, an array or a comment.
     pub fn finish(mut self) -> Option<Item> {
         if self.depth > 0 {
-            return Some(self.abandon(CUT_OFF.into()));
+            return Some(self.abandon(SyntaxError::ObjectCutOff));
         }
         let open = if self.in_block_comment {
             "a comment"
@@ -65,13 +64,13 @@ impl JsonSplitter {
             "the array of operations"
         };
         (self.open_arrays > 0 || self.in_block_comment)
-            .then(|| (self.last_line, Err(format!("the file ends inside {open}"))))
+            .then_some((self.last_line, Err(SyntaxError::EndOfFile(open))))
     }
 
-    fn abandon(&mut self, message: String) -> Item {
+    fn abandon(&mut self, cause: SyntaxError) -> Item {
         self.object.clear();
         self.depth = 0;
-        (self.first_line, Err(message))
+        (self.first_line, Err(cause))
     }
 
     fn between_objects<'t>(&mut self, line: u32, text: &'t str, items: &mut Vec<Item>) -> &'t str {
@@ -91,12 +90,7 @@ impl JsonSplitter {
             _ if is_comment(text) => return "",
             _ => {
                 let found = format!("{text:.20}");
-                items.push((
-                    line,
-                    Err(format!(
-                        "expected an operation as a JSON object, found {found:?}"
-                    )),
-                ));
+                items.push((line, Err(SyntaxError::NotAnObject(found))));
                 return "";
             }
         }
@@ -127,7 +121,7 @@ impl JsonSplitter {
         }
         self.object.push_str(text);
         if in_string {
-            items.push(self.abandon(CUT_OFF.into()));
+            items.push(self.abandon(SyntaxError::ObjectCutOff));
         }
         ""
     }

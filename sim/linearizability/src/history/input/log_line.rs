@@ -8,11 +8,12 @@ use crate::history::data_type::DataType;
 use crate::history::input::edn::{Edn, Reader};
 use crate::history::input::event::{Event, Kind, Parsed, ProcessId};
 use crate::history::input::function::Function;
+use crate::history::input::line_error::ParseError;
 use crate::history::input::text::Line;
 use crate::history::input::transaction;
 
 /// Parses one line.
-pub fn parse(line: &Line, data_type: DataType) -> Result<Parsed, String> {
+pub fn parse(line: &Line, data_type: DataType) -> Result<Parsed, ParseError> {
     if line.is_blank_or_comment() {
         return Ok(Parsed::Other);
     }
@@ -22,9 +23,7 @@ pub fn parse(line: &Line, data_type: DataType) -> Result<Parsed, String> {
         return parse(&Line { text, ..*line }, data_type);
     }
     if is_operation_map(&line.text) {
-        return Err(
-            "the log mixes columns with operations in EDN or JSON; use one format".to_owned(),
-        );
+        return Err(ParseError::MixedFormats);
     }
     let (mut previous, mut rest) = ("", &line.text[..]);
     // Jepsen also logs maps that contain operations, for example its analysis results.
@@ -36,7 +35,7 @@ pub fn parse(line: &Line, data_type: DataType) -> Result<Parsed, String> {
                 && let Some(parsed) = operation(line.number, previous, kind, after, data_type)?
             {
                 if holds_operation(after) {
-                    return Err("the line holds several operations; is a line end missing?".into());
+                    return Err(ParseError::SeveralOperations);
                 }
                 return Ok(parsed);
             }
@@ -47,15 +46,8 @@ pub fn parse(line: &Line, data_type: DataType) -> Result<Parsed, String> {
         (previous, rest) = (word, after);
     }
     if resembles_operation(line, &outside_maps) {
-        let cause = if line.terminated {
-            "malformed"
-        } else {
-            "cut off"
-        };
-        return Err(format!(
-            "the line looks like an operation, but is {cause}: expected `<process> <:type> <:f> \
-             <value>`, such as `0 :ok :read 3`"
-        ));
+        let terminated = line.terminated;
+        return Err(ParseError::DamagedOperation { terminated });
     }
     Ok(Parsed::Other)
 }
@@ -102,7 +94,7 @@ fn operation(
     kind: Kind,
     rest: &str,
     data_type: DataType,
-) -> Result<Option<Parsed>, String> {
+) -> Result<Option<Parsed>, ParseError> {
     let (function, rest) = next_word(rest).unwrap_or(("", ""));
     let name = function
         .strip_prefix(':')
@@ -120,20 +112,11 @@ fn operation(
         return Ok((!is_prose).then_some(Parsed::Nemesis));
     }
     match (is_name, name.and_then(Function::named)) {
-        (Some(false), Some(_)) => {
-            return Err(format!(
-                "`{process}` before the type is not a valid process"
-            ));
-        }
+        (Some(false), Some(_)) => return Err(ParseError::InvalidProcess(process.into())),
         (Some(_), None) => return Ok(None),
         _ => {}
     }
-    let name = name.ok_or_else(|| {
-        format!(
-            "expected an operation after the type ({}), found `{function}`",
-            data_type.functions()
-        )
-    })?;
+    let name = name.ok_or_else(|| ParseError::NoFunction(data_type, function.into()))?;
     let mut reader = Reader::new(rest, line);
     let (value, has_error) = match reader.next() {
         // Old versions of Jepsen have no error column, and replace the value:
@@ -145,7 +128,7 @@ fn operation(
             value.map(|(_, value)| value),
             !reader.rest().trim().is_empty(),
         ),
-        Err(message) => return Err(message),
+        Err(error) => return Err(error.into()),
     };
     // A tab precedes the error column. After a space, the text may be the rest of a value.
     if matches!(kind, Kind::Invoke | Kind::Ok)
@@ -153,10 +136,7 @@ fn operation(
         && !reader.rest().trim_start_matches(' ').starts_with('\t')
         && rest.starts_with('\t')
     {
-        return Err(format!(
-            "unexpected `{}` after the value",
-            reader.rest().trim()
-        ));
+        return Err(ParseError::TextAfterValue(reader.rest().trim().into()));
     }
     if name == "txn" && value.as_ref().is_some_and(transaction::is_list_append) {
         return Ok(Some(Parsed::ListAppend));
@@ -214,7 +194,7 @@ fn resembles_operation(line: &Line, words: &[&str]) -> bool {
 mod tests {
     use super::*;
 
-    fn parsed(text: &str) -> Result<Parsed, String> {
+    fn parsed(text: &str) -> Result<Parsed, ParseError> {
         let line = Line {
             number: 1,
             text: text.trim_end_matches('\n').into(),

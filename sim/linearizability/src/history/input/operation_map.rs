@@ -6,6 +6,7 @@ use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind, Parsed, ProcessId};
 use crate::history::input::function::Function;
 use crate::history::input::json::{self, Object};
+use crate::history::input::line_error::ParseError;
 use crate::history::input::time::Timestamp;
 use crate::history::input::transaction;
 use crate::history::recorded::LogPosition;
@@ -13,22 +14,24 @@ use crate::history::recorded::LogPosition;
 /// The field that holds the time of an event, unless the user names another.
 pub const TIME: &str = "time";
 
+const KINDS: &str = "invoke, ok, fail or info";
+
 /// A map with named fields.
 pub trait Fields {
     /// The value of a field. A field that is nil is present.
-    fn field(&self, name: &str) -> Result<Option<Edn>, String>;
+    fn field(&self, name: &str) -> Result<Option<Edn>, ParseError>;
 
     /// The names of all fields.
     fn names(&self) -> Vec<&str>;
 
     /// The value of a field that is present and not nil.
-    fn non_nil(&self, name: &str) -> Result<Option<Edn>, String> {
+    fn non_nil(&self, name: &str) -> Result<Option<Edn>, ParseError> {
         Ok(self.field(name)?.filter(|value| *value != Edn::Nil))
     }
 }
 
 impl Fields for Edn {
-    fn field(&self, name: &str) -> Result<Option<Edn>, String> {
+    fn field(&self, name: &str) -> Result<Option<Edn>, ParseError> {
         Ok(self.get(name).cloned())
     }
 
@@ -41,9 +44,9 @@ impl Fields for Edn {
 }
 
 impl Fields for Object<'_> {
-    fn field(&self, name: &str) -> Result<Option<Edn>, String> {
+    fn field(&self, name: &str) -> Result<Option<Edn>, ParseError> {
         let found = self.fields().find(|(known, _)| *known == name);
-        found.map(|(_, text)| json::value(text)).transpose()
+        Ok(found.map(|(_, text)| json::value(text)).transpose()?)
     }
 
     fn names(&self) -> Vec<&str> {
@@ -57,9 +60,9 @@ pub fn parse(
     map: &dyn Fields,
     data_type: DataType,
     time_field: Option<&str>,
-) -> Result<Parsed, String> {
-    let missing = |name: &str| format!("missing field `{name}`");
-    let process = ProcessId::of(&map.field("process")?.ok_or_else(|| missing("process"))?)?;
+) -> Result<Parsed, ParseError> {
+    let missing = ParseError::MissingField;
+    let process = ProcessId::of(&map.field("process")?.ok_or(missing("process"))?)?;
     let (kind_field, function_field) = (map.field("type")?, map.field("f")?);
     let kind = kind_field
         .as_ref()
@@ -75,23 +78,18 @@ pub fn parse(
     {
         return Ok(Parsed::ListAppend);
     }
-    let kind_field = kind_field.ok_or_else(|| missing("type"))?;
-    let kind = kind.ok_or_else(|| {
-        format!(
-            "unknown type {}: expected invoke, ok, fail or info",
-            kind_field.canonical()
-        )
-    })?;
+    let kind_field = kind_field.ok_or(missing("type"))?;
+    let kind = kind.ok_or(ParseError::UnknownName("type", kind_field, KINDS))?;
     let function = match (function, &function_field) {
         (Some(name), _) => name,
         // Elle's histories may omit `:f :txn`.
         (None, None) if value.as_ref().is_some_and(transaction::is_read_write) => "txn",
         (None, None) => return Err(missing("f")),
         (None, Some(other)) => {
-            return Err(format!(
-                "unknown f {}: expected {}",
-                other.canonical(),
-                data_type.functions()
+            return Err(ParseError::UnknownName(
+                "f",
+                other.clone(),
+                data_type.functions(),
             ));
         }
     };
@@ -105,9 +103,10 @@ pub fn parse(
     event.place = place(map, event.function)?;
     if kind == Kind::Fail {
         event.saw = map.field("saw")?;
+        let invalid = ParseError::InvalidField("`mismatch`", "true or false");
         event.mismatch = map
             .non_nil("mismatch")?
-            .map(|mismatch| mismatch.as_bool().ok_or("`mismatch` must be true or false"))
+            .map(|mismatch| mismatch.as_bool().ok_or(invalid))
             .transpose()?;
         event.has_error = map
             .non_nil("error")?
@@ -117,22 +116,21 @@ pub fn parse(
 }
 
 /// The log position. An `index` without a `slot` is Jepsen's event number and is ignored.
-fn place(map: &dyn Fields, function: Function) -> Result<Option<LogPosition>, String> {
+fn place(map: &dyn Fields, function: Function) -> Result<Option<LogPosition>, ParseError> {
     let Some(slot) = map.non_nil("slot")? else {
         return Ok(None);
     };
+    let invalid = ParseError::InvalidField("the slot", "an integer from 0 to 2^48 - 1");
     let slot = slot
         .as_integer()
         .filter(|slot| *slot < LogPosition::SLOT_END);
-    let slot = slot.ok_or("the slot must be an integer from 0 to 2^48 - 1")?;
+    let slot = slot.ok_or(invalid)?;
     Ok(Some(match map.non_nil("index")? {
         None if function == Function::Read => LogPosition::after(slot),
         None => LogPosition::new(slot, 0),
         Some(index) => {
-            let index = index
-                .as_integer()
-                .ok_or("the index must be an integer from 0 to 65535")?;
-            LogPosition::new(slot, index)
+            let invalid = ParseError::InvalidField("the index", "an integer from 0 to 65535");
+            LogPosition::new(slot, index.as_integer().ok_or(invalid)?)
         }
     }))
 }

@@ -5,6 +5,9 @@ use crate::history::input::convention::Nil;
 use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind};
 use crate::history::input::function::Function;
+use crate::history::input::line_error::EventError::{
+    self, InvalidArgument, InvalidResult, MissingArgument,
+};
 use crate::history::input::transaction;
 use crate::history::recorded::{Invocation, Outcome, RecordedOperation};
 use crate::history::values::{ABSENT, ValueId, Values};
@@ -26,14 +29,13 @@ pub fn invocation_of(
     event: &Event,
     data_type: DataType,
     values: &mut Values,
-) -> Result<Invocation, String> {
+) -> Result<Invocation, EventError> {
     let value = event.value.as_ref().filter(|value| **value != Edn::Nil);
     let mut intern = |value: &Edn| match data_type {
         DataType::Set | DataType::MultiRegister => value.intern_list(values),
         _ => value.intern(values),
     };
     let taken = || Edn::Text("taken".into());
-    let fail = |message: &str| Err(message.into());
     Ok(match (event.function, value) {
         (Function::Read, _) => Invocation::Read,
         (Function::Delete, _) => Invocation::Delete,
@@ -46,22 +48,23 @@ pub fn invocation_of(
             expected: intern(&taken()),
             new: ABSENT,
         },
-        (Function::Write, _) => Invocation::Write(intern(
-            event
-                .value
-                .as_ref()
-                .ok_or("a write needs the value to write")?,
-        )),
+        (Function::Write, _) => {
+            let missing = MissingArgument("a write", "the value to write");
+            Invocation::Write(intern(event.value.as_ref().ok_or(missing)?))
+        }
         (Function::Cas, Some(Edn::List(pair))) if pair.len() == 2 => Invocation::Cas {
             expected: intern(&pair[0]),
             new: intern(&pair[1]),
         },
-        (Function::Cas, _) => return fail("the value of a cas must be [old, new]"),
+        (Function::Cas, _) => return Err(InvalidArgument("the value of a cas", "[old, new]")),
         (Function::Append, Some(text @ Edn::Text(_))) => Invocation::Append(intern(text)),
-        (Function::Append, _) => return fail("the value of an append must be a string"),
+        (Function::Append, _) => return Err(InvalidArgument("the value of an append", "a string")),
         (Function::Enqueue, Some(value)) => Invocation::Enqueue(intern(value)),
         (Function::Enqueue, None) => {
-            return fail("an enqueue needs the value to put into the queue");
+            return Err(MissingArgument(
+                "an enqueue",
+                "the value to put into the queue",
+            ));
         }
         (Function::Increment | Function::Decrement, _) => {
             Invocation::Add(intern(&delta(event.function, value)?))
@@ -73,17 +76,19 @@ pub fn invocation_of(
         (Function::Remove, Some(value)) => Invocation::Remove(intern(value)),
         (Function::Contains, Some(value)) => Invocation::Contains(intern(value)),
         (Function::Add | Function::Remove | Function::Contains, None) => {
-            return fail("an add, remove or contains needs a value");
+            return Err(MissingArgument("an add, remove or contains", "a value"));
         }
         (Function::Txn, Some(value)) => {
             Invocation::Txn(transaction::called(intern(value), values)?)
         }
-        (Function::Txn, None) => return fail("a txn needs a list of reads and writes"),
+        (Function::Txn, None) => {
+            return Err(MissingArgument("a txn", "a list of reads and writes"));
+        }
     })
 }
 
 /// The signed amount by which an operation changes a counter.
-fn delta(function: Function, value: Option<&Edn>) -> Result<Edn, String> {
+fn delta(function: Function, value: Option<&Edn>) -> Result<Edn, EventError> {
     let amount = match value {
         None if function != Function::Add => Some(1),
         value => value.and_then(Edn::as_integer::<i64>),
@@ -94,11 +99,8 @@ fn delta(function: Function, value: Option<&Edn>) -> Result<Edn, String> {
         1
     };
     let delta = amount.and_then(|amount| amount.checked_mul(sign));
-    Ok(Edn::Integer(
-        delta
-            .ok_or("the amount to add to a counter must be a 64-bit integer")?
-            .to_string(),
-    ))
+    let invalid = InvalidArgument("the amount to add to a counter", "a 64-bit integer");
+    Ok(Edn::Integer(delta.ok_or(invalid)?.to_string()))
 }
 
 /// Interprets the completion of `operation`.
@@ -107,7 +109,7 @@ pub fn completed(
     operation: &RecordedOperation,
     data_type: DataType,
     values: &mut Values,
-) -> Result<Interpretation, String> {
+) -> Result<Interpretation, EventError> {
     match (event.kind, operation.asked) {
         (Kind::Ok, _) => succeeded(event, operation, data_type, values),
         (Kind::Fail, Invocation::Cas { expected, .. }) => Ok(failed_cas(event, expected, values)),
@@ -135,11 +137,13 @@ fn succeeded(
     operation: &RecordedOperation,
     data_type: DataType,
     values: &mut Values,
-) -> Result<Interpretation, String> {
-    let fail = |message: &str| Err(message.into());
+) -> Result<Interpretation, EventError> {
     let result = match (operation.asked, event.value.as_ref()) {
         (Invocation::Read | Invocation::Dequeue, None) => {
-            return fail("the ok of a read or dequeue needs the returned value, or null for none");
+            return Err(InvalidResult(
+                "a read or dequeue",
+                "the returned value, or null for none",
+            ));
         }
         (Invocation::Dequeue, Some(value)) if event.function == Function::Drain => match value {
             Edn::List(items) if !items.contains(&Edn::Nil) => {
@@ -148,7 +152,12 @@ fn succeeded(
             }
             Edn::Nil => values.list(&[]),
             _ if value.name() == Some("exhausted") => values.list(&[]),
-            _ => return fail("the ok of a drain needs the list of the values that it dequeued"),
+            _ => {
+                return Err(InvalidResult(
+                    "a drain",
+                    "the list of the values that it dequeued",
+                ));
+            }
         },
         (Invocation::Read | Invocation::Dequeue, Some(Edn::Nil)) => {
             return Ok(Interpretation::Nil([Outcome::Ok(ABSENT), Outcome::Fail]));
@@ -156,16 +165,16 @@ fn succeeded(
         (Invocation::Read, Some(value)) if data_type == DataType::Set => match value {
             Edn::List(_) => value.intern_list(values),
             Edn::Set(members) => Edn::List(members.clone()).intern_list(values),
-            _ => return fail("the ok of a set's read needs a list of its members"),
+            _ => return Err(InvalidResult("a set's read", "a list of its members")),
         },
         (Invocation::Read, Some(value))
             if data_type == DataType::Counter && value.as_integer::<i64>().is_none() =>
         {
-            return fail("the ok of a counter's read needs a 64-bit integer");
+            return Err(InvalidResult("a counter's read", "a 64-bit integer"));
         }
         (Invocation::Read | Invocation::Dequeue, Some(value)) => value.intern(values),
         (Invocation::Contains(_), Some(value)) if value.as_bool().is_some() => value.intern(values),
-        (Invocation::Contains(_), _) => return fail("the ok of contains needs true or false"),
+        (Invocation::Contains(_), _) => return Err(InvalidResult("contains", "true or false")),
         // A completion need not repeat the value of its invocation.
         (_, None | Some(Edn::Nil)) => ABSENT,
         (Invocation::Txn(asked), Some(value)) => {
@@ -189,12 +198,7 @@ fn succeeded(
         {
             changed.intern(values)
         }
-        _ => {
-            let line = operation.lines[0];
-            return Err(format!(
-                "the value differs from that of the invocation in line {line}"
-            ));
-        }
+        _ => return Err(EventError::OtherValue(operation.lines[0])),
     };
     Ok(Interpretation::Certain(Outcome::Ok(result)))
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::history::data_type::DataType;
 use crate::history::input::event::{Event, Kind, ProcessId};
 use crate::history::input::function::Function;
+use crate::history::input::line_error::EventError;
 use crate::history::input::outcome::{self, Interpretation};
 use crate::history::input::timeline::{ProcessOrder, Timeline};
 use crate::history::input::tuples::{self, Layout};
@@ -61,7 +62,7 @@ impl Pairing {
     }
 
     /// Takes the next event.
-    pub fn add(&mut self, mut event: Event, layout: Layout) -> Result<(), String> {
+    pub fn add(&mut self, mut event: Event, layout: Layout) -> Result<(), EventError> {
         if layout == Layout::Tuples {
             tuples::unpack(&mut event)?;
         }
@@ -69,8 +70,8 @@ impl Pairing {
         let mut process = match self.processes.remove(&event.process) {
             Some(process) => process,
             None => {
-                let index =
-                    u32::try_from(self.processes.len()).map_err(|_| "too many processes")?;
+                let index = u32::try_from(self.processes.len())
+                    .map_err(|_| EventError::TooMany("processes"))?;
                 Process {
                     index,
                     ..Process::default()
@@ -87,15 +88,12 @@ impl Pairing {
         process: &mut Process,
         event: &Event,
         layout: Layout,
-    ) -> Result<(), String> {
+    ) -> Result<(), EventError> {
         if self.skip_logged_drain(process, event) {
             return Ok(());
         }
         if let Some(line) = process.crashed {
-            let name = &event.process;
-            return Err(format!(
-                "process {name} is used again after the unknown outcome of line {line}"
-            ));
+            return Err(EventError::ProcessReused(event.process.clone(), line));
         }
         match event.kind {
             Kind::Invoke => self.invoke(process, event, layout),
@@ -130,16 +128,14 @@ impl Pairing {
         process: &mut Process,
         event: &Event,
         layout: Layout,
-    ) -> Result<(), String> {
+    ) -> Result<(), EventError> {
         if let Some((open, _)) = process.open {
-            let (name, line) = (&event.process, self.history.operations[open].lines[0]);
-            return Err(format!(
-                "process {name} calls again while its operation in line {line} is pending"
-            ));
+            let line = self.history.operations[open].lines[0];
+            return Err(EventError::StillPending(event.process.clone(), line));
         }
         let index = self.history.operations.len();
         if index >= (1 << 31) - 1 {
-            return Err("more than 2^31 operations".into());
+            return Err(EventError::TooManyOperations);
         }
         let operation = RecordedOperation {
             call: self.timeline.record(event, index)?,
@@ -170,12 +166,12 @@ impl Pairing {
         Ok(())
     }
 
-    fn complete(&mut self, process: &mut Process, event: &Event) -> Result<(), String> {
+    fn complete(&mut self, process: &mut Process, event: &Event) -> Result<(), EventError> {
         let name = &event.process;
         let (index, function) = process
             .open
             .take()
-            .ok_or_else(|| format!("process {name} returns without a call"))?;
+            .ok_or_else(|| EventError::NoCall(name.clone()))?;
         let position = self.timeline.record(event, index)?;
         let result = self.counter_value(event).filter(|_| event.kind == Kind::Ok);
         if function != Function::Read && result.is_some() && result != process.amount {
@@ -191,10 +187,7 @@ impl Pairing {
         let key = event.key.as_ref().map(|key| key.intern(values));
         if function != event.function || key.is_some_and(|key| key != keys[operation.key as usize])
         {
-            let line = operation.lines[0];
-            return Err(format!(
-                "process {name} completes a different operation from the one it invoked in line {line}"
-            ));
+            return Err(EventError::OtherOperation(name.clone(), operation.lines[0]));
         }
         let reading = outcome::completed(event, operation, self.data_type, values)?;
         operation.outcome = match reading {
@@ -221,28 +214,19 @@ impl Pairing {
             .as_integer()
     }
 
-    fn key(&mut self, event: &Event, layout: Layout) -> Result<u32, String> {
+    fn key(&mut self, event: &Event, layout: Layout) -> Result<u32, EventError> {
         let name = event
             .key
             .as_ref()
             .map(|key| key.intern(&mut self.history.values));
         let name = match (self.data_type, name) {
-            (DataType::KeyValue, None) => {
-                return Err(
-                    "the kv model needs a key or a [key value] tuple in each operation; for \
-                            a single register, use `--model register`"
-                        .into(),
-                );
-            }
+            (DataType::KeyValue, None) => return Err(EventError::MissingKey),
             (DataType::Register, Some(name)) if name != ABSENT && layout == Layout::Plain => {
-                return Err(
-                    "the operation has a key, but the register model has none; use `--model kv`"
-                        .into(),
-                );
+                return Err(EventError::UnexpectedKey);
             }
             (_, name) => name.unwrap_or(ABSENT),
         };
-        let next = u32::try_from(self.keys.len()).map_err(|_| "too many keys")?;
+        let next = u32::try_from(self.keys.len()).map_err(|_| EventError::TooMany("keys"))?;
         Ok(*self.keys.entry(name).or_insert_with(|| {
             self.history.keys.push(name);
             next

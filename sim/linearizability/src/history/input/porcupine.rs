@@ -9,6 +9,7 @@ use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind, ProcessId};
 use crate::history::input::function::Function;
 use crate::history::input::json::{self, Object};
+use crate::history::input::line_error::ParseError;
 use crate::history::input::time::Timestamp;
 
 const CALL: &[&str] = &["call", "calltime", "callns", "start", "starttime"];
@@ -40,9 +41,10 @@ impl Interval {
     }
 
     /// Parses the client and the times.
-    pub fn parse(line: u32, object: &Object<'_>) -> Result<Self, String> {
+    pub fn parse(line: u32, object: &Object<'_>) -> Result<Self, ParseError> {
         let client = object.find_value(&["clientid", "client", "process"])?;
-        let call = Timestamp::parse(&object.find_value(CALL)?.ok_or("missing field `Call`")?)?;
+        let call = object.find_value(CALL)?;
+        let call = Timestamp::parse(&call.ok_or(ParseError::MissingField("Call"))?)?;
         let ret = object.find_value(RETURN)?.filter(|time| *time != Edn::Nil);
         let ret = ret.as_ref().map(Timestamp::parse).transpose()?;
         let is_unset = |ret: Timestamp| ret == Timestamp::UNSET && ret.ticks() < call.ticks();
@@ -71,22 +73,18 @@ pub fn parse(
     interval: Interval,
     object: &Object<'_>,
     data_type: DataType,
-) -> Result<Operation, String> {
+) -> Result<Operation, ParseError> {
     let nested = object.find(&["input"]).map(Object::parse).transpose()?;
     let input = nested.as_ref().unwrap_or(object);
-    let function = input.find_value(FUNCTION)?.ok_or(
-        "the input has no `op` field; Go's encoding/json writes only fields whose names are capitalised",
-    )?;
+    let function = input
+        .find_value(FUNCTION)?
+        .ok_or(ParseError::NoPorcupineOp)?;
     let numbered = function
         .as_integer()
         .and_then(|code: usize| NUMBERED_FUNCTIONS.get(code).copied());
-    let name = numbered.or(function.name()).ok_or_else(|| {
-        format!(
-            "unknown op {}: expected {}",
-            function.canonical(),
-            data_type.functions()
-        )
-    })?;
+    let name = numbered
+        .or(function.name())
+        .ok_or_else(|| ParseError::UnknownName("op", function.clone(), data_type.functions()))?;
     let mut value = input.find_value(&["value", "val", "arg", "delta"])?;
     if Function::named(name) == Some(Function::Cas)
         && let Some(old) = input.find_value(&["old", "oldvalue", "expected", "expect", "from"])?
@@ -147,9 +145,10 @@ fn complete(
     data_type: DataType,
     output: &Object<'_>,
     result: Option<Edn>,
-) -> Result<bool, String> {
-    let flag =
-        |names: &[&str]| Ok::<_, String>(output.find_value(names)?.and_then(|flag| flag.as_bool()));
+) -> Result<bool, ParseError> {
+    let flag = |names: &[&str]| {
+        Ok::<_, ParseError>(output.find_value(names)?.and_then(|flag| flag.as_bool()))
+    };
     let error = output.find_value(&["error", "err"])?.filter(|error| {
         *error != Edn::Nil
             && error.as_bool() != Some(false)

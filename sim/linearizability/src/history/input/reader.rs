@@ -13,6 +13,7 @@ use crate::history::input::event::{Parsed, ProcessId};
 use crate::history::input::format::Syntax;
 use crate::history::input::json::{self, Object};
 use crate::history::input::json_stream::JsonSplitter;
+use crate::history::input::line_error::{ParseError, SyntaxError};
 use crate::history::input::loaded::LoadedHistory;
 use crate::history::input::log_line;
 use crate::history::input::operation_map::{self, Fields};
@@ -133,30 +134,30 @@ impl HistoryReader {
         let value = if matches!(text.trim(), "nil" | "null") {
             Ok(Edn::Nil)
         } else if self.syntax == Syntax::Json {
-            let raw =
-                serde_json::from_str::<&RawValue>(text).map_err(|error| json::describe(&error));
+            let raw = serde_json::from_str::<&RawValue>(text).map_err(SyntaxError::JsonDocument);
             raw.and_then(|raw| json::value(raw.get()))
         } else {
             let mut reader = edn::Reader::new(text, 1);
             match (reader.next(), reader.next()) {
                 (Ok(Some((_, value))), Ok(None)) => Ok(value),
-                (Err(message), _) => Err(message),
-                _ => Err("expected one value in the syntax of the history".into()),
+                (Err(error), _) => Err(error),
+                _ => Err(SyntaxError::NotOneValue),
             }
         };
-        let value = value.and_then(|value| match self.options.data_type {
-            empty @ (DataType::Set | DataType::Queue) => {
-                Err(format!("a {} always starts empty", empty.name()))
-            }
-            DataType::Counter if value.as_integer::<i64>().is_none() => {
-                Err("a counter holds a 64-bit integer".into())
-            }
-            _ => Ok(Some(value)),
-        });
-        value.map_err(|message| InputError::Initial {
+        let invalid = |message| InputError::Initial {
             value: text.clone(),
             message,
-        })
+        };
+        let value = value.map_err(|error| invalid(error.to_string()))?;
+        match self.options.data_type {
+            empty @ (DataType::Set | DataType::Queue) => {
+                Err(invalid(format!("a {} always starts empty", empty.name())))
+            }
+            DataType::Counter if value.as_integer::<i64>().is_none() => {
+                Err(invalid("a counter holds a 64-bit integer".into()))
+            }
+            _ => Ok(Some(value)),
+        }
     }
 
     fn read_log(&mut self, lines: &mut Lines<'_>) -> Result<(), InputError> {
@@ -192,23 +193,22 @@ impl HistoryReader {
         let mut reader = edn::Reader::of_file(&text);
         let mut list_end = reader
             .enter()
-            .map_err(|message| InputError::at(reader.line, message))?;
+            .map_err(|error| InputError::at(reader.line, error))?;
         let is_list = list_end.is_some();
         loop {
             let (line, form) = match next_form(&mut reader, &mut list_end) {
                 Ok(None) => return Ok(()),
                 Ok(Some(next)) => next,
-                Err(message) => return self.builder.add(reader.line, Err(message)),
+                Err(error) => return self.builder.add(reader.line, Err(error.into())),
             };
             if is_list && list_end.is_none() {
-                return self.builder.add(
-                    line,
-                    Err("unexpected text after the list of operations".into()),
-                );
+                return self
+                    .builder
+                    .add(line, Err(SyntaxError::TextAfterList.into()));
             }
             let parsed = match form.untagged() {
                 Edn::Map(_) => self.parse_map(line, &form),
-                _ => Err("expected an operation such as {:process 0, :type :invoke, :f :read, :value nil}".into()),
+                _ => Err(ParseError::NotAMap),
             };
             self.builder.add(line, parsed)?;
         }
@@ -221,12 +221,12 @@ impl HistoryReader {
             for (line, text) in items.drain(..) {
                 match text {
                     Ok(text) => self.read_document(line, &text)?,
-                    Err(message) => self.builder.add(line, Err(message))?,
+                    Err(error) => self.builder.add(line, Err(error.into()))?,
                 }
             }
         }
         match splitter.finish() {
-            Some((line, Err(message))) => self.builder.add(line, Err(message)),
+            Some((line, Err(error))) => self.builder.add(line, Err(error.into())),
             _ => Ok(()),
         }
     }
@@ -242,7 +242,9 @@ impl HistoryReader {
             .and_then(|object| object.find(WRAPPER_FIELDS))
             .filter(|array| array.starts_with('['))
         else {
-            let parsed = object.and_then(|object| self.parse_object(line, &object));
+            let parsed = object
+                .map_err(ParseError::from)
+                .and_then(|object| self.parse_object(line, &object));
             return self.builder.add(line, parsed);
         };
         let before = &text[..array.as_ptr().addr() - text.as_ptr().addr()];
@@ -258,14 +260,16 @@ impl HistoryReader {
                 &mut items,
             );
             for (line, text) in items.drain(..) {
-                let parsed = text.and_then(|text| self.parse_object(line, &Object::parse(&text)?));
+                let parsed = text
+                    .map_err(ParseError::from)
+                    .and_then(|text| self.parse_object(line, &Object::parse(&text)?));
                 self.builder.add(line, parsed)?;
             }
         }
         Ok(())
     }
 
-    fn parse_object(&mut self, line: u32, object: &Object<'_>) -> Result<Parsed, String> {
+    fn parse_object(&mut self, line: u32, object: &Object<'_>) -> Result<Parsed, ParseError> {
         if !Interval::is_in(object) {
             return self.parse_map(line, object);
         }
@@ -275,7 +279,7 @@ impl HistoryReader {
         }
         if EtcdOperation::is_in(object) {
             if self.options.data_type != DataType::KeyValue {
-                return Err("this is a request to etcd; use `--model kv`".into());
+                return Err(ParseError::EtcdModel);
             }
             self.etcd.push(EtcdOperation::parse(interval, object)?);
             return Ok(Parsed::Other);
@@ -299,7 +303,7 @@ impl HistoryReader {
         Ok(Parsed::Other)
     }
 
-    fn parse_map(&mut self, line: u32, map: &dyn Fields) -> Result<Parsed, String> {
+    fn parse_map(&mut self, line: u32, map: &dyn Fields) -> Result<Parsed, ParseError> {
         let time_field = match &self.options.time_field {
             TimeField::Default => Some(operation_map::TIME),
             TimeField::Named(name) => Some(name.as_str()),
@@ -325,14 +329,14 @@ impl HistoryReader {
 fn next_form(
     reader: &mut edn::Reader<'_>,
     list_end: &mut Option<u8>,
-) -> Result<Option<(u32, Edn)>, String> {
+) -> Result<Option<(u32, Edn)>, SyntaxError> {
     if let Some(end) = *list_end
         && reader.leave(end)?
     {
         *list_end = None;
     }
     match reader.next()? {
-        None if list_end.is_some() => Err("unterminated list of operations".into()),
+        None if list_end.is_some() => Err(SyntaxError::Unterminated("list of operations")),
         next => Ok(next),
     }
 }

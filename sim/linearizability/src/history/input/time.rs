@@ -7,6 +7,7 @@ use toml_datetime::{Datetime, Offset};
 
 use crate::history::input::edn::Edn;
 use crate::history::input::json;
+use crate::history::input::line_error::ParseError;
 use crate::history::recorded::NEVER;
 
 const PLACES: usize = 18;
@@ -30,20 +31,14 @@ impl Timestamp {
     pub const UNSET: Self = Self::Number(-UNIT);
 
     /// Parses a number, a number in a string, or an ISO 8601 date and time.
-    pub fn parse(value: &Edn) -> Result<Self, String> {
+    pub fn parse(value: &Edn) -> Result<Self, ParseError> {
         let parsed = match value.untagged() {
             Edn::Integer(text) | Edn::Other(text) | Edn::Text(text) => number(text)
                 .map(Self::Number)
                 .or_else(|| date(text).map(Self::Date)),
             _ => None,
         };
-        parsed.ok_or_else(|| {
-            format!(
-                "the time {:.60} is neither a number below 10^20 nor a date such as \
-                 \"2024-03-01T10:00:00.25Z\"",
-                value.canonical()
-            )
-        })
+        parsed.ok_or_else(|| ParseError::Time(value.clone()))
     }
 
     /// The ticks, if there is a time.

@@ -5,6 +5,7 @@
 
 use crate::history::input::error::InputError;
 use crate::history::input::event::{Event, Kind};
+use crate::history::input::line_error::EventError;
 use crate::history::input::time::{Scale, Timestamp};
 use crate::history::recorded::{NEVER, RecordedHistory};
 
@@ -33,7 +34,7 @@ pub struct Timeline {
 
 impl Timeline {
     /// Records the time of an event of operation number `operation`, and returns its position.
-    pub fn record(&mut self, event: &Event, operation: usize) -> Result<u64, String> {
+    pub fn record(&mut self, event: &Event, operation: usize) -> Result<u64, EventError> {
         // Several events in one line are still one after another.
         self.position = u64::from(event.line).max(self.position + 1);
         // An operation with an unknown outcome has no end.
@@ -45,12 +46,8 @@ impl Timeline {
         } else {
             let (line, first) = *self.first.get_or_insert((event.line, event.time));
             if first.kind() != event.time.kind() {
-                return Err(format!(
-                    "this event has {}, but line {line} has {}: write every time the same way, or pass \
-                     `--time-field none` to use the order of the lines",
-                    event.time.kind(),
-                    first.kind()
-                ));
+                let (own, first) = (event.time.kind(), first.kind());
+                return Err(EventError::OtherTimeKind(own, line, first));
             }
             self.has_set_time |= event.time != Timestamp::Missing;
             self.has_other_negative |= matches!(event.time, Timestamp::Number(ticks) if ticks < 0);

@@ -5,10 +5,13 @@
 
 use crate::history::input::convention::Nil;
 use crate::history::input::edn::Edn;
+use crate::history::input::line_error::EventError;
 use crate::history::values::{ABSENT, ValueId, Values};
 
-const EXPECTED: &str =
-    "the value of a txn must be a list of [read key value] and [write key value]";
+const EXPECTED: EventError = EventError::InvalidArgument(
+    "the value of a txn",
+    "a list of [read key value] and [write key value]",
+);
 
 /// The error for a history of Elle's list-append workload.
 pub const LIST_APPEND: &str = "this is a transactional list-append history, as Elle's workloads \
@@ -76,7 +79,7 @@ fn intern_transaction(
 ///
 /// # Errors
 /// The value is not a list of reads and writes.
-pub fn called(transaction: ValueId, values: &mut Values) -> Result<ValueId, &'static str> {
+pub fn called(transaction: ValueId, values: &mut Values) -> Result<ValueId, EventError> {
     let parts = parts(transaction, values).ok_or(EXPECTED)?;
     Ok(intern_transaction(&parts, |_| false, values))
 }
@@ -90,10 +93,10 @@ pub fn returned(
     transaction: ValueId,
     nil: Nil,
     values: &mut Values,
-) -> Result<ValueId, &'static str> {
+) -> Result<ValueId, EventError> {
     let parts = parts(transaction, values).ok_or(EXPECTED)?;
     if intern_transaction(&parts, |_| false, values) != asked {
-        return Err("the transaction differs from that of the invocation");
+        return Err(EventError::OtherTransaction);
     }
     let reads = |part: &ParsedAccess| part.value != ABSENT || nil == Nil::Absent;
     Ok(intern_transaction(&parts, reads, values))

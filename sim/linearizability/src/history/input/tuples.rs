@@ -9,6 +9,7 @@ use crate::history::data_type::DataType;
 use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind};
 use crate::history::input::function::Function;
+use crate::history::input::line_error::EventError;
 
 /// The layout of the `value` fields of a history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -141,7 +142,7 @@ fn suggests_tuples(event: &Event, data_type: DataType) -> bool {
 }
 
 /// Moves the key of `event` out of its tuple.
-pub fn unpack(event: &mut Event) -> Result<(), String> {
+pub fn unpack(event: &mut Event) -> Result<(), EventError> {
     // The value of a failure may be replaced by an error. Its key is that of the invocation.
     if event.key.is_some() || matches!(event.kind, Kind::Fail | Kind::Info) {
         return Ok(());
@@ -157,11 +158,7 @@ pub fn unpack(event: &mut Event) -> Result<(), String> {
             event.key = Some(items.remove(0));
         }
         _ if event.kind == Kind::Ok && !event.function.returns_result() => {}
-        _ => {
-            return Err(
-                "the value is not a [key value] tuple, as those of other operations are".into(),
-            );
-        }
+        _ => return Err(EventError::NotATuple),
     }
     Ok(())
 }
