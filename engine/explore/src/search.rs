@@ -14,7 +14,7 @@ use synod_engine::ids::NodeId;
 
 use crate::cluster::{Action, Cluster, ClusterConfig};
 use crate::features::{FEATURE_BUCKETS, Feature, features};
-use crate::panics::catch_violation;
+use crate::violation::catch_violation;
 use crate::weights::{ActionWeights, SearchRng};
 
 /// How a search chooses the states from which it resumes.

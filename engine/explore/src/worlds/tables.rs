@@ -14,7 +14,7 @@ use xxhash_rust::xxh3::Xxh3Default;
 use super::bounds::SearchConfig;
 use super::cell::{ActionCounts, Input, RawOutputs, ReplicaCell};
 use super::word_map::WordMap;
-use crate::panics::catch_violation;
+use crate::violation::catch_violation;
 
 /// A sent message. It can be delivered at any later time, any number of times.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
