@@ -24,6 +24,7 @@ use synod_engine::time::{Mono, Now, Wall};
 use crate::machines;
 use crate::message_kind::{CATCH_UP_REPLY, is_low_priority, message_kind, supersedes};
 use crate::reference_model::{AcceptRecord, ReferenceModel, digest};
+use crate::violation::Violation;
 
 /// The configuration of a [`Cluster`].
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -243,7 +244,7 @@ impl Cluster {
     ///
     /// # Errors
     /// The violation that the [`ReferenceModel`] reports.
-    pub fn step(&mut self, action: Action) -> Result<Option<NodeId>, String> {
+    pub fn step(&mut self, action: Action) -> Result<Option<NodeId>, Violation> {
         let mut fx = Effects::default();
         let mut learned_bit = 0;
         let now = |mono| Now {
@@ -356,7 +357,12 @@ impl Cluster {
     }
 
     /// Checks a replica after its step, and carries out the step's effects.
-    fn apply_effects(&mut self, node: NodeId, learned_bit: u8, fx: Effects) -> Result<(), String> {
+    fn apply_effects(
+        &mut self,
+        node: NodeId,
+        learned_bit: u8,
+        fx: Effects,
+    ) -> Result<(), Violation> {
         self.replicas[usize::from(node.0)].assert_invariants();
         self.observe(node, learned_bit)?;
         let controls: Vec<_> = self.replica(node).drain_controls().collect();
@@ -419,7 +425,7 @@ impl Cluster {
     }
 
     /// Processes a replica's instrumentation events. `learned_bit` comes from [`Self::record_delivery`].
-    fn observe(&mut self, node: NodeId, learned_bit: u8) -> Result<(), String> {
+    fn observe(&mut self, node: NodeId, learned_bit: u8) -> Result<(), Violation> {
         let at = usize::from(node.0);
         let facts: Vec<Fact> = self.replica(node).probe_mut().drain().collect();
         let events = self.replica(node).probe_mut().take_events();

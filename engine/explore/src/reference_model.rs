@@ -8,6 +8,8 @@ use synod_engine::command::Value;
 use synod_engine::ids::{Ballot, Era, NodeId, NodeSet, Slot};
 use synod_engine::message::Message;
 
+use crate::violation::Violation;
+
 /// An acceptor's acceptance of a value (phase 2b).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct AcceptRecord {
@@ -122,17 +124,14 @@ impl ReferenceModel {
     }
 
     /// Checks that no ballot has chosen a value behind the stop that ends its era.
-    fn check_stops(&self) -> Result<(), String> {
+    fn check_stops(&self) -> Result<(), Violation> {
         let is_behind_stop = |cast: &&AcceptRecord| {
             let next = usize::try_from(cast.ballot.era().next().0).ok();
             let end = next.and_then(|next| self.eras.get(next)?.first_slot);
             end.is_some_and(|end| cast.slot >= end) && self.has_quorum(cast)
         };
         match self.accepts.iter().find(is_behind_stop) {
-            Some(cast) => Err(format!(
-                "agreement: ballot {} chose a value in slot {}, behind the stop of its era",
-                cast.ballot, cast.slot
-            )),
+            Some(cast) => Err(Violation::ChosenBehindStop(cast.ballot, cast.slot)),
             None => Ok(()),
         }
     }
@@ -154,20 +153,16 @@ impl ReferenceModel {
     /// # Errors
     /// If no quorum accepted the value at one ballot, a different value was committed earlier, or a
     /// value is chosen behind a stop.
-    pub fn record_commit(&mut self, node: NodeId, slot: u64, value: u64) -> Result<(), String> {
+    pub fn record_commit(&mut self, node: NodeId, slot: u64, value: u64) -> Result<(), Violation> {
         if !self.is_chosen(slot, Some(value)) {
-            return Err(format!(
-                "agreement: {node} committed a value in slot {slot} that no quorum accepted"
-            ));
+            return Err(Violation::CommitWithoutQuorum(node, slot));
         }
         let at = usize::try_from(slot).unwrap_or(usize::MAX);
         if self.taken.len() <= at {
             self.taken.resize(at + 1, None);
         }
         match self.taken[at].replace(value) {
-            Some(other) if other != value => Err(format!(
-                "agreement: {node} committed a conflicting value in slot {slot}"
-            )),
+            Some(other) if other != value => Err(Violation::ConflictingCommit(node, slot)),
             _ => self.check_stops(),
         }
     }
@@ -203,7 +198,7 @@ impl ReferenceModel {
         slot: u64,
         value: u64,
         promised: impl Fn(NodeId) -> Ballot,
-    ) -> Result<(), String> {
+    ) -> Result<(), Violation> {
         let before = self
             .proposed
             .iter()
@@ -212,18 +207,14 @@ impl ReferenceModel {
             return if *before == value {
                 Ok(())
             } else {
-                Err(format!(
-                    "safety: ballot {ballot} proposes two values in slot {slot}"
-                ))
+                Err(Violation::ConflictingProposal(ballot, slot))
             };
         }
         self.proposed.push((ballot, slot, value));
         let is_in_era =
             |era: &ChosenEra| era.voters.contains(ballot.node) && Some(slot) >= era.first_slot;
         if !self.era_of(ballot).is_some_and(is_in_era) {
-            return Err(format!(
-                "safety: ballot {ballot} proposes in slot {slot}, which its owner may not decide"
-            ));
+            return Err(Violation::ProposalOutsideEra(ballot, slot));
         }
         let lower =
             |cast: &&AcceptRecord| cast.slot == slot && cast.ballot < ballot && cast.value != value;
@@ -235,11 +226,7 @@ impl ReferenceModel {
                 voted || promised(*node) <= other.ballot
             };
             if self.is_quorum(other.ballot, can) {
-                return Err(format!(
-                    "safety: ballot {ballot} proposes in slot {slot} while a different value can \
-                     still be chosen at ballot {}",
-                    other.ballot
-                ));
+                return Err(Violation::UnsafeProposal(ballot, slot, other.ballot));
             }
         }
         Ok(())
@@ -250,7 +237,7 @@ impl ReferenceModel {
     /// # Errors
     /// If the message omits one of the sender's accepts, acknowledges an accept that did not
     /// happen, or reports a slot or value as chosen that is not.
-    pub fn check_message(&self, sender: NodeId, message: &Message) -> Result<(), String> {
+    pub fn check_message(&self, sender: NodeId, message: &Message) -> Result<(), Violation> {
         match message {
             Message::Promise {
                 ballot,
@@ -284,10 +271,11 @@ impl ReferenceModel {
                     .filter(must_report)
                     .find(|cast| !is_reported(cast))
                 {
-                    Some(cast) => Err(format!(
-                        "claim: {sender} promises ballot {ballot} but omits its accept of slot {} \
-                         at ballot {}",
-                        cast.slot, cast.ballot
+                    Some(cast) => Err(Violation::OmittedAccept(
+                        sender,
+                        *ballot,
+                        cast.slot,
+                        cast.ballot,
                     )),
                     None => self.check_commit_index(sender, *chosen_below),
                 }
@@ -299,10 +287,7 @@ impl ReferenceModel {
                     })
                 };
                 match slots.iter().find(|slot| !voted(slot)) {
-                    Some(slot) => Err(format!(
-                        "claim: {sender} acknowledges slot {slot} at ballot {ballot} without \
-                         having accepted it"
-                    )),
+                    Some(slot) => Err(Violation::FalseAcknowledgement(sender, slot.0, *ballot)),
                     None => Ok(()),
                 }
             }
@@ -325,20 +310,16 @@ impl ReferenceModel {
         }
     }
 
-    fn check_chosen_value(&self, sender: NodeId, slot: u64, value: &[u8]) -> Result<(), String> {
+    fn check_chosen_value(&self, sender: NodeId, slot: u64, value: &[u8]) -> Result<(), Violation> {
         if self.is_chosen(slot, Some(digest(value))) {
             return Ok(());
         }
-        Err(format!(
-            "claim: {sender} reports a value in slot {slot} as chosen, but it is not"
-        ))
+        Err(Violation::FalseChosenValue(sender, slot))
     }
 
-    fn check_commit_index(&self, sender: NodeId, below: Slot) -> Result<(), String> {
+    fn check_commit_index(&self, sender: NodeId, below: Slot) -> Result<(), Violation> {
         match (0..below.0).find(|slot| !self.is_chosen(*slot, None)) {
-            Some(slot) => Err(format!(
-                "claim: {sender} reports slot {slot} as chosen, but it is not"
-            )),
+            Some(slot) => Err(Violation::FalseCommitIndex(sender, slot)),
             None => Ok(()),
         }
     }

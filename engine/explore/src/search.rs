@@ -14,7 +14,7 @@ use synod_engine::ids::NodeId;
 
 use crate::cluster::{Action, Cluster, ClusterConfig};
 use crate::features::{FEATURE_BUCKETS, Feature, features};
-use crate::violation::catch_violation;
+use crate::violation::{Violation, catch_violation};
 use crate::weights::{ActionWeights, SearchRng};
 
 /// How a search chooses the states from which it resumes.
@@ -32,7 +32,7 @@ pub enum Strategy {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Counterexample {
     /// The description of the violation.
-    pub violation: String,
+    pub violation: Violation,
     /// The schedule, from the initial state.
     pub actions: Vec<Action>,
 }
@@ -260,7 +260,7 @@ fn merge(features: &mut Vec<Feature>) {
 pub(crate) fn checked_step(
     cluster: &mut Cluster,
     action: Action,
-) -> Result<Option<NodeId>, String> {
+) -> Result<Option<NodeId>, Violation> {
     catch_violation(|| cluster.step(action))
 }
 

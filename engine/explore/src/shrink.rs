@@ -9,6 +9,7 @@ use synod_engine::message::Message;
 use crate::cluster::{Action, Cluster, ClusterConfig, InFlightMessage};
 use crate::message_kind::message_kind;
 use crate::search::{Counterexample, checked_step};
+use crate::violation::Violation;
 
 /// An action that identifies its message independently of unrelated messages in flight. It keeps
 /// its meaning when other actions are removed from the schedule.
@@ -117,7 +118,7 @@ impl fmt::Display for Event {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Outcome {
     /// The violation, if there was one.
-    pub broken: Option<String>,
+    pub broken: Option<Violation>,
     /// The steps taken, up to and including the violation.
     pub events: Vec<Event>,
     done: Vec<Action>,
@@ -179,7 +180,7 @@ fn run_steps(setup: &ClusterConfig, steps: &[Step]) -> (Outcome, Vec<StableActio
 /// delta debugging (Zeller and Hildebrandt, 2002), down to single actions.
 #[must_use]
 pub fn shrink(setup: &ClusterConfig, found: &Counterexample) -> Counterexample {
-    let same = |what: &str| kind(what) == kind(&found.violation);
+    let same = |other: &Violation| other.check() == found.violation.check();
     let exact: Vec<Step> = found
         .actions
         .iter()
@@ -195,7 +196,7 @@ pub fn shrink(setup: &ClusterConfig, found: &Counterexample) -> Counterexample {
             let rest = rest.filter(|(place, _)| !(at..at + chunk).contains(place));
             let rest: Vec<Step> = rest.map(|(_, name)| Step::Named(*name)).collect();
             let next = run_steps(setup, &rest);
-            if next.0.broken.as_deref().is_some_and(same) {
+            if next.0.broken.as_ref().is_some_and(same) {
                 (best, smaller) = (next, true);
             } else {
                 at += chunk;
@@ -210,11 +211,4 @@ pub fn shrink(setup: &ClusterConfig, found: &Counterexample) -> Counterexample {
         violation: best.0.broken.unwrap_or_else(|| found.violation.clone()),
         actions: best.0.done,
     }
-}
-
-/// Returns the kind of a violation: `contract NAME`, `panic`, or the name of a check.
-fn kind(what: &str) -> &str {
-    let until = if what.starts_with("contract ") { 2 } else { 1 };
-    let end = what.match_indices([' ', ':']).nth(until - 1);
-    end.map_or(what, |(end, _)| &what[..end])
 }

@@ -33,11 +33,7 @@ fn injected_bugs_are_found_shrunk_and_replayed() {
             (0..8).find_map(|seed| Search::new(setup.clone(), Strategy::Local, seed).run(STEPS));
         let found = found.unwrap_or_else(|| panic!("{bug:?} was not found"));
         let outcome = replay(&setup, &found.actions);
-        assert_eq!(
-            outcome.broken.as_deref(),
-            Some(&*found.violation),
-            "{bug:?}"
-        );
+        assert_eq!(outcome.broken.as_ref(), Some(&found.violation), "{bug:?}");
         let few = shrink(&setup, &found);
         assert!(few.actions.len() < found.actions.len(), "{bug:?}");
         let outcome = replay(&setup, &few.actions);

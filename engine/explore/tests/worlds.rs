@@ -202,11 +202,7 @@ fn injected_bugs_violate_agreement_within_the_bounds() {
         (Bug::HardstateFileUnsynced, restart),
     ] {
         let (alone, states) = found(bug, CheckDepth::Agreement, bounds, Reductions::ALL);
-        assert!(
-            alone.violation.starts_with("agreement: "),
-            "{}",
-            alone.violation
-        );
+        assert_eq!(alone.violation.check(), "agreement");
         let (sooner, fewer) = found(bug, CheckDepth::ReferenceModel, bounds, Reductions::ALL);
         assert!(
             sooner.trace.len() < alone.trace.len() && fewer < states,
@@ -272,7 +268,7 @@ fn bugs_that_need_five_replicas_or_stronger_checks_are_found() {
     ] {
         let (broken, _) = found(bug, judges, bounds, Reductions::ALL);
         assert!(
-            broken.violation.starts_with(kind),
+            broken.violation.to_string().starts_with(kind),
             "{bug:?}: {}",
             broken.violation
         );
@@ -288,11 +284,7 @@ fn bug_hidden_by_a_reduction_is_found_without_it() {
     };
     let (bug, five) = (Bug::AckBallotUnchecked, Bounds::new(5, 2, 1));
     let (broken, _) = found(bug, CheckDepth::ReferenceModel, five, reductions);
-    assert!(
-        broken.violation.starts_with("agreement: "),
-        "{}",
-        broken.violation
-    );
+    assert_eq!(broken.violation.check(), "agreement");
 }
 
 #[test]
@@ -315,12 +307,8 @@ fn membership_change_passes_exhaustive_search_and_its_bugs_are_found() {
             world("shrink"),
             Reductions::ALL,
         );
-        let is_unsafe = |kind| broken.violation.starts_with(kind);
-        assert!(
-            ["agreement: ", "safety: "].into_iter().any(is_unsafe),
-            "{}",
-            broken.violation
-        );
+        let check = broken.violation.check();
+        assert!(["agreement", "safety"].contains(&check), "{check}");
     }
 }
 
@@ -334,10 +322,6 @@ fn stale_reads_are_found() {
         Bug::ReadLeaseFromAckReceipt,
     ] {
         let (broken, _) = found(bug, CheckDepth::Agreement, world("read"), Reductions::ALL);
-        assert!(
-            broken.violation.starts_with("reads: "),
-            "{}",
-            broken.violation
-        );
+        assert_eq!(broken.violation.check(), "reads");
     }
 }

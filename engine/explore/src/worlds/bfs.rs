@@ -10,6 +10,7 @@ use super::checks::check_step;
 use super::tables::{Step, Tables};
 use super::trace::TraceStep;
 use super::visited::Visited;
+use crate::violation::Violation;
 
 /// The committed `(slot, value digest)` pairs of each replica, indexed by node.
 pub type CommittedValues = Vec<Vec<(u64, u64)>>;
@@ -18,7 +19,7 @@ pub type CommittedValues = Vec<Vec<(u64, u64)>>;
 #[derive(Clone, Debug)]
 pub struct Counterexample {
     /// The description of the violation.
-    pub violation: String,
+    pub violation: Violation,
     /// The trace, from the initial state.
     pub trace: Vec<TraceStep>,
 }
@@ -325,7 +326,7 @@ impl<const N: usize> BreadthFirstSearch<N> {
 
     fn counterexample(
         &mut self,
-        what: String,
+        what: Violation,
         at: usize,
         node: usize,
         input: Input,

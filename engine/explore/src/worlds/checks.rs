@@ -14,6 +14,7 @@ use synod_engine::message::Message;
 use super::bounds::CheckDepth;
 use super::tables::{CellEntry, StepOutputs, Tables};
 use crate::reference_model::{ReferenceModel, digest};
+use crate::violation::Violation;
 
 /// Checks the outputs, with id `outputs`, of `node`'s last step. `cells` holds each node's cell id.
 ///
@@ -24,7 +25,7 @@ pub(super) fn check_step(
     cells: &[u32],
     node: usize,
     outputs: u32,
-) -> Result<(), String> {
+) -> Result<(), Violation> {
     let plan = &tables.plan;
     if outputs == 0 || plan.checks == CheckDepth::Unchecked {
         return Ok(());
@@ -38,15 +39,11 @@ pub(super) fn check_step(
             entry(*at).cell.committed.iter().any(differs)
         });
         if other.is_some() {
-            return Err(format!(
-                "agreement: {me} committed a conflicting value in slot {slot}"
-            ));
+            return Err(Violation::ConflictingCommit(me, *slot));
         }
     }
     if let Some((below, floor)) = outputs.reads.iter().find(|(below, floor)| below < floor) {
-        return Err(format!(
-            "reads: stale read at {me}: it sees {below} slots, but {floor} were acknowledged earlier"
-        ));
+        return Err(Violation::StaleRead(me, *below, *floor));
     }
     if plan.checks < CheckDepth::ReferenceModel {
         return Ok(());
@@ -59,7 +56,7 @@ fn check_against_model(
     cells: &[u32],
     me: NodeId,
     outputs: &StepOutputs,
-) -> Result<(), String> {
+) -> Result<(), Violation> {
     let entry = |at: usize| -> &CellEntry { &tables.cells[cells[at] as usize] };
     let mut durable = ReferenceModel::new(tables.plan.bounds.founders());
     for at in 0..cells.len() {
@@ -103,7 +100,7 @@ fn check_single_proposal(
     target_ballot: Ballot,
     target_slot: u64,
     proposed: &[u8],
-) -> Result<(), String> {
+) -> Result<(), Violation> {
     let differs = |msg: &&u32| match &*tables.messages[**msg as usize].message {
         Message::Accept {
             ballot,
@@ -114,9 +111,7 @@ fn check_single_proposal(
         _ => false,
     };
     match entry.cell.sent.iter().find(differs) {
-        Some(_) => Err(format!(
-            "safety: ballot {target_ballot} proposes two values in slot {target_slot}"
-        )),
+        Some(_) => Err(Violation::ConflictingProposal(target_ballot, target_slot)),
         None => Ok(()),
     }
 }

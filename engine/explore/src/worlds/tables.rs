@@ -14,7 +14,7 @@ use xxhash_rust::xxh3::Xxh3Default;
 use super::bounds::SearchConfig;
 use super::cell::{ActionCounts, Input, RawOutputs, ReplicaCell};
 use super::word_map::WordMap;
-use crate::violation::catch_violation;
+use crate::violation::{Violation, catch_violation};
 
 /// A sent message. It can be delivered at any later time, any number of times.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -112,7 +112,7 @@ pub(super) struct Tables {
     message_ids: BTreeMap<u128, u32>,
     pub(super) outputs: Vec<StepOutputs>,
     output_ids: BTreeMap<u128, u32>,
-    pub(super) panics: Vec<String>,
+    pub(super) panics: Vec<Violation>,
     pub(super) replies: Vec<Vec<u32>>,
     steps: WordMap,
     /// The number of times the engine has run.

@@ -8,6 +8,7 @@ use super::bounds::SearchConfig;
 use super::cell::{ActionCounts, Input};
 use super::checks::check_step;
 use super::tables::{SentMessage, Step, Tables};
+use crate::violation::Violation;
 
 /// One step of a counterexample.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -53,7 +54,7 @@ impl fmt::Display for TraceStep {
 ///
 /// # Errors
 /// The zero-based index of the first impossible step, such as the delivery of an unsent message.
-pub fn replay(plan: &SearchConfig, way: &[TraceStep]) -> Result<Option<String>, usize> {
+pub fn replay(plan: &SearchConfig, way: &[TraceStep]) -> Result<Option<Violation>, usize> {
     let mut tables = Tables::new(*plan);
     let nodes = (0..plan.bounds.nodes).map(NodeId);
     let mut cells: Vec<u32> = nodes.map(|node| tables.initial_cell(node)).collect();
