@@ -77,7 +77,20 @@ pub enum AdminError {
 }
 
 /// The result of one attempt of a command: its value, or the reason to try again.
-type Attempt<T> = Result<Result<T, String>, AdminError>;
+type Attempt<T> = Result<Result<T, RetryReason>, AdminError>;
+
+#[derive(Debug, thiserror::Error)]
+enum RetryReason {
+    #[error(transparent)]
+    Connect(ConnectError),
+    /// The reason in the node's reply.
+    #[error("{0}")]
+    Asked(String),
+    #[error("the node has not finished")]
+    Unfinished,
+    #[error("the cluster has no leader")]
+    NoLeader,
+}
 
 /// Runs an operator's commands against a cluster. All methods block, and panic in an async task.
 pub struct Admin {
@@ -223,7 +236,7 @@ impl Admin {
                             Ok((stream, info, address.clone()))
                         }
                         Ok((_, reply)) => Err(reason_to_retry(reply)?),
-                        Err(error) => Err(error.to_string()),
+                        Err(error) => Err(RetryReason::Connect(error)),
                     },
                 )
             })?;
@@ -268,10 +281,8 @@ impl Admin {
                 Ok((_, reply @ (AdminReply::Retry(_) | AdminReply::Refused(_)))) => {
                     Err(reason_to_retry(reply)?)
                 }
-                Ok((_, reply)) => {
-                    accept(reply).ok_or_else(|| "the node has not finished".to_owned())
-                }
-                Err(error) => Err(error.to_string()),
+                Ok((_, reply)) => accept(reply).ok_or(RetryReason::Unfinished),
+                Err(error) => Err(RetryReason::Connect(error)),
             },
         )
     }
@@ -296,7 +307,7 @@ impl Admin {
             match error {
                 Some(error) if !has_reached => Err(error),
                 None if !has_reached => Err(ConnectError::NoAddress.into()),
-                _ => Ok(Err("the cluster has no leader".to_owned())),
+                _ => Ok(Err(RetryReason::NoLeader)),
             }
         })
     }
@@ -310,7 +321,7 @@ impl Admin {
             match attempt(self)? {
                 Ok(value) => return Ok(value),
                 Err(reason) if started.elapsed() >= self.settings.timeout => {
-                    return Err(AdminError::TimedOut(reason));
+                    return Err(AdminError::TimedOut(reason.to_string()));
                 }
                 Err(_) => std::thread::sleep(PAUSE),
             }
@@ -358,9 +369,9 @@ fn is_refusal(error: &AdminError) -> bool {
     matches!(error, AdminError::Connect(error) if error.is_lasting())
 }
 
-fn reason_to_retry(reply: AdminReply) -> Result<String, AdminError> {
+fn reason_to_retry(reply: AdminReply) -> Result<RetryReason, AdminError> {
     match reply {
-        AdminReply::Retry(reason) => Ok(reason),
+        AdminReply::Retry(reason) => Ok(RetryReason::Asked(reason)),
         AdminReply::Refused(reason) => Err(AdminError::Refused(reason)),
         other => Err(AdminError::Refused(format!("unexpected reply: {other:?}"))),
     }
@@ -374,7 +385,7 @@ async fn status(
 ) -> Result<NodeStatus, AdminError> {
     match request(&settings, &address, &sent).await?.1 {
         AdminReply::Status(status) => Ok(*status),
-        reply => Err(AdminError::Refused(reason_to_retry(reply)?)),
+        reply => Err(AdminError::Refused(reason_to_retry(reply)?.to_string())),
     }
 }
 

@@ -89,7 +89,7 @@ impl Cluster {
             sessions: 4096,
             founders: founders.map_err(|error| HostError::Settings(error.to_string()))?,
         };
-        cluster.validate().map_err(HostError::Settings)?;
+        cluster.validate().map_err(HostError::settings)?;
         Ok(cluster)
     }
 
@@ -126,26 +126,39 @@ impl Cluster {
             .collect()
     }
 
-    pub(crate) fn validate(&self) -> Result<(), String> {
+    pub(crate) fn validate(&self) -> Result<(), ClusterError> {
         let founders = &self.founders;
         if !(1..=usize::from(MAX_NODES)).contains(&founders.len()) {
-            return Err(format!("a cluster needs 1 to {MAX_NODES} founders"));
+            return Err(ClusterError::FounderCount);
         }
         if let Some(index) = (0..founders.len()).find(|at| founders[..*at].contains(&founders[*at]))
         {
-            return Err(format!("two founders have the address {}", founders[index]));
+            return Err(ClusterError::SharedAddress(founders[index].clone()));
         }
         founders.iter().try_for_each(Address::check_reachable)?;
         if self.secret.0.len() < MIN_SECRET_BYTES {
-            return Err(format!(
-                "the secret needs at least {MIN_SECRET_BYTES} characters"
-            ));
+            return Err(ClusterError::ShortSecret);
         }
         if !(1..=1 << 24).contains(&self.sessions) {
-            return Err("`sessions` must be 1 to 16,777,216".to_owned());
+            return Err(ClusterError::SessionCount);
         }
         Ok(())
     }
+}
+
+/// The reason why a cluster's description is invalid.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ClusterError {
+    #[error("a cluster needs 1 to {MAX_NODES} founders")]
+    FounderCount,
+    #[error("two founders have the address {0}")]
+    SharedAddress(Address),
+    #[error("peers cannot connect to {0}; give a specific host and port")]
+    Unreachable(Address),
+    #[error("the secret needs at least {MIN_SECRET_BYTES} characters")]
+    ShortSecret,
+    #[error("`sessions` must be 1 to 16,777,216")]
+    SessionCount,
 }
 
 /// Returns bytes from the operating system's secure generator.

@@ -45,7 +45,7 @@ impl Manifest {
         cluster
             .validate()
             .and(address.check_reachable())
-            .map_err(HostError::Settings)?;
+            .map_err(HostError::settings)?;
         Ok(Self {
             node,
             address,

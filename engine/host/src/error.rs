@@ -98,6 +98,10 @@ impl HostError {
         }
     }
 
+    pub(crate) fn settings(reason: impl ToString) -> Self {
+        Self::Settings(reason.to_string())
+    }
+
     pub(crate) fn invalid(path: &Path, reason: impl ToString) -> Self {
         Self::InvalidFile {
             path: path.to_owned(),

@@ -7,6 +7,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use synod_engine::ids::{ClusterId, NodeId};
 use synod_engine::membership::{Generation, MAX_NODES, MemberId};
 
+use crate::cluster::ClusterError;
+
 /// Text that is not of the expected form.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("`{text}` is not {expected}")]
@@ -56,15 +58,13 @@ impl Address {
     }
 
     /// Refuses the addresses on which a node can listen, but to which no peer can connect.
-    pub(crate) fn check_reachable(&self) -> Result<(), String> {
+    pub(crate) fn check_reachable(&self) -> Result<(), ClusterError> {
         let is_wildcard = self
             .0
             .parse()
             .is_ok_and(|it: std::net::SocketAddr| it.ip().is_unspecified());
         if is_wildcard || self.0.ends_with(":0") {
-            return Err(format!(
-                "peers cannot connect to {self}; give a specific host and port"
-            ));
+            return Err(ClusterError::Unreachable(self.clone()));
         }
         Ok(())
     }

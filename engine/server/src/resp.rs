@@ -5,6 +5,7 @@
 //! operation to the leader.
 
 mod commands;
+mod error;
 mod reply;
 mod request;
 mod server;

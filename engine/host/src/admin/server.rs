@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use synod_engine::client::Call;
+use synod_engine::client::{Call, CallError};
 use synod_engine::ids::Slot;
 use synod_engine::read::Freshness;
 use tokio::time::timeout;
@@ -23,7 +23,7 @@ pub(crate) async fn serve(mut stream: Box<dyn Stream>, host: &HostHandle) -> io:
         let reply = match serde_json::from_slice(&request) {
             Ok(AdminRequest::Backup) => match checkpoint(host).await {
                 Ok(state) => return send_backup(stream, host, state).await,
-                Err(reason) => AdminReply::Retry(reason),
+                Err(reason) => AdminReply::Retry(reason.to_string()),
             },
             Ok(request) => {
                 let reply = host.ask(|answer| Command::Admin(request, answer)).await;
@@ -37,18 +37,26 @@ pub(crate) async fn serve(mut stream: Box<dyn Stream>, host: &HostHandle) -> io:
     }
 }
 
+#[derive(Debug, thiserror::Error)]
+enum CheckpointError {
+    #[error(transparent)]
+    Barrier(#[from] CallError),
+    #[error("the node has not applied all acknowledged writes")]
+    Behind,
+}
+
 /// Returns a state that has every write which was acknowledged before the call.
-async fn checkpoint(host: &HostHandle) -> Result<StateStream, String> {
+async fn checkpoint(host: &HostHandle) -> Result<StateStream, CheckpointError> {
     let (freshness, min_applied) = (Freshness::Linearizable, Slot(0));
     let barrier = host.client().call(Call::ReplicaRead {
         operation: [].into(),
         freshness,
         min_applied,
     });
-    let position = barrier.await.map_err(|error| error.to_string())?.position;
+    let position = barrier.await?.position;
     let state = host.ask(Command::Checkpoint).await.flatten();
     let state = state.filter(|state| state.applied_index >= position);
-    state.ok_or_else(|| "the node has not applied all acknowledged writes".to_owned())
+    state.ok_or(CheckpointError::Behind)
 }
 
 async fn send_backup(

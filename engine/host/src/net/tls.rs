@@ -26,7 +26,7 @@ pub struct Tls {
     client: Arc<ClientConfig>,
     server: Option<Arc<ServerConfig>>,
     /// A node's own certificate, or the reason why its peers would reject it.
-    own: Result<CertificateDer<'static>, String>,
+    own: Option<Result<CertificateDer<'static>, rustls::Error>>,
 }
 
 impl Tls {
@@ -46,7 +46,7 @@ impl Tls {
         Ok(Self {
             client: Arc::new(client),
             server: None,
-            own: Err("there is no certificate".to_owned()),
+            own: None,
         })
     }
 
@@ -73,9 +73,7 @@ impl Tls {
             .build()
             .map_err(|error| HostError::invalid(authority, error))?;
         let verified = verifier.verify_client_cert(&chain[0], &chain[1..], UnixTime::now());
-        let own = verified
-            .map(|_| chain[0].clone())
-            .map_err(|error| describe(&error));
+        let own = Some(verified.map(|_| chain[0].clone()));
         let server = ServerConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()
             .and_then(|it| {
@@ -96,13 +94,14 @@ impl Tls {
     /// # Errors
     /// If peers or clients would reject it.
     pub fn check_certificate(&self, cluster: ClusterName, node: NodeName) -> Result<(), HostError> {
-        let invalid = |reason| {
+        let invalid = |reason: &str| {
             HostError::Settings(format!("the certificate of {node} is not usable: {reason}"))
         };
-        let (own, names) = (
-            self.own.as_ref().map_err(invalid)?,
-            Self::names_of(cluster, node),
-        );
+        let own = match &self.own {
+            Some(own) => own.as_ref().map_err(|error| invalid(&describe(error)))?,
+            None => return Err(invalid("there is no certificate")),
+        };
+        let names = Self::names_of(cluster, node);
         if names.iter().all(|name| has_name(own, name)) {
             return Ok(());
         }

@@ -80,9 +80,9 @@ enum Log {
 
 const DEFAULT_RING_BYTES: u64 = 256 << 20;
 
-fn parse_ring_size(text: &str) -> std::result::Result<RingSize, String> {
+fn parse_ring_size(text: &str) -> Result<RingSize> {
     let bytes = text.parse().map_err(|_| "write a number of bytes")?;
-    RingSize::from_bytes(bytes).map_err(|error| error.to_string())
+    Ok(RingSize::from_bytes(bytes)?)
 }
 
 impl Format {

@@ -1,5 +1,6 @@
 //! The names and the arguments of the RESP commands.
 
+use super::error::RequestError;
 use crate::store::{Command, CommandError, Condition, parse_integer};
 
 /// A command with valid arguments.
@@ -30,21 +31,22 @@ pub(super) struct Login<'a> {
 }
 
 pub(super) const DEFAULT_USER: &[u8] = b"default";
-const SYNTAX: &str = "ERR syntax error";
 
-/// Returns the request, or the text of its error reply.
-pub(super) fn interpret<'a>(name: &[u8], arguments: &[&'a [u8]]) -> Result<Request<'a>, String> {
+/// Returns the request, or its error reply.
+pub(super) fn interpret<'a>(
+    name: &[u8],
+    arguments: &[&'a [u8]],
+) -> Result<Request<'a>, RequestError> {
     let mut upper = [0; 8];
     let upper = upper.get_mut(..name.len()).unwrap_or_default();
     upper
         .iter_mut()
         .zip(name)
         .for_each(|(upper, byte)| *upper = byte.to_ascii_uppercase());
-    let integer =
-        |text| parse_integer(text).ok_or_else(|| format!("ERR {}", CommandError::NotAnInteger));
+    let integer = |text| parse_integer(text).ok_or(CommandError::NotAnInteger);
     let increment = |key, by: Option<i64>| match by {
         Some(by) => Ok(Request::Store(Command::Increment { key, by })),
-        None => Err(format!("ERR {}", CommandError::Overflow)),
+        None => Err(CommandError::Overflow),
     };
     Ok(match (&*upper, arguments) {
         (b"GET", &[key]) => Request::Store(Command::Get { key }),
@@ -78,42 +80,35 @@ pub(super) fn interpret<'a>(name: &[u8], arguments: &[&'a [u8]]) -> Result<Reque
         (b"DISCARD", []) => Request::Discard,
         (b"QUIT", _) => Request::Quit,
         (b"SELECT", [b"0"]) => Request::Accepted,
-        (b"SELECT", [_]) => return Err("ERR DB index is out of range".to_owned()),
+        (b"SELECT", [_]) => return Err(RequestError::Database),
         (b"CLIENT", [action, _, ..]) if is(action, "SETNAME") || is(action, "SETINFO") => {
             Request::Accepted
         }
         (b"CONFIG", &[action, name]) if is(action, "GET") => Request::ConfigGet(name),
         (b"CLIENT" | b"CONFIG", [action, ..]) => {
-            return Err(format!("ERR unknown subcommand '{}'", shown(action)));
+            return Err(RequestError::UnknownSubcommand(shown(action)));
         }
         (b"POST" | b"HOST:", _) => Request::Http,
         (
             b"GET" | b"SET" | b"DEL" | b"EXISTS" | b"APPEND" | b"INCR" | b"DECR" | b"INCRBY"
             | b"DECRBY" | b"PING" | b"ECHO" | b"AUTH" | b"MULTI" | b"EXEC" | b"DISCARD" | b"SELECT",
             _,
-        ) => {
-            return Err(format!(
-                "ERR wrong number of arguments for '{}' command",
-                shown(name).to_lowercase()
-            ));
-        }
-        _ => return Err(format!("ERR unknown command '{}'", shown(name))),
+        ) => return Err(RequestError::Arity(shown(name).to_lowercase())),
+        _ => return Err(RequestError::UnknownCommand(shown(name))),
     })
 }
 
-fn condition<'a>(options: &[&'a [u8]]) -> Result<Condition<'a>, String> {
+fn condition<'a>(options: &[&'a [u8]]) -> Result<Condition<'a>, RequestError> {
     match *options {
         [] => Ok(Condition::Always),
         [option] if is(option, "NX") => Ok(Condition::Absent),
         [option] if is(option, "XX") => Ok(Condition::Present),
         [option, expected] if is(option, "IFEQ") => Ok(Condition::Equals(expected)),
-        _ => Err(format!(
-            "{SYNTAX}: SET takes only one of NX, XX and IFEQ, and keys never expire"
-        )),
+        _ => Err(RequestError::SetOption),
     }
 }
 
-fn hello<'a>(arguments: &[&'a [u8]]) -> Result<Request<'a>, String> {
+fn hello<'a>(arguments: &[&'a [u8]]) -> Result<Request<'a>, RequestError> {
     let (version, mut options) = (
         arguments.first().copied(),
         arguments.get(1..).unwrap_or_default(),
@@ -127,7 +122,7 @@ fn hello<'a>(arguments: &[&'a [u8]]) -> Result<Request<'a>, String> {
                 rest
             }
             [option, _, ref rest @ ..] if is(option, "SETNAME") => rest,
-            _ => return Err(SYNTAX.to_owned()),
+            _ => return Err(RequestError::Syntax),
         };
     }
 }

@@ -4,6 +4,7 @@ use redis_protocol::resp2::types::BorrowedFrame::{Array, BulkString, Integer};
 use synod_host::{Call, CallError, Secret};
 
 use super::commands::{DEFAULT_USER, Login, Request, interpret};
+use super::error::RequestError;
 use super::reply::Replies;
 use super::request::parse;
 use crate::store::{Operation, Response};
@@ -140,15 +141,13 @@ impl Session {
         Ok(())
     }
 
-    fn answer(&mut self, request: Result<Request<'_>, String>) -> Option<Step> {
+    fn answer(&mut self, request: Result<Request<'_>, RequestError>) -> Option<Step> {
         let request = request.and_then(|request| match request {
             Request::Quit | Request::Http => Ok(request),
             Request::Auth(_) | Request::Hello { .. } if !self.is_authenticated => Ok(request),
-            _ if !self.is_authenticated => Err("NOAUTH Authentication required.".to_owned()),
+            _ if !self.is_authenticated => Err(RequestError::Anonymous),
             Request::Store(_) | Request::Exec | Request::Discard => Ok(request),
-            _ if self.transaction.is_some() => {
-                Err("ERR only commands on keys are allowed in a transaction".to_owned())
-            }
+            _ if self.transaction.is_some() => Err(RequestError::InTransaction),
             _ => Ok(request),
         });
         request
@@ -157,25 +156,23 @@ impl Session {
                 self.transaction
                     .iter_mut()
                     .for_each(|transaction| transaction.is_aborted = true);
-                self.replies.error(&error);
+                self.replies.error(&error.to_string());
                 None
             })
     }
 
-    fn execute(&mut self, request: Request<'_>) -> Result<Option<Step>, String> {
+    fn execute(&mut self, request: Request<'_>) -> Result<Option<Step>, RequestError> {
         match request {
             Request::Store(command) => {
                 let transaction = self
                     .transaction
                     .as_mut()
-                    .ok_or("ERR there is no transaction")?;
+                    .ok_or(RequestError::NoTransaction)?;
                 if transaction.operation.as_bytes().len() <= MAX_COMMAND_BYTES {
                     transaction.operation.push(&command);
                 }
                 if transaction.operation.as_bytes().len() > MAX_COMMAND_BYTES {
-                    return Err(format!(
-                        "ERR a transaction exceeds the limit of {MAX_COMMAND_BYTES} bytes"
-                    ));
+                    return Err(RequestError::TransactionTooLong);
                 }
                 self.replies.simple("QUEUED");
             }
@@ -187,17 +184,20 @@ impl Session {
                 self.replies.simple("OK");
             }
             Request::Exec => {
-                let transaction = self.transaction.take().ok_or("ERR EXEC without MULTI")?;
+                let transaction = self
+                    .transaction
+                    .take()
+                    .ok_or(RequestError::WithoutMulti("EXEC"))?;
                 if transaction.is_aborted {
-                    return Err(
-                        "EXECABORT Transaction discarded because of previous errors.".to_owned(),
-                    );
+                    return Err(RequestError::TransactionAborted);
                 }
                 self.executing = Some(transaction.operation.len());
                 return Ok(Some(Step::Call(transaction.operation.to_call())));
             }
             Request::Discard => {
-                self.transaction.take().ok_or("ERR DISCARD without MULTI")?;
+                self.transaction
+                    .take()
+                    .ok_or(RequestError::WithoutMulti("DISCARD"))?;
                 self.replies.simple("OK");
             }
             Request::Ping(None) => self.replies.simple("PONG"),
@@ -224,28 +224,29 @@ impl Session {
         Ok(None)
     }
 
-    fn log_in(&mut self, login: &Login<'_>) -> Result<(), String> {
-        let password = self
-            .password
-            .as_ref()
-            .ok_or("ERR AUTH was called, but the server has no password")?;
+    fn log_in(&mut self, login: &Login<'_>) -> Result<(), RequestError> {
+        let password = self.password.as_ref().ok_or(RequestError::NoPassword)?;
         if !password.matches(login.password) || login.user != DEFAULT_USER {
-            return Err("WRONGPASS invalid username-password pair".to_owned());
+            return Err(RequestError::WrongPassword);
         }
         self.is_authenticated = true;
         Ok(())
     }
 
-    fn hello(&mut self, version: Option<&[u8]>, login: Option<&Login<'_>>) -> Result<(), String> {
+    fn hello(
+        &mut self,
+        version: Option<&[u8]>,
+        login: Option<&Login<'_>>,
+    ) -> Result<(), RequestError> {
         let is_resp3 = match version {
             None => self.replies.is_resp3,
             Some(b"2") => false,
             Some(b"3") => true,
-            Some(_) => return Err("NOPROTO unsupported protocol version".to_owned()),
+            Some(_) => return Err(RequestError::ProtocolVersion),
         };
         login.map(|login| self.log_in(login)).transpose()?;
         if !self.is_authenticated {
-            return Err("NOAUTH HELLO needs the AUTH option, or an earlier AUTH".to_owned());
+            return Err(RequestError::AnonymousHello);
         }
         self.replies.is_resp3 = is_resp3;
         self.replies.map(&[
