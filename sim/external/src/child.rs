@@ -17,7 +17,7 @@ use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 
-use crate::child_error::{ChildError, quoted};
+use crate::child_error::{ChildError, ProtocolError, quoted};
 use crate::crash_report::cause_of_crash;
 use crate::process_tree::record_orphans;
 use crate::protocol::LineHandler;
@@ -155,8 +155,8 @@ impl Child {
                 if !line.is_empty() && on_line(line).map_err(invalid)?.is_break() {
                     return match bytes[scanned..].trim_ascii() {
                         [] if input.is_empty() => Ok(()),
-                        [] => Err(invalid("the child has not read its input".to_owned())),
-                        rest => Err(ChildError::invalid("the step has already ended", rest)),
+                        [] => Err(invalid(ProtocolError::UnreadInput)),
+                        rest => Err(ChildError::invalid(ProtocolError::AfterStep, rest)),
                     };
                 }
             }

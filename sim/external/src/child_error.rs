@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use synod_adapter::process::{HANG_PREFIX, MISUSE_PREFIX};
 
+use crate::protocol::VERSION;
+
 /// The most characters of a child's output that a message quotes.
 const QUOTED_CHARS_MAX: usize = 300;
 
@@ -27,13 +29,16 @@ pub(crate) enum ChildError {
     #[error("wrote more than {0} in one step")]
     Flooded(&'static str),
     #[error("wrote an invalid line ({problem}): {line}")]
-    Invalid { problem: String, line: String },
+    Invalid {
+        problem: ProtocolError,
+        line: String,
+    },
 }
 
 impl ChildError {
-    pub fn invalid(problem: impl Display, line: &[u8]) -> Self {
+    pub fn invalid(problem: ProtocolError, line: &[u8]) -> Self {
         Self::Invalid {
-            problem: problem.to_string(),
+            problem,
             line: quoted(&String::from_utf8_lossy(line)),
         }
     }
@@ -48,6 +53,53 @@ impl ChildError {
         // `panic!` would add a location in this crate, which is not to blame.
         std::panic::resume_unwind(Box::new(format!("{prefix}{culprit} {self}")))
     }
+}
+
+/// The way in which a line of a child breaks the step protocol.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ProtocolError {
+    #[error("not a JSON object; log to standard error instead")]
+    NotAnObject,
+    #[error("`body` is not an object")]
+    BodyNotAnObject,
+    #[error("{}", without_position(.0))]
+    Json(#[from] serde_json::Error),
+    #[error("the child has not read its input")]
+    UnreadInput,
+    #[error("the step has already ended")]
+    AfterStep,
+    #[error("this release speaks protocol {VERSION}, not {0}")]
+    Version(Box<serde_json::Value>),
+    #[error("expected `hello_ok`: {0}")]
+    NotAHandshake(serde_json::Error),
+    /// Holds the rule that the handshake breaks.
+    #[error("{0}")]
+    HandshakeRule(&'static str),
+    #[error("`dest` is neither `synod`, one of `node_ids` nor a client")]
+    UnknownDestination,
+    #[error("its `type` is not among the handshake's `kinds`")]
+    UndeclaredKind,
+    #[error("`in_reply_to` is not the `msg_id` of a request")]
+    UnknownRequest,
+    #[error("its `type` does not fit the request that it answers")]
+    WrongReplyType,
+    #[error("after `timer`, `deadline` must be null or later than `now`")]
+    PastDeadline,
+    #[error("the handshake sets `storage` to `none`")]
+    NoStorage,
+    #[error("the handshake declares the other kind of `storage`")]
+    OtherStorage,
+    #[error("an offset or a length is above 4 GiB")]
+    FileTooLarge,
+    #[error("{0:?} is not a file name of 1 to 23 ASCII characters without a slash")]
+    FileName(String),
+    #[error("invalid Base64: {0}")]
+    Base64(#[from] base64::DecodeError),
+}
+
+fn without_position(error: &serde_json::Error) -> String {
+    let position = format!(" at line {} column {}", error.line(), error.column());
+    error.to_string().replace(&position, "")
 }
 
 /// Returns the start of `text`, with control characters escaped.

@@ -14,6 +14,7 @@ use synod_adapter::{
     Action, Bytes, Call, ClientCodec, ClientReply, Node, Refusal, Return, Session,
 };
 
+use crate::child_error::ProtocolError;
 use crate::handshake::{Handshake, Operation};
 
 /// The distance between the `msg_id`s of consecutive requests.
@@ -196,7 +197,7 @@ enum ReplyKind {
 
 impl Reply {
     /// Returns the bytes of the replica's output. `replica` resolves a replica's name.
-    pub fn encode(self, replica: impl Fn(&str) -> Option<Node>) -> Result<Bytes, &'static str> {
+    pub fn encode(self, replica: impl Fn(&str) -> Option<Node>) -> Result<Bytes, ProtocolError> {
         let id = self.in_reply_to.to_le_bytes();
         let frame = self.decode(replica)?.as_ref().map(encode_reply);
         Ok([frame.as_deref().unwrap_or_default(), &id].concat().into())
@@ -206,10 +207,10 @@ impl Reply {
     fn decode(
         self,
         replica: impl Fn(&str) -> Option<Node>,
-    ) -> Result<Option<ClientReply>, &'static str> {
+    ) -> Result<Option<ClientReply>, ProtocolError> {
         let (sequence, tag) = (self.in_reply_to / ID_STRIDE, self.in_reply_to % ID_STRIDE);
         let operation = OPERATIONS.into_iter().find(|it| *it as u64 + 1 == tag);
-        let operation = operation.ok_or("`in_reply_to` is not the `msg_id` of a request")?;
+        let operation = operation.ok_or(ProtocolError::UnknownRequest)?;
         let done = |result| Some(ClientReply::done(Session(0), sequence, result));
         let refused = |refusal| Some(ClientReply::refused(Session(0), sequence, refusal));
         let value = self.value.map(|value| value.as_bytes().into());
@@ -232,7 +233,7 @@ impl Reply {
                 (code, _) if DEFINITE_FAILURES.contains(&code) => refused(Refusal::Never),
                 _ => None,
             },
-            _ => return Err("its `type` does not fit the request that it answers"),
+            _ => return Err(ProtocolError::WrongReplyType),
         })
     }
 }
@@ -243,20 +244,21 @@ mod tests {
 
     use super::*;
 
-    fn answer(action: Action, mut reply: Value) -> Result<Option<ClientReply>, &'static str> {
+    /// Returns `None` if the reply breaks the protocol.
+    fn answer(action: Action, mut reply: Value) -> Option<Option<ClientReply>> {
         let call = Call {
             key: b"k"[..].into(),
             action,
         };
         reply["in_reply_to"] = Request::new(5, 0, &call).msg_id.into();
         let reply: Reply = serde_json::from_value(reply).unwrap();
-        reply.decode(|name| (name == "r2").then_some(Node(1)))
+        reply.decode(|name| (name == "r2").then_some(Node(1))).ok()
     }
 
     #[test]
     fn an_error_means_what_its_code_and_the_operation_say() {
-        let done = |result| Ok(Some(ClientReply::done(Session(0), 5, result)));
-        let refused = |refusal| Ok(Some(ClientReply::refused(Session(0), 5, refusal)));
+        let done = |result| Some(Some(ClientReply::done(Session(0), 5, result)));
+        let refused = |refusal| Some(Some(ClientReply::refused(Session(0), 5, refusal)));
         let cas = || Action::Cas {
             expected: None,
             new: b"v"[..].into(),
@@ -275,10 +277,10 @@ mod tests {
         );
         assert_eq!(
             answer(cas(), json!({"type": "error", "leader": 2})),
-            Ok(None)
+            Some(None)
         );
-        assert_eq!(answer(cas(), error(13)), Ok(None));
+        assert_eq!(answer(cas(), error(13)), Some(None));
         assert_eq!(answer(cas(), json!({"type": "cas_ok"})), done(Return::Done));
-        assert!(answer(cas(), json!({"type": "write_ok"})).is_err());
+        assert!(answer(cas(), json!({"type": "write_ok"})).is_none());
     }
 }

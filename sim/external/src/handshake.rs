@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use synod_adapter::ids::REPLICAS_MAX;
 
+use crate::child_error::ProtocolError;
 use crate::protocol::{Base64, Name, VERSION};
 
 /// The first line of a child: the answer to `hello`.
@@ -133,21 +134,19 @@ pub(crate) enum Suite {
 
 impl Handshake {
     /// Parses and validates the body of `hello_ok`.
-    pub fn parse(body: &str) -> Result<Self, String> {
+    pub fn parse(body: &str) -> Result<Self, ProtocolError> {
         // Another version may have other fields, so its number is checked first.
         let fields: serde_json::Value = serde_json::from_str(body).unwrap_or_default();
         if let Some(other) = fields.get("protocol").filter(|it| **it != VERSION) {
-            return Err(format!(
-                "this release speaks protocol {VERSION}, not {other}"
-            ));
+            return Err(ProtocolError::Version(other.clone().into()));
         }
-        let handshake: Self = serde_json::from_value(fields)
-            .map_err(|error| format!("expected `hello_ok`: {error}"))?;
-        handshake.validate().map_err(str::to_owned)?;
+        let handshake: Self =
+            serde_json::from_value(fields).map_err(ProtocolError::NotAHandshake)?;
+        handshake.validate()?;
         Ok(handshake)
     }
 
-    fn validate(&self) -> Result<(), &'static str> {
+    fn validate(&self) -> Result<(), ProtocolError> {
         let (fewest, most) = self.replica_range();
         let is_whole_sectors = |bytes: u32| bytes > 0 && bytes.is_multiple_of(512);
         let rules = [
@@ -180,7 +179,7 @@ impl Handshake {
             ),
         ];
         let broken = rules.into_iter().find(|(holds, _)| !holds);
-        broken.map_or(Ok(()), |(_, rule)| Err(rule))
+        broken.map_or(Ok(()), |(_, rule)| Err(ProtocolError::HandshakeRule(rule)))
     }
 
     pub fn offers(&self, operation: Operation) -> bool {
@@ -218,7 +217,7 @@ mod tests {
             (r#""protocol": 1, "format": {"a": ""}"#, "needs `files`"),
             (r#""protocol": 1, "format": {"a/b": ""}"#, "not a file name"),
         ] {
-            let error = parse(fields).unwrap_err();
+            let error = parse(fields).unwrap_err().to_string();
             assert!(error.contains(message), "{fields}: {error}");
         }
     }

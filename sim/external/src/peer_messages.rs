@@ -13,7 +13,7 @@ use synod_adapter::process::MessageInfo;
 use synod_adapter::{Bytes, Client, Node, Reader};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::child_error::quoted;
+use crate::child_error::{ProtocolError, quoted};
 use crate::protocol::parse_body;
 
 /// A message between replicas. It may have any other fields.
@@ -77,14 +77,14 @@ impl PeerFrames {
         sender: Node,
         client: Option<Client>,
         body: &RawValue,
-    ) -> Result<Bytes, String> {
+    ) -> Result<Bytes, ProtocolError> {
         let fields: PeerBody<'_> = parse_body(body)?;
         let is_request = fields.is_request(client);
         let kind = match self.0.iter().position(|kind| *kind == fields.kind) {
             Some(kind) => kind as u64,
             None if self.0.is_empty() => 0,
             None if is_request => UNDECLARED_KIND.into(),
-            None => return Err("its `type` is not among the handshake's `kinds`".to_owned()),
+            None => return Err(ProtocolError::UndeclaredKind),
         };
         let (role, term) = match (fields.leads, fields.campaigns) {
             (Some(term), _) => (Role::Leader, term),
@@ -211,10 +211,7 @@ mod tests {
         assert_eq!(ballot_as(Role::Leader, &frame), Some((7, 2)));
         assert_eq!(ballot_as(Role::Candidate, &frame), None);
         assert!(body(&frame[1..]).is_none());
-        assert!(
-            encode(r#"{"type": "other"}"#)
-                .unwrap_err()
-                .contains("`kinds`")
-        );
+        let undeclared = encode(r#"{"type": "other"}"#);
+        assert!(matches!(undeclared, Err(ProtocolError::UndeclaredKind)));
     }
 }

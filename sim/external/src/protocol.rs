@@ -12,6 +12,8 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 use synod_adapter::{DiskError, DiskOk, DiskOp, FileName, Now};
 
+use crate::child_error::ProtocolError;
+
 /// The JSON Schema of a line of the protocol.
 pub const SCHEMA: &str = include_str!("../step-protocol-v1.json");
 
@@ -21,7 +23,7 @@ pub(crate) const VERSION: u32 = 1;
 pub(crate) const SIMULATOR: &str = "synod";
 
 /// Takes a line from a replica, and returns whether the step goes on, or what is wrong with the line.
-pub(crate) type LineHandler<'a> = dyn FnMut(&[u8]) -> Result<ControlFlow<()>, String> + 'a;
+pub(crate) type LineHandler<'a> = dyn FnMut(&[u8]) -> Result<ControlFlow<()>, ProtocolError> + 'a;
 
 /// A line for a replica, which starts a step.
 #[derive(Serialize)]
@@ -69,25 +71,20 @@ pub(crate) struct ReplicaLine<'a> {
 }
 
 impl<'a> ReplicaLine<'a> {
-    pub fn parse(line: &'a [u8]) -> Result<Self, String> {
+    pub fn parse(line: &'a [u8]) -> Result<Self, ProtocolError> {
         if !line.starts_with(b"{") {
-            return Err("not a JSON object; log to standard error instead".to_owned());
+            return Err(ProtocolError::NotAnObject);
         }
-        serde_json::from_slice(line).map_err(describe_json_error)
+        serde_json::from_slice(line).map_err(ProtocolError::Json)
     }
 }
 
 /// Parses the body of a line.
-pub(crate) fn parse_body<'a, T: Deserialize<'a>>(body: &'a RawValue) -> Result<T, String> {
+pub(crate) fn parse_body<'a, T: Deserialize<'a>>(body: &'a RawValue) -> Result<T, ProtocolError> {
     if !body.get().starts_with('{') {
-        return Err("`body` is not an object".to_owned());
+        return Err(ProtocolError::BodyNotAnObject);
     }
-    serde_json::from_str(body.get()).map_err(describe_json_error)
-}
-
-fn describe_json_error(error: serde_json::Error) -> String {
-    let position = format!(" at line {} column {}", error.line(), error.column());
-    error.to_string().replace(&position, "")
+    serde_json::from_str(body.get()).map_err(ProtocolError::Json)
 }
 
 /// A message from the simulator.
@@ -249,12 +246,12 @@ pub(crate) enum DiskOperation {
 }
 
 impl TryFrom<DiskOperation> for DiskOp {
-    type Error = &'static str;
+    type Error = ProtocolError;
 
     fn try_from(operation: DiskOperation) -> Result<Self, Self::Error> {
         let bounded = |bytes| {
             let fitting = Some(bytes).filter(|bytes| *bytes <= FILE_BYTES_MAX);
-            fitting.ok_or("an offset or a length is above 4 GiB")
+            fitting.ok_or(ProtocolError::FileTooLarge)
         };
         Ok(match operation {
             DiskOperation::List => Self::List,
@@ -296,12 +293,12 @@ impl TryFrom<DiskOperation> for DiskOp {
 pub(crate) struct Name(pub FileName);
 
 impl TryFrom<String> for Name {
-    type Error = String;
+    type Error = ProtocolError;
 
-    fn try_from(name: String) -> Result<Self, String> {
-        FileName::new(&name).map(Self).ok_or_else(|| {
-            format!("{name:?} is not a file name of 1 to 23 ASCII characters without a slash")
-        })
+    fn try_from(name: String) -> Result<Self, ProtocolError> {
+        FileName::new(&name)
+            .map(Self)
+            .ok_or(ProtocolError::FileName(name))
     }
 }
 
@@ -312,13 +309,10 @@ impl TryFrom<String> for Name {
 pub(crate) struct Base64(pub Vec<u8>);
 
 impl TryFrom<String> for Base64 {
-    type Error = String;
+    type Error = ProtocolError;
 
-    fn try_from(text: String) -> Result<Self, String> {
-        let bytes = STANDARD.decode(text);
-        bytes
-            .map(Self)
-            .map_err(|error| format!("invalid Base64: {error}"))
+    fn try_from(text: String) -> Result<Self, ProtocolError> {
+        Ok(Self(STANDARD.decode(text)?))
     }
 }
 

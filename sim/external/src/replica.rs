@@ -9,6 +9,7 @@ use synod_adapter::kit::client_codec;
 use synod_adapter::{Client, Input, Node, Now, OpId, Output, Process, Setup};
 
 use crate::child::Child;
+use crate::child_error::ProtocolError;
 use crate::clients::{Reply, Request};
 use crate::engine::Declared;
 use crate::handshake::Storage;
@@ -105,7 +106,11 @@ impl Replica {
         (self.child, self.line) = (Some(child), line);
     }
 
-    fn on_line(&mut self, line: &[u8], out: &mut Vec<Output>) -> Result<ControlFlow<()>, String> {
+    fn on_line(
+        &mut self,
+        line: &[u8],
+        out: &mut Vec<Output>,
+    ) -> Result<ControlFlow<()>, ProtocolError> {
         transcript::record(|| Line::Output(line.to_vec()));
         let ReplicaLine { src, dest, body } = ReplicaLine::parse(line)?;
         if dest == SIMULATOR {
@@ -123,7 +128,7 @@ impl Replica {
             let to = Client(client);
             self.emit(Output::Reply { to, bytes }, out);
         } else {
-            return Err("`dest` is neither `synod`, one of `node_ids` nor a client".to_owned());
+            return Err(ProtocolError::UnknownDestination);
         }
         Ok(ControlFlow::Continue(()))
     }
@@ -132,7 +137,7 @@ impl Replica {
         &mut self,
         body: &RawValue,
         out: &mut Vec<Output>,
-    ) -> Result<ControlFlow<()>, String> {
+    ) -> Result<ControlFlow<()>, ProtocolError> {
         let storage = self.engine.handshake.storage;
         match (parse_body(body)?, &mut self.records) {
             (
@@ -146,9 +151,7 @@ impl Replica {
                     .zip(self.timer_at.take())
                     .is_some_and(|(next, now)| next <= now)
                 {
-                    return Err(
-                        "after `timer`, `deadline` must be null or later than `now`".to_owned()
-                    );
+                    return Err(ProtocolError::PastDeadline);
                 }
                 self.deadline = deadline;
                 self.bug_triggers += u64::from(bug_triggered);
@@ -159,7 +162,7 @@ impl Replica {
                 self.emit(Output::Halt { reason, damaged }, out);
             }
             _ if storage == Storage::None => {
-                return Err("the handshake sets `storage` to `none`".to_owned());
+                return Err(ProtocolError::NoStorage);
             }
             (Command::Append { file, records }, Some(store)) => {
                 store.change(Change::Append(file, records));
@@ -172,7 +175,7 @@ impl Replica {
                 op: OpId(msg_id),
                 what: operation.try_into()?,
             }),
-            _ => return Err("the handshake declares the other kind of `storage`".to_owned()),
+            _ => return Err(ProtocolError::OtherStorage),
         }
         Ok(ControlFlow::Continue(()))
     }
