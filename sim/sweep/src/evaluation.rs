@@ -189,7 +189,7 @@ pub fn evaluate_with_conditions(
     let baseline = trials.collect_results(&plan.settings, &targets)?;
     count_baseline(plan, &baseline, &mut report);
     if let Some(source) = source {
-        count_conditions(source, &targets, &baseline, &mut report).map_err(HarnessError)?;
+        count_conditions(source, &targets, &baseline, &mut report)?;
     }
     compare_without_each_fault(plan, trials, &targets, &baseline, &mut report)?;
     for bug in &plan.bugs {
@@ -242,9 +242,9 @@ fn count_conditions(
     targets: &[Target],
     baseline: &[ResultLine],
     report: &mut Evaluation,
-) -> Result<(), String> {
+) -> Result<(), HarnessError> {
     for (target, line) in targets.iter().zip(baseline) {
-        let kinds = fault_kinds_of_conditions(&source.plan(target)?.plan);
+        let kinds = fault_kinds_of_conditions(&source.plan(target).map_err(HarnessError)?.plan);
         for kind in kinds.into_iter().filter(|it| lacks_fault_kind(line, it)) {
             let key = format!("{kind}{OF_CONDITIONS}");
             count_effects(report.faults.entry(key).or_default(), line, kind);

@@ -29,6 +29,24 @@ struct Entry {
     until: String,
 }
 
+#[derive(PartialEq, Debug, thiserror::Error)]
+enum ParseError {
+    #[error(
+        "{0}write each entry as [[known]] with fingerprint = \"agreement-1a2b3c4d\", \
+         reason = \"...\" and until = \"2030-12-31\""
+    )]
+    Toml(#[from] toml::de::Error),
+    #[error("{0}: until = {1:?} is not a date such as \"2030-12-31\"")]
+    Date(String, String),
+    #[error("{0} has no reason")]
+    NoReason(String),
+    #[error(
+        "{0} is not a fingerprint: copy one from a summary, such as agreement-1a2b3c4d, or list \
+         `scenarios` to match all failures of that check in them, except safety violations"
+    )]
+    Fingerprint(String),
+}
+
 /// Returns the entries that are still valid, and a warning for each expired entry.
 ///
 /// # Errors
@@ -49,13 +67,8 @@ pub fn today() -> String {
     timestamp
 }
 
-fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), String> {
-    let file: File = toml::from_str(text).map_err(|error| {
-        format!(
-            "{error}write each entry as [[known]] with fingerprint = \"agreement-1a2b3c4d\", \
-             reason = \"...\" and until = \"2030-12-31\""
-        )
-    })?;
+fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), ParseError> {
+    let file: File = toml::from_str(text)?;
     let (mut known, mut expired) = (Vec::new(), Vec::new());
     for Entry {
         fingerprint,
@@ -65,19 +78,13 @@ fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), St
     } in file.known
     {
         if !is_date(&until) {
-            return Err(format!(
-                "{fingerprint}: until = {until:?} is not a date such as \"2030-12-31\""
-            ));
+            return Err(ParseError::Date(fingerprint, until));
         }
         if reason.trim().is_empty() {
-            return Err(format!("{fingerprint} has no reason"));
+            return Err(ParseError::NoReason(fingerprint));
         }
         if scenarios.is_empty() && !is_fingerprint(&fingerprint) {
-            return Err(format!(
-                "{fingerprint} is not a fingerprint: copy one from a summary, such as \
-                 agreement-1a2b3c4d, or list `scenarios` to match all failures of that check in \
-                 them, except safety violations"
-            ));
+            return Err(ParseError::Fingerprint(fingerprint));
         }
         // `YYYY-MM-DD` dates sort chronologically as text.
         if until.as_str() < today {
@@ -196,7 +203,9 @@ mod tests {
         let entry = |reason: &str, until: &str| {
             let text =
                 format!("[[known]]\nfingerprint = \"a\"\nreason = {reason:?}\nuntil = {until:?}\n");
-            parse(&text, "2026-01-01").expect_err("the entry is invalid")
+            parse(&text, "2026-01-01")
+                .expect_err("the entry is invalid")
+                .to_string()
         };
         for until in [
             "tomorrow",
@@ -211,6 +220,7 @@ mod tests {
         assert_eq!(entry(" ", "2026-02-02"), "a has no reason");
         assert!(entry("x", "2026-02-02").contains("a is not a fingerprint"));
         let unknown = parse("[[known]]\nfingerprnt = \"a\"\n", "2026-01-01");
-        assert!(unknown.is_err_and(|message| message.contains("[[known]] with fingerprint")));
+        let message = unknown.expect_err("the key is unknown").to_string();
+        assert!(message.contains("[[known]] with fingerprint"));
     }
 }

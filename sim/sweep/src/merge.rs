@@ -20,6 +20,7 @@ use crate::result_folder::{
 };
 use crate::results::{IndexedResult, MergedResults, results};
 use crate::run_index::RunIndex;
+use crate::seeds::Shard;
 use crate::shrink_failures::remove_surplus_shrunk_files;
 
 /// Why a merge failed.
@@ -31,6 +32,34 @@ pub enum Error {
     /// The result cannot be written.
     #[error("{0}")]
     Output(String),
+}
+
+/// The reason why a folder cannot be merged.
+#[derive(Debug, thiserror::Error)]
+enum ShardError {
+    /// Holds the error of a released reader, which starts with the file.
+    #[error("{0}")]
+    Unreadable(String),
+    #[error(
+        "{0} has results for only {1} of its {2} runs: copy the folder again, or rerun that shard"
+    )]
+    Truncated(PathBuf, u64, u64),
+    #[error("there is nothing to merge")]
+    NoShards,
+    #[error(
+        "{0} is from build {1}, but {2} is from build {3}: results of different builds cannot be merged"
+    )]
+    OtherBuild(PathBuf, String, PathBuf, String),
+    #[error("the scenario {0} differs between {1} and {2}: it was edited between the shards")]
+    Edited(String, PathBuf, PathBuf),
+    #[error(
+        "{0} and {1} are not from the same sweep: their run.json files differ in more than the shard"
+    )]
+    OtherSweep(PathBuf, PathBuf),
+    #[error("{0} is one of {1} shards, but {2} is one of {3}")]
+    OtherCount(PathBuf, u64, PathBuf, u64),
+    #[error("shard {0} is given twice: {1} and {2}")]
+    Repeated(Shard, PathBuf, PathBuf),
 }
 
 /// Merges the folders in `shards` into `out`.
@@ -58,13 +87,13 @@ struct ShardFolder {
 }
 
 impl ShardFolder {
-    fn read(path: &Path) -> Result<Self, String> {
-        let info = read_info(path)?;
-        let summary = read_summary(path)?;
+    fn read(path: &Path) -> Result<Self, ShardError> {
+        let info = read_info(path).map_err(ShardError::Unreadable)?;
+        let summary = read_summary(path).map_err(ShardError::Unreadable)?;
         Ok(Self {
             path: path.to_owned(),
             runs: count_runs(path, &info, summary.as_ref())?,
-            spent: result_folder::read_spent(path)?,
+            spent: result_folder::read_spent(path).map_err(ShardError::Unreadable)?,
             // A shard without a summary was killed.
             interrupted: summary.is_none_or(|summary| summary.interrupted),
             info,
@@ -91,7 +120,7 @@ impl ShardSet {
         for path in paths {
             match ShardFolder::read(path) {
                 Ok(shard) => shards.push(shard),
-                Err(reason) => skipped.push(reason),
+                Err(error) => skipped.push(error.to_string()),
             }
         }
         if shards.is_empty() && !skipped.is_empty() {
@@ -99,8 +128,8 @@ impl ShardSet {
         }
         Ok(Self {
             given: paths.to_vec(),
-            whole: common_info(&shards)?,
-            missing: missing(&shards)?,
+            whole: common_info(&shards).map_err(|error| error.to_string())?,
+            missing: missing(&shards).map_err(|error| error.to_string())?,
             shards,
             skipped,
         })
@@ -140,48 +169,37 @@ impl ShardSet {
 }
 
 /// Counts a shard's results. Fails if one cannot be read, or if the summary counted more.
-fn count_runs(path: &Path, info: &RunInfo, summary: Option<&Summary>) -> Result<u64, String> {
-    let lines = results(path, info)?.try_fold(0, |lines, line| line.map(|_| lines + 1))?;
+fn count_runs(path: &Path, info: &RunInfo, summary: Option<&Summary>) -> Result<u64, ShardError> {
+    let lines = results(path, info)
+        .and_then(|mut all| all.try_fold(0, |lines, line| line.map(|_| lines + 1)))
+        .map_err(ShardError::Unreadable)?;
     match summary {
-        Some(Summary { runs, .. }) if lines < *runs => Err(format!(
-            "{} has results for only {lines} of its {runs} runs: copy the folder again, or rerun \
-             that shard",
-            path.display()
-        )),
+        Some(Summary { runs, .. }) if lines < *runs => {
+            Err(ShardError::Truncated(path.to_owned(), lines, *runs))
+        }
         _ => Ok(lines),
     }
 }
 
 /// Checks that all shards belong to one sweep, and returns that sweep's description.
-fn common_info(shards: &[ShardFolder]) -> Result<RunInfo, String> {
-    let [first, ..] = shards else {
-        return Err("there is nothing to merge".to_owned());
-    };
+fn common_info(shards: &[ShardFolder]) -> Result<RunInfo, ShardError> {
+    let first = shards.first().ok_or(ShardError::NoShards)?;
     let whole = RunInfo {
         shard: None,
         ..first.info.clone()
     };
     for ShardFolder { path, info, .. } in shards {
+        let (first, path) = (first.path.clone(), path.clone());
         if info.build != whole.build {
-            return Err(format!(
-                "{} is from build {}, but {} is from build {}: results of different builds cannot \
-                 be merged",
-                path.display(),
-                info.build,
-                first.path.display(),
-                whole.build
-            ));
+            let build = info.build.clone();
+            return Err(ShardError::OtherBuild(path, build, first, whole.build));
         }
         let (first_hashes, hashes) = (&whole.settings.hashes, &info.settings.hashes);
         let edited = first_hashes
             .iter()
             .find(|(name, hash)| hashes.get(*name).is_some_and(|other| other != *hash));
         if let Some((name, _)) = edited {
-            return Err(format!(
-                "the scenario {name} differs between {} and {}: it was edited between the shards",
-                first.path.display(),
-                path.display()
-            ));
+            return Err(ShardError::Edited(name.clone(), first, path));
         }
         // Shards may have different time limits.
         if (RunInfo {
@@ -190,34 +208,25 @@ fn common_info(shards: &[ShardFolder]) -> Result<RunInfo, String> {
             ..info.clone()
         }) != whole
         {
-            return Err(format!(
-                "{} and {} are not from the same sweep: their run.json files differ in more than \
-                 the shard",
-                first.path.display(),
-                path.display()
-            ));
+            return Err(ShardError::OtherSweep(first, path));
         }
     }
     Ok(whole)
 }
 
 /// Returns the missing shards as `K/N`. Fails if two folders would hold the same runs.
-fn missing(shards: &[ShardFolder]) -> Result<Vec<String>, String> {
+fn missing(shards: &[ShardFolder]) -> Result<Vec<String>, ShardError> {
     let part = |it: &ShardFolder| it.info.shard.map_or((1, 1), |it| (it.index, it.of));
     let of = shards.first().map_or(1, |first| part(first).1);
     let mut seen = BTreeMap::new();
     for shard in shards {
-        let ((index, own), path) = (part(shard), shard.path.display());
+        let ((index, own), path) = (part(shard), shard.path.clone());
         if own != of {
-            let first = shards[0].path.display();
-            return Err(format!(
-                "{first} is one of {of} shards, but {path} is one of {own}"
-            ));
+            let first = shards[0].path.clone();
+            return Err(ShardError::OtherCount(first, of, path, own));
         }
-        if let Some(other) = seen.insert(index, shard.path.display()) {
-            return Err(format!(
-                "shard {index}/{of} is given twice: {other} and {path}"
-            ));
+        if let Some(other) = seen.insert(index, path.clone()) {
+            return Err(ShardError::Repeated(Shard { index, of }, other, path));
         }
     }
     let missing = (1..=of).filter(|index| !seen.contains_key(index));
@@ -228,9 +237,12 @@ fn missing(shards: &[ShardFolder]) -> Result<Vec<String>, String> {
 }
 
 /// Returns the results of all shards, in the order of the unsharded sweep.
-fn lines(shards: &[ShardFolder]) -> Result<impl Iterator<Item = IndexedResult>, String> {
+fn lines(shards: &[ShardFolder]) -> Result<impl Iterator<Item = IndexedResult>, Error> {
     let all = shards.iter().map(|ShardFolder { path, info, .. }| {
-        let (roster, lines) = (RunIndex::of(info), results(path, info)?);
+        let (roster, lines) = (
+            RunIndex::of(info),
+            results(path, info).map_err(Error::Input)?,
+        );
         let numbered = move |(place, line)| (roster.global_index(place), line);
         Ok(lines.map(move |line| line.map(numbered)))
     });
@@ -252,7 +264,7 @@ fn write(
             Error::Output(message)
         }
     };
-    let lines = lines(shards).map_err(Error::Input)?;
+    let lines = lines(shards)?;
     let mut folder = ResultFolder::create(out, &whole).map_err(failed)?;
     let mut tally = Tally::with_known_failures(&whole.known);
     let mut first_shards = BTreeMap::new();

@@ -41,20 +41,16 @@ impl OutputGuard {
         if self.folders.iter().any(|new| new.starts_with(&folder)) {
             return self.file_with_parents(option, path);
         }
-        probe_file(path, probe_folder).map_err(|error| {
-            let hint = "name a file that can be written, in an existing folder";
-            format!("{option} {}: {error}; {hint}", path.display())
-        })?;
-        self.claim(option, path)
+        probe_file(path, probe_folder)
+            .map_err(|error| OutputError::File(option, path.into(), error))?;
+        Ok(self.claim(option, path)?)
     }
 
     /// Checks a file whose missing parent folders the command creates.
     pub fn file_with_parents(&mut self, option: &'static str, path: &Path) -> Result<(), String> {
-        probe_file(path, probe_new_folder).map_err(|error| {
-            let hint = "name a file that can be written";
-            format!("{option} {}: {error}; {hint}", path.display())
-        })?;
-        self.claim(option, path)
+        probe_file(path, probe_new_folder)
+            .map_err(|error| OutputError::NestedFile(option, path.into(), error))?;
+        Ok(self.claim(option, path)?)
     }
 
     /// Checks a folder, which the command creates if needed, and the files that it writes there.
@@ -64,7 +60,7 @@ impl OutputGuard {
         path: &Path,
         files: impl IntoIterator<Item = impl AsRef<Path>>,
     ) -> Result<(), String> {
-        probe_new_folder(path).map_err(|error| unusable_folder(option, path, &error))?;
+        check_folder(option, path)?;
         self.folders.push(resolve(path));
         let mut files = files.into_iter();
         files.try_for_each(|name| self.file_with_parents(option, &path.join(name)))
@@ -73,11 +69,11 @@ impl OutputGuard {
     /// Checks a folder whose whole content the command may delete.
     pub fn replaced_folder(&mut self, option: &'static str, path: &Path) -> Result<(), String> {
         self.claim(option, path)?;
-        probe_new_folder(path).map_err(|error| unusable_folder(option, path, &error))
+        Ok(check_folder(option, path)?)
     }
 
     /// Records `path` as an output, unless it collides with an input or an earlier output.
-    fn claim(&mut self, option: &'static str, path: &Path) -> Result<(), String> {
+    fn claim(&mut self, option: &'static str, path: &Path) -> Result<(), OutputError> {
         let target = resolve(path);
         // Devices and pipes, such as /dev/null, hold nothing that could be overwritten.
         if fs::metadata(path).is_ok_and(|it| !it.is_file() && !it.is_dir()) {
@@ -89,29 +85,44 @@ impl OutputGuard {
             input.exists() && written.iter().any(covers)
         };
         if let Some(input) = self.inputs.iter().find(is_written) {
-            return Err(format!(
-                "{option}: writing {} would overwrite the input {}; name another path",
-                path.display(),
-                input.display()
-            ));
+            let (path, input) = (path.to_owned(), input.clone());
+            return Err(OutputError::OverwritesInput(option, path, input));
         }
         let collides = |(other, output): &&(&str, PathBuf)| {
             *other != option && (overlap(output, path) || overlap(&target, output))
         };
         if let Some((other, _)) = self.outputs.iter().find(collides) {
-            return Err(format!(
-                "{option} and {other} would both write {}; name another path",
-                path.display()
-            ));
+            return Err(OutputError::Shared(option, other, path.to_owned()));
         }
         self.outputs.push((option, target));
         Ok(())
     }
 }
 
-fn unusable_folder(option: &str, path: &Path, error: &io::Error) -> String {
-    let hint = "name a folder that can be written";
-    format!("{option} {}: {error}; {hint}", path.display())
+/// The reason why an output is refused. Each variant starts with the option that named it.
+#[derive(Debug, thiserror::Error)]
+enum OutputError {
+    #[error("{0} {1}: {2}; name a file that can be written, in an existing folder")]
+    File(&'static str, PathBuf, io::Error),
+    #[error("{0} {1}: {2}; name a file that can be written")]
+    NestedFile(&'static str, PathBuf, io::Error),
+    #[error("{0} {1}: {2}; name a folder that can be written")]
+    Folder(&'static str, PathBuf, io::Error),
+    #[error("{0}: writing {1} would overwrite the input {2}; name another path")]
+    OverwritesInput(&'static str, PathBuf, PathBuf),
+    #[error("{0} and {1} would both write {2}; name another path")]
+    Shared(&'static str, &'static str, PathBuf),
+}
+
+/// The released methods return the text.
+impl From<OutputError> for String {
+    fn from(error: OutputError) -> Self {
+        error.to_string()
+    }
+}
+
+fn check_folder(option: &'static str, path: &Path) -> Result<(), OutputError> {
+    probe_new_folder(path).map_err(|error| OutputError::Folder(option, path.into(), error))
 }
 
 /// Whether `other` is the resolved path `output`, a hard link to it, or inside it.

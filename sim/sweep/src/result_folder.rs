@@ -551,23 +551,26 @@ pub fn read_info(path: &Path) -> Result<RunInfo, String> {
     parse_versioned(&text).map_err(|error| format!("{}: {error}", file.display()))
 }
 
+#[derive(Debug, thiserror::Error)]
+enum FormatError {
+    #[error("{0}: the file is damaged; start a new sweep")]
+    Damaged(#[from] serde_json::Error),
+    #[error("the file has format {0}, but this build reads format {FORMAT}; start a new sweep")]
+    Version(u32),
+}
+
 /// Parses a JSON document of the current format. The version is checked first, because other
 /// versions have other fields.
-fn parse_versioned<T: DeserializeOwned>(text: &str) -> Result<T, String> {
+fn parse_versioned<T: DeserializeOwned>(text: &str) -> Result<T, FormatError> {
     #[derive(Deserialize)]
     struct Version {
         format: u32,
     }
-    let broken =
-        |error: serde_json::Error| format!("{error}: the file is damaged; start a new sweep");
-    let Version { format } = serde_json::from_str(text).map_err(broken)?;
-    if format == FORMAT {
-        serde_json::from_str(text).map_err(broken)
-    } else {
-        Err(format!(
-            "the file has format {format}, but this build reads format {FORMAT}; start a new sweep"
-        ))
+    let Version { format } = serde_json::from_str(text)?;
+    if format != FORMAT {
+        return Err(FormatError::Version(format));
     }
+    Ok(serde_json::from_str(text)?)
 }
 
 /// Reads a folder's `summary.json`. Returns `None` if the sweep did not write one.

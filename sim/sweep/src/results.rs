@@ -1,7 +1,7 @@
 //! Streams a sweep's results from its folder in run order. They need not fit in memory.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader};
+use std::io::{self, BufRead, BufReader};
 use std::iter::Peekable;
 use std::path::{Path, PathBuf};
 
@@ -25,7 +25,10 @@ pub fn results<'a>(
 ) -> Result<MergedResults<ResultsReader<'a>>, String> {
     let beside = Some(path.join(RESUMED_RESULTS_FILE)).filter(|file| file.exists());
     let files = [path.join(RESULTS_FILE)].into_iter().chain(beside);
-    let files = files.map(|file| ResultsReader::of(file, RunIndex::of(info)));
+    let files = files.map(|file| {
+        ResultsReader::open(&file, RunIndex::of(info))
+            .map_err(|error| format!("{}: {error}", file.display()))
+    });
     files.collect::<Result<_, _>>().map(MergedResults::of)
 }
 
@@ -54,6 +57,18 @@ impl<I: Iterator<Item = IndexedResult>> Iterator for MergedResults<I> {
     }
 }
 
+#[derive(Debug, thiserror::Error)]
+enum LineError {
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    #[error(transparent)]
+    Json(#[from] serde_json::Error),
+    #[error("seed {1} of {0} is not a run of this sweep")]
+    OtherSweep(String, u64),
+    #[error("seed {1} of {0} is out of order")]
+    OutOfOrder(String, u64),
+}
+
 /// An iterator over the lines of one results file.
 pub struct ResultsReader<'a> {
     roster: RunIndex<'a>,
@@ -66,38 +81,32 @@ pub struct ResultsReader<'a> {
 }
 
 impl<'a> ResultsReader<'a> {
-    fn of(path: PathBuf, roster: RunIndex<'a>) -> Result<Self, String> {
-        match File::open(&path) {
-            Ok(file) => Ok(Self {
-                roster,
-                path,
-                file: BufReader::new(file),
-                number: 0,
-                next: 0,
-            }),
-            Err(error) => Err(format!("{}: {error}", path.display())),
-        }
+    fn open(path: &Path, roster: RunIndex<'a>) -> io::Result<Self> {
+        Ok(Self {
+            roster,
+            path: path.to_owned(),
+            file: BufReader::new(File::open(path)?),
+            number: 0,
+            next: 0,
+        })
     }
 
     /// Reads the next line, or returns `None` at the end of the file.
-    fn read(&mut self) -> Result<Option<(u64, ResultLine)>, String> {
+    fn read(&mut self) -> Result<Option<(u64, ResultLine)>, LineError> {
         let mut text = String::new();
-        let length = self.file.read_line(&mut text);
-        if length.map_err(|error| error.to_string())? == 0 {
+        if self.file.read_line(&mut text)? == 0 {
             return Ok(None);
         }
         let line = match ResultLine::from_json(&text) {
             Err(_) if !text.ends_with('\n') => return Ok(None),
-            line => line.map_err(|error| error.to_string())?,
+            line => line?,
         };
         let (scenario, seed) = (&line.record.scenario, line.record.seed);
         let Some(place) = self.roster.index_of(&line) else {
-            return Err(format!(
-                "seed {seed} of {scenario} is not a run of this sweep"
-            ));
+            return Err(LineError::OtherSweep(scenario.clone(), seed));
         };
         if place < self.next {
-            return Err(format!("seed {seed} of {scenario} is out of order"));
+            return Err(LineError::OutOfOrder(scenario.clone(), seed));
         }
         self.next = place + 1;
         Ok(Some((place, line)))

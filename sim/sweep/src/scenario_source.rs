@@ -23,13 +23,17 @@ use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::{draw, entry_draws};
 use synod_scenario::plan::reproducer;
 use synod_scenario::plan::{EntryDraw, Plan};
-use synod_scenario::problem::{LoadError, Problem, Warning};
+use synod_scenario::problem::{Problem, Warning};
 use synod_scenario::units::Diagnostic;
 
 use crate::applicability::{is_built_in, scenarios_for_other_engines, why_inapplicable};
-use crate::injectable_bugs::{bugs, unknown_bug_message};
+use crate::injectable_bugs::bugs;
 use crate::settings::{CheckScope, Settings, Target};
 use crate::source::{LoadedPlan, PlanSource, ReproMetadata, Selection, sweep_requirements};
+
+mod error;
+
+use error::SourceError;
 
 /// The scenarios of a sweep, each loaded once.
 struct ScenarioSource {
@@ -189,7 +193,7 @@ fn hashed_suite(suite: &DefaultSuite) -> Vec<Hashed> {
 }
 
 /// Loads the named scenarios, or the default suite if none is named.
-fn load_selected(settings: &Settings) -> Result<Vec<Hashed>, String> {
+fn load_selected(settings: &Settings) -> Result<Vec<Hashed>, SourceError> {
     if settings.scenarios.is_empty() {
         load_default_suite(settings).map(|suite| hashed_suite(&suite))
     } else {
@@ -202,10 +206,10 @@ fn load_selected(settings: &Settings) -> Result<Vec<Hashed>, String> {
 /// # Errors
 /// Fails if a scenario was edited, added or removed.
 pub fn check_unchanged(settings: &Settings) -> Result<(), String> {
-    check_hashes(settings, &load_selected(settings)?)
+    Ok(check_hashes(settings, &load_selected(settings)?)?)
 }
 
-fn check_hashes(settings: &Settings, scenarios: &[Hashed]) -> Result<(), String> {
+fn check_hashes(settings: &Settings, scenarios: &[Hashed]) -> Result<(), SourceError> {
     let was = &settings.hashes;
     if was.is_empty() || scenarios.is_empty() {
         return Ok(());
@@ -222,19 +226,16 @@ fn check_hashes(settings: &Settings, scenarios: &[Hashed]) -> Result<(), String>
         return Ok(());
     };
     let change = match (was.get(name), now.get(name)) {
-        (Some(_), Some(_)) => "was edited",
-        (Some(_), None) => "was removed",
-        _ => "was added",
+        (Some(_), Some(_)) => "edited",
+        (Some(_), None) => "removed",
+        _ => "added",
     };
-    Err(format!(
-        "the scenario {name} {change} since the sweep began, so new results cannot be combined \
-         with the earlier ones; start a new sweep"
-    ))
+    Err(SourceError::Changed(name.clone(), change))
 }
 
 /// Loads the scenarios of the default suite that apply to the system under test.
-fn load_default_suite(settings: &Settings) -> Result<DefaultSuite, String> {
-    let library = Library::standard(&names()).map_err(error_text)?;
+fn load_default_suite(settings: &Settings) -> Result<DefaultSuite, SourceError> {
+    let library = Library::standard(&names())?;
     let asked = settings.subject.as_deref();
     let is_slow = catalog::find(asked.unwrap_or(default_subject())).is_some_and(Subject::is_slow);
     let load = if is_slow {
@@ -242,7 +243,7 @@ fn load_default_suite(settings: &Settings) -> Result<DefaultSuite, String> {
     } else {
         DefaultSuite::of
     };
-    let mut mix = load(&library, &settings.set).map_err(error_text)?;
+    let mut mix = load(&library, &settings.set)?;
     let mut first_reason = None;
     let others = scenarios_for_other_engines(asked, default_subject(), mix.scenarios());
     mix.retain(|scenario| !others.contains(&scenario.name));
@@ -257,7 +258,7 @@ fn load_default_suite(settings: &Settings) -> Result<DefaultSuite, String> {
         why.is_none()
     });
     match first_reason {
-        Some(why) if mix.scenarios().is_empty() => Err(why),
+        Some(why) if mix.scenarios().is_empty() => Err(SourceError::Inapplicable(why)),
         _ => Ok(mix),
     }
 }
@@ -266,11 +267,10 @@ fn load_default_suite(settings: &Settings) -> Result<DefaultSuite, String> {
 ///
 /// Scenarios that do not apply to the system under test are skipped. It is an error if that leaves
 /// an argument without any scenario.
-fn load_named(settings: &Settings) -> Result<Vec<Hashed>, String> {
+fn load_named(settings: &Settings) -> Result<Vec<Hashed>, SourceError> {
     let mut all: Vec<Loaded> = Vec::new();
     for argument in &settings.scenarios {
-        let mut found =
-            resolve_with_warnings(argument, &settings.set, &names()).map_err(error_text)?;
+        let mut found = resolve_with_warnings(argument, &settings.set, &names())?;
         // Filter only folders. Naming a file selects every cell of its matrix.
         if found.iter().any(|loaded| loaded.file != found[0].file) {
             let asked = settings.subject.as_deref();
@@ -289,7 +289,7 @@ fn load_named(settings: &Settings) -> Result<Vec<Hashed>, String> {
             }
         }
         if let (false, Some(why)) = (any_applies, first_reason) {
-            return Err(why);
+            return Err(SourceError::Inapplicable(why));
         }
     }
     let all = all.into_iter();
@@ -363,7 +363,7 @@ fn why_skipped(settings: &Settings, scenario: &Scenario) -> Option<String> {
 }
 
 impl ScenarioSource {
-    fn scenario_of(&mut self, target: &Target) -> Result<&Scenario, String> {
+    fn scenario_of(&mut self, target: &Target) -> Result<&Scenario, SourceError> {
         match target {
             Target::Mix(seed) => {
                 if self.mix.is_none() {
@@ -372,39 +372,28 @@ impl ScenarioSource {
                     self.mix = Some(mix);
                 }
                 let mix = self.mix.as_ref().expect("the suite was just loaded");
-                mix.scenario(*seed).ok_or_else(|| {
-                    "the default suite is empty: no scenario outside negative/ and regressions/ \
-                     has a nonzero weight"
-                        .to_owned()
-                })
+                mix.scenario(*seed).ok_or(SourceError::EmptySuite)
             }
             Target::Scenario(name, _) => self
                 .named
                 .get(name)
-                .ok_or_else(|| format!("`{name}` is not among the selected scenarios")),
+                .ok_or_else(|| SourceError::NotSelected(name.clone())),
             Target::Repro(path) => self.repro(path),
         }
     }
 
-    fn repro(&mut self, path: &str) -> Result<&Scenario, String> {
+    fn repro(&mut self, path: &str) -> Result<&Scenario, SourceError> {
         if self.repro.as_ref().is_none_or(|known| known.0 != path) {
-            let mut all =
-                load_all(Path::new(path), &self.settings.set, &names()).map_err(error_text)?;
+            let mut all = load_all(Path::new(path), &self.settings.set, &names())?;
             if all.len() > 1 {
-                return Err(format!(
-                    "{path} defines {} runs, one for each cell of its matrix: \
-                     run them all with `synod sweep {path}`",
-                    all.len()
-                ));
+                return Err(SourceError::Matrix(path.to_owned(), all.len()));
             }
             let scenario = all.remove(0);
             if scenario.repro.is_none() {
-                return Err(format!(
-                    "{path} is a scenario, not a reproducer: choose a seed, such as --seed 0"
-                ));
+                return Err(SourceError::NotAReproducer(path.to_owned()));
             }
             if let Some(why) = why_skipped(&self.settings, &scenario) {
-                return Err(why);
+                return Err(SourceError::Inapplicable(why));
             }
             self.repro = Some((path.to_owned(), scenario));
         }
@@ -490,7 +479,8 @@ pub(crate) fn loaded_plan(
     let subject = repro
         .and_then(|repro| repro.subject.clone())
         .or_else(|| scenario.subject.clone());
-    let judges = repro.map(check_scope).transpose()?.flatten();
+    let scope = repro.and_then(|repro| repro.checks.as_deref());
+    let judges = scope.map(CheckScope::from_name).transpose()?;
     let origin = repro.map(|repro| ReproMetadata {
         subject: subject
             .clone()
@@ -541,7 +531,7 @@ pub fn repro_section(plan: &Plan, origin: &ReproMetadata) -> Repro {
 /// # Errors
 /// Returns the rendered errors and warnings.
 pub fn check_library() -> Result<(), String> {
-    let library = Library::standard(&names()).map_err(error_text)?;
+    let library = Library::standard(&names()).map_err(SourceError::Load)?;
     let wrong: Vec<String> = library
         .names()
         .into_iter()
@@ -552,7 +542,7 @@ pub fn check_library() -> Result<(), String> {
                     .flat_map(|it| warnings_of(&Settings::default(), it));
                 warnings.map(|warning| warning.render(false)).collect()
             }
-            Err(error) => vec![error_text(error)],
+            Err(error) => vec![error.to_string()],
         })
         .collect();
     if wrong.is_empty() {
@@ -567,42 +557,31 @@ fn check_filter(repro: &Repro) -> CheckFilter {
     CheckFilter::only(repro.only.iter().flatten())
 }
 
-/// Returns a reproducer's check scope, if it names one.
-fn check_scope(repro: &Repro) -> Result<Option<CheckScope>, String> {
-    let named = repro.checks.as_deref().map(CheckScope::from_name);
-    named.transpose()
-}
-
-fn check_names(settings: &Settings) -> Result<(), String> {
+fn check_names(settings: &Settings) -> Result<(), SourceError> {
     validate_check_filter(settings)?;
     let subject = settings.subject.as_deref();
-    subject.map_or(Ok(()), check_subject)?;
+    subject.map_or(Ok(()), validate_subject)?;
     if let Some(bug) = &settings.bug {
         let subject = subject.unwrap_or(default_subject());
         if !bugs(subject).iter().any(|card| card.name == *bug) {
-            return Err(unknown_bug_message(subject, bug));
+            let (subject, bug) = (subject.to_owned(), bug.clone());
+            return Err(SourceError::UnknownBug { subject, bug });
         }
     }
     Ok(())
 }
 
-fn validate_check_filter(settings: &Settings) -> Result<(), String> {
+fn validate_check_filter(settings: &Settings) -> Result<(), SourceError> {
     let scope = settings.judges.unwrap_or_default().checks();
     let available: Vec<&str> = checks()
         .filter(|name| synod_core::run::is_check_enabled(name, scope, &CheckFilter::default()))
         .collect();
     for name in settings.only.selected() {
         if !checks().any(|check| check == name) {
-            return Err(format!(
-                "unknown check `{name}`; available checks: {}",
-                available.join(", ")
-            ));
+            return Err(SourceError::UnknownCheck(name.clone(), available));
         }
         if !available.contains(&name.as_str()) {
-            return Err(format!(
-                "`{name}` is not a black-box check; available with --checks client: {}",
-                available.join(", ")
-            ));
+            return Err(SourceError::NotBlackBox(name.clone(), available));
         }
     }
     Ok(())
@@ -613,19 +592,13 @@ fn validate_check_filter(settings: &Settings) -> Result<(), String> {
 /// # Errors
 /// Fails with a message that lists the available names.
 pub fn check_subject(name: &str) -> Result<(), String> {
-    let names: Vec<&str> = catalog::all().map(|subject| subject.name()).collect();
-    if catalog::find(name).is_some() {
-        Ok(())
-    } else {
-        Err(format!(
-            "unknown subject `{name}`; available subjects: {}",
-            names.join(", ")
-        ))
-    }
+    Ok(validate_subject(name)?)
 }
 
-fn error_text(error: LoadError) -> String {
-    error.to_string()
+fn validate_subject(name: &str) -> Result<(), SourceError> {
+    let unknown =
+        || SourceError::UnknownSubject(name.into(), catalog::all().map(Subject::name).collect());
+    catalog::find(name).map(drop).ok_or_else(unknown)
 }
 
 #[cfg(test)]

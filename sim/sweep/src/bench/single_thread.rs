@@ -126,25 +126,20 @@ pub fn kernel_message_rate(seed: u64, messages: u64) -> f64 {
 /// # Errors
 /// Fails if a run does not pass, because its speed would be meaningless.
 pub fn full_run_message_rate(scenario: &Scenario, seeds: Range<u64>) -> Result<f64, String> {
-    let (delivered, seconds) = timed(|| {
-        seeds
-            .map(|seed| passed(scenario, seed))
-            .sum::<Result<u64, String>>()
-    });
+    let delivered = |seed| {
+        let record = run(&RunSpec::new(draw(scenario, seed))).record;
+        match record.verdict {
+            Verdict::Pass => Ok(record.messages_delivered),
+            verdict => Err(format!(
+                "seed {seed} of {} ended as {}: {}",
+                scenario.name,
+                verdict.name(),
+                record.message.unwrap_or_default()
+            )),
+        }
+    };
+    let (delivered, seconds) = timed(|| seeds.map(delivered).sum::<Result<u64, _>>());
     Ok(float(delivered?) / seconds)
-}
-
-fn passed(scenario: &Scenario, seed: u64) -> Result<u64, String> {
-    let record = run(&RunSpec::new(draw(scenario, seed))).record;
-    match record.verdict {
-        Verdict::Pass => Ok(record.messages_delivered),
-        verdict => Err(format!(
-            "seed {seed} of {} ended as {}: {}",
-            scenario.name,
-            verdict.name(),
-            record.message.unwrap_or_default()
-        )),
-    }
 }
 
 /// The checking that is enabled in the idle benchmark.

@@ -14,6 +14,7 @@ fn unknown_and_unavailable_checks_are_rejected() {
             only: CheckFilter::only([name]),
             ..Settings::default()
         })
+        .map_err(String::from)
     };
     let message = refused(CheckScope::All, "agrement").unwrap_err();
     assert!(

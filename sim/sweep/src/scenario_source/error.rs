@@ -1,0 +1,47 @@
+//! The reasons why a sweep's settings do not select runnable scenarios.
+
+use synod_scenario::problem::LoadError;
+
+use crate::injectable_bugs::unknown_bug_message;
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SourceError {
+    #[error(transparent)]
+    Load(#[from] LoadError),
+    /// Holds the reason why a scenario does not apply to the system under test.
+    #[error("{0}")]
+    Inapplicable(String),
+    #[error(
+        "the scenario {0} was {1} since the sweep began, so new results cannot be combined with \
+         the earlier ones; start a new sweep"
+    )]
+    Changed(String, &'static str),
+    #[error(
+        "the default suite is empty: no scenario outside negative/ and regressions/ has a nonzero \
+         weight"
+    )]
+    EmptySuite,
+    #[error("`{0}` is not among the selected scenarios")]
+    NotSelected(String),
+    #[error(
+        "{0} defines {1} runs, one for each cell of its matrix: run them all with `synod sweep {0}`"
+    )]
+    Matrix(String, usize),
+    #[error("{0} is a scenario, not a reproducer: choose a seed, such as --seed 0")]
+    NotAReproducer(String),
+    #[error("unknown subject `{0}`; available subjects: {all}", all = .1.join(", "))]
+    UnknownSubject(String, Vec<&'static str>),
+    #[error("{}", unknown_bug_message(.subject, .bug))]
+    UnknownBug { subject: String, bug: String },
+    #[error("unknown check `{0}`; available checks: {all}", all = .1.join(", "))]
+    UnknownCheck(String, Vec<&'static str>),
+    #[error("`{0}` is not a black-box check; available with --checks client: {all}", all = .1.join(", "))]
+    NotBlackBox(String, Vec<&'static str>),
+}
+
+/// The released functions return the text.
+impl From<SourceError> for String {
+    fn from(error: SourceError) -> Self {
+        error.to_string()
+    }
+}
