@@ -5,50 +5,38 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use synod_engine::ids::{Ballot, NodeId};
 
-/// A failed check. A `u64` is a slot, unless its variant says otherwise.
+/// A failed check, a failed engine assertion (`Contract`), or another panic.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
+#[expect(missing_docs, reason = "each message describes its variant")]
 pub enum Violation {
-    /// The name and the message of a failed engine assertion.
     #[error("contract {0}: {1}")]
     Contract(String, String),
-    /// The message of any other panic.
     #[error("panic: {0}")]
     Panic(String),
-    /// A value is chosen after the end of its era.
     #[error("agreement: ballot {0} chose a value in slot {1}, behind the stop of its era")]
     ChosenBehindStop(Ballot, u64),
-    /// A committed value is not chosen.
     #[error("agreement: {0} committed a value in slot {1} that no quorum accepted")]
     CommitWithoutQuorum(NodeId, u64),
-    /// Two committed values differ.
     #[error("agreement: {0} committed a conflicting value in slot {1}")]
     ConflictingCommit(NodeId, u64),
-    /// Two proposals of one ballot differ.
     #[error("safety: ballot {0} proposes two values in slot {1}")]
     ConflictingProposal(Ballot, u64),
-    /// The proposer is no voter, or the slot precedes the ballot's era.
     #[error("safety: ballot {0} proposes in slot {1}, which its owner may not decide")]
     ProposalOutsideEra(Ballot, u64),
-    /// A proposal contradicts a lower ballot that can still gain a quorum.
     #[error(
         "safety: ballot {0} proposes in slot {1} while a different value can still be chosen at \
          ballot {2}"
     )]
     UnsafeProposal(Ballot, u64, Ballot),
-    /// A promise hides an accept.
     #[error("claim: {0} promises ballot {1} but omits its accept of slot {2} at ballot {3}")]
     OmittedAccept(NodeId, Ballot, u64, Ballot),
-    /// An acknowledgement has no accept.
     #[error("claim: {0} acknowledges slot {1} at ballot {2} without having accepted it")]
     FalseAcknowledgement(NodeId, u64, Ballot),
-    /// A message has a wrong chosen value.
     #[error("claim: {0} reports a value in slot {1} as chosen, but it is not")]
     FalseChosenValue(NodeId, u64),
-    /// A message has too high a commit index.
     #[error("claim: {0} reports slot {1} as chosen, but it is not")]
     FalseCommitIndex(NodeId, u64),
-    /// A read sees the first number of slots, although the second was acknowledged.
     #[error("reads: stale read at {0}: it sees {1} slots, but {2} were acknowledged earlier")]
     StaleRead(NodeId, u64, u64),
 }

@@ -12,14 +12,12 @@ use synod_reports::measurement::{self, Measurement};
 use synod_scenario::library::Library;
 use synod_sweep::bench::default_suite;
 use synod_sweep::bench::single_thread::{self, BenchmarkSizes};
-use synod_sweep::pool::Executor;
-use synod_sweep::scenario_source;
 use synod_sweep::seeds::{Seeds, SeedsArgument};
 use synod_sweep::settings::Settings;
 
 use crate::exit;
 use crate::options::{Format, GlobalOptions, WorkerOptions, json_document};
-use crate::terminal::{self, fail, print, warn};
+use crate::terminal::{self, CommandError, fail, print, warn};
 
 /// The scenario for the five-replica measurements.
 const SCENARIO: &str = "safety/weather-5";
@@ -75,11 +73,14 @@ pub fn run(arguments: &BenchArgs, global: &GlobalOptions) -> u8 {
             }
             exit::PASSED
         }
-        Err(broken) => fail(exit::HARNESS, &broken),
+        Err(error) => error.report(),
     }
 }
 
-fn figures(arguments: &BenchArgs, global: &GlobalOptions) -> Result<Vec<Measurement>, String> {
+fn figures(
+    arguments: &BenchArgs,
+    global: &GlobalOptions,
+) -> Result<Vec<Measurement>, CommandError> {
     let times = arguments.times.get();
     let seeds = arguments.seeds.map_or(SEEDS, |seeds| {
         seeds.resolve(u64::from(std::process::id()) << 32)
@@ -87,7 +88,7 @@ fn figures(arguments: &BenchArgs, global: &GlobalOptions) -> Result<Vec<Measurem
     let seeds = seeds.start..seeds.end;
     let scenario = Library::standard(&names())
         .and_then(|library| library.get(SCENARIO))
-        .map_err(|error| error.to_string())?;
+        .map_err(CommandError::harness)?;
     let few = seeds.start..seeds.end.min(seeds.start + 50);
     let work = BenchmarkSizes {
         pings: 3_000_000,
@@ -99,19 +100,20 @@ fn figures(arguments: &BenchArgs, global: &GlobalOptions) -> Result<Vec<Measurem
     };
 
     let bar = terminal::progress(global, Some(times * (2 * (seeds.end - seeds.start) + 1)));
-    let mut found = single_thread::measure_all(times, &work, &mut |_| bar.inc(1))?;
+    let mut found = single_thread::measure_all(times, &work, &mut |_| bar.inc(1))
+        .map_err(CommandError::harness)?;
     let options = WorkerOptions {
         jobs: None,
         hang_after: std::time::Duration::from_secs(600),
         in_process: false,
     };
-    let mut open = || -> Result<Executor<'static>, String> {
-        options.executor(Box::leak(scenario_source::open(&Settings::default())?))
-    };
-    found.extend(
-        default_suite::measure(times, &seeds, &mut open, &mut || bar.inc(1))
-            .map_err(|broken| broken.0)?,
-    );
+    let mut open = || options.open_executor(&Settings::default());
+    found.extend(default_suite::measure(
+        times,
+        &seeds,
+        &mut open,
+        &mut || bar.inc(1),
+    )?);
     bar.finish_and_clear();
     Ok(found)
 }

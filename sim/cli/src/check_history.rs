@@ -241,12 +241,12 @@ pub fn run(args: &CheckHistoryArgs) -> u8 {
 }
 
 fn run_with(args: &CheckHistoryArgs, options: ReadOptions) -> u8 {
-    if let Err(message) = check_picture(args) {
-        return terminal::fail(exit::USAGE, &message);
+    if let Err(error) = check_picture(args) {
+        return error.report();
     }
     let mut loaded = match history_source::load(&args.file, options) {
         Ok(loaded) => loaded,
-        Err(message) => return terminal::fail(exit::USAGE, &message),
+        Err(error) => return terminal::fail(exit::USAGE, &error.to_string()),
     };
     let budget = Budget {
         steps: args.budget * 1_000_000,
@@ -325,7 +325,7 @@ fn requested_conventions(args: &CheckHistoryArgs) -> ConventionOverrides {
 }
 
 /// Refuses a `--picture` that cannot be written or is the history itself.
-fn check_picture(args: &CheckHistoryArgs) -> Result<(), String> {
+fn check_picture(args: &CheckHistoryArgs) -> Result<(), terminal::CommandError> {
     let is_stdin = args.file.as_os_str() == "-";
     let history = if is_stdin {
         "/dev/stdin".into()
@@ -337,7 +337,7 @@ fn check_picture(args: &CheckHistoryArgs) -> Result<(), String> {
     let mut guard = synod_sweep::outputs::OutputGuard::new(inputs);
     args.picture
         .iter()
-        .try_for_each(|file| guard.file("--picture", file))
+        .try_for_each(|file| Ok(guard.file("--picture", file)?))
 }
 
 /// Writes the `--picture` file, if one was requested. Prints an error and returns `false` on

@@ -26,7 +26,7 @@ use synod_sweep::source::PlanSource;
 use crate::exit;
 use crate::options::{Format, GlobalOptions, RunOptions, json_document};
 use crate::scenario_warnings::warn_about_scenarios;
-use crate::terminal::{self, fail, invocation, print, print_stderr, shell_quote};
+use crate::terminal::{self, CommandError, fail, invocation, print, print_stderr, shell_quote};
 use crate::units;
 
 /// The default scenario.
@@ -118,13 +118,12 @@ pub fn run(arguments: &CrashPointsArgs, global: &GlobalOptions) -> u8 {
                        drawn at random: remove it, or unset SYNOD_STRATEGY";
         return fail(exit::USAGE, message);
     }
-    let (source, spec, judges) = match planned(&settings, arguments) {
+    let checked = |planned| check_output(&settings, &arguments.out).map(|()| planned);
+    let (source, spec, judges) = match planned(&settings, arguments).and_then(checked) {
         Ok(planned) => planned,
-        Err(message) => return fail(exit::USAGE, &message),
+        Err(error) => return error.report(),
     };
-    if let Err(message) = check_output(&settings, &arguments.out) {
-        return fail(exit::USAGE, &message);
-    }
+
     let bounds = CrashSearchLimits {
         forks: arguments.limit,
         failures: arguments.max_fail,
@@ -152,7 +151,7 @@ pub fn run(arguments: &CrashPointsArgs, global: &GlobalOptions) -> u8 {
     for found in &survey.found {
         match write_reproducer(source.as_ref(), &spec, judges, found, arguments) {
             Ok(line) => print_stderr(&line),
-            Err(message) => return fail(exit::HARNESS, &message),
+            Err(error) => return error.report(),
         }
     }
     if let Some(strike) = survey.nondeterministic.first() {
@@ -185,7 +184,7 @@ pub fn run(arguments: &CrashPointsArgs, global: &GlobalOptions) -> u8 {
 }
 
 /// Checks that `out` is writable, including its existing reproducers, which may be overwritten.
-fn check_output(settings: &Settings, out: &Path) -> Result<(), String> {
+fn check_output(settings: &Settings, out: &Path) -> Result<(), CommandError> {
     // A run that passes writes nothing, so it works in a read-only folder unless `--out` is given.
     if out == Path::new(DEFAULT_OUT) && !out.exists() {
         return Ok(());
@@ -193,34 +192,35 @@ fn check_output(settings: &Settings, out: &Path) -> Result<(), String> {
     let entries = std::fs::read_dir(out).into_iter().flatten().flatten();
     let repros = entries.map(|entry| Path::new(&entry.file_name()).join(REPRO_FILE));
     let repros = repros.filter(|repro| out.join(repro).exists());
-    OutputGuard::new(scenario_source::input_files(settings)).folder("--out", out, repros)
+    let mut guard = OutputGuard::new(scenario_source::input_files(settings));
+    Ok(guard.folder("--out", out, repros)?)
 }
 
 type Planned = (Box<dyn PlanSource>, RunSpec, CheckScope);
 
-fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, String> {
+fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, CommandError> {
     let selection = scenario_source::select(settings)?;
     warn_about_scenarios(settings);
     let [name] = selection.names.as_slice() else {
-        return Err(format!(
+        return Err(CommandError::usage(format!(
             "`{}` must match exactly one scenario",
             arguments.scenario
-        ));
+        )));
     };
     let mut source = scenario_source::open(settings)?;
     let drawn = source.plan(&Target::Scenario(name.clone(), arguments.seed))?;
     let (spec, judges) = run_spec(settings, drawn);
     if catalog::find(&spec.subject).is_some_and(|subject| !subject.has_storage()) {
-        return Err(format!(
+        return Err(CommandError::usage(format!(
             "`{}` has no storage, so it cannot recover from a crash",
             spec.subject
-        ));
+        )));
     }
     if let Some(check) = required_failure(&spec.plan, &spec.jury, spec.checks) {
-        return Err(format!(
+        return Err(CommandError::usage(format!(
             "`{name}` is expected to fail `{check}`, but crash points need a passing run: use a \
              scenario without `fails`, such as {DEFAULT_SCENARIO}"
-        ));
+        )));
     }
     Ok((source, spec, judges))
 }
@@ -232,7 +232,7 @@ fn write_reproducer(
     judges: CheckScope,
     found: &CrashFailure,
     arguments: &CrashPointsArgs,
-) -> Result<String, String> {
+) -> Result<String, CommandError> {
     let mut plan = spec.plan.clone();
     plan.strikes.clone_from(&found.strikes);
     let origin = repro_metadata(spec, judges, &found.record);
@@ -240,7 +240,7 @@ fn write_reproducer(
     let path = folder.join(REPRO_FILE);
     let written = std::fs::create_dir_all(&folder)
         .and_then(|()| write_atomically(&path, source.pin(&plan, &origin)));
-    written.map_err(|error| format!("{}: {error}", path.display()))?;
+    written.map_err(CommandError::unwritten(&path))?;
     let mut out = format!(
         "{}: {}\n",
         found.record.check.as_deref().unwrap_or("failed"),

@@ -11,7 +11,6 @@ use synod_reports::comparison::Comparison;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_sweep::batch::BatchRunner;
 use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
-use synod_sweep::pool::Executor;
 use synod_sweep::result_folder;
 use synod_sweep::results::results;
 use synod_sweep::scenario_source;
@@ -81,7 +80,7 @@ enum Side {
 }
 
 impl Side {
-    fn of(text: &str, set: &[String]) -> Result<Self, String> {
+    fn of(text: &str, set: &[String]) -> Result<Self, CommandError> {
         let path = Path::new(text);
         if path.is_dir() {
             return Ok(Self::Folder(path.to_owned()));
@@ -95,7 +94,7 @@ impl Side {
         if let Some(bug) = bug
             && !bugs(subject).iter().any(|card| card.name == bug)
         {
-            return Err(unknown_bug_message(subject, bug));
+            return Err(CommandError::usage(unknown_bug_message(subject, bug)));
         }
         Ok(Self::Subject(RunOptions {
             subject: Some(subject.to_owned()),
@@ -151,12 +150,11 @@ fn runs(arguments: &DiffArgs, global: &GlobalOptions) -> Result<[Vec<RunRecord>;
     );
     let is_given = !arguments.scenarios.is_empty() || arguments.seeds.is_some();
     match (&a, &b) {
-        (Side::Folder(a), Side::Folder(b)) if is_given => Err(format!(
+        (Side::Folder(a), Side::Folder(b)) if is_given => Err(CommandError::usage(format!(
             "{} and {} are both result folders: remove the scenarios and --seeds",
             a.display(),
             b.display()
-        )
-        .into()),
+        ))),
         (Side::Folder(a), Side::Folder(b)) => Ok([read(a)?, read(b)?]),
         (Side::Folder(a), Side::Subject(b)) => {
             let before = read(a)?;
@@ -176,7 +174,7 @@ fn runs(arguments: &DiffArgs, global: &GlobalOptions) -> Result<[Vec<RunRecord>;
     }
 }
 
-fn read(path: &Path) -> Result<Vec<RunRecord>, String> {
+fn read(path: &Path) -> Result<Vec<RunRecord>, CommandError> {
     let info = result_folder::read_info(path)?;
     let records = results(path, &info)?.map(|line| line.map(|(_, line)| line.record));
     let records: Vec<RunRecord> = records.collect::<Result<_, _>>()?;
@@ -186,11 +184,11 @@ fn read(path: &Path) -> Result<Vec<RunRecord>, String> {
         .iter()
         .any(|record| record.service.is_none() && !is_lost(&record))
     {
-        return Err(format!(
+        return Err(CommandError::usage(format!(
             "{}: these results are from a build that did not record client observations; run the \
              sweep again",
             path.display()
-        ));
+        )));
     }
     Ok(records)
 }
@@ -269,11 +267,7 @@ fn execute(
     }
     let halt = terminal::interrupt_flag();
     let bar = terminal::progress(global, Some(targets.len() as u64));
-    let mut place = |settings: &Settings| -> Result<Executor<'static>, String> {
-        // With `--in-process`, the source must live until the command ends.
-        let source = scenario_source::open(settings)?;
-        arguments.work.executor(Box::leak(source))
-    };
+    let mut place = |settings: &Settings| arguments.work.open_executor(settings);
     let mut trials = BatchRunner {
         jobs: arguments.work.jobs(),
         hang_after: arguments.work.hang_after,

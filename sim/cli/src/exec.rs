@@ -11,6 +11,7 @@ use clap::{ArgMatches, Args};
 use synod_adapter::Subject;
 use synod_external::Engine;
 
+use crate::terminal::CommandError;
 use crate::{Command, terminal, units};
 
 /// The default of `--step-timeout`.
@@ -29,14 +30,14 @@ pub(crate) struct ExecOptions {
 
 impl ExecOptions {
     /// Starts the engine, if there is one, and makes it the default.
-    pub fn install(&self) -> Result<(), String> {
+    pub fn install(&self) -> Result<(), CommandError> {
         let Some(command) = &self.exec else {
             return Ok(());
         };
         let engine = Engine::start(command, self.step_timeout.unwrap_or(STEP_TIMEOUT));
         engine
             .and_then(Engine::install)
-            .map_err(|error| error.to_string())
+            .map_err(CommandError::usage)
     }
 }
 

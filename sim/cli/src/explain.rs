@@ -25,7 +25,7 @@ use crate::failure_summary::filter_for_message;
 use crate::options::{Format, GlobalOptions, RunOptions, jobs, json_document};
 use crate::run_selector::{FailingRun, RunSelector};
 use crate::shrink::USUAL_BUDGET;
-use crate::terminal::{self, fail, invocation, print, print_stderr};
+use crate::terminal::{self, CommandError, invocation, print, print_stderr};
 use crate::units;
 
 /// The maximum number of jumps in the failure rate that are reported.
@@ -116,7 +116,7 @@ pub fn run(arguments: &ExplainArgs, global: &GlobalOptions) -> u8 {
     bar.finish_and_clear();
     let explanation = match explanation {
         Ok(explanation) => explanation,
-        Err(message) => return fail(exit::HARNESS, &message),
+        Err(error) => return error.report(),
     };
     match arguments.format {
         Format::Human => print(&text::render(&explanation)),
@@ -141,8 +141,8 @@ fn explain(
     mut spec: RunSpec,
     mut case: TrialRunner<'_>,
     on_stage: &mut dyn FnMut(&str, u64),
-) -> Result<Explanation, String> {
-    let (plan, record) = round_trip_and_run(&case, &spec.plan)?;
+) -> Result<Explanation, CommandError> {
+    let (plan, record) = round_trip_and_run(&case, &spec.plan).map_err(CommandError::harness)?;
     spec.plan = plan.clone();
     let logged = run_once(&RunSpec {
         record: Recording::Story,

@@ -20,18 +20,24 @@ const WATCH_FILE: &str = "watch.json";
 /// How long to wait for a named pipe to get a writer.
 const PIPE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Reads the history at `path`. An error starts with the file that it concerns.
-pub fn load(path: &Path, options: ReadOptions) -> Result<LoadedHistory, String> {
-    let located = |path: &Path, error: InputError| format!("{}: {error}", path.display());
+#[derive(Debug, thiserror::Error)]
+pub enum LoadError {
+    #[error("{0}: {1}")]
+    Input(PathBuf, InputError),
+    #[error(
+        "{0}: this file has the requests of only one client, which cannot be checked without those \
+         of the others; pass the whole report: {1}"
+    )]
+    OneClient(PathBuf, PathBuf),
+}
+
+/// Reads the history at `path`.
+pub fn load(path: &Path, options: ReadOptions) -> Result<LoadedHistory, LoadError> {
+    let located = |path: &Path, error| LoadError::Input(path.to_owned(), error);
     let buffered = |path: &Path| Ok(BufReader::with_capacity(1 << 16, open(path)?));
     let mut reader = HistoryReader::new(options);
     if let Some(report) = enclosing_report(path) {
-        return Err(format!(
-            "{}: this file has the requests of only one client, which cannot be checked without \
-             those of the others; pass the whole report: {}",
-            path.display(),
-            report.display()
-        ));
+        return Err(LoadError::OneClient(path.to_owned(), report));
     }
     let files = client_files(path);
     for (name, file) in &files {

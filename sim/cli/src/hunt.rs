@@ -15,14 +15,13 @@ use synod_scenario::choices::Strategy;
 use synod_sweep::hunt::{HuntOptions, HuntResult, hunt_within};
 use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
 use synod_sweep::known_failures;
-use synod_sweep::pool::Executor;
 use synod_sweep::scenario_source;
 use synod_sweep::seeds::Seeds;
 use synod_sweep::settings::{CheckScope, Settings};
 
 use crate::options::{Format, GlobalOptions, WorkerOptions, json_document};
 use crate::scenario_warnings::warn_about_scenarios;
-use crate::terminal::{self, fail, print, print_stderr, warn};
+use crate::terminal::{self, CommandError, fail, print, print_stderr, warn};
 use crate::{exit, units};
 
 /// Arguments of `hunt`.
@@ -148,11 +147,12 @@ struct JsonRow {
 /// Runs `synod hunt` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> u8 {
+    try_run(arguments, global).unwrap_or_else(|error| error.report())
+}
+
+fn try_run(arguments: &HuntArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
     let subject = arguments.subject.as_deref().unwrap_or(default_subject());
-    let cards = match select(arguments, subject) {
-        Ok(cards) => cards,
-        Err(message) => return fail(exit::USAGE, &message),
-    };
+    let cards = select(arguments, subject)?;
     let range = Seeds {
         start: FIRST_SEED,
         end: FIRST_SEED + arguments.runs,
@@ -169,26 +169,14 @@ pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> u8 {
         ..Settings::default()
     };
     warn_about_scenarios(&base);
-    let scenarios = scenario_source::select(&base).and_then(|selection| {
-        if arguments.scenario.is_empty() {
-            Ok(Vec::new())
-        } else {
-            selection.into_scenario_names()
-        }
-    });
-    let scenarios = match scenarios {
-        Ok(scenarios) => scenarios,
-        Err(message) => return fail(exit::USAGE, &message),
+    let selection = scenario_source::select(&base)?;
+    let scenarios = if arguments.scenario.is_empty() {
+        Vec::new()
+    } else {
+        selection.into_scenario_names()?
     };
-    let (known, expired) = match arguments
-        .known
-        .as_deref()
-        .map(known_failures::read)
-        .transpose()
-    {
-        Ok(read) => read.unwrap_or_default(),
-        Err(message) => return fail(exit::USAGE, &message),
-    };
+    let known = arguments.known.as_deref().map(known_failures::read);
+    let (known, expired) = known.transpose()?.unwrap_or_default();
     for warning in expired {
         warn(&warning);
     }
@@ -211,11 +199,7 @@ pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> u8 {
             hang_after: arguments.work.hang_after,
         };
         let bar = terminal::progress(global, Some(seeds.end - seeds.start));
-        let mut open = |settings: &Settings| -> Result<Executor<'static>, String> {
-            // With `--in-process`, the source must live until the command ends.
-            let source = scenario_source::open(settings)?;
-            arguments.work.executor(Box::leak(source))
-        };
+        let mut open = |settings: &Settings| arguments.work.open_executor(settings);
         let counted = hunt_within(&plan, arguments.cpu_limit, &halt, &mut open, &mut |count| {
             bar.set_position(count.runs);
             if count.runs == 1 || count.runs.is_multiple_of(50) {
@@ -272,10 +256,10 @@ pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> u8 {
     }
     notes.iter().for_each(|note| print_stderr(note));
     if let Some(broken) = broken {
-        return fail(exit::HARNESS, &broken.0);
+        return Err(broken.into());
     }
     let missed = rows.iter().filter(|row| row.detections == 0).count();
-    if halt.load(Ordering::Relaxed) {
+    Ok(if halt.load(Ordering::Relaxed) {
         exit::INTERRUPTED
     } else if !unsound.is_empty() {
         let message = format!(
@@ -294,7 +278,7 @@ pub fn run(arguments: &HuntArgs, global: &GlobalOptions) -> u8 {
             table::count(rows.len() as u64, "bug")
         ));
         exit::FAILED
-    }
+    })
 }
 
 /// Returns a note on why `bug` was missed or its search was cut short, if either happened.
@@ -315,11 +299,11 @@ fn note(bug: &str, hunted: &HuntResult) -> Option<String> {
     }
 }
 
-fn select(arguments: &HuntArgs, subject: &str) -> Result<Vec<HuntedBug>, String> {
+fn select(arguments: &HuntArgs, subject: &str) -> Result<Vec<HuntedBug>, CommandError> {
     let all = bugs(subject);
     if arguments.bugs.is_empty() {
         return if all.is_empty() {
-            Err(unknown_bug_message(subject, ""))
+            Err(CommandError::usage(unknown_bug_message(subject, "")))
         } else {
             Ok(all)
         };
@@ -328,7 +312,7 @@ fn select(arguments: &HuntArgs, subject: &str) -> Result<Vec<HuntedBug>, String>
         all.iter()
             .find(|card| card.name == *name)
             .cloned()
-            .ok_or_else(|| unknown_bug_message(subject, name))
+            .ok_or_else(|| CommandError::usage(unknown_bug_message(subject, name)))
     };
     arguments.bugs.iter().map(named).collect()
 }

@@ -31,7 +31,8 @@
 //!
 //! - Results go to standard output. Progress, warnings and errors go to standard error. Print
 //!   through `terminal`, which tolerates a closed pipe and escapes CI workflow commands.
-//! - An error message says what is wrong, and what to do about it.
+//! - An error that ends a command is a `CommandError`, which has the exit status. Its message says
+//!   what is wrong, and what to do about it.
 //! - Commands check their output paths before they start long work.
 //! - Flags, exit statuses and JSON fields are a stable interface. Text for people is not.
 
@@ -221,9 +222,9 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
         return terminal::fail(exit::USAGE, message);
     }
     terminal::init(&cli.global);
-    let exec = ExecOptions::from_arg_matches(&matches).map_err(|error| error.to_string());
-    if let Err(message) = exec.and_then(|exec| exec.install()) {
-        return terminal::fail(exit::USAGE, &message);
+    let exec = ExecOptions::from_arg_matches(&matches).map_err(terminal::CommandError::usage);
+    if let Err(error) = exec.and_then(|exec| exec.install()) {
+        return error.report();
     }
     exec::warn_if_unused(&cli.command, &matches);
     let status = match cli.command {

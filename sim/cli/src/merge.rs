@@ -49,8 +49,10 @@ pub fn run(arguments: &MergeArgs, global: &GlobalOptions) -> u8 {
     for reason in &shards.skipped {
         warn(&format!("skipped {reason}"));
     }
-    let checked = check_step_summary(&mut shards.output_guard()).map_err(Error::Input);
-    let (info, summary) = match checked.and_then(|()| shards.merge_into(&arguments.out)) {
+    if let Err(error) = check_step_summary(&mut shards.output_guard()) {
+        return error.report();
+    }
+    let (info, summary) = match shards.merge_into(&arguments.out) {
         Ok(merged) => merged,
         Err(Error::Input(message)) => return fail(exit::USAGE, &message),
         Err(Error::Output(message)) => return fail(exit::HARNESS, &message),
@@ -85,8 +87,8 @@ pub fn run(arguments: &MergeArgs, global: &GlobalOptions) -> u8 {
         ),
         report_to_github(&summary, &title, |name| std::env::var(name).ok()),
     ];
-    for message in written.into_iter().filter_map(Result::err) {
-        status = fail(exit::HARNESS, &message);
+    for error in written.into_iter().filter_map(Result::err) {
+        status = error.report();
     }
     status
 }

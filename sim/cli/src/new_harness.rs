@@ -126,7 +126,7 @@ const FILES: [(&str, &str); 8] = [
 #[must_use]
 pub fn run(arguments: &NewHarnessArgs) -> u8 {
     match generate(arguments) {
-        Err(message) => fail(exit::USAGE, &message),
+        Err(error) => fail(exit::USAGE, &error.to_string()),
         Ok((folder, sweep)) => {
             let shown = folder.display().to_string();
             print_stderr(&format!(
@@ -154,7 +154,11 @@ enum Dependency {
 
 impl Dependency {
     /// Chooses the source for a package in `folder`. `built_from` is what `build.rs` detected.
-    fn choose(sources: Option<&Path>, built_from: &str, folder: &Path) -> Result<Self, String> {
+    fn choose(
+        sources: Option<&Path>,
+        built_from: &str,
+        folder: &Path,
+    ) -> Result<Self, GenerateError> {
         let words: Vec<&str> = built_from.splitn(3, ' ').collect();
         let sources = match (sources, &words[..]) {
             (Some(sources), _) => sources,
@@ -164,11 +168,7 @@ impl Dependency {
                 return Ok(Self::Git { url, revision });
             }
             (None, ["git"]) => {
-                return Err(
-                    "cargo did not record the git URL that this program was installed \
-                            from: clone Synod and name the clone with --sources"
-                        .to_owned(),
-                );
+                return Err(GenerateError::UnknownGitUrl);
             }
             (None, _) => Path::new(build::info().package_folder),
         };
@@ -179,10 +179,7 @@ impl Dependency {
         let package = [sources.to_owned(), sources.join("sim")]
             .into_iter()
             .find(is_package);
-        let package = package.ok_or_else(|| {
-            let sources = sources.display();
-            format!("the package synod-sim is not in {sources}: name a checkout with --sources")
-        })?;
+        let package = package.ok_or_else(|| GenerateError::NoPackage(sources.to_owned()))?;
         Ok(Self::Path(relative(&resolve(folder), &resolve(&package))))
     }
 
@@ -229,8 +226,32 @@ fn relative(from: &Path, to: &Path) -> PathBuf {
     up.chain(to.components().skip(shared)).collect()
 }
 
+#[derive(Debug, thiserror::Error)]
+enum GenerateError {
+    #[error(
+        "`{0}` is not a valid package name: use lowercase letters, digits and hyphens, and start \
+         with a letter, as in my-engine"
+    )]
+    InvalidName(String),
+    #[error("the name `{0}` is reserved by Cargo or Synod: choose another name")]
+    ReservedName(String),
+    #[error("an engine named `{0}` already exists: choose another name")]
+    TakenName(String),
+    #[error("{0} already exists: choose another folder with -o")]
+    FolderExists(PathBuf),
+    #[error(
+        "cargo did not record the git URL that this program was installed from: clone Synod and \
+         name the clone with --sources"
+    )]
+    UnknownGitUrl,
+    #[error("the package synod-sim is not in {0}: name a checkout with --sources")]
+    NoPackage(PathBuf),
+    #[error("cannot write {0}: {1}")]
+    Write(PathBuf, std::io::Error),
+}
+
 /// Writes the project. Returns its folder, and the command that sweeps it there.
-fn generate(arguments: &NewHarnessArgs) -> Result<(PathBuf, String), String> {
+fn generate(arguments: &NewHarnessArgs) -> Result<(PathBuf, String), GenerateError> {
     let folder = new_folder(arguments)?;
     let sweep = match arguments.lang {
         Language::Rust => generate_package(arguments, &folder),
@@ -241,34 +262,24 @@ fn generate(arguments: &NewHarnessArgs) -> Result<(PathBuf, String), String> {
 }
 
 /// Checks the name, and returns the folder to create.
-fn new_folder(arguments: &NewHarnessArgs) -> Result<PathBuf, String> {
+fn new_folder(arguments: &NewHarnessArgs) -> Result<PathBuf, GenerateError> {
     let name = &*arguments.name;
     let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     if !name.starts_with(|first: char| first.is_ascii_lowercase()) || !name.bytes().all(is_plain) {
-        return Err(format!(
-            "`{name}` is not a valid package name: use lowercase letters, digits and hyphens, and \
-             start with a letter, as in my-engine"
-        ));
+        return Err(GenerateError::InvalidName(name.to_owned()));
     }
     if RESERVED.contains(&name) {
-        return Err(format!(
-            "the name `{name}` is reserved by Cargo or Synod: choose another name"
-        ));
+        return Err(GenerateError::ReservedName(name.to_owned()));
     }
     if catalog::find(name).is_some() {
-        return Err(format!(
-            "an engine named `{name}` already exists: choose another name"
-        ));
+        return Err(GenerateError::TakenName(name.to_owned()));
     }
     let folder = arguments
         .output
         .clone()
         .unwrap_or_else(|| PathBuf::from(name));
     if folder.exists() {
-        return Err(format!(
-            "{} already exists: choose another folder with -o",
-            folder.display()
-        ));
+        return Err(GenerateError::FolderExists(folder));
     }
     Ok(folder)
 }
@@ -278,7 +289,7 @@ fn generate_program(
     name: &str,
     template: &ExternalTemplate,
     folder: &Path,
-) -> Result<String, String> {
+) -> Result<String, GenerateError> {
     let ExternalTemplate { files, build, exec } = template;
     for (file, text) in *files {
         write(&folder.join(file), &text.replace("NAME", name))?;
@@ -294,7 +305,7 @@ fn generate_program(
 }
 
 /// Writes a Cargo package, and returns the command that sweeps it.
-fn generate_package(arguments: &NewHarnessArgs, folder: &Path) -> Result<String, String> {
+fn generate_package(arguments: &NewHarnessArgs, folder: &Path) -> Result<String, GenerateError> {
     let (name, sources) = (&arguments.name, arguments.sources.as_deref());
     let dependency = Dependency::choose(sources, build::info().built_from, folder)?;
     let synod = dependency.to_toml();
@@ -308,11 +319,11 @@ fn generate_package(arguments: &NewHarnessArgs, folder: &Path) -> Result<String,
     Ok("cargo run --release -- sweep".to_owned())
 }
 
-fn write(path: &Path, text: &str) -> Result<(), String> {
+fn write(path: &Path, text: &str) -> Result<(), GenerateError> {
     let parent = path.parent().unwrap_or(Path::new(""));
     fs::create_dir_all(parent)
         .and_then(|()| fs::write(path, text))
-        .map_err(|error| format!("cannot write {}: {error}", path.display()))
+        .map_err(|error| GenerateError::Write(path.to_owned(), error))
 }
 
 #[cfg(test)]
@@ -358,7 +369,7 @@ mod tests {
         let lines = engine.lines().filter(is_code).count();
         assert!(lines < 150, "{lines}");
         let again = generate(&arguments("mine", folder)).expect_err("the folder exists");
-        assert!(again.ends_with("choose another folder with -o"), "{again}");
+        assert!(matches!(again, GenerateError::FolderExists(_)), "{again}");
     }
 
     /// Cargo reads profiles only from the root of a workspace, so the template needs its own copy.
@@ -406,14 +417,15 @@ mod tests {
             sources: Some(PathBuf::from("/nowhere")),
             ..arguments("mine", PathBuf::from("made"))
         };
-        assert!(generate(&missing).is_err_and(|error| error.contains("--sources")));
+        assert!(generate(&missing).is_err_and(|error| error.to_string().contains("--sources")));
     }
 
     #[test]
     fn dependency_matches_how_synod_was_installed() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let chosen = |sources, built_from| {
-            Dependency::choose(sources, built_from, &root.join("a/b")).map(|it| it.to_toml())
+            let chosen = Dependency::choose(sources, built_from, &root.join("a/b"));
+            chosen.map(|it| it.to_toml()).map_err(|it| it.to_string())
         };
         assert_eq!(chosen(None, "package"), Ok(format!("{:?}", build::VERSION)));
         assert_eq!(

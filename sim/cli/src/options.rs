@@ -10,6 +10,7 @@ use serde::Serialize;
 use synod_check::checkers::filter::CheckFilter;
 use synod_scenario::choices::Strategy;
 use synod_sweep::pool::Executor;
+use synod_sweep::scenario_source;
 use synod_sweep::settings::{BEYOND_CONTRACT, CheckScope, Settings};
 use synod_sweep::source::PlanSource;
 
@@ -211,6 +212,12 @@ impl WorkerOptions {
         let arguments = [crate::exec::arguments(), vec!["worker".to_owned()]];
         Ok(Executor::Children(program, arguments.concat()))
     }
+
+    /// As [`Self::executor`], with a source that lives until the command ends. This has the type of
+    /// the callback that `synod-sweep` takes.
+    pub(crate) fn open_executor(&self, settings: &Settings) -> Result<Executor<'static>, String> {
+        self.executor(Box::leak(scenario_source::open(settings)?))
+    }
 }
 
 /// Returns the `requested` number of workers, or else the number of cores.
@@ -221,9 +228,13 @@ pub fn jobs(requested: Option<NonZero<usize>>) -> usize {
         .map_or(1, NonZero::get)
 }
 
-fn parse_assignment(text: &str) -> Result<String, String> {
+#[derive(Debug, thiserror::Error)]
+#[error("expected KEY=VALUE with a scenario key, such as network.loss=5%")]
+struct NotAnAssignment;
+
+fn parse_assignment(text: &str) -> Result<String, NotAnAssignment> {
     match text.split_once('=') {
         Some((key, _)) if !key.trim().is_empty() => Ok(text.to_owned()),
-        _ => Err("expected KEY=VALUE with a scenario key, such as network.loss=5%".to_owned()),
+        _ => Err(NotAnAssignment),
     }
 }

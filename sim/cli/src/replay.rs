@@ -91,24 +91,23 @@ struct JsonOutput<'a> {
 /// Runs the command.
 #[must_use]
 pub fn run(arguments: &ReplayArgs, global: &GlobalOptions) -> u8 {
-    if let Err(message) = check_output(arguments) {
-        return fail(exit::USAGE, &message);
-    }
+    try_run(arguments, global).unwrap_or_else(|error| error.report())
+}
+
+fn try_run(arguments: &ReplayArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
+    check_output(arguments)?;
     let keep = if arguments.out.is_some() {
         Artifacts::Everything
     } else {
         Artifacts::Story
     };
-    let (replayed, events) = match execute(
+    let (replayed, events) = execute(
         &arguments.which,
         &arguments.run,
         &arguments.work,
         keep,
         true,
-    ) {
-        Ok(replayed) => replayed,
-        Err(failed) => return failed.report(),
-    };
+    )?;
     let ReplayedRun {
         report,
         named,
@@ -118,10 +117,12 @@ pub fn run(arguments: &ReplayArgs, global: &GlobalOptions) -> u8 {
     let compared = compared(report, &arguments.run);
     match arguments.format {
         Format::Human => {
-            match event_log_output(arguments, report, &events, global.verbose) {
-                Ok(output) => print(&output),
-                Err(failed) => return failed.report(),
-            }
+            print(&event_log_output(
+                arguments,
+                report,
+                &events,
+                global.verbose,
+            )?);
             print(&header(
                 record,
                 compared,
@@ -143,10 +144,8 @@ pub fn run(arguments: &ReplayArgs, global: &GlobalOptions) -> u8 {
             print(&json_document(&shown, format));
         }
     }
-    if let Some(out) = &arguments.out
-        && let Err(message) = write(out, report, again)
-    {
-        return fail(exit::HARNESS, &message);
+    if let Some(out) = &arguments.out {
+        write(out, report, again).map_err(CommandError::unwritten(out))?;
     }
     if record.verdict.is_failure() && record.verdict != Verdict::Lost {
         if !is_shrunk(&arguments.which.target) {
@@ -160,7 +159,7 @@ pub fn run(arguments: &ReplayArgs, global: &GlobalOptions) -> u8 {
             ),
         });
     }
-    exit_status(&replayed, &arguments.run)
+    Ok(exit_status(&replayed, &arguments.run))
 }
 
 /// Returns the exit status for a replayed run, and prints an error if it was nondeterministic.
@@ -467,24 +466,23 @@ fn is_shrunk(target: &str) -> bool {
 /// The files that `--out` writes.
 const FILES: [&str; 4] = [REPRO_FILE, "history.jsonl", "tale.txt", HTML_REPORT_FILE];
 
-fn check_output(arguments: &ReplayArgs) -> Result<(), String> {
+fn check_output(arguments: &ReplayArgs) -> Result<(), CommandError> {
     let Some(out) = &arguments.out else {
         return Ok(());
     };
     let other = arguments.look.diff_target(&arguments.which);
     let runs = other.iter().chain([&arguments.which]);
     let inputs = runs.flat_map(|which| which.input_files(&arguments.run));
-    OutputGuard::new(inputs).folder("--out", out, FILES)
+    Ok(OutputGuard::new(inputs).folder("--out", out, FILES)?)
 }
 
-fn write(out: &Path, report: &JobReport, again: &str) -> Result<(), String> {
-    let failed = |error: std::io::Error| format!("{}: {error}", out.display());
-    std::fs::create_dir_all(out).map_err(failed)?;
+fn write(out: &Path, report: &JobReport, again: &str) -> std::io::Result<()> {
+    std::fs::create_dir_all(out)?;
     let tale = (!report.tale.is_empty()).then(|| text_of(&report.tale, LogDepth::Wire));
     let contents = [&report.repro, &report.history, &tale, &report.html(again)];
     for (name, content) in FILES.into_iter().zip(contents) {
         match content {
-            Some(content) => write_atomically(&out.join(name), content).map_err(failed)?,
+            Some(content) => write_atomically(&out.join(name), content)?,
             None => warn(&format!(
                 "{name} was not written: the run recorded no data for it"
             )),

@@ -16,7 +16,7 @@ use synod_sweep::result_folder::REPRO_FILE;
 use synod_sweep::scenario_source;
 use synod_sweep::settings::{Settings, Target};
 use synod_sweep::shrink::trial_runner::TargetFailure;
-use synod_sweep::source::{PlanSource, ReproMetadata, Selection};
+use synod_sweep::source::{PlanSource, ReproMetadata};
 
 use crate::exit;
 use crate::options::{RunOptions, jobs};
@@ -91,7 +91,17 @@ impl RunSelector {
         };
         let settings = options.settings(vec![argument.clone()]);
         let source = scenario_source::open(&settings)?;
-        let name = single_scenario(argument, seed, &scenario_source::select(&settings)?)?;
+        let selection = scenario_source::select(&settings)?;
+        let name = match (selection.names.as_slice(), selection.once.as_slice()) {
+            ([name], []) => name.clone(),
+            ([], [(name, own)]) if *own == seed => name.clone(),
+            ([], [(_, seed)]) => {
+                return Err(format!(
+                    "`{argument}` is a reproducer with a fixed seed: use --seed {seed}"
+                ));
+            }
+            _ => return Err(ambiguous_scenario_message(argument, &selection.all())),
+        };
         warn_about_scenarios(&settings);
         Ok((settings, source, Target::Scenario(name, seed)))
     }
@@ -156,18 +166,6 @@ impl RunSelector {
             goal,
             origin,
         })
-    }
-}
-
-/// Returns the name of the only scenario in `selection`. A reproducer must be given its own seed.
-fn single_scenario(argument: &str, seed: u64, selection: &Selection) -> Result<String, String> {
-    match (selection.names.as_slice(), selection.once.as_slice()) {
-        ([name], []) => Ok(name.clone()),
-        ([], [(name, own)]) if *own == seed => Ok(name.clone()),
-        ([], [(_, seed)]) => Err(format!(
-            "`{argument}` is a reproducer with a fixed seed: use --seed {seed}"
-        )),
-        _ => Err(ambiguous_scenario_message(argument, &selection.all())),
     }
 }
 

@@ -23,7 +23,7 @@ use synod_sweep::settings::Settings;
 use crate::exit::{PASSED, USAGE};
 use crate::options::GlobalOptions;
 use crate::run_selector::ambiguous_scenario_message;
-use crate::terminal::{self, invocation, print_stderr, shell_quote};
+use crate::terminal::{self, CommandError, invocation, print_stderr, shell_quote};
 use crate::try_scenario::{self, TryArgs};
 use crate::units;
 
@@ -313,7 +313,7 @@ fn new(name: Option<&str>, output: Option<&Path>) -> u8 {
             ));
             print(&format!("{path}\n"))
         }
-        Err(message) => print_error(&format!("error: {message}")),
+        Err(error) => print_error(&format!("error: {}", error.message)),
     }
 }
 
@@ -327,7 +327,7 @@ fn is_plain(part: &str) -> bool {
 }
 
 /// Creates the scenario file, and a schema if it needs one. Returns a note for each extra file.
-fn create(path: &Path, text: &str) -> Result<Vec<String>, String> {
+fn create(path: &Path, text: &str) -> Result<Vec<String>, CommandError> {
     let folder = path.parent().unwrap_or(Path::new(""));
     let failed = |error: std::io::Error| format!("cannot create {}: {error}", path.display());
     std::fs::create_dir_all(folder).map_err(failed)?;
@@ -339,10 +339,8 @@ fn create(path: &Path, text: &str) -> Result<Vec<String>, String> {
     let (address, made) = schema_for(folder).map_err(failed)?;
     let text = text.replace(&format!("../{SCHEMA}"), &address);
     file.write_all(text.as_bytes()).map_err(failed)?;
-    match load_file(path, &[], &names()) {
-        Ok(_) => Ok(made),
-        Err(error) => Err(error.render(false)),
-    }
+    load_file(path, &[], &names()).map_err(CommandError::usage)?;
+    Ok(made)
 }
 
 /// Finds the schema in `folder` or above, or else writes it to `folder`. Returns its path relative

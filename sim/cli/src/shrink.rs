@@ -17,7 +17,7 @@ use synod_sweep::shrink_job::{event_budget, trial_runner_for};
 use crate::exit;
 use crate::options::{Format, GlobalOptions, RunOptions, jobs};
 use crate::run_selector::{FailingRun, RunSelector};
-use crate::terminal::{self, fail, invocation, print, print_stderr, shell_quote};
+use crate::terminal::{self, CommandError, invocation, print, print_stderr, shell_quote};
 use crate::units;
 
 /// The default `--budget` of `shrink` and `explain`, in millions of events.
@@ -70,28 +70,28 @@ pub struct ShrinkArgs {
 /// Runs the command.
 #[must_use]
 pub fn run(arguments: &ShrinkArgs, global: &GlobalOptions) -> u8 {
+    try_run(arguments, global).unwrap_or_else(|error| error.report())
+}
+
+fn try_run(arguments: &ShrinkArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
     let began = cpu_time_of_runs();
     let mut guard = OutputGuard::new(arguments.which.input_files(&arguments.run));
-    if let Some(out) = &arguments.out
-        && let Err(message) = guard.file_with_parents("--out", out)
-    {
-        return fail(exit::USAGE, &message);
+    if let Some(out) = &arguments.out {
+        guard.file_with_parents("--out", out)?;
     }
     let FailingRun {
         spec, goal, origin, ..
     } = match arguments.which.run_to_failure(&arguments.run, "shrink") {
         Ok(failing) => failing,
-        Err(status) => return status,
+        Err(status) => return Ok(status),
     };
     let plan = spec.plan.clone();
     let out = arguments
         .out
         .clone()
         .unwrap_or_else(|| default_output(arguments, &plan));
-    if arguments.out.is_none()
-        && let Err(message) = guard.file_with_parents("--out", &out)
-    {
-        return fail(exit::USAGE, &message);
+    if arguments.out.is_none() {
+        guard.file_with_parents("--out", &out)?;
     }
     let until = arguments.time.map(|time| Instant::now() + time);
     let interrupted = terminal::interrupt_flag();
@@ -102,9 +102,8 @@ pub fn run(arguments: &ShrinkArgs, global: &GlobalOptions) -> u8 {
     let bar = terminal::progress(global, None);
     let budget = event_budget(arguments.budget, USUAL_BUDGET, &spec.subject);
     let case = trial_runner_for(spec, &origin, goal, jobs(arguments.jobs), budget, &halt);
-    if let Err(error) = write_file(&out, &case.scribe.minimal_file(&plan).text()) {
-        return fail(exit::HARNESS, &format!("{}: {error}", out.display()));
-    }
+    write_file(&out, &case.scribe.minimal_file(&plan).text())
+        .map_err(CommandError::unwritten(&out))?;
     let shrunk = shrink(case, &plan, &mut |best, case| {
         bar.set_position(case.spent.runs);
         bar.set_message(size_of_plan(best));
@@ -112,13 +111,8 @@ pub fn run(arguments: &ShrinkArgs, global: &GlobalOptions) -> u8 {
         let _ = write_file(&out, &case.scribe.minimal_file(best).text());
     });
     bar.finish_and_clear();
-    let shrunk = match shrunk {
-        Ok(shrunk) => shrunk,
-        Err(message) => return fail(exit::HARNESS, &message),
-    };
-    if let Err(error) = write_file(&out, &shrunk.file) {
-        return fail(exit::HARNESS, &format!("{}: {error}", out.display()));
-    }
+    let shrunk = shrunk.map_err(CommandError::harness)?;
+    write_file(&out, &shrunk.file).map_err(CommandError::unwritten(&out))?;
     let spent = cpu_time_of_runs().zip(began);
     let seconds = spent.map_or(0.0, |(now, then)| now.saturating_sub(then).as_secs_f64());
     match arguments.format {
@@ -137,9 +131,9 @@ pub fn run(arguments: &ShrinkArgs, global: &GlobalOptions) -> u8 {
         shell_quote(&out.to_string_lossy())
     ));
     if interrupted.load(std::sync::atomic::Ordering::Relaxed) {
-        exit::INTERRUPTED
+        Ok(exit::INTERRUPTED)
     } else {
-        exit::PASSED
+        Ok(exit::PASSED)
     }
 }
 

@@ -21,7 +21,9 @@ use synod_sweep::shrink_failures::ShrinkOutcome;
 
 use crate::options::GlobalOptions;
 use crate::run_selector::flags_for;
-use crate::terminal::{invocation, print, print_stderr, shell_quote, workflow_command};
+use crate::terminal::{
+    CommandError, invocation, print, print_stderr, shell_quote, workflow_command,
+};
 
 /// The number of never-combined fault pairs that `-v` lists. `summary.md` lists all of them.
 const PAIRS_SHOWN: usize = 12;
@@ -110,7 +112,7 @@ pub fn replay_commands(info: &RunInfo, path: &Path) -> ReplayCommand {
 /// # Errors
 /// Returns a message with the path if the file cannot be written.
 pub fn write_junit(file: &Path, summary: &Summary, again: &ReplayCommand) -> Result<(), String> {
-    write_partial_junit(file, summary, again, SweepPart::Whole)
+    write_partial_junit(file, summary, again, SweepPart::Whole).map_err(|error| error.message)
 }
 
 /// Like [`write_junit`], for a summary that may cover only part of a sweep.
@@ -119,9 +121,9 @@ pub(super) fn write_partial_junit(
     summary: &Summary,
     again: &ReplayCommand,
     part: SweepPart<'_>,
-) -> Result<(), String> {
+) -> Result<(), CommandError> {
     let written = write_atomically(file, junit::summary_of(summary, again, part));
-    written.map_err(|error| format!("{}: {error}", file.display()))
+    written.map_err(CommandError::unwritten(file))
 }
 
 /// Prints the commands that replay, view and shrink each failure to standard error.
@@ -189,9 +191,9 @@ fn step_summary_file(variable: impl Fn(&str) -> Option<String>) -> Option<String
 }
 
 /// In GitHub Actions, checks that the step's summary can be written.
-pub(super) fn check_step_summary(guard: &mut OutputGuard) -> Result<(), String> {
+pub(super) fn check_step_summary(guard: &mut OutputGuard) -> Result<(), CommandError> {
     let file = step_summary_file(|name| std::env::var(name).ok());
-    file.map_or(Ok(()), |file| guard.file(STEP_SUMMARY, Path::new(&file)))
+    Ok(file.map_or(Ok(()), |file| guard.file(STEP_SUMMARY, file.as_ref()))?)
 }
 
 /// In GitHub Actions, appends the summary to the step summary and annotates the files of failing
@@ -204,7 +206,7 @@ pub fn report_sweep_to_github(
     info: &RunInfo,
     variable: impl Fn(&str) -> Option<String>,
 ) -> Result<(), String> {
-    report_to_github(summary, &info.title(), variable)
+    report_to_github(summary, &info.title(), variable).map_err(|error| error.message)
 }
 
 /// Like [`report_sweep_to_github`], with the title given.
@@ -212,7 +214,7 @@ pub(super) fn report_to_github(
     summary: &Summary,
     title: &str,
     variable: impl Fn(&str) -> Option<String>,
-) -> Result<(), String> {
+) -> Result<(), CommandError> {
     if variable("GITHUB_ACTIONS").as_deref() != Some("true") {
         return Ok(());
     }
@@ -234,7 +236,7 @@ pub(super) fn report_to_github(
             let text = markdown::summary(summary, title);
             file.write_all(github::step_summary(&text, file.metadata()?.len()).as_bytes())
         })
-        .map_err(|error| format!("{page}: {error}"))
+        .map_err(CommandError::unwritten(Path::new(&page)))
 }
 
 /// Counts the entries in the text of a reproducer, as in `2 steps and 1 override`.

@@ -38,7 +38,9 @@ use crate::summary::{
     check_step_summary, print_excuses, print_reproduce_commands, print_summary, replay_commands,
     report_sweep_to_github, write_partial_junit,
 };
-use crate::terminal::{self, fail, invocation, print, print_stderr, shell_quote, warn};
+use crate::terminal::{
+    self, CommandError, fail, invocation, print, print_stderr, shell_quote, warn,
+};
 use crate::track::TrackOptions;
 use crate::{exit, units};
 
@@ -204,14 +206,8 @@ pub fn run(arguments: &SweepArgs, global: &GlobalOptions) -> u8 {
         Some(path) => resume(path),
         None => begin(arguments),
     };
-    let prepared = match prepared {
-        Ok(prepared) => prepared,
-        Err(message) => return fail(exit::USAGE, &message),
-    };
-    match sweep(arguments, global, prepared) {
-        Ok(status) => status,
-        Err(message) => fail(exit::USAGE, &message),
-    }
+    let status = prepared.and_then(|prepared| sweep(arguments, global, prepared));
+    status.unwrap_or_else(|error| error.report())
 }
 
 /// A new or resumed sweep that is ready to run.
@@ -225,7 +221,7 @@ struct PreparedSweep {
     time: Option<Duration>,
 }
 
-fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, String> {
+fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, CommandError> {
     let profile = arguments.profile;
     let resolve_latest = |given: &String| {
         retention::resolve_latest(Path::new(RESULTS_ROOT), given).unwrap_or_else(|| given.clone())
@@ -298,17 +294,17 @@ fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, String> {
     })
 }
 
-fn resume(path: &Path) -> Result<PreparedSweep, String> {
+fn resume(path: &Path) -> Result<PreparedSweep, CommandError> {
     let info = result_folder::read_info(path)?;
     if info.build != build::identity() {
-        return Err(format!(
+        return Err(CommandError::usage(format!(
             "cannot resume {}: it was started by build {} (commit {}), and this is build {}; \
              digests are not comparable across builds, so start a new sweep",
             path.display(),
             info.build,
             info.commit,
             build::identity(),
-        ));
+        )));
     }
     scenario_source::check_unchanged(&info.settings)
         .map_err(|message| format!("{}: {message}", path.display()))?;
@@ -342,7 +338,7 @@ fn entropy() -> u64 {
 }
 
 /// Checks every path that the sweep will write, so that none fails after an hour of work.
-fn check_outputs(arguments: &SweepArgs, info: &RunInfo, path: &Path) -> Result<(), String> {
+fn check_outputs(arguments: &SweepArgs, info: &RunInfo, path: &Path) -> Result<(), CommandError> {
     let scenarios = scenario_source::input_files(&info.settings);
     let mut guard = OutputGuard::new(scenarios.into_iter().chain(arguments.known.clone()));
     let option = arguments.resume.as_ref().map_or("--out", |_| "--resume");
@@ -360,7 +356,7 @@ fn sweep(
     arguments: &SweepArgs,
     global: &GlobalOptions,
     prepared: PreparedSweep,
-) -> Result<u8, String> {
+) -> Result<u8, CommandError> {
     let PreparedSweep {
         info,
         path,
@@ -370,9 +366,9 @@ fn sweep(
     } = prepared;
     let time = arguments.time.or(time);
     if time == Some(Duration::ZERO) {
-        return Err(
-            "this sweep has used up its time limit: extend it, such as with --time 10m".to_owned(),
-        );
+        return Err(CommandError::usage(
+            "this sweep has used up its time limit: extend it, such as with --time 10m",
+        ));
     }
     check_outputs(arguments, &info, &path)?;
     let mut source = scenario_source::open(&info.settings)?;
@@ -437,7 +433,8 @@ fn sweep(
         .shard
         .map_or(SweepPart::Whole, |it| SweepPart::Shard(it.index, it.of));
     for file in default_junit.iter().chain(&arguments.junit) {
-        broken.extend(write_partial_junit(file, &summary, &again, part).err());
+        let written = write_partial_junit(file, &summary, &again, part);
+        broken.extend(written.err().map(|error| error.message));
     }
     let shrunk = if written && info.shrink > 0 && !interrupted.load(Ordering::Relaxed) {
         let failures = &summary.failures;
@@ -482,8 +479,8 @@ fn sweep(
     let drift = arguments
         .track
         .drift(&summary, &info)
-        .unwrap_or_else(|message| {
-            broken.push(message);
+        .unwrap_or_else(|error| {
+            broken.push(error.message);
             Vec::new()
         });
     let mut statuses = vec![exit::summary_status(&summary)];

@@ -127,6 +127,21 @@ pub struct CommandError {
 }
 
 impl CommandError {
+    /// An invalid command line, or an input that cannot be read.
+    pub(crate) fn usage(cause: impl ToString) -> Self {
+        cause.to_string().into()
+    }
+
+    /// A failure of Synod itself.
+    pub(crate) fn harness(cause: impl ToString) -> Self {
+        HarnessError(cause.to_string()).into()
+    }
+
+    /// Returns a function that reports an I/O error as a failure to write `path`.
+    pub(crate) fn unwritten(path: &Path) -> impl Fn(std::io::Error) -> Self {
+        move |error| Self::harness(format!("{}: {error}", path.display()))
+    }
+
     /// Prints the error and returns the exit status.
     #[must_use]
     pub fn report(&self) -> u8 {
@@ -134,7 +149,7 @@ impl CommandError {
     }
 }
 
-/// A plain message is a usage error: an input is missing or unreadable.
+/// The released functions that return a message fail on a missing or unreadable input.
 impl From<String> for CommandError {
     fn from(message: String) -> Self {
         let status = exit::USAGE;

@@ -13,7 +13,7 @@ use synod_sweep::settings::{Artifacts, Job, Settings, Target};
 use crate::exit;
 use crate::failure_summary::failure_summary;
 use crate::run_selector::flags_for;
-use crate::terminal::shell_quote;
+use crate::terminal::{CommandError, shell_quote};
 
 /// The engine of a test: a reference to a [`Subject`], or the name of a built-in engine.
 pub trait Tested {
@@ -51,7 +51,7 @@ pub fn passes(folder: &str, scenario: &str, seeds: Range<u64>, mut settings: Set
         scenario.to_owned()
     };
     settings.scenarios = vec![name.clone()];
-    if let Err(message) = run_seeds(&name, seeds, &settings) {
+    if let Err(CommandError { message, .. }) = run_seeds(&name, seeds, &settings) {
         panic!(
             "{}",
             synod_sweep::github_log::escape_workflow_commands(&message)
@@ -59,9 +59,11 @@ pub fn passes(folder: &str, scenario: &str, seeds: Range<u64>, mut settings: Set
     }
 }
 
-fn run_seeds(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), String> {
+fn run_seeds(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), CommandError> {
     if seeds.is_empty() {
-        return Err(format!("the seed range {seeds:?} is empty"));
+        return Err(CommandError::usage(format!(
+            "the seed range {seeds:?} is empty"
+        )));
     }
     let mut source = scenario_source::open(settings)?;
     let selection = scenario_source::select(settings)?;
@@ -71,7 +73,9 @@ fn run_seeds(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), S
     let reproducers = selection.once.into_iter().map(|(name, _)| name);
     let mut names = selection.names.into_iter().chain(reproducers);
     let (Some(scenario), None) = (names.next(), names.next()) else {
-        return Err(format!("`{name}` must match exactly one scenario"));
+        return Err(CommandError::usage(format!(
+            "`{name}` must match exactly one scenario"
+        )));
     };
     let mut run = |seed, keep| {
         let item = Job {
@@ -83,8 +87,10 @@ fn run_seeds(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), S
     };
     for seed in seeds {
         let record = run(seed, Artifacts::Line)?.report.line.record;
-        if exit::run_status(record.verdict, record.check.as_deref()) != exit::PASSED {
-            return Err(failure_text(&run(seed, Artifacts::Story)?, name, settings));
+        let status = exit::run_status(record.verdict, record.check.as_deref());
+        if status != exit::PASSED {
+            let message = failure_text(&run(seed, Artifacts::Story)?, name, settings);
+            return Err(CommandError { status, message });
         }
     }
     Ok(())

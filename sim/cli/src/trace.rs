@@ -12,11 +12,10 @@ use synod_sweep::outputs::OutputGuard;
 use synod_sweep::page::run::REPORT_ROWS_MAX;
 use synod_sweep::settings::Artifacts;
 
-use crate::exit;
 use crate::options::{GlobalOptions, RunOptions, WorkerOptions};
 use crate::replay::{ReplayedRun, exit_status, replay_run};
 use crate::run_selector::RunSelector;
-use crate::terminal::{fail, print, print_stderr};
+use crate::terminal::{CommandError, fail, print, print_stderr};
 
 /// The maximum number of messages and other events in a Perfetto trace.
 const PERFETTO_ROWS: usize = 200_000;
@@ -65,34 +64,30 @@ enum Form {
 /// Runs the command.
 #[must_use]
 pub fn run(arguments: &TraceArgs, global: &GlobalOptions) -> u8 {
-    if let Some(out) = &arguments.out
-        && let Err(message) =
-            OutputGuard::new(arguments.which.input_files(&arguments.run)).file("--out", out)
-    {
-        return fail(exit::USAGE, &message);
+    try_run(arguments, global).unwrap_or_else(|error| error.report())
+}
+
+fn try_run(arguments: &TraceArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
+    if let Some(out) = &arguments.out {
+        OutputGuard::new(arguments.which.input_files(&arguments.run)).file("--out", out)?;
     }
     let keep = match arguments.form {
         Form::Text | Form::Jsonl => Artifacts::Story,
         Form::Html => Artifacts::Page(REPORT_ROWS_MAX),
         Form::Perfetto => Artifacts::Page(PERFETTO_ROWS),
     };
-    let replayed = match replay_run(&arguments.which, &arguments.run, &arguments.work, keep) {
-        Ok(replayed) => replayed,
-        Err(failed) => return failed.report(),
-    };
+    let replayed = replay_run(&arguments.which, &arguments.run, &arguments.work, keep)?;
     let ReplayedRun { report, again, .. } = &replayed;
     let Some(output) = export(arguments.form, report, again) else {
         let record = &report.line.record;
         let message = record.message.as_deref().unwrap_or("nothing was recorded");
         let ended = format!("{}: {message}", record.verdict.name());
-        return fail(exit_status(&replayed, &arguments.run), &ended);
+        return Ok(fail(exit_status(&replayed, &arguments.run), &ended));
     };
     match &arguments.out {
         None => print(&output),
         Some(file) => {
-            if let Err(error) = write_atomically(file, &output) {
-                return fail(exit::HARNESS, &format!("{}: {error}", file.display()));
-            }
+            write_atomically(file, &output).map_err(CommandError::unwritten(file))?;
             if !global.quiet {
                 print_stderr(&format!(
                     "wrote {} ({} bytes)",
@@ -102,7 +97,7 @@ pub fn run(arguments: &TraceArgs, global: &GlobalOptions) -> u8 {
             }
         }
     }
-    exit_status(&replayed, &arguments.run)
+    Ok(exit_status(&replayed, &arguments.run))
 }
 
 /// Returns the run in the given format, or `None` if nothing was recorded, as after a hang.
@@ -126,7 +121,7 @@ fn export(form: Form, report: &JobReport, again: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use crate::exit;
     use serde_json::Value;
     use std::ffi::OsString;
 

@@ -15,6 +15,7 @@ use synod_sweep::outputs::OutputGuard;
 use synod_sweep::result_folder::RunInfo;
 
 use crate::run_selector::flags_for;
+use crate::terminal::CommandError;
 use crate::units;
 
 /// The options of `sweep` for tracking costs across commits.
@@ -38,7 +39,7 @@ pub struct TrackOptions {
 
 impl TrackOptions {
     /// Checks that the file, if one was named, can be written and holds only tracking lines.
-    pub(super) fn check_output(&self, guard: &mut OutputGuard) -> Result<(), String> {
+    pub(super) fn check_output(&self, guard: &mut OutputGuard) -> Result<(), CommandError> {
         let Some(file) = &self.track else {
             return Ok(());
         };
@@ -54,7 +55,7 @@ impl TrackOptions {
     ///
     /// # Errors
     /// Fails if the file cannot be read or written.
-    pub fn drift(&self, summary: &Summary, info: &RunInfo) -> Result<Vec<String>, String> {
+    pub fn drift(&self, summary: &Summary, info: &RunInfo) -> Result<Vec<String>, CommandError> {
         match &self.track {
             Some(file) if !summary.interrupted => {
                 let commit = commit(&catalog::external(), Path::new("."));
@@ -107,19 +108,22 @@ fn sweep_key(info: &RunInfo) -> String {
     info.tracking_key() + &scenarios + &flags_for(&info.settings)
 }
 
+fn file_error(file: &Path, cause: impl std::fmt::Display) -> CommandError {
+    CommandError::usage(format!("--track {}: {cause}", file.display()))
+}
+
 /// Reads the lines of the file; a missing file has none.
-fn read(file: &Path) -> Result<Vec<TrackEntry>, String> {
-    let failed = |reason: String| format!("--track {}: {reason}", file.display());
+fn read(file: &Path) -> Result<Vec<TrackEntry>, CommandError> {
     match std::fs::read_to_string(file) {
-        Ok(text) => TrackEntry::read(&text).map_err(failed),
+        Ok(text) => TrackEntry::read(&text).map_err(|line| file_error(file, line)),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
-        Err(error) => Err(failed(error.to_string())),
+        Err(error) => Err(file_error(file, error)),
     }
 }
 
 /// Adds `mark` to the file, replacing any line for the same commit and sweep. Returns the changes
 /// that exceed `bound_ppm`.
-fn record(file: &Path, mark: TrackEntry, bound_ppm: u32) -> Result<Vec<String>, String> {
+fn record(file: &Path, mark: TrackEntry, bound_ppm: u32) -> Result<Vec<String>, CommandError> {
     let mut lines = read(file)?;
     let drift = mark
         .baseline(&lines)
@@ -127,7 +131,7 @@ fn record(file: &Path, mark: TrackEntry, bound_ppm: u32) -> Result<Vec<String>, 
     lines.retain(|line| (&line.commit, &line.what) != (&mark.commit, &mark.what));
     lines.push(mark);
     let text: String = lines.iter().map(TrackEntry::to_json).collect();
-    write_atomically(file, text).map_err(|error| format!("--track {}: {error}", file.display()))?;
+    write_atomically(file, text).map_err(|error| file_error(file, error))?;
     Ok(drift)
 }
 
@@ -221,7 +225,9 @@ mod tests {
         let text = std::fs::read_to_string(&file).expect("the file exists");
         assert_eq!(text.lines().count(), 3, "{text}");
         std::fs::write(&file, "{}\n").expect("the file is writable");
-        let refused = kept("d", 1).expect_err("the file has an invalid line");
+        let refused = kept("d", 1)
+            .expect_err("the file has an invalid line")
+            .message;
         assert!(refused.contains("costs.jsonl: line 1: "), "{refused}");
     }
 }

@@ -15,7 +15,7 @@ use synod_sweep::results::results;
 use crate::exit;
 use crate::options::{Format, json_document};
 use crate::run_selector::flags_for;
-use crate::terminal::{fail, print, shell_quote};
+use crate::terminal::{CommandError, print, shell_quote};
 
 /// Arguments of `triage`.
 #[derive(Args, Clone, Debug)]
@@ -45,20 +45,15 @@ pub struct TriageArgs {
 /// Runs `synod triage` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &TriageArgs) -> u8 {
-    let issues = match issues(&arguments.folder) {
-        Ok(issues) => issues,
-        Err(message) => return fail(exit::USAGE, &message),
-    };
+    try_run(arguments).unwrap_or_else(|error| error.report())
+}
+
+fn try_run(arguments: &TriageArgs) -> Result<u8, CommandError> {
+    let issues = issues(&arguments.folder)?;
     let mut guard = OutputGuard::new(result_folder::files(&arguments.folder));
-    if let Some(out) = &arguments.out
-        && let Err(message) = guard.folder("--out", out, issues.iter().map(file_name))
-    {
-        return fail(exit::USAGE, &message);
-    }
-    if let Some(out) = &arguments.out
-        && let Err(error) = write(out, &issues)
-    {
-        return fail(exit::HARNESS, &format!("{}: {error}", out.display()));
+    if let Some(out) = &arguments.out {
+        guard.folder("--out", out, issues.iter().map(file_name))?;
+        write(out, &issues).map_err(CommandError::unwritten(out))?;
     }
     match arguments.format {
         Format::Human if issues.is_empty() => print("nothing failed\n"),
@@ -72,7 +67,7 @@ pub fn run(arguments: &TriageArgs) -> u8 {
             .iter()
             .for_each(|issue| print(&json_document(issue, Format::Jsonl))),
     }
-    exit::PASSED
+    Ok(exit::PASSED)
 }
 
 fn file_name(issue: &Issue) -> String {
@@ -87,7 +82,7 @@ fn write(out: &Path, issues: &[Issue]) -> std::io::Result<()> {
     Ok(())
 }
 
-fn issues(folder: &Path) -> Result<Vec<Issue>, String> {
+fn issues(folder: &Path) -> Result<Vec<Issue>, CommandError> {
     let info = read_info(folder)?;
     let (mut tally, mut precedes) = (
         Tally::with_known_failures(&info.known),
@@ -158,7 +153,7 @@ mod tests {
             text.starts_with("# agreement: slot 0: two values\n"),
             "{text}"
         );
-        assert!(issues(&out).is_err_and(|message| message.contains("run.json")));
+        assert!(issues(&out).is_err_and(|error| error.message.contains("run.json")));
     }
 
     #[test]

@@ -10,7 +10,6 @@ use synod_reports::table::{self, count, grouped};
 use synod_sweep::batch::BatchRunner;
 use synod_sweep::evaluation::{Evaluation, EvaluationOptions, evaluate_with_conditions};
 use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
-use synod_sweep::pool::{Executor, HarnessError};
 use synod_sweep::scenario_source;
 use synod_sweep::seeds::{Seeds, SeedsArgument};
 use synod_sweep::settings::{Settings, Target};
@@ -20,7 +19,7 @@ use crate::exit;
 use crate::options::{Format, GlobalOptions, WorkerOptions, json_document, length_multiplier};
 use crate::run_selector::ambiguous_scenario_message;
 use crate::scenario_warnings::warn_about_scenarios;
-use crate::terminal::{self, fail, invocation, print, shell_quote, warn};
+use crate::terminal::{self, CommandError, fail, invocation, print, shell_quote, warn};
 use crate::units;
 
 /// The value of `--bugs` that selects every bug.
@@ -110,20 +109,14 @@ pub struct TryArgs {
 /// Runs `synod scenario try` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &TryArgs, global: &GlobalOptions) -> u8 {
-    let plan = match plan(arguments) {
-        Ok(plan) => plan,
-        Err(message) => return fail(exit::USAGE, &message),
-    };
-    let mut source = match scenario_source::open(&plan.settings) {
-        Ok(source) => source,
-        Err(message) => return fail(exit::USAGE, &message),
-    };
+    try_run(arguments, global).unwrap_or_else(|error| error.report())
+}
+
+fn try_run(arguments: &TryArgs, global: &GlobalOptions) -> Result<u8, CommandError> {
+    let plan = plan(arguments)?;
+    let mut source = scenario_source::open(&plan.settings)?;
     let halt = terminal::interrupt_flag();
-    let mut place = |settings: &Settings| -> Result<Executor<'static>, String> {
-        // With `--in-process`, the source must live until the command ends.
-        let source = scenario_source::open(settings)?;
-        arguments.work.executor(Box::leak(source))
-    };
+    let mut place = |settings: &Settings| arguments.work.open_executor(settings);
     let mut trials = BatchRunner {
         jobs: arguments.work.jobs(),
         hang_after: arguments.work.hang_after,
@@ -131,10 +124,7 @@ pub fn run(arguments: &TryArgs, global: &GlobalOptions) -> u8 {
         known: &[],
         place: &mut place,
     };
-    let all = match evaluate_with_conditions(&plan, Some(&mut *source), &mut trials) {
-        Ok(all) => all,
-        Err(HarnessError(reason)) => return fail(exit::HARNESS, &reason),
-    };
+    let all = evaluate_with_conditions(&plan, Some(&mut *source), &mut trials)?;
     match arguments.format {
         Format::Human => print(&text(&all, &plan, global.verbose > 0)),
         format @ (Format::Json | Format::Jsonl) => print(&json_document(&all, format)),
@@ -145,14 +135,11 @@ pub fn run(arguments: &TryArgs, global: &GlobalOptions) -> u8 {
             count(all.untried.len() as u64, "bug")
         ));
     }
-    status(
-        &all,
-        halt.load(std::sync::atomic::Ordering::Relaxed),
-        arguments,
-    )
+    let is_interrupted = halt.load(std::sync::atomic::Ordering::Relaxed);
+    Ok(status(&all, is_interrupted, arguments))
 }
 
-fn plan(arguments: &TryArgs) -> Result<EvaluationOptions, String> {
+fn plan(arguments: &TryArgs) -> Result<EvaluationOptions, CommandError> {
     let settings = Settings {
         scenarios: vec![arguments.scenario.clone()],
         set: arguments.sets.clone(),
@@ -183,7 +170,10 @@ fn plan(arguments: &TryArgs) -> Result<EvaluationOptions, String> {
                 let target = Target::Scenario(scenario.clone(), seed);
                 Ok(source.plan(&target)?.plan)
             });
-            source::ineffective_fault_kinds(&plans.collect::<Result<Vec<_>, String>>()?, subject)
+            source::ineffective_fault_kinds(
+                &plans.collect::<Result<Vec<_>, CommandError>>()?,
+                subject,
+            )
         }
         None => Vec::new(),
     };
@@ -199,20 +189,20 @@ fn plan(arguments: &TryArgs) -> Result<EvaluationOptions, String> {
     })
 }
 
-fn single_scenario(argument: &str, selection: &Selection) -> Result<String, String> {
+fn single_scenario(argument: &str, selection: &Selection) -> Result<String, CommandError> {
     match (selection.names.as_slice(), selection.once.as_slice()) {
         ([name], []) => Ok(name.clone()),
-        ([], [_]) => Err(format!(
+        ([], [_]) => Err(CommandError::usage(format!(
             "`{argument}` is a reproducer, which is a single run: use `{} replay {}`",
             invocation(),
             shell_quote(argument)
-        )),
-        _ => Err(ambiguous_scenario_message(argument, &selection.all())),
+        ))),
+        _ => Err(ambiguous_scenario_message(argument, &selection.all()).into()),
     }
 }
 
 /// Resolves the values of `--bugs` to bug names.
-fn selected_bugs(words: &[String], subject: &str) -> Result<Vec<String>, String> {
+fn selected_bugs(words: &[String], subject: &str) -> Result<Vec<String>, CommandError> {
     let all = bugs(subject);
     match words {
         [word] if word == NONE => return Ok(Vec::new()),
@@ -221,7 +211,7 @@ fn selected_bugs(words: &[String], subject: &str) -> Result<Vec<String>, String>
     }
     for word in words {
         if !all.iter().any(|card| card.name == *word) {
-            return Err(unknown_bug_message(subject, word));
+            return Err(CommandError::usage(unknown_bug_message(subject, word)));
         }
     }
     Ok(words.to_vec())

@@ -50,7 +50,8 @@ fn resume_rejects_a_changed_scenario_or_a_corrupt_result_line() {
     std::fs::write(&results, broken).expect("the file is writable");
     let refused = resume(Path::new(&swept))
         .err()
-        .expect("a result line is corrupt");
+        .expect("a result line is corrupt")
+        .message;
     assert!(
         refused.contains("results.jsonl:1:") && refused.contains("delete that line"),
         "{refused}"
