@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ablation::{Ablation, AblationCounts};
+use crate::aliases::{Aliases, CHECKS, COUNTERS, SCENARIOS};
 use crate::hunt::{DetectionCounts, HuntRow};
 use crate::markdown_escape::{markdown_text, text_table};
 use crate::table;
@@ -35,10 +36,10 @@ fn render(
     table: fn(&[&str], &[Vec<String>]) -> String,
     escape: fn(&str) -> String,
 ) -> String {
-    let checks = contribution(rows, |ablation| &ablation.checks);
-    let faults = contribution(rows, |ablation| &ablation.faults);
-    let scenarios = shares(rows, |row| &row.scenarios);
-    let strategies = shares(rows, |row| &row.strategies);
+    let checks = contribution(rows, CHECKS, |ablation| &ablation.checks);
+    let faults = contribution(rows, COUNTERS, |ablation| &ablation.faults);
+    let scenarios = shares(rows, SCENARIOS, |row| &row.scenarios);
+    let strategies = shares(rows, Aliases::default(), |row| &row.strategies);
     let shown = |contributions: &[Contribution]| -> Vec<Vec<String>> {
         let row = |contribution: &Contribution| {
             vec![
@@ -115,7 +116,7 @@ fn found_by(row: &HuntRow) -> Option<Vec<String>> {
     checks.sort_by_key(|(_, present)| std::cmp::Reverse(*present));
     let checks: Vec<String> = checks
         .into_iter()
-        .map(|(name, present)| format!("{name} {present}"))
+        .map(|(name, present)| format!("{} {present}", CHECKS.shown(name)))
         .collect();
     Some(vec![
         row.bug.clone(),
@@ -126,6 +127,7 @@ fn found_by(row: &HuntRow) -> Option<Vec<String>> {
 
 fn contribution(
     rows: &[HuntRow],
+    aliases: Aliases,
     parts: fn(&Ablation) -> &BTreeMap<String, AblationCounts>,
 ) -> Vec<Contribution> {
     let ablations: Vec<(&String, &Ablation)> = rows
@@ -148,7 +150,7 @@ fn contribution(
             (part.needed == *detections && *detections > 0).then(|| format!("{bug} ({detections})"))
         };
         Contribution {
-            name: name.clone(),
+            name: aliases.shown(name).to_owned(),
             present: some.iter().filter(|(_, _, part)| part.present > 0).count(),
             needed: some.iter().filter_map(needs).collect(),
         }
@@ -163,13 +165,14 @@ fn contribution(
 /// Evaluates a property of which each run has exactly one value: its scenario or its strategy.
 fn shares(
     rows: &[HuntRow],
+    aliases: Aliases,
     shares: fn(&HuntRow) -> &BTreeMap<String, DetectionCounts>,
 ) -> Vec<Contribution> {
     let names: BTreeSet<&String> = rows.iter().flat_map(|row| shares(row).keys()).collect();
     let found =
         |row: &HuntRow, name: &String| shares(row).get(name).map_or(0, |share| share.detections);
     let of = |name: &String| Contribution {
-        name: name.clone(),
+        name: aliases.shown(name).to_owned(),
         present: rows.iter().filter(|row| found(row, name) > 0).count(),
         needed: rows
             .iter()
@@ -244,9 +247,9 @@ mod tests {
         ];
         let report = markdown(&rows);
         for line in [
-            "| lies | 4 | ghost 4 |",
-            "| forgets | 4 | ghost 4, prefix 1 |",
-            "| ghost | 2 | 1 | lies (4) |",
+            "| lies | 4 | reference-model 4 |",
+            "| forgets | 4 | reference-model 4, prefix 1 |",
+            "| reference-model | 2 | 1 | lies (4) |",
             "| prefix | 1 | 0 |  |",
             "| kill | 2 | 1 | lies (4) |",
             "| pause | 1 | 0 |  |",

@@ -6,6 +6,7 @@ use std::fmt::{self, Display, Formatter};
 
 use serde::Serialize;
 
+use crate::aliases::{CHECKS, run_name};
 use crate::latency::LatencyHistogram;
 use crate::record::{Costs, RunRecord, ServiceMetrics, Verdict};
 use crate::table::{count, grouped, rounded};
@@ -133,6 +134,16 @@ impl Comparison {
     }
 }
 
+/// Returns text from [`ended`] with the standard name of each check.
+fn shown(text: &str) -> String {
+    let pieces = text.split_inclusive(['(', ')']);
+    let shown = |piece: &str| match piece.strip_suffix(')') {
+        Some(check) => format!("{})", CHECKS.shown(check)),
+        None => piece.to_owned(),
+    };
+    pieces.map(shown).collect()
+}
+
 /// Formats a run's verdict and any failed check.
 fn ended(record: &RunRecord) -> String {
     let verdict = record.verdict.name();
@@ -234,7 +245,7 @@ impl Display for Comparison {
             )?;
         }
         for (ends, times) in &self.ends {
-            writeln!(f, "  {} {ends}", grouped(*times))?;
+            writeln!(f, "  {} {}", grouped(*times), shown(ends))?;
         }
         let width = 44;
         writeln!(f, "\n{:width$} {:>12} {:>12} {:>8}", "", "A", "B", "B / A")?;
@@ -311,13 +322,13 @@ impl Display for Comparison {
             ..
         } in &self.worst
         {
-            let [a, b] = ended;
+            let [a, b] = ended.each_ref().map(|it| shown(it));
             let how = if a == b {
                 format!("{a}, with different results")
             } else {
                 format!("{a} -> {b}")
             };
-            writeln!(f, "  {scenario} seed {seed}: {how}")?;
+            writeln!(f, "  {}: {how}", run_name(scenario, *seed))?;
         }
         Ok(())
     }

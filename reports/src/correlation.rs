@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
+use crate::aliases::COUNTERS;
 use crate::counts::entry;
 use crate::fault_entry::FaultEntry;
 use crate::fingerprint::fingerprint;
@@ -183,6 +184,7 @@ impl FailureCorrelations {
             let one = |thing: &FeatureFrequency| {
                 let FeatureFrequency { name, passing, of } = thing;
                 let percent = thing.percent();
+                let name = COUNTERS.shown(name);
                 format!("{name} ({passing} of {of} passing runs, {percent} %)")
             };
             things.iter().map(one).collect::<Vec<_>>().join(", ")

@@ -3,6 +3,7 @@
 
 use std::cmp::Reverse;
 
+use crate::aliases::{COUNTERS, SCENARIOS};
 use crate::fault_entry::FaultEntry;
 use crate::summary::{Summary, SweepOutcome, VACUITY_RUNS_MIN};
 use crate::table::count;
@@ -29,8 +30,8 @@ pub(crate) fn notes(summary: &Summary) -> Vec<String> {
     let (mut milestones, mut entries) = (Vec::new(), Vec::new());
     for (scenario, totals) in &summary.scenarios {
         let gap = |name, runs| Gap {
-            name,
-            scenario,
+            name: COUNTERS.shown(name),
+            scenario: SCENARIOS.shown(scenario),
             runs,
         };
         let unreached = totals.milestones.iter().filter(|(_, runs)| **runs == 0);

@@ -2,6 +2,7 @@
 //!
 //! An annotation is a line that a step prints (see "Workflow commands for GitHub Actions").
 
+use crate::aliases::{CHECKS, run_name};
 use crate::summary::{Failure, Summary};
 use crate::text::vacuity;
 
@@ -19,15 +20,23 @@ pub fn annotations(summary: &Summary, file_of: impl Fn(&str) -> Option<String>) 
         });
         format!(
             "::error {file}title={}::{}",
-            property(&format!("{} seed {}", failure.scenario, failure.seed)),
-            data(&format!("{}: {}", failure.check, failure.message))
+            property(&run_name(&failure.scenario, failure.seed)),
+            data(&format!(
+                "{}: {}",
+                CHECKS.shown(&failure.check),
+                failure.message
+            ))
         )
     });
     let undecided = summary.undecided.iter().map(|failure| {
         format!(
             "::warning title={}::{}",
-            property(&format!("{} seed {}", failure.scenario, failure.seed)),
-            data(&format!("{}: {}", failure.check, failure.message))
+            property(&run_name(&failure.scenario, failure.seed)),
+            data(&format!(
+                "{}: {}",
+                CHECKS.shown(&failure.check),
+                failure.message
+            ))
         )
     });
     let vacuous = summary

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::ablation::Ablation;
+use crate::aliases::CHECKS;
 use crate::interval::{ci95, median_runs};
 use crate::markdown_escape::text_table;
 use crate::record::RunRecord;
@@ -217,7 +218,11 @@ impl HuntRow {
             ),
             option(self.median_seeds.map(rounded)),
             option(self.median_cpu_seconds.map(rounded)),
-            option(self.first_check.clone()),
+            option(
+                self.first_check
+                    .as_deref()
+                    .map(|it| CHECKS.shown(it).to_owned()),
+            ),
             (if self.client_visible { "yes" } else { "no" }).to_owned(),
         ]
     }

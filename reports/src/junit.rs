@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use crate::aliases::{CHECKS, SCENARIOS};
 use crate::escape::escape;
 use crate::summary::{Failure, ScenarioTotals, Summary};
 use crate::table::count;
@@ -34,7 +35,10 @@ impl ReplayCommand {
     #[must_use]
     pub fn run(&self, failure: &Failure) -> String {
         let own = &failure.scenario;
-        let scenario = self.scenarios.get(own).unwrap_or(own);
+        let scenario = self
+            .scenarios
+            .get(own)
+            .map_or(SCENARIOS.shown(own), String::as_str);
         format!("{scenario} --seed {}{}", failure.seed, self.options)
     }
 
@@ -161,7 +165,7 @@ fn outcome<'a>(
         .map(|(failure, runs)| {
             format!(
                 "\n{} in {} of {}: {}\n{}\n",
-                failure.check,
+                CHECKS.shown(&failure.check),
                 runs,
                 count(totals.runs, "run"),
                 failure.message,

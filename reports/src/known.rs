@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::aliases::{CHECKS, SCENARIOS};
 use crate::record::Verdict;
 
 #[doc(hidden)]
@@ -66,8 +67,9 @@ impl KnownFailure {
         };
         let place = match &scenarios[..] {
             [] => String::new(),
-            some => format!(" in {}", some.join(", ")),
+            some => format!(" in {}", SCENARIOS.list(some)),
         };
+        let fingerprint = CHECKS.shown(fingerprint);
         let exception = if is_fingerprint(fingerprint) {
             ""
         } else {

@@ -1,5 +1,6 @@
 //! Renders a summary as Markdown, for a pull request or a CI job's page.
 
+use crate::aliases::{CHECKS, SCENARIOS, run_name};
 use crate::fault_entry::FaultEntry;
 use crate::markdown_escape::{code_span, markdown_text, one_line, shortened};
 use crate::summary::{Summary, Vacuity, WithoutFailure};
@@ -33,9 +34,9 @@ pub fn summary(summary: &Summary, title: &str) -> String {
                 let repro = failure.repro.as_deref().map(code_span).unwrap_or_default();
                 vec![
                     markdown_text(&failure.class),
-                    markdown_text(&failure.check),
+                    markdown_text(CHECKS.shown(&failure.check)),
                     grouped(failure.count),
-                    format!("{} seed {}", markdown_text(&failure.scenario), failure.seed),
+                    markdown_text(&run_name(&failure.scenario, failure.seed)),
                     markdown_text(&shortened(&failure.message, MESSAGE_MAX)),
                     repro,
                 ]
@@ -88,7 +89,7 @@ pub fn summary(summary: &Summary, title: &str) -> String {
                 .iter()
                 .filter(|(key, _)| !FaultEntry::is_key(key));
             vec![
-                markdown_text(name),
+                markdown_text(SCENARIOS.shown(name)),
                 grouped(totals.runs),
                 grouped(totals.failed),
                 grouped(kinds.map(|(_, times)| times).sum()),
@@ -149,7 +150,7 @@ fn without_failure(clean: &WithoutFailure) -> String {
     let strategies =
         strategies.map(|(name, clean)| (format!("strategy {}", code_span(name)), clean));
     let scenarios = clean.scenarios.iter();
-    let scenarios = scenarios.map(|(name, clean)| (markdown_text(name), clean));
+    let scenarios = scenarios.map(|(name, clean)| (markdown_text(SCENARIOS.shown(name)), clean));
     let rows: Vec<_> = strategies
         .chain(scenarios)
         .map(|(name, clean)| {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use crate::aliases::{Aliases, CHECKS, COUNTERS, MESSAGES, SCENARIOS, run_name};
 use crate::coverage::Coverage;
 use crate::fault_entry::FaultEntry;
 use crate::interval::upper95;
@@ -28,12 +29,11 @@ pub fn verdict(summary: &Summary, title: &str) -> String {
     )];
     for failure in summary.failures.iter().chain(&summary.undecided) {
         lines.push(format!(
-            "  {} `{}` in {}, first {} seed {} [{}]",
+            "  {} `{}` in {}, first {} [{}]",
             failure.class,
-            failure.check,
+            CHECKS.shown(&failure.check),
             count(failure.count, "run"),
-            failure.scenario,
-            failure.seed,
+            run_name(&failure.scenario, failure.seed),
             failure.fingerprint
         ));
         let shown = failure.message.lines().take(3);
@@ -48,7 +48,9 @@ pub fn verdict(summary: &Summary, title: &str) -> String {
     if !summary.unjudged.is_empty() {
         let each = summary.unjudged.iter();
         let each: Vec<_> = each
-            .map(|(check, input)| format!("{check} (needs {})", missing_input(input)))
+            .map(|(check, input)| {
+                format!("{} (needs {})", CHECKS.shown(check), missing_input(input))
+            })
             .collect();
         lines.push(format!("  not checked: {}", each.join(", ")));
     }
@@ -127,12 +129,12 @@ pub fn totals(summary: &Summary) -> String {
         lines.push(format!("  answered: {}", answered(summary)));
     }
     if !summary.faults.is_empty() {
-        lines.push(format!("  faults: {}", counts(summary.faults.iter())));
+        lines.push(format!("  faults: {}", counts(&summary.faults, COUNTERS)));
     }
     if !summary.milestones.is_empty() {
         lines.push(format!(
             "  milestones (runs): {}",
-            counts(summary.milestones.iter())
+            counts(&summary.milestones, COUNTERS)
         ));
     }
     if summary.first_answers.count > 0 {
@@ -148,7 +150,10 @@ pub fn totals(summary: &Summary) -> String {
             .iter()
             .map(|(name, checked)| (name.clone(), checked.times))
             .collect();
-        lines.push(format!("  comparisons per check: {}", counts(times.iter())));
+        lines.push(format!(
+            "  comparisons per check: {}",
+            counts(&times, CHECKS)
+        ));
     }
     let undelivered = undelivered(&summary.deliveries);
     if !undelivered.is_empty() {
@@ -188,7 +193,7 @@ pub fn coverage(coverage: &Coverage, most: usize) -> Vec<String> {
     let mut lines = Vec::new();
     let apart: Vec<String> = coverage
         .uncovered_fault_pairs()
-        .map(|(one, other)| format!("{one} + {other}"))
+        .map(|(one, other)| format!("{} + {}", COUNTERS.shown(one), COUNTERS.shown(other)))
         .collect();
     if coverage.pairs() > 0 {
         let shown = apart.len().min(most);
@@ -247,7 +252,7 @@ fn phase_name(phase: &str) -> &str {
 #[must_use]
 pub fn undelivered(deliveries: &BTreeMap<String, Deliveries>) -> Vec<String> {
     let kinds = deliveries.iter().filter_map(|(kind, by_role)| {
-        let by_role = by_role.by_role();
+        let (kind, by_role) = (MESSAGES.shown(kind), by_role.by_role());
         let missing: Vec<_> = by_role
             .iter()
             .filter(|(_, times)| *times == 0)
@@ -255,7 +260,7 @@ pub fn undelivered(deliveries: &BTreeMap<String, Deliveries>) -> Vec<String> {
             .collect();
         match missing.len() {
             0 => None,
-            all if all == by_role.len() => Some(kind.clone()),
+            all if all == by_role.len() => Some(kind.to_owned()),
             _ => Some(format!("{kind} ({})", missing.join(", "))),
         }
     });
@@ -279,18 +284,18 @@ pub fn waits(waits: &LatencyPercentiles) -> String {
 pub fn vacuity(vacuity: &Vacuity) -> String {
     let place = vacuity.scenario.as_deref().map_or_else(
         || "of all scenarios".to_owned(),
-        |scenario| format!("of {scenario}"),
+        |scenario| format!("of {}", SCENARIOS.shown(scenario)),
     );
     let rate = rounded(upper95(0, vacuity.runs) * 100.0);
     match vacuity.what.as_str() {
         "fault" => format!(
             "fault `{}` was planned in {} {place} and never took effect (rate below {rate} %)",
-            vacuity.name,
+            COUNTERS.shown(&vacuity.name),
             count(vacuity.runs, "run")
         ),
         "check" => format!(
             "check `{}` was enabled in {} {place} but had input in at most 1 in {CHECK_ACTIVITY_ONE_IN}",
-            vacuity.name,
+            CHECKS.shown(&vacuity.name),
             count(vacuity.runs, "run")
         ),
         "operation" => format!(
@@ -300,7 +305,7 @@ pub fn vacuity(vacuity: &Vacuity) -> String {
         ),
         what => format!(
             "{what} `{}` was reached in none of {} {place} (rate below {rate} %)",
-            vacuity.name,
+            COUNTERS.shown(&vacuity.name),
             count(vacuity.runs, "run")
         ),
     }
@@ -319,17 +324,10 @@ fn answered(summary: &Summary) -> String {
     kinds.join(", ")
 }
 
-fn counts<'a>(counts: impl Iterator<Item = (&'a String, &'a u64)>) -> String {
-    let mut out = String::new();
-    for (name, times) in counts {
-        let _ = write!(
-            out,
-            "{}{name} {}",
-            if out.is_empty() { "" } else { ", " },
-            grouped(*times)
-        );
-    }
-    out
+fn counts(counts: &BTreeMap<String, u64>, aliases: Aliases) -> String {
+    let one =
+        |(name, times): (&String, &u64)| format!("{} {}", aliases.shown(name), grouped(*times));
+    Vec::from_iter(counts.iter().map(one)).join(", ")
 }
 
 #[cfg(test)]
@@ -406,7 +404,7 @@ pub(crate) mod tests {
             .map(|(check, lacks)| (check.to_owned(), lacks.to_owned()))
             .into();
         let text = verdict(&summary, "x");
-        let line = "\n  not checked: agreement (needs instrumentation events), ghost (needs a \
+        let line = "\n  not checked: agreement (needs instrumentation events), reference-model (needs a \
                     disk reader)\n";
         assert!(text.contains(line), "{text}");
     }

@@ -3,6 +3,7 @@
 
 use serde::Serialize;
 
+use crate::aliases::{CHECKS, SCENARIOS};
 use crate::correlation::FailureCorrelations;
 use crate::fingerprint::without_fork;
 use crate::markdown_escape::{
@@ -87,10 +88,10 @@ pub fn issue(
         ..
     } = failure;
     let phrase = |text: &str| markdown_text(&shortened(text, PHRASE_MAX));
-    let marker = marker(fingerprint);
+    let (marker, scenario) = (marker(fingerprint), SCENARIOS.shown(scenario));
     let mut body = format!(
         "<!-- {marker} -->\n{} fails ({}) in {} of {} of {}, first {} seed {seed}:\n\n{}",
-        code_span(&shortened(check, CHECK_MAX)),
+        code_span(&shortened(CHECKS.shown(check), CHECK_MAX)),
         phrase(class),
         count(failure.count, "run"),
         sweep.runs,
@@ -151,7 +152,10 @@ fn title(check: &str, message: &str) -> String {
         .strip_prefix(check)
         .and_then(|it| it.strip_prefix([' ', ':']));
     let short = shortened(rest.unwrap_or(first).trim(), TITLE_MAX);
-    one_line(&format!("{}: {short}", shortened(check, CHECK_MAX)))
+    one_line(&format!(
+        "{}: {short}",
+        shortened(CHECKS.shown(check), CHECK_MAX)
+    ))
 }
 
 #[cfg(test)]
@@ -191,10 +195,13 @@ mod tests {
     fn a_title_keeps_its_numbers_and_is_one_short_line() {
         assert_eq!(
             title("ghost", "r1 lost slot 4\nmore"),
-            "ghost: r1 lost slot 4"
+            "reference-model: r1 lost slot 4"
         );
-        assert_eq!(title("contract", "contract x: 1\r2"), "contract: x: 1 2");
-        assert_eq!(title("port", "ports differ"), "port: ports differ");
+        assert_eq!(title("contract", "contract x: 1\r2"), "assertion: x: 1 2");
+        assert_eq!(
+            title("port", "ports differ"),
+            "adapter-misuse: ports differ"
+        );
         let long = "é".repeat(999);
         assert!(title(&long, &long).chars().count() <= 256);
     }

@@ -26,7 +26,7 @@ const FOUND: &str = "found";
 Examples:
   cargo xtask subjects                                  300 seeds of the default suite for each
   cargo xtask subjects raft --seeds 0..200000           an overnight sweep of one adapter
-  cargo xtask subjects omnipaxos -- --beyond-contract   with faults outside its fault model
+  cargo xtask subjects omnipaxos -- --beyond-fault-model  with faults outside its fault model
   cargo xtask subjects --found                          check that the known bugs still reproduce
 
 The packages are outside the workspace, so the first build of each takes minutes. The results of a \

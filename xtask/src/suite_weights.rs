@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
+use synod_reports::aliases::SCENARIOS;
 use synod_reports::hunt::HuntRow;
 use synod_reports::table;
 
@@ -68,7 +69,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
         .zip(current.iter().zip(&best))
         .map(|(name, (current, best))| {
             let cells = vec![
-                (*name).to_owned(),
+                SCENARIOS.shown(name).to_owned(),
                 format!("{:.1} %", current * 100.0),
                 format!("{:.1} %", best * 100.0),
                 format!("{:.0}", weights[*name]),
@@ -113,7 +114,10 @@ fn weights() -> Result<BTreeMap<String, f64>> {
             }
             let name = path.file_stem().unwrap_or_default().to_string_lossy();
             #[expect(clippy::cast_precision_loss, reason = "weights are small")]
-            weights.insert(format!("{folder}/{name}"), weight.unwrap_or(1) as f64);
+            weights.insert(
+                SCENARIOS.stored(&format!("{folder}/{name}")).to_owned(),
+                weight.unwrap_or(1) as f64,
+            );
         }
     }
     Ok(weights)

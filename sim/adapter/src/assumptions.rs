@@ -1,6 +1,6 @@
 //! The fault model: the assumptions that an engine makes about links, disks, clocks and quorums.
 //!
-//! Injected faults respect these assumptions, unless a run uses `--beyond-contract`.
+//! Injected faults respect these assumptions, unless a run uses `--beyond-fault-model`.
 
 use crate::ids::Node;
 use crate::time::Span;

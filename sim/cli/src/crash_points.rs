@@ -12,6 +12,7 @@ use synod_core::run::crash_points::{
 };
 use synod_core::run::final_verdict::required_failure;
 use synod_core::world::io_windows::IoWindow;
+use synod_reports::aliases::CHECKS;
 use synod_reports::table::{self, count, grouped};
 use synod_scenario::choices::crash_point::CrashKind;
 use synod_sweep::atomic_file::write_atomically;
@@ -167,7 +168,7 @@ pub fn run(arguments: &CrashPointsArgs, global: &GlobalOptions) -> u8 {
     } else if survey.forks == 0 {
         fail(exit::VACUOUS, "no crash was injected")
     } else if !vacuous.is_empty() {
-        let names = vacuous.join("`, `");
+        let names = CHECKS.list(vacuous).replace(", ", "`, `");
         let message = format!("`{names}` had nothing to check in any fork: choose another check");
         fail(exit::VACUOUS, &message)
     } else if survey.left_out > 0 {
@@ -217,6 +218,7 @@ fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, 
         )));
     }
     if let Some(check) = required_failure(&spec.plan, &spec.jury, spec.checks) {
+        let check = CHECKS.shown(check);
         return Err(CommandError::usage(format!(
             "`{name}` is expected to fail `{check}`, but crash points need a passing run: use a \
              scenario without `fails`, such as {DEFAULT_SCENARIO}"
@@ -243,7 +245,7 @@ fn write_reproducer(
     written.map_err(CommandError::unwritten(&path))?;
     let mut out = format!(
         "{}: {}\n",
-        found.record.check.as_deref().unwrap_or("failed"),
+        CHECKS.shown(found.record.check.as_deref().unwrap_or("failed")),
         found.record.message.as_deref().unwrap_or_default()
     );
     for strike in &found.strikes {

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 
 use clap::Args;
 use synod_check::trace::event_log::{Line, LogDepth};
+use synod_reports::aliases::run_name;
 use synod_reports::comparison::Comparison;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_sweep::batch::BatchRunner;
@@ -30,7 +31,7 @@ use crate::terminal::{self, CommandError, fail, invocation, print, print_stderr}
 #[command(after_help = "\
 Examples:
   synod diff synod abd --seeds 0..200
-  synod diff synod synod+dedup-in-leader-memory safety/weather-3 --seeds 0..100
+  synod diff synod synod+dedup-in-leader-memory safety/mixed-faults-3 --seeds 0..100
   synod diff target/synod/before target/synod/after      compare the sweeps of two builds
 
 A run differs if its verdict differs, or if any client's sequence of requests and replies differs. \
@@ -324,7 +325,10 @@ fn divergence(arguments: &DiffArgs, scenario: &str, seed: u64) -> Result<String,
     let same = |a: &Line, b: &Line| a.text == b.text;
     let text =
         inspect::describe_divergence((name_a, log_a), (name_b, log_b), is_client_event, same);
-    Ok(format!("\nClient events in {scenario} seed {seed}:{text}"))
+    Ok(format!(
+        "\nClient events in {}:{text}",
+        run_name(scenario, seed)
+    ))
 }
 
 #[cfg(test)]

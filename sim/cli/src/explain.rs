@@ -40,8 +40,8 @@ const SLOTS_PER_KEY: usize = 2;
 #[command(after_help = "\
 Examples:
   synod explain target/synod/latest/failures/agreement-1a2b3c4d/shrunk.toml
-  synod explain safety/weather-3 --seed 8 --bug accept-below-promise
-  synod explain safety/weather-3 --seed 8 --bug accept-below-promise --format json --budget 10
+  synod explain safety/mixed-faults-3 --seed 8 --bug accept-below-promise
+  synod explain safety/mixed-faults-3 --seed 8 --bug accept-below-promise --format json --budget 10
 
 Reports what is likely to be at fault, which faults and steps the failure needs, and from which event \
 on it was inevitable. Failure rates come from 20 re-runs each, with new random decisions. Shrink the \

@@ -9,6 +9,7 @@ use serde::Serialize;
 use synod_adapter::catalog::default_subject;
 use synod_check::checkers::filter::CheckFilter;
 use synod_check::trace::log_capture::LOG_TARGET;
+use synod_reports::aliases::run_name;
 use synod_reports::hunt::{self, HuntRow, HuntedBug};
 use synod_reports::{ablation_tables, table};
 use synod_scenario::choices::Strategy;
@@ -216,7 +217,7 @@ fn try_run(arguments: &HuntArgs, global: &GlobalOptions) -> Result<u8, CommandEr
                 } = hunted;
                 tracing::info!(target: LOG_TARGET, "{}: {} of {} runs", card.name, count.detections, count.runs);
                 if let Some((scenario, seed)) = &count.unsound_run {
-                    unsound.push(format!("{} in {scenario} seed {seed}", card.name));
+                    unsound.push(format!("{} in {}", card.name, run_name(scenario, *seed)));
                 }
                 let json = JsonRow {
                     cpu_seconds: count.cpu_seconds,

@@ -109,7 +109,7 @@ pub struct RunOptions {
     /// Run all checks, or only the black-box ones [default: as in the reproducer, or all]
     #[arg(long, env = "SYNOD_CHECKS", value_enum, value_name = "SCOPE")]
     pub checks: Option<CheckScope>,
-    /// Run only these checks (comma-separated); the engine's assertions are the check `contract`
+    /// Run only these checks (comma-separated); the engine's assertions are the check `assertion`
     #[arg(long, env = "SYNOD_ONLY", value_name = "CHECK", value_delimiter = ',')]
     pub only: Vec<String>,
     /// Override a scenario key, such as network.loss=5% (repeatable)
@@ -123,8 +123,8 @@ pub struct RunOptions {
     pub set: Vec<String>,
     /// Also inject link, disk and clock faults that the engine's declared fault model excludes
     #[arg(
-        long,
-        visible_alias = "beyond-fault-model",
+        long = "beyond-fault-model",
+        alias = "beyond-contract",
         env = "SYNOD_BEYOND_CONTRACT",
         value_parser = FalseyValueParser::new(),
     )]

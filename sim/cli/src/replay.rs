@@ -11,6 +11,7 @@ use synod_check::trace::event_log::{Line, LogDepth, text_of};
 use synod_check::trace::event_record::EventRecord;
 use synod_check::verdict::OUT_OF_MEMORY;
 use synod_external::Engine;
+use synod_reports::aliases::{CHECKS, COUNTERS, run_name};
 use synod_reports::record::{NO_DIGEST, RunRecord, Verdict};
 use synod_reports::table::{duration, grouped};
 use synod_scenario::plan::run_length;
@@ -19,7 +20,7 @@ use synod_sweep::build;
 use synod_sweep::job::{DetailedReport, JobReport};
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::pool::{HarnessError, WorkerPool};
-use synod_sweep::result_folder::{HTML_REPORT_FILE, REPRO_FILE, SHRUNK_FILE};
+use synod_sweep::result_folder::{EVENT_LOG_FILES, HTML_REPORT_FILE, REPRO_FILE, SHRUNK_FILE};
 use synod_sweep::settings::{Artifacts, Job};
 use synod_sweep::source::ReproMetadata;
 
@@ -52,7 +53,7 @@ verdict counts.")]
 pub struct ReplayArgs {
     #[command(flatten)]
     which: RunSelector,
-    /// Write report.html, history.jsonl, tale.txt and repro.toml into this folder
+    /// Write report.html, history.jsonl, events.txt and repro.toml into this folder
     #[arg(long, short, env = "SYNOD_OUT", value_name = "DIR")]
     out: Option<PathBuf>,
     /// The format of standard output
@@ -369,13 +370,12 @@ fn header(
     global: &GlobalOptions,
 ) -> String {
     let mut out = format!(
-        "{} seed {}: {}\n",
-        record.scenario,
-        record.seed,
+        "{}: {}\n",
+        run_name(&record.scenario, record.seed),
         record.verdict.name()
     );
     if let Some(check) = &record.check {
-        out.push_str(&format!("  check    {check}\n"));
+        out.push_str(&format!("  check    {}\n", CHECKS.shown(check)));
     }
     for (number, line) in record
         .message
@@ -418,6 +418,7 @@ fn header(
     if let Some(check) = origin.and_then(|origin| origin.check.as_ref())
         && record.check.as_ref() != Some(check)
     {
+        let check = CHECKS.shown(check);
         out.push_str(&format!("  the reproducer originally failed `{check}`\n"));
     }
     // Leave room on the screen for the failure summary, which follows.
@@ -430,20 +431,17 @@ fn header(
             grouped(record.client_operations),
             duration(record.virtual_seconds)
         ));
-        let counts = |counts: &std::collections::BTreeMap<String, u64>| {
-            counts
-                .iter()
-                .map(|(name, times)| format!("{name} {times}"))
-                .collect::<Vec<_>>()
-                .join(", ")
-        };
-        for (name, list) in [
-            ("faults", &record.faults),
-            ("milestones", &record.milestones),
-            ("comparisons per check", &record.checks),
+        for (title, counts, aliases) in [
+            ("faults", &record.faults, COUNTERS),
+            ("milestones", &record.milestones, COUNTERS),
+            ("comparisons per check", &record.checks, CHECKS),
         ] {
+            let counts = counts.iter();
+            let list = Vec::from_iter(
+                counts.map(|(name, times)| format!("{} {times}", aliases.shown(name))),
+            );
             if !list.is_empty() {
-                out.push_str(&format!("  {name}: {}\n", counts(list)));
+                out.push_str(&format!("  {title}: {}\n", list.join(", ")));
             }
         }
         if let Some((reached, triggered)) = record.bug {
@@ -464,7 +462,10 @@ fn is_shrunk(target: &str) -> bool {
 }
 
 /// The files that `--out` writes.
-const FILES: [&str; 4] = [REPRO_FILE, "history.jsonl", "tale.txt", HTML_REPORT_FILE];
+const FILES: [&str; 5] = {
+    let [log, copy] = EVENT_LOG_FILES;
+    [REPRO_FILE, "history.jsonl", log, copy, HTML_REPORT_FILE]
+};
 
 fn check_output(arguments: &ReplayArgs) -> Result<(), CommandError> {
     let Some(out) = &arguments.out else {
@@ -479,7 +480,13 @@ fn check_output(arguments: &ReplayArgs) -> Result<(), CommandError> {
 fn write(out: &Path, report: &JobReport, again: &str) -> std::io::Result<()> {
     std::fs::create_dir_all(out)?;
     let tale = (!report.tale.is_empty()).then(|| text_of(&report.tale, LogDepth::Wire));
-    let contents = [&report.repro, &report.history, &tale, &report.html(again)];
+    let contents = [
+        &report.repro,
+        &report.history,
+        &tale,
+        &tale,
+        &report.html(again),
+    ];
     for (name, content) in FILES.into_iter().zip(contents) {
         match content {
             Some(content) => write_atomically(&out.join(name), content)?,

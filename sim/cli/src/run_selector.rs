@@ -7,6 +7,7 @@ use clap::{Args, ValueEnum};
 use synod_check::verdict::DETERMINISM;
 use synod_check::verdict::{CRASH, HANG, OUT_OF_MEMORY};
 use synod_core::run::{RunSpec, run};
+use synod_reports::aliases::CHECKS;
 use synod_reports::record::{NO_DIGEST, RunRecord};
 use synod_scenario::library::split_cell;
 use synod_scenario::plan::run_length;
@@ -154,9 +155,10 @@ impl RunSelector {
         };
         if let Some(recorded) = recorded_check.filter(|recorded| *recorded != goal.check) {
             print_stderr(&format!(
-                "note: the reproducer records a `{recorded}` failure, but the run now fails `{}`; \
+                "note: the reproducer records a `{}` failure, but the run now fails `{}`; \
                  continuing with that failure",
-                goal.check
+                CHECKS.shown(&recorded),
+                CHECKS.shown(&goal.check)
             ));
         }
         let origin = repro_metadata(&spec, judges, &record);

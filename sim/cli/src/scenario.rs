@@ -7,9 +7,10 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use synod_core::known_names::names;
+use synod_reports::aliases::SCENARIOS;
 use synod_reports::table::count;
 use synod_scenario::form::Repro;
-use synod_scenario::library::{FOLDER, Library, resolve_with_warnings};
+use synod_scenario::library::{FOLDER, Library, resolve_with_warnings, split_cell};
 use synod_scenario::load::{Loaded, load_file};
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw;
@@ -32,7 +33,7 @@ use crate::units;
 pub enum ScenarioCommand {
     /// Validate scenarios without running them
     Check {
-        /// Scenario files, folders, or names such as safety/weather-3 [default: the whole library]
+        /// Scenario files, folders, or names such as safety/mixed-faults-3 [default: the whole library]
         #[arg(value_name = "SCENARIO|DIR")]
         paths: Vec<String>,
         /// Override a scenario key, such as cluster.replicas=5 (repeatable)
@@ -65,7 +66,7 @@ parent folder has that schema, it is created next to the file.")]
     },
     /// Print the plan for one seed: the scenario with every range and choice resolved
     Show {
-        /// A scenario file, or a name such as safety/weather-3
+        /// A scenario file, or a name such as safety/mixed-faults-3
         scenario: String,
         /// The seed [default: the reproducer's seed, or 0]
         #[arg(long, env = "SYNOD_SEED", value_parser = units::count::<u64>(..))]
@@ -83,8 +84,8 @@ pub const EXAMPLES: &str = "\
 Examples:
   synod scenario new safety/my-idea               create a file to start from
   synod scenario check scenarios                  validate every file in a folder
-  synod scenario try safety/weather-3             measure its faults and the bugs it catches
-  synod scenario show safety/weather-3 --seed 7   print the plan for one seed
+  synod scenario try safety/mixed-faults-3             measure its faults and the bugs it catches
+  synod scenario show safety/mixed-faults-3 --seed 7   print the plan for one seed
   synod scenario schema > scenario-v1.json";
 
 /// Runs a subcommand of `synod scenario` and returns the exit status.
@@ -217,7 +218,11 @@ fn list(folder: Option<&Path>) -> u8 {
     let (good, wrong): (Vec<_>, Vec<_>) =
         load_all(&library, &[]).into_iter().partition(Result::is_ok);
     let good = good.into_iter().flatten().flatten();
-    let good: Vec<Scenario> = good.map(|loaded| loaded.scenario).collect();
+    let mut good: Vec<Scenario> = good.map(|loaded| loaded.scenario).collect();
+    for scenario in &mut good {
+        scenario.name = SCENARIOS.shown(&scenario.name).to_owned();
+    }
+    good.sort_by(|one, other| split_cell(&one.name).0.cmp(split_cell(&other.name).0));
     let width = good.iter().map(|scenario| scenario.name.len()).max();
     let width = width.unwrap_or(0);
     let line = |scenario: &Scenario| {

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use serde_json::json;
+use synod_reports::aliases::{CHECKS, SCENARIOS};
 use synod_reports::table::{count, grouped};
 use synod_scenario::plan::Plan;
 use synod_sweep::atomic_file::write_atomically;
@@ -28,8 +29,8 @@ pub(crate) const USUAL_BUDGET: u64 = 60;
 #[command(after_help = "\
 Examples:
   synod shrink target/synod/latest/failures/agreement-1a2b3c4d/repro.toml
-  synod shrink safety/weather-5 --seed 8 --bug accept-below-promise
-  synod shrink safety/weather-5 --seed 8 --bug accept-below-promise --out small.toml --budget 20
+  synod shrink safety/mixed-faults-5 --seed 8 --bug accept-below-promise
+  synod shrink safety/mixed-faults-5 --seed 8 --bug accept-below-promise --out small.toml --budget 20
   synod shrink repro.toml --checks client --format json
 
 Removes everything from the plan that the failure does not need: the time after the failure, faults, \
@@ -148,7 +149,7 @@ fn default_output(arguments: &ShrinkArgs, plan: &Plan) -> PathBuf {
         };
         return given.with_file_name(name);
     }
-    let name = plan.scenario.replace('/', "-");
+    let name = SCENARIOS.shown(&plan.scenario).replace('/', "-");
     PathBuf::from(format!("target/synod/shrunk/{name}-{}.toml", plan.seed))
 }
 
@@ -173,7 +174,7 @@ fn text(from: &Plan, shrunk: &Shrunk, seconds: f64) -> String {
         "{}\n{}: {}\nShrunk from {} to {}.\nThe file has {} for faults, steps and \
          overrides, {} including settings. Tried {} runs with {} events in {seconds:.1} CPU seconds{}.\n",
         shrunk.file,
-        shrunk.record.check.as_deref().unwrap_or_default(),
+        CHECKS.shown(shrunk.record.check.as_deref().unwrap_or_default()),
         shrunk.record.message.as_deref().unwrap_or_default(),
         size_of_plan(from),
         size_of_plan(&shrunk.plan),

@@ -6,6 +6,7 @@ use std::iter::repeat;
 use std::path::Path;
 
 use anstyle::{AnsiColor, Style};
+use synod_reports::aliases::{SCENARIOS, run_name};
 use synod_reports::junit::{self, ReplayCommand, SweepPart};
 use synod_reports::record::Verdict;
 use synod_reports::summary::{Failure, Summary, SweepOutcome};
@@ -67,9 +68,8 @@ pub(super) fn print_excuses(
         .filter(|run| run.verdict == Verdict::Excused);
     for run in excused.take(shown) {
         print(&format!(
-            "  excused: {} seed {}\n    {}\n",
-            run.scenario,
-            run.seed,
+            "  excused: {}\n    {}\n",
+            run_name(&run.scenario, run.seed),
             run.message.unwrap_or_default()
         ));
     }
@@ -219,8 +219,9 @@ pub(super) fn report_to_github(
         return Ok(());
     }
     let file_of = |scenario: &str| {
-        let file = format!("scenarios/{}.toml", split_cell(scenario).0);
-        Path::new(&file).is_file().then_some(file)
+        let name = split_cell(scenario).0;
+        let files = [SCENARIOS.shown(name), name].map(|name| format!("scenarios/{name}.toml"));
+        files.into_iter().find(|file| Path::new(file).is_file())
     };
     for line in github::annotations(summary, file_of) {
         workflow_command(&line);

@@ -14,6 +14,7 @@ use synod_adapter::catalog::default_subject;
 use synod_check::trace::log_capture::LOG_TARGET;
 use synod_check::verdict::PANIC;
 use synod_core::run;
+use synod_reports::aliases::{CHECKS, KEYS, run_name};
 use synod_reports::junit::SweepPart;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Failure, ResourceUsage, Summary};
@@ -50,7 +51,7 @@ use crate::{exit, units};
 Examples:
   synod sweep                                          run 2,000 seeds of the default suite
   synod sweep --seeds 0..50000 --verify-determinism 10%
-  synod sweep safety/ liveness/deaf-source.toml --seeds 0..500
+  synod sweep safety/ liveness/unresponsive-catch-up-source.toml --seeds 0..500
   synod sweep --bug accept-below-promise --max-fail 1  inject a bug; stop at the first failure
   synod sweep --bug promise-before-fsync --only ghost,before-durable
   synod sweep --checks client                          use only the black-box checks
@@ -189,7 +190,7 @@ pub fn resume_conflict(arguments: &ArgMatches) -> Option<String> {
     let typed = FIXED_ON_RESUME.iter().find(is_typed)?;
     let typed = match *typed {
         "scenarios" => "scenarios".to_owned(),
-        option => format!("--{}", option.replace('_', "-")),
+        option => format!("--{}", KEYS.shown(&option.replace('_', "-"))),
     };
     Some(format!(
         "--resume keeps the sweep's original settings: remove {typed}, or start a new sweep"
@@ -469,8 +470,9 @@ fn sweep(
         let _ = fail(
             exit::NONDETERMINISTIC,
             &format!(
-                "nondeterminism: {scenario} seed {seed} gave a different result when it was \
+                "nondeterminism: {} gave a different result when it was \
                  re-run. To find where two runs diverge: {} replay {} --diff {seed} -vv",
+                run_name(scenario, *seed),
                 invocation(),
                 again.run(failure)
             ),
@@ -505,11 +507,10 @@ impl ProgressListener for TerminalProgress {
         if record.verdict.is_failure() {
             self.bar.suspend(|| {
                 tracing::info!(target: LOG_TARGET,
-                    "{} seed {}: {} `{}`",
-                    record.scenario,
-                    record.seed,
+                    "{}: {} `{}`",
+                    run_name(&record.scenario, record.seed),
                     record.verdict.name(),
-                    record.check.as_deref().unwrap_or_default()
+                    CHECKS.shown(record.check.as_deref().unwrap_or_default())
                 );
             });
         }

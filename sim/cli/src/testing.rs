@@ -6,6 +6,7 @@ use std::path::Path;
 
 use synod_adapter::catalog;
 use synod_adapter::process::Subject;
+use synod_reports::aliases::{CHECKS, run_name};
 use synod_sweep::job::{DetailedReport, execute_in_detail};
 use synod_sweep::scenario_source;
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
@@ -105,11 +106,10 @@ fn failure_text(run: &DetailedReport, name: &str, settings: &Settings) -> String
         flags_for(settings)
     );
     format!(
-        "{} seed {}: {} `{}`\n  {}\n{}\nReproduce with: {again}\n",
-        record.scenario,
-        record.seed,
+        "{}: {} `{}`\n  {}\n{}\nReproduce with: {again}\n",
+        run_name(&record.scenario, record.seed),
         record.verdict.name(),
-        record.check.as_deref().unwrap_or_default(),
+        CHECKS.shown(record.check.as_deref().unwrap_or_default()),
         record.message.as_deref().unwrap_or_default(),
         failure_summary(&run.report, &run.events, None, &again)
     )

@@ -24,7 +24,7 @@ const PERFETTO_ROWS: usize = 200_000;
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "\
 Examples:
-  synod trace safety/weather-3 --seed 8 --bug accept-below-promise --as html --out report.html
+  synod trace safety/mixed-faults-3 --seed 8 --bug accept-below-promise --as html --out report.html
   synod trace safety/stale-read --seed 7 --as text
   synod trace safety/stale-read --seed 7 --as jsonl --out tale.jsonl
   synod trace safety/stale-read --seed 7 --as perfetto --out trace.json   for ui.perfetto.dev

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use synod_adapter::catalog;
 use synod_reports::FaultEntry;
+use synod_reports::aliases::{CHECKS, COUNTERS, SCENARIOS};
 use synod_reports::table::{self, count, grouped};
 use synod_sweep::batch::BatchRunner;
 use synod_sweep::evaluation::{Evaluation, EvaluationOptions, evaluate_with_conditions};
@@ -37,7 +38,7 @@ const NONE: &str = "none";
 Examples:
   synod scenario try safety/stale-read
   synod scenario try scenarios/safety/my-idea.toml --seeds 0..200 --bugs none
-  synod scenario try safety/weather-3 --bugs accept-below-promise --bug-seeds 20
+  synod scenario try safety/mixed-faults-3 --bugs accept-below-promise --bug-seeds 20
   synod scenario try storage/torn-tail --format json
 
 Each seed first runs with no injected bug. It then runs again once per kind of fault, with that \
@@ -50,7 +51,7 @@ Exit status: 1 if a run with no injected bug failed; 3 if such a run was inconcl
 of fault changed no run, a step or nemesis fault never took effect, or a required milestone was \
 never reached.")]
 pub struct TryArgs {
-    /// A scenario file, or a name such as safety/weather-3
+    /// A scenario file, or a name such as safety/mixed-faults-3
     scenario: String,
     /// The seeds to run with no injected bug
     #[arg(
@@ -273,7 +274,7 @@ fn text(all: &Evaluation, plan: &EvaluationOptions, verbose: bool) -> String {
     let mut out = format!(
         "{} of {}, seeds {}: {}; {}\n",
         count(all.runs, "run"),
-        all.scenario,
+        SCENARIOS.shown(&all.scenario),
         plan.seeds,
         verdicts.join(", "),
         count(all.distinct, "distinct execution")
@@ -282,7 +283,7 @@ fn text(all: &Evaluation, plan: &EvaluationOptions, verbose: bool) -> String {
         out.push_str(&format!(
             "  seed {}: `{}` {}\n",
             failed.seed,
-            failed.check.as_deref().unwrap_or("inconclusive"),
+            CHECKS.shown(failed.check.as_deref().unwrap_or("inconclusive")),
             first_line(failed.message.as_deref())
         ));
     }
@@ -302,7 +303,7 @@ fn text(all: &Evaluation, plan: &EvaluationOptions, verbose: bool) -> String {
                     "not removable".to_owned()
                 };
                 vec![
-                    kind.clone(),
+                    COUNTERS.shown(kind).to_owned(),
                     grouped(effect.runs),
                     grouped(effect.took_effect),
                     grouped(effect.times),
@@ -326,7 +327,7 @@ fn text(all: &Evaluation, plan: &EvaluationOptions, verbose: bool) -> String {
     let milestones: Vec<String> = all
         .milestones
         .iter()
-        .map(|(name, runs)| format!("{name} {}", grouped(*runs)))
+        .map(|(name, runs)| format!("{} {}", COUNTERS.shown(name), grouped(*runs)))
         .collect();
     out.push_str(&format!(
         "milestones (runs that reached each): {}\n",
@@ -345,7 +346,7 @@ fn bugs_text(all: &Evaluation, plan: &EvaluationOptions, verbose: bool) -> Strin
         .caught
         .iter()
         .map(|caught| {
-            let check = caught.check.as_deref().unwrap_or("a check");
+            let check = CHECKS.shown(caught.check.as_deref().unwrap_or("a check"));
             format!("{} ({check}, seed {})", caught.bug, caught.seed)
         })
         .collect();

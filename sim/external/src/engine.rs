@@ -220,7 +220,11 @@ impl Subject for Engine {
     }
 
     fn patience(&self) -> u32 {
-        self.0.handshake.patience.unwrap_or(1)
+        let handshake = &self.0.handshake;
+        handshake
+            .timeout_multiplier
+            .or(handshake.patience)
+            .unwrap_or(1)
     }
 
     fn has_leader(&self) -> bool {

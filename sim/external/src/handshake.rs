@@ -59,6 +59,8 @@ pub(crate) struct Handshake {
     /// The smallest and the largest cluster. By default, 1 and 9.
     pub replicas: Option<(u8, u8)>,
     /// The factor by which the liveness timeouts are multiplied. By default, 1.
+    pub timeout_multiplier: Option<u32>,
+    /// Another spelling of `timeout_multiplier`.
     pub patience: Option<u32>,
     /// Every `type` of message between replicas, so that faults can target them.
     #[serde(default)]
@@ -162,7 +164,10 @@ impl Handshake {
                 self.atomic_write_bytes.is_none_or(is_whole_sectors),
                 "`atomic_write_bytes` must be a positive multiple of 512",
             ),
-            (self.patience != Some(0), "`patience` must be at least 1"),
+            (
+                self.timeout_multiplier.or(self.patience) != Some(0),
+                "`timeout_multiplier` (`patience`) must be at least 1",
+            ),
             (
                 self.kinds.len() <= 255,
                 "`kinds` may have at most 255 entries",

@@ -5,6 +5,7 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use crate::aliases::stored_keys;
 use crate::problem::{Problem, Source};
 
 /// A parsed `--set KEY=VALUE` argument.
@@ -90,7 +91,7 @@ impl<'i> Assignment<'i> {
     /// # Errors
     /// Fails if the path leads through a scalar or past the end of a list.
     pub fn apply(&self, root: &mut DeTable<'i>) -> Result<(), Problem> {
-        let mut keys = self.keys.clone();
+        let mut keys = stored_keys(&self.keys);
         if keys == ["subject"] && self.value.get_ref().is_str() {
             keys.push("name".to_owned());
         }

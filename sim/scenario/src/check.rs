@@ -465,7 +465,7 @@ fn check_strikes(scenario: &Scenario, problems: &mut Vec<Problem>) {
     if !pairs.all(|pair| pair[0].event < pair[1].event) {
         problems.push(Problem::at(
             listed.span(),
-            "`strikes` is out of order",
+            "`crash-points` is out of order",
             "not sorted",
             "sort the entries by `event`, with at most one entry per event",
         ));

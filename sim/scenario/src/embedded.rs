@@ -4,6 +4,9 @@
 
 use std::fs;
 use std::path::Path;
+use std::sync::LazyLock;
+
+use synod_reports::aliases::SCENARIOS;
 
 use crate::library::scenario_files;
 
@@ -28,10 +31,17 @@ fn library() -> Option<&'static EmbeddedLibrary> {
     inventory::iter::<EmbeddedLibrary>().next()
 }
 
-/// Returns the built-in scenarios.
+/// Returns the built-in scenarios, under the [stored spelling](synod_reports::aliases) of their
+/// names.
 #[must_use]
 pub fn files() -> Files {
-    library().map_or(&[], |library| (library.files)())
+    static FILES: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
+        let files = library().into_iter().flat_map(|library| (library.files)());
+        let mut files = Vec::from_iter(files.map(|(name, text)| (SCENARIOS.stored(name), *text)));
+        files.sort_by_key(|(name, _)| *name);
+        files
+    });
+    &FILES
 }
 
 /// Returns the name of the engine that the built-in scenarios are written for.

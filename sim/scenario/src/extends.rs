@@ -5,9 +5,11 @@
 
 use std::path::{Component, Path, PathBuf};
 
+use synod_reports::aliases::SCENARIOS;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use crate::aliases::existing_file;
 use crate::embedded;
 use crate::problem::{Problem, Source};
 use crate::units::Diagnostic;
@@ -38,7 +40,7 @@ impl FileSource {
             Self::Disk => read_text(path),
             Self::Binary => {
                 let name = path.with_extension("").display().to_string();
-                let name = name.strip_prefix("scenarios/").unwrap_or(&name);
+                let name = SCENARIOS.stored(name.strip_prefix("scenarios/").unwrap_or(&name));
                 let found = embedded::files().iter().find(|(other, _)| *other == name);
                 found.map(|(_, text)| (*text).to_owned()).ok_or_else(|| {
                     let help = "`synod scenario list` lists the available scenarios";
@@ -115,6 +117,10 @@ pub fn read_chain(
         };
         let here = paths.last().map_or(Path::new(""), PathBuf::as_path);
         let next = normalize(&here.parent().unwrap_or(Path::new("")).join(&name));
+        let next = match shelf {
+            FileSource::Disk => existing_file(&next),
+            FileSource::Binary => next,
+        };
         let shown = next.display().to_string();
         if paths.contains(&next) {
             let chain: Vec<String> = paths
@@ -142,7 +148,7 @@ pub fn read_chain(
             Err(why) => {
                 let help = format!(
                     "looked for `{shown}`: write a path relative to this file's folder, such as \
-                     \"../safety/weather-3.toml\""
+                     \"../safety/mixed-faults-3.toml\""
                 );
                 return wrong(
                     format!("cannot extend `{name}`: {}", why.title),
@@ -162,7 +168,7 @@ pub fn read_chain(
 pub fn files(path: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     let base = |path: &PathBuf| {
         let (_, name) = find_extends(&read_text(path).ok()?)?;
-        Some(normalize(&path.parent()?.join(name)))
+        Some(existing_file(&normalize(&path.parent()?.join(name))))
     };
     std::iter::successors(Some(path.to_owned()), base).take(DEPTH_MAX)
 }

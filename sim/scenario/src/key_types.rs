@@ -1,5 +1,6 @@
 //! The types and macros in which the key table (`keys`) is written.
 
+use synod_reports::aliases;
 use toml::Spanned;
 use toml::de::DeValue;
 
@@ -121,7 +122,7 @@ impl Table {
             let key = self.keys.iter().find(|key| key.also.contains(&synonym))?;
             Some(key.name)
         };
-        let names = self.keys.iter().map(|key| key.name);
+        let names = self.keys.iter().map(|key| aliases::KEYS.shown(key.name));
         let synonyms = self.keys.iter().flat_map(|key| key.also).copied();
         with_synonym(name)
             .or_else(|| nearest(&name.replace('_', "-"), names))
@@ -373,7 +374,6 @@ impl ValueKind {
     }
 
     /// Returns the declaration of the nested keys, if the value may be a table or a list of tables.
-    #[cfg(test)]
     pub(crate) const fn table(self) -> Option<&'static Table> {
         match self {
             Self::Table(table)

@@ -60,7 +60,7 @@ pub static FILE: Table = Table::new(
         /// If the file does not exist, the built-in scenario with its folder and name is used.
         ///
         /// ```toml
-        /// extends = "../safety/weather-3.toml"
+        /// extends = "../safety/mixed-faults-3.toml"
         ///
         /// [cluster]
         /// replicas = 5
@@ -160,7 +160,7 @@ pub static FILE: Table = Table::new(
         /// The errors of each replica's clocks.
         ///
         /// These errors and the clock faults are capped at the bounds that the system under test
-        /// declares, unless `network.beyond-contract` is set.
+        /// declares, unless `network.beyond-fault-model` is set.
         ///
         /// ```toml
         /// [clock]
@@ -285,9 +285,9 @@ pub static FILE: Table = Table::new(
         ///
         /// ```toml
         /// [repro]
-        /// scenario = "safety/weather-3"
+        /// scenario = "safety/mixed-faults-3"
         /// seed = 7
-        /// strikes = [{ event = 104, replica = 1, after = 0, by = "kill" }]
+        /// crash-points = [{ event = 104, replica = 1, after = 0, by = "kill" }]
         /// ```
         "repro": ValueKind::Table(&reproducer::REPRO);
     },

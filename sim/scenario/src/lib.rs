@@ -39,6 +39,7 @@
 //! [`library`] finds scenarios by name, and [`default_suite`] assigns one to each seed. [`plan`] draws the
 //! values of a run, and [`choices`] supplies the random decisions during the run.
 
+mod aliases;
 mod assignment;
 mod check;
 pub mod choices;

@@ -2,6 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+use synod_reports::aliases::SCENARIOS;
+
+use crate::aliases::existing_file;
 use crate::embedded;
 use crate::load::{Loaded, load_with_warnings, name_of, parse_with_warnings, scenarios};
 use crate::matrix;
@@ -130,10 +133,14 @@ impl Library {
     pub fn load(&self, name: &str, sets: &[String]) -> Result<Vec<Loaded>, LoadError> {
         let (name, cell) = split_cell(name);
         let name = name.strip_suffix(".toml").unwrap_or(name);
-        let short = |entry: &&Entry| entry.name.rsplit('/').next() == Some(name);
+        let is_short_for = |full: &str| full.rsplit('/').next() == Some(name);
+        let short = |entry: &&Entry| {
+            is_short_for(&entry.name) || is_short_for(SCENARIOS.shown(&entry.name))
+        };
+        let stored = SCENARIOS.stored(name);
         let mut shorts = self.entries.iter().filter(short);
         let entry = match (
-            self.entries.iter().find(|entry| entry.name == name),
+            self.entries.iter().find(|entry| entry.name == stored),
             shorts.next(),
             shorts.next(),
         ) {
@@ -151,7 +158,7 @@ impl Library {
     }
 
     fn unknown(&self, name: &str) -> LoadError {
-        let names = self.names();
+        let names = Vec::from_iter(self.entries.iter().map(|it| SCENARIOS.shown(&it.name)));
         let near = nearest(name, names.iter().copied()).or_else(|| {
             let shorts = names
                 .iter()
@@ -163,7 +170,10 @@ impl Library {
                     .find(|name| name.rsplit('/').next() == Some(short))
             })
         });
-        let hint = if embedded::files().iter().any(|(own, _)| *own == name) {
+        let hint = if embedded::files()
+            .iter()
+            .any(|(own, _)| *own == SCENARIOS.stored(name))
+        {
             format!("it is built in, but the folder {FOLDER}/ replaces the built-in library; ")
         } else {
             near.map_or(String::new(), |near| format!("did you mean `{near}`? "))
@@ -230,7 +240,7 @@ pub fn resolve_with_warnings(
     }
     let (file, cell) = split_cell(argument);
     for (file, cell) in [(argument, ""), (file, cell)] {
-        let file = Path::new(file);
+        let file = &existing_file(Path::new(file));
         if file.exists() {
             return select_cell(load_with_warnings(file, sets, names)?, cell);
         }
@@ -318,11 +328,25 @@ pub(crate) fn scenario_files(folder: &Path) -> std::io::Result<Vec<(String, Path
         path.strip_prefix(folder)
             .ok()
             .filter(|rest| rest.components().count() > 1)
-            .map_or_else(|| name_of(path), |rest| joined(&rest.with_extension("")))
+            .map_or_else(
+                || name_of(path),
+                |rest| {
+                    SCENARIOS
+                        .stored(&joined(&rest.with_extension("")))
+                        .to_owned()
+                },
+            )
     };
     let mut named: Vec<_> = paths.into_iter().map(|path| (name(&path), path)).collect();
     named.sort_by(|one, two| one.0.cmp(&two.0));
-    Ok(named)
+    match named.windows(2).find(|pair| pair[0].0 == pair[1].0) {
+        Some([(name, one), (_, other)]) if SCENARIOS.shown(name) != name => {
+            let (one, other) = (one.display(), other.display());
+            let message = format!("{one} and {other} are the same scenario; remove one");
+            Err(std::io::Error::other(message))
+        }
+        _ => Ok(named),
+    }
 }
 
 #[cfg(test)]
@@ -347,9 +371,9 @@ mod tests {
     fn short_name_resolves_and_misspelled_name_gets_a_suggestion() {
         let library = Library::open(None, &names()).unwrap();
         assert_eq!(library.get("weather-3").unwrap().name, "safety/weather-3");
-        let error = library.get("weathr-3").unwrap_err().to_string();
+        let error = library.get("mixed-falts-3").unwrap_err().to_string();
         assert!(
-            error.contains("did you mean `safety/weather-3`?"),
+            error.contains("did you mean `safety/mixed-faults-3`?"),
             "{error}"
         );
         assert!(Library::open(Some(Path::new("/no/such/folder")), &names()).is_err());

@@ -79,7 +79,7 @@ fn scrub_milestone_without_scrub(file: &FileForm) -> Option<Problem> {
     (is_off && is_required).then(|| {
         Problem::at(
             milestones.span(),
-            "the milestone `damage-found` requires scrubbing",
+            "the milestone `corruption-found` requires scrubbing",
             "never reached",
             "set `engine.scrub` above 0, or remove the milestone",
         )

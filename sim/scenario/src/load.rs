@@ -9,9 +9,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use synod_adapter::process::Subject;
+use synod_reports::aliases::SCENARIOS;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use crate::aliases::{existing_file, respell};
 use crate::assignment::{Assignment, SetArgument};
 use crate::check;
 use crate::content_hash::content_hash;
@@ -85,6 +87,7 @@ pub fn load_with_warnings(
     sets: &[String],
     names: &Names,
 ) -> Result<Vec<Loaded>, LoadError> {
+    let path = &existing_file(path);
     let shown = path.display().to_string();
     let text = extends::read_text(path)
         .map_err(|error| LoadError::unreadable(&shown, error.title, error.help))?;
@@ -131,7 +134,7 @@ pub fn parse_with_warnings(
     sets: &[String],
     names: &Names,
 ) -> Result<Vec<Loaded>, LoadError> {
-    let path = format!("scenarios/{name}.toml");
+    let path = format!("scenarios/{}.toml", SCENARIOS.shown(name));
     read((&path, FileSource::Binary), name, text, sets, names)
 }
 
@@ -158,7 +161,7 @@ fn first(scenarios: Vec<Scenario>) -> Scenario {
 }
 
 /// Returns the name of the scenario in a file: `FOLDER/STEM`, or `STEM` if the folder is
-/// `scenarios`.
+/// `scenarios`. The name has its [stored spelling](synod_reports::aliases).
 #[must_use]
 pub fn name_of(path: &Path) -> String {
     let stem = path
@@ -169,7 +172,9 @@ pub fn name_of(path: &Path) -> String {
         .and_then(Path::file_name)
         .map(|folder| folder.to_string_lossy().into_owned());
     match folder {
-        Some(folder) if folder != "scenarios" => format!("{folder}/{stem}"),
+        Some(folder) if folder != "scenarios" => {
+            SCENARIOS.stored(&format!("{folder}/{stem}")).to_owned()
+        }
         _ => stem,
     }
 }
@@ -210,6 +215,7 @@ fn read(
     }
     for document in &mut documents {
         expand_subject(document.get_mut());
+        problems.extend(respell(document.get_mut(), names));
     }
     let mut document = documents.remove(0);
     let own_keys = std::mem::take(document.get_mut());
@@ -266,6 +272,7 @@ fn read_cell<'i>(
 ) -> Result<LoadedCell, Vec<Problem>> {
     for setting in settings {
         problems.extend(setting.apply(document.get_mut()).err());
+        problems.extend(respell(document.get_mut(), names));
     }
     let (errors, unmatched) = validate_keys::check_with_warnings(document.get_ref(), names, source);
     problems.extend(errors);

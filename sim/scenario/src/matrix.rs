@@ -5,9 +5,11 @@
 
 use std::ops::Range;
 
+use synod_reports::aliases::KEYS;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use crate::aliases::stored_keys;
 use crate::assignment::Assignment;
 use crate::extends::NOT_INHERITED;
 use crate::problem::Problem;
@@ -81,8 +83,8 @@ fn remove_keys(matrix: &mut DeTable<'_>, over: &DeTable<'_>) {
     for key in keys {
         // `Ok` is a table in `over`; `Err` tells whether `over` has another value at this key.
         let in_over = key.split('.').try_fold(over, |table, part| {
-            let value = table.get(part).map(Spanned::get_ref);
-            match value {
+            let value = table.get(part).or(table.get(KEYS.stored(part)));
+            match value.map(Spanned::get_ref) {
                 Some(DeValue::Table(inner)) => Ok(inner),
                 Some(_) => Err(true),
                 None => Err(false),
@@ -122,8 +124,10 @@ pub fn cells<'i>(
         return Err(axes.problems);
     }
     let is_free = |axis: &Vec<Assignment<'_>>| {
-        let key = axis.first().map(|setting| &setting.keys);
-        overrides.iter().all(|set| Some(&set.keys) != key)
+        let key = axis.first().map(|setting| stored_keys(&setting.keys));
+        overrides
+            .iter()
+            .all(|set| Some(stored_keys(&set.keys)) != key)
     };
     let mut cells = vec![Cell::default()];
     for axis in axes.found.iter().filter(|axis| is_free(axis)) {

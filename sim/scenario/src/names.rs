@@ -2,6 +2,7 @@
 //! them depend on this crate, so the caller passes them in.
 
 use synod_adapter::settings::SubjectOption;
+use synod_reports::aliases::{Aliases, CHECKS, COUNTERS, MESSAGES};
 
 /// A category of names.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -110,6 +111,16 @@ impl Names {
 }
 
 impl NameCategory {
+    /// Returns the names of this category that have two spellings.
+    pub(crate) fn aliases(self) -> Aliases {
+        match self {
+            Self::Milestone => COUNTERS,
+            Self::Failure | Self::Ending | Self::Check => CHECKS,
+            Self::Message => MESSAGES,
+            Self::Subject | Self::Bug => Aliases::default(),
+        }
+    }
+
     /// Returns the category as a noun phrase for error messages, such as "a milestone".
     #[must_use]
     pub const fn noun(self) -> &'static str {

@@ -125,7 +125,7 @@ pub fn validate_override(form: &Spanned<OverrideForm>, largest: u8) -> Result<Ov
                     misplaced,
                     "this key applies only to a `disk` override",
                     "not allowed with `message`",
-                    "a message override takes `lost`, `delay`, `copy-after`, `damage` and `intact`",
+                    "a message override takes `lost`, `delay`, `copy-after`, `corruption-seed` and `intact`",
                 ));
             }
             let place = message.span();
@@ -213,7 +213,7 @@ pub(super) fn ineffective(form: &Spanned<OverrideForm>) -> Option<Problem> {
         && form.disk_override() == Ok(DiskOverride::default());
     is_empty.then(|| {
         let keys = match form.message {
-            Some(_) => "`lost`, `delay`, `copy-after`, `damage` or `intact`",
+            Some(_) => "`lost`, `delay`, `copy-after`, `corruption-seed` or `intact`",
             None => "`takes` or `fails`",
         };
         let title = "the override changes nothing";

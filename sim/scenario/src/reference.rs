@@ -3,6 +3,8 @@
 
 mod tests;
 
+use synod_reports::aliases::KEYS;
+
 use crate::client_step_form::AllowedOutcome;
 use crate::fault_form::ClientShare;
 use crate::key_types::{Bounds, Key, Table, UnitInfo, ValueKind, keywords};
@@ -23,7 +25,7 @@ long form: `kill = { replicas = { pick = [\"leader\", 1] } }`.";
 
 const TRIGGERS: &str = "\
 A `when` table delays a fault until a replica is about to perform an action. Every fault with a table
-takes one. Write exactly one of `sends`, `between`, `disk` and `moment`. The step completes at once,
+takes one. Write exactly one of `sends`, `between`, `disk` and `protocol-step`. The step completes at once,
 and `hold` counts from the start of the step, even for an instantaneous fault: if the trigger has not
 fired when `hold` expires, the fault never happens.
 
@@ -97,11 +99,11 @@ impl Page {
         for key in keys().filter(|key| key.kind.table().is_none()) {
             let description = key.description();
             if !description.values.is_empty() {
-                self.block(format!("Values of `{}`:", key.name));
+                self.block(format!("Values of `{}`:", KEYS.shown(key.name)));
                 self.block(description.values.join("\n"));
             }
             if description.example.is_some() {
-                self.block(format!("Example of `{}`:", key.name));
+                self.block(format!("Example of `{}`:", KEYS.shown(key.name)));
                 self.example(key);
             }
         }
@@ -154,14 +156,17 @@ impl Page {
             "Message kinds and file name prefixes depend on the system under test; those below are \
              the built-in\nPaxos engine's. `synod bugs list` lists the injectable bugs.",
         );
+        let shown = |category: NameCategory| {
+            let all = names.of(category, None).into_iter();
+            let mut all = Vec::from_iter(all.map(|name| category.aliases().shown(name)));
+            all.sort_unstable();
+            all
+        };
         let categories = [
-            ("message kinds", names.of(NameCategory::Message, None)),
+            ("message kinds", shown(NameCategory::Message)),
             ("file name prefixes", names.files(None).to_vec()),
-            ("milestones", names.all(NameCategory::Milestone)),
-            (
-                "checks and failure classes",
-                names.all(NameCategory::Failure),
-            ),
+            ("milestones", shown(NameCategory::Milestone)),
+            ("checks and failure classes", shown(NameCategory::Failure)),
             ("systems under test", names.all(NameCategory::Subject)),
         ];
         let rows = categories.iter().map(|(category, names)| {
@@ -183,7 +188,7 @@ fn row(key: &Key, parent: &str) -> Vec<String> {
         Some(default) => default,
         None => "unset".to_owned(),
     };
-    let name = format!("`{}`", key.name);
+    let name = format!("`{}`", KEYS.shown(key.name));
     vec![name, value_type(key, parent), default, text]
 }
 
@@ -195,7 +200,7 @@ fn is_trigger(table: &Table) -> bool {
 fn child_path(parent: &str, key: &Key) -> String {
     match parent {
         "" => key.name.to_owned(),
-        _ => format!("{parent}.{}", key.name),
+        _ => format!("{parent}.{}", KEYS.shown(key.name)),
     }
 }
 

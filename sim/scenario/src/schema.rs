@@ -1,8 +1,11 @@
 //! Generates the JSON Schema of scenario files from the key table. Editors find it through the
 //! `#:schema` comment on the first line of a scenario.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 use synod_adapter::ids::REPLICAS_MAX;
+use synod_reports::aliases::KEYS;
 
 use crate::client_step_form::AllowedOutcome;
 use crate::fault_form::ClientShare;
@@ -49,14 +52,19 @@ fn table(table: &Table, names: &Names) -> Value {
     let properties: serde_json::Map<String, Value> = table
         .keys
         .iter()
-        .map(|key| {
+        .flat_map(|key| {
             let is_fault = key.verb && FAULT_KEYS.iter().any(|fault| fault.name == key.name);
             let schema = if is_fault {
                 reference(key.name)
             } else {
                 property(key, names)
             };
-            (key.name.to_owned(), schema)
+            let shown = KEYS.shown(key.name);
+            let alias = (shown != key.name).then(|| {
+                let description = format!("Another spelling of `{shown}`.");
+                (key.name.to_owned(), json!({ "description": description }))
+            });
+            alias.into_iter().chain([(shown.to_owned(), schema)])
         })
         .collect();
     let required: Vec<&str> = table
@@ -120,12 +128,12 @@ fn kind(value_kind: ValueKind, names: &Names) -> Value {
     match value_kind {
         ValueKind::Text => json!({ "type": "string" }),
         ValueKind::FilePrefix => json!({ "type": "string", "examples": files(names) }),
-        ValueKind::Named(naming) => json!({ "enum": names.all(naming) }),
+        ValueKind::Named(naming) => json!({ "enum": spellings(naming, names) }),
         ValueKind::AllNamed(naming) => {
-            json!({ "type": "array", "items": { "enum": names.all(naming) } })
+            json!({ "type": "array", "items": { "enum": spellings(naming, names) } })
         }
         ValueKind::SomeNamed(naming) => {
-            let known = names.all(naming);
+            let known = spellings(naming, names);
             let or_any = [&known[..], &[ANY]].concat();
             let single = json!({ "enum": or_any });
             let list = json!({ "type": "array", "minItems": 1, "items": { "enum": known } });
@@ -226,6 +234,13 @@ fn kind(value_kind: ValueKind, names: &Names) -> Value {
             json!({ "anyOf": [{ "enum": words }, table(nested, names)] })
         }
     }
+}
+
+/// Returns the names of a category in both spellings, sorted.
+fn spellings(naming: NameCategory, names: &Names) -> Vec<&'static str> {
+    let stored = names.all(naming).into_iter();
+    let both = stored.flat_map(|name| [name, naming.aliases().shown(name)]);
+    Vec::from_iter(BTreeSet::from_iter(both))
 }
 
 const TIME: UnitInfo = UnitInfo::of::<Time>();

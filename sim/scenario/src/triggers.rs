@@ -8,7 +8,7 @@ use crate::steps::StepConverter;
 use crate::value::Choice;
 
 const TRIGGER_HELP: &str = "write when = { sends = \"accepted\" }, when = { between = [\"write\", \"sync\"], \
-                    file = \"log\" }, when = { disk = \"rename\" }, or when = { moment = \"first-ack\" }";
+                    file = \"log\" }, when = { disk = \"rename\" }, or when = { protocol-step = \"first-ack\" }";
 
 impl StepConverter<'_> {
     /// Checks that a crash has at most one of `boundary` and `when`, and that its trigger is valid.
@@ -42,7 +42,7 @@ impl StepConverter<'_> {
         if conditions.into_iter().filter(|is_set| *is_set).count() != 1 {
             self.report(
                 place.clone(),
-                "`when` needs exactly one of `sends`, `between`, `disk` and `moment`",
+                "`when` needs exactly one of `sends`, `between`, `disk` and `protocol-step`",
                 "no trigger, or several",
                 TRIGGER_HELP,
             );

@@ -6,6 +6,7 @@
 
 use std::ops::Range;
 
+use synod_reports::aliases::KEYS;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
@@ -98,7 +99,7 @@ impl KeyValidator<'_> {
             match known.key(name.get_ref()) {
                 Some(key) => {
                     let before = self.problems.len();
-                    self.check_value(key.name, value, key.kind);
+                    self.check_value(KEYS.shown(key.name), value, key.kind);
                     if self.problems.len() == before {
                         self.check_bounds(value, key);
                     }
@@ -421,7 +422,7 @@ impl KeyValidator<'_> {
         self.report(place, title, "not a table", help);
     }
 
-    /// Validates an entry of `strikes.keep`, which names an unsynced part of a file.
+    /// Validates an entry of `crash-points.keep`, which names an unsynced part of a file.
     fn check_unsynced_part(&mut self, value: &Spanned<DeValue<'_>>) {
         let before = self.problems.len();
         self.check_parses_as::<String>(value);
@@ -531,6 +532,7 @@ impl KeyValidator<'_> {
         if known.contains(&name) {
             return None;
         }
+        let mut known = Vec::from_iter(known.into_iter().map(|it| naming.aliases().shown(it)));
         known.sort_unstable();
         let hint = suggest(name, known.iter().copied());
         let all = match naming {
@@ -569,7 +571,9 @@ const FAULT_QUALIFIERS: [&str; 2] = ["when", "files"];
 fn unknown_key(name: &Spanned<std::borrow::Cow<'_, str>>, known: &Table) -> Problem {
     let text = name.get_ref();
     let hint = did_you_mean(known.suggestion(text));
-    let keys = known.names(false).join(", ");
+    let mut keys = Vec::from_iter(known.names(false).into_iter().map(|it| KEYS.shown(it)));
+    keys.sort_unstable();
+    let keys = keys.join(", ");
     let allowed = if known.verbs && FAULT_QUALIFIERS.contains(&&**text) {
         format!(
             "move `{text}` into the fault's table, as in kill = {{ replicas = 1, when = {{ ... }} }}"

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use synod_adapter::assumptions::{majorities, missing_for_quorum};
 use synod_adapter::process::Subject;
 use synod_core::run::RunSpec;
+use synod_reports::aliases::SCENARIOS;
 use synod_scenario::fault::ReplicaTarget;
 use synod_scenario::model::{Scenario, Step, Verb};
 use synod_scenario::plan::draw::draw;
@@ -60,23 +61,24 @@ pub fn why_inapplicable(
     bug: Option<&String>,
     scenario: &Scenario,
 ) -> Option<String> {
+    let scenario_name = SCENARIOS.shown(&scenario.name);
     if let Some(bug) = bug
         && !bugs(subject.name()).iter().any(|card| card.name == *bug)
     {
         return Some(format!(
             "{} runs on `{}`, which has no bug `{bug}`: {}",
-            scenario.name,
+            scenario_name,
             subject.name(),
             unknown_bug_message(subject.name(), bug)
         ));
     }
     if let Some(reason) = reads::unsupported(subject, scenario) {
-        return Some(format!("{} {reason}", scenario.name));
+        return Some(format!("{} {reason}", scenario_name));
     }
     if scenario.engine.may_use_persistent_memory() && !subject.has_persistent_memory_log() {
         return Some(format!(
             "{} sets `engine.log = \"pmem\"`, but `{}` has no log on persistent memory",
-            scenario.name,
+            scenario_name,
             subject.name()
         ));
     }
@@ -84,13 +86,13 @@ pub fn why_inapplicable(
     if beyond.is_some_and(|beyond| *beyond.get_ref()) && !reads::has_assumptions(subject, scenario)
     {
         return Some(format!(
-            "{} sets `network.beyond-contract`, but `{}` declares no assumptions to violate",
-            scenario.name,
+            "{} sets `network.beyond-fault-model`, but `{}` declares no assumptions to violate",
+            scenario_name,
             subject.name()
         ));
     }
     if let Some(reason) = storage::unsupported(subject, scenario) {
-        return Some(format!("{} {reason}", scenario.name));
+        return Some(format!("{} {reason}", scenario_name));
     }
     let own = subject.settings();
     let is_known = |name: &str, value: &String| {
@@ -104,7 +106,7 @@ pub fn why_inapplicable(
     if let Some((name, _)) = unsupported {
         return Some(format!(
             "{} sets `subject.{name}`, which `{}` does not support, or not with that value",
-            scenario.name,
+            scenario_name,
             subject.name()
         ));
     }
@@ -117,7 +119,7 @@ pub fn why_inapplicable(
     if let Some(step) = scenario.steps.iter().find(lacks) {
         return Some(format!(
             "{}: line {} invokes an operation that `{}` does not support",
-            scenario.name,
+            scenario_name,
             step.line,
             subject.name()
         ));
@@ -129,7 +131,7 @@ pub fn why_inapplicable(
     {
         return Some(format!(
             "{}: line {} may need to be retried, but `{}` does not deduplicate requests",
-            scenario.name,
+            scenario_name,
             step.line,
             subject.name()
         ));
@@ -139,7 +141,7 @@ pub fn why_inapplicable(
     if replicas.min() < fewest.into() || replicas.max() > most.into() {
         return Some(format!(
             "{} uses clusters of {} to {} replicas, but `{}` supports {fewest} to {most}",
-            scenario.name,
+            scenario_name,
             replicas.min(),
             replicas.max(),
             subject.name()
@@ -147,14 +149,14 @@ pub fn why_inapplicable(
     }
     let plan = draw(scenario, 0);
     if let Some(reason) = membership::unsupported(subject, scenario, &plan) {
-        return Some(format!("{} {reason}", scenario.name));
+        return Some(format!("{} {reason}", scenario_name));
     }
     let is_generic = scenario.subject.is_none() && scenario.repro.is_none();
     if is_generic && assumes_majority_quorums(&plan, subject) {
         return Some(format!(
             "{} has an expectation after a fault, but a majority of `{name}` need not be a quorum; \
              set `subject = \"{name}\"` if the script is written for its quorums",
-            scenario.name,
+            scenario_name,
             name = subject.name()
         ));
     }
@@ -163,7 +165,7 @@ pub fn why_inapplicable(
         "{}: an expectation depends on `{kind}` in line {line}, whose target cannot be identified \
          in `{}`: the engine has no leader, cannot be asked to campaign, or has no reader for \
          these messages or for its storage",
-        scenario.name,
+        scenario_name,
         subject.name()
     ))
 }

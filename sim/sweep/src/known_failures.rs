@@ -8,6 +8,7 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde::Deserialize;
+use synod_reports::aliases::{CHECKS, SCENARIOS};
 use synod_reports::known::{KnownFailure, is_fingerprint};
 use toml::value::Datetime;
 
@@ -94,8 +95,11 @@ fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), Pa
             ));
         } else {
             known.push(KnownFailure {
-                fingerprint,
-                scenarios,
+                fingerprint: CHECKS.stored(&fingerprint).to_owned(),
+                scenarios: scenarios
+                    .iter()
+                    .map(|name| SCENARIOS.stored(name).to_owned())
+                    .collect(),
                 reason,
                 until,
                 runs: 0,
@@ -111,13 +115,14 @@ fn parse(text: &str, today: &str) -> Result<(Vec<KnownFailure>, Vec<String>), Pa
 pub fn misspelt_scenarios(known: &[KnownFailure], swept: &[String]) -> Vec<String> {
     let named = known.iter().flat_map(|known| &known.scenarios);
     let hint = |name: &String| {
-        let is_near = |own: &&String| {
+        let is_near = |own: &&str| {
             own.ends_with(&format!("/{name}"))
-                || name.strip_suffix(".toml") == Some(own)
+                || name.strip_suffix(".toml") == Some(*own)
                 || name.ends_with('/') && own.starts_with(name)
                 || strsim::levenshtein(name, own) == 1
         };
-        let near = swept.iter().find(is_near)?;
+        let mut spellings = swept.iter().flat_map(|own| [SCENARIOS.shown(own), own]);
+        let near = SCENARIOS.shown(spellings.find(is_near)?);
         Some(format!(
             "a known failure names the scenario `{name}`, which is not in this sweep; did you \
              mean `{near}`?"
@@ -132,7 +137,8 @@ pub fn misspelt_scenarios(known: &[KnownFailure], swept: &[String]) -> Vec<Strin
 #[must_use]
 pub fn misspelt_checks(known: &[KnownFailure], checks: &[&str]) -> Vec<String> {
     let hint = |name: &str| {
-        let near = (checks.iter()).find(|own| strsim::osa_distance(name, own) <= 2)?;
+        let mut shown = checks.iter().map(|own| CHECKS.shown(own));
+        let near = shown.find(|own| strsim::osa_distance(name, own) <= 2)?;
         Some(format!(
             "a known failure names the unknown check `{name}`; did you mean `{near}`?"
         ))

@@ -15,6 +15,7 @@ use synod_adapter::catalog::{self, default_subject};
 use synod_check::checkers::suite::Suite;
 use synod_check::trace::event_log::{LogDepth, text_of};
 use synod_core::run::is_check_enabled;
+use synod_reports::aliases::CHECKS;
 use synod_reports::known::KnownFailure;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{
@@ -169,7 +170,7 @@ impl RunInfo {
         self.describe(&Wording {
             default_suite: "the default suite",
             bug: |bug| format!(" with the injected bug {bug}"),
-            only: |checks| format!(", checking only {checks}"),
+            only: |checks| format!(", checking only {}", CHECKS.list(checks)),
             black_box: ", black-box checks only",
         })
     }
@@ -182,7 +183,7 @@ impl RunInfo {
         self.describe(&Wording {
             default_suite: "the mix",
             bug: |bug| format!(" with {bug} planted"),
-            only: |checks| format!(", judged by {checks} alone"),
+            only: |checks| format!(", judged by {} alone", checks.join(", ")),
             black_box: ", judged by what clients see",
         })
     }
@@ -199,7 +200,7 @@ impl RunInfo {
         let filter = if only.is_unrestricted() {
             String::new()
         } else {
-            (wording.only)(&only.selected().join(", "))
+            (wording.only)(only.selected())
         };
         let scope = match self.settings.judges {
             Some(CheckScope::Client) => wording.black_box,
@@ -223,7 +224,7 @@ impl RunInfo {
 struct Wording {
     default_suite: &'static str,
     bug: fn(&str) -> String,
-    only: fn(&str) -> String,
+    only: fn(&[String]) -> String,
     black_box: &'static str,
 }
 
@@ -241,6 +242,8 @@ pub const SHRUNK_FILE: &str = "shrunk.toml";
 
 /// The file name of a failure's HTML report.
 pub const HTML_REPORT_FILE: &str = "report.html";
+/// The event log of a failure, and a copy under the name that programs may rely on.
+pub const EVENT_LOG_FILES: [&str; 2] = ["events.txt", "tale.txt"];
 
 /// The file that holds the summary in JUnit format.
 pub const JUNIT_FILE: &str = "junit.xml";
@@ -423,10 +426,10 @@ impl ResultFolder {
             write_atomically(&place.join(HTML_REPORT_FILE), page)?;
         }
         if !report.tale.is_empty() {
-            write_atomically(
-                &place.join("tale.txt"),
-                text_of(&report.tale, LogDepth::Story),
-            )?;
+            let log = text_of(&report.tale, LogDepth::Story);
+            for name in EVENT_LOG_FILES {
+                write_atomically(&place.join(name), &log)?;
+            }
         }
         Ok(())
     }

@@ -12,6 +12,7 @@ use synod_core::run::{
     RunDetails, RunOutcome, RunSpec, checks, run_in_detail, run_with_effect_counts,
 };
 use synod_external::Engine;
+use synod_reports::aliases::SCENARIOS;
 use synod_reports::record::NO_DIGEST;
 use synod_scenario::default_suite::DefaultSuite;
 use synod_scenario::embedded;
@@ -230,7 +231,10 @@ fn check_hashes(settings: &Settings, scenarios: &[Hashed]) -> Result<(), SourceE
         (Some(_), None) => "removed",
         _ => "added",
     };
-    Err(SourceError::Changed(name.clone(), change))
+    Err(SourceError::Changed(
+        SCENARIOS.shown(name).to_owned(),
+        change,
+    ))
 }
 
 /// Loads the scenarios of the default suite that apply to the system under test.
@@ -339,7 +343,9 @@ fn subject_of(settings: &Settings, scenario: &Scenario) -> Option<&'static dyn S
 /// Fails if the scenario is invalid or not named, or if its system under test is unknown.
 pub fn subject_name(settings: &Settings, scenario: &str) -> Result<&'static str, String> {
     let named = load_named(settings)?;
-    let found = named.iter().find(|(known, _)| known.name == scenario);
+    let found = named
+        .iter()
+        .find(|(known, _)| known.name == SCENARIOS.stored(scenario));
     found
         .and_then(|(scenario, _)| subject_of(settings, scenario))
         .map(Subject::name)
@@ -355,7 +361,7 @@ fn why_skipped(settings: &Settings, scenario: &Scenario) -> Option<String> {
     {
         return Some(format!(
             "{} is written for `{}`, but --exec starts `{started}`: choose one with --subject",
-            scenario.name,
+            SCENARIOS.shown(&scenario.name),
             subject.name()
         ));
     }
@@ -376,7 +382,7 @@ impl ScenarioSource {
             }
             Target::Scenario(name, _) => self
                 .named
-                .get(name)
+                .get(SCENARIOS.stored(name))
                 .ok_or_else(|| SourceError::NotSelected(name.clone())),
             Target::Repro(path) => self.repro(path),
         }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use synod_adapter::process::ProbeLevel;
 use synod_check::checkers::filter::{CONTRACT, CheckFilter};
 use synod_core::run::Checks;
+use synod_reports::aliases::SCENARIOS;
 use synod_scenario::choices::Strategy;
 use synod_scenario::library::split_cell;
 
@@ -123,13 +124,15 @@ impl Settings {
     #[must_use]
     pub fn argument_for(&self, scenario: &str) -> String {
         let (name, cell) = split_cell(scenario);
+        let spellings = [SCENARIOS.shown(name), name];
         let names: Vec<&str> = self.hashes.keys().map(|name| split_cell(name).0).collect();
         let file = |given: &String| {
             let whole = || given.strip_suffix(".toml").map(str::len);
             let end = given.find(".toml@").or_else(whole)?;
             let bare = &given[..end];
             // If several files share a scenario name, all but the first are named by their path.
-            let matches = bare == name || !names.contains(&bare) && Path::new(bare).ends_with(name);
+            let is_its_file = spellings.iter().any(|name| Path::new(bare).ends_with(name));
+            let matches = bare == name || !names.contains(&bare) && is_its_file;
             matches.then(|| format!("{bare}.toml{cell}"))
         };
         let file = self.scenarios.iter().find_map(file);
@@ -137,13 +140,13 @@ impl Settings {
         let inside = || {
             let given = self.scenarios.iter().map(Path::new);
             let folders = given.flat_map(|given| [Some(given), given.parent()]);
-            let mut folders = [Path::new("")].into_iter().chain(folders.flatten());
-            let file = format!("{name}.toml");
-            let file =
-                folders.find_map(|folder| Some(folder.join(&file)).filter(|it| it.is_file()));
+            let folders = [Path::new("")].into_iter().chain(folders.flatten());
+            let files = |folder: &Path| spellings.map(|name| folder.join(format!("{name}.toml")));
+            let file = folders.flat_map(files).find(|file| file.is_file());
             file.map(|file| format!("{}{cell}", file.display()))
         };
-        file.or_else(inside).unwrap_or_else(|| scenario.to_owned())
+        file.or_else(inside)
+            .unwrap_or_else(|| SCENARIOS.shown(scenario).to_owned())
     }
 }
 
@@ -208,7 +211,7 @@ mod tests {
             ..Settings::default()
         };
         for (name, command) in [
-            ("safety/weather-3", "safety/weather-3"),
+            ("safety/weather-3", "safety/mixed-faults-3"),
             ("one", "my/one.toml"),
             ("two@loss=0%", "two.toml@loss=0%"),
             ("three@x=1", "three.toml@x=1"),

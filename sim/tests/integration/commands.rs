@@ -5,6 +5,7 @@ use std::process::{Command, Output};
 
 use clap::Parser as _;
 use synod_cli::Cli;
+use synod_reports::aliases::CHECKS;
 use synod_reports::record::Verdict;
 
 const SCENARIO_GUIDE: &str = "sim/docs/guides/writing-a-scenario.md";
@@ -262,7 +263,7 @@ fn failure_walkthroughs_run_as_written() {
         let text = printed(&output);
         assert_eq!(output.status.code(), Some(expected), "{command:?}\n{text}");
     }
-    assert!(read(folder.path().join("report.html")).contains("ghost"));
+    assert!(read(folder.path().join("report.html")).contains("reference-model"));
 }
 
 #[test]
@@ -281,7 +282,7 @@ fn published_failures_name_existing_scenarios_checks_and_bugs() {
         } else if bugs.iter().any(|bug| bug.name == name) {
             bug_count += 1;
         } else {
-            let is_known = checks.contains(&name) || name == "fsync";
+            let is_known = checks.contains(&CHECKS.stored(name)) || name == "fsync";
             assert!(is_known, "{name} is neither a check nor an injected bug");
         }
     }

@@ -12,14 +12,14 @@ fn identical_sides_match_and_an_injected_bug_diverges() {
     assert!(same.stdout.contains(none), "{}", same.stdout);
     let bug = run(
         here,
-        "diff synod synod+dedup-in-leader-memory safety/weather-3 --seeds 0..6 --no-progress",
+        "diff synod synod+dedup-in-leader-memory safety/mixed-faults-3 --seeds 0..6 --no-progress",
     );
     assert_eq!(bug.status, Some(1), "{}", bug.stderr);
     for part in [
         "A is synod, B is synod+dedup-in-leader-memory",
         "pass -> safety",
-        "Largest differences:\n  safety/weather-3 seed ",
-        "Client events in safety/weather-3 seed ",
+        "Largest differences:\n  safety/mixed-faults-3 seed ",
+        "Client events in safety/mixed-faults-3 seed ",
         "The runs diverge after ",
     ] {
         assert!(bug.stdout.contains(part), "`{part}` in:\n{}", bug.stdout);

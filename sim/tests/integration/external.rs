@@ -56,33 +56,37 @@ fn each_misbehaviour_of_a_child_fails_its_own_check() {
     for (step, check, message) in [
         (
             "echo starting".to_owned(),
-            "port",
+            "adapter-misuse",
             "log to standard error instead): starting",
         ),
-        (send("r9", r#"{"type":"x"}"#), "port", "`dest` is neither"),
+        (
+            send("r9", r#"{"type":"x"}"#),
+            "adapter-misuse",
+            "`dest` is neither",
+        ),
         (
             send("synod", r#"{"type":"done"}"#),
-            "port",
+            "adapter-misuse",
             "missing field `deadline`",
         ),
         (
             send("c1", r#"{"type":"read_ok"}"#),
-            "port",
+            "adapter-misuse",
             "missing field `in_reply_to`",
         ),
         (
             send("synod", r#"{"type":"disk","msg_id":1,"op":"list"}"#),
-            "port",
+            "adapter-misuse",
             "other kind of `storage`",
         ),
         (
             send("synod", r#"{"type":"done","deadline":1}"#) + "; continue",
-            "port",
+            "adapter-misuse",
             "later than `now`",
         ),
         (
             "yes ''".to_owned(),
-            "port",
+            "adapter-misuse",
             "more than 100,000 lines in one step",
         ),
         (

@@ -27,9 +27,9 @@ fn unknown_names_and_inapplicable_flags_are_rejected() {
         &["there is no scenario or file named `liveness/stall`"],
     );
     assert_rejected(
-        &run(at, "sweep liveness/deaf-sorce.toml --seeds 0..1"),
+        &run(at, "sweep liveness/far-behnd.toml --seeds 0..1"),
         2,
-        &["did you mean `liveness/deaf-source`?"],
+        &["did you mean `liveness/far-behind`?"],
     );
     assert_rejected(
         &run(at, "scenario new"),
@@ -121,9 +121,9 @@ fn crash_point_search_that_proves_nothing_does_not_pass() {
     let temp = folder();
     for (words, status, stderr) in [
         (
-            "--only answers --subject abd",
+            "--only reply-consistency --subject abd",
             4,
-            "`answers` had nothing to check",
+            "`reply-consistency` had nothing to check",
         ),
         ("--only linearizability", 3, "raise --limit"),
         ("negative/primary-copy-power-loss", 2, "is expected to fail"),
@@ -292,11 +292,11 @@ fn edited_reproducers_are_validated() {
         );
     }
     assert_rejected(
-        &replay("check", "check = \"ghst\""),
+        &replay("check", "check = \"referenc-model\""),
         2,
         &[
             "is not a check or another cause of failure",
-            "did you mean `ghost`?",
+            "did you mean `reference-model`?",
         ],
     );
     assert_rejected(

@@ -4,6 +4,7 @@
 use std::fs;
 
 use anyhow::{Context, Error, Result, bail};
+use synod_reports::aliases::CHECKS;
 use synod_sweep::injectable_bugs::bugs;
 use synod_sweep::job::execute;
 use synod_sweep::scenario_source;
@@ -83,7 +84,8 @@ fn is_detected(scenario: &str, bug: &str, checks: &[String]) -> Result<bool> {
         };
         let report = execute(source.as_mut(), &settings, &item, &mut |_| ()).map_err(Error::msg)?;
         let record = report.line.record;
-        let named = record.check.is_some_and(|check| checks.contains(&check));
+        let is_named = |check: String| checks.iter().any(|it| CHECKS.stored(it) == check);
+        let named = record.check.is_some_and(is_named);
         if named && record.verdict.is_failure() {
             return Ok(true);
         }

@@ -47,7 +47,7 @@ pub trait ReplicatedLog: Sized + 'static {
     /// The names of the engine's kinds of message, for [`MessageLabel`](crate::MessageLabel).
     ///
     /// The built-in scenarios target the following names, so use them where the meaning matches:
-    /// `accept`, `accepted`, `prepare`, `promise`, `canvass` (pre-vote), `heartbeat`,
+    /// `accept`, `accepted`, `prepare`, `promise`, `pre-vote` (or `canvass`), `heartbeat`,
     /// `heartbeat-reply`, `catch-up`, `catch-up-reply` and `resign`.
     const KINDS: &'static [&'static str];
 

@@ -128,7 +128,7 @@ pub enum Acknowledgement {
 /// | Implement | To enable |
 /// |---|---|
 /// | [`describe`](Self::describe), [`kinds`](Self::kinds), [`kind`](Self::kind) | message names in the event log and HTML report; faults that target a kind of message |
-/// | [`media`](Self::media) | the full reference model (`ghost`), which otherwise has only instrumentation events; `lag` expectations; the `last-holder` role |
+/// | [`media`](Self::media) | the full `reference-model` check, which otherwise has only instrumentation events; `lag` expectations; the `last-holder` role |
 /// | [`claim`](Self::claim) and `media` | `before-durable`, `promises` and `proposals` |
 /// | [`acknowledged`](Self::acknowledged) | `exactly-once` by log position; with `media`, `durability` |
 /// | [`data_loss`](Self::data_loss) | `unexplained-halt` and `progress` for a replica whose corrupt data is redundant |
@@ -285,7 +285,7 @@ pub trait StorageReader {
     /// Describes a durable field that is false, if one was decoded since the last call. Examples are a
     /// log's own record of its highest slot, or of how much of it is synced.
     ///
-    /// The `ghost` check fails with this text, unless the disk was corrupted or lost.
+    /// The `reference-model` check fails with this text, unless the disk was corrupted or lost.
     fn take_contradiction(&mut self) -> Option<String> {
         None
     }

@@ -5,6 +5,7 @@
 //! continue.
 
 use serde::{Deserialize, Serialize};
+use synod_reports::aliases::CHECKS;
 
 /// The checks that the run loop performs itself, outside the checker suite. The run loop also
 /// decides `progress`, which is listed with the suite because it has a checker that counts
@@ -55,7 +56,8 @@ impl CheckFilter {
     /// Enables only the checks in `names`, or all checks if `names` is empty.
     #[must_use]
     pub fn only(names: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        let mut only: Vec<String> = names.into_iter().map(Into::into).collect();
+        let stored = |name: String| CHECKS.stored(&name).to_owned();
+        let mut only: Vec<String> = names.into_iter().map(Into::into).map(stored).collect();
         only.sort_unstable();
         only.dedup();
         Self { only }

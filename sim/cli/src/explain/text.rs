@@ -3,6 +3,7 @@
 //! An experiment that distinguishes nothing is reduced to one sentence or left out. The JSON output
 //! has every result.
 
+use synod_reports::aliases::{CHECKS, run_name};
 use synod_reports::table::{count, grouped};
 use synod_sweep::explain::causes::{EntryEffect, RerunCounts};
 use synod_sweep::explain::checkpoints::{RERUNS, RerunCheckpoint, jumps};
@@ -22,10 +23,9 @@ pub(super) fn render(explanation: &Explanation) -> String {
     let Explanation { record, blame, .. } = explanation;
     let message = record.message.as_deref().unwrap_or_default();
     let mut out = format!(
-        "{} seed {}: `{}`\n  {}\n",
-        record.scenario,
-        record.seed,
-        record.check.as_deref().unwrap_or_default(),
+        "{}: `{}`\n  {}\n",
+        run_name(&record.scenario, record.seed),
+        CHECKS.shown(record.check.as_deref().unwrap_or_default()),
         message.replace('\n', "\n  "),
     );
     let source = format!("The likely source is {}", blame.who.description());
@@ -73,7 +73,10 @@ fn needed_entries(causes: &[EntryEffect], baseline: Option<RerunCounts>) -> Vec<
             }
             (Some(false), ..) => "without it, the run passes".to_owned(),
             (Some(true), Some(check), _) => {
-                format!("without it, the run has a different failure, of `{check}`")
+                format!(
+                    "without it, the run has a different failure, of `{}`",
+                    CHECKS.shown(check)
+                )
             }
             (Some(true), ..) if cause.needs_its_time => "only its delay is needed".to_owned(),
             (Some(true), ..) => {

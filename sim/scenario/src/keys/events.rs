@@ -230,7 +230,7 @@ static INVOKE: Table = Table::new(
         /// - `mismatch`: A `cas` found a value other than `old`.
         /// - `refused`: A replica rejected the operation, so it had no effect. Unless this outcome
         ///   is listed, the client retries after a rejection.
-        /// - `timeout`: No answer came within `workload.patience`, so the outcome is unknown.
+        /// - `timeout`: No answer came within `workload.request-timeout`, so the outcome is unknown.
         ///
         /// Default: any outcome
         "expect": ValueKind::Endings;

@@ -189,7 +189,7 @@ const CRASH_KINDS: [&str; CrashKind::ALL.len()] = {
 };
 
 static STRIKE: Table = Table::new(
-    "a key of an entry of `strikes`",
+    "a key of an entry of `crash-points`",
     keys! {
         /// The number of events that are handled before the event with the crash.
         "event": ValueKind::Whole, required(), bounded(0, U64_MAX, "events are counted from 0");

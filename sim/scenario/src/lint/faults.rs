@@ -211,8 +211,8 @@ impl FaultLint<'_> {
         let is_in_recovery = |it: &CrashTiming| matches!(it, CrashTiming::InRecovery { .. });
         if deaths.max() > 1 && !boundary.0.iter().any(is_in_recovery) {
             self.warn(
-                "`deaths` counts crashes during recovery only",
-                "add boundary = \"in-recovery\", or remove `deaths`",
+                "`recovery-crashes` counts crashes during recovery only",
+                "add boundary = \"in-recovery\", or remove `recovery-crashes`",
             );
         }
     }

@@ -19,7 +19,7 @@ use crate::reads::LeaderReads;
 use crate::units::{Rate, Time, Unit, show};
 use crate::value::{PerReplica, Ranged};
 
-const BEYOND_CONTRACT: &str = "write beyond-contract = true in [network]";
+const BEYOND_CONTRACT: &str = "write beyond-fault-model = true in [network]";
 
 /// The most that a setting or a fault asks of a clock.
 #[derive(Clone, Copy, Debug)]

@@ -8,6 +8,7 @@ use std::fmt::{Display, Write};
 
 use synod_adapter::catalog;
 use synod_adapter::settings::EngineSettings;
+use synod_reports::aliases::{CHECKS, SCENARIOS};
 
 use crate::choices::Branch;
 use crate::choices::Strategy;
@@ -28,10 +29,19 @@ use crate::units::{Drift, Offset, Rate, Size};
 /// Returns the reproducer of a plan, with a generated `title` and `why`.
 #[must_use]
 pub fn to_toml(plan: &Plan, repro: &Repro) -> String {
-    let title = format!("{} with seed {}", plan.scenario, plan.seed);
+    let title = format!(
+        "{} with seed {}",
+        SCENARIOS.shown(&plan.scenario),
+        plan.seed
+    );
     let why = repro.check.as_ref().map_or_else(
         || "The plan generated from this seed, with every value fixed.".to_owned(),
-        |check| format!("A run of this plan failed the `{check}` check."),
+        |check| {
+            format!(
+                "A run of this plan failed the `{}` check.",
+                CHECKS.shown(check)
+            )
+        },
     );
     to_toml_titled(plan, repro, &title, &why)
 }

@@ -19,7 +19,7 @@ fn page_describes_every_key_and_role() {
     for (path, table) in all_tables() {
         for key in table.keys {
             let summary = format!("| {}", key.description().summary());
-            let name = format!("`{}`", key.name);
+            let name = format!("`{}`", KEYS.shown(key.name));
             let describes = |line: &str| {
                 let first_cell = line.split('|').nth(1).unwrap_or_default();
                 first_cell.contains(&name) && line.contains(&summary)

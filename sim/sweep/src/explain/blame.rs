@@ -8,6 +8,7 @@ use synod_check::checkers::suite::Checks;
 use synod_check::verdict::DETERMINISM;
 use synod_check::verdict::HARNESS;
 use synod_core::run::{RunSpec, is_client_visible, run};
+use synod_reports::aliases::CHECKS;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::table::count;
 use synod_scenario::plan::Plan;
@@ -89,7 +90,7 @@ pub fn blame(spec: &RunSpec, record: &RunRecord) -> Blame {
         let ended = patient.record.verdict;
         if [Verdict::Pass, Verdict::Excused].contains(&ended) {
             let bound = match check {
-                LAST_QUORUM_AUDIT => "the engine's `patience`",
+                LAST_QUORUM_AUDIT => "the engine's timeout multiplier (`Subject::patience`)",
                 RECOVERY_TIME => "heal.first-answer-within",
                 _ => "heal.progress-within",
             };
@@ -169,7 +170,8 @@ fn evidence_against_engine(
         let seen = seen.record;
         why.push(match seen.check.filter(|_| seen.verdict.is_failure()) {
             Some(check) => format!(
-                "the failure is visible to clients: the black-box check `{check}` fails too"
+                "the failure is visible to clients: the black-box check `{}` fails too",
+                CHECKS.shown(&check)
             ),
             None => "no black-box check fails in this run".to_owned(),
         });

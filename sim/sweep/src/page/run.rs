@@ -12,6 +12,7 @@ use synod_linearizability::checker::explanation::{Explanation, explain_on, text}
 use synod_linearizability::checker::models::check_model;
 use synod_linearizability::history::input::{BuiltinModel, Format, read};
 use synod_linearizability::history::recorded::{RecordedHistory, RecordedOperation};
+use synod_reports::aliases::{CHECKS, run_name};
 use synod_reports::latency::{LatencyHistogram, LatencyPercentiles};
 use synod_reports::page::model::{
     EventPosition, Lane, LaneKind, Operation, OperationOutcome, Page, Window,
@@ -56,10 +57,13 @@ pub fn of_run(
     });
     let rows = seen.span_rows().iter().chain(seen.rows());
     let mut page = Page {
-        title: format!("{} seed {}", record.scenario, record.seed),
+        title: run_name(&record.scenario, record.seed),
         verdict: record.verdict.name().to_owned(),
         failed,
-        check: record.check.clone(),
+        check: record
+            .check
+            .as_deref()
+            .map(|it| CHECKS.shown(it).to_owned()),
         message: record.message.clone(),
         figures: figures(record),
         end,

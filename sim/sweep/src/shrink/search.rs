@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use synod_adapter::time::Instant;
 use synod_check::checkers::filter::RECOVERY_TIME;
 use synod_check::trace::log_capture::LOG_TARGET;
+use synod_reports::aliases::{CHECKS, SCENARIOS};
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::choices::Strategy;
 use synod_scenario::plan::{Checks, Plan};
@@ -122,7 +123,7 @@ fn for_single_run(plan: &Plan) -> Plan {
 
 /// Returns the reproducer's `title`: its origin and its failure.
 fn title(from: &Plan, record: &RunRecord) -> String {
-    let check = record.check.as_deref().unwrap_or_default();
+    let check = CHECKS.shown(record.check.as_deref().unwrap_or_default());
     let message = record.message.as_deref().unwrap_or_default();
     let first = message.lines().next().unwrap_or_default();
     let first = first.trim_end_matches([':', ' ']);
@@ -132,7 +133,8 @@ fn title(from: &Plan, record: &RunRecord) -> String {
     }
     format!(
         "Shrunk from {}, seed {}: `{check}`: {short}",
-        from.scenario, from.seed
+        SCENARIOS.shown(&from.scenario),
+        from.seed
     )
 }
 

@@ -139,10 +139,10 @@ fn deaths_requires_the_in_recovery_boundary() {
         "boundary = { pick = [\"now\", \"in-recovery\"] }, deaths = 2",
     ));
     for (kill, part) in [
-        ("deaths = 2", "warning: `deaths` counts crashes"),
+        ("deaths = 2", "warning: `recovery-crashes` counts crashes"),
         (
             "boundary = \"in-step\", deaths = 2",
-            "warning: `deaths` counts crashes",
+            "warning: `recovery-crashes` counts crashes",
         ),
         (
             "boundary = \"in-recovery\", deaths = 0",

@@ -235,7 +235,7 @@ fn ineffective_settings_are_reported() {
         ),
         (
             "[checks]\nmilestones = [\"damage-found\"]\n[engine]\nscrub = \"0s\"",
-            "warning: the milestone `damage-found` requires scrubbing",
+            "warning: the milestone `corruption-found` requires scrubbing",
         ),
         (
             "[[step]]\nrestart = \"all\"",
