@@ -81,6 +81,22 @@ pub const KEYS: Aliases = Aliases(&[
     ("strikes", "crash-points"),
 ]);
 
+/// The figures of `synod bench`.
+#[rustfmt::skip]
+pub const FIGURES: Aliases = Aliases(&[
+    ("kernel alone, five hosts pinging", "event loop alone, five hosts pinging"),
+    ("messages of the mix", "messages of the default suite"),
+    ("seeds of the mix", "seeds of the default suite"),
+    ("simulated time of the mix", "simulated time of the default suite"),
+]);
+
+/// The models of the exhaustive state-space search.
+pub const MODELS: Aliases = Aliases(&[
+    ("damage", "corruption"),
+    ("deaths", "two-crashes"),
+    ("pages", "chunks"),
+]);
+
 /// The built-in scenarios. Each file has the standard name.
 #[rustfmt::skip]
 pub const SCENARIOS: Aliases = Aliases(&[

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::aliases::FIGURES;
 use crate::table::{self, rounded};
 
 /// A quantity that was measured several times.
@@ -47,7 +48,7 @@ pub fn text(figures: &[Measurement]) -> String {
         .iter()
         .map(|figure| {
             vec![
-                figure.name.clone(),
+                FIGURES.shown(&figure.name).to_owned(),
                 rounded(figure.median),
                 rounded(figure.min),
                 rounded(figure.max),

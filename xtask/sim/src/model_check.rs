@@ -7,6 +7,7 @@ use synod_check::panics::catch_panic;
 use synod_engine::bugs::Bug;
 use synod_explore::worlds::bounds::{Bounds, CheckDepth, Reductions, SearchConfig, WORLDS, World};
 use synod_explore::worlds::{Counts, SearchEnd, search};
+use synod_reports::aliases::MODELS;
 use synod_sweep::resource_usage::own_cpu_time;
 
 use crate::diskless_bugs;
@@ -146,7 +147,9 @@ pub fn run(arguments: &Arguments) -> Result<()> {
             }
             SearchEnd::Violation(broken) => problems.push(format!("{name}: {}", broken.violation)),
             SearchEnd::MemoryLimit | SearchEnd::Stopped
-                if bug.is_none() && World::named(name).is_none_or(|world| world.is_exhaustible) =>
+                if bug.is_none()
+                    && World::named(MODELS.stored(name))
+                        .is_none_or(|world| world.is_exhaustible) =>
             {
                 problems.push(format!("{name}: the search did not complete"));
             }
@@ -164,10 +167,13 @@ pub fn run(arguments: &Arguments) -> Result<()> {
 
 fn parse_world_name(name: &str) -> Result<String> {
     let names: Vec<&str> = WORLDS.iter().map(|world| world.name).collect();
-    if names.contains(&name) {
-        Ok(name.to_owned())
+    if names.contains(&MODELS.stored(name)) {
+        Ok(MODELS.stored(name).to_owned())
     } else {
-        bail!("unknown model {name}; the models are {}", names.join(", "))
+        bail!(
+            "unknown model {name}; the models are {}",
+            MODELS.list(&names)
+        )
     }
 }
 
@@ -176,7 +182,7 @@ fn selected_worlds(arguments: &Arguments) -> Vec<(&'static str, Bounds)> {
     let mut worlds: Vec<(&'static str, Bounds)> = match (&arguments.world, &arguments.nodes) {
         (Some(name), _) => {
             let world = World::named(name).expect("the parser has checked the name");
-            vec![(world.name, world.bounds)]
+            vec![(MODELS.shown(world.name), world.bounds)]
         }
         (None, Some(nodes)) => {
             let nodes = if nodes == "5" { 5 } else { 3 };
@@ -186,7 +192,9 @@ fn selected_worlds(arguments: &Arguments) -> Vec<(&'static str, Bounds)> {
             let three = WORLDS
                 .iter()
                 .filter(|world| world.bounds.nodes == 3 && world.is_exhaustible);
-            three.map(|world| (world.name, world.bounds)).collect()
+            three
+                .map(|world| (MODELS.shown(world.name), world.bounds))
+                .collect()
         }
     };
     for (_, bounds) in &mut worlds {

@@ -1,5 +1,6 @@
 //! The reasons why a sweep's settings do not select runnable scenarios.
 
+use synod_reports::aliases::CHECKS;
 use synod_scenario::problem::LoadError;
 
 use crate::injectable_bugs::unknown_bug_message;
@@ -33,9 +34,9 @@ pub(super) enum SourceError {
     UnknownSubject(String, Vec<&'static str>),
     #[error("{}", unknown_bug_message(.subject, .bug))]
     UnknownBug { subject: String, bug: String },
-    #[error("unknown check `{0}`; available checks: {all}", all = .1.join(", "))]
+    #[error("unknown check `{0}`; available checks: {all}", all = CHECKS.list(.1))]
     UnknownCheck(String, Vec<&'static str>),
-    #[error("`{0}` is not a black-box check; available with --checks client: {all}", all = .1.join(", "))]
+    #[error("`{}` is not a black-box check; available with --checks client: {}", CHECKS.shown(.0), CHECKS.list(.1))]
     NotBlackBox(String, Vec<&'static str>),
 }
 
