@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 
 use clap::Parser as _;
 use synod_cli::Cli;
-use synod_reports::aliases::CHECKS;
+use synod_reports::aliases::{CHECKS, COUNTERS};
 use synod_reports::record::Verdict;
 
 const SCENARIO_GUIDE: &str = "sim/docs/guides/writing-a-scenario.md";
@@ -179,11 +179,12 @@ fn reference_pages_list_every_command_check_and_milestone() {
         assert!(page.contains(&format!("`{name}")), "{name} is missing");
     }
     let page = read("sim/docs/reference/checks.md");
-    for check in synod_core::run::checks() {
+    for check in synod_core::run::checks().map(|name| CHECKS.shown(name)) {
         assert!(page.contains(&format!("`{check}`")), "{check} is missing");
     }
     let page = read("sim/docs/reference/glossary.md");
     for name in synod_core::known_names::names().milestones {
+        let name = COUNTERS.shown(name);
         assert!(page.contains(&format!("`{name}`")), "{name} is missing");
     }
 }
@@ -288,6 +289,50 @@ fn published_failures_name_existing_scenarios_checks_and_bugs() {
     }
     assert!(scenario_count > 20, "only {scenario_count} scenarios");
     assert!(bug_count > 20, "only {bug_count} bugs");
+}
+
+/// Returns whether a bug's `source` cites the Markdown link `text](url`: by repository and number
+/// if the text is an issue number, and otherwise by the text.
+fn cites(source: &str, link: &str) -> bool {
+    let Some((text, url)) = link.split_once("](") else {
+        return false;
+    };
+    let Some(number) = text.strip_prefix('#') else {
+        return source.contains(text);
+    };
+    let repository = url.split('/').nth(4).expect("the link is to GitHub");
+    source.to_lowercase().split(';').any(|citation| {
+        let mut numbers = citation.split('#').skip(1);
+        let is_it = |rest: &str| rest.split(|c: char| !c.is_ascii_digit()).next() == Some(number);
+        citation.contains(&repository.to_lowercase()) && numbers.any(is_it)
+    })
+}
+
+/// `UPDATE_GENERATED=1` rewrites the last column.
+#[test]
+#[expect(clippy::disallowed_methods, reason = "this is not part of a run")]
+fn published_failures_list_the_bugs_that_cite_them() {
+    const PAGE: &str = "sim/docs/bugs-of-others.md";
+    let bugs = synod_sweep::injectable_bugs::bugs("synod");
+    let regenerate = |line: &str| match line.split('|').collect::<Vec<_>>()[..] {
+        ["", system, cause, coverage, _, ""] if system.contains("](") => {
+            let is_cited = |source| system.split('[').any(|link| cites(source, link));
+            let citing = bugs.iter().filter(|bug| is_cited(&bug.source));
+            let names = Vec::from_iter(citing.map(|bug| format!(" `{}`", bug.name)));
+            let is_claimed = names.is_empty() || names.iter().any(|it| coverage.contains(it));
+            assert!(is_claimed, "the coverage of{system}names none of {names:?}");
+            format!("|{system}|{cause}|{coverage}|{} |\n", names.join(","))
+        }
+        _ => format!("{line}\n"),
+    };
+    let expected: String = read(PAGE).lines().map(regenerate).collect();
+    if std::env::var_os("UPDATE_GENERATED").is_some() {
+        std::fs::write(root().join(PAGE), &expected).expect("the page is writable");
+    }
+    assert!(
+        read(PAGE) == expected,
+        "run this test with UPDATE_GENERATED=1"
+    );
 }
 
 #[test]
