@@ -18,8 +18,11 @@ use crate::select::{PARTITION_ROLES, ROLES};
 use crate::step_form::FAULT_KEYS;
 use crate::units::Time;
 
-/// The name of the definition of the `when` table. The other definitions are the faults.
+/// The name of the definition of the `when` table.
 const TRIGGER: &str = "when";
+
+/// The name of the definition of a message kind. The remaining definitions are the faults.
+const MESSAGE_KIND: &str = "message-kind";
 
 /// Returns the schema. `scenarios/schema/scenario-v1.json` is a committed copy.
 #[must_use]
@@ -36,7 +39,9 @@ pub fn schema(names: &Names) -> Value {
         .iter()
         .map(|key| (key.name.to_owned(), property(key, names)));
     let trigger = (TRIGGER.to_owned(), table(&WHEN, names));
-    root.insert("definitions".into(), faults.chain([trigger]).collect());
+    let kinds = json!({ "enum": spellings(NameCategory::Message, names) });
+    let shared = [trigger, (MESSAGE_KIND.to_owned(), kinds)];
+    root.insert("definitions".into(), faults.chain(shared).collect());
     root.insert("$id".into(), json!("urn:synod:scenario:1"));
     root.insert("title".into(), json!("Synod scenario, format 1"));
     schema
@@ -128,15 +133,15 @@ fn kind(value_kind: ValueKind, names: &Names) -> Value {
     match value_kind {
         ValueKind::Text => json!({ "type": "string" }),
         ValueKind::FilePrefix => json!({ "type": "string", "examples": files(names) }),
+        ValueKind::Named(NameCategory::Message) => json!({ "anyOf": [reference(MESSAGE_KIND)] }),
         ValueKind::Named(naming) => json!({ "enum": spellings(naming, names) }),
         ValueKind::AllNamed(naming) => {
             json!({ "type": "array", "items": { "enum": spellings(naming, names) } })
         }
         ValueKind::SomeNamed(naming) => {
-            let known = spellings(naming, names);
-            let or_any = [&known[..], &[ANY]].concat();
-            let single = json!({ "enum": or_any });
-            let list = json!({ "type": "array", "minItems": 1, "items": { "enum": known } });
+            let known = kind(ValueKind::Named(naming), names);
+            let single = json!({ "anyOf": [known, { "const": ANY }] });
+            let list = json!({ "type": "array", "minItems": 1, "items": known });
             let some = json!({ "anyOf": [single, list] });
             json!({ "anyOf": [single, list, pick(&some)] })
         }
