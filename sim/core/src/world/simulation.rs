@@ -5,31 +5,53 @@
 //! therefore compiled once, not once for each observer type, at the cost of an indirect call for
 //! each trace event.
 
+#[path = "budget.rs"]
 mod budget;
+#[path = "cluster/commands.rs"]
 mod commands;
+#[path = "connections.rs"]
 mod connections;
 mod corruption;
 mod crash_points;
+#[path = "lifecycle/crashes.rs"]
 mod crashes;
+#[path = "disk_io.rs"]
 mod disk_io;
+#[path = "faults/divergence.rs"]
 mod divergence;
+#[path = "budget/excuses.rs"]
 mod excuses;
+#[path = "faults.rs"]
 mod faults;
+#[path = "inspector/features.rs"]
 mod features;
+#[path = "fencing_audit/fork.rs"]
 mod fencing_audit;
+#[path = "faults/heal.rs"]
 mod heal;
+#[path = "cluster/inputs.rs"]
 mod inbox;
+#[path = "lifecycle.rs"]
 mod lifecycle;
 mod operator;
+#[path = "outbox.rs"]
 mod outputs;
+#[path = "inspector.rs"]
 mod queries;
+#[path = "quorum_audit/requests.rs"]
 mod quorum_audit;
 mod reads;
+#[path = "recovery_audit/fork.rs"]
 mod recovery_audit;
+#[path = "faults/reformat.rs"]
 mod reformat;
+#[path = "script_cursor/steps.rs"]
 mod script;
+#[path = "cluster/step.rs"]
 mod step;
+#[path = "targets.rs"]
 mod targets;
+#[path = "triggers.rs"]
 mod triggers;
 
 use synod_adapter::ids::FaultNumber;

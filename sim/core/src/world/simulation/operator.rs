@@ -4,8 +4,11 @@
 //! duplicates, commands to replicas that do not lead, and earlier commands. An earlier change of the
 //! current epoch competes with the current one, and may win.
 
+#[path = "../operator/membership.rs"]
 mod membership;
+#[path = "../operator/monitor.rs"]
 mod status;
+#[path = "../operator/versions.rs"]
 mod versions;
 
 use synod_adapter::ids::{FaultNumber, Node};
