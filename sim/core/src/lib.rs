@@ -1,5 +1,6 @@
 //! Synod's simulator: a simulated cluster with its network, disks, clocks and clients ([`world`]),
-//! and the driver that takes the cluster through one checked run ([`run`]).
+//! and the driver that takes the cluster through one checked run ([`run`]). The page of [`world`]
+//! lists its components.
 //!
 //! A run is a pure function of the build and a [`RunSpec`](run::RunSpec), which holds a plan, a
 //! seed and the name of the system under test. Equal inputs give the same events, digest and

@@ -1,7 +1,19 @@
 //! The simulated world: everything in a run except the system under test.
 //!
 //! [`World`](world::World) is the public interface. It is a thin generic shell around
-//! `Simulation`, which owns the parts below and handles one scheduled event at a time.
+//! `Simulation`, which dispatches one scheduled event at a time. It has three layers.
+//!
+//! **Drivers** act on the cluster between steps, and may boot a process or send it a command.
+//!
+//! | driver | job |
+//! |---|---|
+//! | `ScriptCursor` | the steps and expectations of the scenario's script |
+//! | `Operator` | membership changes (`MemberChanges`) and software versions (`Upgrades`) |
+//! | `FaultInjector` | starting and ending faults, and the heal |
+//! | `ClientChecks` | requests that liveness checks and audits make |
+//! | `AuditRound`, `FencingSample`, `RecoveryFork` | the forks of the three audits |
+//!
+//! **`Cluster`** passes inputs to processes and routes their outputs. It owns these parts:
 //!
 //! | part | job |
 //! |---|---|
@@ -10,18 +22,24 @@
 //! | `Machines` | each replica's process, disk and clocks |
 //! | `Network` | links, message faults and sessions |
 //! | `Clients` | the workload, retries and the operation history |
-//! | `ClientChecks` | requests that liveness checks and audits make |
-//! | `Nemesis` | the faults that are in effect |
-//! | `Operator` | membership changes, upgrades, and the configurations that replicas report |
-//! | `Script` | progress through the scenario's script |
+//! | `Nemesis` | the faults that are in effect or wait for a trigger |
+//! | `MembershipMonitor` | the configurations that replicas report, and the operator's commands |
 //! | `Trackers` | leaders, accepts and durable slots, derived from messages and disks |
 //! | `Instrumentation` | replica state that the engine reports about itself |
 //! | `StorageChecks` | injected disk faults, unexplained halts and leaked files |
-//! | `AuditState` | sampling for the last-quorum audit and the fencing audit |
+//! | `AuditState` | the audits that are due |
 //! | `CrashPointState` | the step that a crash point cuts short |
 //!
-//! Logic that needs one part is a method of that part. Event handlers that need several are in
-//! `simulation/`.
+//! **Views** hold the logic that spans several parts, and borrow only those. None steps a process.
+//!
+//! | view | job |
+//! |---|---|
+//! | `Lifecycle` | starting, pausing, halting and crashing a process; replacing its disk |
+//! | `Outbox`, `AuditSampler` | sending messages and replies, and picking some for an audit |
+//! | `DiskIo`, `Connections` | disk operations and corruption; sessions between replicas |
+//! | `Environment`, `TriggerMatcher` | faults of links and disks, which can start within a step |
+//! | `Targets` | resolving roles such as `leader` |
+//! | `Budget`, `Excuses`, `Inspector` | read-only: the fault budget, lost data, and progress |
 //!
 //! # Invariants
 //!
@@ -32,26 +50,35 @@
 //!   completes, so the digest is the same with and without instrumentation.
 
 mod audit_state;
+mod budget;
 mod clients;
 pub mod clock;
+mod cluster;
 mod config;
+mod connections;
 mod context;
 pub mod counters;
 mod crash_point;
 mod digest;
 pub mod disk;
+mod disk_io;
+mod environment;
 pub mod event_queue;
 mod fault_counts;
+mod faults;
 pub(crate) mod fencing_audit;
 pub(crate) mod injected_faults;
+mod inspector;
 mod instrumentation;
 pub mod io_windows;
 pub(crate) mod leaked_files;
+mod lifecycle;
 mod lost_data;
 mod machine;
 mod nemesis;
 mod network;
 pub mod operator;
+mod outbox;
 mod overrides;
 pub mod ping_benchmark;
 pub(crate) mod quorum_audit;
@@ -62,7 +89,9 @@ pub mod script_cursor;
 mod script_messages;
 mod simulation;
 mod storage_checks;
+mod targets;
 mod trackers;
+mod triggers;
 #[expect(
     clippy::module_inception,
     reason = "the file is named after its main type"
@@ -72,6 +101,14 @@ pub mod world;
 // A runner of real processes uses these, so that a plan means the same there.
 pub use clients::workload::{Keys, OperationTemplate};
 pub use network::partition::links_cut_by;
+
+/// Builds a view from the fields of the same names in `$owner`. Those after `mut` are mutable.
+macro_rules! lend {
+    ($owner:ident => $view:ident { $($shared:ident),+ $(; mut $($mutable:ident),+)? }) => {
+        $view { $($shared: &$owner.$shared,)+ $($($mutable: &mut $owner.$mutable,)+)? }
+    };
+}
+use lend;
 
 #[cfg(test)]
 pub(crate) mod testing;

@@ -1,13 +1,20 @@
 //! The choice of the points at which a run is audited.
 
+pub(super) mod sampler;
+
 use synod_adapter::assumptions::Links;
 use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::{FaultNumber, Node, REPLICAS_MAX};
 use synod_adapter::process::{Claim, Reader};
+use synod_adapter::time::Instant;
+
 use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 use synod_scenario::plan::Plan;
 
+use super::config::RunConfig;
+
 use super::fencing_audit::{FencingFault, FencingMessage, FencingSample};
+use super::recovery_audit;
 
 /// Under [`AuditSampling::Random`], one in this many eligible promises is audited.
 const PROMISE_ONE_IN: u64 = 12;
@@ -15,6 +22,11 @@ const PROMISE_ONE_IN: u64 = 12;
 const TARGETED_PROMISE_ONE_IN: u64 = 4;
 /// The same for accepts, which are far more numerous and mostly repeat one ballot.
 const TARGETED_ACCEPT_ONE_IN: u64 = 36;
+
+/// One in this many ends of a fault is audited.
+const FAULT_ENDS_PER_AUDIT: u64 = 32;
+/// The same if the membership can change. Replicas then depend on what their peers remember.
+const FAULT_ENDS_PER_AUDIT_WITH_CHANGES: u64 = 8;
 
 /// The number of directory fsyncs that are audited after a replica has read a corrupt sector.
 const STAGES_AFTER_CORRUPTION: u8 = 4;
@@ -88,12 +100,24 @@ impl AuditState {
         self.sampling == AuditSampling::Targeted
     }
 
+    /// Decides whether a recovery audit is due now that a fault has ended.
+    pub fn on_fault_end(&mut self, config: &RunConfig, now: Instant) {
+        let one_in = if config.follows_membership {
+            FAULT_ENDS_PER_AUDIT_WITH_CHANGES
+        } else {
+            FAULT_ENDS_PER_AUDIT
+        };
+        self.recovery_audit_due = recovery_audit::draw(config, now, 0).is_multiple_of(one_in);
+    }
+
     /// Notes that `node` reads a corrupt sector.
     pub fn on_corruption_found(&mut self, node: Node) {
         self.corruption[usize::from(node.0)].due = STAGES_AFTER_CORRUPTION;
     }
 
     /// Makes a last-quorum audit due if `node` is reacting to corruption, or `is_repaired` now.
+    ///
+    /// An engine commits each stage of its reaction with an fsync of its directory.
     pub fn on_directory_synced(&mut self, node: Node, is_repaired: bool) {
         let audits = &mut self.corruption[usize::from(node.0)];
         if is_repaired || audits.due > 0 && audits.done < CORRUPTION_AUDITS_MAX {

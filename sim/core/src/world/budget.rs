@@ -5,20 +5,33 @@
 //! ([`MembershipLog::possible`](crate::world::operator::log::MembershipLog::possible)). Neither
 //! instrumentation events nor checks affect that list, so they cannot affect the digest.
 
+pub(super) mod excuses;
+
 use synod_adapter::assumptions::majorities;
+use synod_adapter::data_loss::{DataLoss, StoredFile};
 use synod_adapter::ids::Node;
 use synod_adapter::membership::Member;
 use synod_adapter::process::Setup;
-use synod_check::trace::event::Event;
-use synod_scenario::fault::FaultBudget;
 
-use super::DynSimulation;
-use crate::world::injected_faults::RequiredAvailability;
-use crate::world::quorums::{JointQuorums, MachineSet};
+use super::config::RunConfig;
+use super::injected_faults::RequiredAvailability;
+use super::lost_data::LostData;
+use super::machine::Machines;
+use super::operator::monitor::MembershipMonitor;
+use super::quorums::{JointQuorums, MachineSet};
+use super::storage_checks::StorageChecks;
 
-impl DynSimulation<'_> {
+/// A read-only view that tells which replicas the cluster can spare, and which it can rely on.
+pub(super) struct Budget<'a> {
+    pub config: &'a RunConfig,
+    pub machines: &'a Machines,
+    pub membership: &'a MembershipMonitor,
+    pub storage_checks: &'a StorageChecks,
+}
+
+impl Budget<'_> {
     /// Returns the minimal quorums of n `voters`: those that the engine declares for n replicas.
-    pub(super) fn quorums_of(&self, voters: &[Member]) -> Vec<Vec<Member>> {
+    pub fn quorums_of(&self, voters: &[Member]) -> Vec<Vec<Member>> {
         let replicas = u8::try_from(voters.len()).expect("at most 9 replicas");
         let setup = Setup {
             replicas,
@@ -35,7 +48,7 @@ impl DynSimulation<'_> {
 
     /// Returns the quorums, of the configurations that still matter, whose members all satisfy
     /// `is_usable`.
-    pub(super) fn joint_quorums(&self, is_usable: impl Fn(Member) -> bool) -> JointQuorums {
+    pub fn joint_quorums(&self, is_usable: impl Fn(Member) -> bool) -> JointQuorums {
         let of_configuration = |voters: &[Member]| {
             let usable = voters.iter().filter(|voter| is_usable(**voter));
             let usable: MachineSet = usable.map(|voter| voter.node).collect();
@@ -46,18 +59,18 @@ impl DynSimulation<'_> {
                 .filter_map(machines)
                 .collect()
         };
-        let configurations = self.operator.log.possible().map(of_configuration);
+        let configurations = self.membership.log.possible().map(of_configuration);
         JointQuorums::new(self.config.plan.cluster.replicas, configurations.collect())
     }
 
     /// Returns whether the disk of `member` is in a machine that has not been powered off.
-    pub(super) fn is_present(&self, member: Member) -> bool {
-        self.operator.log.holds(member) && !self.operator.log.is_shut_down(member.node)
+    pub fn is_present(&self, member: Member) -> bool {
+        self.membership.log.holds(member) && !self.membership.log.is_shut_down(member.node)
     }
 
     /// Returns whether `node` counts against the fault budget: its disk is corrupt, is about to be, or
     /// has lost data for good. This reads the disk, because audits affect when the record is updated.
-    pub(super) fn is_victim(&self, node: Node) -> bool {
+    pub fn is_victim(&self, node: Node) -> bool {
         let (injected, disk) = (&self.storage_checks.injected, &self.machines[node].disk);
         injected.is_victim(node)
             && (injected.permanent_loss(node).is_some()
@@ -66,15 +79,15 @@ impl DynSimulation<'_> {
     }
 
     /// Returns whether `member` is present and not a victim.
-    pub(super) fn is_intact(&self, member: Member) -> bool {
+    pub fn is_intact(&self, member: Member) -> bool {
         self.is_present(member) && !self.is_victim(member.node)
     }
 
     /// Returns whether every configuration in which `node` votes has an intact quorum without it.
-    pub(super) fn can_spare_disk(&self, node: Node) -> bool {
+    pub fn can_spare_disk(&self, node: Node) -> bool {
         let is_affected = |voter: &Member| voter.node == node && self.is_present(*voter);
         let remains = |voter: &Member| voter.node != node && self.is_intact(*voter);
-        self.operator.log.possible().all(|voters| {
+        self.membership.log.possible().all(|voters| {
             !voters.iter().any(is_affected)
                 || self
                     .quorums_of(voters)
@@ -83,24 +96,22 @@ impl DynSimulation<'_> {
         })
     }
 
-    /// Returns whether a fault may destroy data on `node`, and if so makes `node` a victim. With a
-    /// fixed membership, the plan has already picked its victims within the budget.
-    pub(super) fn admit_data_loss(&mut self, node: Node) -> bool {
-        if !self.config.follows_membership {
-            return true;
+    /// Returns the data that `node` has lost and not repaired.
+    pub fn lost_data(&self, node: Node) -> Option<LostData> {
+        let (injected, machine) = (&self.storage_checks.injected, &self.machines[node]);
+        let permanent = injected.permanent_loss(node);
+        if permanent.is_some() || !injected.has_damage(node) {
+            return permanent;
         }
-        if self.config.plan.budget == FaultBudget::Survivable && !self.can_spare_disk(node) {
-            self.ctx.emit(&Event::Effect {
-                node,
-                kind: "fault-budget",
-                harm: Some(format_args!(
-                    "the next fault leaves its disk alone, because a quorum needs it"
-                )),
-            });
-            return false;
+        let files = machine.disk.stored_files();
+        if !files.iter().any(StoredFile::is_corrupt) {
+            return None;
         }
-        self.storage_checks.injected.record_victim(node);
-        true
+        let loss = match self.config.subject.reader() {
+            Some(reader) => reader.data_loss(&files, &self.config.deployment(machine.version))?,
+            None => DataLoss::UNKNOWN,
+        };
+        Some(LostData::in_files(node, loss, &files))
     }
 
     /// Returns the replicas to heal now.
@@ -115,7 +126,7 @@ impl DynSimulation<'_> {
         if is_fixed && !planned.iter().any(|node| self.is_victim(*node)) {
             return planned.clone();
         }
-        let is_on = |node: &Node| !self.operator.log.is_shut_down(*node);
+        let is_on = |node: &Node| !self.membership.log.is_shut_down(*node);
         let preferred: MachineSet = planned.iter().copied().filter(is_on).collect();
         let is_large = planned.len() > self.machines.count() / 2 + 1;
         let required = if is_fixed || is_large || planned.len() == self.machines.count() {
@@ -141,7 +152,7 @@ impl DynSimulation<'_> {
     /// Returns whether `node` must catch up after the heal: it holds a member of the latest
     /// configuration, and has lost nothing that lets it halt.
     pub fn must_converge(&self, node: Node) -> bool {
-        let member = self.operator.log.latest().member_at(node);
+        let member = self.membership.log.latest().member_at(node);
         member.is_some_and(|member| self.is_present(member))
             && !self.lost_data(node).is_some_and(|lost| lost.permits_halt())
     }
@@ -154,7 +165,7 @@ impl DynSimulation<'_> {
             return declared;
         }
         let present = self.joint_quorums(|member| self.is_present(member));
-        let addresses = self.joint_quorums(|it| !self.operator.log.is_shut_down(it.node));
+        let addresses = self.joint_quorums(|it| !self.membership.log.is_shut_down(it.node));
         let mut sets: Vec<_> = present.minimal_sets().collect();
         sets.extend(addresses.minimal_sets());
         sets.sort_unstable();

@@ -7,6 +7,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::membership::Deployment;
 use synod_adapter::process::{ProbeLevel, Setup, Subject};
 use synod_adapter::time::Span;
+use synod_check::trace::notice::Notice;
 use synod_scenario::fault::{Fault, Partition};
 use synod_scenario::plan::{Plan, Verb};
 
@@ -116,6 +117,18 @@ impl RunConfig {
         let highest = steps.filter_map(|step| highest_in_step(&step.verb)).max();
         let scripted = highest.map_or(1, |client| client.0 + 1);
         scripted.max(self.plan.workload.clients)
+    }
+
+    /// Returns the notice that turns on the checks of the read features, if the run uses any.
+    pub fn read_features(&self) -> Option<Notice<'static>> {
+        let mix = self.plan.workload.reads.mix;
+        let leases = self.setup.knobs.reads.lease.is_some();
+        let (positions, staleness) = (mix.position > 0, mix.stale > 0);
+        (leases || positions || staleness).then_some(Notice::ReadFeatures {
+            leases,
+            positions,
+            staleness,
+        })
     }
 
     pub fn min_election_timeout(&self) -> Span {

@@ -11,28 +11,37 @@
 //! detects the close, just as a kernel sends the buffered data of a killed process.
 
 use synod_adapter::ids::Node;
-use synod_adapter::process::Input;
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 
-use super::DynSimulation;
-use crate::world::counters::Effect;
-use crate::world::digest::DigestTag;
-use crate::world::machine::{QueuedInput, SessionChange, SessionNotice, State};
-use crate::world::network::connections::{Pair, SessionView};
-use crate::world::scheduled_event::{ScheduledEvent, SessionTimer};
+use super::config::RunConfig;
+use super::context::Context;
+use super::counters::Effect;
+use super::digest::DigestTag;
+use super::machine::Machines;
+use super::network::Network;
+use super::network::connections::{Pair, SessionView};
+use super::scheduled_event::{ScheduledEvent, SessionTimer};
 
-impl DynSimulation<'_> {
+/// Opens and closes the sessions of the network. The caller notifies the processes.
+pub(super) struct Connections<'a, 'o> {
+    pub config: &'a RunConfig,
+    pub machines: &'a Machines,
+    pub network: &'a mut Network,
+    pub ctx: &'a mut Context<'o>,
+}
+
+impl Connections<'_, '_> {
     /// Starts a handshake with each peer of `node`, which has just become ready.
-    pub(super) fn connect_to_peers(&mut self, node: Node) {
+    pub fn connect_to_peers(&mut self, node: Node) {
         for peer in self.config.replicas().filter(|peer| *peer != node) {
             self.start_handshake(node, peer);
         }
     }
 
     /// Closes the sessions of a process that has ended, and discards the messages to it.
-    pub(super) fn close_sessions_of(&mut self, node: Node) {
+    pub fn close_sessions_of(&mut self, node: Node) {
         for peer in self.config.replicas().filter(|peer| *peer != node) {
             let Some(sessions) = &mut self.network.sessions else {
                 return;
@@ -43,9 +52,10 @@ impl DynSimulation<'_> {
         }
     }
 
-    /// Reacts to a partition that has started or ended: reconnects the pairs that can, and sets a
+    /// Tells the observer that links were cut or restored, reconnects the pairs that can, and sets a
     /// timeout for each open session whose link is cut.
-    pub(super) fn update_sessions_after_partition(&mut self) {
+    pub fn on_connectivity_change(&mut self) {
+        self.ctx.emit(&Event::Contacts(&self.network.contacts()));
         for a in self.config.replicas() {
             for b in self.config.replicas().filter(|b| a < *b) {
                 let Some(latest) = self.latest_session(a, b) else {
@@ -64,23 +74,11 @@ impl DynSimulation<'_> {
         }
     }
 
-    pub(super) fn on_session_timer(&mut self, timer: SessionTimer) {
-        match timer {
-            SessionTimer::Connect(a, b) => self.open_session(a, b),
-            SessionTimer::DetectClose {
-                node,
-                peer,
-                session,
-            } => self.detect_close(node, peer, session),
-            SessionTimer::PartitionTimeout {
-                pair: (a, b),
-                session,
-            } => {
-                let latest = self.latest_session(a, b);
-                if latest.is_some_and(|it| it.number == session) && !self.network.is_open(a, b) {
-                    self.close_session(a, b);
-                }
-            }
+    /// Closes `session` if a partition has kept its link cut until now.
+    pub fn on_partition_timeout(&mut self, a: Node, b: Node, session: u64) {
+        let latest = self.latest_session(a, b);
+        if latest.is_some_and(|it| it.number == session) && !self.network.is_open(a, b) {
+            self.close_session(a, b);
         }
     }
 
@@ -105,7 +103,7 @@ impl DynSimulation<'_> {
         }
         self.ctx.choices.about(stream_key(a, b, latest.number + 1));
         let label = label(Topic::Connect, a, b);
-        let one_way = self.network.latency(&mut self.ctx, label);
+        let one_way = self.network.latency(self.ctx, label);
         let round_trip = Span(one_way.0.saturating_mul(2));
         self.ctx.schedule_after(
             round_trip,
@@ -113,37 +111,22 @@ impl DynSimulation<'_> {
         );
     }
 
-    /// Opens a session at the end of a handshake, if that is still possible and necessary.
-    fn open_session(&mut self, a: Node, b: Node) {
+    /// Opens a session at the end of a handshake, if that is still possible and necessary. Returns
+    /// its number, and for `a` and `b` the previous session if they have not detected its close.
+    pub fn open_session(&mut self, a: Node, b: Node) -> Option<(u64, [Option<u64>; 2])> {
         let can_connect = self.can_connect(a, b);
-        let Some(sessions) = self.network.sessions.as_mut().filter(|_| can_connect) else {
-            return;
-        };
-        let Some(session) = sessions.open(a, b) else {
-            return;
-        };
-        let sides = [(a, b), (b, a)];
-        let previous = sides.map(|(node, peer)| {
-            let view = sessions.view_mut(node, peer);
-            view.notified.replace(session)
-        });
+        let sessions = self.network.sessions.as_mut().filter(|_| can_connect)?;
+        let session = sessions.open(a, b)?;
+        let previous = [(a, b), (b, a)]
+            .map(|(node, peer)| sessions.view_mut(node, peer).notified.replace(session));
         self.network.forget_between(a, b);
         self.ctx
             .mix_digest(DigestTag::Connected, digest_parties(a, b), session);
-        for ((node, peer), previous) in sides.into_iter().zip(previous) {
-            let boot = self.machines[node].boot;
-            // This side has not yet detected the close of the previous session.
-            if let Some(previous) = previous {
-                self.notify_of_session(node, peer, previous, SessionChange::Closed);
-            }
-            if self.machines[node].boot == boot {
-                self.notify_of_session(node, peer, session, SessionChange::Opened);
-            }
-        }
+        Some((session, previous))
     }
 
     /// Closes the session between two replicas, if one is open, and schedules its detection.
-    pub(super) fn close_session(&mut self, a: Node, b: Node) {
+    pub fn close_session(&mut self, a: Node, b: Node) {
         let (a, b) = (a.min(b), a.max(b));
         let Some(sessions) = &mut self.network.sessions else {
             return;
@@ -173,7 +156,7 @@ impl DynSimulation<'_> {
         // The upper half of the range stands for a reset, which takes one network latency.
         if delay > self.config.max_election_timeout() {
             let label = label(Topic::Reset, node, peer);
-            delay = self.network.latency(&mut self.ctx, label);
+            delay = self.network.latency(self.ctx, label);
         }
         let timer = SessionTimer::DetectClose {
             node,
@@ -191,53 +174,19 @@ impl DynSimulation<'_> {
         Span(self.ctx.choices.between(label(topic, a, b), 0, longest))
     }
 
-    /// Tells `node` that `session` has closed, unless it has restarted or has a newer session.
-    fn detect_close(&mut self, node: Node, peer: Node, session: u64) {
+    /// Lets `node` detect that `session` has closed. Returns false if it has restarted or has a newer
+    /// session, and so must not be told.
+    pub fn detect_close(&mut self, node: Node, peer: Node, session: u64) -> bool {
         let Some(sessions) = &mut self.network.sessions else {
-            return;
+            return false;
         };
         let notified = &mut sessions.view_mut(node, peer).notified;
         if notified.take_if(|known| *known == session).is_none() {
-            return;
+            return false;
         }
         self.network.forget(peer, node);
         self.start_handshake(node, peer);
-        self.notify_of_session(node, peer, session, SessionChange::Closed);
-    }
-
-    /// Delivers or queues a session notification, depending on the state of the process.
-    fn notify_of_session(&mut self, node: Node, peer: Node, session: u64, change: SessionChange) {
-        let notice = SessionNotice {
-            peer,
-            session,
-            change,
-        };
-        let machine = &mut self.machines[node];
-        match machine.state {
-            State::Up if !machine.queues() => self.step_session_notice(node, notice),
-            State::Up => self.enqueue(node, QueuedInput::Session(notice)),
-            State::Paused => machine.keep(QueuedInput::Session(notice), self.ctx.now),
-            State::Down | State::Halted { .. } => {}
-        }
-    }
-
-    pub(super) fn step_session_notice(&mut self, node: Node, notice: SessionNotice) {
-        let SessionNotice { peer, session, .. } = notice;
-        let begins = notice.change == SessionChange::Opened;
-        if let Some(sessions) = &mut self.network.sessions {
-            sessions.view_mut(node, peer).handled = begins.then_some(session);
-        }
-        self.ctx.emit(&Event::Session {
-            node,
-            peer,
-            session,
-            begins,
-        });
-        let input = match notice.change {
-            SessionChange::Opened => Input::Connected { peer, session },
-            SessionChange::Closed => Input::Disconnected { peer, session },
-        };
-        self.step(node, input);
+        true
     }
 }
 

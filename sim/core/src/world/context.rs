@@ -11,7 +11,9 @@ use synod_check::trace::event_record::{FaultIdentity, FaultStage};
 use synod_check::trace::log_capture;
 use synod_check::trace::notice::Notice;
 use synod_check::trace::observer::Observer;
-use synod_scenario::choices::{DecisionSource, PPM_CERTAIN, StreamKey};
+use synod_scenario::choices::{
+    DecisionSource, DecisionTarget, FaultSite, PPM_CERTAIN, StreamKey, Topic,
+};
 use synod_scenario::plan::{Distribution, Plan};
 
 use super::counters::{Effect, Milestone, RunCounters};
@@ -215,6 +217,18 @@ impl Context<'_> {
         });
     }
 
+    /// Like [`Self::count_storage_effect`], and credits `fault` with the effect.
+    pub fn credit(&mut self, fault: FaultNumber, effect: Effect, node: Node, detail: &str) {
+        self.fault_counts.credit(fault);
+        self.count_storage_effect(effect, node, format_args!("{detail}"));
+    }
+
+    /// Traces a decision of the simulator about `node`, without counting it.
+    pub fn trace(&mut self, node: Node, kind: &'static str, detail: Arguments<'_>) {
+        let harm = Some(detail);
+        self.emit(&Event::Effect { node, kind, harm });
+    }
+
     /// Counts and traces an effect of a fault on a message.
     #[inline]
     pub fn count_message_effect(&mut self, fate: MessageFate, effect: Effect, packet: &Packet) {
@@ -249,6 +263,13 @@ impl Context<'_> {
             }
             Distribution::Exponential { mean, max } => self.choices.exponential(label, mean, max),
         }
+    }
+
+    /// Draws a number below `bound` from the stream of `fault` at `node`.
+    pub fn draw_for(&mut self, fault: FaultNumber, node: Node, topic: Topic, bound: u64) -> u64 {
+        let source = FaultSite::node(fault, node.0.into());
+        self.choices.about(DecisionTarget::Fault(source));
+        self.choices.draw(StreamKey::fault(topic, source), bound)
     }
 
     /// Returns 32 random bits with a probability of `ppm` parts per million, and otherwise `None`.

@@ -1,12 +1,20 @@
-//! The state of crash-point exploration: the step that is cut short, and the I/O windows seen.
+//! Crash points: boundaries between two outputs of a step.
+//!
+//! The step executes its outputs up to the boundary, and the rest are discarded. The caller injects
+//! the crash right after the event, so the replica does nothing else in between.
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::Output;
 use synod_port::files::OpId;
 use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
+use synod_scenario::choices::unsynced::UnsyncedItem;
+use synod_scenario::fault::UnsyncedSurvival;
 
+use super::disk::Survivors;
 use super::fencing_audit::FencingSample;
 use super::io_windows::IoWindowTracker;
+use super::lifecycle::Lifecycle;
+use super::machine::{CrashMode, Machine};
 
 /// A crash point that waits for the next step of a replica.
 #[derive(Clone, Copy, Debug)]
@@ -38,7 +46,7 @@ pub(super) struct CrashPointState {
 }
 
 /// Returns the replica that `crash_point` hits. A crash point numbers replicas from 1.
-pub(super) const fn victim(crash_point: &CrashPoint) -> Node {
+const fn victim(crash_point: &CrashPoint) -> Node {
     Node(crash_point.replica.saturating_sub(1))
 }
 
@@ -88,5 +96,65 @@ impl CrashPointState {
     pub fn fails(&self, op: OpId) -> bool {
         self.armed
             .is_some_and(|armed| armed.action == Action::FailDiskOp(Some(op)))
+    }
+}
+
+/// Returns the sectors and names on the disk of `machine` that may or may not survive `crash`.
+pub(super) fn data_at_risk(machine: &Machine, crash: CrashKind) -> Vec<UnsyncedItem> {
+    match crash {
+        CrashKind::Kill => machine.disk.in_flight_changes(),
+        CrashKind::PowerLoss | CrashKind::Outage | CrashKind::OutageKeptElsewhere => {
+            machine.disk.unsynced_changes()
+        }
+        CrashKind::Failure => {
+            let failing = machine.io.last_forced();
+            failing.map_or_else(Vec::new, |ticket| {
+                machine.disk.parts_applicable_on_failure(ticket)
+            })
+        }
+    }
+}
+
+/// Injects the crash or the I/O error of `crash_point`.
+pub(super) fn inject(lifecycle: &mut Lifecycle<'_, '_>, crash_point: &CrashPoint) {
+    let victim = victim(crash_point);
+    let surviving = Survivors::Those(&crash_point.keep);
+    match crash_point.by {
+        CrashKind::Failure => {
+            let machine = &mut lifecycle.machines[victim];
+            if let Some(ticket) = machine.io.last_forced() {
+                machine
+                    .disk
+                    .set_applied_on_failure(ticket, &crash_point.keep);
+            }
+        }
+        CrashKind::Kill => lifecycle.crash_briefly(victim, CrashMode::Kill, surviving),
+        CrashKind::PowerLoss => lifecycle.crash_briefly(
+            victim,
+            CrashMode::Power(UnsyncedSurvival::Nothing),
+            surviving,
+        ),
+        CrashKind::Outage => inject_outage(lifecycle, victim, surviving, UnsyncedSurvival::Nothing),
+        CrashKind::OutageKeptElsewhere => {
+            inject_outage(lifecycle, victim, surviving, UnsyncedSurvival::Everything)
+        }
+    }
+}
+
+/// Cuts the power of all replicas. Of their unsynced data, `victim` keeps `on_victim` and the
+/// others keep `elsewhere`.
+fn inject_outage(
+    lifecycle: &mut Lifecycle<'_, '_>,
+    victim: Node,
+    on_victim: Survivors<'_>,
+    elsewhere: UnsyncedSurvival,
+) {
+    for node in lifecycle.config.replicas() {
+        let surviving = if node == victim {
+            on_victim
+        } else {
+            elsewhere.into()
+        };
+        lifecycle.crash_briefly(node, CrashMode::Power(elsewhere), surviving);
     }
 }

@@ -1,38 +1,45 @@
-//! Disk operations, from submission to completion.
+//! Disk operations, from submission to completion, and the corruption of stored data.
 
-use synod_adapter::ids::Node;
-use synod_adapter::process::Input;
+use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
+use synod_check::trace::notice::Notice;
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 use synod_port::memory::MemoryOp;
 use synod_scenario::choices::overrides::DiskOverride;
-use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
+use synod_scenario::choices::{DecisionTarget, FaultSite, StreamKey, Topic};
 
-use super::DynSimulation;
-use super::crashes::TriggeredCrash;
-use crate::world::counters::Effect;
-use crate::world::digest::{Digest, DigestTag};
-use crate::world::disk::{DeviceOutcome, DurableChanges};
-use crate::world::machine::{QueuedInput, State};
-use crate::world::scheduled_event::{OpKind, PendingDiskOp, ScheduledEvent};
+use super::config::RunConfig;
+use super::context::Context;
+use super::counters::Effect;
+use super::digest::{Digest, DigestTag};
+use super::disk::{CorruptedSector, CorruptionRequest, DeviceOutcome, DurableChanges};
+use super::machine::Machines;
+use super::scheduled_event::{OpKind, PendingDiskOp, ScheduledEvent};
+use super::storage_checks::StorageChecks;
+use super::trackers::Trackers;
 
 /// A full disk refuses one in this many of the fsyncs and name operations that may need space.
 const NO_SPACE_ONE_IN: u64 = 4;
 
-impl DynSimulation<'_> {
-    /// Submits an operation to the disk of `node`, and schedules its completion.
-    pub(super) fn submit_disk_op(&mut self, node: Node, id: OpId, request: DiskOp) {
+/// Changes the disks, and reports what becomes durable or corrupt. The caller passes the results
+/// to the processes.
+pub(super) struct DiskIo<'a, 'o> {
+    pub config: &'a RunConfig,
+    pub machines: &'a mut Machines,
+    pub trackers: &'a mut Trackers,
+    pub storage_checks: &'a mut StorageChecks,
+    pub ctx: &'a mut Context<'o>,
+}
+
+impl DiskIo<'_, '_> {
+    /// Submits an operation to the disk of `node`, and schedules its completion. If it `fails`,
+    /// it completes with an I/O error.
+    pub fn submit(&mut self, node: Node, id: OpId, request: DiskOp, fails: bool) {
         let (kind, content) = classify(&request);
         let parties = digest_parties(node, kind);
         self.ctx
             .mix_digest(DigestTag::DiskSubmitted, parties, content ^ id.0);
-        if let Some(windows) = &mut self.crash_points.windows {
-            windows.submitted(node, id, &request);
-        }
-        if self.audits.is_targeted() {
-            self.watch_for_corrupt_read(node, &request);
-        }
         let machine = &mut self.machines[node];
         let op = PendingDiskOp {
             node,
@@ -42,21 +49,16 @@ impl DynSimulation<'_> {
             id,
             kind,
         };
-        if self.crash_points.fails(id) {
+        if fails {
             machine.io.force_result(op.ticket, true);
         }
         let latency = self.decide_disk_latency(&op);
         self.ctx.schedule_after(latency, ScheduledEvent::Disk(op));
     }
 
-    /// Performs the buffered stores and flushes of a step of `node`, up to a `crash` that precedes
-    /// the step's outputs.
-    pub(super) fn perform_memory_ops(&mut self, node: Node, crash: Option<TriggeredCrash>) {
-        let mut ops = std::mem::take(&mut self.machines.memory_buffer);
-        if let Some(crash) = crash {
-            ops.truncate(self.memory_ops_before(node, crash, ops.len()));
-        }
-        self.start_faults_triggered_by_stores(node, &ops);
+    /// Performs the buffered stores and flushes of a step of `node`.
+    pub fn perform_memory_ops(&mut self, node: Node) {
+        let (machine, ops) = self.machines.with_memory_buffer(node);
         for op in ops.drain(..) {
             let content = match &op {
                 MemoryOp::Store { offset, data, .. } => offset ^ Digest::content(data),
@@ -65,9 +67,8 @@ impl DynSimulation<'_> {
             };
             self.ctx
                 .mix_digest(DigestTag::Memory, node.0.into(), content);
-            self.machines[node].disk.perform_memory_op(&op);
+            machine.disk.perform_memory_op(&op);
         }
-        self.machines.memory_buffer = ops;
     }
 
     /// Draws the latency of `op`, and applies `slow-disk` faults and overrides.
@@ -110,39 +111,12 @@ impl DynSimulation<'_> {
         forced.takes
     }
 
-    /// Completes `op` and passes its result to the process, unless the process has ended or the
-    /// disk is stalled.
-    pub(super) fn on_disk_completion(&mut self, op: PendingDiskOp) {
-        let node = op.node;
-        let machine = &mut self.machines[node];
-        if machine.boot != op.boot || !machine.runs() {
-            return;
-        }
-        if machine.io.faults.stalls(&op) {
-            machine.io.stalled.push(op);
-            return self.ctx.count_effect(Effect::DiskStall, node);
-        }
-        let result = self.complete_disk_op(&op);
-        let machine = &mut self.machines[node];
-        if machine.state == State::Paused {
-            machine.keep(QueuedInput::Disk(op.id, result), self.ctx.now);
-            self.ctx.count_effect(Effect::Pause, node);
-        } else if machine.queues() {
-            self.enqueue(node, QueuedInput::Disk(op.id, result));
-        } else {
-            self.step(node, Input::Disk { op: op.id, result });
-        }
-    }
-
     /// Performs `op` on the disk, and records its consequences.
     #[inline]
-    fn complete_disk_op(&mut self, op: &PendingDiskOp) -> Result<DiskOk, DiskError> {
+    pub fn complete(&mut self, op: &PendingDiskOp) -> Result<DiskOk, DiskError> {
         let node = op.node;
-        if let Some(windows) = &mut self.crash_points.windows {
-            windows.completed(node, op.id);
-        }
         let machine = &mut self.machines[node];
-        let (mut fate, source) = machine.io.decide(&mut self.ctx, op);
+        let (mut fate, source) = machine.io.decide(self.ctx, op);
         let choices = &mut *self.ctx.choices;
         if fate == DeviceOutcome::Ok && machine.disk.may_lack_space(op.ticket) {
             choices.about(DecisionTarget::Disk(node.0.into()));
@@ -167,24 +141,20 @@ impl DynSimulation<'_> {
         if !completion.misdirected.is_empty() {
             self.record_misdirected_write(node, &completion.misdirected);
         }
-        let syncs_names = match op.kind {
-            OpKind::SyncNames => true,
-            OpKind::Sync => self.config.subject.disks().journaled,
-            _ => false,
-        };
         match completion.result {
-            Ok(_) if syncs_names => {
-                self.publish_durable_names(node);
-                if self.audits.is_targeted() {
-                    self.audit_reaction_to_corruption(node);
-                }
-            }
+            Ok(_) if self.syncs_names(op) => self.publish_durable_names(node),
             Err(error @ (DiskError::Io | DiskError::NoSpace)) => {
                 self.record_disk_error(op, error, fate);
             }
             _ => {}
         }
         completion.result
+    }
+
+    /// Returns whether `op` makes the file names durable if it succeeds.
+    pub fn syncs_names(&self, op: &PendingDiskOp) -> bool {
+        op.kind == OpKind::SyncNames
+            || op.kind == OpKind::Sync && self.config.subject.disks().journaled
     }
 
     fn record_disk_error(&mut self, op: &PendingDiskOp, error: DiskError, fate: DeviceOutcome) {
@@ -209,7 +179,7 @@ impl DynSimulation<'_> {
     }
 
     /// Tells the durability tracker and the observer that sectors have become durable.
-    pub(super) fn publish_durable_sectors(&mut self, node: Node, synced: &DurableChanges) {
+    pub fn publish_durable_sectors(&mut self, node: Node, synced: &DurableChanges) {
         let sectors = synced.sectors();
         if let Some(durability) = &mut self.trackers.durability {
             durability.synced(node, synced.file, &sectors);
@@ -222,7 +192,7 @@ impl DynSimulation<'_> {
     }
 
     /// Tells the durability tracker and the observer which file names are durable.
-    pub(super) fn publish_durable_names(&mut self, node: Node) {
+    pub fn publish_durable_names(&mut self, node: Node) {
         let names: Vec<FileName> = self.machines[node].disk.durable_names().collect();
         if let Some(durability) = &mut self.trackers.durability {
             durability.named(node, &names);
@@ -231,6 +201,44 @@ impl DynSimulation<'_> {
             node,
             names: &names,
         });
+    }
+
+    /// Corrupts sectors on the disk of `node`, and counts each of them as `effect`.
+    pub fn corrupt_disk(
+        &mut self,
+        node: Node,
+        corruption: &CorruptionRequest<'_>,
+        fault: FaultNumber,
+        effect: Effect,
+    ) {
+        let source = FaultSite::node(fault, node.0.into());
+        let disk = &mut self.machines[node].disk;
+        for sector in disk.corrupt(corruption, &mut *self.ctx.choices, source) {
+            self.record_corrupt_sector(node, sector);
+            self.ctx.fault_counts.credit(fault);
+            self.ctx
+                .count_storage_effect(effect, node, format_args!("{sector}"));
+        }
+    }
+
+    /// Records the sectors that a misdirected write has corrupted, once that becomes visible.
+    fn record_misdirected_write(&mut self, node: Node, sectors: &[CorruptedSector]) {
+        for sector in sectors {
+            self.record_corrupt_sector(node, *sector);
+        }
+        let descriptions: Vec<String> = sectors.iter().map(CorruptedSector::to_string).collect();
+        let detail = descriptions.join(", ");
+        self.ctx
+            .count_storage_effect(Effect::MisdirectedWrite, node, format_args!("{detail}"));
+    }
+
+    fn record_corrupt_sector(&mut self, node: Node, sector: CorruptedSector) {
+        let location = Digest::content(sector.file.as_bytes()) ^ u64::from(sector.sector);
+        self.ctx
+            .mix_digest(DigestTag::Rotten, node.0.into(), location);
+        self.ctx.notify(&Notice::FileAffected(sector.file));
+        let injected = &mut self.storage_checks.injected;
+        injected.record_corruption(node, sector, self.ctx.now);
     }
 }
 

@@ -13,8 +13,12 @@
 //! A fork assumes only an asynchronous network, disks that keep synced data, and kinds of fault
 //! that the plan contains. Every fork is therefore a run that could have happened.
 
+mod fork;
+
 use synod_adapter::assumptions::Links;
+use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::Node;
+use synod_adapter::process::{Claim, Reader};
 use synod_port::files::Bytes;
 use synod_scenario::fault::{Fault, MessageFault};
 use synod_scenario::plan::Plan;
@@ -144,6 +148,15 @@ impl FencingSample {
             FencingFault::Twice => vec![self.from, self.to],
             _ => vec![self.to],
         }
+    }
+}
+
+/// Returns the ballot of a promise or an accept.
+pub(super) fn fenced_ballot(reader: &dyn Reader, message: &[u8]) -> Option<BallotPair> {
+    match reader.claim(message) {
+        Claim::Promise(promise) => Some(promise.ballot),
+        Claim::Votes(ballot, _) => Some(ballot),
+        _ => None,
     }
 }
 

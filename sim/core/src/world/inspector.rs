@@ -1,19 +1,34 @@
-//! Questions about the state of the cluster that involve several parts of the simulation.
+//! Questions about the progress and the size of a cluster.
+
+mod features;
 
 use std::collections::BTreeSet;
 
 use synod_adapter::ids::Node;
 use synod_scenario::fault::NonCoreFault;
 
-use super::DynSimulation;
-use crate::world::leaked_files::LeakedFiles;
-use crate::world::machine::{QueuedInput, State};
-use crate::world::scheduled_event::{Packet, ScheduledEvent};
+use super::config::RunConfig;
+use super::context::Context;
+use super::instrumentation::Instrumentation;
+use super::machine::{Machines, QueuedInput, State};
+use super::network::Network;
+use super::scheduled_event::{Packet, ScheduledEvent};
+use super::trackers::Trackers;
 
 /// The bytes that each scheduled event counts against the run's memory limit.
 const BYTES_PER_EVENT: u64 = 64;
 
-impl DynSimulation<'_> {
+/// A read-only view of the replicas and the messages between them.
+pub(super) struct Inspector<'a, 'o> {
+    pub config: &'a RunConfig,
+    pub machines: &'a Machines,
+    pub network: &'a Network,
+    pub trackers: &'a Trackers,
+    pub instrumentation: &'a Instrumentation,
+    pub ctx: &'a Context<'o>,
+}
+
+impl Inspector<'_, '_> {
     /// Returns the `Sent` event numbers of the messages that are neither delivered nor dropped yet.
     pub fn messages_in_flight(&self) -> BTreeSet<u64> {
         let events = self.ctx.queue.entries();
@@ -86,21 +101,5 @@ impl DynSimulation<'_> {
             || !self.config.subject.has_leader()
             || self.config.plan.heal.others != NonCoreFault::Chained
             || self.trackers.leaders.latest().is_none_or(is_linked)
-    }
-
-    /// Checks `node` for leaked files, unless the run has only black-box checks.
-    pub(super) fn check_for_leaked_files(&mut self, node: Node) {
-        if self.instrumentation.is_checked() {
-            self.storage_checks
-                .check_for_leaked_files(node, &self.machines[node], self.ctx.now);
-        }
-    }
-
-    /// Checks all replicas for leaked files, and returns the results of all checks so far.
-    pub fn check_all_for_leaked_files(&mut self) -> LeakedFiles {
-        for node in self.config.replicas() {
-            self.check_for_leaked_files(node);
-        }
-        self.storage_checks.leaked_files
     }
 }

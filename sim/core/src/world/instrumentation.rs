@@ -210,9 +210,9 @@ mod tests {
 
     /// Handles `facts` as if r1 had emitted them.
     fn report(world: &mut World<()>, facts: &[Fact]) {
-        let sim = world.sim_mut();
-        sim.instrumentation.buffer.extend_from_slice(facts);
-        sim.process_instrumentation(Node(0));
+        let cluster = world.cluster_mut();
+        cluster.instrumentation.buffer.extend_from_slice(facts);
+        cluster.process_instrumentation(Node(0));
     }
 
     #[test]

@@ -1,36 +1,77 @@
-//! Starting, halting, pausing and resuming a process. Crashes are in `crashes.rs`.
+//! Starting, halting and pausing a process, and replacing its disk. Crashes are in [`crashes`].
+
+mod crashes;
+pub(super) mod losses;
+pub(super) mod pending_crashes;
 
 use synod_adapter::ids::{FaultNumber, Node};
-use synod_adapter::process::Input;
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
+use synod_check::trace::notice::Notice;
 use synod_scenario::choices::{DecisionSource, DecisionTarget, FaultSite, StreamKey, Topic};
 
-use super::DynSimulation;
+use super::budget::Budget;
+use super::config::RunConfig;
+use super::connections::Connections;
+use super::context::Context;
+use super::counters::{Effect, Milestone};
+use super::digest::DigestTag;
+use super::disk_io::DiskIo;
+use super::instrumentation::Instrumentation;
+use super::lend;
+use super::lost_data::LostData;
+use super::machine::{Machines, State};
+use super::nemesis::{HEAL_RESTART, Nemesis};
+use super::network::Network;
+use super::operator::log::DiskIdentity;
+use super::operator::monitor::MembershipMonitor;
+use super::scheduled_event::ScheduledEvent;
+use super::storage_checks::StorageChecks;
+use super::trackers::Trackers;
 use crate::watchdog;
-use crate::world::counters::Milestone;
-use crate::world::digest::DigestTag;
-use crate::world::machine::State;
-use crate::world::nemesis::{HEAL_RESTART, SCRIPT_RESTART};
-use crate::world::scheduled_event::ScheduledEvent;
 
 /// A crash during recovery occurs after fewer disk operations than this, or when the recovery ends.
 const RECOVERY_OPERATIONS: u64 = 40;
 
-impl DynSimulation<'_> {
-    /// Starts a process, unless the replica is running, has halted on corruption, or is down for
-    /// good. `fault` is the fault whose end allows the start, and keys the process's entropy.
-    pub(super) fn boot(&mut self, node: Node, fault: FaultNumber) {
+/// The purpose for which a disk is formatted.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum DiskRole {
+    /// The machine's initial voter, whose data is thereby lost.
+    Founder,
+    /// A member with a new identity, which has no data to lose.
+    NewMember,
+}
+
+/// Changes the state of processes, and applies the consequences to their disks and sessions.
+///
+/// It never steps a process, so a step can use it.
+pub(super) struct Lifecycle<'a, 'o> {
+    pub config: &'a RunConfig,
+    pub nemesis: &'a Nemesis,
+    pub machines: &'a mut Machines,
+    pub network: &'a mut Network,
+    pub membership: &'a mut MembershipMonitor,
+    pub trackers: &'a mut Trackers,
+    pub instrumentation: &'a mut Instrumentation,
+    pub storage_checks: &'a mut StorageChecks,
+    pub ctx: &'a mut Context<'o>,
+}
+
+impl<'o> Lifecycle<'_, 'o> {
+    const fn disk_io(&mut self) -> DiskIo<'_, 'o> {
+        lend!(self => DiskIo { config; mut machines, trackers, storage_checks, ctx })
+    }
+
+    /// Creates a process, unless the replica is running, has halted on corruption, or is down for
+    /// good. Returns the entropy for its first step, which is keyed by `fault`.
+    pub fn start(&mut self, node: Node, fault: FaultNumber) -> Option<[u8; 32]> {
         let machine = &mut self.machines[node];
         let can_start = matches!(
             machine.state,
             State::Down | State::Halted { damaged: false }
         );
         if machine.banished || !can_start {
-            return;
-        }
-        if let Some(windows) = &mut self.crash_points.windows {
-            windows.booted(node);
+            return None;
         }
         if let Some(durability) = &mut self.trackers.durability {
             durability.booted(node);
@@ -51,52 +92,19 @@ impl DynSimulation<'_> {
         drop(watchdog);
 
         if let Some((crash_fault, crashes)) = machine.in_recovery() {
-            let source = FaultSite::node(crash_fault, node.0.into());
-            self.ctx.choices.about(DecisionTarget::Fault(source));
-            let label = StreamKey::fault(Topic::DeathInRecovery, source);
-            crashes.operations_left = Some(self.ctx.choices.draw(label, RECOVERY_OPERATIONS));
+            let (topic, bound) = (Topic::DeathInRecovery, RECOVERY_OPERATIONS);
+            crashes.operations_left = Some(self.ctx.draw_for(crash_fault, node, topic, bound));
         }
         let boot = u64::from(machine.boot);
         self.ctx.recently_disrupted = true;
         self.ctx.mix_digest(DigestTag::Boot, node.0.into(), boot);
         self.ctx.emit(&Event::Boot { node, boot });
-        let entropy = draw_entropy(
-            &mut *self.ctx.choices,
-            FaultSite::node(fault, node.0.into()),
-        );
-        self.step(node, Input::Boot { entropy });
-    }
-
-    /// Starts `node` at the end of the downtime of `fault`, unless another fault keeps it down.
-    pub(super) fn on_scheduled_boot(&mut self, node: Node, fault: FaultNumber) {
-        let downed_by = &mut self.machines[node].downed_by;
-        let was_down_by_fault = downed_by.contains(&fault);
-        downed_by.retain(|other| *other != fault);
-        if !was_down_by_fault || downed_by.is_empty() {
-            self.boot(node, fault);
-        } else {
-            self.credit_downtime(node);
-        }
-    }
-
-    /// Credits the faults that keep a replica down when it would otherwise have restarted.
-    pub(super) fn credit_downtime(&mut self, node: Node) {
-        for fault in &self.machines[node].downed_by {
-            self.ctx.fault_counts.credit(*fault);
-        }
-    }
-
-    /// Starts `node` as an operator would, even if it has halted on corruption.
-    pub(super) fn restart(&mut self, node: Node) {
-        let machine = &mut self.machines[node];
-        if matches!(machine.state, State::Halted { .. }) {
-            machine.state = State::Down;
-        }
-        self.boot(node, SCRIPT_RESTART);
+        let source = FaultSite::node(fault, node.0.into());
+        Some(draw_entropy(&mut *self.ctx.choices, source))
     }
 
     /// Handles a process that stops itself. `damaged` means that it blames corruption of its disk.
-    pub(super) fn halt(&mut self, node: Node, reason: &str, damaged: bool) {
+    pub fn halt(&mut self, node: Node, reason: &str, damaged: bool) {
         self.check_halt(node, reason, damaged);
         let restarts = self.machines[node].comes_back
             && !damaged
@@ -127,18 +135,56 @@ impl DynSimulation<'_> {
         }
     }
 
+    /// Checks that an injected fault forces a halt of `node`, and logs the data that it has lost.
+    fn check_halt(&mut self, node: Node, reason: &str, damaged: bool) {
+        let budget = lend!(self => Budget { config, machines, membership, storage_checks });
+        match budget.lost_data(node).filter(LostData::permits_halt) {
+            Some(lost) => {
+                let why = format_args!("it may halt, because {lost}");
+                self.ctx.trace(node, "excused", why);
+            }
+            None => self
+                .storage_checks
+                .check_unforced_halt(node, reason, damaged),
+        }
+    }
+
     /// Drops the process of `node`, closes its sessions and leaves the machine in `state`.
-    pub(super) fn end_process(&mut self, node: Node, state: State) {
+    fn end_process(&mut self, node: Node, state: State) {
         self.machines.drop_process(node);
         self.machines[node].state = state;
         self.instrumentation.on_process_end(node);
-        self.instrumentation.leases.end(&mut self.ctx, node);
-        self.operator.on_process_end(node);
-        self.close_sessions_of(node);
+        self.instrumentation.leases.end(self.ctx, node);
+        self.membership.on_process_end(node);
+        let mut connections = lend!(self => Connections { config, machines; mut network, ctx });
+        connections.close_sessions_of(node);
+    }
+
+    /// Kills the process of `node`, if there is one. This does not count as a `kill` fault.
+    pub fn stop_process(&mut self, node: Node, fault: FaultNumber) {
+        if self.machines[node].runs() {
+            self.end_process(node, State::Down);
+            let source = FaultSite::node(fault, node.0.into());
+            self.machines[node]
+                .disk
+                .kill(&mut *self.ctx.choices, source);
+            self.ctx.mix_digest(DigestTag::Killed, node.0.into(), 0);
+            self.ctx.emit(&Event::Killed(node));
+        }
+    }
+
+    /// Permanently stops the replicas outside `quorum`, and drops their messages in flight.
+    pub fn stop_all_except(&mut self, quorum: &[Node]) {
+        for node in self.config.replicas().filter(|node| !quorum.contains(node)) {
+            self.end_process(node, State::Down);
+            self.machines[node].banished = true;
+            let links = self.network.links_from(node.into());
+            self.network.cut(&links);
+        }
     }
 
     /// Stops scheduling the process of `node` until `fault` ends.
-    pub(super) fn pause(&mut self, node: Node, fault: FaultNumber) {
+    pub fn pause(&mut self, node: Node, fault: FaultNumber) {
         let machine = &mut self.machines[node];
         if !machine.runs() {
             return;
@@ -155,30 +201,30 @@ impl DynSimulation<'_> {
     }
 
     /// Pauses the process of `node` and also stops its clocks.
-    pub(super) fn suspend(&mut self, node: Node, fault: FaultNumber) {
+    pub fn suspend(&mut self, node: Node, fault: FaultNumber) {
         self.pause(node, fault);
         let machine = &mut self.machines[node];
         if machine.state == State::Paused {
             machine.clock.stop(self.ctx.now);
             let leases = &mut self.instrumentation.leases;
-            leases.on_clock_change(&mut self.ctx, node, &machine.clock);
+            leases.on_clock_change(self.ctx, node, &machine.clock);
         }
     }
 
-    /// Resumes a paused process, which then handles its queued inputs.
+    /// Schedules a process again, or returns `None` if it is not paused.
     ///
-    /// Two coin flips decide whether the first step uses a clock reading from before the pause, and
-    /// whether an expired deadline precedes the queued inputs.
-    pub(super) fn resume(&mut self, node: Node) {
+    /// One coin flip decides whether the first step uses a clock reading from before the pause. The
+    /// result is another: whether an expired deadline precedes the queued inputs.
+    pub fn unpause(&mut self, node: Node) -> Option<bool> {
         if self.machines[node].state != State::Paused {
-            return;
+            return None;
         }
-        self.schedule_commands(node);
+        self.machines[node].schedule_commands(self.ctx, node);
         let machine = &mut self.machines[node];
         machine.state = State::Up;
         machine.clock.resume(self.ctx.now);
         let leases = &mut self.instrumentation.leases;
-        leases.on_clock_change(&mut self.ctx, node, &machine.clock);
+        leases.on_clock_change(self.ctx, node, &machine.clock);
         let fault = machine.paused_by.first().copied();
         machine.paused_by.clear();
 
@@ -193,32 +239,70 @@ impl DynSimulation<'_> {
         self.ctx.mix_digest(DigestTag::Resumed, node.0.into(), 0);
         self.ctx.emit(&Event::Resumed(node));
 
-        if machine.step_time > Span(0) || machine.busy.is_some() {
-            // A slow process finishes its current step first, and then takes one input at a time.
-            self.begin_slow_step(node);
-            self.set_timer(node);
-        } else {
-            self.drain_inbox(node, deadline_first);
+        Some(deadline_first)
+    }
+
+    pub fn set_clock_drift(&mut self, node: Node, ppm: i32) {
+        let machine = &mut self.machines[node];
+        machine.drifted |= machine.clock.drift(self.ctx.now, ppm);
+        let leases = &mut self.instrumentation.leases;
+        leases.on_clock_change(self.ctx, node, &machine.clock);
+        // The deadline now falls at a different true time.
+        machine.wakeup = None;
+        machine.set_timer(self.ctx, self.config, node);
+    }
+
+    /// Ends the process of `node`, and replaces its disk by an empty one.
+    pub fn lose_disk(&mut self, node: Node, fault: FaultNumber) {
+        self.take_down(node, Some(fault));
+        if self.erase_disk(node) {
+            let detail = "all files are lost";
+            self.ctx.credit(fault, Effect::DiskLoss, node, detail);
         }
     }
 
-    /// Steps a resumed process with all its queued inputs, unless it stops in between.
-    fn drain_inbox(&mut self, node: Node, deadline_first: bool) {
-        let inbox = std::mem::take(&mut self.machines[node].inbox);
-        let boot = self.machines[node].boot;
-        if deadline_first {
-            self.step_deadline_if_due(node);
+    /// Removes all files of `node`, which must have no process. Returns whether it had any.
+    fn erase_disk(&mut self, node: Node) -> bool {
+        if !self.machines[node].disk.lose_everything() {
+            return false;
         }
-        for input in inbox {
-            if self.machines[node].state != State::Up || self.machines[node].boot != boot {
-                return;
-            }
-            self.step_queued(node, input);
-            self.machines[node].samples.stale = None;
+        self.membership.log.set_disk(node, DiskIdentity::Void);
+        self.membership.view_mut(node).remembered = 0;
+        self.storage_checks
+            .injected
+            .record_disk_loss(node, self.ctx.now);
+        if let Some(durability) = &mut self.trackers.durability {
+            durability.lost(node);
         }
-        self.machines[node].samples.stale = None;
-        self.step_deadline_if_due(node);
-        self.set_timer(node);
+        self.ctx.mix_digest(DigestTag::DiskLost, node.0.into(), 0);
+        self.ctx.emit(&Event::PowerLost(node));
+        self.disk_io().publish_durable_names(node);
+        true
+    }
+
+    /// Erases and formats the disk of `node`, which must have no process.
+    pub fn format_disk(&mut self, node: Node, role: DiskRole) {
+        let had_fault = self.storage_checks.injected.had_disk_fault(node);
+        self.erase_disk(node);
+        let (subject, setup) = (self.config.subject, &self.config.setup);
+        let machine = &mut self.machines[node];
+        let deployment = self.config.deployment(machine.version);
+        machine.disk.format(&match role {
+            DiskRole::Founder => subject.format_founder(setup, node, &deployment),
+            DiskRole::NewMember => subject.format_new_member(setup, node, &deployment),
+        });
+        machine.state = State::Down;
+        machine.gave_up = false;
+        if role == DiskRole::NewMember {
+            self.storage_checks
+                .injected
+                .record_new_disk(node, had_fault);
+            self.membership.log.set_disk(node, DiskIdentity::Pending);
+        }
+        self.trackers.on_formatted(self.config, node);
+        let is_founder = role == DiskRole::Founder;
+        self.ctx.notify(&Notice::Formatted { node, is_founder });
+        self.disk_io().publish_durable_names(node);
     }
 }
 

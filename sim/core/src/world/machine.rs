@@ -4,6 +4,7 @@ mod cluster;
 mod crash;
 mod disk_faults;
 mod input;
+mod scheduling;
 
 use std::collections::VecDeque;
 

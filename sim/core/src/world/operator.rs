@@ -1,147 +1,97 @@
-//! The state of the simulated operator, who changes the cluster's members and versions.
+//! The simulated operator, who changes the cluster's members and versions.
 //!
 //! Faults only set the operator's goals. The operator compares them with the configuration that
 //! the replicas report, and polls the leader until the two agree. It reaches every running replica
-//! regardless of network faults, and stops at the heal. Its actions are in `simulation/operator/`.
+//! regardless of network faults, and stops at the heal.
 
+mod commands;
 pub(super) mod goal;
 pub mod log;
+mod membership;
+pub(super) mod monitor;
 pub(super) mod result_checker;
+mod versions;
 
 use synod_adapter::ids::{FaultNumber, Node};
-use synod_adapter::membership::{MemberStatus, OperatorCommand};
-use synod_adapter::time::Instant;
+use synod_adapter::time::Span;
+use synod_scenario::fault::Fault;
 
-use self::goal::Goal;
-use self::log::MembershipLog;
-use self::result_checker::ResultChecker;
+use self::commands::CommandSender;
+use self::membership::MemberChanges;
+use self::versions::Upgrades;
+use super::cluster::DynCluster;
 use super::config::RunConfig;
 
-/// The operator's knowledge of one machine.
-#[derive(Clone, Debug, Default)]
-pub(super) struct ReplicaView {
-    /// The status after the last step of the current process.
-    pub status: Option<MemberStatus>,
-    /// Whether the machine has ever had the newest software.
-    pub was_upgraded: bool,
-    /// Whether the next output fires the `change-proposed` trigger.
-    pub has_proposed: bool,
-    /// Whether the next output fires the `change-applied` trigger.
-    pub has_applied: bool,
-    /// The latest epoch when the current repair began. Only milestones may depend on this.
-    pub repairs_since: Option<u64>,
-    /// One bit for each peer from which the current process has received a message.
-    pub heard: u16,
-    /// The bits of `heard` at the times when the disk was idle, so that a record of them is durable.
-    pub remembered: u16,
-}
-
-/// The goals of the operator, and its view of the cluster.
+/// The goals of the operator. What it knows of the cluster is in [`monitor`].
 #[derive(Clone, Debug)]
 pub(super) struct Operator {
-    /// Whether the plan uses the operator. If not, no status is read.
-    pub is_active: bool,
-    pub log: MembershipLog,
-    pub results: ResultChecker,
-    pub replicas: Vec<ReplicaView>,
-    pub goal: Option<Goal>,
-    /// The machines that are to be wiped, each with the fault that asked for it.
-    pub replacements: Vec<(Node, FaultNumber)>,
-    /// The cluster version to reach, with the fault that asked for it.
-    pub version_goal: Option<(u32, FaultNumber)>,
-    /// Whether old software may no longer be safe to run.
-    pub forbids_rollback: bool,
-    /// Every distinct command so far. Queued commands refer to these by index.
-    pub commands: Vec<OperatorCommand>,
-    /// The last command that the event log shows, with its receiver.
-    pub last_traced: Option<(usize, Node)>,
-    pub next_poll: Option<Instant>,
-    /// The leader that has proposed to end the latest epoch.
-    pub proposer: Option<Node>,
-    /// The receiver of the last leadership transfer, and the time until which it counts as such.
-    pub transfer: Option<(Node, Instant)>,
+    pub members: MemberChanges,
+    pub upgrades: Upgrades,
 }
 
 impl Operator {
     pub fn new(config: &RunConfig) -> Self {
-        let view = |node| ReplicaView {
-            was_upgraded: config.initial_version(node) == config.newest_version(),
-            ..ReplicaView::default()
-        };
         Self {
-            is_active: config.plan.uses_operator(),
-            log: MembershipLog::new(config),
-            results: ResultChecker::default(),
-            replicas: config.replicas().map(view).collect(),
-            goal: None,
-            replacements: Vec::new(),
-            version_goal: None,
-            forbids_rollback: false,
-            commands: Vec::new(),
-            last_traced: None,
-            next_poll: None,
-            proposer: None,
-            transfer: None,
+            members: MemberChanges::default(),
+            upgrades: Upgrades::new(config),
         }
     }
 
-    pub fn view(&self, node: Node) -> &ReplicaView {
-        &self.replicas[usize::from(node.0)]
-    }
-
-    pub fn view_mut(&mut self, node: Node) -> &mut ReplicaView {
-        &mut self.replicas[usize::from(node.0)]
-    }
-
-    /// Forgets the state of a process that has ended.
-    pub fn on_process_end(&mut self, node: Node) {
-        let view = self.view_mut(node);
-        *view = ReplicaView {
-            was_upgraded: view.was_upgraded,
-            remembered: view.remembered,
-            ..ReplicaView::default()
-        };
-    }
-
-    /// Returns the current goal, or else that of keeping the latest members.
-    pub fn goal_or_latest(&self, fault: FaultNumber) -> Goal {
-        let keep = || Goal::keeping(self.log.latest(), fault);
-        Goal {
-            fault,
-            ..self.goal.clone().unwrap_or_else(keep)
+    /// Starts a fault that the operator carries out on `nodes`, and ignores other faults. If the
+    /// engine can refuse the request, its outcome is tracked.
+    pub fn start_fault(
+        &mut self,
+        cluster: &mut DynCluster<'_>,
+        number: FaultNumber,
+        fault: &Fault,
+        nodes: &[Node],
+    ) {
+        match fault {
+            Fault::Reconfigure(change) => {
+                cluster.trackers.requests.register(number);
+                let old = self.members.goal_or_latest(cluster, number);
+                self.members.request_change(cluster, change, number);
+                let new = self.members.goal_or_latest(cluster, number);
+                let current = cluster.membership.log.latest();
+                let requests = &mut cluster.trackers.requests;
+                requests.on_goal(number, &old, &new, current);
+            }
+            Fault::RaiseVersion(version) => {
+                cluster.trackers.requests.register(number);
+                self.upgrades.request_version(cluster, *version, number);
+                let current = cluster.membership.log.latest();
+                let requests = &mut cluster.trackers.requests;
+                requests.on_raise(number, *version, current);
+            }
+            Fault::Transfer(_) => {
+                cluster.trackers.requests.register(number);
+                CommandSender::new(cluster, number).transfer_leadership(nodes);
+            }
+            Fault::Replace(_) => self.members.request_replacement(cluster, nodes, number),
+            Fault::Upgrade(_) => self.upgrades.upgrade(cluster, nodes, number),
+            Fault::Rollback(_) => self.upgrades.roll_back(cluster, nodes, number),
+            _ => {}
         }
     }
 
-    pub fn awaits_replacement(&self, node: Node) -> bool {
-        self.replacements.iter().any(|(other, _)| *other == node)
-    }
-
-    /// Returns the index of `command`, and records the command if it is new.
-    pub fn index_of(&mut self, command: OperatorCommand) -> usize {
-        if let Some(index) = self.commands.iter().rposition(|it| *it == command) {
-            return index;
+    /// Takes the next step towards each goal. While one is not reached, polls again after one to
+    /// three heartbeat intervals.
+    pub fn on_poll(&mut self, cluster: &mut DynCluster<'_>) {
+        let (next_poll, now) = (&mut cluster.membership.next_poll, cluster.ctx.now);
+        if next_poll.take_if(|due| *due == now).is_none() || cluster.nemesis.is_healed() {
+            return;
         }
-        if let OperatorCommand::Reconfigure(change) = &command {
-            self.log.record_request(change);
+        if let Some(goal) = &self.members.goal
+            && cluster.membership.results.checked() > 0
+        {
+            CommandSender::new(cluster, goal.fault).confirm_outdated_members();
         }
-        self.commands.push(command);
-        self.commands.len() - 1
-    }
-
-    /// Returns the only voter, if there is just one. It may lead without sending any message.
-    pub fn sole_voter(&self) -> Option<Node> {
-        match self.log.latest().voters[..] {
-            [voter] if self.is_active => Some(voter.node),
-            _ => None,
+        let for_version = self.upgrades.pursue_version(cluster);
+        let for_members = self.members.pursue_goal(cluster, &mut self.upgrades);
+        if let Some(fault) = for_version.or(for_members) {
+            let heartbeat = cluster.config.plan.cluster.knobs.heartbeat;
+            let extra = CommandSender::new(cluster, fault).draw(2 * heartbeat.0 + 1);
+            cluster.schedule_poll(heartbeat + Span(extra));
         }
-    }
-
-    /// Returns one bit for each machine that clients need not try, because it is not a member and
-    /// is not about to become one.
-    pub fn unlisted(&self) -> u16 {
-        let learners = self.log.latest().learners.iter();
-        let listed = self.log.possible().flatten().chain(learners);
-        let all = (1 << self.replicas.len()) - 1;
-        listed.fold(all, |unlisted, member| unlisted & !(1 << member.node.0))
     }
 }

@@ -1,82 +1,55 @@
-//! Executing the outputs of a step.
+//! Sending the messages and replies of a step, and what the simulator learns from them.
 
 use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::{Client, Node};
-use synod_adapter::process::{MISUSE_PREFIX, Output};
+use synod_adapter::process::MISUSE_PREFIX;
 use synod_check::trace::event::Event;
 use synod_port::files::Bytes;
 use synod_scenario::fault::ReleaseEvent;
 
-use super::DynSimulation;
-use crate::world::clients::Acknowledgement;
-use crate::world::counters::Milestone;
-use crate::world::digest::DigestTag;
-use crate::world::network::Sent;
-use crate::world::trackers::leaders::LeaderUpdate;
+use super::audit_state::AuditState;
+use super::audit_state::sampler::AuditSampler;
+use super::clients::{Acknowledgement, Clients};
+use super::config::RunConfig;
+use super::connections::Connections;
+use super::context::Context;
+use super::counters::Milestone;
+use super::lend;
+use super::machine::Machines;
+use super::network::{Network, Sent};
+use super::operator::monitor::MembershipMonitor;
+use super::trackers::Trackers;
+use super::trackers::leaders::LeaderUpdate;
 
-/// The reason that the remaining outputs of a step are discarded.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Interruption {
-    /// The process has halted.
-    Halted,
-    /// The process has reached a pending crash during its recovery. The caller crashes it.
-    RecoveryCrash,
+/// Passes the outputs of replicas to the trackers, the audits and the network.
+pub(super) struct Outbox<'a, 'o> {
+    pub config: &'a RunConfig,
+    pub machines: &'a Machines,
+    pub network: &'a mut Network,
+    pub clients: &'a mut Clients,
+    pub membership: &'a mut MembershipMonitor,
+    pub trackers: &'a mut Trackers,
+    pub audits: &'a mut AuditState,
+    pub ctx: &'a mut Context<'o>,
 }
 
-impl DynSimulation<'_> {
-    /// Executes `outputs` in order until one ends the process. Leaves `outputs` empty.
-    #[inline]
-    pub(super) fn execute_outputs(
-        &mut self,
-        node: Node,
-        outputs: &mut Vec<Output>,
-    ) -> Option<Interruption> {
-        if outputs.is_empty() {
-            return None;
-        }
-        let has_triggers = self.nemesis.has_armed_trigger();
-        for output in outputs.drain(..) {
-            if has_triggers {
-                self.start_triggered_faults(node, &output);
-            }
-            match output {
-                Output::Send { to, bytes } => self.send_message(node, to, bytes),
-                Output::Reply { to, bytes } => self.send_reply(node, to, bytes),
-                Output::Disk { op, what } => {
-                    if let Some((_, crashes)) = self.machines[node].in_recovery() {
-                        match &mut crashes.operations_left {
-                            Some(0) => return Some(Interruption::RecoveryCrash),
-                            Some(left) => *left -= 1,
-                            None => {}
-                        }
-                    }
-                    self.submit_disk_op(node, op, what);
-                }
-                Output::Ready => {
-                    self.on_ready(node);
-                    let pending = self.machines[node].in_recovery();
-                    if pending.is_some_and(|(_, crashes)| crashes.operations_left.is_some()) {
-                        return Some(Interruption::RecoveryCrash);
-                    }
-                }
-                Output::Note(text) => self.ctx.emit(&Event::Noted { node, text: &text }),
-                Output::Halt { reason, damaged } => {
-                    self.halt(node, &reason, damaged);
-                    return Some(Interruption::Halted);
-                }
-            }
-        }
-        None
+impl<'o> Outbox<'_, 'o> {
+    pub const fn sampler(&mut self) -> AuditSampler<'_, 'o> {
+        lend!(self => AuditSampler { config, machines, network; mut trackers, audits, ctx })
     }
 
-    fn send_message(&mut self, node: Node, to: Node, bytes: Bytes) {
+    const fn connections(&mut self) -> Connections<'_, 'o> {
+        lend!(self => Connections { config, machines; mut network, ctx })
+    }
+
+    pub fn send_message(&mut self, node: Node, to: Node, bytes: Bytes) {
         let replicas = self.ctx.replicas;
         assert!(
             u16::from(to.0) < replicas,
             "{MISUSE_PREFIX}{node} sends to {to}, but the cluster has {replicas} replicas"
         );
         self.track_message(node, to, &bytes);
-        self.sample_for_fencing(node, to, &bytes);
+        self.sampler().sample_for_fencing(node, to, &bytes);
         if !self.network.can_send(node, to) {
             return self.ctx.emit(&Event::Effect {
                 node,
@@ -90,14 +63,14 @@ impl DynSimulation<'_> {
         let boot = self.machines[node].boot;
         let sent = self
             .network
-            .send(&mut self.ctx, node.into(), boot, to.into(), bytes);
+            .send(self.ctx, node.into(), boot, to.into(), bytes);
         if sent == Sent::Breaks {
-            self.close_session(node, to);
+            self.connections().close_session(node, to);
         }
     }
 
-    fn send_reply(&mut self, node: Node, to: Client, bytes: Bytes) {
-        if self.is_first_ack(node, &bytes) {
+    pub fn send_reply(&mut self, node: Node, to: Client, bytes: Bytes) {
+        if self.trackers.is_first_ack(self.config, node, &bytes) {
             self.trackers.leaders.is_heard();
         }
         assert!(
@@ -109,33 +82,15 @@ impl DynSimulation<'_> {
             Ok(None) => return,
             Err(problem) => panic!("{MISUSE_PREFIX}{node} replies to {to}, but {problem}"),
         };
-        self.audits.quorum_audit_due |= match self.clients.on_sent(&mut self.ctx, to.0, &bytes) {
+        self.audits.quorum_audit_due |= match self.clients.on_sent(self.ctx, to.0, &bytes) {
             Acknowledgement::Sampled => true,
-            Acknowledgement::Eligible => self.audits.is_targeted() && self.is_premature_ack(&bytes),
+            Acknowledgement::Eligible => {
+                self.audits.is_targeted() && self.trackers.is_premature_ack(self.config, &bytes)
+            }
             Acknowledgement::Ineligible => false,
         };
         let (boot, to) = (self.machines[node].boot, self.ctx.client_port(to.0));
-        self.network
-            .send(&mut self.ctx, node.into(), boot, to, bytes);
-    }
-
-    /// Handles the end of a recovery.
-    fn on_ready(&mut self, node: Node) {
-        let machine = &mut self.machines[node];
-        machine.ready = true;
-        machine.gave_up = false;
-        let boot = machine.boot;
-        if boot > 1 {
-            self.reach_milestone(Milestone::Rejoined, ReleaseEvent::Rejoined, node);
-            if self.instrumentation.leases.is_held(self.ctx.now) {
-                self.ctx.count_milestone(Milestone::RestartDuringLease);
-            }
-        }
-        self.ctx
-            .mix_digest(DigestTag::Ready, node.0.into(), boot.into());
-        self.ctx.emit(&Event::Ready(node));
-        self.connect_to_peers(node);
-        self.schedule_commands(node);
+        self.network.send(self.ctx, node.into(), boot, to, bytes);
     }
 
     /// Updates the trackers with a message that `node` sends to another replica.
@@ -164,7 +119,7 @@ impl DynSimulation<'_> {
     fn track_leader_message(&mut self, node: Node, ballot: BallotPair) {
         if self.trackers.leaders.acted_below(node, ballot) {
             self.reach_milestone(Milestone::Elected, ReleaseEvent::Elected, node);
-            self.on_leader_activity(node);
+            self.membership.on_leader_activity(self.ctx, node);
             self.trackers.requests.on_new_ballot(node, self.ctx.now);
         }
         match self.trackers.leaders.acted(node, ballot, self.ctx.now) {
@@ -180,8 +135,8 @@ impl DynSimulation<'_> {
     }
 
     /// Counts `milestone`, and releases the messages that are held back until `condition`.
-    fn reach_milestone(&mut self, milestone: Milestone, condition: ReleaseEvent, node: Node) {
+    pub fn reach_milestone(&mut self, milestone: Milestone, condition: ReleaseEvent, node: Node) {
         self.ctx.count_milestone(milestone);
-        self.network.aimed.on_event(&mut self.ctx, condition, node);
+        self.network.aimed.on_event(self.ctx, condition, node);
     }
 }

@@ -9,9 +9,13 @@
 //! Under black-box checks, the quorum that lags most then loses power a second time. It must serve the
 //! reads again, and commit a write, which needs every one of its replicas.
 
+pub(super) mod requests;
+
 use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
 use synod_scenario::plan::{Clock, Disk, Distribution, Network, Plan, Workload};
+
+use super::trackers::Trackers;
 
 /// The result of reading every key from one quorum.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -56,6 +60,21 @@ pub(super) fn plan(plan: &Plan) -> Plan {
         overrides: Vec::new(),
         ..plan.clone()
     }
+}
+
+/// Returns the index of the quorum that is audited beyond its first reads: the one
+/// that lags most, and among equals a different one for each `turn`.
+pub(super) fn quorum_to_audit_further(
+    trackers: &Trackers,
+    quorums: &[Vec<Node>],
+    turn: u64,
+) -> Option<usize> {
+    let rank = |index: &usize| {
+        let lags = quorums[*index].iter().filter_map(|it| trackers.lag(*it));
+        let rotation = (*index as u64 + turn) % quorums.len() as u64;
+        (lags.sum::<u64>(), rotation)
+    };
+    (0..quorums.len()).max_by_key(rank)
 }
 
 /// Returns the names of `nodes`, separated by commas.

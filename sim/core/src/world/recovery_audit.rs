@@ -5,10 +5,19 @@
 //! processes of its core, and a client writes without a pause. The core must commit a write, and
 //! each intact voter that is sent a proposal must accept again.
 
+pub(super) mod fork;
+
 use std::collections::BTreeSet;
 
 use synod_adapter::ids::Node;
+use synod_adapter::membership::Member;
 use synod_adapter::process::Claim;
+use synod_adapter::time::Instant;
+
+use super::budget::Budget;
+use super::config::RunConfig;
+use super::digest::Digest;
+use super::quorums::MachineSet;
 
 /// The reason why the fork of a recovery audit has missed its deadline.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -17,6 +26,42 @@ pub(crate) enum RecoveryStall {
     NoWrite(Vec<String>),
     /// Writes were acknowledged, but this voter took part in none.
     SilentVoter(Node),
+}
+
+/// Returns a random number that depends only on the seed, the time and `purpose`, so that it
+/// survives the removal of other faults.
+pub(super) fn draw(config: &RunConfig, now: Instant, purpose: u64) -> u64 {
+    let inputs = [config.plan.seed, now.0, purpose];
+    Digest::content(inputs.map(u64::to_le_bytes).as_flattened())
+}
+
+fn has_all_data(budget: &Budget<'_>, member: Member) -> bool {
+    budget.is_present(member) && budget.lost_data(member.node).is_none()
+}
+
+/// Draws the core of an audit: all machines, or a bare intact quorum. Returns `None` if lost data
+/// may keep the cluster from recovering.
+pub(super) fn draw_core(budget: &Budget<'_>, now: Instant) -> Option<Vec<Node>> {
+    let (config, machines) = (budget.config, budget.machines);
+    let intact = budget.joint_quorums(|member| has_all_data(budget, member));
+    let mut quorums: Vec<_> = intact.minimal_sets().collect();
+    if quorums.is_empty()
+        || budget.storage_checks.injected.has_divergence()
+        || config.subject.quorums(&config.setup).is_empty()
+    {
+        return None;
+    }
+    // A replica that has to boot may have lost what its peers believe that it knows.
+    let boots = |quorum: &MachineSet| quorum.nodes().any(|node| !machines[node].is_serving());
+    if quorums.iter().any(boots) {
+        quorums.retain(boots);
+    }
+    let index = draw(config, now, 1) % (2 * quorums.len() as u64);
+    let is_on = |node: &Node| !budget.membership.log.is_shut_down(*node);
+    Some(match quorums.get(usize::try_from(index).ok()?) {
+        Some(quorum) => quorum.nodes().collect(),
+        None => config.replicas().filter(is_on).collect(),
+    })
 }
 
 /// The part that replicas have taken in phase 2 since the fork, according to their messages.

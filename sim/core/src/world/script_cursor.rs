@@ -1,6 +1,9 @@
 //! Progress through a scenario's script, and the choice of the expectations that are enforced.
 
-use synod_adapter::ids::Node;
+mod expectations;
+mod steps;
+
+use synod_adapter::ids::{Client, Node};
 use synod_adapter::process::{FactLevel, Subject};
 use synod_adapter::time::{Instant, Span};
 use synod_check::checkers::filter::EXPECTATION;
@@ -132,6 +135,9 @@ pub(super) struct Running {
     pub chosen: u64,
 }
 
+/// The request of this client has an outcome that its step does not permit.
+struct UnexpectedOutcome(Client);
+
 impl ScriptCursor {
     /// Returns whether the current step must be re-evaluated after an event.
     #[inline]
@@ -192,7 +198,11 @@ impl ScriptCursor {
             match finished.purpose {
                 Purpose::Script(index) => {
                     let index = index as usize;
-                    if let Err(message) = self.finish_invoke(plan, index, &finished.outcome) {
+                    if let Err(UnexpectedOutcome(client)) =
+                        self.finish_invoke(plan, index, &finished.outcome)
+                    {
+                        let message =
+                            script_messages::unexpected_outcome(client, &finished.outcome);
                         return self.fail(plan, index, &message);
                     }
                 }
@@ -202,13 +212,13 @@ impl ScriptCursor {
         }
     }
 
-    /// Completes the `invoke` step at `index`, or returns the message for an unexpected outcome.
+    /// Completes the `invoke` step at `index`, if the step permits `outcome`.
     fn finish_invoke(
         &mut self,
         plan: &Plan,
         index: usize,
         outcome: &Outcome,
-    ) -> Result<(), String> {
+    ) -> Result<(), UnexpectedOutcome> {
         let Some(
             verb @ Verb::Invoke {
                 client,
@@ -221,7 +231,7 @@ impl ScriptCursor {
             return Ok(());
         };
         if self.expecting.includes(verb) && !expect.iter().any(|it| satisfies(outcome, it)) {
-            return Err(script_messages::unexpected_outcome(*client, outcome));
+            return Err(UnexpectedOutcome(*client));
         }
         if *background {
             self.background -= 1;

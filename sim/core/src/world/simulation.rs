@@ -1,100 +1,34 @@
-//! The simulation: its parts, its event loop, and the handlers that involve several parts.
+//! The simulation: a cluster, the components that drive it, and the event loop.
 //!
-//! [`Simulation`] stores its observer in its last field, so `&mut Simulation<O>` coerces to
-//! [`&mut DynSimulation`](DynSimulation). All logic is implemented on `DynSimulation`. It is
+//! [`Simulation`] keeps its observer at its very end, so `&mut Simulation<O>` coerces to
+//! [`&mut DynSimulation`](DynSimulation). All logic works on such erased types. It is
 //! therefore compiled once, not once for each observer type, at the cost of an indirect call for
 //! each trace event.
 
-#[path = "budget.rs"]
-mod budget;
-#[path = "cluster/commands.rs"]
-mod commands;
-#[path = "connections.rs"]
-mod connections;
-mod corruption;
-mod crash_points;
-#[path = "lifecycle/crashes.rs"]
-mod crashes;
-#[path = "disk_io.rs"]
-mod disk_io;
-#[path = "faults/divergence.rs"]
-mod divergence;
-#[path = "budget/excuses.rs"]
-mod excuses;
-#[path = "faults.rs"]
-mod faults;
-#[path = "inspector/features.rs"]
-mod features;
-#[path = "fencing_audit/fork.rs"]
-mod fencing_audit;
-#[path = "faults/heal.rs"]
-mod heal;
-#[path = "cluster/inputs.rs"]
-mod inbox;
-#[path = "lifecycle.rs"]
-mod lifecycle;
-mod operator;
-#[path = "outbox.rs"]
-mod outputs;
-#[path = "inspector.rs"]
-mod queries;
-#[path = "quorum_audit/requests.rs"]
-mod quorum_audit;
-mod reads;
-#[path = "recovery_audit/fork.rs"]
-mod recovery_audit;
-#[path = "faults/reformat.rs"]
-mod reformat;
-#[path = "script_cursor/steps.rs"]
-mod script;
-#[path = "cluster/step.rs"]
-mod step;
-#[path = "targets.rs"]
-mod targets;
-#[path = "triggers.rs"]
-mod triggers;
-
 use synod_adapter::ids::FaultNumber;
-use synod_adapter::time::Instant;
+use synod_adapter::time::{Instant, Span};
 use synod_check::trace::notice::Notice;
 use synod_scenario::choices::DecisionSource;
 
-use super::audit_state::AuditState;
 use super::clients::checks::ClientChecks;
 use super::clients::client::Purpose;
 use super::clients::workload::Keys;
-use super::clients::{Clients, Completion};
+use super::cluster::Cluster;
 use super::config::RunConfig;
-use super::context::{DynObserver, SimContext};
-use super::counters::Milestone;
-use super::crash_point::CrashPointState;
-use super::instrumentation::Instrumentation;
+use super::context::DynObserver;
+use super::faults::FaultInjector;
 use super::machine::Machines;
-use super::nemesis::Nemesis;
-use super::network::Network;
 use super::operator::Operator;
-use super::scheduled_event::{Packet, ScheduledEvent};
+use super::scheduled_event::ScheduledEvent;
 use super::script_cursor::ScriptCursor;
-use super::storage_checks::StorageChecks;
-use super::trackers::Trackers;
 
-/// The whole state of a simulated cluster, with an observer of type `O`.
+/// The whole state of a run, with an observer of type `O`.
 pub(super) struct Simulation<O: ?Sized> {
-    pub config: RunConfig,
-    pub machines: Machines,
-    pub network: Network,
-    pub clients: Clients,
-    pub client_checks: ClientChecks,
-    pub nemesis: Nemesis,
-    pub operator: Operator,
     pub script: ScriptCursor,
-    pub trackers: Trackers,
-    pub instrumentation: Instrumentation,
-    pub storage_checks: StorageChecks,
-    pub audits: AuditState,
-    pub crash_points: CrashPointState,
+    pub operator: Operator,
+    pub client_checks: ClientChecks,
     /// Must be the last field, because it holds the observer.
-    pub ctx: SimContext<O>,
+    pub cluster: Cluster<O>,
 }
 
 /// A [`Simulation`] whose observer type is erased.
@@ -106,51 +40,27 @@ impl Simulation<()> {
         let machines = Machines::formatted(&config);
         let keys = Keys::of(&config.plan);
         let client_checks = ClientChecks::new(config.planned_clients());
-        Self::from_parts(config, choices, machines, keys, client_checks)
+        let clients = client_checks.total_clients();
+        let cluster = Cluster::new(config, choices, machines, keys, clients);
+        Self::around(cluster, client_checks)
     }
 
-    fn from_parts(
-        config: RunConfig,
-        choices: Box<dyn DecisionSource>,
-        machines: Machines,
-        keys: Keys,
-        client_checks: ClientChecks,
-    ) -> Self {
-        let clients = client_checks.total_clients();
+    /// Creates a simulation of `cluster` in which the script and the operator have not started.
+    pub fn around(cluster: Cluster<()>, client_checks: ClientChecks) -> Self {
         Self {
-            machines,
-            network: Network::new(&config, clients.into()),
-            clients: Clients::new(&config, keys, clients),
-            client_checks,
-            nemesis: Nemesis::default(),
-            operator: Operator::new(&config),
             script: ScriptCursor::default(),
-            trackers: Trackers::new(&config),
-            instrumentation: Instrumentation::new(&config),
-            storage_checks: StorageChecks::new(&config),
-            audits: AuditState::default(),
-            crash_points: CrashPointState::default(),
-            ctx: SimContext::new(&config.plan, choices),
-            config,
+            operator: Operator::new(&cluster.config),
+            client_checks,
+            cluster,
         }
     }
 
     pub fn with_observer<O>(self, observer: O) -> Simulation<O> {
         Simulation {
-            config: self.config,
-            machines: self.machines,
-            network: self.network,
-            clients: self.clients,
-            client_checks: self.client_checks,
-            nemesis: self.nemesis,
-            operator: self.operator,
             script: self.script,
-            trackers: self.trackers,
-            instrumentation: self.instrumentation,
-            storage_checks: self.storage_checks,
-            audits: self.audits,
-            crash_points: self.crash_points,
-            ctx: self.ctx.with_observer(observer),
+            operator: self.operator,
+            client_checks: self.client_checks,
+            cluster: self.cluster.with_observer(observer),
         }
     }
 }
@@ -158,58 +68,51 @@ impl Simulation<()> {
 impl<O: ?Sized> Simulation<O> {
     /// Returns whether the observer has ended the run or an expectation has failed.
     pub const fn has_ended(&self) -> bool {
-        self.ctx.stopped_by_observer || self.script.failure.is_some()
+        self.cluster.ctx.stopped_by_observer || self.script.failure.is_some()
     }
 }
 
-impl DynSimulation<'_> {
+impl<'o> DynSimulation<'o> {
     /// Schedules the first boots, the faults of the plan, the script and the workload.
     pub fn start(&mut self) {
-        if self.config.follows_membership {
-            self.ctx
-                .notify(&Notice::Founded(self.operator.log.founders()));
+        let cluster = &mut self.cluster;
+        if cluster.config.follows_membership {
+            let founders = cluster.membership.log.founders();
+            cluster.ctx.notify(&Notice::Founded(founders));
         }
-        for node in self.config.replicas() {
-            self.publish_durable_names(node);
+        for node in cluster.config.replicas() {
+            cluster.disk_io().publish_durable_names(node);
             let fault = FaultNumber::NONE;
-            self.ctx
-                .queue
-                .push(Instant(0), ScheduledEvent::Boot { node, fault });
+            let boot = ScheduledEvent::Boot { node, fault };
+            cluster.ctx.queue.push(Instant(0), boot);
         }
-        for (index, timed) in (0..).zip(&self.config.plan.nemesis) {
-            self.ctx
-                .queue
-                .push(timed.at, ScheduledEvent::Nemesis(index));
+        for (index, timed) in (0..).zip(&cluster.config.plan.nemesis) {
+            let start = ScheduledEvent::Nemesis(index);
+            cluster.ctx.queue.push(timed.at, start);
         }
-        self.ctx.queue.push(Instant(0), ScheduledEvent::Script);
-        self.clients.unlisted = self.operator.unlisted();
-        self.announce_read_features();
-        self.clients.begin(&mut self.ctx);
+        cluster.ctx.queue.push(Instant(0), ScheduledEvent::Script);
+        cluster.clients.unlisted = cluster.membership.unlisted();
+        if let Some(notice) = cluster.config.read_features() {
+            cluster.ctx.notify(&notice);
+        }
+        cluster.clients.begin(&mut cluster.ctx);
     }
 
     /// Returns an independent copy without the observer, or `None` if a process cannot be copied.
     pub fn fork(&self) -> Option<Simulation<()>> {
         Some(Simulation {
-            config: self.config.clone(),
-            machines: self.machines.fork()?,
-            network: self.network.clone(),
-            clients: self.clients.clone(),
-            client_checks: self.client_checks.clone(),
-            nemesis: self.nemesis.clone(),
-            operator: self.operator.clone(),
+            cluster: self.cluster.fork()?,
             script: self.script.clone(),
-            trackers: self.trackers.clone(),
-            instrumentation: self.instrumentation.clone(),
-            storage_checks: self.storage_checks.clone(),
-            audits: self.audits.fork(),
-            crash_points: self.crash_points.clone(),
-            ctx: self.ctx.fork(),
+            operator: self.operator.clone(),
+            client_checks: self.client_checks.clone(),
         })
     }
 
-    /// Replaces the source of random decisions by an independent one that `salt` determines.
-    pub fn branch(&mut self, salt: u64) {
-        self.ctx.choices = self.ctx.choices.branch(salt);
+    pub const fn faults(&mut self) -> FaultInjector<'_, 'o> {
+        FaultInjector {
+            cluster: &mut self.cluster,
+            operator: &mut self.operator,
+        }
     }
 
     /// Handles the next scheduled event. Returns false if there is none or the run has ended.
@@ -217,45 +120,50 @@ impl DynSimulation<'_> {
         if self.has_ended() {
             return false;
         }
-        let Some((time, event)) = self.ctx.queue.pop() else {
+        let cluster = &mut self.cluster;
+        let Some((time, event)) = cluster.ctx.queue.pop() else {
             return false;
         };
-        self.ctx.now = time;
-        self.ctx.counters.events += 1;
+        cluster.ctx.now = time;
+        cluster.ctx.counters.events += 1;
         match event {
-            ScheduledEvent::Deliver(packet) => self.on_arrival(packet),
-            ScheduledEvent::Disk(op) => self.on_disk_completion(op),
+            ScheduledEvent::Deliver(packet) => cluster.on_arrival(packet),
+            ScheduledEvent::Disk(op) => cluster.on_disk_completion(op),
             ScheduledEvent::LateWrite(node, ticket) => {
-                self.machines[node].disk.apply_detached_write(ticket)
+                cluster.machines[node].disk.apply_detached_write(ticket)
             }
-            ScheduledEvent::Wake { node, boot } => self.on_timer(node, boot),
-            ScheduledEvent::Step { node, boot } => self.on_slow_step_end(node, boot),
+            ScheduledEvent::Wake { node, boot } => cluster.on_timer(node, boot),
+            ScheduledEvent::Step { node, boot } => cluster.on_slow_step_end(node, boot),
             ScheduledEvent::Boot { node, fault } => {
-                self.on_scheduled_boot(node, fault);
+                cluster.on_scheduled_boot(node, fault);
                 if fault != FaultNumber::NONE {
-                    self.sample_for_recovery_audit();
+                    cluster.audits.on_fault_end(&cluster.config, time);
                 }
             }
-            ScheduledEvent::Session(timer) => self.on_session_timer(timer),
-            ScheduledEvent::Commands(node) => self.deliver_commands(node),
-            ScheduledEvent::Operator => self.on_operator_poll(),
+            ScheduledEvent::Session(timer) => cluster.on_session_timer(timer),
+            ScheduledEvent::Commands(node) => cluster.deliver_commands(node),
+            ScheduledEvent::Operator => self.operator.on_poll(cluster),
             ScheduledEvent::Client(client) => {
-                self.clients
-                    .on_wake(&mut self.ctx, &mut self.network, client)
+                cluster
+                    .clients
+                    .on_wake(&mut cluster.ctx, &mut cluster.network, client)
             }
-            ScheduledEvent::Nemesis(index) => self.on_scheduled_fault(index as usize),
-            ScheduledEvent::TriggeredFaults => self.start_fired_faults(|_| true),
+            ScheduledEvent::Nemesis(index) => self.faults().on_scheduled_fault(index as usize),
+            ScheduledEvent::TriggeredFaults => self.faults().start_fired_faults(),
             ScheduledEvent::FaultEnds(number) => {
-                self.end_fault(number);
-                self.sample_for_recovery_audit();
+                self.faults().end_fault(number);
+                self.cluster.audits.on_fault_end(&self.cluster.config, time);
             }
             ScheduledEvent::Script => self.script.tick = true,
         }
-        if !self.clients.finished.is_empty() {
+        if !self.cluster.clients.finished.is_empty() {
             self.route_finished_requests();
         }
         if self.script.is_hot() {
-            self.advance_script();
+            let (cluster, operator) = (&mut self.cluster, &mut self.operator);
+            let reader = self.client_checks.script_reader();
+            self.script
+                .advance(&mut FaultInjector { cluster, operator }, reader);
         }
         true
     }
@@ -263,18 +171,22 @@ impl DynSimulation<'_> {
     /// Handles all events up to and including `end`, and then sets the time to `end`. Stops early
     /// if the run ends.
     pub fn run_until(&mut self, end: Instant) {
-        while self.ctx.has_event_by(end) {
+        while self.cluster.ctx.has_event_by(end) {
             if !self.advance() {
                 return;
             }
         }
-        self.ctx.now = self.ctx.now.max(end);
+        self.cluster.ctx.now = self.cluster.ctx.now.max(end);
     }
 
-    /// Runs until every replica that may start is ready, or no event is due by `end`.
-    fn run_until_ready(&mut self, end: Instant) {
-        while !self.machines.iter().all(|(_, it)| it.banished || it.ready)
-            && self.ctx.has_event_by(end)
+    /// Runs until the restarted replicas are ready, for at most half the minimum election timeout.
+    /// No election can start in that time.
+    pub fn run_recoveries(&mut self) {
+        let half_timeout = Span(self.cluster.config.min_election_timeout().0 / 2);
+        let end = self.cluster.ctx.now + half_timeout;
+        let are_ready = |all: &Machines| all.iter().all(|(_, it)| it.banished || it.ready);
+        while !are_ready(&self.cluster.machines)
+            && self.cluster.ctx.has_event_by(end)
             && self.has_events_left()
             && self.advance()
         {}
@@ -283,7 +195,7 @@ impl DynSimulation<'_> {
     /// Runs until `requests` requests of checks have ended, or no event is due by `end`. Returns
     /// false if the run ends or uses up its event budget first.
     pub fn run_until_finished(&mut self, requests: usize, end: Instant) -> bool {
-        while self.client_checks.finished.len() < requests && self.ctx.has_event_by(end) {
+        while self.client_checks.finished.len() < requests && self.cluster.ctx.has_event_by(end) {
             if !self.has_events_left() || !self.advance() {
                 return false;
             }
@@ -291,61 +203,13 @@ impl DynSimulation<'_> {
         true
     }
 
-    fn has_events_left(&self) -> bool {
-        self.ctx.counters.events < self.config.plan.end.events
-    }
-
-    /// Handles a message that has reached the end of its link.
-    #[inline]
-    fn on_arrival(&mut self, packet: Packet) {
-        if !self.network.is_deliverable(&mut self.ctx, &packet) {
-            return;
-        }
-        let Some(node) = self.ctx.replica_at(packet.to) else {
-            return self.deliver_to_client(&packet);
-        };
-        if !self.network.keeps_order(&packet) {
-            return self.offer_message(node, packet);
-        }
-        let link = packet.link;
-        self.network.buffer_for_reordering(&mut self.ctx, packet);
-        while let Some(next) = self.network.next_in_order(link) {
-            self.offer_message(node, next);
-        }
-    }
-
-    fn deliver_to_client(&mut self, packet: &Packet) {
-        self.record_delivery(packet);
-        let sender = self.ctx.replica_at(packet.from);
-        let sender = sender.expect("only replicas send to clients");
-        let client = packet.to.0 - self.ctx.replicas;
-        let (ctx, network) = (&mut self.ctx, &mut self.network);
-        let clients = &mut self.clients;
-        match clients.on_reply(ctx, network, client, sender, &packet.bytes) {
-            Completion::None | Completion::WeakRead => {}
-            Completion::AtLeader => self.trackers.leaders.answered(sender),
-            Completion::ReplicaRead => {
-                if self.trackers.leaders.latest() != Some(sender) {
-                    self.ctx.count_milestone(Milestone::FollowerRead);
-                }
-            }
-        }
-    }
-
-    /// Records that the receiver takes `packet`.
-    #[inline]
-    fn record_delivery(&mut self, packet: &Packet) {
-        self.network.delivered(&mut self.ctx, packet);
-        if let Some(sender) = self.ctx.replica_at(packet.from)
-            && self.machines[sender].boot != packet.boot
-        {
-            self.ctx.count_milestone(Milestone::StaleMessageDelivered);
-        }
+    pub fn has_events_left(&self) -> bool {
+        self.cluster.ctx.counters.events < self.cluster.config.plan.end.events
     }
 
     /// Hands each finished request to the script or to the checks, depending on its origin.
     fn route_finished_requests(&mut self) {
-        for request in self.clients.finished.drain(..) {
+        for request in self.cluster.clients.finished.drain(..) {
             match request.purpose {
                 Purpose::Script(_) | Purpose::Value => self.script.answers.push(request),
                 Purpose::Progress | Purpose::Audit => self.client_checks.finished.push(request),
@@ -353,5 +217,29 @@ impl DynSimulation<'_> {
             }
         }
         self.script.tick |= !self.script.answers.is_empty();
+    }
+
+    /// Starts one write for each active client. Returns the number of open writes.
+    pub fn start_writes(&mut self, timeout: Span) -> usize {
+        let (checks, it) = (&mut self.client_checks, &mut self.cluster);
+        checks.start_writes(&mut it.ctx, &mut it.network, &mut it.clients, timeout)
+    }
+
+    /// Starts one read for each key. Returns the number of keys.
+    pub fn start_reads(&mut self, timeout: Span) -> usize {
+        let (checks, it) = (&mut self.client_checks, &mut self.cluster);
+        checks.start_reads(&mut it.ctx, &mut it.network, &mut it.clients, timeout)
+    }
+
+    /// Starts one write from the client of the audits.
+    pub fn start_audit_write(&mut self, timeout: Span) {
+        let (checks, it) = (&mut self.client_checks, &mut self.cluster);
+        checks.start_audit_write(&mut it.ctx, &mut it.network, &mut it.clients, timeout);
+    }
+
+    /// Repeats those of the writes or reads that ended without success.
+    pub fn retry_check_requests(&mut self, timeout: Span) {
+        let (checks, it) = (&mut self.client_checks, &mut self.cluster);
+        checks.retry_unsuccessful(&mut it.ctx, &mut it.network, &mut it.clients, timeout);
     }
 }

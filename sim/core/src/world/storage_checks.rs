@@ -3,12 +3,13 @@
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
 use synod_adapter::time::Instant;
+use synod_port::files::DiskOp;
 
 use super::config::RunConfig;
 use super::disk::Disk;
 use super::injected_faults::InjectedFaultLog;
 use super::leaked_files::LeakedFiles;
-use super::machine::Machine;
+use super::machine::{Machine, Machines};
 
 /// A halt, or a report of corruption, that no injected fault explains.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -40,10 +41,35 @@ impl StorageChecks {
         }
     }
 
-    /// Updates which of the corruption injected at `node` is still on its disk.
-    pub fn refresh(&mut self, node: Node, disk: &Disk) {
-        if self.injected.has_damage(node) {
+    /// Updates which of the corruption injected at `node` is still on its disk. Returns whether the
+    /// last of it has just gone.
+    pub fn refresh(&mut self, node: Node, disk: &Disk) -> bool {
+        let was_corrupt = self.injected.has_damage(node);
+        if was_corrupt {
             self.injected.reconcile(node, &disk.corruptions());
+        }
+        was_corrupt && !self.injected.has_damage(node)
+    }
+
+    /// Returns whether `request` of `node` reads a corrupt sector.
+    pub fn reads_corruption(&self, node: Node, request: &DiskOp) -> bool {
+        let DiskOp::Read {
+            file,
+            offset,
+            length,
+        } = *request
+        else {
+            return false;
+        };
+        let sectors = offset / 512..(offset + u64::from(length)).div_ceil(512);
+        let mut corrupt = self.injected.damage(node).iter().filter(|it| !it.mended);
+        corrupt.any(|it| it.hit.file == file && sectors.contains(&it.hit.sector.into()))
+    }
+
+    /// Updates, for every replica, which of the injected corruption is still on its disk.
+    pub fn refresh_all(&mut self, machines: &Machines) {
+        for (node, machine) in machines.iter() {
+            self.refresh(node, &machine.disk);
         }
     }
 

@@ -3,25 +3,38 @@
 use synod_adapter::ids::Node;
 use synod_scenario::fault::{Partition, PartitionShape, ReplicaTarget};
 
-use super::DynSimulation;
-use crate::world::network::partition;
-use crate::world::operator::goal::nodes_of;
-use crate::world::scheduled_event::Port;
+use super::config::RunConfig;
+use super::machine::Machines;
+use super::network::partition;
+use super::operator::goal::nodes_of;
+use super::operator::monitor::MembershipMonitor;
+use super::scheduled_event::Port;
+use super::storage_checks::StorageChecks;
+use super::trackers::Trackers;
 
-impl DynSimulation<'_> {
+/// Resolves roles, and remembers the leader that a role has named.
+pub(super) struct Targets<'a> {
+    pub config: &'a RunConfig,
+    pub machines: &'a Machines,
+    pub membership: &'a MembershipMonitor,
+    pub trackers: &'a mut Trackers,
+    pub storage_checks: &'a mut StorageChecks,
+}
+
+impl Targets<'_> {
     /// Returns the replicas that `target` denotes now.
     ///
     /// Resolving `Leader` remembers the result, so that a later `Others` excludes the same replica
     /// even after a leader change.
-    pub(super) fn resolve(&mut self, target: &ReplicaTarget) -> Vec<Node> {
-        let leader = self.current_leader();
-        let members = self.operator.log.latest();
+    pub fn resolve(&mut self, target: &ReplicaTarget) -> Vec<Node> {
+        let leader = self.membership.current_leader(self.trackers);
+        let members = self.membership.log.latest();
         let leaders = &mut self.trackers.leaders;
         let accepts = self.trackers.accepts.as_ref();
         match target {
             ReplicaTarget::All => self.config.replicas().collect(),
             ReplicaTarget::Nodes(nodes) => {
-                let exists = |node: &Node| u16::from(node.0) < self.ctx.replicas;
+                let exists = |node: &Node| node.0 < self.config.plan.cluster.replicas;
                 nodes.iter().copied().filter(exists).collect()
             }
             ReplicaTarget::Leader => {
@@ -55,10 +68,14 @@ impl DynSimulation<'_> {
     ///
     /// Unlike [`Self::resolve`], this never names a leader, and `Others` excludes only a leader
     /// that an earlier step has named or expected.
-    pub(super) fn resolve_leader_candidates(&mut self, target: &ReplicaTarget) -> Vec<Node> {
+    pub fn resolve_leader_candidates(&mut self, target: &ReplicaTarget) -> Vec<Node> {
         match target {
             ReplicaTarget::Nodes(nodes) => nodes.clone(),
-            ReplicaTarget::Leader => self.current_leader().into_iter().collect(),
+            ReplicaTarget::Leader => self
+                .membership
+                .current_leader(self.trackers)
+                .into_iter()
+                .collect(),
             ReplicaTarget::Others => {
                 let leaders = &self.trackers.leaders;
                 self.replicas_except(leaders.named.or(leaders.expected))
@@ -67,29 +84,17 @@ impl DynSimulation<'_> {
         }
     }
 
-    /// Returns the most recent leader, or the only voter. The replica may be down.
-    pub(super) fn current_leader(&self) -> Option<Node> {
-        self.operator
-            .sole_voter()
-            .or(self.trackers.leaders.latest())
-    }
-
     fn replicas_except(&self, excluded: Option<Node>) -> Vec<Node> {
         let replicas = self.config.replicas();
         replicas.filter(|node| Some(*node) != excluded).collect()
     }
 
-    /// Returns whether `node` is running and has recently acted as leader.
-    pub(super) fn is_active_leader(&self, node: Node) -> bool {
-        self.machines[node].runs() && self.trackers.leaders.leads(node, self.ctx.now)
-    }
-
     /// Returns the first running voter after the leader, in cyclic order.
     fn follower(&self) -> Option<Node> {
         let size = self.config.plan.cluster.replicas;
-        let leader = self.current_leader();
+        let leader = self.membership.current_leader(self.trackers);
         let is_voter = |node| {
-            self.operator
+            self.membership
                 .log
                 .latest()
                 .voters
@@ -105,14 +110,14 @@ impl DynSimulation<'_> {
     /// Returns the replica with the only intact copy of a committed value, if there is one.
     fn last_holder(&mut self) -> Option<Node> {
         // The result must not depend on when an audit last refreshed the record.
-        self.refresh_injected_corruption();
+        self.storage_checks.refresh_all(self.machines);
         let durability = self.trackers.durability.as_ref()?;
         durability.last(|node| self.storage_checks.injected.copy_lost(node))
     }
 
     /// Returns the links that `partition` cuts now.
-    pub(super) fn resolve_partition(&mut self, partition: &Partition) -> Vec<(Port, Port)> {
-        let leader = self.current_leader();
+    pub fn resolve_partition(&mut self, partition: &Partition) -> Vec<(Port, Port)> {
+        let leader = self.membership.current_leader(self.trackers);
         if let Partition::Cut { cut, order, .. } = partition
             && cut.isolates_leader()
         {

@@ -11,6 +11,8 @@ mod voters;
 
 use synod_adapter::ids::Node;
 use synod_adapter::membership::Configuration;
+use synod_adapter::process::{Acknowledgement, ClientReply};
+use synod_adapter::time::Instant;
 use synod_port::files::FileName;
 
 use self::accepts::AcceptTracker;
@@ -84,6 +86,30 @@ impl Trackers {
     /// Returns the number of committed slots that `node` lacks on disk, if that is tracked.
     pub fn lag(&self, node: Node) -> Option<u64> {
         Some(self.durability.as_ref()?.lag(node))
+    }
+
+    /// Returns whether `reply` is the first acknowledgement since `node` replaced another leader.
+    pub fn is_first_ack(&self, config: &RunConfig, node: Node, reply: &[u8]) -> bool {
+        let decoded = || config.subject.dialect().reply(reply);
+        self.leaders.is_unheard(node) && matches!(decoded(), Some(ClientReply::Done { .. }))
+    }
+
+    /// Returns whether `reply` acknowledges a slot that no quorum has on disk.
+    pub fn is_premature_ack(&self, config: &RunConfig, reply: &[u8]) -> bool {
+        let (Some(durability), Some(reader)) = (&self.durability, config.subject.reader()) else {
+            return false;
+        };
+        let slot = match reader.acknowledged(reply) {
+            Some(Acknowledgement::Done { slot, .. }) => Some(slot),
+            Some(Acknowledgement::Read { below }) => below.checked_sub(1),
+            Some(Acknowledgement::Registered { .. }) | None => None,
+        };
+        slot.is_some_and(|slot| !durability.is_chosen(slot))
+    }
+
+    /// Returns whether `node` is running and has recently acted as leader.
+    pub fn is_active_leader(&self, machines: &Machines, now: Instant, node: Node) -> bool {
+        machines[node].runs() && self.leaders.leads(node, now)
     }
 
     /// Records the configuration of the next epoch.

@@ -1,86 +1,29 @@
 //! Triggers: outputs of a process at which a fault starts.
 
 use synod_adapter::ids::Node;
-use synod_adapter::process::{ClientReply, Output};
-use synod_adapter::time::Span;
+use synod_adapter::process::Output;
 use synod_port::files::{DiskOp, FileName};
 use synod_port::memory::MemoryOp;
 use synod_scenario::fault::{DiskTriggerOp, Fault, Trigger};
 use synod_scenario::message_kinds::includes_kind;
 
-use super::DynSimulation;
-use crate::world::nemesis::{ActiveFault, affects_disk_operations};
-use crate::world::scheduled_event::ScheduledEvent;
+use super::config::RunConfig;
+use super::machine::Machines;
+use super::nemesis::{ActiveFault, Nemesis, affects_disk_operations};
+use super::operator::monitor::MembershipMonitor;
+use super::trackers::Trackers;
 
-impl DynSimulation<'_> {
-    /// Fires the triggers that match the `output` that `node` is about to execute.
-    ///
-    /// A fault that acts on that output starts at once. Any other could end the process or give it
-    /// an input, and so starts after the step.
-    pub(super) fn start_triggered_faults(&mut self, node: Node, output: &Output) {
-        self.fire_triggers(node, |sim, trigger| {
-            sim.matches_trigger(node, output, trigger)
-        });
-    }
+/// A read-only view that tells which outputs match a trigger.
+pub(super) struct TriggerMatcher<'a> {
+    pub config: &'a RunConfig,
+    pub machines: &'a Machines,
+    pub membership: &'a MembershipMonitor,
+    pub trackers: &'a Trackers,
+}
 
-    /// Fires the triggers that match one of the memory operations that `node` is about to perform.
-    pub(super) fn start_faults_triggered_by_stores(&mut self, node: Node, ops: &[MemoryOp]) {
-        if self.nemesis.has_armed_trigger() {
-            self.fire_triggers(node, |_, trigger| {
-                first_matching_store(ops, trigger).is_some()
-            });
-        }
-    }
-
-    fn fire_triggers(&mut self, node: Node, matches: impl Fn(&Self, &Trigger) -> bool) {
-        let mut has_fired = false;
-        // Backwards, because entries are inserted.
-        for index in (0..self.nemesis.active.len()).rev() {
-            let active = &self.nemesis.active[index];
-            let Fault::Before(trigger, _) = &active.fault else {
-                continue;
-            };
-            let is_eligible =
-                active.nodes.contains(&node) || active.fault.triggering_replicas().is_none();
-            if active.has_fired || !is_eligible || !matches(self, trigger) {
-                continue;
-            }
-            has_fired = true;
-            let active = &mut self.nemesis.active[index];
-            if active.nodes.len() > 1 {
-                let mut others = active.clone();
-                others.nodes.retain(|other| *other != node);
-                active.nodes = vec![node];
-                self.nemesis.active.insert(index + 1, others);
-            }
-            self.nemesis.active[index].has_fired = true;
-        }
-        if has_fired {
-            self.start_fired_faults(acts_on_outputs);
-            if self.nemesis.active.iter().any(|active| active.has_fired) {
-                self.ctx
-                    .schedule_after(Span(0), ScheduledEvent::TriggeredFaults);
-            }
-        }
-    }
-
-    /// Starts those of the faults whose trigger has fired that satisfy `is_due`.
-    pub(super) fn start_fired_faults(&mut self, is_due: fn(&Fault) -> bool) {
-        let is_next = |it: &ActiveFault| it.has_fired && is_due(it.fault.without_trigger());
-        while let Some(index) = self.nemesis.active.iter().position(is_next) {
-            let fired = self.nemesis.active.remove(index);
-            // The end is already scheduled under the same number.
-            let (number, fault) = (fired.number, fired.fault.without_trigger());
-            if fired.nodes.is_empty() {
-                self.start_unscripted_fault(number, fault, None);
-            } else {
-                self.start_fault_on(&fired.nodes, number, fault, None);
-            }
-        }
-    }
-
+impl TriggerMatcher<'_> {
     /// Returns whether `output` of `node` matches `trigger`.
-    pub(super) fn matches_trigger(&self, node: Node, output: &Output, trigger: &Trigger) -> bool {
+    pub fn matches(&self, node: Node, output: &Output, trigger: &Trigger) -> bool {
         match (trigger, output) {
             (Trigger::Send(kinds), Output::Send { bytes, .. }) => {
                 includes_kind(kinds, || self.config.subject.reader()?.kind_of(bytes))
@@ -106,18 +49,50 @@ impl DynSimulation<'_> {
                 let accepts = self.trackers.accepts.as_ref();
                 accepts.is_some_and(|accepts| accepts.completes(node, bytes))
             }
-            (Trigger::ChangeProposed, _) => self.operator.view(node).has_proposed,
-            (Trigger::ChangeApplied, _) => self.operator.view(node).has_applied,
-            (Trigger::FirstAck, Output::Reply { bytes, .. }) => self.is_first_ack(node, bytes),
+            (Trigger::ChangeProposed, _) => self.membership.view(node).has_proposed,
+            (Trigger::ChangeApplied, _) => self.membership.view(node).has_applied,
+            (Trigger::FirstAck, Output::Reply { bytes, .. }) => {
+                self.trackers.is_first_ack(self.config, node, bytes)
+            }
             _ => false,
         }
     }
+}
 
-    /// Returns whether `reply` is the first acknowledgement since `node` replaced another leader.
-    pub(super) fn is_first_ack(&self, node: Node, reply: &[u8]) -> bool {
-        let decoded = || self.config.subject.dialect().reply(reply);
-        self.trackers.leaders.is_unheard(node)
-            && matches!(decoded(), Some(ClientReply::Done { .. }))
+impl Nemesis {
+    /// Fires the armed triggers of `node` that `matches` selects. Returns whether there was one.
+    pub fn fire_triggers(&mut self, node: Node, matches: impl Fn(&Trigger) -> bool) -> bool {
+        let mut has_fired = false;
+        // Backwards, because entries are inserted.
+        for index in (0..self.active.len()).rev() {
+            let active = &self.active[index];
+            let Fault::Before(trigger, _) = &active.fault else {
+                continue;
+            };
+            let is_eligible =
+                active.nodes.contains(&node) || active.fault.triggering_replicas().is_none();
+            if active.has_fired || !is_eligible || !matches(trigger) {
+                continue;
+            }
+            has_fired = true;
+            let active = &mut self.active[index];
+            if active.nodes.len() > 1 {
+                let mut others = active.clone();
+                others.nodes.retain(|other| *other != node);
+                active.nodes = vec![node];
+                self.active.insert(index + 1, others);
+            }
+            self.active[index].has_fired = true;
+        }
+        has_fired
+    }
+
+    /// Removes the first fault whose trigger has fired and that satisfies `is_due`. Its end is
+    /// already scheduled, so it must be started under the same number and without a duration.
+    pub fn take_fired(&mut self, is_due: fn(&Fault) -> bool) -> Option<ActiveFault> {
+        let is_next = |it: &ActiveFault| it.has_fired && is_due(it.fault.without_trigger());
+        let index = self.active.iter().position(is_next)?;
+        Some(self.active.remove(index))
     }
 }
 
@@ -139,7 +114,7 @@ const fn stored_file(op: &MemoryOp) -> Option<FileName> {
 }
 
 /// Returns whether `fault` affects messages or disk operations, and not the process.
-const fn acts_on_outputs(fault: &Fault) -> bool {
+pub(super) const fn acts_on_outputs(fault: &Fault) -> bool {
     affects_disk_operations(fault)
         || matches!(
             fault,

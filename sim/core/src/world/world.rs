@@ -1,7 +1,7 @@
 //! [`World`]: the public interface of the simulation.
 //!
 //! The methods here are generic over the observer, so they are compiled once for each observer
-//! type. Keep them thin: logic belongs on `DynSimulation` or on one of its parts.
+//! type. Keep them thin: logic belongs in the component that owns the state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,17 +19,24 @@ use synod_scenario::choices::overrides::Override;
 use synod_scenario::choices::unsynced::UnsyncedItem;
 use synod_scenario::plan::Plan;
 
+use super::audit_state::AuditSampling;
+use super::budget::excuses::Excuses;
 use super::clients::client::Purpose;
+use super::cluster::DynCluster;
 use super::config::RunConfig;
 use super::counters::{Effect, Milestone};
+use super::crash_point;
 use super::fencing_audit::{FencingFault, FencingSample};
 use super::injected_faults::{InjectedFaultLog, RequiredAvailability};
 use super::io_windows::IoWindowTracker;
 use super::leaked_files::LeakedFiles;
+use super::nemesis::FENCING_FAULT;
 use super::operator::log::MembershipLog;
 use super::operator::result_checker::ResultChecker;
-use super::quorum_audit::QuorumReadResult;
-use super::recovery_audit::RecoveryStall;
+use super::quorum_audit::requests::AuditRound;
+use super::quorum_audit::{self, QuorumReadResult};
+use super::recovery_audit::fork::RecoveryFork;
+use super::recovery_audit::{self, RecoveryStall};
 use super::script_cursor::ExpectationFilter;
 use super::simulation::{DynSimulation, Simulation};
 pub use super::storage_checks::UnexplainedHalt;
@@ -65,11 +72,15 @@ impl<O: Observer> World<O> {
         }
     }
 
-    pub(super) fn sim(&self) -> &DynSimulation<'_> {
-        &self.sim
+    pub(super) fn cluster(&self) -> &DynCluster<'_> {
+        &self.sim.cluster
     }
 
-    pub(super) fn sim_mut(&mut self) -> &mut DynSimulation<'_> {
+    pub(super) fn cluster_mut(&mut self) -> &mut DynCluster<'_> {
+        &mut self.sim.cluster
+    }
+
+    fn sim_mut(&mut self) -> &mut DynSimulation<'_> {
         &mut self.sim
     }
 
@@ -88,20 +99,22 @@ impl<O: Observer> World<O> {
     /// system under test cannot be copied.
     #[must_use]
     pub fn fork(&self) -> Option<Self> {
-        Some(Self::observing(self.sim().fork()?, self.observer().clone()))
+        let fork = DynSimulation::fork(&self.sim)?;
+        Some(Self::observing(fork, self.observer().clone()))
     }
 
     /// Changes all later random decisions. The number of handled events and `salt` identify the
     /// branch.
     pub fn branch(&mut self, salt: u64) {
-        self.sim_mut().branch(salt);
+        let choices = &mut self.sim.cluster.ctx.choices;
+        *choices = choices.branch(salt);
     }
 
     /// Returns the replicas to heal if the fault phase ends now: the plan's core or, if the
     /// membership can change, a quorum of every configuration that still matters.
     #[must_use]
     pub fn choose_core(&self) -> Vec<Node> {
-        self.sim().choose_core()
+        self.cluster().budget().choose_core()
     }
 
     /// Ends the fault phase.
@@ -110,13 +123,13 @@ impl<O: Observer> World<O> {
     /// and the replicas of `core` restart. The other replicas stay down or partitioned for the rest
     /// of the run, as the plan specifies.
     pub fn heal_core(&mut self, core: &[Node]) {
-        let others = self.sim.config.plan.heal.others;
-        self.sim_mut().end_fault_phase(core, others);
+        let others = self.sim.cluster.config.plan.heal.others;
+        self.sim_mut().faults().end_fault_phase(core, others);
     }
 
     /// Tells the observer that the cluster has been free of faults for a long time.
     pub fn start_stability_period(&mut self) {
-        self.sim_mut().ctx.emit(&Event::Lull);
+        self.cluster_mut().ctx.emit(&Event::Lull);
     }
 
     /// Drops each process that panics when it is queried. Returns whether there was such a process.
@@ -124,13 +137,13 @@ impl<O: Observer> World<O> {
     /// Call this after a step has panicked. The process may be inconsistent, and a second panic
     /// while collecting statistics would hide the first.
     pub fn drop_poisoned_processes(&mut self) -> bool {
-        self.sim.machines.drop_poisoned_processes()
+        self.sim.cluster.machines.drop_poisoned_processes()
     }
 
     /// Disables the background network faults, to test that their absence is noticed.
     #[cfg(test)]
     pub(crate) fn disable_background_faults(&mut self) {
-        self.sim.network.limit_background_faults(0);
+        self.sim.cluster.network.limit_background_faults(0);
     }
 }
 
@@ -139,41 +152,41 @@ impl<O: Observer> World<O> {
     /// Returns the system under test.
     #[must_use]
     pub const fn subject(&self) -> &'static dyn Subject {
-        self.sim.config.subject
+        self.sim.cluster.config.subject
     }
 
     /// Returns the settings with which processes are created.
     #[must_use]
     pub fn setup(&self) -> &Setup {
-        &self.sim.config.setup
+        &self.sim.cluster.config.setup
     }
 
     /// Returns the observer.
     #[must_use]
     pub const fn observer(&self) -> &O {
-        &self.sim.ctx.observer
+        &self.sim.cluster.ctx.observer
     }
 
     /// Returns the observer, for example to run its end-of-run checks.
     pub const fn observer_mut(&mut self) -> &mut O {
-        &mut self.sim.ctx.observer
+        &mut self.sim.cluster.ctx.observer
     }
 
     /// Returns whether faults may violate the engine's assumptions about links, disks or clocks.
     #[must_use]
     pub fn exceeds_fault_model(&self) -> bool {
-        self.sim.config.exceeds_fault_model()
+        self.sim.cluster.config.exceeds_fault_model()
     }
 
     /// Keeps instrumentation events from affecting the verdict. The observer still receives them.
     pub const fn ignore_instrumentation(&mut self) {
-        self.sim.instrumentation.exclude_from_checks();
+        self.sim.cluster.instrumentation.exclude_from_checks();
     }
 
     /// Returns whether the verdict is independent of instrumentation events.
     #[must_use]
     pub const fn ignores_instrumentation(&self) -> bool {
-        !self.sim.instrumentation.is_checked()
+        !self.sim.cluster.instrumentation.is_checked()
     }
 
     /// Sets which expectations of the script can fail the run.
@@ -183,18 +196,18 @@ impl<O: Observer> World<O> {
 
     /// Starts to record the random decisions about messages and disk operations.
     pub fn keep_decisions(&mut self) {
-        self.sim.ctx.overrides.start_recording();
+        self.sim.cluster.ctx.overrides.start_recording();
     }
 
     /// Stops the recording, and returns overrides that reproduce the recorded decisions.
     pub fn take_decisions(&mut self) -> Vec<Override> {
-        self.sim.ctx.overrides.take_recorded()
+        self.sim.cluster.ctx.overrides.take_recorded()
     }
 
     /// Describes each override of the plan whose message or disk operation has not occurred.
     #[must_use]
     pub fn unmatched(&self) -> Vec<String> {
-        self.sim.ctx.overrides.unmatched()
+        self.sim.cluster.ctx.overrides.unmatched()
     }
 }
 
@@ -203,13 +216,13 @@ impl<O: Observer> World<O> {
     /// Returns the true simulated time.
     #[must_use]
     pub const fn now(&self) -> Instant {
-        self.sim.ctx.now
+        self.sim.cluster.ctx.now
     }
 
     /// Returns the time of the next scheduled event.
     #[must_use]
     pub fn next_at(&self) -> Option<Instant> {
-        self.sim.ctx.queue.next_at()
+        self.sim.cluster.ctx.queue.next_at()
     }
 
     /// Returns whether the observer has ended the run or an expectation has failed.
@@ -227,7 +240,7 @@ impl<O: Observer> World<O> {
     /// Returns whether every step of the script is complete, including background requests.
     #[must_use]
     pub fn script_is_done(&self) -> bool {
-        self.sim.script.is_done(&self.sim.config.plan)
+        self.sim.script.is_done(&self.sim.cluster.config.plan)
     }
 
     /// Returns the number of started script steps whose expectation is enforced.
@@ -239,46 +252,46 @@ impl<O: Observer> World<O> {
     /// Returns the initial voters, the changes that the operator has requested, and their outcome.
     #[must_use]
     pub const fn membership(&self) -> &MembershipLog {
-        &self.sim.operator.log
+        &self.sim.cluster.membership.log
     }
 
     pub(crate) const fn command_results(&self) -> &ResultChecker {
-        &self.sim.operator.results
+        &self.sim.cluster.membership.results
     }
 
     /// Returns whether the fault phase is over.
     #[must_use]
     pub const fn is_healed(&self) -> bool {
-        self.sim.nemesis.is_healed()
+        self.sim.cluster.nemesis.is_healed()
     }
 
     /// Returns the digest of the run so far.
     #[must_use]
     pub const fn digest(&self) -> u64 {
-        self.sim.ctx.digest.value()
+        self.sim.cluster.ctx.digest.value()
     }
 
     /// Returns the number of scheduled events that were handled.
     #[must_use]
     pub const fn events(&self) -> u64 {
-        self.sim.ctx.counters.events
+        self.sim.cluster.ctx.counters.events
     }
 
     /// Returns the number that the next trace event will have.
     #[must_use]
     pub const fn number(&self) -> u64 {
-        self.sim.ctx.next_trace_number
+        self.sim.cluster.ctx.next_trace_number
     }
 
     /// Returns the number of messages that replicas and clients have received.
     #[must_use]
     pub const fn delivered(&self) -> u64 {
-        self.sim.ctx.counters.delivered
+        self.sim.cluster.ctx.counters.delivered
     }
 
     /// Returns the `Sent` event numbers of the messages that are neither delivered nor dropped yet.
     pub(crate) fn messages_in_flight(&self) -> BTreeSet<u64> {
-        self.sim().messages_in_flight()
+        self.cluster().inspector().messages_in_flight()
     }
 
     /// Returns the fault counters and the milestone counters that are not zero.
@@ -288,20 +301,20 @@ impl<O: Observer> World<O> {
         impl Iterator<Item = (Effect, u64)> + '_,
         impl Iterator<Item = (Milestone, u64)> + '_,
     ) {
-        let counters = &self.sim.ctx.counters;
+        let counters = &self.sim.cluster.ctx.counters;
         (counters.nonzero_effects(), counters.nonzero_milestones())
     }
 
     /// Returns how often faults had `effect`.
     #[must_use]
     pub const fn effects(&self, effect: Effect) -> u64 {
-        self.sim.ctx.counters.effects[effect as usize]
+        self.sim.cluster.ctx.counters.effects[effect as usize]
     }
 
     /// Returns how often each fault of the plan took effect. A fault without an effect is absent.
     pub(crate) fn effects_by_fault(&self) -> BTreeMap<FaultNumber, u64> {
-        let mut counts = self.sim.ctx.fault_counts.counts().clone();
-        counts.extend(self.sim.trackers.requests.effects());
+        let mut counts = self.sim.cluster.ctx.fault_counts.counts().clone();
+        counts.extend(self.sim.cluster.trackers.requests.effects());
         counts.retain(|_, times| *times > 0);
         counts
     }
@@ -309,7 +322,7 @@ impl<O: Observer> World<O> {
     /// Returns how often `milestone` was reached.
     #[must_use]
     pub const fn milestones(&self, milestone: Milestone) -> u64 {
-        self.sim.ctx.counters.milestones[milestone as usize]
+        self.sim.cluster.ctx.counters.milestones[milestone as usize]
     }
 
     /// Returns how often a process has halted itself.
@@ -321,37 +334,38 @@ impl<O: Observer> World<O> {
     /// Returns the number of campaigns that instrumentation events have reported.
     #[must_use]
     pub const fn campaigns(&self) -> u64 {
-        self.sim.instrumentation.campaigns
+        self.sim.cluster.instrumentation.campaigns
     }
 
     /// Returns how often the injected bug was reached, and how often it was triggered.
     #[must_use]
     pub fn bug(&self) -> (u64, u64) {
-        let counts = self.sim.machines.bug_counts();
+        let counts = self.sim.cluster.machines.bug_counts();
         (counts.reached, counts.triggered)
     }
 
     /// Returns the bytes that count against the run's memory limit. The observer does not count.
     #[must_use]
     pub fn accounted_bytes(&self) -> u64 {
-        self.sim().accounted_bytes()
+        self.cluster().inspector().accounted_bytes()
     }
 
     /// Returns the replica whose process and disk account for the most memory, and their bytes.
     #[must_use]
     pub fn largest_by_memory(&self) -> Option<(Node, u64)> {
-        self.sim.machines.largest_by_memory()
+        self.sim.cluster.machines.largest_by_memory()
     }
 
     /// Starts to track accepts, so that [`World::features`] reflects which replicas lag.
     pub fn track_accepts(&mut self) {
-        self.sim.trackers.enable_accepts(&self.sim.config);
+        let cluster = self.cluster_mut();
+        cluster.trackers.enable_accepts(&cluster.config);
     }
 
     /// Replaces `features` by the coverage features of the current state, as sorted, distinct
     /// hashes. A message counts as late if it will arrive more than `usual_delay` from now.
     pub fn features(&self, usual_delay: Span, features: &mut Vec<u64>) {
-        self.sim().features(usual_delay, features);
+        self.cluster().inspector().features(usual_delay, features);
     }
 }
 
@@ -360,46 +374,51 @@ impl<O: Observer> World<O> {
     /// Returns the number of operations in the history.
     #[must_use]
     pub const fn operations(&self) -> u64 {
-        self.sim.clients.invoked
+        self.sim.cluster.clients.invoked
     }
 
     /// Returns the counts of the workload's operations, for each kind that was sent at least once.
     #[must_use]
     pub fn operations_by_kind(&self) -> BTreeMap<String, Operations> {
-        self.sim.clients.operations_by_kind()
+        self.sim.cluster.clients.operations_by_kind()
     }
 
     /// Returns the number of operations that were acknowledged.
     #[must_use]
     pub const fn acknowledged(&self) -> u64 {
-        self.sim.clients.acknowledged
+        self.sim.cluster.clients.acknowledged
     }
 
     /// Returns the number of open requests of the workload.
     #[must_use]
     pub fn open_requests(&self) -> usize {
-        self.sim.clients.open_for(Purpose::Workload)
+        self.sim.cluster.clients.open_for(Purpose::Workload)
     }
 
     /// Returns the acknowledgements of open requests that replicas have sent and clients have not
     /// received.
     #[must_use]
     pub fn sent(&self) -> Vec<InFlightReply> {
-        self.sim.clients.sent(self.sim().ctx.stamp())
+        self.sim.cluster.clients.sent(self.cluster().ctx.stamp())
     }
 
     /// Returns the latencies that clients have seen so far, and the costs of serving them.
     #[must_use]
     pub fn service(&self) -> ServiceMetrics {
-        let costs = &self.sim.ctx.counters.costs;
-        self.sim.clients.service.record(self.now(), costs)
+        let costs = &self.sim.cluster.ctx.counters.costs;
+        self.sim.cluster.clients.service.record(self.now(), costs)
     }
 
     /// Keeps the open requests of the workload from timing out before `deadline`. From now on,
     /// retries go to the replicas in round-robin order.
     pub fn wait_until(&mut self, deadline: Instant) {
-        self.sim.clients.wait_until(deadline);
-        self.sim_mut().give_up_reads_of_newer_software();
+        let cluster = self.cluster_mut();
+        cluster.clients.wait_until(deadline);
+        // Older software need not know replica reads, so they may never complete.
+        let newest = cluster.config.newest_version();
+        if cluster.machines.iter().any(|(_, it)| it.version < newest) {
+            cluster.clients.give_up_replica_reads(&mut cluster.ctx);
+        }
     }
 
     /// Starts a round of check requests in which each active client writes once. Returns the
@@ -434,8 +453,8 @@ impl<O: Observer> World<O> {
 
     /// Stops the workload, and ends all open requests with an unknown outcome.
     pub fn close_clients(&mut self) {
-        let sim = self.sim_mut();
-        sim.clients.close(&mut sim.ctx);
+        let cluster = self.cluster_mut();
+        cluster.clients.close(&mut cluster.ctx);
     }
 }
 
@@ -444,44 +463,46 @@ impl<O: Observer> World<O> {
     /// Returns whether all of `nodes` have finished their recovery and are not paused.
     #[must_use]
     pub fn are_ready(&self, nodes: &[Node]) -> bool {
-        self.sim.machines.are_serving(nodes)
+        self.sim.cluster.machines.are_serving(nodes)
     }
 
     /// Describes each of `nodes` that is not ready or has not applied all committed slots. Slots
     /// are compared only if checks use instrumentation events.
     #[must_use]
     pub fn describe_lagging(&self, nodes: &[Node]) -> Vec<String> {
-        self.describe_lagging_replica(nodes, self.sim.instrumentation.committed)
+        self.describe_lagging_replica(nodes, self.sim.cluster.instrumentation.committed)
     }
 
     /// Describes each of `nodes` that is not ready or has applied fewer than `slots` slots.
     #[must_use]
     pub fn describe_lagging_replica(&self, nodes: &[Node], slots: u64) -> Vec<String> {
-        self.sim().describe_lagging(nodes, slots)
+        self.cluster().inspector().describe_lagging(nodes, slots)
     }
 
     /// Like [`World::describe_lagging`], but ignores the missing slots of a replica that has no link to any
     /// replica from which its engine would catch up.
     #[must_use]
     pub fn describe_lagging_after_heal(&self, nodes: &[Node]) -> Vec<String> {
-        self.sim().describe_lagging_after_heal(nodes)
+        self.cluster()
+            .inspector()
+            .describe_lagging_after_heal(nodes)
     }
 
     /// Returns the first replica whose deadline is now or in the past.
     #[must_use]
     pub fn first_overdue(&self) -> Option<Node> {
-        self.sim.machines.first_overdue(self.now())
+        self.sim.cluster.machines.first_overdue(self.now())
     }
 
     /// Returns whether `node` reports that it is repairing its log, and so stays out of quorums.
     #[must_use]
     pub fn repairs(&self, node: Node) -> bool {
-        self.sim.instrumentation.is_repairing(node)
+        self.sim.cluster.instrumentation.is_repairing(node)
     }
 
     /// Returns the replicas that have halted because they found their disk corrupt.
     pub fn halted_on_corruption(&self) -> impl Iterator<Item = Node> + '_ {
-        self.sim.machines.halted_on_corruption()
+        self.sim.cluster.machines.halted_on_corruption()
     }
 
     /// Returns the first halt that no injected fault explained at the time.
@@ -490,48 +511,60 @@ impl<O: Observer> World<O> {
     /// that the engine tolerates, explain a halt that does not blame corruption.
     #[must_use]
     pub const fn unexplained_halt(&self) -> Option<&UnexplainedHalt> {
-        self.sim.storage_checks.unexplained_halt.as_ref()
+        self.sim.cluster.storage_checks.unexplained_halt.as_ref()
     }
 
     /// Names the replicas that received a `NoSpace` error within the last second, as a note for a
     /// failure message.
     pub(crate) fn full_disks(&self) -> Option<String> {
-        self.sim.machines.describe_full_disks(self.now())
+        self.sim.cluster.machines.describe_full_disks(self.now())
     }
 
     /// Checks all replicas for leaked files, and returns the results of all checks so far.
     pub fn leaked_files(&mut self) -> LeakedFiles {
-        self.sim_mut().check_all_for_leaked_files()
+        let (now, cluster) = (self.now(), self.cluster_mut());
+        let checks = &mut cluster.storage_checks;
+        if cluster.instrumentation.is_checked() {
+            for (node, machine) in cluster.machines.iter() {
+                checks.check_for_leaked_files(node, machine, now);
+            }
+        }
+        checks.leaked_files
     }
 
     /// Returns the record of injected disk faults.
     #[must_use]
     pub const fn injected_faults(&self) -> &InjectedFaultLog {
-        &self.sim.storage_checks.injected
+        &self.sim.cluster.storage_checks.injected
     }
 
     /// Updates [`World::injected_faults`] with the corruption that has been overwritten or removed since.
     pub fn refresh_injected_faults(&mut self) {
-        self.sim_mut().refresh_injected_corruption();
+        let cluster = self.cluster_mut();
+        cluster.storage_checks.refresh_all(&cluster.machines);
     }
 
     /// Returns whether `nodes` include a quorum of every configuration that still matters, without
     /// the disks that count against the fault budget.
     #[must_use]
     pub fn has_intact_quorums(&self, nodes: &[Node]) -> bool {
-        self.sim().has_intact_quorums(nodes)
+        self.cluster().budget().has_intact_quorums(nodes)
     }
 
     /// Returns whether `node` must catch up if it is healed. The members of the latest configuration
     /// must, unless they have lost data that peers cannot restore.
     #[must_use]
     pub fn must_converge(&self, node: Node) -> bool {
-        self.sim().must_converge(node)
+        self.cluster().budget().must_converge(node)
     }
 
     /// Names the lost data that leaves the `healed` replicas without a quorum, if any does.
     pub(crate) fn excuse_for_stall(&self, healed: &[Node]) -> Option<String> {
-        self.sim().excuse_for_stall(healed)
+        let excuses = Excuses {
+            budget: self.cluster().budget(),
+            instrumentation: &self.cluster().instrumentation,
+        };
+        excuses.for_stall(healed)
     }
 
     /// Returns whether any disk was ever corrupted or lost.
@@ -555,34 +588,40 @@ impl<O: Observer> World<O> {
     /// acknowledgement that no quorum has on disk is audited, and the fencing audit tests more
     /// promises as well as accepts. An audit's verdict still rests only on responses to clients.
     pub fn enable_targeted_audits(&mut self) {
-        self.sim_mut().enable_targeted_audits();
+        let cluster = self.cluster_mut();
+        cluster.audits.sampling = AuditSampling::Targeted;
+        cluster
+            .trackers
+            .enable_durability(&cluster.config, &cluster.machines);
     }
 
     /// Returns whether an acknowledgement was picked for an audit since the last call.
     pub const fn take_audit(&mut self) -> bool {
-        std::mem::replace(&mut self.sim.audits.quorum_audit_due, false)
+        std::mem::replace(&mut self.sim.cluster.audits.quorum_audit_due, false)
     }
 
     /// Returns the minimal quorums that the system under test declares. If the membership can
     /// change, each includes a quorum of every configuration that still matters.
     #[must_use]
     pub fn quorums(&self) -> Vec<Vec<Node>> {
-        self.sim().audited_quorums()
+        self.cluster().budget().audited_quorums()
     }
 
     /// Returns the guarantee that `quorum` must give on its own, given the injected corruption.
     #[must_use]
     pub fn required_availability(&self, quorum: &[Node]) -> RequiredAvailability {
-        self.sim().required_availability(quorum)
+        self.cluster().budget().required_availability(quorum)
     }
 
     /// Returns a fork in which all replicas have lost power and all unsynced data, and only `nodes`
     /// are about to boot.
     #[must_use]
     pub fn fork_with_outage<A: Observer>(&self, nodes: &[Node], auditor: A) -> World<A> {
-        let (fork, losses) = self.sim().fork_with_outage(nodes);
-        let mut fork = World::observing(fork, auditor);
-        fork.sim_mut().start_after_outage(nodes, &losses);
+        let checks = self.sim.client_checks.for_audit();
+        let clients = checks.total_clients();
+        let (fork, losses) = self.cluster().fork_with_outage(nodes, clients);
+        let mut fork = World::observing(Simulation::around(fork, checks), auditor);
+        fork.cluster_mut().start_after_outage(nodes, &losses);
         fork
     }
 
@@ -604,24 +643,26 @@ impl<O: Observer> World<O> {
     #[must_use]
     pub fn quorum_fork(&self, quorum: &[Node]) -> Option<Self> {
         let mut fork = self.fork()?;
-        fork.sim_mut().start_quorum_fork(quorum);
+        let circumstances = quorum_audit::describe_survivors(quorum);
+        fork.cluster_mut().start_fork(quorum, &circumstances);
+        fork.stop_all_except(quorum);
         Some(fork)
     }
 
     /// Permanently stops the replicas outside `quorum`, and drops their messages in flight.
     pub fn stop_all_except(&mut self, quorum: &[Node]) {
-        self.sim_mut().stop_all_except(quorum);
+        self.cluster_mut().lifecycle().stop_all_except(quorum);
     }
 
     /// Has a fresh client read every key, and runs until the reads succeed or `timeout` passes.
     pub fn read_all_keys(&mut self, timeout: Span) -> QuorumReadResult {
-        self.sim_mut().read_all_keys(timeout)
+        AuditRound::read_all_keys(&mut self.sim, timeout).await_success(&mut self.sim)
     }
 
     /// Has the client of [`World::read_all_keys`] write once, and runs until the write succeeds or
     /// `timeout` passes.
     pub(crate) fn write_once(&mut self, timeout: Span) -> QuorumReadResult {
-        self.sim_mut().write_once(timeout)
+        AuditRound::write_once(&mut self.sim, timeout).await_success(&mut self.sim)
     }
 
     /// Returns the index of the quorum that an audit restarts a second time, if any.
@@ -630,14 +671,16 @@ impl<O: Observer> World<O> {
         quorums: &[Vec<Node>],
         turn: u64,
     ) -> Option<usize> {
-        self.sim().quorum_to_audit_further(quorums, turn)
+        let cluster = self.cluster();
+        let choose = || quorum_audit::quorum_to_audit_further(&cluster.trackers, quorums, turn);
+        cluster.audits.is_targeted().then(choose)?
     }
 
     /// Adds the injected-bug counts of `fork` to this world. `before` is the result of
     /// [`World::bug`] at the start of the fork.
     pub fn count_audit<A: Observer>(&mut self, fork: &World<A>, before: (u64, u64)) {
         let (reached, triggered) = fork.bug();
-        let counts = &mut self.sim.machines.past_bug_counts;
+        let counts = &mut self.sim.cluster.machines.past_bug_counts;
         counts.reached += reached - before.0;
         counts.triggered += triggered - before.1;
     }
@@ -648,8 +691,9 @@ impl<O: Observer> World<O> {
     /// Returns the core to heal, if the last event was picked for an audit. A running script is not
     /// audited, because the scenario's deadlines apply to the state at its end.
     pub(crate) fn take_recovery_audit(&mut self) -> Option<Vec<Node>> {
-        let is_due = std::mem::take(&mut self.sim.audits.recovery_audit_due);
-        (is_due && self.script_is_done()).then(|| self.sim().draw_audited_core())?
+        let is_due = std::mem::take(&mut self.sim.cluster.audits.recovery_audit_due);
+        let draw = || recovery_audit::draw_core(&self.cluster().budget(), self.now());
+        (is_due && self.script_is_done()).then(draw)?
     }
 
     /// Heals `core` in this fork, and writes until it has recovered or `within` has passed.
@@ -659,7 +703,7 @@ impl<O: Observer> World<O> {
         description: &str,
         within: Span,
     ) -> Option<RecoveryStall> {
-        self.sim_mut().recover_under_load(core, description, within)
+        RecoveryFork::start(&mut self.sim, core, description).run(&mut self.sim, within)
     }
 }
 
@@ -667,7 +711,7 @@ impl<O: Observer> World<O> {
 impl<O: Observer> World<O> {
     /// Returns the message that was picked for the fencing audit since the last call.
     pub const fn take_fencing_sample(&mut self) -> Option<FencingSample> {
-        self.sim.audits.fencing_sample.take()
+        self.sim.cluster.audits.fencing_sample.take()
     }
 
     /// Returns a fork in which to test `sample` with `fault`.
@@ -676,17 +720,17 @@ impl<O: Observer> World<O> {
     /// disks, or if `fault` leaves a bare quorum and a replica has undetectable corruption.
     #[must_use]
     pub fn fencing_fork(&self, sample: &FencingSample, fault: FencingFault) -> Option<Self> {
-        if !self.sim().is_fencing_fault_fair(sample, fault) {
+        if !sample.is_fair(self.cluster(), fault) {
             return None;
         }
         let mut fork = self.fork()?;
-        fork.sim_mut().start_fencing_fork(sample, fault);
+        sample.start_fork(fork.cluster_mut(), fault);
         Some(fork)
     }
 
     /// Ends the script, the workload and all faults, isolates the candidate, and applies `fault`.
     pub fn apply_fencing_fault(&mut self, sample: &FencingSample, fault: FencingFault) {
-        self.sim_mut().apply_fencing_fault(sample, fault);
+        sample.apply_fault(&mut self.sim, fault);
     }
 
     /// For [`FencingFault::Bridge`], returns the acceptor and the old leader's side of the partition.
@@ -695,7 +739,7 @@ impl<O: Observer> World<O> {
     /// the candidate's side.
     #[must_use]
     pub fn old_leader_quorum(&self, sample: &FencingSample) -> Vec<Node> {
-        self.sim().old_leader_quorum(sample)
+        sample.old_leader_quorum(self.cluster())
     }
 
     /// For [`FencingFault::Succession`], lets the old leader finish its open requests, and then stops all
@@ -704,23 +748,23 @@ impl<O: Observer> World<O> {
     /// The quorum consists of the candidate, the acceptor, and the running followers that lack the
     /// most committed slots.
     pub fn hand_over_to_candidate(&mut self, sample: &FencingSample) -> bool {
-        self.sim_mut().hand_over_to_candidate(sample)
+        sample.hand_over_to_candidate(&mut self.sim)
     }
 
     /// Power-cycles the replicas that `fault` did not isolate, and waits for their recovery.
     pub fn restart_unisolated(&mut self, sample: &FencingSample, fault: FencingFault) {
-        self.sim_mut().restart_unisolated(sample, fault);
+        sample.restart_unisolated(&mut self.sim, fault);
     }
 
     /// Ends the isolation of the candidate.
     pub fn connect_candidate(&mut self) {
-        self.sim_mut().end_isolation();
+        self.sim_mut().faults().end_fault(FENCING_FAULT);
     }
 
     /// Returns whether, in this fork, the acceptor has accepted a value below the sampled ballot.
     #[must_use]
     pub fn is_fence_broken(&self) -> bool {
-        self.sim.audits.is_fence_broken()
+        self.sim.cluster.audits.is_fence_broken()
     }
 }
 
@@ -729,38 +773,38 @@ impl<O: Observer> World<O> {
     /// Arms `crash_point`, so that the next step of its replica stops at that output boundary. For
     /// [`CrashKind::Failure`], the step continues and the disk operation at the boundary fails.
     pub fn arm_crash_point(&mut self, crash_point: &CrashPoint) {
-        self.sim.crash_points.arm(crash_point);
+        self.sim.cluster.crash_points.arm(crash_point);
     }
 
     /// Disarms the crash point. Returns whether a step reached it.
     pub fn disarm_crash_point(&mut self) -> bool {
-        self.sim.crash_points.disarm()
+        self.sim.cluster.crash_points.disarm()
     }
 
     /// Returns the last output before the crash point, if it is eligible for the fencing audit.
     pub const fn take_last_output(&mut self) -> Option<FencingSample> {
-        self.sim.crash_points.fencing_sample.take()
+        self.sim.cluster.crash_points.fencing_sample.take()
     }
 
     /// Returns the sectors and names on the disk of `node` that may or may not survive `crash`.
     #[must_use]
     pub fn data_at_risk(&self, node: Node, crash: CrashKind) -> Vec<UnsyncedItem> {
-        self.sim().data_at_risk(node, crash)
+        crash_point::data_at_risk(&self.cluster().machines[node], crash)
     }
 
     /// Injects the crash. Crashed replicas restart after the minimum election timeout.
     pub fn inject_crash_point(&mut self, crash_point: &CrashPoint) {
-        self.sim_mut().inject_crash_point(crash_point);
+        crash_point::inject(&mut self.cluster_mut().lifecycle(), crash_point);
     }
 
     /// Starts to track the I/O windows of all replicas.
     pub fn watch_disks(&mut self) {
-        self.sim.crash_points.windows = Some(Box::default());
+        self.sim.cluster.crash_points.windows = Some(Box::default());
     }
 
     /// Returns the tracker of I/O windows, if [`World::watch_disks`] was called.
     pub const fn watch(&mut self) -> Option<&mut IoWindowTracker> {
-        match &mut self.sim.crash_points.windows {
+        match &mut self.sim.cluster.crash_points.windows {
             Some(windows) => Some(windows),
             None => None,
         }

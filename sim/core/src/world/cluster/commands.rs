@@ -6,37 +6,26 @@
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::membership::OperatorCommand;
 use synod_adapter::process::Input;
-use synod_adapter::time::Span;
-use synod_scenario::fault::Fault;
 
-use super::DynSimulation;
+use super::DynCluster;
 use crate::world::counters::Effect;
 use crate::world::machine::{Command, QueuedInput};
-use crate::world::scheduled_event::ScheduledEvent;
 
-impl DynSimulation<'_> {
-    pub(super) fn send_command(&mut self, node: Node, command: Command) {
+impl DynCluster<'_> {
+    pub fn send_command(&mut self, node: Node, command: Command) {
         if self.machines[node].runs() {
             self.machines[node].commands.push_back(command);
             self.deliver_commands(node);
         }
     }
 
-    /// Delivers the waiting commands in an event of their own, after the current step.
-    pub(super) fn schedule_commands(&mut self, node: Node) {
-        if !self.machines[node].commands.is_empty() {
-            self.ctx
-                .schedule_after(Span(0), ScheduledEvent::Commands(node));
-        }
-    }
-
     /// Delivers the waiting commands in order, for as long as the replica can take them.
-    pub(super) fn deliver_commands(&mut self, node: Node) {
+    pub fn deliver_commands(&mut self, node: Node) {
         while self.machines[node].is_serving()
             && let Some(command) = self.machines[node].commands.pop_front()
         {
             if self.machines[node].queues() {
-                self.enqueue(node, QueuedInput::Command(command));
+                self.machines[node].enqueue(&mut self.ctx, node, QueuedInput::Command(command));
             } else {
                 self.step_command(node, command);
             }
@@ -45,7 +34,7 @@ impl DynSimulation<'_> {
 
     /// Steps the process with `command`, and credits its fault if the process reacts. A `campaign`
     /// at the leader counts too, because a script may use it only to make sure that a replica leads.
-    pub(super) fn step_command(&mut self, node: Node, command: Command) {
+    pub fn step_command(&mut self, node: Node, command: Command) {
         let (input, effect, fault) = match command {
             Command::Campaign(fault) => (Input::Campaign, Effect::Campaign, fault),
             Command::Snapshot(fault) => (Input::Snapshot, Effect::Snapshot, fault),
@@ -73,36 +62,10 @@ impl DynSimulation<'_> {
         self.trackers.requests.await_leader(fault, node, deadline);
     }
 
-    /// Passes `fault` to the operator. If the engine can refuse it, tracks its outcome.
-    pub(super) fn start_tracked_request(
-        &mut self,
-        number: FaultNumber,
-        fault: &Fault,
-        nodes: &[Node],
-    ) {
-        if !matches!(
-            fault,
-            Fault::Reconfigure(_) | Fault::RaiseVersion(_) | Fault::Transfer(_)
-        ) {
-            return self.start_operator_fault(number, fault, nodes);
-        }
-        self.trackers.requests.register(number);
-        let old = self.operator.goal_or_latest(number);
-        self.start_operator_fault(number, fault, nodes);
-        let (requests, current) = (&mut self.trackers.requests, self.operator.log.latest());
-        match fault {
-            Fault::Reconfigure(_) => {
-                requests.on_goal(number, &old, &self.operator.goal_or_latest(number), current)
-            }
-            Fault::RaiseVersion(version) => requests.on_raise(number, *version, current),
-            _ => {}
-        }
-    }
-
     /// Steps the process with the operator's command at `index`. A transfer has an effect if the
     /// leader sends a message in response, or if the receiver takes over.
     fn step_tracked_request(&mut self, node: Node, index: usize, fault: FaultNumber) {
-        let command = self.operator.commands[index].clone();
+        let command = self.membership.commands[index].clone();
         let OperatorCommand::TransferLeadership(to) = command else {
             self.trackers.requests.on_command(node, command);
             return self.step_operator_command(node, index);
@@ -113,6 +76,22 @@ impl DynSimulation<'_> {
             self.trackers.requests.credit(fault);
         } else {
             self.await_leader(fault, to);
+        }
+    }
+
+    /// Steps the process of `node` with the operator's command at `index`.
+    fn step_operator_command(&mut self, node: Node, index: usize) {
+        let command = self.membership.commands[index].clone();
+        let was_new = self
+            .membership
+            .on_command(&mut self.ctx, &self.config, node, index);
+        self.step(node, Input::Operator(&command));
+        let process = self.machines[node].process.as_ref();
+        if let Some(result) = process.and_then(|process| process.command_result()) {
+            let chosen = self.membership.log.configurations();
+            self.membership
+                .results
+                .on_result((node, &command, was_new), result, chosen);
         }
     }
 }

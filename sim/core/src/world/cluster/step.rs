@@ -1,21 +1,34 @@
-//! One step of a process, and the timer for its deadline.
+//! One step of a process, and the routing of its outputs.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Input, Output};
+use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
 use synod_check::trace::notice::Notice;
+use synod_port::files::{DiskOp, OpId};
+use synod_scenario::fault::ReleaseEvent;
 
-use super::DynSimulation;
-use super::outputs::Interruption;
+use super::DynCluster;
 use crate::watchdog;
-use crate::world::counters::Effect;
+use crate::world::counters::{Effect, Milestone};
 use crate::world::digest::DigestTag;
-use crate::world::machine::{QueuedInput, State, Wakeup};
-use crate::world::scheduled_event::ScheduledEvent;
+use crate::world::faults::divergence;
+use crate::world::lend;
+use crate::world::lifecycle::pending_crashes::TriggeredCrash;
+use crate::world::triggers::{TriggerMatcher, first_matching_store};
 
-impl DynSimulation<'_> {
+/// The reason that the remaining outputs of a step are discarded.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Interruption {
+    /// The process has halted.
+    Halted,
+    /// The process has reached a pending crash during its recovery. The caller crashes it.
+    RecoveryCrash,
+}
+
+impl DynCluster<'_> {
     /// Passes `input` to the process of `node`, if there is one, and executes its outputs.
     pub(super) fn step(&mut self, node: Node, input: Input<'_>) {
         if self.machines[node].process.is_none() {
@@ -24,40 +37,41 @@ impl DynSimulation<'_> {
         let mut outputs = std::mem::take(&mut self.machines.output_buffer);
         self.call_process(node, input, &mut outputs);
         if self.storage_checks.injected.has_divergence() {
-            self.follow_divergence(node);
+            divergence::follow(self, node);
         }
         if self.instrumentation.has_buffered_events() {
             self.process_instrumentation(node);
         }
-        let is_observed = self.operator.is_active;
+        let is_observed = self.membership.is_active;
         let has_proposed = is_observed && self.read_member_status(node);
-        if has_proposed {
-            self.trackers.requests.on_proposal(node);
-        }
-        if is_observed {
-            self.trackers.requests.observe(self.operator.log.latest());
-        }
         let had_outputs = !outputs.is_empty();
         if self.crash_points.on_step(node, &mut outputs) {
             if outputs.is_empty() {
                 self.machines.memory_buffer.clear();
             }
-            self.crash_points.fencing_sample = self.sample_last_output(node, &outputs);
+            self.crash_points.fencing_sample =
+                self.outbox().sampler().sample_last_output(node, &outputs);
         }
-        let crash = self.truncate_at_pending_crash(node, &mut outputs);
+        let triggers = lend!(self => TriggerMatcher { config, machines, membership, trackers });
+        let crash =
+            TriggeredCrash::truncate_at_earliest(&mut self.ctx, &triggers, node, &mut outputs);
         if !self.machines.memory_buffer.is_empty() {
             self.perform_memory_ops(node, crash.filter(|_| outputs.is_empty()));
         }
         let interruption = self.execute_outputs(node, &mut outputs);
         self.machines.output_buffer = outputs;
         if is_observed && crash.is_none() && interruption.is_none() {
-            self.finish_observed_step(node, had_outputs, has_proposed);
+            let (view, machine) = (self.membership.view_mut(node), &self.machines[node]);
+            if machine.runs() {
+                view.finish_step(had_outputs, has_proposed);
+                view.remember_peers(&self.config, machine, self.ctx.now);
+            }
         }
         match (interruption, crash) {
             (Some(Interruption::Halted), _) => {}
-            (Some(Interruption::RecoveryCrash), _) => self.crash_in_recovery(node),
-            (None, Some(crash)) => self.crash_in_step(node, crash),
-            (None, None) => self.set_timer(node),
+            (Some(Interruption::RecoveryCrash), _) => self.lifecycle().crash_in_recovery(node),
+            (None, Some(crash)) => self.lifecycle().crash_in_step(node, crash),
+            (None, None) => self.machines[node].set_timer(&mut self.ctx, &self.config, node),
         }
     }
 
@@ -112,8 +126,8 @@ impl DynSimulation<'_> {
                 .record(&mut self.ctx, self.config.subject, node, fact);
             if self.instrumentation.is_checked() {
                 self.storage_checks.check_corruption_report(node, fact);
-                if self.operator.is_active {
-                    self.relate_to_membership(node, fact);
+                if self.membership.is_active {
+                    self.membership.on_fact(&mut self.ctx, node, fact);
                 }
             }
             self.ctx.emit(&Event::Fact { node, fact });
@@ -135,62 +149,112 @@ impl DynSimulation<'_> {
         self.instrumentation.buffer = facts;
     }
 
-    /// Sets a timer for the deadline of `node`, unless a timer for the same or an earlier deadline
-    /// is pending.
-    pub(super) fn set_timer(&mut self, node: Node) {
-        let machine = &mut self.machines[node];
-        let Some(deadline) = machine.process.as_ref().and_then(|process| {
-            let _watchdog = watchdog::begin_step(node.0, self.ctx.next_trace_number);
-            process.deadline()
-        }) else {
-            return;
-        };
-        if machine.wakeup.is_some_and(|it| it.deadline <= deadline) {
-            return;
+    /// Reads the status of `node`, and wakes the operator if it has news. Returns whether the step
+    /// has proposed or recovered a change.
+    fn read_member_status(&mut self, node: Node) -> bool {
+        let (process, trackers) = (self.machines[node].process.as_deref(), &mut self.trackers);
+        let change = self
+            .membership
+            .read_status(&mut self.ctx, trackers, node, process);
+        if change.has_proposed {
+            trackers.requests.on_proposal(node);
         }
-        let max_lateness = self.config.plan.network.latency.longest();
-        let lateness = self.ctx.choices.oversleeps(node.0.into(), max_lateness);
-        let fires_at = machine.clock.true_time(deadline).max(self.ctx.now) + lateness;
-        machine.wakeup = Some(Wakeup { deadline, fires_at });
-        let boot = machine.boot;
-        self.ctx
-            .queue
-            .push(fires_at, ScheduledEvent::Wake { node, boot });
+        trackers.requests.observe(self.membership.log.latest());
+        if change.has_advanced {
+            self.clients.unlisted = self.membership.unlisted();
+            self.schedule_poll(Span(0));
+        }
+        change.has_proposed
     }
 
-    /// Handles a timer of `node`, unless a restart or an earlier timer has replaced it.
-    pub(super) fn on_timer(&mut self, node: Node, boot: u32) {
-        let machine = &mut self.machines[node];
-        let now = self.ctx.now;
-        if machine.boot != boot || machine.wakeup.take_if(|it| it.fires_at == now).is_none() {
-            return;
+    /// Performs the buffered stores and flushes of a step of `node`, up to a `crash` that precedes
+    /// the step's outputs.
+    fn perform_memory_ops(&mut self, node: Node, crash: Option<TriggeredCrash>) {
+        let ops = &mut self.machines.memory_buffer;
+        if let Some(crash) = crash {
+            ops.truncate(crash.memory_ops_before(&mut self.ctx, node, ops.len()));
         }
-        match machine.state {
-            State::Up if !machine.is_deadline_due(machine.clock.now(now)) => self.set_timer(node),
-            State::Up if !machine.queues() => self.step_deadline(node),
-            State::Up => {
-                let is_deadline = |input: &QueuedInput| matches!(input, QueuedInput::Deadline);
-                if !machine.inbox.iter().any(is_deadline) {
-                    self.enqueue(node, QueuedInput::Deadline);
+        let matches = |it: &_| first_matching_store(ops, it).is_some();
+        if self.nemesis.fire_triggers(node, matches) {
+            self.environment().on_triggers_fired();
+        }
+        self.disk_io().perform_memory_ops(node);
+    }
+
+    /// Executes `outputs` in order until one ends the process. Leaves `outputs` empty.
+    #[inline]
+    fn execute_outputs(&mut self, node: Node, outputs: &mut Vec<Output>) -> Option<Interruption> {
+        if outputs.is_empty() {
+            return None;
+        }
+        let has_triggers = self.nemesis.has_armed_trigger();
+        for output in outputs.drain(..) {
+            if has_triggers {
+                let triggers =
+                    lend!(self => TriggerMatcher { config, machines, membership, trackers });
+                let matches = |it: &_| triggers.matches(node, &output, it);
+                if self.nemesis.fire_triggers(node, matches) {
+                    self.environment().on_triggers_fired();
                 }
             }
-            State::Paused => self.ctx.count_effect(Effect::Pause, node),
-            State::Down | State::Halted { .. } => {}
+            match output {
+                Output::Send { to, bytes } => self.outbox().send_message(node, to, bytes),
+                Output::Reply { to, bytes } => self.outbox().send_reply(node, to, bytes),
+                Output::Disk { op, what } => {
+                    if let Some((_, crashes)) = self.machines[node].in_recovery() {
+                        match &mut crashes.operations_left {
+                            Some(0) => return Some(Interruption::RecoveryCrash),
+                            Some(left) => *left -= 1,
+                            None => {}
+                        }
+                    }
+                    self.submit_disk_op(node, op, what);
+                }
+                Output::Ready => {
+                    self.on_ready(node);
+                    let pending = self.machines[node].in_recovery();
+                    if pending.is_some_and(|(_, crashes)| crashes.operations_left.is_some()) {
+                        return Some(Interruption::RecoveryCrash);
+                    }
+                }
+                Output::Note(text) => self.ctx.emit(&Event::Noted { node, text: &text }),
+                Output::Halt { reason, damaged } => {
+                    self.lifecycle().halt(node, &reason, damaged);
+                    return Some(Interruption::Halted);
+                }
+            }
         }
+        None
     }
 
-    /// Steps the process of `node` if its deadline has passed by the reading that the step will use.
-    pub(super) fn step_deadline_if_due(&mut self, node: Node) {
-        let machine = &self.machines[node];
-        let sample = machine.samples.stale.or(machine.samples.step_start);
-        let reading = sample.unwrap_or_else(|| machine.clock.now(self.ctx.now));
-        if machine.is_deadline_due(reading) {
-            self.step_deadline(node);
+    /// Handles the end of a recovery.
+    fn on_ready(&mut self, node: Node) {
+        let machine = &mut self.machines[node];
+        machine.ready = true;
+        machine.gave_up = false;
+        let boot = machine.boot;
+        if boot > 1 {
+            self.outbox()
+                .reach_milestone(Milestone::Rejoined, ReleaseEvent::Rejoined, node);
+            if self.instrumentation.leases.is_held(self.ctx.now) {
+                self.ctx.count_milestone(Milestone::RestartDuringLease);
+            }
         }
+        self.ctx
+            .mix_digest(DigestTag::Ready, node.0.into(), boot.into());
+        self.ctx.emit(&Event::Ready(node));
+        self.connections().connect_to_peers(node);
+        self.machines[node].schedule_commands(&mut self.ctx, node);
     }
 
-    fn step_deadline(&mut self, node: Node) {
-        self.ctx.mix_digest(DigestTag::Deadline, node.0.into(), 0);
-        self.step(node, Input::Deadline);
+    fn submit_disk_op(&mut self, node: Node, id: OpId, request: DiskOp) {
+        if let Some(windows) = &mut self.crash_points.windows {
+            windows.submitted(node, id, &request);
+        }
+        if self.audits.is_targeted() && self.storage_checks.reads_corruption(node, &request) {
+            self.audits.on_corruption_found(node);
+        }
+        let fails = self.crash_points.fails(id);
+        self.disk_io().submit(node, id, request, fails);
     }
 }

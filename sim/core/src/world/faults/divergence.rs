@@ -8,42 +8,39 @@
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::{FaultNumber, Node};
 
-use super::DynSimulation;
 use crate::watchdog;
+use crate::world::cluster::DynCluster;
 use crate::world::counters::Effect;
 
-impl DynSimulation<'_> {
-    /// Changes the state of `node`, if it is running and its engine claims to detect that.
-    pub(super) fn diverge(&mut self, node: Node, fault: FaultNumber) {
-        let process = self.machines[node].process.as_mut();
-        let Some(process) = process.filter(|_| self.config.subject.detects_divergence()) else {
-            return;
-        };
-        let watchdog = watchdog::begin_step(node.0, self.ctx.next_trace_number);
-        let has_diverged = process.diverge();
-        drop(watchdog);
-        if has_diverged {
-            self.storage_checks.injected.record_divergence(node);
-            self.ctx.fault_counts.credit(fault);
-            let detail = format_args!("its state changes without a command");
-            self.ctx.count_storage_effect(Effect::Diverge, node, detail);
-        }
+/// Changes the state of `node`, if it is running and its engine claims to detect that.
+pub(super) fn inject(cluster: &mut DynCluster<'_>, node: Node, fault: FaultNumber) {
+    let process = cluster.machines[node].process.as_mut();
+    let Some(process) = process.filter(|_| cluster.config.subject.detects_divergence()) else {
+        return;
+    };
+    let watchdog = watchdog::begin_step(node.0, cluster.ctx.next_trace_number);
+    let has_diverged = process.diverge();
+    drop(watchdog);
+    if has_diverged {
+        cluster.storage_checks.injected.record_divergence(node);
+        let detail = "its state changes without a command";
+        cluster.ctx.credit(fault, Effect::Diverge, node, detail);
     }
+}
 
-    /// After a step of `node` in a run with a diverged replica: notes whether the change has spread
-    /// to `node`, and keeps the checkers from comparing the digests of a diverged replica.
-    #[cold]
-    pub(super) fn follow_divergence(&mut self, node: Node) {
-        let injected = &mut self.storage_checks.injected;
-        let process = self.machines[node].process.as_ref();
-        if !injected.has_diverged(node) && process.is_some_and(|it| it.has_diverged()) {
-            injected.record_spread_divergence(node);
-        }
-        if injected.has_diverged(node) {
-            for fact in &mut self.instrumentation.buffer {
-                if let Fact::Applied { state, .. } | Fact::Installed { state, .. } = fact {
-                    *state = 0;
-                }
+/// After a step of `node` in a run with a diverged replica: notes whether the change has spread
+/// to `node`, and keeps the checkers from comparing the digests of a diverged replica.
+#[cold]
+pub(in crate::world) fn follow(cluster: &mut DynCluster<'_>, node: Node) {
+    let injected = &mut cluster.storage_checks.injected;
+    let process = cluster.machines[node].process.as_ref();
+    if !injected.has_diverged(node) && process.is_some_and(|it| it.has_diverged()) {
+        injected.record_spread_divergence(node);
+    }
+    if injected.has_diverged(node) {
+        for fact in &mut cluster.instrumentation.buffer {
+            if let Fact::Applied { state, .. } | Fact::Installed { state, .. } = fact {
+                *state = 0;
             }
         }
     }

@@ -5,7 +5,7 @@ use synod_check::trace::event_record::{FaultIdentity, FaultStage};
 use synod_scenario::fault::NonCoreFault;
 use synod_scenario::plan::HealScope;
 
-use super::DynSimulation;
+use super::FaultInjector;
 use crate::world::machine::CrashMode;
 use crate::world::nemesis::{HEAL_RESTART, RunPhase};
 use crate::world::quorum_audit::format_nodes;
@@ -14,10 +14,10 @@ use crate::world::scheduled_event::Port;
 /// The cap on each background network fault rate after the fault phase, in parts per million.
 const HEALED_FAULT_RATE_PPM: u32 = 1000;
 
-impl DynSimulation<'_> {
+impl FaultInjector<'_, '_> {
     /// Ends the faults in `scope`. [`HealScope::All`] also restarts and resumes all replicas.
-    pub(super) fn heal(&mut self, scope: HealScope) {
-        for machine in self.machines.iter_mut() {
+    pub fn heal(&mut self, scope: HealScope) {
+        for machine in self.cluster.machines.iter_mut() {
             if scope == HealScope::All {
                 machine.pending_crashes.clear();
             }
@@ -25,50 +25,56 @@ impl DynSimulation<'_> {
                 machine.disk.set_misdirecting(None);
             }
         }
-        for number in self.nemesis.ended_by(scope) {
+        for number in self.cluster.nemesis.ended_by(scope) {
             self.end_fault(number);
         }
         if scope == HealScope::All {
-            for node in self.config.replicas() {
-                self.resume(node);
-                let machine = &mut self.machines[node];
-                machine.comes_back = self.nemesis.is_healed() && machine.runs();
-                self.boot(node, HEAL_RESTART);
+            for node in self.cluster.config.replicas() {
+                self.cluster.resume(node);
+                let machine = &mut self.cluster.machines[node];
+                machine.comes_back = self.cluster.nemesis.is_healed() && machine.runs();
+                self.cluster.boot(node, HEAL_RESTART);
             }
         }
     }
 
     /// Ends all faults and restarts the `core`. The other replicas keep the fault `others`.
     pub fn end_fault_phase(&mut self, core: &[Node], others: NonCoreFault) {
-        if self.config.follows_membership || core != self.config.plan.heal.core {
+        if self.cluster.config.follows_membership || core != self.cluster.config.plan.heal.core {
             let heal = FaultIdentity::new("healed", FaultNumber::NONE, core.iter().copied());
             let detail = format_args!("healed phase, whose core is {},", format_nodes(core));
-            self.ctx.emit_fault(FaultStage::Begins, &heal, detail);
+            self.cluster
+                .ctx
+                .emit_fault(FaultStage::Begins, &heal, detail);
         }
-        self.nemesis.phase = RunPhase::Healed;
-        self.clients.stop();
+        self.cluster.nemesis.phase = RunPhase::Healed;
+        self.cluster.clients.stop();
         // A late `campaign` would be a fault in the healed phase.
-        for machine in self.machines.iter_mut() {
+        for machine in self.cluster.machines.iter_mut() {
             machine.commands.clear();
         }
-        let mut outsiders: Vec<Node> = self.config.replicas().collect();
+        let mut outsiders: Vec<Node> = self.cluster.config.replicas().collect();
         outsiders.retain(|node| !core.contains(node));
         if others == NonCoreFault::Gone {
             for node in &outsiders {
-                self.machines[*node].pending_crashes.clear();
-                self.machines[*node].banished = true;
-                self.crash_without_fault(*node, CrashMode::Kill);
+                self.cluster.machines[*node].pending_crashes.clear();
+                self.cluster.machines[*node].banished = true;
+                self.cluster
+                    .lifecycle()
+                    .crash_without_fault(*node, CrashMode::Kill);
             }
         }
         self.heal(HealScope::All);
-        self.network.limit_background_faults(HEALED_FAULT_RATE_PPM);
-        self.ctx.choices.calm();
+        self.cluster
+            .network
+            .limit_background_faults(HEALED_FAULT_RATE_PPM);
+        self.cluster.ctx.choices.calm();
         let outsiders = Port::of_replicas(&outsiders);
         for outsider in &outsiders {
             let links = self.links_to_cut(*outsider, &outsiders, others);
-            self.network.cut(&links);
+            self.cluster.network.cut(&links);
         }
-        self.on_connectivity_change();
+        self.cluster.connections().on_connectivity_change();
     }
 
     /// Returns the links of `outsider`, a replica outside the core, that stay cut after the heal.
@@ -80,16 +86,16 @@ impl DynSimulation<'_> {
     ) -> Vec<(Port, Port)> {
         match fault {
             NonCoreFault::Gone => Vec::new(),
-            NonCoreFault::Deaf => self.network.links_to(outsider),
-            NonCoreFault::Mute => self.network.links_from(outsider),
+            NonCoreFault::Deaf => self.cluster.network.links_to(outsider),
+            NonCoreFault::Mute => self.cluster.network.links_from(outsider),
             NonCoreFault::Chained => {
-                let replicas = self.ctx.replicas;
+                let replicas = self.cluster.ctx.replicas;
                 let mut following = (1..replicas).map(|step| Port((outsider.0 + step) % replicas));
                 let neighbour = following.find(|port| !outsiders.contains(port));
                 // Links to clients stay up, because the outsider may become leader.
                 let is_cut = |port: Port| port.0 < replicas && Some(port) != neighbour;
-                let mut links = self.network.links_to(outsider);
-                links.extend(self.network.links_from(outsider));
+                let mut links = self.cluster.network.links_to(outsider);
+                links.extend(self.cluster.network.links_from(outsider));
                 links.retain(|(from, to)| is_cut(*from) && is_cut(*to));
                 links
             }

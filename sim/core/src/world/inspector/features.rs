@@ -5,7 +5,7 @@
 
 use synod_adapter::time::Span;
 
-use super::DynSimulation;
+use super::Inspector;
 use crate::world::machine::State;
 use crate::world::scheduled_event::{Packet, ScheduledEvent};
 use crate::world::trackers::leaders::RelativeRole;
@@ -26,7 +26,7 @@ struct Local {
     late: u64,
 }
 
-impl DynSimulation<'_> {
+impl Inspector<'_, '_> {
     /// Replaces `features` by the sorted, distinct hashes of the current features. A message counts
     /// as late if it is held back or will arrive more than `usual_delay` from now.
     pub fn features(&self, usual_delay: Span, features: &mut Vec<u64>) {

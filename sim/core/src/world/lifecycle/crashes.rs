@@ -1,38 +1,25 @@
-//! Process kills, power losses and disk losses.
-
-use std::fmt::Display;
+//! Process kills and power losses.
 
 use synod_adapter::ids::{FaultNumber, Node};
-use synod_adapter::process::Output;
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
 use synod_check::trace::notice::Notice;
-use synod_scenario::choices::unsynced::UnsyncedItem;
-use synod_scenario::choices::{DecisionTarget, FaultSite, StreamKey, Topic};
+use synod_scenario::choices::{FaultSite, Topic};
 use synod_scenario::fault::CrashTiming;
 
-use super::DynSimulation;
-use super::triggers::first_matching_store;
+use super::Lifecycle;
+use super::losses::{count_lost_data, count_torn_writes};
+use super::pending_crashes::TriggeredCrash;
 use crate::world::counters::Effect;
 use crate::world::digest::DigestTag;
-use crate::world::disk::{DisplayLost, PowerReport, Survivors};
+use crate::world::disk::{PowerReport, Survivors};
 use crate::world::machine::{CrashMode, CrashTrigger, PendingCrash, RecoveryCrashes, State};
-use crate::world::operator::log::DiskIdentity;
+use crate::world::nemesis::CRASH_POINT_FAULT;
 use crate::world::scheduled_event::ScheduledEvent;
 
-/// A pending crash whose trigger has fired in the current step.
-#[derive(Clone, Copy)]
-pub(super) struct TriggeredCrash {
-    kind: CrashMode,
-    fault: FaultNumber,
-    effect: Effect,
-    /// The number of the step's stores and flushes that can precede the crash.
-    memory_ops: usize,
-}
-
-impl DynSimulation<'_> {
+impl Lifecycle<'_, '_> {
     /// Crashes `node` now or arms a crash, as `boundary` specifies. `hold` is the fault's duration.
-    pub(super) fn inject_crash(
+    pub fn inject_crash(
         &mut self,
         node: Node,
         kind: CrashMode,
@@ -48,7 +35,10 @@ impl DynSimulation<'_> {
         };
         match boundary {
             CrashTiming::Now => {
-                self.check_for_leaked_files(node);
+                if self.instrumentation.is_checked() {
+                    self.storage_checks
+                        .check_for_leaked_files(node, machine, self.ctx.now);
+                }
                 self.crash_until_fault_ends(node, kind, fault);
             }
             CrashTiming::InStep if machine.state == State::Up => {
@@ -74,74 +64,7 @@ impl DynSimulation<'_> {
         }
     }
 
-    /// Returns the pending crash that fires earliest among `outputs`, and removes the outputs that
-    /// would follow the crash.
-    #[inline]
-    pub(super) fn truncate_at_pending_crash(
-        &mut self,
-        node: Node,
-        outputs: &mut Vec<Output>,
-    ) -> Option<TriggeredCrash> {
-        let mut earliest: Option<(usize, TriggeredCrash)> = None;
-        for crash in &self.machines[node].pending_crashes {
-            let buffered = &self.machines.memory_buffer;
-            let mut memory_ops = buffered.len();
-            let (position, effect) = match &crash.trigger {
-                CrashTrigger::InStep if !outputs.is_empty() => {
-                    let source = FaultSite::node(crash.fault, node.0.into());
-                    self.ctx.choices.about(DecisionTarget::Fault(source));
-                    let label = StreamKey::fault(Topic::DeathInStep, source);
-                    let position = self.ctx.choices.draw(label, outputs.len() as u64 + 1);
-                    (usize::try_from(position).ok(), Effect::DiedInStep)
-                }
-                CrashTrigger::Before(moment) => {
-                    let matches = |output| self.matches_trigger(node, output, moment);
-                    if let Some(store) = first_matching_store(buffered, moment) {
-                        memory_ops = store;
-                        (Some(0), Effect::DiedAtMoment)
-                    } else {
-                        (outputs.iter().position(matches), Effect::DiedAtMoment)
-                    }
-                }
-                CrashTrigger::InStep | CrashTrigger::InRecovery(_) => continue,
-            };
-            if let Some(position) = position
-                && earliest
-                    .is_none_or(|(first, it)| (position, memory_ops) < (first, it.memory_ops))
-            {
-                let triggered = TriggeredCrash {
-                    kind: crash.kind,
-                    fault: crash.fault,
-                    effect,
-                    memory_ops,
-                };
-                earliest = Some((position, triggered));
-            }
-        }
-        let (position, crash) = earliest?;
-        outputs.truncate(position);
-        Some(crash)
-    }
-
-    /// Returns how many of a step's `count` stores and flushes precede `crash`, which comes before
-    /// the step's first output.
-    pub(super) fn memory_ops_before(
-        &mut self,
-        node: Node,
-        crash: TriggeredCrash,
-        count: usize,
-    ) -> usize {
-        if crash.effect != Effect::DiedInStep {
-            return crash.memory_ops;
-        }
-        let source = FaultSite::node(crash.fault, node.0.into());
-        self.ctx.choices.about(DecisionTarget::Fault(source));
-        self.ctx
-            .choices
-            .pick(StreamKey::fault(Topic::DeathInStep, source), count + 1)
-    }
-
-    pub(super) fn crash_in_step(&mut self, node: Node, crash: TriggeredCrash) {
+    pub fn crash_in_step(&mut self, node: Node, crash: TriggeredCrash) {
         self.ctx.count_effect(crash.effect, node);
         let pending = &mut self.machines[node].pending_crashes;
         pending.retain(|other| other.fault != crash.fault);
@@ -149,7 +72,7 @@ impl DynSimulation<'_> {
     }
 
     /// Executes the pending crash during recovery, and arms the next crash of its series.
-    pub(super) fn crash_in_recovery(&mut self, node: Node) {
+    pub fn crash_in_recovery(&mut self, node: Node) {
         let pending = &mut self.machines[node].pending_crashes;
         let index = pending.iter().position(PendingCrash::is_in_recovery);
         let Some(PendingCrash {
@@ -186,16 +109,28 @@ impl DynSimulation<'_> {
     }
 
     /// Crashes `node` for the simulator's own purposes. No fault keeps it down or restarts it.
-    pub(super) fn crash_without_fault(&mut self, node: Node, kind: CrashMode) {
+    pub fn crash_without_fault(&mut self, node: Node, kind: CrashMode) {
         let surviving = kind.surviving_data().into();
         self.crash(node, kind, surviving, FaultNumber::NONE, None);
+    }
+
+    /// Crashes `node`. If it was running, it restarts after the minimum election timeout.
+    pub fn crash_briefly(&mut self, node: Node, kind: CrashMode, surviving: Survivors<'_>) {
+        let fault = CRASH_POINT_FAULT;
+        let was_running = self.machines[node].runs();
+        self.crash(node, kind, surviving, fault, None);
+        if was_running {
+            let downtime = self.config.min_election_timeout();
+            self.ctx
+                .schedule_after(downtime, ScheduledEvent::Boot { node, fault });
+        }
     }
 
     /// Crashes `node`. A power loss affects the disk even if no process is running.
     ///
     /// `surviving` selects the unsynced data that survives, and `fault` keys the random decisions
     /// about that data. The replica stays down at least until the fault `down_until` ends.
-    pub(super) fn crash(
+    fn crash(
         &mut self,
         node: Node,
         kind: CrashMode,
@@ -221,14 +156,14 @@ impl DynSimulation<'_> {
                 {
                     self.ctx.fault_counts.credit(fault);
                 }
-                self.count_lost_data(node, &report);
+                count_lost_data(self.ctx, node, &report);
             }
         }
     }
 
     /// Ends the process of `node`, and adds `down_until` to the faults that keep it down. Returns
     /// whether there was a process.
-    pub(super) fn take_down(&mut self, node: Node, down_until: Option<FaultNumber>) -> bool {
+    pub fn take_down(&mut self, node: Node, down_until: Option<FaultNumber>) -> bool {
         let was_running = self.machines[node].runs();
         if was_running {
             self.end_process(node, State::Down);
@@ -256,7 +191,7 @@ impl DynSimulation<'_> {
         if !self.nemesis.is_healed() {
             self.ctx.count_effect(Effect::Kill, node);
         }
-        self.count_torn_writes(node, torn);
+        count_torn_writes(self.ctx, node, torn);
     }
 
     /// Under a `late-writes` fault, schedules the writes that the killed process has in flight.
@@ -265,12 +200,9 @@ impl DynSimulation<'_> {
         let Some(late) = machine.io.faults.late_writes else {
             return;
         };
-        let source = FaultSite::node(late.fault, node.0.into());
-        let label = StreamKey::fault(Topic::KillKeep, source);
         let range = late.max_delay.0.saturating_add(1);
         for (ticket, file) in machine.disk.detach_writes() {
-            self.ctx.choices.about(DecisionTarget::Fault(source));
-            let delay = Span(self.ctx.choices.draw(label, range));
+            let delay = Span(self.ctx.draw_for(late.fault, node, Topic::KillKeep, range));
             self.ctx
                 .schedule_after(delay, ScheduledEvent::LateWrite(node, ticket));
             self.ctx.notify(&Notice::FileAffected(file));
@@ -297,93 +229,10 @@ impl DynSimulation<'_> {
             durability.power_lost(node);
         }
         // Data that survives a power loss is durable, even if it was never synced.
-        self.publish_durable_names(node);
+        self.disk_io().publish_durable_names(node);
         for survived in &report.survived {
-            self.publish_durable_sectors(node, survived);
+            self.disk_io().publish_durable_sectors(node, survived);
         }
         report
-    }
-
-    /// Counts and traces the data that a power loss has destroyed.
-    pub(super) fn count_lost_data(&mut self, node: Node, report: &PowerReport) {
-        self.count_torn_writes(node, report.torn_writes + report.under_way.torn_writes);
-        let lost = report.sectors.iter();
-        let (words, sectors): (Vec<_>, Vec<_>) = lost
-            .copied()
-            .partition(|it: &UnsyncedItem| it.part.as_word().is_some());
-        self.name_files(&words);
-        let (count, words) = (
-            u32::try_from(words.len()).unwrap_or(u32::MAX),
-            DisplayLost(&words),
-        );
-        let words = format_args!("the power loss discards unfenced {words}");
-        self.count_losses(Effect::LostWords, node, count, &words);
-        self.name_files(&sectors);
-        let sectors: &dyn Display = match sectors[..] {
-            [] => &"sectors of a removed file",
-            _ => &DisplayLost(&sectors),
-        };
-        let sectors = format_args!("the power loss discards unsynced {sectors}");
-        self.count_losses(Effect::LostSectors, node, report.lost_sectors, &sectors);
-        self.name_files(&report.names);
-        let names: &dyn Display = match report.names[..] {
-            [] => &"an unsynced change to the directory",
-            _ => &DisplayLost(&report.names),
-        };
-        let names = format_args!("the power loss undoes {names}");
-        let reverted_names = report.lost_names + report.returned_names;
-        self.count_losses(Effect::LostNames, node, reverted_names, &names);
-    }
-
-    /// Names the files of `lost` as those of the next traced effect.
-    fn name_files(&mut self, lost: &[UnsyncedItem]) {
-        for of_file in lost.chunk_by(|one, next| one.file == next.file) {
-            self.ctx.notify(&Notice::FileAffected(of_file[0].file));
-        }
-    }
-
-    fn count_torn_writes(&mut self, node: Node, count: u32) {
-        let unit = if count == 1 { "write" } else { "writes" };
-        let detail = format_args!("only part of {count} {unit} survives the crash");
-        self.count_losses(Effect::TornWrite, node, count, &detail);
-    }
-
-    /// Adds `count` to the counter of `effect`, with a single line in the event log.
-    fn count_losses(&mut self, effect: Effect, node: Node, count: u32, detail: &dyn Display) {
-        if count > 0 {
-            self.ctx
-                .count_storage_effect(effect, node, format_args!("{detail}"));
-            self.ctx.counters.effects[effect as usize] += u64::from(count - 1);
-        }
-    }
-
-    /// Ends the process of `node`, and replaces its disk by an empty one.
-    pub(super) fn lose_disk(&mut self, node: Node, fault: FaultNumber) {
-        self.take_down(node, Some(fault));
-        if self.erase_disk(node) {
-            self.ctx.fault_counts.credit(fault);
-            let detail = format_args!("all files are lost");
-            self.ctx
-                .count_storage_effect(Effect::DiskLoss, node, detail);
-        }
-    }
-
-    /// Removes all files of `node`, which must have no process. Returns whether it had any.
-    pub(super) fn erase_disk(&mut self, node: Node) -> bool {
-        if !self.machines[node].disk.lose_everything() {
-            return false;
-        }
-        self.operator.log.set_disk(node, DiskIdentity::Void);
-        self.operator.view_mut(node).remembered = 0;
-        self.storage_checks
-            .injected
-            .record_disk_loss(node, self.ctx.now);
-        if let Some(durability) = &mut self.trackers.durability {
-            durability.lost(node);
-        }
-        self.ctx.mix_digest(DigestTag::DiskLost, node.0.into(), 0);
-        self.ctx.emit(&Event::PowerLost(node));
-        self.publish_durable_names(node);
-        true
     }
 }

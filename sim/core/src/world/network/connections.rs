@@ -1,4 +1,4 @@
-//! The state of the sessions between replicas. `simulation/connections.rs` opens and closes them.
+//! The state of the sessions between replicas. `Connections` opens and closes them.
 
 use synod_adapter::ids::Node;
 

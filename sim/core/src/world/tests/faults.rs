@@ -223,7 +223,7 @@ fn isolating_the_primary_causes_one_leader_change_and_two_live_leaders() {
         ),
         (1, 1),
         "{:?}",
-        world.sim().trackers.leaders
+        world.cluster().trackers.leaders
     );
     assert!(world.milestones(Milestone::ClientRetried) > 0);
 }

@@ -93,7 +93,7 @@ fn audit_fork_has_no_misdirected_writes() {
         recovered.run_until(Instant(3_000_000_000));
         let effects: Vec<_> = recovered.counters().0.map(|(effect, _)| effect).collect();
         assert!(!effects.contains(&Effect::MisdirectedWrite), "{effects:?}");
-        let mut machines = recovered.sim().machines.iter();
+        let mut machines = recovered.cluster().machines.iter();
         let armed = machines.any(|(_, machine)| machine.disk.is_misdirecting());
         assert!(!armed);
     }

@@ -257,11 +257,11 @@ fn run_seed(
 ) -> (Option<String>, u64, u64) {
     let mut world = counter_world(subject, plan(seed, beyond), seed, ());
     world.run_until(Instant(0) + Span::from_secs(3));
-    let sessions = world.sim().network.sessions.as_ref();
+    let sessions = world.cluster().network.sessions.as_ref();
     let highest = sessions.map_or(0, |sessions| sessions.highest_number());
     if !beyond && subject.0 == Links::Sessions {
         world.run_until(Instant(0) + Span::from_secs(4));
-        let behind = world.sim().network.behind();
+        let behind = world.cluster().network.behind();
         assert!(behind < 100, "{behind} messages are undelivered");
     }
     let halt_reason = world.unexplained_halt().map(|halt| halt.reason.clone());

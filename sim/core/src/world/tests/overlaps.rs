@@ -19,7 +19,7 @@ fn overlapping_faults_each_end_at_their_own_time() {
     let mut paused = world(testing::with(&pauses), ());
     for (time, state) in [(1400, State::Paused), (1600, State::Up)] {
         paused.run_until(at(time));
-        assert_eq!(paused.sim().machines[Node(0)].state, state, "at {time}");
+        assert_eq!(paused.cluster().machines[Node(0)].state, state, "at {time}");
     }
     let drift = |ppm| Fault::ClockDrift { who: r1(), ppm };
     let drifts = [(600, 400, drift(100_000)), (700, 800, drift(200_000))];
@@ -27,7 +27,11 @@ fn overlapping_faults_each_end_at_their_own_time() {
     let mut last = 0;
     for (time, ticks) in [(600, 600), (700, 110), (1500, 960), (2000, 500)] {
         drifting.run_until(at(time));
-        let mono = drifting.sim().machines[Node(0)].clock.now(at(time)).mono / 1_000_000;
+        let mono = drifting.cluster().machines[Node(0)]
+            .clock
+            .now(at(time))
+            .mono
+            / 1_000_000;
         assert_eq!(mono - last, ticks, "until {time}");
         last = mono;
     }

@@ -166,7 +166,7 @@ fn suspension_stops_the_clocks_until_a_resume_or_a_boot() {
         times.map(|time| {
             let at = Instant(time * 1_000_000);
             world.run_until(at);
-            let now = world.sim().machines[Node(0)].clock.now(at);
+            let now = world.cluster().machines[Node(0)].clock.now(at);
             [now.mono, now.wall - EPOCH].map(|ticks| ticks / 1_000_000)
         })
     };

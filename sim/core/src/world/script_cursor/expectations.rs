@@ -1,0 +1,142 @@
+//! Evaluating the expectation of a running step.
+
+use synod_adapter::ids::{Client, Node};
+use synod_linearizability::history::operation::Text;
+use synod_scenario::fault::ReplicaTarget;
+use synod_scenario::plan::Expectation;
+
+use super::{Running, exposes_role, quantified_replicas};
+use crate::world::clients::client::{Purpose, RequestParameters};
+use crate::world::cluster::DynCluster;
+use crate::world::machine::State;
+use crate::world::operator::Operator;
+use crate::world::script_messages::Observed;
+
+impl Running {
+    /// Resolves the replicas of an expectation that would hold for an empty set, until there are
+    /// some. Returns false while a role selects none, unless the engine does not expose that role.
+    pub fn select_replicas(
+        &mut self,
+        cluster: &mut DynCluster<'_>,
+        expectation: &Expectation,
+    ) -> bool {
+        let Some(target) = quantified_replicas(expectation).filter(|_| self.nodes.is_empty())
+        else {
+            return true;
+        };
+        let nodes = match expectation {
+            Expectation::NoLeader(_) | Expectation::Configuration(_) => {
+                cluster.targets().resolve_leader_candidates(target)
+            }
+            _ => cluster.targets().resolve(target),
+        };
+        let is_empty_role = nodes.is_empty() && !matches!(target, ReplicaTarget::Nodes(_));
+        self.nodes = nodes;
+        !is_empty_role || !exposes_role(target, cluster.config.subject)
+    }
+
+    /// Returns whether `expectation` holds now, or `None` if that is not yet known. `expired` says
+    /// whether the step's time is up.
+    pub fn evaluate(
+        &mut self,
+        cluster: &mut DynCluster<'_>,
+        operator: &Operator,
+        reader: Client,
+        expectation: &Expectation,
+        expired: bool,
+    ) -> Option<bool> {
+        let has_leader = cluster.config.subject.has_leader();
+        match expectation {
+            Expectation::Leader(among) => {
+                let candidates = cluster.targets().resolve_leader_candidates(among);
+                let holds = if let Some(voter) = cluster.membership.sole_voter() {
+                    candidates.contains(&voter) && cluster.machines[voter].is_serving()
+                } else if has_leader {
+                    let latest = cluster.trackers.leaders.latest();
+                    latest
+                        .is_some_and(|it| candidates.contains(&it) && cluster.is_active_leader(it))
+                } else {
+                    candidates.iter().any(|node| cluster.machines[*node].runs())
+                };
+                if holds && *among != ReplicaTarget::Others {
+                    cluster.trackers.leaders.expected = cluster.current_leader();
+                }
+                Some(holds)
+            }
+            Expectation::NoLeader(_) if !has_leader => Some(true),
+            Expectation::NoLeader(among) => {
+                let candidates = cluster.targets().resolve_leader_candidates(among);
+                let leads = |node: &Node| cluster.is_active_leader(*node);
+                Some(!candidates.iter().any(leads))
+            }
+            Expectation::Value { key, is } => {
+                let holds = self.read.as_ref().map(|value| value == is);
+                if !expired {
+                    self.read_if_due(cluster, reader, key);
+                }
+                holds
+            }
+            Expectation::CaughtUp(_) if !expired => Some(false),
+            Expectation::CaughtUp(_) if !cluster.instrumentation.is_checked() => Some(true),
+            Expectation::CaughtUp(_) => Some(self.lagging(cluster).is_empty()),
+            Expectation::Halted(_) => {
+                let mut states = self.nodes.iter().map(|node| cluster.machines[*node].state);
+                Some(states.all(|state| matches!(state, State::Halted { .. })))
+            }
+            Expectation::Ready(_) => Some(cluster.machines.are_serving(&self.nodes)),
+            Expectation::Configuration(expected) => {
+                Some(operator.members.has_configuration(cluster, expected))
+            }
+            Expectation::Operations(count) => Some(cluster.clients.acknowledged >= *count),
+            Expectation::Lag {
+                node,
+                slots: (min, max),
+            } => match cluster.trackers.lag(*node) {
+                Some(lag) => Some(*min <= lag && max.is_none_or(|max| lag <= max)),
+                // The engine's files cannot be decoded, so the step only waits for its full time.
+                None => expired.then_some(true),
+            },
+        }
+    }
+
+    fn lagging(&self, cluster: &DynCluster<'_>) -> Vec<String> {
+        let inspector = cluster.inspector();
+        inspector.describe_lagging(&self.nodes, self.chosen)
+    }
+
+    /// Starts the next read of `key` for a value expectation, if that read is due.
+    fn read_if_due(&mut self, cluster: &mut DynCluster<'_>, reader: Client, key: &Text) {
+        let now = cluster.ctx.now;
+        if self.read_at.take_if(|due| *due <= now).is_some() {
+            let timeout = cluster.config.plan.workload.patience;
+            let read = RequestParameters::read(reader, key.clone(), Purpose::Value, timeout);
+            cluster.submit(read);
+        }
+    }
+
+    pub fn observed_instead_of<'a>(
+        &'a self,
+        cluster: &'a DynCluster<'_>,
+        expectation: &Expectation,
+    ) -> Observed<'a> {
+        match expectation {
+            Expectation::Value { .. } => match &self.read {
+                Some(value) => Observed::Value(value.as_ref()),
+                None => Observed::Nothing,
+            },
+            Expectation::CaughtUp(_) | Expectation::Ready(_) => {
+                Observed::Behind(self.lagging(cluster))
+            }
+            Expectation::Lag { node, .. } => {
+                let lag = cluster.trackers.lag(*node);
+                lag.map_or(Observed::Nothing, Observed::Lag)
+            }
+            Expectation::Operations(_) => Observed::Operations(cluster.clients.acknowledged),
+            Expectation::Leader(_) | Expectation::NoLeader(_) => {
+                Observed::Leader(cluster.trackers.leaders.latest())
+            }
+            Expectation::Configuration(_) => Observed::Membership(&cluster.membership.log),
+            Expectation::Halted(_) => Observed::Nothing,
+        }
+    }
+}
