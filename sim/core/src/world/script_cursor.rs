@@ -149,14 +149,6 @@ impl ScriptCursor {
         self.at >= plan.script.len() && self.background == 0
     }
 
-    /// Returns the current step, if it has started.
-    pub const fn running(&self) -> Option<&Running> {
-        match &self.phase {
-            Phase::Running(step) => Some(step),
-            Phase::Fresh | Phase::Waiting(_) => None,
-        }
-    }
-
     /// Returns to the initial state. A failure stays recorded.
     pub fn reset(&mut self) {
         *self = Self {

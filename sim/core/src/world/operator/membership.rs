@@ -220,7 +220,7 @@ fn change_towards(budget: &Budget<'_>, goal: &Goal) -> Option<MembershipChange> 
         DiskIdentity::Of(member) if log.latest().contains(member) => Some(member),
         // An open request may block the wipe of a spare. Only a new epoch ends that request, so
         // the spare joins with its present disk, and is replaced afterwards.
-        DiskIdentity::Of(member) if !needs_new_disk(&budget, *node) => Some(member),
+        DiskIdentity::Of(member) if !needs_new_disk(budget, *node) => Some(member),
         DiskIdentity::Of(_) | DiskIdentity::Pending | DiskIdentity::Void => None,
     };
     let members = |nodes: &[Node]| nodes.iter().map(member).collect::<Option<Vec<_>>>();
