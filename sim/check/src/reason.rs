@@ -99,7 +99,10 @@ impl FailureReason {
 
     fn add_to(&self, involved: &mut Involved) {
         match &*self.0 {
-            Content::Typed { values, .. } => values.iter().for_each(|(_, it)| involved.add(it)),
+            Content::Typed { kind, values, .. } => {
+                involved.kinds.push((*kind).to_owned());
+                values.iter().for_each(|(_, it)| involved.add(it));
+            }
             Content::Text(text) => involved.texts.push(text.clone()),
             Content::List(reasons, _) => reasons.iter().for_each(|it| it.add_to(involved)),
         }

@@ -9,7 +9,7 @@ use clap::Args;
 use serde_json::json;
 use synod_check::checkers::filter::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
 use synod_check::trace::event_log::{Line, LogDepth};
-use synod_core::run::{Recording, RunSpec, run as run_once};
+use synod_core::run::{Recording, RunDetails, RunSpec, run_in_detail};
 use synod_reports::record::RunRecord;
 use synod_sweep::explain::blame::{Blame, blame};
 use synod_sweep::explain::causes::{EntryEffect, RerunCounts, failure_rate, test_entries};
@@ -21,7 +21,7 @@ use synod_sweep::shrink::trial_runner::{TrialRunner, WorkDone};
 use synod_sweep::shrink_job::{event_budget, trial_runner_for};
 
 use crate::exit;
-use crate::failure_summary::filter_for_message;
+use crate::failure_summary::filter_for;
 use crate::options::{Format, GlobalOptions, RunOptions, jobs, json_document};
 use crate::run_selector::{FailingRun, RunSelector};
 use crate::shrink::USUAL_BUDGET;
@@ -144,10 +144,12 @@ fn explain(
 ) -> Result<Explanation, CommandError> {
     let (plan, record) = round_trip_and_run(&case, &spec.plan).map_err(CommandError::harness)?;
     spec.plan = plan.clone();
-    let logged = run_once(&RunSpec {
+    let recorded = RunSpec {
         record: Recording::Story,
         ..spec.clone()
-    });
+    };
+    let mut details = RunDetails::default();
+    let logged = run_in_detail(&recorded, &mut details);
     let (log, steps) = (logged.tale, logged.steps);
     on_stage("finding the likely source", case.spent.runs);
     let blame = blame(&spec, &record);
@@ -163,7 +165,7 @@ fn explain(
     };
     on_stage("finding the closest passing run", case.spent.runs);
     let divergence = closest_passing_run(&spec, &log, &checkpoints, &causes);
-    let focus = filter_for_message(record.message.as_deref().unwrap_or_default());
+    let focus = filter_for(&details.trace.involved(&record));
     let slots = match (focus.slot(), focus.key()) {
         (Some(slot), _) => vec![slot],
         (None, Some(key)) => provenance::slots_of_key(&log, key, SLOTS_PER_KEY),

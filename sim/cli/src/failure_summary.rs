@@ -6,8 +6,8 @@
 //!
 //! The events are found by a backward slice of the event log. [`suspects`] works out which
 //! replica, slots, ballots and operations the failure involves, [`causes`] collects the events that
-//! bear on them, and [`rows`] condenses those into a bounded list. The inputs are the failure's
-//! message, the event log and the client history, and never the identity of an injected bug, so a
+//! bear on them, and [`rows`] condenses those into a bounded list. The inputs are the typed
+//! failure, the event log and the client history, and never the identity of an injected bug, so a
 //! summary of a real bug is just as good.
 
 mod causes;
@@ -24,11 +24,12 @@ mod suspects;
 mod tests;
 
 use synod_check::checkers::filter::EXPECTATION;
-use synod_check::trace::event_record::EventRecord;
+use synod_check::reason::Involved;
+use synod_check::trace::event_record::TypedTrace;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::model::Scenario;
 use synod_sweep::job::JobReport;
-use synod_sweep::rerecord::event_records;
+use synod_sweep::rerecord::typed_trace;
 
 use crate::event_filter::EventFilter;
 use counterexample::Counterexample;
@@ -42,27 +43,31 @@ const RECENT_EVENTS: u64 = 200;
 /// Returns the failure summary of a run, or an empty string if the report has no event log.
 ///
 /// `again` is the command that replays the run. The scenario's `title` and `why` are included if it
-/// belongs to the standard library. The report lacks the typed events, so the run is repeated from
+/// belongs to the standard library. The report lacks the typed trace, so the run is repeated from
 /// its reproducer.
 #[must_use]
 pub fn failure_summary_of(report: &JobReport, again: &str) -> String {
-    failure_summary(report, &event_records(report), None, again)
+    failure_summary(report, &typed_trace(report), None, again)
 }
 
-/// Returns the failure summary of a run with these `events`. Without a `scenario`, it is looked up
+/// Returns the failure summary of a run with this `trace`. Without a `scenario`, it is looked up
 /// in the standard library.
 pub(crate) fn failure_summary(
     report: &JobReport,
-    events: &[EventRecord],
+    trace: &TypedTrace,
     scenario: Option<Scenario>,
     replay_command: &str,
 ) -> String {
-    let entries = report.tale.iter().cloned().zip(events.iter().cloned());
+    let entries = report
+        .tale
+        .iter()
+        .cloned()
+        .zip(trace.events.iter().cloned());
     let log: Vec<Entry> = entries.map(|(line, event)| Entry { line, event }).collect();
     let record = &report.line.record;
-    let message = record.message.as_deref().unwrap_or_default();
+    let involved = trace.involved(record);
     // Linearizability is checked after the run, so its violation can be long before the end.
-    let counterexample = Counterexample::find(report, &log, message);
+    let counterexample = Counterexample::find(report, &log, &involved);
     let log = match &counterexample {
         Some(counterexample) => &log[..=counterexample.position],
         None => &log[..],
@@ -74,7 +79,7 @@ pub(crate) fn failure_summary(
     let is_stall = record.verdict == Verdict::Liveness;
     let is_whole_log = log.len() == report.tale.len();
 
-    let mut mentions = Mentions::parse(message);
+    let mut mentions = Mentions::of(&involved);
     if let Some(found) = &counterexample {
         for value in &found.values {
             add_new(&mut mentions.values, Some(value.clone()));
@@ -83,7 +88,7 @@ pub(crate) fn failure_summary(
     }
     let suspects = if is_stall {
         Suspects::of_stall(log, mentions)
-    } else if is_check_of_final_state(record, &mentions, last) {
+    } else if is_check_of_final_state(record, &involved, &mentions, last) {
         Suspects::of_final_state(mentions)
     } else {
         Suspects::of_violation(log, mentions)
@@ -113,7 +118,7 @@ pub(crate) fn failure_summary(
     if is_stall {
         out.push_str(&stall::activity_section(log, &suspects));
     }
-    out.push_str(&io_faults::sections(log, message, suspects.slot()));
+    out.push_str(&io_faults::sections(log, &suspects));
     out.push_str(&replicas_section(report, log));
     out.push_str(&section(
         "Next",
@@ -137,14 +142,17 @@ fn replicas_section(report: &JobReport, log: &[Entry]) -> String {
 }
 
 /// Returns whether the run failed at a deadline or at its end, so that its last event is arbitrary.
-fn is_check_of_final_state(record: &RunRecord, mentions: &Mentions, last: &Entry) -> bool {
-    let message = record.message.as_deref().unwrap_or_default();
+fn is_check_of_final_state(
+    record: &RunRecord,
+    involved: &Involved,
+    mentions: &Mentions,
+    last: &Entry,
+) -> bool {
+    let is_named = |client| involved.texts.iter().any(|text| text.contains(client));
     match record.check.as_deref() {
         Some("convergence" | "file-leak") => true,
         // An expectation about an operation fails when that operation completes.
-        Some(EXPECTATION) => {
-            mentions.key.is_none() && !last.client().is_some_and(|client| message.contains(client))
-        }
+        Some(EXPECTATION) => mentions.key.is_none() && !last.client().is_some_and(is_named),
         _ => false,
     }
 }
@@ -190,5 +198,10 @@ fn next_commands(
 /// key, or else its replica.
 #[must_use]
 pub fn filter_for_message(message: &str) -> EventFilter {
-    Mentions::parse(message).filter()
+    filter_for(&Involved::of_text(message))
+}
+
+/// As [`filter_for_message`], for a caller that knows what the failure is about.
+pub(crate) fn filter_for(failure: &Involved) -> EventFilter {
+    Mentions::of(failure).filter()
 }

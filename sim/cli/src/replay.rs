@@ -8,7 +8,7 @@ use clap::Args;
 use serde::Serialize;
 use synod_check::checkers::filter::CheckFilter;
 use synod_check::trace::event_log::{Line, LogDepth, text_of};
-use synod_check::trace::event_record::EventRecord;
+use synod_check::trace::event_record::{EventRecord, TypedTrace};
 use synod_check::verdict::OUT_OF_MEMORY;
 use synod_external::Engine;
 use synod_reports::aliases::{CHECKS, COUNTERS, run_name};
@@ -102,7 +102,7 @@ fn try_run(arguments: &ReplayArgs, global: &GlobalOptions) -> Result<u8, Command
     } else {
         Artifacts::Story
     };
-    let (replayed, events) = execute(
+    let (replayed, trace) = execute(
         &arguments.which,
         &arguments.run,
         &arguments.work,
@@ -121,7 +121,7 @@ fn try_run(arguments: &ReplayArgs, global: &GlobalOptions) -> Result<u8, Command
             print(&event_log_output(
                 arguments,
                 report,
-                &events,
+                &trace.events,
                 global.verbose,
             )?);
             print(&header(
@@ -133,7 +133,7 @@ fn try_run(arguments: &ReplayArgs, global: &GlobalOptions) -> Result<u8, Command
             ));
             if record.verdict.is_failure() && !global.quiet {
                 let scenario = scenario_of(&arguments.which.target, &record.scenario);
-                print(&failure_summary(report, &events, scenario, again));
+                print(&failure_summary(report, &trace, scenario, again));
             }
         }
         format @ (Format::Json | Format::Jsonl) => {
@@ -208,10 +208,13 @@ fn event_log_output(
     let mut seen = String::new();
     if let Some(which) = look.diff_target(&arguments.which) {
         let (run, work) = (&arguments.run, &arguments.work);
-        let (other, other_events) = execute(&which, run, work, Artifacts::Story, false)?;
+        let (other, other_trace) = execute(&which, run, work, Artifacts::Story, false)?;
         seen.push_str(&inspect::describe_divergence(
             (&arguments.which.to_arguments(run), &selected(tale, events)),
-            (&other.named, &selected(&other.report.tale, &other_events)),
+            (
+                &other.named,
+                &selected(&other.report.tale, &other_trace.events),
+            ),
             |line| narrow.is_set() || !line.is_note(),
             Line::eq,
         ));
@@ -248,14 +251,14 @@ pub fn replay_run(
     Ok(execute(which, options, work, keep, false)?.0)
 }
 
-/// As [`replay_run`], with the typed record of each line of the event log.
+/// As [`replay_run`], with the typed trace.
 fn execute(
     which: &RunSelector,
     options: &RunOptions,
     work: &WorkerOptions,
     keep: Artifacts,
     shows_printed: bool,
-) -> Result<(ReplayedRun, Vec<EventRecord>), CommandError> {
+) -> Result<(ReplayedRun, TypedTrace), CommandError> {
     let (mut settings, mut source, target) = which.resolve(options)?;
     settings.shows_printed = shows_printed;
     settings.length = run_length::length(&source.plan(&target)?.plan.end);
@@ -302,7 +305,7 @@ fn execute(
         named,
         again,
     };
-    Ok((replayed, run.events))
+    Ok((replayed, run.trace))
 }
 
 fn report_or_failure(

@@ -111,6 +111,6 @@ fn failure_text(run: &DetailedReport, name: &str, settings: &Settings) -> String
         record.verdict.name(),
         CHECKS.shown(record.check.as_deref().unwrap_or_default()),
         record.message.as_deref().unwrap_or_default(),
-        failure_summary(&run.report, &run.events, None, &again)
+        failure_summary(&run.report, &run.trace, None, &again)
     )
 }

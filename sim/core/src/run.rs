@@ -31,7 +31,7 @@ use synod_check::checkers::suite::Suite;
 use synod_check::panics::catch_panic;
 use synod_check::reason::FailureReason;
 use synod_check::trace::event_log::{EventLogRecorder, Line};
-use synod_check::trace::event_record::EventRecord;
+use synod_check::trace::event_record::TypedTrace;
 use synod_check::trace::history_recorder::HistoryRecorder;
 use synod_check::trace::log_capture;
 use synod_check::trace::spacetime::SpacetimeRecorder;
@@ -201,8 +201,8 @@ impl RunOutcome {
 pub struct RunDetails {
     /// How often each fault of the plan took effect.
     pub effects: BTreeMap<FaultNumber, u64>,
-    /// The typed record of each line of [`RunOutcome::tale`].
-    pub events: Vec<EventRecord>,
+    /// The typed form of [`RunOutcome::tale`] and of the failure. Empty unless the run is recorded.
+    pub trace: TypedTrace,
 }
 
 /// Returns the names of all checks: first the trace checkers, then the checks that the run driver
@@ -273,7 +273,7 @@ pub fn run_in_detail(spec: &RunSpec, details: &mut RunDetails) -> RunOutcome {
     } else {
         let run = Run::completed(spec, subject, new_checker());
         details.effects = run.world.effects_by_fault();
-        run.into_outcome(spec, &mut details.events)
+        run.into_outcome(spec, &mut details.trace)
     }
 }
 
@@ -295,7 +295,7 @@ fn run_branching(
         let mut replay = spec.clone();
         replay.plan.branches.clone_from(&branches);
         let run = Run::completed(&replay, subject, new_checker());
-        let mut outcome = run.into_outcome(&replay, &mut details.events);
+        let mut outcome = run.into_outcome(&replay, &mut details.trace);
         if matches!(outcome.record.verdict, Verdict::Pass | Verdict::Excused) {
             let message = "a branch failed, but passed when it was replayed from the start; \
                            check that `Process::fork` copies all state";
@@ -307,7 +307,7 @@ fn run_branching(
         };
     }
     let passed = trunk.failure.is_none();
-    let mut outcome = trunk.into_outcome(spec, &mut details.events);
+    let mut outcome = trunk.into_outcome(spec, &mut details.trace);
     if passed {
         outcome.record.digest = format!("{:016x}", searched.digest);
         outcome.record.cells = searched.coverage.cells;
@@ -345,7 +345,7 @@ pub fn run_with_checker<J: TestOracle>(
     subject: &'static dyn Subject,
     judge: J,
 ) -> RunOutcome {
-    Run::completed(spec, subject, judge).into_outcome(spec, &mut Vec::new())
+    Run::completed(spec, subject, judge).into_outcome(spec, &mut TypedTrace::default())
 }
 
 /// Checks that compare replicas, and so do not apply to a cluster of one.
@@ -476,7 +476,7 @@ impl<J: TestOracle> Run<J> {
             .collect()
     }
 
-    fn into_outcome(mut self, spec: &RunSpec, events: &mut Vec<EventRecord>) -> RunOutcome {
+    fn into_outcome(mut self, spec: &RunSpec, trace: &mut TypedTrace) -> RunOutcome {
         if self.final_stats.is_none() {
             self.snapshot_stats();
         }
@@ -492,6 +492,10 @@ impl<J: TestOracle> Run<J> {
             let parts = vec![FailureReason::text(BEYOND_CONTRACT), failure.reason.clone()];
             failure.reason = FailureReason::list(parts, "");
         }
+        let recorded_failure = failure
+            .as_ref()
+            .filter(|_| spec.record != Recording::Nothing);
+        trace.failure = recorded_failure.map(|failure| failure.reason.involved());
         let mut record = record_with_verdict(&spec.plan, failure);
         record.digest = format!("{:016x}", frozen.digest);
         record.events = frozen.events;
@@ -526,7 +530,9 @@ impl<J: TestOracle> Run<J> {
             });
         let spacetime = spacetime.map(|it| it.ended(self.world.messages_in_flight()));
         let history = recorder.map(HistoryRecorder::into_history);
-        let (tale, mut replicas) = teller.map(|log| log.finish(events)).unwrap_or_default();
+        let (tale, mut replicas) = teller
+            .map(|log| log.finish(&mut trace.events))
+            .unwrap_or_default();
         if self.world.is_healed() {
             let condition = match self.plan.heal.others {
                 NonCoreFault::Gone => "kept down",

@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 use synod_adapter::catalog::{self, default_subject};
 use synod_check::trace::event_log::Line;
-use synod_check::trace::event_record::EventRecord;
-use synod_core::run::final_verdict::{self, Rerun};
+use synod_check::trace::event_record::TypedTrace;
+use synod_core::run::final_verdict::{self, Cause, Rerun};
 use synod_core::run::{Recording, RunDetails, RunSpec};
 use synod_external::{Engine, first_differing_line};
 use synod_reports::line::ResultLine;
@@ -98,8 +98,8 @@ impl JobReport {
 pub struct DetailedReport {
     /// The report.
     pub report: JobReport,
-    /// The typed record of each line of [`JobReport::tale`].
-    pub events: Vec<EventRecord>,
+    /// The typed form of [`JobReport::tale`] and of the failure.
+    pub trace: TypedTrace,
 }
 
 /// Executes a job. `announce` is called with the scenario's name before the plan is built, so that
@@ -164,6 +164,10 @@ pub fn execute_in_detail(
             None => source.run(spec),
         });
         let mut outcome = decided.outcome;
+        if let Some(Cause::Nondeterminism | Cause::MissingFailure) = Cause::of(&outcome.record) {
+            // The final verdict has replaced the run's own failure.
+            details.trace.failure = None;
+        }
         if outcome.record.verdict == Verdict::Nondeterministic
             && Engine::installed().is_some()
             && let Some(difference) = first_differing_line(|| drop(source.run(&spec)))
@@ -185,10 +189,10 @@ pub fn execute_in_detail(
         } else {
             page::REPORT_ROWS_MAX
         };
-        let page = outcome
-            .spacetime
-            .as_deref()
-            .map(|seen| page::of_run(&line.record, outcome.history.as_deref(), seen, rows));
+        let page = outcome.spacetime.as_deref().map(|seen| {
+            let (involved, history) = (details.trace.involved(&line.record), &outcome.history);
+            page::of_typed_run(&line.record, &involved, history.as_deref(), seen, rows)
+        });
         let draws = source.entry_draws(&item.target, &spec.subject);
         entry_counts::add(&mut line, &spec, &draws, &details.effects);
         JobReport {
@@ -219,8 +223,8 @@ pub fn execute_in_detail(
         }
         _ => 0,
     };
-    let events = details.events;
-    Ok(DetailedReport { report, events })
+    let trace = details.trace;
+    Ok(DetailedReport { report, trace })
 }
 
 /// Returns the inputs of a run and its check scope. `settings` override the scenario file.

@@ -14,6 +14,7 @@ use std::sync::mpsc::{self, Sender};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::final_verdict::Cause;
 use synod_scenario::plan::run_length;
 
@@ -263,7 +264,7 @@ impl Supervisor<'_> {
             };
             child.send_jobs(pending.iter().skip(sent));
             sent = pending.len();
-            let (received, events) = child.receive_with_events();
+            let (received, trace) = child.receive_with_trace();
             match received {
                 Received::Said(WorkerMessage::Start { seed, scenario, .. }) => {
                     (began, started) = (true, Some((seed, scenario)));
@@ -276,7 +277,7 @@ impl Supervisor<'_> {
                         started = None;
                         child.restart_timers();
                         let report = *report;
-                        self.send(Ok(DetailedReport { report, events }));
+                        self.send(Ok(DetailedReport { report, trace }));
                     }
                 }
                 Received::Said(WorkerMessage::Fail(reason)) => {
@@ -322,8 +323,8 @@ impl Supervisor<'_> {
             Target::Repro(_) => announced,
         };
         let line = lost_run::line(&scenario, seed, death.check, death.words);
-        let (report, events) = (JobReport::new(item.number, line), Vec::new());
-        self.send(Ok(DetailedReport { report, events }));
+        let (report, trace) = (JobReport::new(item.number, line), TypedTrace::default());
+        self.send(Ok(DetailedReport { report, trace }));
     }
 }
 

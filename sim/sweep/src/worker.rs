@@ -16,7 +16,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::sync::mpsc;
 use std::time::Duration;
 
-use synod_check::trace::event_record::EventRecord;
+use synod_check::trace::event_record::TypedTrace;
 use synod_core::watchdog;
 use synod_external::Engine;
 use synod_scenario::plan::run_length;
@@ -75,12 +75,12 @@ impl WorkerMessage {
     }
 }
 
-/// The word of the protocol line that has a job's event records. It precedes the job's `done`.
-const EVENTS: &str = "events";
+/// The word of the protocol line that has a job's typed trace. It precedes the job's `done`.
+const TRACE: &str = "trace";
 
-/// Parses the event records in a line of a worker's output, if it has them.
-pub(crate) fn parse_events(line: &str) -> Option<Vec<EventRecord>> {
-    serde_json::from_str(line.strip_prefix(PROTOCOL_PREFIX)?.strip_prefix(EVENTS)?).ok()
+/// Parses the typed trace in a line of a worker's output, if it has one.
+pub(crate) fn parse_trace(line: &str) -> Option<TypedTrace> {
+    serde_json::from_str(line.strip_prefix(PROTOCOL_PREFIX)?.strip_prefix(TRACE)?).ok()
 }
 
 /// The environment variable that tells a worker that its first job killed the previous worker. The
@@ -153,13 +153,13 @@ pub fn work_from(
         });
         watchdog::set_step_logging(false);
         match done {
-            Ok(DetailedReport { mut report, events }) => {
+            Ok(DetailedReport { mut report, trace }) => {
                 if jobs.is_multiple_of(16) {
                     report.rss = own_peak_rss();
                 }
                 jobs = jobs.wrapping_add(1);
-                if !events.is_empty() {
-                    send(EVENTS, &json(&events));
+                if !trace.events.is_empty() {
+                    send(TRACE, &json(&trace));
                 }
                 send("done", &json(&report));
             }

@@ -8,7 +8,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use synod_check::trace::event_record::EventRecord;
+use synod_check::trace::event_record::TypedTrace;
 use synod_core::run::final_verdict::Cause;
 use synod_core::watchdog::STEP_LOG_PREFIX;
 
@@ -17,7 +17,7 @@ use crate::lost_run::HUNG_STEP_PREFIX;
 use crate::memory_limit::is_allocation_failure;
 use crate::resource_usage::process_cpu_time;
 use crate::settings::{Job, Settings};
-use crate::worker::{LOG_STEPS_ENV, WorkerMessage, parse_events};
+use crate::worker::{LOG_STEPS_ENV, WorkerMessage, parse_trace};
 
 /// The environment variable that keeps the allocator from returning freed memory to the system.
 /// The next run needs that memory again, and the page faults would cost about 6% of a sweep's time.
@@ -43,7 +43,7 @@ const MAX_STDERR_LINES: usize = 20;
 pub struct WorkerProcess {
     process: std::process::Child,
     stdin: Option<ChildStdin>,
-    messages: Receiver<(WorkerMessage, Vec<EventRecord>)>,
+    messages: Receiver<(WorkerMessage, TypedTrace)>,
     diagnostics: Arc<Mutex<Diagnostics>>,
     stderr_reader: Option<std::thread::JoinHandle<()>>,
     shows_printed: bool,
@@ -116,14 +116,14 @@ impl WorkerProcess {
         let (sender, messages) = mpsc::channel();
         let stdout = process.stdout.take().expect("stdout is piped");
         std::thread::spawn(move || {
-            let mut events = Vec::new();
+            let mut trace = TypedTrace::default();
             for line in lines_of(stdout) {
                 if let Some(message) = WorkerMessage::parse(&line) {
-                    if sender.send((message, std::mem::take(&mut events))).is_err() {
+                    if sender.send((message, std::mem::take(&mut trace))).is_err() {
                         return;
                     }
-                } else if let Some(parsed) = parse_events(&line) {
-                    events = parsed;
+                } else if let Some(parsed) = parse_trace(&line) {
+                    trace = parsed;
                 } else {
                     printed(&line);
                 }
@@ -184,15 +184,15 @@ impl WorkerProcess {
 
     /// Waits up to 100 ms for the worker's next message.
     pub fn receive(&self) -> Received {
-        self.receive_with_events().0
+        self.receive_with_trace().0
     }
 
-    /// As [`Self::receive`], with the event records that belong to the message.
-    pub(crate) fn receive_with_events(&self) -> (Received, Vec<EventRecord>) {
+    /// As [`Self::receive`], with the trace that belongs to the message.
+    pub(crate) fn receive_with_trace(&self) -> (Received, TypedTrace) {
         match self.messages.recv_timeout(Duration::from_millis(100)) {
-            Ok((message, events)) => (Received::Said(message), events),
-            Err(RecvTimeoutError::Timeout) => (Received::Nothing, Vec::new()),
-            Err(RecvTimeoutError::Disconnected) => (Received::Gone, Vec::new()),
+            Ok((message, trace)) => (Received::Said(message), trace),
+            Err(RecvTimeoutError::Timeout) => (Received::Nothing, TypedTrace::default()),
+            Err(RecvTimeoutError::Disconnected) => (Received::Gone, TypedTrace::default()),
         }
     }
 

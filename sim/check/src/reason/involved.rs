@@ -12,6 +12,8 @@ use super::value::Value;
 #[non_exhaustive]
 pub struct Involved {
     replicas: Vec<u8>,
+    /// The [kind](super::FailureReason::kind) of the reason and of each reason within it.
+    pub kinds: Vec<String>,
     /// The slots.
     pub slots: Vec<u64>,
     /// The ballots.
@@ -27,6 +29,12 @@ pub struct Involved {
 }
 
 impl Involved {
+    /// Returns what is known about a failure of which only the `message` is left.
+    #[must_use]
+    pub fn of_text(message: &str) -> Self {
+        super::FailureReason::text(message).involved()
+    }
+
     /// Returns the replicas.
     pub fn replicas(&self) -> impl Iterator<Item = Node> {
         self.replicas.iter().copied().map(Node)

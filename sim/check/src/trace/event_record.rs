@@ -6,12 +6,33 @@
 use serde::{Deserialize, Serialize};
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::{FaultNumber, Node};
+use synod_reports::record::RunRecord;
 
+use crate::reason::Involved;
 use crate::trace::event::{Event, MessageFate, Outcome};
 use crate::trace::replica_summary::ReplicaSummary;
 
 /// The kinds of [`Event::Effect`] that report a decision of the simulator, and not a fault's effect.
 const REMARKS: [&str; 3] = ["operator", "excused", "fault-budget"];
+
+/// The typed form of a recorded run's event log and failure message.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct TypedTrace {
+    /// The record of each line of the event log.
+    pub events: Vec<EventRecord>,
+    /// What the run's failure is about, or `None` if only its message is known.
+    pub failure: Option<Involved>,
+}
+
+impl TypedTrace {
+    /// Returns what the failure of `record`, the result of this run, is about.
+    #[must_use]
+    pub fn involved(&self, record: &RunRecord) -> Involved {
+        let of_text = || Involved::of_text(record.message.as_deref().unwrap_or_default());
+        self.failure.clone().unwrap_or_else(of_text)
+    }
+}
 
 /// The type and the details of a logged event.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

@@ -1,11 +1,12 @@
 //! Locates a linearizability violation in the event log.
 
+use synod_check::reason::Involved;
 use synod_check::trace::event_record::{EventKind, value_label};
 use synod_check::verdict::linearizability::LINEARIZABILITY;
 use synod_linearizability::checker::explanation::text::Summary;
 use synod_linearizability::history::recorded::RecordedOperation;
 use synod_sweep::job::JobReport;
-use synod_sweep::page::run::{find_counterexample, parse_history};
+use synod_sweep::page::run::{counterexample_for, parse_history};
 
 use super::lines::Entry;
 
@@ -23,13 +24,18 @@ pub(super) struct Counterexample {
 
 impl Counterexample {
     /// Returns the counterexample if the run, or an audit of it, violated linearizability.
-    pub(super) fn find(report: &JobReport, log: &[Entry], message: &str) -> Option<Self> {
+    pub(super) fn find(report: &JobReport, log: &[Entry], failure: &Involved) -> Option<Self> {
         let is_direct = report.line.record.check.as_deref() == Some(LINEARIZABILITY);
-        if !is_direct && !message.contains(&format!("({LINEARIZABILITY})")) {
+        if !is_direct
+            && !failure
+                .kinds
+                .iter()
+                .any(|kind| kind == "history_not_linearizable")
+        {
             return None;
         }
         let history = parse_history(report.history.as_ref()?)?;
-        let explanation = find_counterexample(message, &history)?;
+        let explanation = counterexample_for(failure, &history)?;
         // Two events can share a number where a run forks, so the process must match too.
         let position_of = |operation: &RecordedOperation, event: u64| {
             let name = history.processes.get(operation.process as usize)?;

@@ -11,6 +11,7 @@ use synod_core::world::counters::Effect;
 use synod_reports::table::grouped;
 
 use super::lines::Entry;
+use super::suspects::Suspects;
 
 /// The maximum number of lines in a section.
 const GROUPS_MAX: usize = 5;
@@ -89,9 +90,9 @@ impl<'a> Groups<'a> {
 }
 
 /// Returns the sections on disk errors and lost messages, which are empty if the run had none.
-/// `message` is the failure's message, and `slot` is the slot that the failure involves.
-pub(super) fn sections(log: &[Entry], message: &str, slot: Option<u64>) -> String {
-    let disk = disk_errors(log, message, slot).section("Disk errors in the whole run");
+pub(super) fn sections(log: &[Entry], suspects: &Suspects) -> String {
+    let (named, slot) = (&suspects.mentions.replicas, suspects.slot());
+    let disk = disk_errors(log, named, slot).section("Disk errors in the whole run");
     disk + &lost_messages(log, slot).section("Dropped or corrupted messages in the whole run")
 }
 
@@ -100,8 +101,7 @@ fn is_about(line: &Entry, slot: Option<u64>) -> bool {
     slot.is_some_and(|slot| line.covers(slot)) && !line.is_promise_message()
 }
 
-fn disk_errors<'a>(log: &'a [Entry], message: &str, slot: Option<u64>) -> Groups<'a> {
-    let named: BTreeSet<&str> = message.split(|c: char| !c.is_alphanumeric()).collect();
+fn disk_errors<'a>(log: &'a [Entry], named: &[String], slot: Option<u64>) -> Groups<'a> {
     let mut groups = Groups::default();
     // A replica's first error after it accepted a value in the slot may have lost that accept.
     let mut has_accepted = BTreeSet::new();
@@ -114,7 +114,7 @@ fn disk_errors<'a>(log: &'a [Entry], message: &str, slot: Option<u64>) -> Groups
             EventKind::DiskError => {
                 let relevance = if has_accepted.remove(replica) {
                     Relevance::AboutSlot
-                } else if named.contains(replica) {
+                } else if named.iter().any(|name| name == replica) {
                     Relevance::Targeted
                 } else {
                     Relevance::Background

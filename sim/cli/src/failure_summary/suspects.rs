@@ -1,6 +1,7 @@
 //! Works out which replica, slots, ballots and client operations a failure involves.
 
 use synod_adapter::fact::{BallotPair, ROUNDS_PER_ERA};
+use synod_check::reason::Involved;
 use synod_check::trace::event_record::EventKind::{Apply, Delivery};
 use synod_check::trace::event_record::{EventKind, value_label};
 use synod_check::trace::pretty::Pretty;
@@ -15,10 +16,33 @@ const SLOTS_MAX: usize = 2;
 /// The maximum number of client operations that are followed through the event log.
 const OPERATIONS_MAX: usize = 3;
 
-/// The names and numbers in a failure's message, each in order of appearance.
-///
-/// Messages also come from the assertions of third-party engines, so this is a heuristic. A word
-/// that it misreads only adds irrelevant events to the summary.
+/// The kinds of failure that are about what one replica has made durable.
+const DURABILITY_KINDS: [&str; 6] = [
+    "accept_not_durable",
+    "durable_promise_lowered",
+    "earlier_epoch_not_durable",
+    "leader_without_quorum",
+    "promise_not_durable",
+    "restart_below_durable_promise",
+];
+/// The other kinds of failure that are about what is on disk.
+const DISK_KINDS: [&str; 13] = [
+    "dismissed_too_early",
+    "early_read",
+    "early_registration",
+    "early_reply",
+    "false_corruption",
+    "halt_despite_copy",
+    "learned_unchosen_slot",
+    "learned_wrong_value",
+    "omitted_accept",
+    "repair_with_unchosen_slot",
+    "reported_old_accept",
+    "reported_unchosen_value",
+    "restart_with_unchosen_slot",
+];
+
+/// The names and numbers in a failure, each list with the most relevant first.
 #[derive(Default, PartialEq, Eq, Debug)]
 pub(super) struct Mentions {
     /// The replicas, except that a halted replica comes first.
@@ -36,49 +60,66 @@ pub(super) struct Mentions {
     pub(super) events: Vec<u64>,
     /// Words that may be file names, such as `log-00000013`.
     pub(super) files: Vec<String>,
-    /// Whether the message is about what is on disk.
+    /// Whether the failure is about what is on disk.
     pub(super) is_about_disk: bool,
-    /// Whether the message is about what one replica has made durable.
+    /// Whether the failure is about what one replica has made durable.
     pub(super) is_about_durability: bool,
 }
 
 impl Mentions {
-    pub(super) fn parse(message: &str) -> Self {
+    pub(super) fn of(failure: &Involved) -> Self {
+        let has_kind = |kinds: &[&str]| failure.kinds.iter().any(|it| kinds.contains(&&it[..]));
+        let mut found = Self {
+            replicas: failure.replicas().map(|node| node.to_string()).collect(),
+            slots: failure.slots.clone(),
+            ballots: failure.ballots.clone(),
+            key: failure.key.clone(),
+            session: failure.session,
+            request: failure.request,
+            is_about_disk: has_kind(&DURABILITY_KINDS) || has_kind(&DISK_KINDS),
+            is_about_durability: has_kind(&DURABILITY_KINDS),
+            ..Self::default()
+        };
+        failure.texts.iter().for_each(|text| found.scan(text));
+        found
+    }
+
+    /// Adds the mentions in text that has no type, such as an engine's panic message. This is a
+    /// heuristic: a word that it misreads only adds irrelevant events to the summary.
+    fn scan(&mut self, text: &str) {
         // The replicas in the description of a fork are not the ones at fault.
-        let in_fork = message.strip_prefix("in a fork where ");
+        let in_fork = text.strip_prefix("in a fork where ");
         let violation = in_fork.and_then(|rest| rest.split_once(": "));
-        let message = violation.map_or(message, |(_, violation)| violation);
+        let text = violation.map_or(text, |(_, violation)| violation);
         let is_edge = |c: char| !c.is_ascii_alphanumeric() && c != '#';
-        let words = message.split_whitespace();
+        let words = text.split_whitespace();
         let words: Vec<&str> = words.map(|word| word.trim_matches(is_edge)).collect();
-        let mut found = Self::default();
         for (index, &word) in words.iter().enumerate() {
             let previous = index.checked_sub(1).map(|index| words[index]);
             match previous {
                 Some("slot" | "position" | "index") => {
                     let slot = word.split('.').next().and_then(|slot| slot.parse().ok());
-                    add_new(&mut found.slots, slot);
+                    add_new(&mut self.slots, slot);
                 }
-                Some("session") if found.session.is_none() => found.session = word.parse().ok(),
-                Some("request") if found.request.is_none() => found.request = word.parse().ok(),
-                Some("key") if found.key.is_none() => found.key = Some(word.to_owned()),
+                Some("session") if self.session.is_none() => self.session = word.parse().ok(),
+                Some("request") if self.request.is_none() => self.request = word.parse().ok(),
+                Some("key") if self.key.is_none() => self.key = Some(word.to_owned()),
                 _ => {}
             }
             if is_replica(word) && words[index + 1..].iter().take(2).any(|w| *w == "halted") {
-                found.replicas.retain(|replica| replica != word);
-                found.replicas.insert(0, word.to_owned());
+                self.replicas.retain(|replica| replica != word);
+                self.replicas.insert(0, word.to_owned());
             }
             let event = word.strip_prefix('#').and_then(|n| n.parse().ok());
             let is_file = word.contains('-') && word.ends_with(|c: char| c.is_ascii_digit());
-            add_new(&mut found.replicas, is_replica(word).then(|| word.into()));
-            add_new(&mut found.ballots, ballot(word));
-            add_new(&mut found.values, value_label(word).map(str::to_owned));
-            add_new(&mut found.events, event);
-            add_new(&mut found.files, is_file.then(|| word.to_owned()));
-            found.is_about_disk |= ["durable", "disk"].contains(&word);
-            found.is_about_durability |= word == "durable";
+            add_new(&mut self.replicas, is_replica(word).then(|| word.into()));
+            add_new(&mut self.ballots, ballot(word));
+            add_new(&mut self.values, value_label(word).map(str::to_owned));
+            add_new(&mut self.events, event);
+            add_new(&mut self.files, is_file.then(|| word.to_owned()));
+            self.is_about_disk |= ["durable", "disk"].contains(&word);
+            self.is_about_durability |= word == "durable";
         }
-        found
     }
 
     /// Returns the filter for the first slot, or else the key, or else the first replica.
@@ -107,7 +148,7 @@ fn ballot(word: &str) -> Option<BallotPair> {
     Some((first_round.checked_add(round.parse().ok()?)?, owner))
 }
 
-/// What a failure involves: the mentions in its message, completed from the event log.
+/// What a failure involves: the mentions in its reason, completed from the event log.
 pub(super) struct Suspects {
     pub(super) mentions: Mentions,
     /// The replica that misbehaved or is stuck.

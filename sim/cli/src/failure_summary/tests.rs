@@ -52,7 +52,7 @@ fn first_failure_from(first_seed: u64, scenario: &str, bug: Option<&str>) -> Det
 }
 
 pub(super) fn summarize(run: &DetailedReport) -> String {
-    failure_summary(&run.report, &run.events, None, "synod replay x")
+    failure_summary(&run.report, &run.trace, None, "synod replay x")
 }
 
 /// Returns the rows of the section whose heading starts with `heading`.
@@ -235,6 +235,17 @@ fn sections_are_in_reading_order() {
 }
 
 #[test]
+fn summary_does_not_depend_on_the_wording_of_the_failure() {
+    let mut run = first_failure(
+        "storage/past-the-budget",
+        Some("sync-covers-what-came-later"),
+    );
+    let summary = summarize(&run);
+    run.report.line.record.message = Some("reworded".to_owned());
+    assert_eq!(summarize(&run), summary);
+}
+
+#[test]
 fn report_without_an_event_log_has_no_summary() {
     let record = RunRecord::blank("a/b", 1, Verdict::Safety);
     assert_eq!(
@@ -296,17 +307,17 @@ fn linearizability_violation_ends_at_the_operation_that_shows_it() {
         });
     }
     log.add(&Event::Paused(Node(0)));
-    let ((log, history), mut events) = (log.0, Vec::new());
+    let ((log, history), mut trace) = (log.0, TypedTrace::default());
     let mut record = RunRecord::blank("a/b", 1, Verdict::Safety);
     record.check = Some("linearizability".to_owned());
     record.message = Some("the history of key k is not linearizable".to_owned());
     let report = JobReport {
-        tale: log.finish(&mut events).0,
+        tale: log.finish(&mut trace.events).0,
         history: Some(history.into_history()),
         replicas: vec!["r1 paused".to_owned()],
         ..JobReport::new(0, ResultLine::new(record))
     };
-    let summary = failure_summary(&report, &events, None, "synod replay x.toml");
+    let summary = failure_summary(&report, &trace, None, "synod replay x.toml");
     for part in [
         "event #6, 0.006000 s: c3 saw p0.1, after p1.2 was acknowledged at #4\n",
         "get(k) returns p0.1\n\nReplicas at the end of the run:\n",
@@ -344,10 +355,10 @@ fn long_thread_keeps_its_start_and_its_end() {
 
 #[test]
 fn message_yields_its_slots_ballots_and_values() {
-    let mentions = Mentions::parse(
+    let mentions = Mentions::of(&Involved::of_text(
         "in a fork where r5 promised r3: r1 executed \"p6.56;\" at log position 42.0, not in slot \
          7 at ballot 2.r3, after #19",
-    );
+    ));
     assert_eq!(mentions.replicas, ["r1"]);
     assert_eq!(mentions.slots, [42, 7]);
     assert_eq!(mentions.ballots, [(2, 2)]);

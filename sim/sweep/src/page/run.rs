@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synod_adapter::ids::{Client, Endpoint, Node};
 use synod_check::checkers::filter::RECOVERY_TIME;
+use synod_check::reason::Involved;
 use synod_check::trace::event::Stamp;
 use synod_check::trace::replica_summary::STATE_FIELDS;
 use synod_check::trace::spacetime::{Row, RowKind, SpacetimeRecorder};
@@ -44,11 +45,22 @@ pub fn of_run(
     seen: &SpacetimeRecorder,
     rows_max: usize,
 ) -> Page {
+    let involved = Involved::of_text(record.message.as_deref().unwrap_or_default());
+    of_typed_run(record, &involved, history, seen, rows_max)
+}
+
+/// As [`of_run`], for a caller that knows what the failure is about.
+pub(crate) fn of_typed_run(
+    record: &RunRecord,
+    involved: &Involved,
+    history: Option<&str>,
+    seen: &SpacetimeRecorder,
+    rows_max: usize,
+) -> Page {
     let failed = record.verdict.is_failure();
     let history = history.and_then(parse_history);
-    let message = record.message.as_deref().unwrap_or_default();
     let failing = history.as_ref().filter(|_| failed);
-    let why = failing.and_then(|history| find_counterexample(message, history));
+    let why = failing.and_then(|history| counterexample_for(involved, history));
     let end = at(seen.last());
     let operations = operations(seen, history.as_ref());
     let stuck = why.as_ref().and_then(|why| {
@@ -77,7 +89,7 @@ pub fn of_run(
         let stall = if record.check.as_deref() == Some(RECOVERY_TIME) {
             stall::slowest_write(&operations)
         } else {
-            stall::find(seen.rows(), &operations, message, end)
+            stall::find(seen.rows(), &operations, involved, end)
         };
         if let Some(stall) = stall {
             page.set_stall(stall.at, stall.description);
@@ -106,16 +118,28 @@ pub fn parse_history(lines: &str) -> Option<RecordedHistory> {
 /// is linearizable or the search runs out of budget.
 #[must_use]
 pub fn find_counterexample(message: &str, history: &RecordedHistory) -> Option<Explanation> {
-    let named = key_in(message, history).and_then(|key| explain_on(history, key, BUDGET));
+    counterexample_for(&Involved::of_text(message), history)
+}
+
+/// As [`find_counterexample`], for a caller that knows what the failure is about.
+#[must_use]
+pub fn counterexample_for(failure: &Involved, history: &RecordedHistory) -> Option<Explanation> {
+    let named = key_in(failure, history).and_then(|key| explain_on(history, key, BUDGET));
     named.or_else(|| check_model(history, BuiltinModel::KeyValue, BUDGET).1)
 }
 
-/// Returns the key that `message` names. Other keys may be non-linearizable too, so the report must
+/// Returns the key that `failure` is about. Other keys may be non-linearizable too, so the report must
 /// explain this one.
-fn key_in(message: &str, history: &RecordedHistory) -> Option<u32> {
+fn key_in(failure: &Involved, history: &RecordedHistory) -> Option<u32> {
+    let is_involved = |key: String| match &failure.key {
+        Some(involved) => *involved == key,
+        None => failure
+            .texts
+            .iter()
+            .any(|text| text.contains(&format!(" key {key} "))),
+    };
     let is_named = |operation: &&RecordedOperation| {
-        counterexample::key(history, operation)
-            .is_some_and(|key| message.contains(&format!(" key {key} ")))
+        counterexample::key(history, operation).is_some_and(is_involved)
     };
     let mut operations = history.operations.iter();
     operations.find(is_named).map(|operation| operation.key)

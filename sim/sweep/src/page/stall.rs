@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
+use synod_check::reason::Involved;
 use synod_check::trace::spacetime::{Row, RowKind};
 use synod_reports::page::model::{EventPosition, Operation, OperationOutcome};
 
@@ -28,14 +29,14 @@ struct Applied {
     at: EventPosition,
 }
 
-/// Returns the stall of a run that ended at `end` with the failure `message`. Returns `None` if no
+/// Returns the stall of a run that ended at `end` with `failure`. Returns `None` if no
 /// client is left waiting and no replica lags, as with endless elections.
 ///
 /// `operations` must be in call order.
 pub(super) fn find<'a>(
     rows: impl Iterator<Item = &'a Row>,
     operations: &[Operation],
-    message: &str,
+    failure: &Involved,
     end: EventPosition,
 ) -> Option<Stall> {
     let applied = highest_applied(rows);
@@ -47,7 +48,7 @@ pub(super) fn find<'a>(
     };
     let pending = operations.iter().filter(is_pending);
     let (Some(oldest), Some(newest)) = (pending.clone().next(), pending.clone().next_back()) else {
-        return lagging_replica(&applied, leading?.slot, message);
+        return lagging_replica(&applied, leading?.slot, failure);
     };
     let mut succeeded = operations
         .iter()
@@ -87,10 +88,16 @@ pub(super) fn slowest_write(operations: &[Operation]) -> Option<Stall> {
 }
 
 /// Returns the last progress of the replica that is furthest behind `highest_slot`. Only replicas
-/// named in the failure `message` count, because those outside the healed core may lag.
-fn lagging_replica(applied: &[Applied], highest_slot: u64, message: &str) -> Option<Stall> {
-    let words = message.split(|c: char| !c.is_ascii_alphanumeric());
-    let is_named = |node: Node| words.clone().any(|word| word == node.to_string());
+/// that `failure` names count, because those outside the healed core may lag.
+fn lagging_replica(applied: &[Applied], highest_slot: u64, failure: &Involved) -> Option<Stall> {
+    let words = failure
+        .texts
+        .iter()
+        .flat_map(|text| text.split(|c: char| !c.is_ascii_alphanumeric()));
+    let is_named = |node: Node| {
+        failure.replicas().any(|it| it == node)
+            || words.clone().any(|word| word == node.to_string())
+    };
     let lagging = applied
         .iter()
         .filter(|it| it.slot < highest_slot && is_named(it.node));
@@ -154,7 +161,8 @@ mod tests {
     }
 
     fn stall_at(rows: &[Row], operations: &[Operation], message: &str) -> Option<u64> {
-        find(rows.iter(), operations, message, event(END)).map(|stall| stall.at.number)
+        let failure = Involved::of_text(message);
+        find(rows.iter(), operations, &failure, event(END)).map(|stall| stall.at.number)
     }
 
     #[test]

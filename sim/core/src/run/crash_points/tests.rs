@@ -173,7 +173,7 @@ fn every_fork_matches_its_replay_from_the_start() {
             let mut replay = spec.clone();
             replay.plan.strikes = vec![strike.clone()];
             let (fork, replay) = (
-                fork.into_outcome(&spec, &mut Vec::new()).record,
+                fork.into_outcome(&spec, &mut Default::default()).record,
                 super::super::run(&replay).record,
             );
             assert_eq!(fork, replay, "{strike}");
