@@ -537,6 +537,12 @@ pub trait Subject: Sync {
         false
     }
 
+    /// Returns whether the engine stays correct under a fault that most fault models exclude, given
+    /// its key in a scenario file. If not, that fault needs `network.beyond-fault-model`.
+    fn tolerates(&self, _fault: &str) -> bool {
+        false
+    }
+
     /// Returns the software versions that [`make_deployed`](Self::make_deployed) can create.
     ///
     /// With more than one, the engine takes [`OperatorCommand::RaiseVersion`]. A replica's software

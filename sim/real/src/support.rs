@@ -17,6 +17,7 @@ pub fn obstacle(fault: &Fault) -> Option<&'static str> {
             fault: MessageFault::Delay(_),
         } if aim.kinds.is_empty() && aim.nth.is_none() => None,
         Fault::Messages { .. } => Some("the proxy sees a TCP stream, and not single messages"),
+        Fault::Reconfigure(_) if fault.kind() != "reconfigure" => Some("only the simulator has it"),
         Fault::Partition(_)
         | Fault::Links { .. }
         | Fault::Kill { .. }

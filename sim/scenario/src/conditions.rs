@@ -10,6 +10,7 @@ use toml::Spanned;
 
 use crate::choices::PPM_CERTAIN;
 use crate::fault_form::form;
+use crate::kinds::Trait;
 use crate::model::{Nemesis, Scenario};
 use crate::plan::faults::Targets;
 use crate::plan::rng::{PlanKey, PlanRng};
@@ -48,15 +49,8 @@ pub struct RandomCondition {
 
 /// Whether a fault affects the fault budget, or the engines that can run a scenario.
 const fn changes_the_scenario(fault: &FaultForm) -> bool {
-    fault.destroys_data()
-        || matches!(
-            fault.unqualified(),
-            FaultForm::Reconfigure(_)
-                | FaultForm::Replace(_)
-                | FaultForm::Upgrade(_)
-                | FaultForm::Rollback(_)
-                | FaultForm::RaiseVersion(_)
-        )
+    let kind = fault.definition();
+    kind.has(Trait::DestroysData) || kind.has(Trait::Operator) || kind.has(Trait::OptIn)
 }
 
 impl StepConverter<'_> {

@@ -282,7 +282,7 @@ mod tests {
             let mut document = DeTable::parse(text).unwrap();
             document.get_mut().remove(crate::matrix::KEY);
             crate::aliases::respell(document.get_mut(), &crate::test_names::names());
-            crate::qualifiers::lift(document.get_mut());
+            crate::qualifiers::lift(document.get_mut()).unwrap();
             let root = Spanned::new(document.span(), DeValue::Table(document.get_ref().clone()));
             let actual = deserialize::<FileForm>(&root).unwrap();
             let expected = FileForm::deserialize(toml::de::Deserializer::from(document)).unwrap();

@@ -1,8 +1,14 @@
-//! The faults of a plan and their targets. `plan` and the simulator match on these types
-//! exhaustively, so the compiler lists every place that a new fault must be added to.
+//! The faults of a plan and their targets.
+//!
+//! [`Fault`] is the released view of the faults in the registry (`kinds`), and cannot grow. A fault
+//! without a variant appears as a [`Fault::Reconfigure`] that changes nothing. [`Fault::kind`]
+//! returns its name, and it is run, printed and shrunk like any other.
 
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::time::Span;
+
+use crate::fault_spec::{FaultSpec, Value};
+use crate::kinds::Trait;
 
 /// The target replicas of a step or fault in a plan. The simulator resolves roles such as
 /// [`ReplicaTarget::Leader`] when the step runs; all other selections are names once the plan is drawn.
@@ -366,6 +372,8 @@ pub struct Reconfiguration {
     pub force: bool,
     /// Whether removed machines are powered off once the change is complete.
     pub shut_down: bool,
+    /// A fault of a kind that has no variant of [`Fault`]. The other fields then change nothing.
+    pub(crate) added: Option<FaultSpec>,
 }
 
 impl Reconfiguration {
@@ -597,26 +605,7 @@ impl Fault {
     /// Returns whether the fault affects a disk, or restarts a replica from its disk.
     #[must_use]
     pub const fn needs_storage(&self) -> bool {
-        matches!(
-            self.without_trigger(),
-            Self::Kill { .. }
-                | Self::PowerLoss { .. }
-                | Self::SyncFailure { .. }
-                | Self::WriteFailure { .. }
-                | Self::ReadFailure { .. }
-                | Self::SlowDisk { .. }
-                | Self::LateWrites { .. }
-                | Self::BitRot { .. }
-                | Self::SectorError { .. }
-                | Self::DiskFull(_)
-                | Self::DiskStall(_)
-                | Self::DiskLoss(_)
-                | Self::MisdirectedWrite(_)
-                | Self::Reformat(_)
-                | Self::Upgrade(_)
-                | Self::Rollback(_)
-                | Self::OnFiles(..)
-        )
+        self.definition().has(Trait::Storage)
     }
 
     /// Returns the fault inside [`Fault::OnFiles`] with its prefix, or else `self` with an empty one.
@@ -646,7 +635,10 @@ impl Fault {
         match (self.without_trigger(), self.trigger()) {
             (Self::Messages { aim, .. }, _) if !aim.kinds.is_empty() => &aim.kinds,
             (_, Some(Trigger::Send(kinds))) => kinds,
-            _ => &[],
+            _ => match self.added_value("kind") {
+                Some(Value::Names(kinds)) => kinds,
+                _ => &[],
+            },
         }
     }
 
@@ -658,116 +650,25 @@ impl Fault {
             (_, Some(Trigger::Sync(files) | Trigger::Disk(_, files))) if !files.is_empty() => files,
             (Self::BitRot { spots, .. } | Self::SectorError { spots, .. }, _) => &spots.files,
             (Self::OnFiles(files, _), _) => files,
-            _ => "",
-        }
-    }
-
-    /// Returns the target of a process, disk or clock fault, and `None` for a fault of the
-    /// network or of the whole cluster.
-    #[must_use]
-    pub const fn target(&self) -> Option<&ReplicaTarget> {
-        match self {
-            Self::Partition(_)
-            | Self::Links { .. }
-            | Self::Messages { .. }
-            | Self::Reconfigure(_)
-            | Self::RaiseVersion(_)
-            | Self::Burst(_)
-            | Self::Before(..) => None,
-            Self::OnFiles(_, fault) => fault.target(),
-            Self::Kill { who, .. }
-            | Self::PowerLoss { who, .. }
-            | Self::Campaign(who)
-            | Self::Snapshot(who)
-            | Self::Replace(who)
-            | Self::Reformat(who)
-            | Self::Upgrade(who)
-            | Self::Rollback(who)
-            | Self::Transfer(who)
-            | Self::Pause(who)
-            | Self::Suspend(who)
-            | Self::SlowCpu { who, .. }
-            | Self::SyncFailure { who, .. }
-            | Self::WriteFailure { who, .. }
-            | Self::ReadFailure { who, .. }
-            | Self::DiskFull(who)
-            | Self::SlowDisk { who, .. }
-            | Self::LateWrites { who, .. }
-            | Self::DiskStall(who)
-            | Self::BitRot { who, .. }
-            | Self::SectorError { who, .. }
-            | Self::MisdirectedWrite(who)
-            | Self::DiskLoss(who)
-            | Self::Diverge(who)
-            | Self::ClockJump { who, .. }
-            | Self::ClockDrift { who, .. } => Some(who),
+            _ => match self.added_value("files") {
+                Some(Value::Text(files)) => files,
+                _ => "",
+            },
         }
     }
 
     /// Returns whether any of the fault's targets satisfies `predicate`.
     #[must_use]
     pub fn any_target(&self, predicate: fn(&ReplicaTarget) -> bool) -> bool {
-        match self {
-            Self::Partition(Partition::Groups(sides)) => {
-                sides.iter().any(|side| side.replicas.iter().any(predicate))
-            }
-            Self::Links { from, to, .. } => predicate(from) || predicate(to),
-            Self::Messages { aim, .. } => predicate(&aim.from) || predicate(&aim.to),
-            Self::Reconfigure(change) => change.selectors().any(|(_, who)| predicate(who)),
-            Self::Before(_, fault) => fault.means(predicate),
-            _ => self.target().is_some_and(predicate),
-        }
+        self.spec()
+            .selections()
+            .into_iter()
+            .any(|(_, who)| predicate(who))
     }
 
     /// Returns the fault's key in a scenario file, which is also the name of its effect counter.
     #[must_use]
     pub const fn kind(&self) -> &'static str {
-        match self {
-            Self::Before(_, fault) | Self::OnFiles(_, fault) => fault.kind(),
-            Self::Burst(_) => "burst",
-            Self::Partition(_) => "partition",
-            Self::Links {
-                fault: LinkFault::Clog,
-                ..
-            } => "clog",
-            Self::Links {
-                fault: LinkFault::Slow(_),
-                ..
-            } => "slow-link",
-            Self::Messages { fault, .. } => match fault {
-                MessageFault::Lose(_) => "lose",
-                MessageFault::Duplicate { .. } => "duplicate",
-                MessageFault::Corrupt(_) => "corrupt",
-                MessageFault::Delay(_) => "delay",
-                MessageFault::HoldBack(_) => "hold-back",
-            },
-            Self::Kill { .. } => "kill",
-            Self::PowerLoss { .. } => "power-loss",
-            Self::Campaign(_) => "campaign",
-            Self::Snapshot(_) => "snapshot",
-            Self::Reconfigure(_) => "reconfigure",
-            Self::Replace(_) => "replace",
-            Self::Reformat(_) => "reformat",
-            Self::Upgrade(_) => "upgrade",
-            Self::Rollback(_) => "rollback",
-            Self::RaiseVersion(_) => "raise-version",
-            Self::Transfer(_) => "transfer",
-            Self::Pause(_) | Self::Suspend(_) => "pause",
-            Self::SlowCpu { .. } => "slow-cpu",
-            Self::SyncFailure { .. } => "sync-failure",
-            Self::WriteFailure { .. } => "write-failure",
-            Self::ReadFailure { .. } => "read-failure",
-            Self::DiskFull(_) => "disk-full",
-            Self::SlowDisk { .. } => "slow-disk",
-            Self::LateWrites { .. } => "late-writes",
-            Self::DiskStall(_) => "disk-stall",
-            Self::BitRot { .. } => "bit-rot",
-            Self::SectorError { .. } => "sector-error",
-            Self::MisdirectedWrite(_) => "misdirected-write",
-            Self::DiskLoss(_) => "disk-loss",
-            Self::Diverge(_) => "diverge",
-            Self::ClockJump { .. } => "clock-jump",
-            Self::ClockDrift { .. } => "clock-drift",
-        }
+        self.definition().key.name
     }
 }

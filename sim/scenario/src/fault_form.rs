@@ -10,6 +10,7 @@ use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
 use crate::fault::{CrashTiming, DiskTriggerOp, PartitionShape, Trigger, UnsyncedSurvival};
+use crate::fault_template::FaultTemplate;
 use crate::message_kinds::MessageKinds;
 use crate::select::{Clients, ReplicaSelection, Replicas, SideMember};
 use crate::units::{Count, Drift, Offset, Rate, Time};
@@ -265,22 +266,23 @@ form!(
         /// Whether removed machines are powered off once the change is complete.
         #[serde(default = "disabled")]
         shut_down: Choice<bool>,
+        /// A fault of a kind that has no form of its own. The other fields then change nothing.
+        #[serde(skip)]
+        added: Option<Box<FaultTemplate>>,
     }
 );
 
-impl ReconfigureForm {
-    /// Returns the selections that are set. An empty list of learners selects nothing, and is left
-    /// out.
-    pub fn selections(&self) -> impl Iterator<Item = &ReplicaSelection> {
-        let learners = self.learners.as_ref().filter(|it| !it.is_empty_list());
-        [
-            self.voters.as_ref(),
-            learners,
-            self.add.as_ref(),
-            self.remove.as_ref(),
-        ]
-        .into_iter()
-        .flatten()
+impl From<FaultTemplate> for ReconfigureForm {
+    fn from(added: FaultTemplate) -> Self {
+        Self {
+            voters: None,
+            learners: None,
+            add: None,
+            remove: None,
+            force: disabled(),
+            shut_down: disabled(),
+            added: Some(Box::new(added)),
+        }
     }
 }
 

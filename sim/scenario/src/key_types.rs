@@ -182,6 +182,13 @@ impl Key {
         self
     }
 
+    /// Returns the default if it is a TOML value, which a remark in parentheses may follow.
+    pub(crate) fn literal_default(&self) -> Option<String> {
+        let default = self.description().default?;
+        let (literal, rest) = default.strip_prefix('`')?.split_once('`')?;
+        (rest.is_empty() || rest.starts_with(" (")).then(|| literal.to_owned())
+    }
+
     /// Splits [`doc`](Self::doc) into its parts, and joins wrapped lines.
     pub(crate) fn description(&self) -> Description {
         let unwrap_lines = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");

@@ -2,7 +2,7 @@
 //!
 //! Key validation (`spelling`), the JSON Schema (`schema`) and the page
 //! `sim/docs/reference/scenario-keys.md` (`reference`) are all derived from it. This file has the
-//! top-level keys. The faults are listed in `verbs`, next to the enum that is generated from them.
+//! top-level keys. Each fault declares its own keys in `kinds`.
 //!
 //! To add a key:
 //!
@@ -26,12 +26,12 @@ use crate::choices::Strategy;
 use crate::key_types::{Table, UnitInfo, ValueKind, keys, keywords};
 use crate::units::{Count, Rate, Size, Time, Unit};
 
-const fn quantity<U: Unit>() -> ValueKind {
+pub(crate) const fn quantity<U: Unit>() -> ValueKind {
     ValueKind::Quantity(const { &UnitInfo::of::<U>() })
 }
 
 pub(crate) const TIME: ValueKind = quantity::<Time>();
-const RATE: ValueKind = quantity::<Rate>();
+pub(crate) const RATE: ValueKind = quantity::<Rate>();
 const SIZE: ValueKind = quantity::<Size>();
 pub(crate) const COUNT: ValueKind = quantity::<Count>();
 

@@ -28,7 +28,7 @@
 //! # Ok::<(), synod_scenario::problem::LoadError>(())
 //! ```
 //!
-//! `keys` declares the format. [`load`] runs these stages on a file:
+//! `keys` declares the format, and `kinds` the faults. [`load`] runs these stages on a file:
 //!
 //! 1. [`extends`] merges the files that it extends, and `[matrix]` and `--set` are applied.
 //! 2. `validate_keys` validates each key and value against the key table.
@@ -55,9 +55,15 @@ pub mod embedded;
 pub mod extends;
 pub mod fault;
 mod fault_form;
+mod fault_host;
+mod fault_spec;
+mod fault_template;
+mod fault_view;
 pub mod form;
 mod key_types;
 mod keys;
+#[doc(hidden)]
+pub mod kinds;
 pub mod library;
 mod lint;
 pub mod load;

@@ -4,7 +4,7 @@
 //! belongs here and not among the errors of [`check`](super::check).
 
 mod adjustments;
-mod faults;
+pub(crate) mod faults;
 mod limits;
 mod membership;
 mod schedule;

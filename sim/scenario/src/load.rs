@@ -298,13 +298,15 @@ fn read_cell<'i>(
 }
 
 pub(crate) fn deserialize_file(mut document: Spanned<DeTable<'_>>) -> Result<FileForm, Problem> {
-    qualifiers::lift(document.get_mut());
+    let added = qualifiers::lift(document.get_mut())?;
     // The recorded command is dropped here, so that no later code can run it.
     if let Some(DeValue::Table(repro)) = document.get_mut().get_mut("repro").map(Spanned::get_mut) {
         repro.remove("exec");
     }
     let span = document.span();
-    deserialize(&Spanned::new(span, DeValue::Table(document.into_inner())))
+    let mut file = deserialize(&Spanned::new(span, DeValue::Table(document.into_inner())))?;
+    qualifiers::attach(&mut file, added)?;
+    Ok(file)
 }
 
 #[cfg(test)]

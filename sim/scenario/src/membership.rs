@@ -1,14 +1,10 @@
-//! Validates the keys that concern membership and versions.
+//! Validates the keys that concern membership.
 
 use std::ops::Range;
 
-use crate::constants::VERSION_MAX;
-use crate::fault_form::ReconfigureForm;
 use crate::form::ClusterForm;
 use crate::select::ReplicaSelection;
 use crate::steps::StepConverter;
-use crate::units::Count;
-use crate::value::Ranged;
 
 impl StepConverter<'_> {
     /// Checks that `cluster.voters` names at least one replica, and only replicas that exist.
@@ -16,24 +12,6 @@ impl StepConverter<'_> {
         if let Some(voters) = &cluster.voters {
             let nodes = ReplicaSelection::Nodes(voters.get_ref().0.clone());
             self.check_replicas_exist(&nodes, &voters.span());
-        }
-    }
-
-    /// Checks that a `reconfigure` changes something, and gives each named replica one role.
-    pub(super) fn check_reconfigure(&mut self, form: &ReconfigureForm, place: &Range<usize>) {
-        if form.selections().next().is_none() && form.learners.is_none() {
-            self.report(
-                place.clone(),
-                "`reconfigure` needs one of `voters`, `learners`, `add` and `remove`",
-                "no change",
-                "write reconfigure = { voters = [\"r1\", \"r2\", \"r3\"] }",
-            );
-        }
-        for voters in [&form.voters, &form.add] {
-            self.check_disjoint(voters.as_ref(), form.learners.as_ref(), place);
-        }
-        for members in [&form.add, &form.learners] {
-            self.check_disjoint(members.as_ref(), form.remove.as_ref(), place);
         }
     }
 
@@ -53,21 +31,8 @@ impl StepConverter<'_> {
         self.check_disjoint(voters, learners, place);
     }
 
-    /// Checks the value of `raise-version`.
-    pub(super) fn check_raise(&mut self, version: &Ranged<Count>, place: &Range<usize>) {
-        if version.min() < 1 || version.max() > VERSION_MAX {
-            let title = "the cluster version is out of range";
-            self.report(
-                place.clone(),
-                title,
-                "not a version",
-                "a version is 1 to 65,535",
-            );
-        }
-    }
-
     /// Checks that two lists of names have no replica in common. A reproducer may have drawn one.
-    fn check_disjoint(
+    pub(super) fn check_disjoint(
         &mut self,
         first: Option<&ReplicaSelection>,
         second: Option<&ReplicaSelection>,

@@ -12,6 +12,7 @@ use crate::form::{
     ChecksForm, ClockForm, ClusterForm, DiskForm, EndForm, EngineForm, HealForm, Maybe,
     NetworkForm, Repro, WorkloadForm,
 };
+use crate::kinds::Trait;
 use crate::select::ReplicaSelection;
 pub use crate::step_form::FaultForm;
 use crate::step_form::HealScopeForm;
@@ -85,8 +86,7 @@ impl Scenario {
     /// [`Plan::follows_membership`](crate::plan::Plan::follows_membership).
     #[must_use]
     pub fn follows_membership(&self) -> bool {
-        let is_change =
-            |fault: &FaultForm| matches!(fault, FaultForm::Reconfigure(_) | FaultForm::Replace(_));
+        let is_change = |fault: &FaultForm| fault.definition().has(Trait::Membership);
         self.cluster.voters.is_some() || self.faults().any(is_change)
     }
 

@@ -32,6 +32,7 @@ use crate::choices::crash_point::CrashPoint;
 use crate::choices::overrides::Override;
 use crate::choices::{Branch, Strategy};
 use crate::fault::{Fault, FaultBudget, NonCoreFault, ReplicaTarget, Trigger};
+use crate::kinds::Trait;
 use crate::reads::ReadWorkload;
 
 pub use entries::EntryDraw;
@@ -125,12 +126,7 @@ impl Plan {
     /// be replaced.
     #[must_use]
     pub fn changes_membership(&self) -> bool {
-        let is_change = |fault: &Fault| {
-            matches!(
-                fault.without_trigger(),
-                Fault::Reconfigure(_) | Fault::Replace(_)
-            )
-        };
+        let is_change = |fault: &Fault| fault.definition().has(Trait::Membership);
         self.cluster.founders().len() < usize::from(self.cluster.replicas)
             || self.faults().any(is_change)
     }
@@ -146,15 +142,7 @@ impl Plan {
     /// Returns whether the run depends on the membership and the versions that replicas report.
     #[must_use]
     pub fn uses_operator(&self) -> bool {
-        let needs_status = |fault: &Fault| {
-            matches!(
-                fault.without_trigger(),
-                Fault::Reformat(_)
-                    | Fault::Upgrade(_)
-                    | Fault::Rollback(_)
-                    | Fault::RaiseVersion(_)
-            )
-        };
+        let needs_status = |fault: &Fault| fault.definition().has(Trait::Operator);
         let expects_status = |step: &Step| {
             matches!(
                 step.verb,

@@ -10,9 +10,9 @@ use crate::fault_form::ClientShare;
 use crate::key_types::{Bounds, Key, Table, UnitInfo, ValueKind, keywords};
 use crate::keys::faults::WHEN;
 use crate::keys::{DISTRIBUTION, FILE, STEP};
+use crate::kinds::FAULT_KEYS;
 use crate::names::{NameCategory, Names};
 use crate::select::PARTITION_ROLES;
-use crate::step_form::FAULT_KEYS;
 use crate::units::{Count, Size, Time, Unit};
 
 const INTRODUCTION: &str = include_str!("reference/introduction.md");

@@ -12,10 +12,10 @@ use crate::fault_form::ClientShare;
 use crate::key_types::{Bounds, Key, Table, UnitInfo, ValueKind, keywords};
 use crate::keys::faults::WHEN;
 use crate::keys::{DISTRIBUTION, FILE};
+use crate::kinds::FAULT_KEYS;
 use crate::message_kinds::ANY;
 use crate::names::{NameCategory, Names};
 use crate::select::{PARTITION_ROLES, ROLES};
-use crate::step_form::FAULT_KEYS;
 use crate::units::Time;
 
 /// The name of the definition of the `when` table.

@@ -7,16 +7,14 @@ use std::ops::Range;
 use synod_adapter::ids::{Client, FaultNumber};
 use toml::Spanned;
 
-use crate::fault::PartitionShape;
-use crate::fault_form::{ClientAssignment, PartitionForm};
 use crate::form::NemesisForm;
 use crate::key_types::Table;
 use crate::keys::{NEMESIS_FAULT, STEP};
 use crate::model::{Nemesis, NemesisFault, Step, Verb, When};
 use crate::problem::{Problem, Source};
-use crate::select::{ALL, Clients, ReplicaSelection, Replicas, SideMember, client};
+use crate::select::{ALL, ReplicaSelection, client};
 use crate::step_form::{FaultForm, NemesisFaultForm, StepForm};
-use crate::value::{Ranged, name};
+use crate::value::Ranged;
 
 /// Converts raw steps to the scenario model and collects their errors.
 pub struct StepConverter<'a> {
@@ -85,6 +83,7 @@ impl StepConverter<'_> {
             .into_iter()
             .zip(numbers)
             .filter_map(|(form, number)| self.step(form, number))
+            .flatten()
             .collect()
     }
 
@@ -122,14 +121,23 @@ impl StepConverter<'_> {
         numbers
     }
 
-    fn step(&mut self, spanned: Spanned<StepForm>, number: FaultNumber) -> Option<Step> {
+    /// Converts a step. An `invoke` follows the fault that its added keys make up, if it has any.
+    fn step(&mut self, spanned: Spanned<StepForm>, mut number: FaultNumber) -> Option<Vec<Step>> {
         let place = spanned.span();
         let mut form = spanned.into_inner();
         let mut verbs: Vec<(&'static str, Range<usize>, Option<Verb>)> = Vec::new();
+        let mut prefix = None;
         for (name, at, fault) in form.take_faults() {
             let fault = fault.qualified(form.qualifiers.take());
             self.check_fault(&fault, &at);
-            verbs.push((name, at, Some(Verb::Fault(fault))));
+            if fault.definition().prepares_run() {
+                // A reproducer has no place for this step's number.
+                number = FaultNumber::NONE;
+            }
+            match fault.definition().written_in {
+                "invoke" => prefix = Some(Verb::Fault(fault)),
+                _ => verbs.push((name, at, Some(Verb::Fault(fault)))),
+            }
         }
         if let Some(form) = form.expect {
             let at = form.span();
@@ -179,13 +187,18 @@ impl StepConverter<'_> {
             (None, Some(after)) => When::After(after.into_inner()),
             (None, None) => When::Next,
         };
-        Some(Step {
-            number,
-            when,
-            hold: form.hold.map(Spanned::into_inner),
-            line,
-            verb: verb?,
-        })
+        let mut start = Some((when, form.hold.map(Spanned::into_inner)));
+        let step = |verb| {
+            let (when, hold) = start.take().unwrap_or((When::Next, None));
+            Step {
+                number,
+                when,
+                hold,
+                line,
+                verb,
+            }
+        };
+        Some(prefix.into_iter().chain([verb?]).map(step).collect())
     }
 
     /// Returns the only action of a step or nemesis entry, or reports that it has none or several.
@@ -220,12 +233,9 @@ impl StepConverter<'_> {
     }
 
     fn check_fault(&mut self, fault: &FaultForm, place: &Range<usize>) {
-        if let FaultForm::Qualified(fault, qualifiers) = fault {
-            self.check_trigger(qualifiers.when.as_ref(), place);
-            return self.check_fault(fault, place);
-        }
-        let mut selects = Vec::new();
-        fault.for_each_selection(&mut |select| selects.push(select.clone()));
+        let template = fault.template();
+        self.check_trigger(template.when.as_ref(), place);
+        let selects = template.selections();
         for select in &selects {
             self.check_replicas_exist(select, place);
         }
@@ -254,127 +264,10 @@ impl StepConverter<'_> {
                 help,
             );
         }
-        if self.unlimited && matches!(fault, FaultForm::MisdirectedWrite(_)) {
-            self.report(
-                place.clone(),
-                "`misdirected-write` requires a fault budget",
-                "not allowed with budget = \"none\"",
-                "no engine can detect a misdirected write on every copy: remove this fault",
-            );
-        }
-        match fault {
-            FaultForm::Partition(form) => {
-                self.check_partition(&form.0, place);
-                self.check_trigger(form.0.when.as_ref(), place);
-            }
-            FaultForm::Reconfigure(form) => self.check_reconfigure(form, place),
-            FaultForm::RaiseVersion(version) => self.check_raise(version, place),
-            FaultForm::Clog(form) => self.check_trigger(form.when.as_ref(), place),
-            FaultForm::SlowLink(form) => self.check_trigger(form.when.as_ref(), place),
-            FaultForm::Kill(form) => {
-                self.check_crash_point(&form.0.boundary, form.0.when.as_ref(), place)
-            }
-            FaultForm::PowerLoss(form) => {
-                self.check_crash_point(&form.0.boundary, form.0.when.as_ref(), place)
-            }
-            _ => {}
-        }
+        (template.kind.check)(&template, place, self);
     }
 
-    fn check_partition(&mut self, form: &PartitionForm, place: &Range<usize>) {
-        if form.shape.is_some() == form.groups.is_some() {
-            self.report(
-                place.clone(),
-                "a partition needs exactly one of `shape` and `groups`",
-                "neither key, or both",
-                "write { shape = \"halves\" } or { groups = [[\"leader\", \"c1\"], [\"others\"]] }",
-            );
-        }
-        if let Some(groups) = &form.groups {
-            self.check_groups(groups, place);
-        }
-        let cuts = form.shape.as_ref().map_or(&[][..], |shape| &shape.0);
-        self.check_order(form, cuts, place);
-    }
-
-    /// Checks that `order` and `clients` are consistent with each other and with the shape.
-    fn check_order(&mut self, form: &PartitionForm, cuts: &[PartitionShape], place: &Range<usize>) {
-        if let Some(ClientAssignment::Share(_)) = &form.clients {
-            if form.order.is_some() {
-                let help = "with `order`, list the clients by name: clients = [\"c1\"]";
-                let title = "`order` cannot be combined with a random share of clients";
-                self.report(place.clone(), title, "conflicting keys", help);
-            }
-            return;
-        }
-        let Some(Replicas(order)) = &form.order else {
-            if form.clients.is_some() {
-                let help = "add `order`, or write clients = \"half\", \
-                            \"all\" or \"none\"";
-                self.report(
-                    place.clone(),
-                    "a list of `clients` requires `order`",
-                    "`order` is missing",
-                    help,
-                );
-            }
-            return;
-        };
-        let [cut] = cuts else {
-            let title = "`order` requires a single `shape`";
-            let help = "write one shape instead of a pick or `groups`, or remove `order`";
-            self.report(place.clone(), title, "no single shape", help);
-            return;
-        };
-        if cut.is_plain_split() {
-            let help = "write the sides: { groups = [[\"r1\", \"c1\"], [\"r2\", \"r3\"]] }";
-            let title = format!("`{}` does not take an `order`", name(*cut));
-            self.report(place.clone(), title, "not allowed for this shape", help);
-        }
-        if self.replicas != self.largest || order.len() != usize::from(self.replicas) {
-            let help = "list every replica once, and set `cluster.replicas` to a single number";
-            let title = format!(
-                "`order` lists {} replicas, not the whole cluster",
-                order.len()
-            );
-            self.report(place.clone(), title, "wrong length", help);
-        }
-        self.check_replicas_exist(&ReplicaSelection::Nodes(order.clone()), place);
-        let Some(ClientAssignment::Named(Clients(clients))) = &form.clients else {
-            return;
-        };
-        for client in clients {
-            self.check_client_exists(*client, place);
-        }
-    }
-
-    fn check_groups(&mut self, groups: &[Vec<SideMember>], place: &Range<usize>) {
-        if groups.len() < 2 || groups.iter().any(Vec::is_empty) {
-            self.report(
-                place.clone(),
-                "a partition needs at least two non-empty sides",
-                "too few sides, or an empty side",
-                "write groups = [[\"leader\", \"c1\"], [\"others\", \"c2\"]]",
-            );
-        }
-        let mut seen: Vec<&SideMember> = Vec::new();
-        for member in groups.iter().flatten() {
-            if seen.contains(&member) {
-                self.report(
-                    place.clone(),
-                    "a replica or client appears twice in a partition",
-                    "duplicate member",
-                    "list each at most once; one that is on no side keeps all its links",
-                );
-            }
-            seen.push(member);
-            if let SideMember::Client(client) = member {
-                self.check_client_exists(*client, place);
-            }
-        }
-    }
-
-    fn check_client_exists(&mut self, client: Client, place: &Range<usize>) {
+    pub(super) fn check_client_exists(&mut self, client: Client, place: &Range<usize>) {
         let part = self.extent == Extent::Part;
         if !part && client.0 >= self.clients && !self.invoked.contains(&client) {
             let name = client.to_string();

@@ -43,6 +43,14 @@ impl<U: Unit> Ranged<U> {
         &self.options
     }
 
+    /// Returns the same numbers in another unit.
+    pub(super) fn cast<V>(&self) -> Ranged<V> {
+        Ranged {
+            options: self.options.clone(),
+            unit: PhantomData,
+        }
+    }
+
     /// Maps both ends of each range through a monotonic function.
     pub(super) fn map(&self, map: impl Fn(i64) -> i64) -> Self {
         let ranges = self.options.iter();

@@ -48,6 +48,7 @@ pub fn scenarios_for_other_engines<'s>(
 ///
 /// - `subject` has no bug named `bug`.
 /// - The scenario violates the engine's assumptions, but `subject` declares none.
+/// - The scenario has a fault outside the fault model of `subject`, and does not ask to exceed it.
 /// - The scenario uses an option, an operation or a cluster size that `subject` does not support.
 /// - The scenario changes members or versions in a way that `subject` does not support.
 /// - The scenario needs leases, reads at any replica or persistent memory, and `subject` has none.
@@ -83,8 +84,20 @@ pub fn why_inapplicable(
         ));
     }
     let beyond = scenario.network.beyond_contract.as_ref();
-    if beyond.is_some_and(|beyond| *beyond.get_ref()) && !reads::has_assumptions(subject, scenario)
-    {
+    let is_beyond = beyond.is_some_and(|beyond| *beyond.get_ref());
+    let undeclared = scenario
+        .faults()
+        .find(|it| it.definition().exceeds_model_of(subject));
+    if let Some(fault) = undeclared.filter(|_| !is_beyond) {
+        return Some(format!(
+            "{} injects `{}`, which `{}` does not declare that it tolerates; set \
+             `network.beyond-fault-model = true` to inject it anyway",
+            scenario.name,
+            fault.verb(),
+            subject.name()
+        ));
+    }
+    if is_beyond && undeclared.is_none() && !reads::has_assumptions(subject, scenario) {
         return Some(format!(
             "{} sets `network.beyond-fault-model`, but `{}` declares no assumptions to violate",
             scenario_name,

@@ -8,6 +8,7 @@ use synod_core::run::RunSpec;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 use synod_scenario::fault::Fault;
+use synod_scenario::kinds::Trait;
 use synod_scenario::plan::{EntryDraw, Expectation, Verb};
 
 use crate::source::{exposes_awaited_conditions, fault_can_affect};
@@ -71,7 +72,10 @@ const fn tested_refusal(step: &Verb, next: &Verb) -> Option<FaultNumber> {
             Fault::Campaign(_) | Fault::Transfer(_),
             Expectation::Leader(_) | Expectation::NoLeader(_),
         )
-        | (Fault::Reconfigure(_) | Fault::RaiseVersion(_), Expectation::Configuration(_)) => {
+        | (Fault::RaiseVersion(_), Expectation::Configuration(_)) => Some(*number),
+        (Fault::Reconfigure(_), Expectation::Configuration(_))
+            if fault.definition().has(Trait::Membership) =>
+        {
             Some(*number)
         }
         _ => None,

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use synod_adapter::assumptions::Links;
 use synod_adapter::fault_model::FaultModel;
 use synod_adapter::ids::FaultNumber;
-use synod_adapter::kit::durable_blob;
 use synod_adapter::process::Subject;
 use synod_adapter::time::Span;
 use synod_check::checkers::filter::CheckFilter;
@@ -20,6 +19,7 @@ use synod_reports::summary::ScenarioRequirements;
 use synod_scenario::choices::{PPM_CERTAIN, Strategy};
 use synod_scenario::conditions;
 use synod_scenario::fault::{Fault, ReplicaTarget, Trigger};
+use synod_scenario::kinds;
 use synod_scenario::plan::{Distribution, EntryDraw, Network, Plan, Verb};
 
 use crate::settings::{CheckScope, Target};
@@ -264,26 +264,16 @@ pub(super) fn fault_can_affect(
     plan: &Plan,
 ) -> impl Fn(&Fault) -> bool {
     let has_target = fault_has_target(subject);
-    let ignores_wall_clock = subject.is_some_and(|subject| !subject.reads_wall_clock());
     let assumed = subject.filter(|_| !plan.network.beyond_contract);
     let assumed = assumed.map(|subject| FaultModel::of_run(subject, &plan.cluster.knobs));
     let assumed = assumed.unwrap_or_default();
     let files = subject.map(Subject::files);
     move |fault| {
-        let is_noop = match fault.without_trigger() {
-            // The fault takes effect at the file's next fsync, and the kit's durable blob syncs
-            // each file only once.
-            Fault::MisdirectedWrite(_) => files == Some(&durable_blob::FILE_PREFIXES),
-            Fault::ClockJump { .. } => ignores_wall_clock || assumed.clocks.wall == Some(Span(0)),
-            Fault::ClockDrift { .. } => assumed.clocks.drift == Some(0),
-            _ => false,
-        };
-        // Links that are stronger than datagrams discard duplicates.
-        let is_deduplicated =
-            assumed.links > Links::Datagrams && fault.kind() == Effect::Duplicate.name();
+        let is_ruled_out =
+            subject.is_some_and(|it| (fault.definition().is_ruled_out)(it, &assumed));
         let misses_files =
             files.is_some_and(|own| matches_only_built_in_files(fault.file_prefix(), own));
-        has_target(fault) && !(is_noop || is_deduplicated || misses_files)
+        has_target(fault) && !(is_ruled_out || misses_files)
     }
 }
 
@@ -307,23 +297,13 @@ pub fn fault_has_target(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> boo
         !named.is_empty() && !named.iter().any(known)
     };
     let hides_storage = subject.is_some_and(|subject| !subject.shows_media());
-    let can_campaign = subject.is_none_or(Subject::campaigns_when_asked);
-    let can_snapshot = subject.is_none_or(Subject::snapshots_when_asked);
-    let can_diverge = subject.is_none_or(Subject::detects_divergence);
-    let can_transfer = subject.is_none_or(Subject::transfers_leadership);
     let reconfigures = subject.is_none_or(Subject::reconfigures);
     let has_leader = subject.is_none_or(Subject::has_leader);
-    let has_storage = subject.is_none_or(Subject::has_storage);
+    let left_out: Vec<_> = subject.map_or_else(Vec::new, kinds::unsupported_by);
     move |fault| {
         let needs_reader =
             |who: &ReplicaTarget| who.needs_accept_tracking() || who.needs_storage_inspection();
-        let is_unsupported = match fault.without_trigger() {
-            Fault::Campaign(_) => !can_campaign,
-            Fault::Diverge(_) => !can_diverge,
-            Fault::Snapshot(_) => !can_snapshot,
-            Fault::Transfer(_) => !can_transfer,
-            other => other.needs_storage() && !has_storage,
-        };
+        let is_unsupported = left_out.contains(&fault.kind());
         let never_triggers = match fault.trigger() {
             Some(Trigger::CompletesQuorum) => hides_storage,
             Some(Trigger::FirstAck) => !has_leader,

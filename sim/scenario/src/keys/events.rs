@@ -7,7 +7,8 @@ use super::{COUNT, MS, TIME, TIME_MAX};
 use crate::constants::VERSION_MAX;
 use crate::fault::FaultBudget;
 use crate::key_types::{Key, Table, ValueKind, concat_keys, keys, keywords};
-use crate::step_form::{FAULT_KEYS, HealScopeForm};
+use crate::kinds::{FAULT_KEYS, added_keys};
+use crate::step_form::HealScopeForm;
 use crate::workload::OPERATIONS_MAX;
 
 /// A `[[step]]` entry.
@@ -195,51 +196,54 @@ static LAG: Table = Table::new(
 
 static INVOKE: Table = Table::new(
     "a key of `invoke`",
-    keys! {
-        /// The client that invokes the operation. It need not be one of the workload's clients.
-        "client": ValueKind::Client, required();
+    concat_keys![
+        keys! {
+            /// The client that invokes the operation. It need not be one of the workload's clients.
+            "client": ValueKind::Client, required();
 
-        /// The operation.
-        ///
-        /// - `get`: Reads the key.
-        /// - `put`: Sets the key to `value`.
-        /// - `append`: Appends `value` to the key's value.
-        /// - `cas`: Sets the key to `new` if its value is `old`.
-        /// - `delete`: Removes the key.
-        "op": ValueKind::Word(&Action::KINDS), required();
+            /// The operation.
+            ///
+            /// - `get`: Reads the key.
+            /// - `put`: Sets the key to `value`.
+            /// - `append`: Appends `value` to the key's value.
+            /// - `cas`: Sets the key to `new` if its value is `old`.
+            /// - `delete`: Removes the key.
+            "op": ValueKind::Word(&Action::KINDS), required();
 
-        /// The key to operate on.
-        "key": ValueKind::Text, required();
+            /// The key to operate on.
+            "key": ValueKind::Text, required();
 
-        /// The value to write. Required for `put` and `append`, and not allowed otherwise.
-        "value": ValueKind::Text;
+            /// The value to write. Required for `put` and `append`, and not allowed otherwise.
+            "value": ValueKind::Text;
 
-        /// The value that a `cas` expects to find.
-        ///
-        /// Default: the key must be absent
-        "old": ValueKind::Text;
+            /// The value that a `cas` expects to find.
+            ///
+            /// Default: the key must be absent
+            "old": ValueKind::Text;
 
-        /// The value that a `cas` writes. Required for `cas`, and not allowed otherwise.
-        "new": ValueKind::Text;
+            /// The value that a `cas` writes. Required for `cas`, and not allowed otherwise.
+            "new": ValueKind::Text;
 
-        /// The allowed outcomes. Any other outcome fails the run.
-        ///
-        /// - `ok`: The operation succeeded. For a `cas`, the comparison matched.
-        /// - `absent`: A `get` found no value.
-        /// - `{ value = "1" }`: A `get` returned this value.
-        /// - `mismatch`: A `cas` found a value other than `old`.
-        /// - `refused`: A replica rejected the operation, so it had no effect. Unless this outcome
-        ///   is listed, the client retries after a rejection.
-        /// - `timeout`: No answer came within `workload.request-timeout`, so the outcome is unknown.
-        ///
-        /// Default: any outcome
-        "expect": ValueKind::Endings;
+            /// The allowed outcomes. Any other outcome fails the run.
+            ///
+            /// - `ok`: The operation succeeded. For a `cas`, the comparison matched.
+            /// - `absent`: A `get` found no value.
+            /// - `{ value = "1" }`: A `get` returned this value.
+            /// - `mismatch`: A `cas` found a value other than `old`.
+            /// - `refused`: A replica rejected the operation, so it had no effect. Unless this outcome
+            ///   is listed, the client retries after a rejection.
+            /// - `timeout`: No answer came within `workload.request-timeout`, so the outcome is unknown.
+            ///
+            /// Default: any outcome
+            "expect": ValueKind::Endings;
 
-        /// Whether the script continues without waiting for the outcome. `expect` is still checked.
-        ///
-        /// Default: `false`
-        "background": ValueKind::Bool;
-    },
+            /// Whether the script continues without waiting for the outcome. `expect` is still checked.
+            ///
+            /// Default: `false`
+            "background": ValueKind::Bool;
+        },
+        added_keys!("invoke")
+    ],
 );
 
 pub static NEMESIS: Table = Table::new(
@@ -249,8 +253,8 @@ pub static NEMESIS: Table = Table::new(
         /// unless the section has only `budget`.
         "every": TIME, bounded(MS, TIME_MAX, "faults are at least 1ms apart");
 
-        /// The fault budget: the limit on `bit-rot`, `sector-error`, `misdirected-write`,
-        /// `disk-loss`, `reformat` and `diverge`, in both the nemesis and the script.
+        /// The fault budget: the limit on the faults that destroy data, such as `bit-rot` and
+        /// `disk-loss`, in both the nemesis and the script.
         ///
         /// - `survivable`: These faults affect only a minority of replicas, which is drawn before
         ///   the run from outside `heal.core`. If the membership can change, they may affect any

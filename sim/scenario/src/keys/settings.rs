@@ -5,7 +5,8 @@ use synod_adapter::ids::REPLICAS_MAX;
 use super::{COUNT, HOUR, MS, RATE, SECOND, SIZE, TIME, TIME_MAX, quantity};
 use crate::constants::VERSION_MAX;
 use crate::fault::NonCoreFault;
-use crate::key_types::{Table, UnitInfo, ValueKind, keys, keywords};
+use crate::key_types::{Table, UnitInfo, ValueKind, concat_keys, keys, keywords};
+use crate::kinds::added_keys;
 use crate::log_medium::LogMedium;
 use crate::names::NameCategory;
 use crate::reads::LeaderReads;
@@ -17,39 +18,42 @@ const _: () = assert!(REPLICAS_MAX == 9, "the help of `replicas` states the limi
 
 pub static CLUSTER: Table = Table::new(
     "a key of `[cluster]`",
-    keys! {
-        /// The number of replicas, which are named `r1`, `r2` and so on.
-        ///
-        /// Default: `3`
-        "replicas": COUNT, bounded(1, REPLICAS_MAX as i128, "a cluster has 1 to 9 replicas");
-        /// The initial voters. The other replicas are spare machines, which run but are not members
-        /// until `reconfigure` adds them. The built-in engine needs `r1` to `rN`, without gaps.
-        ///
-        /// Default: every replica
-        "voters": ValueKind::Order;
-        /// The version of the software with which the initial voters start. Spares and new members
-        /// always run the newest version.
-        ///
-        /// Default: the newest version of the system under test
-        "version": COUNT, bounded(1, VERSION_MAX as i128, "a version is 1 to 65,535");
+    concat_keys![
+        keys! {
+            /// The number of replicas, which are named `r1`, `r2` and so on.
+            ///
+            /// Default: `3`
+            "replicas": COUNT, bounded(1, REPLICAS_MAX as i128, "a cluster has 1 to 9 replicas");
+            /// The initial voters. The other replicas are spare machines, which run but are not members
+            /// until `reconfigure` adds them. The built-in engine needs `r1` to `rN`, without gaps.
+            ///
+            /// Default: every replica
+            "voters": ValueKind::Order;
+            /// The version of the software with which the initial voters start. Spares and new members
+            /// always run the newest version.
+            ///
+            /// Default: the newest version of the system under test
+            "version": COUNT, bounded(1, VERSION_MAX as i128, "a version is 1 to 65,535");
 
-        /// The minimum and maximum election timeout, written as a range. The engine receives both
-        /// ends and randomises each timeout between them.
-        ///
-        /// Default: `"150ms..300ms"`
-        "election-timeout": TIME, bounded(4 * MS, TIME_MAX, "an election timeout is at least 4ms");
+            /// The minimum and maximum election timeout, written as a range. The engine receives both
+            /// ends and randomises each timeout between them.
+            ///
+            /// Default: `"150ms..300ms"`
+            "election-timeout": TIME, bounded(4 * MS, TIME_MAX, "an election timeout is at least 4ms");
 
-        /// The interval between a leader's heartbeats. Must be at most half the minimum election
-        /// timeout.
-        ///
-        /// Default: `"25ms"` (at most a third of the minimum election timeout)
-        "heartbeat": TIME, bounded(MS, 60 * SECOND, "the heartbeat interval is 1ms to 60s");
+            /// The interval between a leader's heartbeats. Must be at most half the minimum election
+            /// timeout.
+            ///
+            /// Default: `"25ms"` (at most a third of the minimum election timeout)
+            "heartbeat": TIME, bounded(MS, 60 * SECOND, "the heartbeat interval is 1ms to 60s");
 
-        /// The time after which a replica retransmits an unanswered message.
-        ///
-        /// Default: `heartbeat` plus 10ms
-        "retransmit": TIME, bounded(MS, 60 * SECOND, "the retransmission timeout is 1ms to 60s");
-    },
+            /// The time after which a replica retransmits an unanswered message.
+            ///
+            /// Default: `heartbeat` plus 10ms
+            "retransmit": TIME, bounded(MS, 60 * SECOND, "the retransmission timeout is 1ms to 60s");
+        },
+        added_keys!("cluster")
+    ],
 );
 
 pub static ENGINE: Table = Table::new(
@@ -96,7 +100,7 @@ pub static ENGINE: Table = Table::new(
         ///
         /// - `files`: Files that are made durable with fsync.
         /// - `pmem`: Persistent memory. A fence takes the time in `disk.sync`, and faults and
-        ///   triggers treat it as an fsync. `bit-rot` and `unreadable` hit one 64-byte line.
+        ///   triggers treat it as an fsync. `bit-rot` and `sector-error` hit one 64-byte line.
         ///
         /// Default: `"files"`
         "log": ValueKind::Words(keywords!(LogMedium));

@@ -10,13 +10,13 @@ use crate::client_step_form::AllowedOutcome;
 use crate::fault_form::ClientShare;
 use crate::form::FileForm;
 use crate::key_types::{Key, Table, ValueKind, keywords};
+use crate::kinds::FAULT_KEYS;
 use crate::load::{Loaded, parse_with_warnings};
 use crate::names::NameCategory;
 use crate::plan::draw::draw;
 use crate::plan::{Plan, Verb};
 use crate::problem::{LoadError, Problem, Source};
 use crate::select::{PARTITION_ROLES, ROLES};
-use crate::step_form::FAULT_KEYS;
 use crate::test_names::names;
 use crate::{matrix, qualifiers, validate_keys};
 
@@ -158,6 +158,11 @@ fn deserialize_file(text: &str) -> Result<FileForm, Problem> {
 #[test]
 fn serde_structs_have_exactly_the_declared_keys() {
     for (path, table) in all_tables() {
+        // Kinds without a released form are read straight from the key table.
+        let parent = path.0.last().map_or("", |(_, key)| key.name);
+        if qualifiers::added_kinds().any(|kind| kind.key.name == parent) {
+            continue;
+        }
         // Serde's error for an unknown field lists the fields of the struct.
         let error = deserialize_file(&path.file(&["unknown = 1".to_owned()])).unwrap_err();
         let fields: BTreeSet<&str> = error.wrong.help.split('`').skip(1).step_by(2).collect();
@@ -167,8 +172,11 @@ fn serde_structs_have_exactly_the_declared_keys() {
         keys.remove(matrix::KEY);
         // The loader drops a reproducer's command.
         keys.remove("exec");
-        if let Some((_, parent)) = path.0.last() {
-            keys.retain(|key| !qualifiers::lifted_keys(parent.name).contains(key));
+        keys.retain(|key| !qualifiers::lifted_keys(parent).contains(key));
+        for kind in qualifiers::added_kinds() {
+            keys.retain(|key| !(table.verbs && *key == kind.key.name));
+            let is_added = |name: &str| kind.keys().iter().any(|key| key.name == name);
+            keys.retain(|key| !(kind.written_in == parent && !kind.key.verb && is_added(key)));
         }
         keys.extend(table.verbs.then_some(qualifiers::KEY));
         assert_eq!(fields, keys, "{path:?}");
@@ -292,13 +300,6 @@ fn plans_name_each_fault_by_its_key_and_descriptions_mark_instantaneous_faults()
     }
 }
 
-/// Returns the default of a key if it is a TOML value, which a remark in parentheses may follow.
-fn literal_default(key: &Key) -> Option<Value> {
-    let default = key.description().default?;
-    let (literal, rest) = default.strip_prefix('`')?.split_once('`')?;
-    (rest.is_empty() || rest.starts_with(" (")).then(|| literal.parse().unwrap())
-}
-
 /// Returns the first table at `path` in a file, and expands a fault's short form on the way.
 fn table_at<'a>(
     value: &'a mut Value,
@@ -343,7 +344,7 @@ fn stating_a_documented_default_does_not_change_the_plan() {
             continue;
         }
         for key in table.keys {
-            let Some(default) = literal_default(key) else {
+            let Some(default) = key.literal_default() else {
                 continue;
             };
             let without_key = examples.iter().cloned().find_map(|mut file| {
@@ -353,7 +354,7 @@ fn stating_a_documented_default_does_not_change_the_plan() {
             let mut file = without_key.unwrap_or_else(|| panic!("no example has {path:?}"));
             let implicit = plans(&file);
             let entries = table_at(&mut file, &path.0).unwrap();
-            entries.insert(key.name.to_owned(), default);
+            entries.insert(key.name.to_owned(), default.parse().unwrap());
             assert_eq!(plans(&file), implicit, "{path:?} {}", key.name);
         }
     }

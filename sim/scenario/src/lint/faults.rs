@@ -5,15 +5,17 @@ use std::ops::Range;
 use toml::Spanned;
 
 use crate::constants::DEFAULT_REPLICAS;
-use crate::fault::{CrashTiming, DiskTriggerOp, PartitionShape};
-use crate::fault_form::{ClientAssignment, PartitionForm, WhenForm};
+use crate::fault::DiskTriggerOp;
+use crate::fault_form::WhenForm;
+use crate::fault_template::FaultTemplate;
 use crate::form::{FileForm, Maybe};
+use crate::kinds::Trait;
 use crate::model::is_unlimited;
 use crate::problem::{Problem, Source};
-use crate::select::{ReplicaSelection, SideMember};
+use crate::select::ReplicaSelection;
 use crate::step_form::FaultForm;
-use crate::units::{Count, Time, Unit};
-use crate::value::{Choice, Ranged, name};
+use crate::units::Time;
+use crate::value::Ranged;
 use crate::workload;
 
 /// A fault of a step or of the nemesis, with its span in the source.
@@ -51,10 +53,11 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
     let workload = file.workload.as_ref().map(Spanned::get_ref);
     let nemesis = file.nemesis.as_ref().map(Spanned::get_ref);
     let faults = written(file);
-    let is_change = |it: &WrittenFault<'_>| {
-        matches!(it.fault, FaultForm::Reconfigure(_) | FaultForm::Replace(_))
-    };
+    let is_change = |it: &WrittenFault<'_>| it.fault.definition().has(Trait::Membership);
     let has_fixed_members = file.cluster.voters.is_none() && !faults.iter().any(is_change);
+    let rolls_back = faults
+        .iter()
+        .any(|it| matches!(it.fault, FaultForm::Rollback(_)));
     for written in faults {
         let mut lint = FaultLint {
             source,
@@ -62,49 +65,57 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
             largest_cluster: replicas.map_or(DEFAULT_REPLICAS, Ranged::max),
             fewest_clients: workload.map_or(0, |it| workload::clients(it).min()),
             has_damage_budget: !nemesis.is_some_and(|it| is_unlimited(&it.budget)),
+            has_old_software: file.cluster.version.is_some() || rolls_back,
             place: written.place,
             warnings,
         };
-        lint.targets(&written.fault);
+        let fault = written.fault.template();
+        lint.targets(&fault);
         if has_fixed_members {
-            lint.victim_count(&written.fault);
+            lint.victim_count(&fault);
         }
-        lint.parameters(&written.fault);
-        lint.trigger(written.when);
+        (fault.kind.lint)(&fault, &mut lint);
+        lint.trigger(fault.when.as_ref().or(written.when));
         lint.hold(&written.fault, written.hold);
     }
 }
 
 /// Checks one fault against the cluster that it is injected into.
-struct FaultLint<'a> {
-    source: &'a Source,
-    smallest_cluster: i64,
-    largest_cluster: i64,
-    fewest_clients: i64,
+pub(crate) struct FaultLint<'a> {
+    pub source: &'a Source,
+    pub smallest_cluster: i64,
+    pub largest_cluster: i64,
+    pub fewest_clients: i64,
     has_damage_budget: bool,
-    place: Range<usize>,
+    pub has_old_software: bool,
+    pub place: Range<usize>,
     warnings: &'a mut Vec<Problem>,
 }
 
 impl FaultLint<'_> {
-    fn warn(&mut self, title: impl Into<String>, help: impl Into<String>) {
+    pub fn warn(&mut self, title: impl Into<String>, help: impl Into<String>) {
         self.warn_at(self.place.clone(), title, help);
     }
 
-    fn warn_at(&mut self, place: Range<usize>, title: impl Into<String>, help: impl Into<String>) {
+    pub fn warn_at(
+        &mut self,
+        place: Range<usize>,
+        title: impl Into<String>,
+        help: impl Into<String>,
+    ) {
         let warning = Problem::at(place, title, "no effect", help);
         self.warnings.push(warning);
     }
 
-    fn targets(&mut self, fault: &FaultForm) {
-        if link_ends(fault).is_some_and(|(from, to)| is_same_replica(from, to)) {
+    fn targets(&mut self, fault: &FaultTemplate) {
+        let ends = fault.selection("from").zip(fault.selection("to"));
+        if ends.is_some_and(|(from, to)| is_same_replica(from, to)) {
             self.warn(
                 "the fault targets a link from a replica to itself",
                 "replicas send nothing to themselves: change `from` or `to`, or remove one",
             );
         }
-        let mut selects = Vec::new();
-        fault.for_each_selection(&mut |select| selects.push(select.clone()));
+        let selects = fault.selections();
         if selects.contains(&ReplicaSelection::Minority) && self.smallest_cluster < 3 {
             self.warn(
                 format!("a cluster of {} has no minority", self.smallest_cluster),
@@ -112,7 +123,7 @@ impl FaultLint<'_> {
             );
         }
         if selects.contains(&ReplicaSelection::LastHolder)
-            && fault.destroys_data()
+            && fault.kind.has(Trait::DestroysData)
             && self.has_damage_budget
         {
             self.warn(
@@ -123,17 +134,17 @@ impl FaultLint<'_> {
         }
     }
 
-    fn victim_count(&mut self, fault: &FaultForm) {
-        if !fault.destroys_data() || !self.has_damage_budget {
+    fn victim_count(&mut self, fault: &FaultTemplate) {
+        if !fault.kind.has(Trait::DestroysData) || !self.has_damage_budget {
             return;
         }
         let most = (self.largest_cluster - 1) / 2;
         let mut fewest = 0;
-        fault.for_each_selection(&mut |select| {
+        for select in fault.selections() {
             if let ReplicaSelection::Count(count) = select {
                 fewest = fewest.max(count.min());
             }
-        });
+        }
         if fewest > most {
             self.warnings.push(Problem::at(
                 self.place.clone(),
@@ -144,61 +155,17 @@ impl FaultLint<'_> {
         }
     }
 
-    fn parameters(&mut self, fault: &FaultForm) {
-        const RATE: &str = "20%";
-        const DELAY: &str = "1ms..20ms";
-        match fault {
-            FaultForm::Partition(form) => {
-                self.shapes(&form.0);
-                self.parted_clients(&form.0);
-                self.trigger(form.0.when.as_ref());
-            }
-            FaultForm::Kill(form) => {
-                self.deaths(&form.0.boundary, &form.0.deaths);
-                self.trigger(form.0.when.as_ref());
-            }
-            FaultForm::PowerLoss(form) => {
-                self.deaths(&form.0.boundary, &form.0.deaths);
-                self.trigger(form.0.when.as_ref());
-            }
-            FaultForm::Clog(form) => self.trigger(form.when.as_ref()),
-            FaultForm::SlowLink(form) => {
-                self.nonzero(&form.by, "by", DELAY);
-                self.trigger(form.when.as_ref());
-            }
-            FaultForm::ClockJump(form) => self.nonzero(&form.by, "by", "-2s..2s"),
-            FaultForm::Lose(form) | FaultForm::Corrupt(form) => {
-                self.nonzero(&form.rate, "rate", RATE);
-            }
-            FaultForm::Duplicate(form) => self.nonzero(&form.rate, "rate", RATE),
-            FaultForm::SyncFailure(form)
-            | FaultForm::WriteFailure(form)
-            | FaultForm::ReadFailure(form) => self.nonzero(&form.0.rate, "rate", RATE),
-            FaultForm::Delay(form) => self.nonzero(&form.by, "by", DELAY),
-            FaultForm::SlowDisk(form) | FaultForm::SlowCpu(form) | FaultForm::LateWrites(form) => {
-                self.nonzero(&form.0.by, "by", DELAY);
-            }
-            _ => {}
-        }
-    }
-
     fn hold(&mut self, fault: &FaultForm, hold: &Maybe<Ranged<Time>>) {
         let Some(hold) = hold else { return };
-        // With a hold of 0 these restart the replica at once, which is a valid fault.
-        let restarts = matches!(
-            fault,
-            FaultForm::Kill(_)
-                | FaultForm::PowerLoss(_)
-                | FaultForm::DiskLoss(_)
-                | FaultForm::Reformat(_)
-        );
+        let restarts = fault.definition().has(Trait::Restarts);
         if !restarts && !fault.is_instant() && hold.get_ref().max() == 0 {
             let title = "the fault's `hold` is zero";
             self.warn_at(hold.span(), title, "write hold = \"500ms\"");
         }
     }
 
-    fn nonzero<U: Unit>(&mut self, value: &Ranged<U>, key: &str, example: &str) {
+    pub fn nonzero(&mut self, fault: &FaultTemplate, key: &str, example: &str) {
+        let value = fault.range(key);
         if value.min() == 0 && value.max() == 0 {
             self.warn(
                 format!("the fault's `{key}` is zero"),
@@ -207,17 +174,7 @@ impl FaultLint<'_> {
         }
     }
 
-    fn deaths(&mut self, boundary: &Choice<CrashTiming>, deaths: &Ranged<Count>) {
-        let is_in_recovery = |it: &CrashTiming| matches!(it, CrashTiming::InRecovery { .. });
-        if deaths.max() > 1 && !boundary.0.iter().any(is_in_recovery) {
-            self.warn(
-                "`recovery-crashes` counts crashes during recovery only",
-                "add boundary = \"in-recovery\", or remove `recovery-crashes`",
-            );
-        }
-    }
-
-    fn trigger(&mut self, when: Option<&WhenForm>) {
+    pub fn trigger(&mut self, when: Option<&WhenForm>) {
         let Some(when) = when else { return };
         let mut operations = when.disk.iter().flat_map(|disk| &disk.0);
         let names_file =
@@ -228,80 +185,6 @@ impl FaultLint<'_> {
                 "remove `file`, or write when = { disk = \"write\", file = \"log\" }",
             );
         }
-    }
-
-    fn shapes(&mut self, form: &PartitionForm) {
-        let cuts = shapes(form);
-        // A pick skips the shapes that do not fit the drawn cluster, so each only has to fit one.
-        let size = match cuts {
-            [_] => self.smallest_cluster,
-            _ => self.largest_cluster,
-        };
-        for cut in cuts
-            .iter()
-            .filter(|cut| i64::from(cut.min_replicas()) > size)
-        {
-            let (shape, least) = (name(*cut), cut.min_replicas());
-            self.warn_at(
-                self.source.find(self.place.clone(), shape),
-                format!("`{shape}` cuts no link in a cluster of {size}"),
-                format!(
-                    "it needs {least} replicas or more: remove it, or write `replicas = {least}` \
-                     in [cluster]"
-                ),
-            );
-        }
-        let smallest = self.smallest_cluster;
-        if size > smallest
-            && cuts.iter().map(|cut| i64::from(cut.min_replicas())).min() > Some(smallest)
-        {
-            self.warn(
-                format!("no shape fits a cluster of {smallest}"),
-                "add a shape that fits it, or raise `replicas` in [cluster]",
-            );
-        }
-    }
-
-    fn parted_clients(&mut self, form: &PartitionForm) {
-        let members: Vec<&SideMember> = form.groups.iter().flatten().flatten().collect();
-        if !members.is_empty() && members.iter().all(|it| matches!(it, SideMember::Client(_))) {
-            self.warn(
-                "the partition separates only clients",
-                "clients send nothing to each other: add replicas to a side",
-            );
-        }
-        let Some(clients) = &form.clients else { return };
-        let parts_clients = |cut: &PartitionShape| match clients {
-            ClientAssignment::Share(_) => cut.draws_clients(),
-            ClientAssignment::Named(_) => cut.assigns_clients(),
-        };
-        if !shapes(form).iter().any(parts_clients) {
-            self.warn(
-                "`clients` is ignored by this kind of partition",
-                "use `isolate-leader` or `leader-in-minority`, or name the clients in `groups`",
-            );
-        } else if matches!(clients, ClientAssignment::Share(_)) && self.fewest_clients == 0 {
-            self.warn(
-                "`clients` is a share of the workload's clients, but the workload may have none",
-                "add a [workload] with `clients`, or name the clients of the steps in `groups`",
-            );
-        }
-    }
-}
-
-fn shapes(form: &PartitionForm) -> &[PartitionShape] {
-    form.shape.as_ref().map_or(&[], |shape| &shape.0)
-}
-
-/// Returns the senders and receivers of a link or message fault.
-const fn link_ends(fault: &FaultForm) -> Option<(&ReplicaSelection, &ReplicaSelection)> {
-    match fault {
-        FaultForm::Clog(form) => Some((&form.from, &form.to)),
-        FaultForm::SlowLink(form) => Some((&form.from, &form.to)),
-        _ => match fault.message_filter() {
-            Some(aim) => Some((aim.from, aim.to)),
-            None => None,
-        },
     }
 }
 

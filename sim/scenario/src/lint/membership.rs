@@ -1,4 +1,4 @@
-//! Roles and faults that can have no effect, given the scenario's members and versions.
+//! Roles that select no replica, given the scenario's members.
 
 use super::faults::written;
 use crate::form::FileForm;
@@ -9,12 +9,8 @@ use crate::step_form::FaultForm;
 pub(super) fn check(file: &FileForm, warnings: &mut Vec<Problem>) {
     let faults = written(file);
     let any = |predicate: fn(&FaultForm) -> bool| faults.iter().any(|it| predicate(&it.fault));
-    let has_learners =
-        any(|it| matches!(it, FaultForm::Reconfigure(form) if form.learners.is_some()));
-    let has_spares =
-        file.cluster.voters.is_some() || any(|it| matches!(it, FaultForm::Reconfigure(_)));
-    let has_old_software =
-        file.cluster.version.is_some() || any(|it| matches!(it, FaultForm::Rollback(_)));
+    let has_learners = any(|it| it.template().selection("learners").is_some());
+    let has_spares = file.cluster.voters.is_some() || any(|it| it.verb() == "reconfigure");
     for written in &faults {
         let mut warn = |title: &str, help: &str| {
             warnings.push(Problem::at(written.place.clone(), title, "no effect", help));
@@ -32,16 +28,5 @@ pub(super) fn check(file: &FileForm, warnings: &mut Vec<Problem>) {
                 ),
                 _ => {}
             });
-        match &written.fault {
-            FaultForm::Upgrade(_) if !has_old_software => warn(
-                "every replica already runs the newest software",
-                "write `version = 1` in [cluster]",
-            ),
-            FaultForm::Transfer(form) if form.0.replicas == ReplicaSelection::Leader => warn(
-                "the leadership is transferred to the leader",
-                "select the new leader: transfer = \"follower\"",
-            ),
-            _ => {}
-        }
     }
 }

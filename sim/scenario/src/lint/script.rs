@@ -4,6 +4,7 @@ use toml::Spanned;
 
 use super::faults::written;
 use crate::form::FileForm;
+use crate::kinds::Trait;
 use crate::problem::{Problem, Source};
 use crate::step_form::{FaultForm, StepForm};
 use crate::units::{Time, show};
@@ -88,14 +89,6 @@ fn ignored_hold(step: &StepForm, source: &Source) -> Option<Problem> {
 
 /// Returns whether the fault can kill a process or make it halt.
 const fn can_stop_a_process(fault: &FaultForm) -> bool {
-    fault.destroys_data()
-        || matches!(
-            fault,
-            FaultForm::Kill(_)
-                | FaultForm::PowerLoss(_)
-                | FaultForm::SyncFailure(_)
-                | FaultForm::WriteFailure(_)
-                | FaultForm::ReadFailure(_)
-                | FaultForm::DiskFull(_)
-        )
+    let kind = fault.definition();
+    kind.has(Trait::DestroysData) || kind.has(Trait::Restarts) || kind.has(Trait::MayHalt)
 }

@@ -11,6 +11,7 @@ use toml::Spanned;
 
 use super::faults::written;
 use crate::form::{FileForm, Maybe};
+use crate::kinds::Trait;
 use crate::model::{FaultForm, Scenario};
 use crate::plan::draw::engine_settings;
 use crate::plan::rng::PlanRng;
@@ -32,7 +33,7 @@ pub(crate) enum ClockDemand {
     Stop,
 }
 
-fn magnitude<U: Unit>(value: &Ranged<U>) -> i64 {
+pub(crate) fn magnitude<U: Unit>(value: &Ranged<U>) -> i64 {
     value.max().max(value.min().saturating_neg())
 }
 
@@ -54,13 +55,8 @@ pub(crate) fn clock_demands(file: &FileForm, source: &Source) -> Vec<(Range<usiz
     let mut own = file.clone();
     own.condition.retain(|it| !source.is_inherited(&it.span()));
     let faults = written(&own).into_iter().filter_map(|written| {
-        let demand = match &written.fault {
-            FaultForm::ClockDrift(form) => ClockDemand::Drift(magnitude(&form.rate)),
-            FaultForm::ClockJump(form) => ClockDemand::Offset(magnitude(&form.by)),
-            FaultForm::Pause(form) if form.0.suspended.0.contains(&true) => ClockDemand::Stop,
-            _ => return None,
-        };
-        Some((written.place, demand))
+        let fault = written.fault.template();
+        Some((written.place, (fault.kind.clock_demand)(&fault)?))
     });
     faults
         .chain(setting(&file.clock.drift, ClockDemand::Drift))
@@ -142,12 +138,9 @@ fn missing_features(scenario: &Scenario, subject: &dyn Subject) -> Vec<Problem> 
     let rolls_back = scenario
         .faults()
         .any(|it| matches!(it, FaultForm::Rollback(_)));
-    let upgrades = scenario.faults().any(|it| {
-        matches!(
-            it,
-            FaultForm::Upgrade(_) | FaultForm::Reconfigure(_) | FaultForm::Replace(_)
-        )
-    });
+    let upgrades = scenario
+        .faults()
+        .any(|it| matches!(it, FaultForm::Upgrade(_)) || it.definition().has(Trait::Membership));
     let oldest = if rolls_back {
         first.into()
     } else {

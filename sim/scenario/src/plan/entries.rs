@@ -34,7 +34,14 @@ impl EntryDraw {
 /// random fault and the index of its entry.
 pub(super) fn draws(scenario: &Scenario, nemesis: &[(FaultNumber, usize)]) -> Vec<EntryDraw> {
     let mut recoveries = (0..).map_while(EntryDraw::recovery_number);
-    let steps = (1..).zip(&scenario.steps).filter_map(|(position, step)| {
+    // A step of the file may become several with the same number. `[cluster]` adds unnumbered ones.
+    let written = scenario
+        .steps
+        .chunk_by(|step, next| step.number == next.number);
+    let written = written
+        .map(|steps| &steps[0])
+        .filter(|step| step.number != FaultNumber::NONE);
+    let steps = (1..).zip(written).filter_map(|(position, step)| {
         let (verb, number) = match &step.verb {
             Verb::Fault(fault) => (fault.verb(), step.number),
             Verb::Heal(_) => ("heal", recoveries.next()?),

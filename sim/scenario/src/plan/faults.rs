@@ -8,18 +8,16 @@ use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::ids::{Client, Node};
 
 use crate::fault::{
-    Burst, CrashTiming, DiskTriggerOp, Fault, LinkFault, MessageFault, MessageFilter, Partition,
-    PartitionShape, Reconfiguration, ReplicaTarget, SectorSelection, Side, Trigger,
+    CrashTiming, DiskTriggerOp, Fault, Partition, PartitionShape, ReplicaTarget, Side, Trigger,
 };
-use crate::fault_form::{
-    BitRotForm, ClientAssignment, ClientShare, PartitionForm, ReconfigureForm, WhenForm,
-};
-use crate::message_fault_form::MessageFilterForm;
-use crate::message_kinds::MessageKinds;
+use crate::fault_form::{ClientAssignment, ClientShare, PartitionForm, WhenForm};
+use crate::fault_spec::{FaultSpec, Value};
+use crate::fault_template::Options;
+use crate::kinds::Trait;
 use crate::plan::rng::PlanStream;
 use crate::select::{ReplicaSelection, SideMember};
 use crate::step_form::FaultForm;
-use crate::units::Count;
+use crate::units::{Count, Time};
 use crate::value::{Choice, Ranged};
 
 /// The replicas and clients that a fault can target.
@@ -38,166 +36,43 @@ impl Targets<'_> {
     /// Draws a concrete fault, or returns `None` if the corruption budget or the cluster size
     /// leaves it without a target.
     pub fn draw(&self, form: &FaultForm, die: &mut PlanStream<'_>) -> Option<Fault> {
-        // A cluster of one or two has an empty minority, which a reproducer cannot express.
-        let is_empty =
-            |who: &ReplicaTarget| matches!(who, ReplicaTarget::Nodes(nodes) if nodes.is_empty());
-        let has_targets = |fault: &Fault| match fault.without_trigger() {
-            Fault::Reconfigure(change) => change
-                .selectors()
-                .all(|(key, who)| key == "learners" || !is_empty(who)),
-            _ => !fault.any_target(is_empty),
-        };
-        self.fault(form, die).filter(has_targets)
-    }
-
-    fn fault(&self, form: &FaultForm, die: &mut PlanStream<'_>) -> Option<Fault> {
-        Some(match form {
-            FaultForm::Qualified(form, qualifiers) => {
-                let mut fault = self.fault(form, die)?;
-                if !qualifiers.files.is_empty() {
-                    fault = Fault::OnFiles(qualifiers.files.clone(), Box::new(fault));
+        let template = form.template();
+        let (kind, mut values) = (template.kind, Vec::new());
+        for (key, options) in &template.keys {
+            let value = match options {
+                Options::Range { range, bare: true } => Value::Number(die.value(range).into()),
+                Options::Range { range, .. } => {
+                    Value::Number(die.value(&range.cast::<Time>()).into())
                 }
-                with_trigger(qualifiers.when.as_ref(), fault, die)
-            }
-            FaultForm::Burst(form) => {
-                let mut count =
-                    |it| u32::try_from(die.value(it)).expect("a validated count fits in a u32");
-                Fault::Burst(Burst {
-                    operations: count(&form.operations),
-                    concurrency: count(&form.concurrency),
-                    hot: die.choice(&form.hot),
-                })
-            }
-            FaultForm::Partition(form) => {
-                let cut = Fault::Partition(self.partition(&form.0, die)?);
-                with_trigger(form.0.when.as_ref(), cut, die)
-            }
-            FaultForm::Kill(form) => Fault::Kill {
-                who: self.resolve(&form.0.replicas, die),
-                boundary: boundary(&form.0.boundary, &form.0.deaths, form.0.when.as_ref(), die),
-            },
-            FaultForm::PowerLoss(form) => Fault::PowerLoss {
-                who: self.resolve(&form.0.replicas, die),
-                keep: die.choice(&form.0.keep),
-                boundary: boundary(&form.0.boundary, &form.0.deaths, form.0.when.as_ref(), die),
-            },
-            FaultForm::Campaign(form) => Fault::Campaign(self.resolve(&form.0.replicas, die)),
-            FaultForm::Snapshot(form) => Fault::Snapshot(self.resolve(&form.0.replicas, die)),
-            FaultForm::Reconfigure(form) => Fault::Reconfigure(Box::new(self.change(form, die))),
-            FaultForm::Replace(form) => Fault::Replace(self.resolve(&form.0.replicas, die)),
-            FaultForm::Reformat(form) => {
-                Fault::Reformat(self.resolve_victims(&form.0.replicas, die)?)
-            }
-            FaultForm::Upgrade(form) => Fault::Upgrade(self.resolve(&form.0.replicas, die)),
-            FaultForm::Rollback(form) => Fault::Rollback(self.resolve(&form.0.replicas, die)),
-            FaultForm::RaiseVersion(version) => Fault::RaiseVersion(draw_version(version, die)),
-            FaultForm::Transfer(form) => Fault::Transfer(self.resolve(&form.0.replicas, die)),
-            FaultForm::Pause(form) => {
-                let who = self.resolve(&form.0.replicas, die);
-                if die.choice(&form.0.suspended) {
-                    Fault::Suspend(who)
-                } else {
-                    Fault::Pause(who)
+                Options::Replicas(select) => Value::Replicas(match *key {
+                    "from" | "to" => self.resolve_link_end(select, die),
+                    "replicas" if kind.has(Trait::DestroysData) => {
+                        self.resolve_victims(select, die)?
+                    }
+                    _ => self.resolve(select, die),
+                }),
+                Options::Pick(options) => match die.pick(options) {
+                    Some(value) => value.clone(),
+                    None => continue,
+                },
+                Options::Partition(form) => Value::Partition(self.partition(form, die)?),
+                Options::CrashPoint(words, deaths, when) => {
+                    Value::Timing(boundary(words, deaths, when.as_ref(), die))
                 }
-            }
-            FaultForm::SlowCpu(form) => Fault::SlowCpu {
-                who: self.resolve(&form.0.replicas, die),
-                by: die.span(&form.0.by),
-            },
-            FaultForm::Clog(form) => {
-                let clog = self.links(&form.from, &form.to, die, |_| LinkFault::Clog);
-                with_trigger(form.when.as_ref(), clog, die)
-            }
-            FaultForm::SlowLink(form) => {
-                let slow = |die: &mut PlanStream<'_>| LinkFault::Slow(die.span(&form.by));
-                let slow = self.links(&form.from, &form.to, die, slow);
-                with_trigger(form.when.as_ref(), slow, die)
-            }
-            FaultForm::Lose(form) => self.messages(form.aim(), die, |die| {
-                MessageFault::Lose(ppm(die.value(&form.rate)))
-            }),
-            FaultForm::Duplicate(form) => {
-                self.messages(form.aim(), die, |die| MessageFault::Duplicate {
-                    ppm: ppm(die.value(&form.rate)),
-                    later: die.span(&form.later),
-                })
-            }
-            FaultForm::Corrupt(form) => self.messages(form.aim(), die, |die| {
-                MessageFault::Corrupt(ppm(die.value(&form.rate)))
-            }),
-            FaultForm::Delay(form) => self.messages(form.aim(), die, |die| {
-                MessageFault::Delay(die.span(&form.by))
-            }),
-            FaultForm::HoldBack(form) => self.messages(form.aim(), die, |die| {
-                MessageFault::HoldBack(die.choice(&form.until))
-            }),
-            FaultForm::SyncFailure(form) => Fault::SyncFailure {
-                who: self.resolve(&form.0.replicas, die),
-                ppm: ppm(die.value(&form.0.rate)),
-            },
-            FaultForm::WriteFailure(form) => Fault::WriteFailure {
-                who: self.resolve(&form.0.replicas, die),
-                ppm: ppm(die.value(&form.0.rate)),
-            },
-            FaultForm::ReadFailure(form) => Fault::ReadFailure {
-                who: self.resolve(&form.0.replicas, die),
-                ppm: ppm(die.value(&form.0.rate)),
-            },
-            FaultForm::DiskFull(form) => Fault::DiskFull(self.resolve(&form.0.replicas, die)),
-            FaultForm::SlowDisk(form) => Fault::SlowDisk {
-                who: self.resolve(&form.0.replicas, die),
-                by: die.span(&form.0.by),
-            },
-            FaultForm::LateWrites(form) => Fault::LateWrites {
-                who: self.resolve(&form.0.replicas, die),
-                by: die.span(&form.0.by),
-            },
-            FaultForm::DiskStall(form) => Fault::DiskStall(self.resolve(&form.0.replicas, die)),
-            FaultForm::BitRot(form) => {
-                let who = self.resolve_victims(&form.0.replicas, die)?;
-                let spots = spots(&form.0, die);
-                Fault::BitRot { who, spots }
-            }
-            FaultForm::SectorError(form) => {
-                let who = self.resolve_victims(&form.0.replicas, die)?;
-                let spots = spots(&form.0, die);
-                Fault::SectorError { who, spots }
-            }
-            FaultForm::MisdirectedWrite(form) => {
-                Fault::MisdirectedWrite(self.resolve_victims(&form.0.replicas, die)?)
-            }
-            FaultForm::Diverge(form) => {
-                Fault::Diverge(self.resolve_victims(&form.0.replicas, die)?)
-            }
-            FaultForm::DiskLoss(form) => {
-                Fault::DiskLoss(self.resolve_victims(&form.0.replicas, die)?)
-            }
-            FaultForm::ClockJump(form) => Fault::ClockJump {
-                who: self.resolve(&form.replicas, die),
-                by: die.value(&form.by),
-            },
-            FaultForm::ClockDrift(form) => {
-                let ppm =
-                    i32::try_from(die.value(&form.rate)).expect("a validated drift fits in an i32");
-                Fault::ClockDrift {
-                    who: self.resolve(&form.replicas, die),
-                    ppm,
-                }
-            }
-        })
-    }
-
-    fn change(&self, form: &ReconfigureForm, die: &mut PlanStream<'_>) -> Reconfiguration {
-        let mut resolve =
-            |select: &Option<ReplicaSelection>| Some(self.resolve(select.as_ref()?, die));
-        Reconfiguration {
-            voters: resolve(&form.voters),
-            learners: resolve(&form.learners),
-            add: resolve(&form.add),
-            remove: resolve(&form.remove),
-            force: die.choice(&form.force),
-            shut_down: die.choice(&form.shut_down),
+            };
+            values.push((*key, value));
         }
+        let spec = FaultSpec { kind, values };
+        // A cluster of one or two has an empty minority, which a reproducer cannot express.
+        let is_empty = |(key, who): (&str, &ReplicaTarget)| {
+            key != "learners" && matches!(who, ReplicaTarget::Nodes(nodes) if nodes.is_empty())
+        };
+        let has_targets = !spec.selections().into_iter().any(is_empty);
+        let fault = match &template.when {
+            Some(when) => Fault::Before(draw_trigger(when, die), Box::new(spec.into())),
+            None => spec.into(),
+        };
+        has_targets.then_some(fault)
     }
 
     /// Resolves a selector to a list of replicas, or to a role.
@@ -291,40 +166,6 @@ impl Targets<'_> {
             ReplicaTarget::All
         } else {
             self.resolve(select, die)
-        }
-    }
-
-    fn links(
-        &self,
-        from: &ReplicaSelection,
-        to: &ReplicaSelection,
-        die: &mut PlanStream<'_>,
-        fault: impl FnOnce(&mut PlanStream<'_>) -> LinkFault,
-    ) -> Fault {
-        Fault::Links {
-            from: self.resolve_link_end(from, die),
-            to: self.resolve_link_end(to, die),
-            fault: fault(die),
-        }
-    }
-
-    fn messages(
-        &self,
-        aim: MessageFilterForm<'_>,
-        die: &mut PlanStream<'_>,
-        fault: impl FnOnce(&mut PlanStream<'_>) -> MessageFault,
-    ) -> Fault {
-        let aim = MessageFilter {
-            from: self.resolve_link_end(aim.from, die),
-            to: self.resolve_link_end(aim.to, die),
-            kinds: pick_kinds(aim.kind, die),
-            nth: aim
-                .nth
-                .map(|nth| u32::try_from(die.value(nth)).unwrap_or(u32::MAX)),
-        };
-        Fault::Messages {
-            aim,
-            fault: fault(die),
         }
     }
 
@@ -459,41 +300,12 @@ pub(super) fn draw_version(version: &Ranged<Count>, die: &mut PlanStream<'_>) ->
     u32::try_from(die.value(version)).expect("a validated version fits in a u32")
 }
 
-fn ppm(value: i64) -> u32 {
-    u32::try_from(value).expect("a validated rate fits in a u32")
-}
-
-fn saturating_u8(value: i64) -> u8 {
-    u8::try_from(value).unwrap_or(u8::MAX)
-}
-
-fn spots(form: &BitRotForm, die: &mut PlanStream<'_>) -> SectorSelection {
-    SectorSelection {
-        sectors: saturating_u8(die.value(&form.sectors)),
-        files: form.files.clone(),
-        tail: die.choice(&form.tail),
-    }
-}
-
-/// Picks one of the alternative sets of message kinds.
-fn pick_kinds(kinds: &MessageKinds, die: &mut PlanStream<'_>) -> Vec<String> {
-    die.pick(&kinds.0).cloned().unwrap_or_default()
-}
-
-/// Attaches the `when` trigger to the fault, if there is one.
-fn with_trigger(when: Option<&WhenForm>, fault: Fault, die: &mut PlanStream<'_>) -> Fault {
-    match when {
-        Some(when) => Fault::Before(draw_trigger(when, die), Box::new(fault)),
-        None => fault,
-    }
-}
-
 fn draw_trigger(when: &WhenForm, die: &mut PlanStream<'_>) -> Trigger {
     let file = when.file.clone().unwrap_or_default();
     match when {
         WhenForm {
             sends: Some(kinds), ..
-        } => Trigger::Send(pick_kinds(kinds, die)),
+        } => Trigger::Send(die.pick(&kinds.0).cloned().unwrap_or_default()),
         WhenForm {
             disk: Some(disk), ..
         } => match die.choice(disk) {
@@ -521,7 +333,7 @@ fn boundary(
     }
     match die.choice(words) {
         CrashTiming::InRecovery { .. } => CrashTiming::InRecovery {
-            deaths: saturating_u8(die.value(deaths)),
+            deaths: u8::try_from(die.value(deaths)).unwrap_or(u8::MAX),
         },
         other => other,
     }

@@ -18,7 +18,7 @@ use crate::choices::overrides::{
 };
 use crate::fault::{FaultBudget, NonCoreFault};
 use crate::form::Repro;
-use crate::plan::reproducer_steps::{format_fault, script_step};
+use crate::plan::reproducer_steps::{format_fault, keys_written_in, write_script};
 use crate::plan::reproducer_values::{
     distribution, join, nodes, quoted, span, time, unit, unquoted_span, word,
 };
@@ -177,9 +177,7 @@ fn write(
     for entry in &plan.overrides {
         write_override(out, entry)?;
     }
-    for step in &plan.script {
-        script_step(out, step)?;
-    }
+    write_script(out, &plan.script)?;
     for TimedFault {
         number,
         at,
@@ -219,6 +217,13 @@ fn write_settings(out: &mut String, plan: &Plan) -> std::fmt::Result {
     let (low, high) = knobs.election_timeout;
     writeln!(out, "\n[cluster]\nreplicas = {}", plan.cluster.replicas)?;
     write_optional(out, "voters", plan.cluster.voters.as_deref().map(nodes))?;
+    for entries in plan
+        .script
+        .iter()
+        .map_while(|step| keys_written_in("cluster", step))
+    {
+        writeln!(out, "{}", entries.join("\n"))?;
+    }
     write_optional(out, "version", plan.cluster.version)?;
     writeln!(
         out,

@@ -5,16 +5,39 @@ use std::fmt::Write;
 use synod_linearizability::history::operation::{Action, Call};
 
 use crate::client_step_form::SlotRange;
-use crate::fault::{
-    CrashTiming, Fault, LinkFault, MessageFault, MessageFilter, Partition, ReplicaTarget, Side,
-    Trigger,
-};
+use crate::fault::{CrashTiming, Fault, Partition, ReplicaTarget, Side, Trigger};
+use crate::fault_spec::{FaultSpec, Value};
+use crate::key_types::ValueKind;
 use crate::message_kinds::ANY;
-use crate::plan::reproducer_values::{join, nodes, quoted, span, text, time, unit, word};
+use crate::plan::reproducer_values::{join, nodes, quoted, span, text, time, word};
 use crate::plan::{Expectation, ExpectedOutcome, HealScope, Step, Verb, When};
-use crate::units::{Drift, Offset, Rate};
 
-pub(super) fn script_step(out: &mut String, step: &Step) -> std::fmt::Result {
+/// Returns the keys that `step` adds to `table`, if it has a kind that is written there.
+pub(super) fn keys_written_in(table: &str, step: &Step) -> Option<Vec<String>> {
+    match &step.verb {
+        Verb::Inject { fault, .. } if fault.definition().written_in == table => {
+            Some(format_entries(&fault.spec()))
+        }
+        _ => None,
+    }
+}
+
+pub(super) fn write_script(out: &mut String, script: &[Step]) -> std::fmt::Result {
+    let is_in_cluster = |step: &&Step| keys_written_in("cluster", step).is_some();
+    let mut steps = script.iter().skip_while(is_in_cluster).peekable();
+    while let Some(step) = steps.next() {
+        let is_invoke = |next: &&Step| matches!(next.verb, Verb::Invoke { .. });
+        let more = keys_written_in("invoke", step);
+        match more.and_then(|more| Some((steps.next_if(is_invoke)?, more))) {
+            Some((invoke, more)) => write_step(out, step, &invoke.verb, &more)?,
+            None => write_step(out, step, &step.verb, &[])?,
+        }
+    }
+    Ok(())
+}
+
+/// Writes the time and the number of `step`, and `verb`. `more` are further keys of an `invoke`.
+fn write_step(out: &mut String, step: &Step, verb: &Verb, more: &[String]) -> std::fmt::Result {
     writeln!(out, "\n[[step]]")?;
     // In a reproducer, a fault with `at` and `hold` but no `line` is read as a nemesis fault, which
     // does not wait for the previous step. So such a script step always gets a `line`.
@@ -30,18 +53,14 @@ pub(super) fn script_step(out: &mut String, step: &Step) -> std::fmt::Result {
         When::After(after) => writeln!(out, "after = {}", span(after))?,
         When::At(at) => writeln!(out, "at = {}", time(at))?,
     }
-    match &step.verb {
-        Verb::Inject {
-            number,
-            fault,
-            hold,
-        } => {
-            writeln!(out, "number = {}", number.0)?;
-            if let Some(hold) = hold {
-                writeln!(out, "hold = {}", span(*hold))?;
-            }
-            writeln!(out, "{}", format_fault(fault))
+    if let Verb::Inject { number, hold, .. } = &step.verb {
+        writeln!(out, "number = {}", number.0)?;
+        if let Some(hold) = hold {
+            writeln!(out, "hold = {}", span(*hold))?;
         }
+    }
+    match verb {
+        Verb::Inject { fault, .. } => writeln!(out, "{}", format_fault(fault)),
         Verb::Heal(HealScope::All) => writeln!(out, "heal = \"all\""),
         Verb::Heal(HealScope::Network) => writeln!(out, "heal = \"network\""),
         Verb::Heal(HealScope::Disk) => writeln!(out, "heal = \"disk\""),
@@ -70,6 +89,7 @@ pub(super) fn script_step(out: &mut String, step: &Step) -> std::fmt::Result {
                     }
                 }
             }
+            more.iter().try_for_each(|entry| write!(out, ", {entry}"))?;
             writeln!(
                 out,
                 ", expect = [{}], background = {background} }}",
@@ -96,127 +116,53 @@ pub(super) fn script_step(out: &mut String, step: &Step) -> std::fmt::Result {
 
 /// Formats a fault as a TOML key and value.
 pub(super) fn format_fault(fault: &Fault) -> String {
-    let value = match fault {
-        Fault::Before(moment, fault) => return with_key(fault, &format_trigger(moment)),
-        Fault::OnFiles(files, fault) => {
-            return with_key(fault, &format!("files = {}", quoted(files)));
-        }
-        Fault::Burst(burst) => format!(
-            "{{ operations = {}, concurrency = {}, hot = {} }}",
-            burst.operations, burst.concurrency, burst.hot
-        ),
-        Fault::Partition(partition) => format_partition(partition),
-        Fault::Links { from, to, fault } => {
-            let more = match fault {
-                LinkFault::Clog => String::new(),
-                LinkFault::Slow(by) => format!(", by = {}", span(*by)),
-            };
+    let spec = fault.spec();
+    let mut entries = format_entries(&spec);
+    if let Fault::Before(trigger, _) = fault {
+        entries.push(format_trigger(trigger));
+    }
+    match &spec.values[..] {
+        [(_, value)] if spec.kind.keys().is_empty() => {
             format!(
-                "{{ from = {}, to = {}{more} }}",
-                format_selector(from),
-                format_selector(to)
+                "{} = {}",
+                fault.kind(),
+                format_value(spec.kind.key.kind, value)
             )
         }
-        Fault::Messages { aim, fault } => {
-            let more = match fault {
-                MessageFault::Lose(ppm) | MessageFault::Corrupt(ppm) => {
-                    format!("rate = {}", unit::<Rate>((*ppm).into()))
-                }
-                MessageFault::Duplicate { ppm, later } => format!(
-                    "rate = {}, later = {}",
-                    unit::<Rate>((*ppm).into()),
-                    span(*later)
-                ),
-                MessageFault::Delay(by) => format!("by = {}", span(*by)),
-                MessageFault::HoldBack(until) => format!("until = {}", word(*until)),
-            };
-            format!("{{ {}, {more} }}", format_message_filter(aim))
-        }
-        Fault::Kill { who, boundary } => with_replicas(who, &format_crash_boundary(boundary)),
-        Fault::PowerLoss {
-            who,
-            keep,
-            boundary,
-        } => with_replicas(
-            who,
-            &format!(
-                "keep = {}, {}",
-                word(*keep),
-                format_crash_boundary(boundary)
-            ),
-        ),
-        Fault::Reconfigure(change) => {
-            let selectors = change
-                .selectors()
-                .map(|(key, who)| format!("{key} = {}", format_selector(who)));
-            let flags = [("force", change.force), ("shut-down", change.shut_down)];
-            let flags = flags
-                .into_iter()
-                .filter(|(_, is_set)| *is_set)
-                .map(|(key, _)| format!("{key} = true"));
-            format!("{{ {} }}", join(selectors.chain(flags)))
-        }
-        Fault::RaiseVersion(version) => version.to_string(),
-        Fault::Campaign(who)
-        | Fault::Snapshot(who)
-        | Fault::Replace(who)
-        | Fault::Reformat(who)
-        | Fault::Upgrade(who)
-        | Fault::Rollback(who)
-        | Fault::Transfer(who)
-        | Fault::Pause(who)
-        | Fault::DiskFull(who)
-        | Fault::DiskStall(who)
-        | Fault::MisdirectedWrite(who)
-        | Fault::Diverge(who)
-        | Fault::DiskLoss(who) => {
-            format!("{{ replicas = {} }}", format_selector(who))
-        }
-        Fault::Suspend(who) => with_replicas(who, "suspended = true"),
-        Fault::SyncFailure { who, ppm }
-        | Fault::WriteFailure { who, ppm }
-        | Fault::ReadFailure { who, ppm } => {
-            with_replicas(who, &format!("rate = {}", unit::<Rate>((*ppm).into())))
-        }
-        Fault::SlowDisk { who, by }
-        | Fault::SlowCpu { who, by }
-        | Fault::LateWrites { who, by } => with_replicas(who, &format!("by = {}", span(*by))),
-        Fault::BitRot { who, spots } | Fault::SectorError { who, spots } => {
-            let (sectors, files, tail) = (spots.sectors, quoted(&spots.files), spots.tail);
-            with_replicas(
-                who,
-                &format!("sectors = {sectors}, files = {files}, tail = {tail}"),
-            )
-        }
-        Fault::ClockJump { who, by } => {
-            with_replicas(who, &format!("by = {}", unit::<Offset>(*by)))
-        }
-        Fault::ClockDrift { who, ppm } => {
-            with_replicas(who, &format!("rate = {}", unit::<Drift>((*ppm).into())))
+        _ => format!("{} = {{ {} }}", fault.kind(), entries.join(", ")),
+    }
+}
+
+/// Formats each key of a fault with its value.
+fn format_entries(spec: &FaultSpec) -> Vec<String> {
+    let entry = |(name, value): &(&str, Value)| {
+        let key = spec.kind.keys().iter().find(|key| key.name == *name);
+        let text = format_value(key.unwrap_or(&spec.kind.key).kind, value);
+        match value {
+            Value::Partition(_) | Value::Timing(_) => text,
+            _ => format!("{name} = {text}"),
         }
     };
-    format!("{} = {value}", fault.kind())
+    spec.values.iter().map(entry).collect()
 }
 
-/// Formats a fault with one more `entry` in its table.
-fn with_key(fault: &Fault, entry: &str) -> String {
-    let text = format_fault(fault);
-    let table = text
-        .strip_suffix(" }")
-        .expect("a fault is written as an inline table");
-    format!("{table}, {entry} }}")
-}
-
-fn format_message_filter(aim: &MessageFilter) -> String {
-    let nth = aim
-        .nth
-        .map_or_else(String::new, |nth| format!(", nth = {nth}"));
-    format!(
-        "from = {}, to = {}, kind = {}{nth}",
-        format_selector(&aim.from),
-        format_selector(&aim.to),
-        format_kinds(&aim.kinds)
-    )
+fn format_value(kind: ValueKind, value: &Value) -> String {
+    match (value, kind) {
+        (Value::Number(number), ValueKind::Quantity(unit)) if !unit.bare => {
+            quoted(&(unit.show)(i64::try_from(*number).unwrap_or(i64::MAX)))
+        }
+        (Value::Number(number), _) => number.to_string(),
+        (Value::Flag(flag), _) => flag.to_string(),
+        (Value::Word(word), _) => quoted(word),
+        (Value::Text(text), _) => quoted(text),
+        (Value::Names(kinds), _) => format_kinds(kinds),
+        (Value::Replicas(ReplicaTarget::Nodes(one)), ValueKind::Replica) => {
+            join(one.iter().map(|node| format!("\"{node}\"")))
+        }
+        (Value::Replicas(who), _) => format_selector(who),
+        (Value::Partition(partition), _) => format_partition(partition),
+        (Value::Timing(boundary), _) => format_crash_boundary(boundary),
+    }
 }
 
 fn format_kinds(kinds: &[String]) -> String {
@@ -227,13 +173,9 @@ fn format_kinds(kinds: &[String]) -> String {
     }
 }
 
-fn with_replicas(who: &ReplicaTarget, more: &str) -> String {
-    format!("{{ replicas = {}, {more} }}", format_selector(who))
-}
-
 fn format_partition(partition: &Partition) -> String {
     match partition {
-        Partition::Groups(sides) => format!("{{ groups = [{}] }}", join(sides.iter().map(side))),
+        Partition::Groups(sides) => format!("groups = [{}]", join(sides.iter().map(side))),
         Partition::Cut {
             cut,
             order,
@@ -245,11 +187,7 @@ fn format_partition(partition: &Partition) -> String {
                 let names = clients.iter().map(|client| format!("\"{client}\""));
                 format!(", clients = [{}]", join(names))
             };
-            format!(
-                "{{ shape = {}, order = {}{with} }}",
-                word(*cut),
-                nodes(order)
-            )
+            format!("shape = {}, order = {}{with}", word(*cut), nodes(order))
         }
     }
 }

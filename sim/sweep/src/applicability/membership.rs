@@ -1,4 +1,4 @@
-//! Decides whether a system under test takes the operator's commands that a scenario needs.
+//! Decides whether a system under test has the capabilities that a scenario's faults need.
 
 use synod_adapter::process::Subject;
 use synod_scenario::model::{Condition, Expect, FaultForm, Scenario, Verb};
@@ -12,47 +12,23 @@ pub(super) fn unsupported(
     plan: &Plan,
 ) -> Option<String> {
     let name = subject.name();
-    let has_fault = |predicate: fn(&FaultForm) -> bool| scenario.faults().any(predicate);
     let founders = plan.cluster.founders();
     let has_spares = plan.cluster.voters.is_some()
         && i64::try_from(founders.len()) != Ok(scenario.replicas().max());
-    let changes_members = has_spares
-        || has_fault(|it| matches!(it, FaultForm::Reconfigure(_) | FaultForm::Replace(_)));
-    let has_learners = has_fault(
-        |it| matches!(it, FaultForm::Reconfigure(form) if form.learners.as_ref().is_some_and(|it| !it.is_empty_list())),
-    );
-    let restarts_software =
-        has_fault(|it| matches!(it, FaultForm::Upgrade(_) | FaultForm::Rollback(_)));
-    let reformats = has_fault(|it| matches!(it, FaultForm::Reformat(_)));
     // A nemesis has other faults to draw, so only a script depends on a transfer.
     let mut verbs = scenario.steps.iter().map(|step| &step.verb);
     let transfers = scenario.repro.is_none()
         && verbs.any(|it| matches!(it, Verb::Fault(fault) if matches!(fault.unqualified(), FaultForm::Transfer(_))));
     let versions = subject.versions();
-    let needs = [
-        (
-            changes_members,
-            subject.reconfigures(),
-            "membership changes",
-        ),
-        (has_learners, subject.has_learners(), "learners"),
-        (
-            restarts_software,
-            versions.start() < versions.end(),
-            "several software versions",
-        ),
-        (
-            reformats,
-            subject.refuses_reformatted_disks(),
-            "the detection of reformatted disks",
-        ),
-        (
-            transfers,
-            subject.transfers_leadership(),
-            "leadership transfers",
-        ),
-    ];
-    if let Some((.., what)) = needs.iter().find(|(is_needed, has, _)| *is_needed && !has) {
+    let missing = (has_spares && !subject.reconfigures())
+        .then_some("membership changes")
+        .or_else(|| {
+            scenario
+                .faults()
+                .find_map(|it| it.missing_capability(subject))
+        })
+        .or((transfers && !subject.transfers_leadership()).then_some("leadership transfers"));
+    if let Some(what) = missing {
         return Some(format!("needs {what}, which `{name}` does not support"));
     }
     let is_known = |version: &i64| u32::try_from(*version).is_ok_and(|it| versions.contains(&it));

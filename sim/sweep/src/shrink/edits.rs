@@ -10,9 +10,10 @@ use synod_adapter::time::{Instant, Span};
 use synod_scenario::choices::Strategy;
 use synod_scenario::choices::overrides::Override;
 use synod_scenario::fault::{Fault, Partition, ReplicaTarget};
+use synod_scenario::kinds::Renumber;
 use synod_scenario::plan::{Distribution, Expectation, Plan, Step, TimedFault, Verb, When};
 
-use crate::shrink::faults::{fault_mut, target_mut};
+use crate::shrink::faults::fault_mut;
 
 /// Returns the number of entries that can be removed individually: faults, steps, overrides,
 /// branches and crash points.
@@ -380,10 +381,10 @@ fn without_replicas(plan: &Plan, gone: &[Node]) -> Plan {
     }
     left.heal.core.sort_unstable();
     left.nemesis
-        .retain_mut(|timed| restrict_fault(&mut timed.fault, &renumber));
+        .retain_mut(|timed| timed.fault.restrict(&renumber));
     left.script.retain_mut(|step| match &mut step.verb {
-        Verb::Inject { fault, .. } => restrict_fault(fault, &renumber),
-        Verb::Restart(who) | Verb::Resume(who) => restrict_selector(who, &renumber),
+        Verb::Inject { fault, .. } => fault.restrict(&renumber),
+        Verb::Restart(who) | Verb::Resume(who) => who.restrict(&renumber),
         Verb::Expect {
             what: Expectation::Configuration(expected),
             ..
@@ -433,67 +434,10 @@ fn without_replicas(plan: &Plan, gone: &[Node]) -> Plan {
     left
 }
 
-/// Maps a list of replicas to the new numbers of those that remain.
-type Renumber<'a> = dyn Fn(&[Node]) -> Vec<Node> + 'a;
-
-/// Restricts a selector to the remaining replicas. Returns `false` if it selects none of them.
-fn restrict_selector(who: &mut ReplicaTarget, renumber: &Renumber<'_>) -> bool {
-    match who {
-        ReplicaTarget::All
-        | ReplicaTarget::Leader
-        | ReplicaTarget::Others
-        | ReplicaTarget::Follower
-        | ReplicaTarget::LastHolder
-        | ReplicaTarget::Voters
-        | ReplicaTarget::Learners
-        | ReplicaTarget::Spares => true,
-        ReplicaTarget::Nodes(nodes)
-        | ReplicaTarget::Acknowledgers(nodes)
-        | ReplicaTarget::Laggards(nodes) => {
-            *nodes = renumber(nodes);
-            !nodes.is_empty()
-        }
-    }
-}
-
 /// Restricts an optional selector to the remaining replicas. Returns `false` if it is set and
 /// selects none of them.
 fn restrict_members(who: &mut Option<ReplicaTarget>, renumber: &Renumber<'_>) -> bool {
-    who.as_mut()
-        .is_none_or(|who| restrict_selector(who, renumber))
-}
-
-/// Restricts a fault to the remaining replicas. Returns `false` if it no longer has an effect.
-fn restrict_fault(fault: &mut Fault, renumber: &Renumber<'_>) -> bool {
-    match fault {
-        Fault::Partition(Partition::Groups(sides)) => {
-            for side in sides.iter_mut() {
-                side.replicas
-                    .retain_mut(|who| restrict_selector(who, renumber));
-            }
-            sides.retain(|side| !side.replicas.is_empty() || !side.clients.is_empty());
-            sides.len() > 1
-        }
-        Fault::Partition(Partition::Cut { cut, order, .. }) => {
-            *order = renumber(order);
-            order.len() >= usize::from(cut.min_replicas())
-        }
-        Fault::Links { from, to, .. } => {
-            restrict_selector(from, renumber) && restrict_selector(to, renumber)
-        }
-        Fault::Messages { aim, .. } => {
-            restrict_selector(&mut aim.from, renumber) && restrict_selector(&mut aim.to, renumber)
-        }
-        Fault::Reconfigure(change) => {
-            for who in [&mut change.add, &mut change.remove] {
-                who.take_if(|who| !restrict_selector(who, renumber));
-            }
-            restrict_members(&mut change.learners, renumber);
-            restrict_members(&mut change.voters, renumber) && change.selectors().next().is_some()
-        }
-        Fault::Before(_, fault) => restrict_fault(fault, renumber),
-        other => target_mut(other).is_none_or(|who| restrict_selector(who, renumber)),
-    }
+    who.as_mut().is_none_or(|who| who.restrict(renumber))
 }
 
 /// Numbers the faults by their position in the file, so that the file can omit their numbers.
@@ -502,7 +446,9 @@ pub fn numbered_by_position(plan: &Plan) -> Plan {
     let mut left = plan.clone();
     let places = || (1..).map(synod_adapter::ids::FaultNumber);
     for (step, place) in left.script.iter_mut().zip(places()) {
-        if let Verb::Inject { number, .. } = &mut step.verb {
+        if let Verb::Inject { number, fault, .. } = &mut step.verb
+            && !fault.definition().prepares_run()
+        {
             *number = place;
         }
     }

@@ -1,0 +1,98 @@
+//! The interface through which a fault acts on the simulated world.
+
+use std::fmt::Arguments;
+use std::sync::Arc;
+
+use synod_adapter::data_loss::StoredFile;
+use synod_adapter::ids::Node;
+use synod_adapter::time::Span;
+
+use crate::fault::{
+    Burst, CrashTiming, LinkFault, MessageFault, MessageFilter, Partition, Reconfiguration,
+    ReplicaTarget, SectorSelection, UnsyncedSurvival,
+};
+
+/// The world, as one injection of a fault sees it. The simulator implements this trait.
+pub trait FaultHost {
+    /// Returns the replicas that the fault's `replicas` key selected when the fault started.
+    fn targets(&self) -> Vec<Node>;
+
+    /// Requests `operation`, which is performed once the caller returns, and counts its effects under
+    /// its own counter. The end of the fault undoes an operation that lasts, and restarts the replicas
+    /// that it took down.
+    fn apply(&mut self, operation: Operation);
+
+    /// Runs `action` when the fault ends, unless the fault phase is over by then.
+    fn at_end(&mut self, action: Deferred);
+
+    /// Returns the durable contents of the disk of `node`.
+    fn read_disk(&self, node: Node) -> Vec<StoredFile>;
+
+    /// Draws a number below `bound`. Each fault has its own stream for each replica and name.
+    fn draw(&mut self, node: Node, stream: &str, bound: u64) -> u64;
+
+    /// Counts an effect under the name of the fault's kind, and logs it.
+    fn count(&mut self, node: Node, detail: Arguments<'_>);
+}
+
+/// An action that runs later. Copies of a run share it.
+pub type Deferred = Arc<dyn Fn(&mut dyn FaultHost) + Send + Sync>;
+
+/// A mechanism of the simulated world. One that names no replicas acts on [`FaultHost::targets`].
+/// One that destroys data spares the replicas that the fault budget needs.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+#[expect(
+    missing_docs,
+    reason = "each kind documents the operations that it uses"
+)]
+pub enum Operation {
+    Cut(Partition),
+    /// Affects the links from the first replicas to the second.
+    ImpairLinks(ReplicaTarget, ReplicaTarget, LinkFault),
+    FilterMessages(MessageFilter, MessageFault),
+    Kill(CrashTiming),
+    CutPower(CrashTiming, UnsyncedSurvival),
+    Pause {
+        stops_clocks: bool,
+    },
+    SlowCpu(Span),
+    Campaign,
+    Snapshot,
+    Reconfigure(Reconfiguration),
+    Replace,
+    Upgrade,
+    RollBack,
+    RaiseVersion(u32),
+    Transfer,
+    /// Affects the operations on the files whose name has this prefix.
+    ImpairDisk(DiskImpairment, String),
+    Corrupt(SectorSelection),
+    MakeUnreadable(SectorSelection),
+    MisdirectWrite,
+    EraseDisk,
+    Diverge,
+    Reformat,
+    /// Takes a replica down and replaces its files, which counts as the loss of its disk. The effect
+    /// is counted as by [`FaultHost::count`], with this description.
+    WriteDisk(Node, Vec<StoredFile>, String),
+    /// Steps the wall clock by this many nanoseconds.
+    JumpClock(i64),
+    /// Sets the rate error, in parts per million.
+    DriftClocks(i32),
+    Burst(Burst),
+}
+
+/// A lasting change to a disk's operations. Probabilities are in parts per million.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "`kinds/disk_io.rs` documents each of them")]
+pub enum DiskImpairment {
+    FailSyncs(u32),
+    FailWrites(u32),
+    FailReads(u32),
+    Full,
+    Slow(Span),
+    Stall,
+    LateWrites(Span),
+}
