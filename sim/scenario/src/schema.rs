@@ -21,6 +21,9 @@ use crate::units::Time;
 /// The name of the definition of the `when` table.
 const TRIGGER: &str = "when";
 
+/// The name of the definition of a selection of replicas.
+const SELECTION: &str = "selection";
+
 /// The name of the definition of a message kind. The remaining definitions are the faults.
 const MESSAGE_KIND: &str = "message-kind";
 
@@ -40,7 +43,11 @@ pub fn schema(names: &Names) -> Value {
         .map(|key| (key.name.to_owned(), property(key, names)));
     let trigger = (TRIGGER.to_owned(), table(&WHEN, names));
     let kinds = json!({ "enum": spellings(NameCategory::Message, names) });
-    let shared = [trigger, (MESSAGE_KIND.to_owned(), kinds)];
+    let shared = [
+        trigger,
+        (MESSAGE_KIND.to_owned(), kinds),
+        (SELECTION.to_owned(), selection()),
+    ];
     root.insert("definitions".into(), faults.chain(shared).collect());
     root.insert("$id".into(), json!("urn:synod:scenario:1"));
     root.insert("title".into(), json!("Synod scenario, format 1"));
@@ -181,7 +188,7 @@ fn kind(value_kind: ValueKind, names: &Names) -> Value {
             json!({ "anyOf": [time, shaped] })
         }
         ValueKind::Replicas => {
-            let single = replicas();
+            let single = reference(SELECTION);
             json!({ "anyOf": [single, pick(&single)] })
         }
         ValueKind::Replica => matching(&replica()),
@@ -234,7 +241,9 @@ fn kind(value_kind: ValueKind, names: &Names) -> Value {
         }
         ValueKind::Table(nested) => table(nested, names),
         ValueKind::Tables(nested) => json!({ "type": "array", "items": table(nested, names) }),
-        ValueKind::ReplicasOr(nested) => json!({ "anyOf": [replicas(), table(nested, names)] }),
+        ValueKind::ReplicasOr(nested) => {
+            json!({ "anyOf": [reference(SELECTION), table(nested, names)] })
+        }
         ValueKind::WordsOr(words, nested) => {
             json!({ "anyOf": [{ "enum": words }, table(nested, names)] })
         }
@@ -268,7 +277,7 @@ fn list(item: &Value) -> Value {
 }
 
 /// Returns the schema of a replica selection other than a pick.
-fn replicas() -> Value {
+fn selection() -> Value {
     let roles = ROLES.join("|");
     let word = format!(r"{}|{roles}|[0-9]+(\.\.([0-9]+|all))?", replica());
     json!({ "anyOf": [
