@@ -406,7 +406,6 @@ impl<J: TestOracle> Run<J> {
     /// Fixes the digest and the counters that the record reports.
     fn snapshot_stats(&mut self) {
         let world = &self.world;
-        let (effects, _) = world.counters();
         self.final_stats = Some(StatsSnapshot {
             digest: world.digest(),
             events: world.events(),
@@ -415,8 +414,9 @@ impl<J: TestOracle> Run<J> {
             operations: world.operations_by_kind(),
             service: world.service(),
             now: world.now(),
-            faults: effects
-                .map(|(effect, count)| (effect.name().to_owned(), count))
+            faults: world
+                .effects_by_name()
+                .map(|(name, count)| (name.to_owned(), count))
                 .collect(),
             milestones: self.reported_milestones(),
             bug: world.bug(),

@@ -159,7 +159,7 @@ fn rate(ppm: i32, bounds: Clocks) -> u64 {
 }
 
 /// Returns the rate error that a clock within `bounds` has if a plan asks for `ppm`.
-pub(super) fn bounded_drift(ppm: i32, bounds: Clocks) -> i32 {
+fn bounded_drift(ppm: i32, bounds: Clocks) -> i32 {
     let max = bounds
         .drift
         .unwrap_or(MAX_DRIFT_PPM)

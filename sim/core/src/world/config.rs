@@ -150,7 +150,10 @@ impl RunConfig {
 
     /// Returns whether faults may violate an assumption that the engine declares.
     pub fn exceeds_fault_model(&self) -> bool {
-        self.plan.network.beyond_contract && self.declared_assumptions() != FaultModel::default()
+        let is_undeclared = |fault: &Fault| fault.definition().exceeds_model_of(self.subject);
+        self.plan.network.beyond_contract
+            && (self.declared_assumptions() != FaultModel::default()
+                || self.plan.faults().any(is_undeclared))
     }
 
     fn declared_assumptions(&self) -> FaultModel {

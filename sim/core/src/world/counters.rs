@@ -1,6 +1,8 @@
 //! The counters of a run: how often each kind of fault took effect, and how often each milestone
 //! was reached. They count actual effects, not planned faults.
 
+use std::collections::BTreeMap;
+
 use synod_adapter::process::{FactLevel, Subject};
 use synod_reports::record::Costs;
 
@@ -307,6 +309,8 @@ pub(super) struct RunCounters {
     /// The messages and fsyncs of replicas. `ServiceStats` counts the acknowledged operations.
     pub costs: Costs,
     pub effects: [u64; Effect::ALL.len()],
+    /// The effects of the kinds that have no [`Effect`], by name.
+    pub named: BTreeMap<&'static str, u64>,
     pub milestones: [u64; Milestone::ALL.len()],
 }
 
@@ -317,6 +321,7 @@ impl Default for RunCounters {
             delivered: 0,
             costs: Costs::default(),
             effects: [0; Effect::ALL.len()],
+            named: BTreeMap::new(),
             milestones: [0; Milestone::ALL.len()],
         }
     }

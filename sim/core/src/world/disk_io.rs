@@ -1,5 +1,6 @@
 //! Disk operations, from submission to completion, and the corruption of stored data.
 
+use synod_adapter::data_loss::StoredFile;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
@@ -13,7 +14,7 @@ use super::config::RunConfig;
 use super::context::Context;
 use super::counters::Effect;
 use super::digest::{Digest, DigestTag};
-use super::disk::{CorruptedSector, CorruptionRequest, DeviceOutcome, DurableChanges};
+use super::disk::{CorruptedSector, CorruptionRequest, DeviceOutcome, DurableChanges, SECTOR};
 use super::machine::Machines;
 use super::scheduled_event::{OpKind, PendingDiskOp, ScheduledEvent};
 use super::storage_checks::StorageChecks;
@@ -180,15 +181,33 @@ impl DiskIo<'_, '_> {
 
     /// Tells the durability tracker and the observer that sectors have become durable.
     pub fn publish_durable_sectors(&mut self, node: Node, synced: &DurableChanges) {
-        let sectors = synced.sectors();
+        self.publish_sectors(node, synced.file, &synced.sectors());
+    }
+
+    fn publish_sectors(&mut self, node: Node, file: FileName, sectors: &[(u32, &[u8])]) {
         if let Some(durability) = &mut self.trackers.durability {
-            durability.synced(node, synced.file, &sectors);
+            durability.synced(node, file, sectors);
         }
         self.ctx.emit(&Event::Synced {
             node,
-            file: synced.file,
-            sectors: &sectors,
+            file,
+            sectors,
         });
+    }
+
+    /// Puts durable `files` on the empty disk of `node`, and publishes their contents.
+    pub fn install_files(&mut self, node: Node, files: &[StoredFile]) {
+        let mut files = Vec::from_iter(files.iter().map(|it| (it.name, it.content.clone())));
+        self.machines[node].disk.format(&files);
+        self.publish_durable_names(node);
+        for (name, content) in &mut files {
+            content.resize(content.len().next_multiple_of(SECTOR), 0);
+            self.publish_sectors(
+                node,
+                *name,
+                &Vec::from_iter((0..).zip(content.chunks(SECTOR))),
+            );
+        }
     }
 
     /// Tells the durability tracker and the observer which file names are durable.

@@ -2,18 +2,22 @@
 //!
 //! A trigger can start such a fault in the middle of a step. [`super::faults`] does the rest.
 
+mod host;
+
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 use synod_check::trace::event_record::FaultStage;
-use synod_scenario::fault::Fault;
+use synod_scenario::fault::{Fault, ReplicaTarget};
+use synod_scenario::kinds::{FaultHost, Operation, Trait};
 
+use self::host::Host;
 use super::config::RunConfig;
 use super::connections::Connections;
 use super::context::Context;
 use super::digest::{Digest, DigestTag};
 use super::lend;
 use super::machine::Machines;
-use super::nemesis::{ActiveFault, Nemesis, affects_disk_operations, is_instantaneous};
+use super::nemesis::{ActiveFault, Nemesis};
 use super::network::Network;
 use super::operator::monitor::MembershipMonitor;
 use super::scheduled_event::{Port, ScheduledEvent};
@@ -53,8 +57,9 @@ impl<'o> Environment<'_, 'o> {
             if let Some(target) = fault.target().filter(|_| nodes.is_empty()) {
                 nodes = self.targets().resolve(target);
             }
-            if let Some(active) = self.begin(&nodes, fired.number, fault) {
-                self.activate(active, fault, None);
+            if let Some((active, rest)) = self.begin(&nodes, fired.number, fault) {
+                assert!(rest.is_empty(), "{rest:?} cannot start within a step");
+                self.activate(active, None);
             }
             if let Some(named) = named_by_script {
                 self.trackers.leaders.named = named;
@@ -66,32 +71,84 @@ impl<'o> Environment<'_, 'o> {
         }
     }
 
-    /// Begins a fault on `nodes`, unless it cannot affect the engine. The caller applies it to the
-    /// replicas, and then calls [`Self::activate`].
+    /// Begins a fault on `nodes`, unless the engine is exempt from it. The caller performs the
+    /// returned operations, and calls [`Self::activate`].
     pub fn begin(
         &mut self,
         nodes: &[Node],
         number: FaultNumber,
         fault: &Fault,
-    ) -> Option<ActiveFault> {
-        if fault.needs_storage() && !self.config.subject.has_storage() {
+    ) -> Option<(ActiveFault, Vec<Operation>)> {
+        let (definition, subject) = (fault.definition(), self.config.subject);
+        if fault.needs_storage() && !subject.has_storage()
+            || definition.exceeds_model_of(subject) && !self.config.plan.network.beyond_contract
+        {
             return None;
         }
         let kind = Digest::content(fault.kind().as_bytes());
         self.ctx.mix_digest(DigestTag::Fault, number.0.into(), kind);
         let mut active = ActiveFault::new(number, fault.clone(), nodes.to_vec());
-        self.start_network_fault(&mut active);
-        Some(active)
+        let rest = match fault {
+            Fault::Before(..) => Vec::new(),
+            _ => self.run(&mut active, &|host| (definition.start)(&fault.spec(), host)),
+        };
+        Some((active, rest))
     }
 
-    /// Traces the start of `fault`, and keeps it active for `hold` or else until a heal.
-    pub fn activate(&mut self, active: ActiveFault, fault: &Fault, hold: Option<Span>) {
-        let number = active.number;
-        active.open_scopes(&mut self.ctx.fault_counts);
+    /// Runs an action of `fault`, and performs its operations on the network, the disks and the CPUs.
+    /// Returns the other operations.
+    pub fn run(
+        &mut self,
+        fault: &mut ActiveFault,
+        action: &dyn Fn(&mut dyn FaultHost),
+    ) -> Vec<Operation> {
+        let mut host = Host {
+            machines: self.machines,
+            ctx: self.ctx,
+            fault,
+            operations: Vec::new(),
+        };
+        action(&mut host);
+        let mut operations = host.operations;
+        operations.retain(|operation| !self.perform(fault, operation));
+        operations
+    }
 
-        let is_instantaneous = is_instantaneous(fault);
-        self.nemesis.active.push(active);
-        self.recompute_combined_effects(fault);
+    /// Performs `operation` if it needs no process. Returns whether it did.
+    fn perform(&mut self, fault: &mut ActiveFault, operation: &Operation) -> bool {
+        let mut ports = |who: &ReplicaTarget| Port::of_replicas(&self.targets().resolve(who));
+        match operation {
+            Operation::Cut(partition) => {
+                let cuts = self.targets().resolve_partition(partition);
+                self.network.cut(&cuts);
+                self.connections().on_connectivity_change();
+                fault.cuts.extend(cuts);
+            }
+            Operation::ImpairLinks(from, to, effect) => {
+                fault.ends = Some((ports(from), ports(to)));
+                fault.link_fault = Some(effect.clone());
+            }
+            Operation::FilterMessages(filter, effect) => {
+                let (from, to) = fault.ends.insert((ports(&filter.from), ports(&filter.to)));
+                self.network
+                    .aimed
+                    .begin(fault.number, from, to, filter, effect);
+            }
+            Operation::ImpairDisk(effect, files) => fault.disk.push((*effect, files.clone())),
+            Operation::SlowCpu(by) => fault.step_time = Some(*by),
+            _ => return false,
+        }
+        fault.open_scopes(operation, &mut self.ctx.fault_counts);
+        true
+    }
+
+    /// Traces the start of a fault, and keeps it active for `hold` or else until a heal.
+    pub fn activate(&mut self, active: ActiveFault, hold: Option<Span>) {
+        let (number, fault) = (active.number, &active.fault);
+        let is_instantaneous =
+            !matches!(fault, Fault::Before(..)) && fault.definition().has(Trait::Instantaneous);
+        self.nemesis.active.push(active.clone());
+        self.recompute_combined_effects(&active);
         if let Some(hold) = hold.filter(|_| !is_instantaneous) {
             self.ctx
                 .schedule_after(hold, ScheduledEvent::FaultEnds(number));
@@ -107,28 +164,6 @@ impl<'o> Environment<'_, 'o> {
         }
         if is_instantaneous {
             self.nemesis.active.pop();
-        }
-    }
-
-    /// Resolves the links of a network fault, and starts the fault. Ignores other faults.
-    fn start_network_fault(&mut self, active: &mut ActiveFault) {
-        match &active.fault {
-            Fault::Partition(partition) => {
-                active.cuts = self.targets().resolve_partition(partition);
-                self.network.cut(&active.cuts);
-                self.connections().on_connectivity_change();
-            }
-            Fault::Links { from, to, .. } => {
-                active.from = Port::of_replicas(&self.targets().resolve(from));
-                active.to = Port::of_replicas(&self.targets().resolve(to));
-            }
-            Fault::Messages { aim, fault } => {
-                active.from = Port::of_replicas(&self.targets().resolve(&aim.from));
-                active.to = Port::of_replicas(&self.targets().resolve(&aim.to));
-                let filters = &mut self.network.aimed;
-                filters.begin(active.number, &active.from, &active.to, aim, fault);
-            }
-            _ => {}
         }
     }
 
@@ -156,22 +191,24 @@ impl<'o> Environment<'_, 'o> {
             self.connections().on_connectivity_change();
         }
         self.network.aimed.end(self.ctx, number);
-        self.recompute_combined_effects(&ended.fault);
-        if !ended.cuts.is_empty() || matches!(ended.fault, Fault::Links { .. }) {
+        self.recompute_combined_effects(ended);
+        if !ended.cuts.is_empty() || ended.link_fault.is_some() {
             self.network.aimed.on_heal(self.ctx);
         }
     }
 
-    /// Recomputes the combined effect of all active faults in the category of `changed`.
-    fn recompute_combined_effects(&mut self, changed: &Fault) {
-        if matches!(changed, Fault::Links { .. }) {
+    /// Recomputes the combined effect of all active faults on the parts that `changed` affects.
+    fn recompute_combined_effects(&mut self, changed: &ActiveFault) {
+        if changed.link_fault.is_some() {
             self.network
                 .set_faults(self.ctx, self.nemesis.link_faults());
-        } else if matches!(changed, Fault::SlowCpu { .. }) {
+        }
+        if changed.step_time.is_some() {
             for node in self.config.replicas() {
                 self.machines[node].step_time = self.nemesis.step_time(node);
             }
-        } else if affects_disk_operations(changed) {
+        }
+        if !changed.disk.is_empty() {
             for node in self.config.replicas() {
                 self.recompute_disk_faults(node);
             }

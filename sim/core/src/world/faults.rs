@@ -1,4 +1,5 @@
-//! Starting and ending faults.
+//! Starting and ending faults. What each kind does is declared in `synod_scenario::kinds`, in terms
+//! of the operations that this module and [`super::environment`] perform.
 
 pub(super) mod divergence;
 mod heal;
@@ -8,11 +9,13 @@ use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 
 use synod_scenario::fault::{Fault, FaultBudget};
+use synod_scenario::kinds::Operation;
 
 use super::cluster::DynCluster;
 use super::counters::Effect;
 use super::disk::{CorruptionKind, CorruptionRequest};
 use super::machine::{Command, CrashMode, State};
+use super::nemesis::ActiveFault;
 use super::operator::Operator;
 
 /// Starts and ends faults of every kind. It may step processes, so a step cannot use it.
@@ -76,61 +79,99 @@ impl FaultInjector<'_, '_> {
         fault: &Fault,
         hold: Option<Span>,
     ) {
-        let Some(active) = self.cluster.environment().begin(nodes, number, fault) else {
+        let Some((mut active, operations)) = self.cluster.environment().begin(nodes, number, fault)
+        else {
             return;
         };
-        for node in nodes {
-            self.start_replica_fault(*node, number, fault, hold);
-        }
+        let requests = self.perform(&mut active, operations, hold);
+        self.cluster.environment().activate(active, hold);
+        self.submit(number, nodes, requests);
+    }
+
+    /// Performs the operations on replicas. Returns the others, which are requests to the operator or
+    /// the clients and follow the fault's line in the event log.
+    fn perform(
+        &mut self,
+        fault: &mut ActiveFault,
+        mut operations: Vec<Operation>,
+        hold: Option<Span>,
+    ) -> Vec<Operation> {
+        operations.retain(|operation| {
+            let nodes = match operation {
+                Operation::Reconfigure(_)
+                | Operation::Replace
+                | Operation::Upgrade
+                | Operation::RollBack
+                | Operation::RaiseVersion(_)
+                | Operation::Transfer
+                | Operation::Burst(_) => return true,
+                Operation::WriteDisk(node, ..) => vec![*node],
+                _ => fault.nodes.clone(),
+            };
+            for node in nodes {
+                self.perform_on(node, fault, operation, hold);
+            }
+            fault.open_scopes(operation, &mut self.cluster.ctx.fault_counts);
+            false
+        });
+        operations
+    }
+
+    fn submit(&mut self, number: FaultNumber, nodes: &[Node], requests: Vec<Operation>) {
         let cluster = &mut *self.cluster;
-        cluster.environment().activate(active, fault, hold);
-        self.operator.start_fault(cluster, number, fault, nodes);
-        if let Fault::Burst(burst) = fault {
-            cluster
-                .clients
-                .start_burst(&mut cluster.ctx, &mut cluster.network, number, *burst);
+        for request in requests {
+            let (ctx, clients) = (&mut cluster.ctx, &mut cluster.clients);
+            match request {
+                Operation::Burst(burst) => {
+                    clients.start_burst(ctx, &mut cluster.network, number, burst)
+                }
+                request => self.operator.start_fault(cluster, number, &request, nodes),
+            }
         }
     }
 
-    /// Applies the immediate effect of `fault` on one replica.
-    fn start_replica_fault(
+    fn perform_on(
         &mut self,
         node: Node,
-        number: FaultNumber,
-        fault: &Fault,
+        fault: &mut ActiveFault,
+        operation: &Operation,
         hold: Option<Span>,
     ) {
+        // `Reformat` asks the budget itself, once it knows that it can act.
         let destroys_data = matches!(
-            fault,
-            Fault::BitRot { .. }
-                | Fault::SectorError { .. }
-                | Fault::MisdirectedWrite(_)
-                | Fault::DiskLoss(_)
-                | Fault::Diverge(_)
+            operation,
+            Operation::Corrupt(_)
+                | Operation::MakeUnreadable(_)
+                | Operation::MisdirectWrite
+                | Operation::EraseDisk
+                | Operation::WriteDisk(..)
+                | Operation::Diverge
         );
         if destroys_data && !self.admit_data_loss(node) {
             return;
         }
-        let cluster = &mut *self.cluster;
-        match fault {
-            Fault::Kill { boundary, .. } => {
+        let (cluster, number) = (&mut *self.cluster, fault.number);
+        match operation {
+            Operation::Kill(boundary) => {
                 let mut lifecycle = cluster.lifecycle();
                 lifecycle.inject_crash(node, CrashMode::Kill, boundary, number, hold);
             }
-            Fault::PowerLoss { keep, boundary, .. } => {
+            Operation::CutPower(boundary, keep) => {
                 let mut lifecycle = cluster.lifecycle();
                 lifecycle.inject_crash(node, CrashMode::Power(*keep), boundary, number, hold);
             }
-            Fault::Campaign(_) if cluster.config.subject.campaigns_when_asked() => {
+            Operation::Campaign if cluster.config.subject.campaigns_when_asked() => {
                 cluster.send_command(node, Command::Campaign(number));
             }
-            Fault::Snapshot(_) if cluster.config.subject.snapshots_when_asked() => {
+            Operation::Snapshot if cluster.config.subject.snapshots_when_asked() => {
                 cluster.send_command(node, Command::Snapshot(number));
             }
-            Fault::Campaign(_) | Fault::Snapshot(_) => {}
-            Fault::Pause(_) => cluster.lifecycle().pause(node, number),
-            Fault::Suspend(_) => cluster.lifecycle().suspend(node, number),
-            Fault::BitRot { spots, .. } => {
+            Operation::Campaign | Operation::Snapshot => {}
+            Operation::Pause {
+                stops_clocks: false,
+            } => cluster.lifecycle().pause(node, number),
+            Operation::Pause { .. } => cluster.lifecycle().suspend(node, number),
+            Operation::Corrupt(spots) => {
                 let kinds: &[CorruptionKind] = match cluster.config.plan.budget {
                     FaultBudget::Survivable => &CorruptionKind::ROT,
                     FaultBudget::None => &CorruptionKind::DETECTABLE,
@@ -138,45 +179,30 @@ impl FaultInjector<'_, '_> {
                 let (mut disks, request) = (cluster.disk_io(), CorruptionRequest { spots, kinds });
                 disks.corrupt_disk(node, &request, number, Effect::BitRot);
             }
-            Fault::SectorError { spots, .. } => {
+            Operation::MakeUnreadable(spots) => {
                 let kinds = &[CorruptionKind::Unreadable];
                 let (mut disks, request) = (cluster.disk_io(), CorruptionRequest { spots, kinds });
                 disks.corrupt_disk(node, &request, number, Effect::SectorError);
             }
-            Fault::MisdirectedWrite(_) => {
-                cluster.machines[node].disk.set_misdirecting(Some(number))
-            }
-            Fault::DiskLoss(_) => cluster.lifecycle().lose_disk(node, number),
-            Fault::Diverge(_) => divergence::inject(cluster, node, number),
-            Fault::Reformat(_) => reformat::inject(self, node, number),
-            Fault::ClockJump { by, .. } => {
+            Operation::MisdirectWrite => cluster.machines[node].disk.set_misdirecting(Some(number)),
+            Operation::EraseDisk => cluster.lifecycle().lose_disk(node, number),
+            Operation::Diverge => divergence::inject(cluster, node, number),
+            Operation::Reformat => reformat::inject(self, node, number),
+            Operation::JumpClock(by) => {
                 let machine = &mut cluster.machines[node];
                 machine.jumped |= machine.clock.jump(cluster.ctx.now, *by);
             }
-            Fault::ClockDrift { ppm, .. } => cluster.lifecycle().set_clock_drift(node, *ppm),
-            // `Environment::activate` applies these.
-            Fault::SyncFailure { .. }
-            | Fault::WriteFailure { .. }
-            | Fault::ReadFailure { .. }
-            | Fault::DiskFull(_)
-            | Fault::SlowDisk { .. }
-            | Fault::LateWrites { .. }
-            | Fault::DiskStall(_)
-            | Fault::OnFiles(..)
-            | Fault::SlowCpu { .. } => {}
-            // `Operator::start_fault` applies these.
-            Fault::Reconfigure(_)
-            | Fault::Replace(_)
-            | Fault::Upgrade(_)
-            | Fault::Rollback(_)
-            | Fault::RaiseVersion(_)
-            | Fault::Transfer(_) => {}
-            // These affect no replica, or not yet.
-            Fault::Partition(_)
-            | Fault::Burst(_)
-            | Fault::Links { .. }
-            | Fault::Messages { .. }
-            | Fault::Before(..) => {}
+            Operation::DriftClocks(ppm) => {
+                fault.drift = Some(*ppm);
+                cluster.lifecycle().set_clock_drift(node, *ppm);
+            }
+            Operation::WriteDisk(_, files, detail) => {
+                cluster.lifecycle().take_down(node, Some(number));
+                cluster.lifecycle().erase_disk(node);
+                cluster.disk_io().install_files(node, files);
+                fault.count(&mut cluster.ctx, node, format_args!("{detail}"));
+            }
+            other => unreachable!("the world does not implement {other:?}"),
         }
     }
 
@@ -201,35 +227,40 @@ impl FaultInjector<'_, '_> {
     /// Ends the fault `number`, if it is still active.
     pub fn end_fault(&mut self, number: FaultNumber) {
         // A fault with a trigger has one entry for each replica that has fired it.
-        while let Some(ended) = self.cluster.nemesis.remove(number) {
+        while let Some(mut ended) = self.cluster.nemesis.remove(number) {
+            if self.cluster.nemesis.is_healed() {
+                ended.at_end.clear();
+            }
+            for action in std::mem::take(&mut ended.at_end) {
+                let operations = self.cluster.environment().run(&mut ended, &*action);
+                let requests = self.perform(&mut ended, operations, None);
+                self.submit(number, &ended.nodes, requests);
+            }
             self.cluster.environment().end(&ended);
             let is_waiting = matches!(ended.fault, Fault::Before(..));
             for node in ended.nodes.iter().filter(|_| !is_waiting) {
-                self.end_replica_fault(*node, number, &ended.fault);
+                self.end_replica_fault(*node, &ended);
                 self.restart_after_fault(*node, number);
             }
         }
     }
 
     /// Undoes the lasting effect of `fault` on the process and the clocks of one replica.
-    fn end_replica_fault(&mut self, node: Node, number: FaultNumber, fault: &Fault) {
-        let machine = &mut self.cluster.machines[node];
-        match fault {
-            // A crash during recovery needs the boot that follows the end of its fault.
-            Fault::Kill { .. } | Fault::PowerLoss { .. } => machine
-                .pending_crashes
-                .retain(|crash| crash.fault != number || crash.is_in_recovery()),
-            Fault::Pause(_) | Fault::Suspend(_) if machine.paused_by == [number] => {
-                self.cluster.resume(node);
-            }
-            Fault::Pause(_) | Fault::Suspend(_) => machine.paused_by.retain(|it| *it != number),
-            Fault::ClockDrift { .. } => {
-                let planned = self.cluster.config.plan.clocks.get(usize::from(node.0));
-                let planned = planned.copied().unwrap_or_default().drift;
-                let ppm = self.cluster.nemesis.clock_drift(node).unwrap_or(planned);
-                self.cluster.lifecycle().set_clock_drift(node, ppm);
-            }
-            _ => {}
+    fn end_replica_fault(&mut self, node: Node, fault: &ActiveFault) {
+        let (machine, number) = (&mut self.cluster.machines[node], fault.number);
+        // A crash during recovery needs the boot that follows the end of its fault.
+        let crashes = &mut machine.pending_crashes;
+        crashes.retain(|crash| crash.fault != number || crash.is_in_recovery());
+        if machine.paused_by == [number] {
+            self.cluster.resume(node);
+        } else {
+            machine.paused_by.retain(|it| *it != number);
+        }
+        if fault.drift.is_some() {
+            let planned = self.cluster.config.plan.clocks.get(usize::from(node.0));
+            let planned = planned.copied().unwrap_or_default().drift;
+            let ppm = self.cluster.nemesis.clock_drift(node).unwrap_or(planned);
+            self.cluster.lifecycle().set_clock_drift(node, ppm);
         }
     }
 

@@ -262,7 +262,7 @@ impl<'o> Lifecycle<'_, 'o> {
     }
 
     /// Removes all files of `node`, which must have no process. Returns whether it had any.
-    fn erase_disk(&mut self, node: Node) -> bool {
+    pub fn erase_disk(&mut self, node: Node) -> bool {
         if !self.machines[node].disk.lose_everything() {
             return false;
         }

@@ -9,6 +9,7 @@ mod description;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 use synod_scenario::fault::{Fault, LinkFault};
+use synod_scenario::kinds::{DiskImpairment, Trait};
 use synod_scenario::plan::HealScope;
 
 pub(super) use self::active::ActiveFault;
@@ -38,7 +39,7 @@ pub(super) enum RunPhase {
 }
 
 /// The phase of the run and the active faults.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub(super) struct Nemesis {
     pub phase: RunPhase,
     /// In order of their start. Includes the faults that wait for a trigger.
@@ -67,50 +68,45 @@ impl Nemesis {
     pub fn ended_by(&self, scope: HealScope) -> Vec<FaultNumber> {
         let ends = |fault: &Fault| match scope {
             HealScope::All => true,
-            HealScope::Network => matches!(
-                fault,
-                Fault::Partition(_) | Fault::Links { .. } | Fault::Messages { .. }
-            ),
-            HealScope::Disk => affects_disk_operations(fault),
+            HealScope::Network => fault.definition().has(Trait::Network),
+            HealScope::Disk => fault.definition().has(Trait::DiskIo),
         };
-        let ended = self
-            .active
-            .iter()
-            .filter(|it| ends(it.fault.without_trigger()));
+        let ended = self.active.iter().filter(|it| ends(&it.fault));
         ended.map(|active| active.number).collect()
     }
 
     /// Returns each active link fault, with its senders and its receivers.
     pub fn link_faults(&self) -> impl Iterator<Item = (&[Port], &[Port], &LinkFault)> {
-        self.active.iter().filter_map(|active| match &active.fault {
-            Fault::Links { fault, .. } => Some((&active.from[..], &active.to[..], fault)),
-            _ => None,
+        self.active.iter().filter_map(|active| {
+            let (from, to) = active.ends.as_ref()?;
+            Some((&from[..], &to[..], active.link_fault.as_ref()?))
         })
     }
 
     /// Returns the combined effect of the active faults on the disk of `node`.
     pub fn disk_faults(&self, node: Node) -> DiskFaults {
         let mut combined = DiskFaults::default();
-        for active in self.on(node) {
-            let fault = active.number;
-            let (effect, prefix) = active.fault.split_files();
-            let files = || FileClass(prefix.to_owned());
+        let impairments = self
+            .on(node)
+            .flat_map(|it| it.disk.iter().map(|disk| (it.number, disk)));
+        for (fault, (impairment, prefix)) in impairments {
+            let files = || FileClass(prefix.clone());
             let rate = |ppm| FailureRate {
                 fault,
                 ppm,
                 files: files(),
             };
-            match *effect {
-                Fault::SyncFailure { ppm, .. } => combined.sync.push(rate(ppm)),
-                Fault::WriteFailure { ppm, .. } => combined.write.push(rate(ppm)),
-                Fault::ReadFailure { ppm, .. } => combined.read.push(rate(ppm)),
-                Fault::DiskFull(_) => combined.full = true,
-                Fault::SlowDisk { by, .. } => combined.slow.push((files(), by)),
-                Fault::LateWrites { by: max_delay, .. } => {
+            match *impairment {
+                DiskImpairment::FailSyncs(ppm) => combined.sync.push(rate(ppm)),
+                DiskImpairment::FailWrites(ppm) => combined.write.push(rate(ppm)),
+                DiskImpairment::FailReads(ppm) => combined.read.push(rate(ppm)),
+                DiskImpairment::Full => combined.full = true,
+                DiskImpairment::Slow(by) => combined.slow.push((files(), by)),
+                DiskImpairment::LateWrites(max_delay) => {
                     combined.late_writes = Some(LateWrites { fault, max_delay });
                 }
-                Fault::DiskStall(_) => combined.stalled.push(files()),
-                _ => {}
+                DiskImpairment::Stall => combined.stalled.push(files()),
+                other => unreachable!("the disk does not implement {other:?}"),
             }
         }
         combined
@@ -118,58 +114,17 @@ impl Nemesis {
 
     /// Returns the duration of a step of `node`: the sum of its `slow-cpu` faults.
     pub fn step_time(&self, node: Node) -> Span {
-        self.on(node)
-            .fold(Span(0), |sum, active| match active.fault {
-                Fault::SlowCpu { by, .. } => sum + by,
-                _ => sum,
-            })
+        let times = self.on(node).filter_map(|active| active.step_time);
+        times.fold(Span(0), |sum, time| sum + time)
     }
 
     /// Returns the rate of the newest `clock-drift` fault on `node`, in parts per million.
     pub fn clock_drift(&self, node: Node) -> Option<i32> {
-        self.on(node).rev().find_map(|active| match active.fault {
-            Fault::ClockDrift { ppm, .. } => Some(ppm),
-            _ => None,
-        })
+        self.on(node).rev().find_map(|active| active.drift)
     }
 
     fn on(&self, node: Node) -> impl DoubleEndedIterator<Item = &ActiveFault> {
         let active = self.active.iter();
         active.filter(move |active| active.nodes.contains(&node))
     }
-}
-
-/// Returns whether `fault` has no duration, and so never becomes active.
-pub(super) const fn is_instantaneous(fault: &Fault) -> bool {
-    matches!(
-        fault,
-        Fault::Burst(_)
-            | Fault::Campaign(_)
-            | Fault::Snapshot(_)
-            | Fault::Reconfigure(_)
-            | Fault::Replace(_)
-            | Fault::Upgrade(_)
-            | Fault::Rollback(_)
-            | Fault::RaiseVersion(_)
-            | Fault::Transfer(_)
-            | Fault::BitRot { .. }
-            | Fault::SectorError { .. }
-            | Fault::MisdirectedWrite(_)
-            | Fault::Diverge(_)
-            | Fault::ClockJump { .. }
-    )
-}
-
-/// Returns whether `fault` contributes to [`DiskFaults`] while it is active.
-pub(super) const fn affects_disk_operations(fault: &Fault) -> bool {
-    matches!(
-        fault.split_files().0,
-        Fault::SyncFailure { .. }
-            | Fault::WriteFailure { .. }
-            | Fault::ReadFailure { .. }
-            | Fault::DiskFull(_)
-            | Fault::SlowDisk { .. }
-            | Fault::LateWrites { .. }
-            | Fault::DiskStall(_)
-    )
 }

@@ -14,7 +14,7 @@ mod versions;
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
-use synod_scenario::fault::Fault;
+use synod_scenario::kinds::Operation;
 
 use self::commands::CommandSender;
 use self::membership::MemberChanges;
@@ -37,17 +37,17 @@ impl Operator {
         }
     }
 
-    /// Starts a fault that the operator carries out on `nodes`, and ignores other faults. If the
-    /// engine can refuse the request, its outcome is tracked.
+    /// Carries out the request of the fault `number` on `nodes`. If the engine can refuse it,
+    /// its outcome is tracked.
     pub fn start_fault(
         &mut self,
         cluster: &mut DynCluster<'_>,
         number: FaultNumber,
-        fault: &Fault,
+        request: &Operation,
         nodes: &[Node],
     ) {
-        match fault {
-            Fault::Reconfigure(change) => {
+        match request {
+            Operation::Reconfigure(change) => {
                 cluster.trackers.requests.register(number);
                 let old = self.members.goal_or_latest(cluster, number);
                 self.members.request_change(cluster, change, number);
@@ -56,21 +56,21 @@ impl Operator {
                 let requests = &mut cluster.trackers.requests;
                 requests.on_goal(number, &old, &new, current);
             }
-            Fault::RaiseVersion(version) => {
+            Operation::RaiseVersion(version) => {
                 cluster.trackers.requests.register(number);
                 self.upgrades.request_version(cluster, *version, number);
                 let current = cluster.membership.log.latest();
                 let requests = &mut cluster.trackers.requests;
                 requests.on_raise(number, *version, current);
             }
-            Fault::Transfer(_) => {
+            Operation::Transfer => {
                 cluster.trackers.requests.register(number);
                 CommandSender::new(cluster, number).transfer_leadership(nodes);
             }
-            Fault::Replace(_) => self.members.request_replacement(cluster, nodes, number),
-            Fault::Upgrade(_) => self.upgrades.upgrade(cluster, nodes, number),
-            Fault::Rollback(_) => self.upgrades.roll_back(cluster, nodes, number),
-            _ => {}
+            Operation::Replace => self.members.request_replacement(cluster, nodes, number),
+            Operation::Upgrade => self.upgrades.upgrade(cluster, nodes, number),
+            Operation::RollBack => self.upgrades.roll_back(cluster, nodes, number),
+            other => unreachable!("{other:?} is no request to the operator"),
         }
     }
 

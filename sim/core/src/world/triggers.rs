@@ -5,11 +5,12 @@ use synod_adapter::process::Output;
 use synod_port::files::{DiskOp, FileName};
 use synod_port::memory::MemoryOp;
 use synod_scenario::fault::{DiskTriggerOp, Fault, Trigger};
+use synod_scenario::kinds::Trait;
 use synod_scenario::message_kinds::includes_kind;
 
 use super::config::RunConfig;
 use super::machine::Machines;
-use super::nemesis::{ActiveFault, Nemesis, affects_disk_operations};
+use super::nemesis::{ActiveFault, Nemesis};
 use super::operator::monitor::MembershipMonitor;
 use super::trackers::Trackers;
 
@@ -115,11 +116,7 @@ const fn stored_file(op: &MemoryOp) -> Option<FileName> {
 
 /// Returns whether `fault` affects messages or disk operations, and not the process.
 pub(super) const fn acts_on_outputs(fault: &Fault) -> bool {
-    affects_disk_operations(fault)
-        || matches!(
-            fault,
-            Fault::Partition(_) | Fault::Links { .. } | Fault::Messages { .. }
-        )
+    fault.definition().has(Trait::DiskIo) || fault.definition().has(Trait::Network)
 }
 
 /// Returns whether `op` is of `kind` and acts on a file whose name starts with `prefix`.

@@ -305,6 +305,15 @@ impl<O: Observer> World<O> {
         (counters.nonzero_effects(), counters.nonzero_milestones())
     }
 
+    /// Returns every fault counter that is not zero by its name, with or without an [`Effect`].
+    pub(crate) fn effects_by_name(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        let counters = &self.sim.cluster.ctx.counters;
+        let effects = counters
+            .nonzero_effects()
+            .map(|(it, count)| (it.name(), count));
+        effects.chain(counters.named.clone())
+    }
+
     /// Returns how often faults had `effect`.
     #[must_use]
     pub const fn effects(&self, effect: Effect) -> u64 {

@@ -1,99 +1,90 @@
 //! A fault in effect, with its targets resolved.
 
+use std::fmt::Arguments;
+
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 use synod_scenario::fault::{Fault, LinkFault};
+use synod_scenario::kinds::{Deferred, DiskImpairment, Operation};
 
+use crate::world::context::Context;
 use crate::world::counters::Effect;
 use crate::world::fault_counts::{FaultCounts, Lifetime, Site};
 use crate::world::scheduled_event::Port;
 
 /// A fault in effect. Its roles were resolved to replicas and links when it started.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct ActiveFault {
     pub number: FaultNumber,
     pub fault: Fault,
     /// The replicas whose process, disk or clock the fault affects.
     pub nodes: Vec<Node>,
-    /// The senders of a link fault or a message fault.
-    pub from: Vec<Port>,
-    /// The receivers of a link fault or a message fault.
-    pub to: Vec<Port>,
+    /// The senders and the receivers of a link fault or a message fault.
+    pub ends: Option<(Vec<Port>, Vec<Port>)>,
+    pub link_fault: Option<LinkFault>,
     /// The links that a partition cuts.
     pub cuts: Vec<(Port, Port)>,
+    /// The impairments of the replicas' disks, each with the prefix of the affected files.
+    pub disk: Vec<(DiskImpairment, String)>,
+    /// The time that the fault adds to each step of its replicas.
+    pub step_time: Option<Span>,
+    /// The rate error of the replicas' clocks, in parts per million.
+    pub drift: Option<i32>,
+    /// The actions that run when the fault ends.
+    pub at_end: Vec<Deferred>,
     /// Whether the trigger of a [`Fault::Before`] has fired, so that the fault is about to start.
     pub has_fired: bool,
 }
 
 impl ActiveFault {
-    /// Creates a fault on `nodes` that affects no links yet.
+    /// Creates a fault on `nodes` that has no effect yet.
     pub const fn new(number: FaultNumber, fault: Fault, nodes: Vec<Node>) -> Self {
         Self {
             number,
             fault,
             nodes,
-            from: Vec::new(),
-            to: Vec::new(),
+            ends: None,
+            link_fault: None,
             cuts: Vec::new(),
+            disk: Vec::new(),
+            step_time: None,
+            drift: None,
+            at_end: Vec::new(),
             has_fired: false,
         }
     }
 
-    /// Registers the replicas or links on which later effects are credited to this fault.
-    pub fn open_scopes(&self, counts: &mut FaultCounts) {
-        let replicas = || self.nodes.iter().copied().map(Site::Replica).collect();
-        let links = || {
-            let from = self.from.iter();
-            let links = from.flat_map(|from| self.to.iter().map(|to| Site::Link(*from, *to)));
-            links.collect()
-        };
-        let (effect, sites) = match self.fault.split_files().0 {
-            Fault::Partition(_) => {
-                let cuts = self.cuts.iter().map(|(from, to)| Site::Link(*from, *to));
-                (Effect::Partition, cuts.collect())
-            }
-            Fault::Links { fault, .. } => match fault {
-                LinkFault::Clog => (Effect::Clog, links()),
-                LinkFault::Slow(Span(0)) => return,
-                LinkFault::Slow(_) => (Effect::SlowLink, links()),
-            },
-            Fault::SlowCpu { by: Span(0), .. }
-            | Fault::SlowDisk { by: Span(0), .. }
-            | Fault::ClockJump { by: 0, .. } => return,
-            Fault::Pause(_) | Fault::Suspend(_) => (Effect::Pause, replicas()),
-            Fault::SlowCpu { .. } => (Effect::SlowCpu, replicas()),
-            Fault::SlowDisk { .. } => (Effect::SlowDisk, replicas()),
-            Fault::LateWrites { .. } => (Effect::LateWrites, replicas()),
-            Fault::DiskFull(_) => (Effect::DiskFull, replicas()),
-            Fault::DiskStall(_) => (Effect::DiskStall, replicas()),
-            Fault::ClockDrift { .. } => (Effect::ClockDrift, replicas()),
-            Fault::ClockJump { .. } => return self.await_effect(Effect::ClockJump, counts),
-            Fault::MisdirectedWrite(_) => {
+    /// Credits this fault with the later effects of an operation whose state other faults may share.
+    pub fn open_scopes(&self, operation: &Operation, counts: &mut FaultCounts) {
+        let effect = match operation {
+            Operation::ImpairLinks(.., LinkFault::Slow(Span(0)))
+            | Operation::SlowCpu(Span(0))
+            | Operation::ImpairDisk(DiskImpairment::Slow(Span(0)), _)
+            | Operation::JumpClock(0) => return,
+            Operation::Cut(_) => Effect::Partition,
+            Operation::ImpairLinks(.., LinkFault::Clog) => Effect::Clog,
+            Operation::ImpairLinks(..) => Effect::SlowLink,
+            Operation::Pause { .. } => Effect::Pause,
+            Operation::SlowCpu(_) => Effect::SlowCpu,
+            Operation::ImpairDisk(DiskImpairment::Slow(_), _) => Effect::SlowDisk,
+            Operation::ImpairDisk(DiskImpairment::LateWrites(_), _) => Effect::LateWrites,
+            Operation::ImpairDisk(DiskImpairment::Full, _) => Effect::DiskFull,
+            Operation::ImpairDisk(DiskImpairment::Stall, _) => Effect::DiskStall,
+            Operation::DriftClocks(_) => Effect::ClockDrift,
+            Operation::JumpClock(_) => return self.await_effect(Effect::ClockJump, counts),
+            Operation::MisdirectWrite => {
                 return self.await_effect(Effect::MisdirectedWrite, counts);
             }
-            Fault::Messages { .. }
-            | Fault::Kill { .. }
-            | Fault::PowerLoss { .. }
-            | Fault::Campaign(_)
-            | Fault::Snapshot(_)
-            | Fault::Reconfigure(_)
-            | Fault::Replace(_)
-            | Fault::Upgrade(_)
-            | Fault::Rollback(_)
-            | Fault::RaiseVersion(_)
-            | Fault::Transfer(_)
-            | Fault::Reformat(_)
-            | Fault::SyncFailure { .. }
-            | Fault::WriteFailure { .. }
-            | Fault::ReadFailure { .. }
-            | Fault::BitRot { .. }
-            | Fault::SectorError { .. }
-            | Fault::DiskLoss(_)
-            | Fault::Diverge(_)
-            | Fault::Burst(_)
-            | Fault::OnFiles(..)
-            | Fault::Before(..) => return,
+            _ => return,
         };
+        let replicas = self.nodes.iter().copied().map(Site::Replica);
+        let cuts = self.cuts.iter().map(|(from, to)| Site::Link(*from, *to));
+        let mut sites: Vec<Site> = replicas.chain(cuts).collect();
+        if let Some((senders, receivers)) = &self.ends {
+            for from in senders {
+                sites.extend(receivers.iter().map(|to| Site::Link(*from, *to)));
+            }
+        }
         counts.open(self.number, effect, sites, Lifetime::Fault);
     }
 
@@ -103,5 +94,12 @@ impl ActiveFault {
             let sites = vec![Site::Replica(*node)];
             counts.open(self.number, effect, sites, Lifetime::FirstEffect);
         }
+    }
+
+    /// Counts and traces an effect on `node` under the name of the fault's kind.
+    pub(in crate::world) fn count(&self, ctx: &mut Context<'_>, node: Node, detail: Arguments<'_>) {
+        ctx.fault_counts.credit(self.number);
+        *ctx.counters.named.entry(self.fault.kind()).or_default() += 1;
+        ctx.trace(node, self.fault.kind(), detail);
     }
 }

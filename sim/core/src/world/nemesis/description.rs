@@ -3,14 +3,11 @@
 use std::fmt::{self, Display, Formatter};
 
 use synod_adapter::assumptions::Clocks;
-use synod_adapter::time::Span;
 use synod_check::trace::event_record::{FaultIdentity, FaultStage};
-use synod_scenario::fault::{Fault, LinkFault, MessageFault, Trigger};
-use synod_scenario::units::{Drift, Offset, Rate, Time, Unit, show_decimal};
+use synod_scenario::fault::{Fault, Trigger};
 use synod_scenario::value::name;
 
 use super::ActiveFault;
-use crate::world::clock::bounded_drift;
 use crate::world::context::Context;
 use crate::world::network::partition::between;
 use crate::world::scheduled_event::Port;
@@ -19,7 +16,11 @@ impl ActiveFault {
     /// Traces that the fault has reached `stage`, in a cluster whose clocks stay within `clocks`.
     pub(in crate::world) fn trace(&self, ctx: &mut Context<'_>, stage: FaultStage, clocks: Clocks) {
         let cut = self.cuts.iter().flat_map(|(from, to)| [from, to]);
-        let linked = self.from.iter().chain(&self.to).chain(cut);
+        let ends = self
+            .ends
+            .iter()
+            .flat_map(|(from, to)| from.iter().chain(to));
+        let linked = ends.chain(cut);
         let linked = linked.filter_map(|port| ctx.replica_at(*port));
         let targets = self.nodes.iter().copied().chain(linked);
         let identity = FaultIdentity::new(self.fault.kind(), self.number, targets);
@@ -47,104 +48,19 @@ impl Display for FaultDescription<'_> {
             clocks,
         } = self;
         let list = |ports: &[Port]| list(ports, *replicas);
-        let ends = || format!(" from{} to{}", list(&it.from), list(&it.to));
-        let whom = || -> String { it.nodes.iter().map(|node| format!(" {node}")).collect() };
-        let (effect, files) = it.fault.split_files();
-        let (whom, how) = match effect {
-            Fault::Burst(burst) => (
-                String::new(),
-                format!(" of {} operations", burst.operations),
-            ),
-            Fault::Partition(_) => (sides(&it.cuts, *replicas), String::new()),
-            Fault::Links { fault, .. } => match fault {
-                LinkFault::Clog => (ends(), String::new()),
-                LinkFault::Slow(by) => (ends(), longer(*by)),
-            },
-            Fault::Messages { aim, fault } => {
-                let kinds = match aim.kinds.join(", ") {
-                    kinds if kinds.is_empty() => kinds,
-                    kinds => format!(" (messages: {kinds})"),
-                };
-                let nth = aim
-                    .nth
-                    .map_or_else(String::new, |nth| format!(" number {nth}"));
-                let what = kinds + &nth + &ends();
-                match fault {
-                    MessageFault::Lose(ppm)
-                    | MessageFault::Corrupt(ppm)
-                    | MessageFault::Duplicate { ppm, .. } => (what, of::<Rate>("at", *ppm)),
-                    MessageFault::Delay(by) => (what, longer(*by)),
-                    MessageFault::HoldBack(until) => (what, format!(" until {}", name(*until))),
-                }
-            }
-            Fault::SyncFailure { ppm, .. }
-            | Fault::WriteFailure { ppm, .. }
-            | Fault::ReadFailure { ppm, .. } => (whom(), of::<Rate>("at", *ppm)),
-            Fault::SlowDisk { by, .. } | Fault::SlowCpu { by, .. } => (whom(), longer(*by)),
-            Fault::LateWrites { by, .. } => (whom(), format!(" by up to {by}")),
-            Fault::ClockJump { by, .. } => (whom(), jump(*by, *clocks)),
-            Fault::ClockDrift { ppm, .. } => (whom(), drift(*ppm, *clocks)),
-            Fault::PowerLoss { keep, .. } => (whom(), format!(" (keep: {})", name(*keep))),
-            Fault::BitRot { spots, .. } | Fault::SectorError { spots, .. } => {
-                let unit = if spots.sectors == 1 {
-                    "sector"
-                } else {
-                    "sectors"
-                };
-                (whom(), format!(" in {} {unit}", spots.sectors))
-            }
-            Fault::RaiseVersion(version) => (String::new(), format!(" to {version}")),
-            Fault::Transfer(_) => (format!(" to{}", whom()), String::new()),
-            Fault::Suspend(_) if clocks.drift.is_some() => (
-                whom(),
-                " (the drift bound keeps its clocks running)".to_owned(),
-            ),
-            Fault::Suspend(_) => (whom(), " with its clocks".to_owned()),
-            Fault::Kill { .. }
-            | Fault::Campaign(_)
-            | Fault::Snapshot(_)
-            | Fault::Reconfigure(_)
-            | Fault::Replace(_)
-            | Fault::Reformat(_)
-            | Fault::Upgrade(_)
-            | Fault::Rollback(_)
-            | Fault::Pause(_)
-            | Fault::DiskFull(_)
-            | Fault::DiskStall(_)
-            | Fault::MisdirectedWrite(_)
-            | Fault::DiskLoss(_)
-            | Fault::Diverge(_)
-            | Fault::OnFiles(..)
-            | Fault::Before(..) => (whom(), String::new()),
+        let mut text = match &it.ends {
+            Some((from, to)) => format!(" from{} to{}", list(from), list(to)),
+            None if it.cuts.is_empty() => list(&Port::of_replicas(&it.nodes)),
+            None => sides(&it.cuts, *replicas),
         };
-        write!(f, "{}{whom}{how}", it.fault.kind())?;
-        if !files.is_empty() {
-            write!(f, " (files: {files}*)")?;
+        if !matches!(it.fault, Fault::Before(..)) {
+            text = (it.fault.definition().describe)(&it.fault.spec(), &text, *clocks);
         }
+        write!(f, "{}{text}", it.fault.kind())?;
         match it.fault.trigger() {
             Some(trigger) => write!(f, " (trigger: {})", describe_trigger(trigger)),
             None => Ok(()),
         }
-    }
-}
-
-fn drift(ppm: i32, clocks: Clocks) -> String {
-    let applied = bounded_drift(ppm, clocks);
-    let rate = of::<Drift>("at", applied);
-    if applied == ppm {
-        return rate;
-    }
-    format!(
-        "{rate} (reduced{} to the drift bound)",
-        of::<Drift>("from", ppm)
-    )
-}
-
-fn jump(by: i64, clocks: Clocks) -> String {
-    let size = of::<Offset>("by", by);
-    match clocks.wall {
-        Some(bound) => format!("{size} (the clock's error is capped at {bound})"),
-        None => size,
     }
 }
 
@@ -170,14 +86,6 @@ fn list(ports: &[Port], replicas: u16) -> String {
         .iter()
         .map(|port| format!(" {}", port.endpoint(replicas)));
     names.collect()
-}
-
-fn longer(by: Span) -> String {
-    of::<Time>("by", i64::try_from(by.0).unwrap_or(i64::MAX))
-}
-
-fn of<U: Unit>(word: &str, amount: impl Into<i64>) -> String {
-    format!(" {word} {}", show_decimal::<U>(amount.into()))
 }
 
 /// Writes the sides of a partition, as in ` r1 | r2 r3`, or the cut links if it has no sides.
