@@ -94,6 +94,7 @@ fn checked(
         clients: u16::try_from(clients).unwrap_or(u16::MAX),
         operations: max_operations(&file),
         invoked: BTreeSet::new(),
+        invokes_get: false,
         pinned: file.repro.is_some(),
         highest: match &file.nemesis {
             Some(nemesis) if nemesis.get_ref().every.is_some() => FaultNumber::MAX_SCRIPTED,

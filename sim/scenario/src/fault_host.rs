@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use synod_adapter::data_loss::StoredFile;
 use synod_adapter::ids::Node;
+use synod_adapter::reads::ReadMode;
 use synod_adapter::time::Span;
 
 use crate::fault::{
@@ -81,6 +82,9 @@ pub enum Operation {
     /// Sets the rate error, in parts per million.
     DriftClocks(i32),
     Burst(Burst),
+    /// Sends the script's next operation to this replica only, as a read with this guarantee. A
+    /// position is raised to the newest that any reply has named.
+    Route(Node, Option<ReadMode>),
 }
 
 /// A lasting change to a disk's operations. Probabilities are in parts per million.

@@ -64,6 +64,7 @@ register! {
     data_loss,
     clocks,
     burst,
+    invoke_at,
 }
 
 /// A property of a kind that code outside its file acts on.

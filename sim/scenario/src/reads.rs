@@ -17,7 +17,7 @@ use crate::value::{Keyword, Ranged};
 /// The default of `engine.max-drift` in a run with leases, in parts per million.
 const DEFAULT_MAX_DRIFT: u32 = 10_000;
 /// The default of `workload.staleness`.
-const DEFAULT_STALENESS: Span = Span::from_millis(100);
+pub(crate) const DEFAULT_STALENESS: Span = Span::from_millis(100);
 /// A lease lasts at most this many maximum election timeouts, so that the deadlines of the audits,
 /// which restart every replica, stay within reach.
 pub(crate) const MAX_LEASE_TIMEOUTS: u64 = 2;

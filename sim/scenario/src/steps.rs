@@ -30,6 +30,8 @@ pub struct StepConverter<'a> {
     pub operations: i64,
     /// The clients that `invoke` steps use.
     pub invoked: BTreeSet<Client>,
+    /// Whether the current step invokes a `get`.
+    pub invokes_get: bool,
     /// Whether the file is a reproducer, whose values were drawn and may be zero or empty.
     pub pinned: bool,
     /// The highest number that a step may have.
@@ -127,6 +129,10 @@ impl StepConverter<'_> {
         let mut form = spanned.into_inner();
         let mut verbs: Vec<(&'static str, Range<usize>, Option<Verb>)> = Vec::new();
         let mut prefix = None;
+        self.invokes_get = form
+            .invoke
+            .as_ref()
+            .is_some_and(|it| it.get_ref().op == "get");
         for (name, at, fault) in form.take_faults() {
             let fault = fault.qualified(form.qualifiers.take());
             self.check_fault(&fault, &at);

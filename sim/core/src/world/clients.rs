@@ -14,8 +14,9 @@ pub(super) mod workload;
 
 use std::collections::BTreeMap;
 
-use synod_adapter::ids::Client;
+use synod_adapter::ids::{Client, Node};
 use synod_adapter::process::ClientCodec;
+use synod_adapter::reads::ReadMode;
 use synod_adapter::time::{Instant, Span};
 use synod_linearizability::history::operation::Action;
 use synod_reports::record::Operations;
@@ -61,6 +62,8 @@ pub(super) struct Clients {
     /// One bit for each machine that is missing from the clients' address list. A client still uses
     /// such a machine if it was redirected there or has been served there.
     pub unlisted: u16,
+    /// The only target of the script's next operation, and its read mode.
+    pub route: Option<(Node, Option<ReadMode>)>,
     /// The number of requests that the workload has started.
     begun: u32,
     /// The number of operations in the history.
@@ -97,6 +100,7 @@ impl Clients {
             working: false,
             retry_order: RetryOrder::Random,
             unlisted: 0,
+            route: None,
             begun: 0,
             invoked: 0,
             acknowledged: 0,
@@ -175,6 +179,11 @@ impl Clients {
         let client = spec.client.0;
         let state = &mut self.each[usize::from(client)];
         let mut request = Request::new(spec, state.next_scripted(), process, ctx.now);
+        let is_scripted = matches!(request.purpose, Purpose::Script(_));
+        if let Some((node, mode)) = self.route.take_if(|_| is_scripted) {
+            request.only_to = Some(node);
+            request.read_mode = mode.map(|mode| self.weak_reads.at_newest_position(mode));
+        }
         ctx.choices
             .about(DecisionTarget::Request(client, request.number));
         let label = StreamKey::link(Topic::Audit, client, 1);

@@ -123,7 +123,13 @@ impl RunConfig {
     pub fn read_features(&self) -> Option<Notice<'static>> {
         let mix = self.plan.workload.reads.mix;
         let leases = self.setup.knobs.reads.lease.is_some();
-        let (positions, staleness) = (mix.position > 0, mix.stale > 0);
+        let invokes = |mode| {
+            self.plan
+                .faults()
+                .any(|it| it.spec().get::<Option<&str>>("read") == Some(mode))
+        };
+        let positions = mix.position > 0 || invokes("position");
+        let staleness = mix.stale > 0 || invokes("stale");
         (leases || positions || staleness).then_some(Notice::ReadFeatures {
             leases,
             positions,

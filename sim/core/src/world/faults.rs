@@ -104,7 +104,8 @@ impl FaultInjector<'_, '_> {
                 | Operation::RollBack
                 | Operation::RaiseVersion(_)
                 | Operation::Transfer
-                | Operation::Burst(_) => return true,
+                | Operation::Burst(_)
+                | Operation::Route(..) => return true,
                 Operation::WriteDisk(node, ..) => vec![*node],
                 _ => fault.nodes.clone(),
             };
@@ -125,6 +126,7 @@ impl FaultInjector<'_, '_> {
                 Operation::Burst(burst) => {
                     clients.start_burst(ctx, &mut cluster.network, number, burst)
                 }
+                Operation::Route(node, mode) => clients.route = Some((node, mode)),
                 request => self.operator.start_fault(cluster, number, &request, nodes),
             }
         }

@@ -137,13 +137,14 @@ impl Clients {
 
     /// Returns the replica for the next attempt of the request at `index`.
     ///
-    /// A redirect takes precedence. A first attempt goes to the home replica of a sticky client, or
+    /// A replica that the script names takes precedence, and then a redirect.
+    /// A first attempt goes to the home replica of a sticky client, or
     /// to the replica that responded last, unless any replica may serve it. Any other attempt avoids the previous replica.
     fn choose_target(&mut self, ctx: &mut Context<'_>, client: u16, index: usize) -> Node {
         let state = &mut self.each[usize::from(client)];
         let request = &mut state.requests[index];
-        if let Some(redirect) = request.next.take() {
-            return redirect;
+        if let Some(target) = request.only_to.or(request.next.take()) {
+            return target;
         }
         let is_workload = request.purpose == Purpose::Workload;
         // The result of a script step or a check must not depend on luck.

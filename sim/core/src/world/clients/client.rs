@@ -91,6 +91,8 @@ pub(crate) struct Request {
     pub call: Call,
     /// The guarantee of a get that any replica may serve.
     pub read_mode: Option<ReadMode>,
+    /// The target of every attempt, if the script names one.
+    pub only_to: Option<Node>,
     /// The session. Set at the first attempt, as are `sequence` and `since`.
     pub session: Session,
     /// The sequence number within the session.
@@ -134,6 +136,7 @@ impl Request {
             process,
             call: spec.call,
             read_mode: None,
+            only_to: None,
             session: Session(0),
             sequence: 0,
             since: Stamp {

@@ -37,6 +37,14 @@ pub(super) struct WeakReads {
 }
 
 impl WeakReads {
+    /// Raises the position of `mode`, if it has one, to the newest that any reply has named.
+    pub fn at_newest_position(&self, mode: ReadMode) -> ReadMode {
+        match mode {
+            ReadMode::AtOrAfter(slot) => ReadMode::AtOrAfter(slot.max(self.seen_below)),
+            other => other,
+        }
+    }
+
     /// Records a weak read at its first attempt.
     pub fn on_invoked(&mut self, client: Client, request: &Request, mode: ReadMode) {
         let read = SentRead {
