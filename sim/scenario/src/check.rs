@@ -91,6 +91,11 @@ fn checked(
         source,
         replicas: u8::try_from(replicas.min()).expect("the bounds of `replicas` are checked"),
         largest: u8::try_from(replicas.max()).expect("the bounds of `replicas` are checked"),
+        voters: file
+            .cluster
+            .voters
+            .as_ref()
+            .map(|it| it.get_ref().0.clone()),
         clients: u16::try_from(clients).unwrap_or(u16::MAX),
         operations: max_operations(&file),
         invoked: BTreeSet::new(),

@@ -65,6 +65,7 @@ register! {
     clocks,
     burst,
     invoke_at,
+    initial_learners,
 }
 
 /// A property of a kind that code outside its file acts on.

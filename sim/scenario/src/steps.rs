@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use synod_adapter::ids::{Client, FaultNumber};
+use synod_adapter::ids::{Client, FaultNumber, Node};
 use toml::Spanned;
 
 use crate::form::NemesisForm;
@@ -24,6 +24,8 @@ pub struct StepConverter<'a> {
     pub replicas: u8,
     /// The size of the largest cluster that a seed can draw.
     pub largest: u8,
+    /// The initial voters, or `None` for all replicas.
+    pub voters: Option<Vec<Node>>,
     /// The smallest number of workload clients that a seed can draw.
     pub clients: u16,
     /// The most operations that the workload and the steps can invoke together.

@@ -149,6 +149,12 @@ impl ScriptCursor {
         self.at >= plan.script.len() && self.background == 0
     }
 
+    /// Returns whether the current step prepares the run, so that faults and the workload wait.
+    pub fn is_preparing(&self, plan: &Plan) -> bool {
+        let verb = plan.script.get(self.at).map(|step| &step.verb);
+        matches!(verb, Some(Verb::Inject { fault, .. }) if fault.definition().prepares_run())
+    }
+
     /// Returns to the initial state. A failure stays recorded.
     pub fn reset(&mut self) {
         *self = Self {

@@ -95,7 +95,9 @@ impl<'o> DynSimulation<'o> {
         if let Some(notice) = cluster.config.read_features() {
             cluster.ctx.notify(&notice);
         }
-        cluster.clients.begin(&mut cluster.ctx);
+        if !self.script.is_preparing(&cluster.config.plan) {
+            cluster.clients.begin(&mut cluster.ctx);
+        }
     }
 
     /// Returns an independent copy without the observer, or `None` if a process cannot be copied.
@@ -147,6 +149,10 @@ impl<'o> DynSimulation<'o> {
                 cluster
                     .clients
                     .on_wake(&mut cluster.ctx, &mut cluster.network, client)
+            }
+            ScheduledEvent::Nemesis(_) if self.script.is_preparing(&cluster.config.plan) => {
+                let heartbeat = cluster.config.plan.cluster.knobs.heartbeat;
+                cluster.ctx.schedule_after(heartbeat, event);
             }
             ScheduledEvent::Nemesis(index) => self.faults().on_scheduled_fault(index as usize),
             ScheduledEvent::TriggeredFaults => self.faults().start_fired_faults(),

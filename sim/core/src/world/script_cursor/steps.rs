@@ -159,6 +159,15 @@ impl ScriptCursor {
                 };
                 StepStatus::complete_if(expired || !step.nodes.iter().any(is_pending))
             }
+            Verb::Inject { fault, .. } if fault.definition().prepares_run() => {
+                let cluster = &mut *faults.cluster;
+                // The operator polls until it has reached its goal.
+                let is_ready = cluster.membership.next_poll.is_none();
+                if is_ready {
+                    cluster.clients.begin(&mut cluster.ctx);
+                }
+                StepStatus::complete_if(is_ready)
+            }
             Verb::Inject { .. } | Verb::Heal(_) | Verb::Restart(_) | Verb::Resume(_) => {
                 StepStatus::Complete
             }
