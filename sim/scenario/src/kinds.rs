@@ -62,6 +62,7 @@ register! {
     operator,
     disk_io,
     data_loss,
+    stale_disk,
     clocks,
     burst,
     invoke_at,

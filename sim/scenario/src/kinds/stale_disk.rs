@@ -1,0 +1,75 @@
+//! A replica that starts from an old copy of its disk, as in etcd-io/etcd#13509.
+
+use std::sync::Arc;
+
+use synod_adapter::data_loss::StoredFile;
+use synod_adapter::ids::Node;
+
+use super::*;
+
+kinds! {
+    /// Copies the disks of replicas, and restarts the replicas from those copies when the fault ends,
+    /// as after the restore of a backup.
+    ///
+    /// The replica forgets promises and accepts without a trace. Unless the engine declares that it
+    /// tolerates this, the fault needs `network.beyond-fault-model`. It counts against the fault
+    /// budget, and has no effect if it lasts until the heal.
+    ///
+    /// ```toml
+    /// [network]
+    /// beyond-fault-model = true
+    ///
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "1s"
+    /// stale-disk = "r3"
+    /// ```
+    "stale-disk": ValueKind::ReplicasOr(&TABLE), action(&["old-disk", "restore", "backup"]) => {
+        traits: &[Storage, DestroysData, Restarts, OptIn],
+        lint: lint_rate,
+        start: start,
+        simpler: fewer_replicas_or_certain,
+    }
+}
+
+static TABLE: Table = Table::new(
+    "a key of `stale-disk`",
+    concat_keys![
+        BUDGETED_REPLICAS,
+        keys! {
+            /// The probability that a file returns to its old state. Below 100%, the disk mixes old
+            /// and new files.
+            ///
+            /// Default: `"100%"`
+            "rate": RATE;
+        },
+        REPLICA_TRIGGER
+    ],
+);
+
+fn start(fault: &FaultSpec, host: &mut dyn FaultHost) {
+    let rate: u32 = fault.get("rate");
+    for node in host.targets() {
+        let copy = host.read_disk(node);
+        host.at_end(Arc::new(move |host| restore(host, node, &copy, rate)));
+    }
+}
+
+fn restore(host: &mut dyn FaultHost, node: Node, copy: &[StoredFile], rate: u32) {
+    let mut files = host.read_disk(node);
+    let mut names: Vec<_> = files.iter().chain(copy).map(|file| file.name).collect();
+    names.sort_unstable();
+    names.dedup();
+    let find = |files: &[StoredFile], name| files.iter().find(|it| it.name == name).cloned();
+    names.retain(|name| {
+        find(copy, *name) != find(&files, *name)
+            && host.draw(node, "file", PPM_CERTAIN.into()) < rate.into()
+    });
+    if !names.is_empty() {
+        files.retain(|file| !names.contains(&file.name));
+        files.extend(names.iter().filter_map(|name| find(copy, *name)));
+        let names: Vec<_> = names.iter().map(|name| name.as_str()).collect();
+        let detail = format!("the old state of {} returns", names.join(", "));
+        host.apply(Operation::WriteDisk(node, files, detail));
+    }
+}
