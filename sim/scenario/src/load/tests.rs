@@ -1,5 +1,6 @@
 //! Tests of loading whole files: the resulting scenarios, errors and warnings.
 
+mod added_kinds;
 mod aliases;
 mod conditions;
 mod extending;

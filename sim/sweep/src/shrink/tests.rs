@@ -1,5 +1,7 @@
 //! End-to-end tests of the shrinker on short runs.
 
+mod added_kinds;
+
 use std::collections::BTreeSet;
 
 use synod_adapter::time::{Instant, Span};

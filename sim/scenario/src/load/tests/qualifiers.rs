@@ -4,8 +4,8 @@ use super::*;
 use crate::fault::{DiskTriggerOp, Trigger};
 use crate::form::Repro;
 use crate::keys::tests::load_example;
+use crate::kinds::FAULT_KEYS;
 use crate::plan::reproducer::to_toml;
-use crate::step_form::FAULT_KEYS;
 
 /// Returns the reproducer of the example of a fault, and the line of that fault in it.
 fn pinned_example(key: &crate::key_types::Key) -> (String, String) {

@@ -1,0 +1,189 @@
+//! Runs, replays and shrinks the kinds of fault that have no released variant.
+
+use synod_adapter::ids::Node;
+use synod_adapter::process::{ClientCodec, Process, Setup, Subject};
+use synod_builtin::abd::Abd;
+use synod_builtin::paxos::Synod;
+use synod_core::run::run_with_checker;
+use synod_port::files::FileName;
+use synod_scenario::fault::Fault;
+use synod_scenario::model::Scenario;
+
+use super::*;
+use crate::applicability::why_inapplicable;
+use crate::source::remove_fault_kind;
+
+const STALE_DISK: &str = "negative/stale-disk";
+const AT_A_FOLLOWER: &str = "reads/at-an-isolated-follower";
+const AT_A_LEARNER: &str = "membership/read-at-a-learner";
+
+fn scenario(name: &str, sets: &[&str]) -> Scenario {
+    let file = embedded::files().iter().find(|(other, _)| *other == name);
+    let text = file.expect("the scenario is in the library").1;
+    let sets = Vec::from_iter(sets.iter().map(|set| (*set).to_owned()));
+    parse(name, text, &sets, &names()).unwrap_or_else(|error| panic!("{error}"))
+}
+
+fn plan_of(name: &str, sets: &[&str]) -> Plan {
+    draw(&scenario(name, sets), SEED).without_lines()
+}
+
+fn writer(plan: &Plan) -> ReproWriter {
+    ReproWriter::new(Repro {
+        scenario: plan.scenario.clone(),
+        ..repro(None)
+    })
+}
+
+#[test]
+fn each_kind_decides_the_outcome_of_its_scenario_and_is_replayed() {
+    for (name, kind, with, without) in [
+        (STALE_DISK, "stale-disk", Verdict::Safety, Verdict::Pass),
+        (
+            AT_A_FOLLOWER,
+            "invoke-at",
+            Verdict::Pass,
+            Verdict::Expectation,
+        ),
+        (
+            AT_A_LEARNER,
+            "initial-learners",
+            Verdict::Pass,
+            Verdict::Expectation,
+        ),
+    ] {
+        let mut plan = plan_of(name, &[]);
+        let record = run(&spec(plan.clone(), None)).record;
+        assert_eq!(record.verdict, with, "{name}: {:?}", record.message);
+        assert!(record.faults[kind] > 0, "{name}");
+        let replayed = writer(&plan)
+            .round_trip(&plan)
+            .expect("a reproducer has the plan");
+        assert_eq!(run(&spec(replayed, None)).record.digest, record.digest);
+        remove_fault_kind(&mut plan, kind);
+        assert_eq!(run(&spec(plan, None)).record.verdict, without, "{name}");
+    }
+}
+
+/// Shrinks the failing `plan`, and checks that the reproducer fails in the same way.
+fn shrunk_file(plan: &Plan) -> String {
+    let spec = spec(plan.clone(), None);
+    let goal = TargetFailure::of(&run(&spec).record).expect("the run fails");
+    let (scribe, reader) = (writer(plan), writer(plan));
+    let case = TrialRunner {
+        spec,
+        scribe,
+        ..case(goal.clone(), 1, 100_000)
+    };
+    let shrunk = shrink(case, plan, &mut |_, _| ()).expect("the plan can be written");
+    let replayed = reader.read(&shrunk.file).expect("the reproducer loads");
+    assert!(goal.is_met(&run(&RunSpec::new(replayed)).record));
+    shrunk.file
+}
+
+#[test]
+fn shrinking_keeps_a_stale_disk_that_the_failure_needs() {
+    let mut plan = plan_of(STALE_DISK, &[]);
+    let pause = Fault::Pause(synod_scenario::fault::ReplicaTarget::All);
+    plan.nemesis = synod_scenario::plan::samples::with(&[(50, 10, pause)]).nemesis;
+    plan.nemesis[0].number.0 = 1001;
+    let file = shrunk_file(&plan);
+    assert!(
+        file.contains("stale-disk = ") && !file.contains("pause = "),
+        "{file}"
+    );
+}
+
+#[test]
+fn shrinking_renumbers_a_learner_and_the_read_at_it() {
+    let steps = "step=[{ after = '100ms', partition = { groups = [['r1'], ['r4']] } }, \
+        { invoke = { client = 'c9', op = 'put', key = 'x', value = '1' } }, \
+        { invoke = { client = 'c9', op = 'get', key = 'x', replica = 'r4', read = 'stale', \
+          staleness = '1min', expect = ['timeout', { value = '1' }] } }]";
+    let sets = [
+        "cluster.replicas=4",
+        "cluster.learners=['r4']",
+        "workload.operations=0",
+        steps,
+    ];
+    let plan = plan_of(AT_A_LEARNER, &sets);
+    let smallest = edits::fewer_replicas(&plan)
+        .into_iter()
+        .find(|it| it.faults().count() == 3);
+    let file = to_toml(&smallest.expect("r2 and r3 are spares"), &repro(None));
+    assert!(
+        file.contains("learners = [\"r2\"]") && file.contains("replica = \"r2\", read ="),
+        "{file}"
+    );
+    assert!(!shrunk_file(&plan).contains("invoke-at"));
+}
+
+#[test]
+fn nemesis_waits_for_the_initial_learners() {
+    let nemesis = "nemesis={ every = '1ms', fault = [{ hold = '1ms', slow-cpu = 'learners' }] }";
+    let mut plan = plan_of(AT_A_LEARNER, &[nemesis]);
+    plan.nemesis.truncate(1);
+    plan.nemesis[0].hold = Span::from_millis(200);
+    assert!(
+        run(&spec(plan, None))
+            .record
+            .faults
+            .contains_key("slow-cpu")
+    );
+}
+
+/// The Paxos engine, with the false claim that it tolerates a stale disk.
+struct Tolerant;
+
+impl Subject for Tolerant {
+    fn name(&self) -> &'static str {
+        "tolerant"
+    }
+
+    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
+        Synod.format(setup, node)
+    }
+
+    fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
+        Synod.make(setup, node)
+    }
+
+    fn dialect(&self) -> &'static dyn ClientCodec {
+        Synod.dialect()
+    }
+
+    fn tolerates(&self, fault: &str) -> bool {
+        fault == "stale-disk"
+    }
+}
+
+#[test]
+fn stale_disk_needs_a_declaration_or_permission() {
+    let within = ["network.beyond-fault-model=false"];
+    let why = |subject| why_inapplicable(subject, None, &scenario(STALE_DISK, &within));
+    assert!(why(&Synod).is_some_and(|why| why.contains("does not declare")));
+    assert_eq!(why(&Tolerant), None);
+    let spec = spec(plan_of(STALE_DISK, &within), None);
+    let injects = |subject| {
+        run_with_checker(&spec, subject, ())
+            .record
+            .faults
+            .contains_key("stale-disk")
+    };
+    assert!(injects(&Tolerant) && !injects(&Synod));
+    let beyond = run(&RunSpec::new(plan_of(STALE_DISK, &[]))).record.message;
+    assert!(beyond.is_some_and(|it| it.starts_with(synod_reports::fingerprint::BEYOND_CONTRACT)));
+}
+
+#[test]
+fn engine_without_the_capability_is_refused() {
+    let why = why_inapplicable(
+        &Abd,
+        None,
+        &Scenario {
+            name: "own".to_owned(),
+            ..scenario(AT_A_FOLLOWER, &[])
+        },
+    );
+    assert!(why.is_some_and(|why| why.contains("needs `follower` reads")));
+}
