@@ -26,7 +26,7 @@ use synod_sweep::source::PlanSource;
 
 use crate::exit;
 use crate::options::{Format, GlobalOptions, RunOptions, json_document};
-use crate::scenario_warnings::warn_about_scenarios;
+use crate::scenario_warnings::load_and_warn;
 use crate::terminal::{self, CommandError, fail, invocation, print, print_stderr, shell_quote};
 use crate::units;
 
@@ -200,15 +200,15 @@ fn check_output(settings: &Settings, out: &Path) -> Result<(), CommandError> {
 type Planned = (Box<dyn PlanSource>, RunSpec, CheckScope);
 
 fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, CommandError> {
-    let selection = scenario_source::select(settings)?;
-    warn_about_scenarios(settings);
+    let scenarios = load_and_warn(settings)?;
+    let selection = scenarios.selection();
     let [name] = selection.names.as_slice() else {
         return Err(CommandError::usage(format!(
             "`{}` must match exactly one scenario",
             arguments.scenario
         )));
     };
-    let mut source = scenario_source::open(settings)?;
+    let mut source = scenarios.into_source(settings)?;
     let drawn = source.plan(&Target::Scenario(name.clone(), arguments.seed))?;
     let (spec, judges) = run_spec(settings, drawn);
     if catalog::find(&spec.subject).is_some_and(|subject| !subject.has_storage()) {

@@ -23,7 +23,7 @@ use crate::inspect;
 use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions, json_document};
 use crate::replay::replay_run;
 use crate::run_selector::{RunSelector, flags_for};
-use crate::scenario_warnings::warn_about_scenarios;
+use crate::scenario_warnings::load_and_warn;
 use crate::terminal::{self, CommandError, fail, invocation, print, print_stderr};
 
 /// Arguments of `diff`.
@@ -209,8 +209,7 @@ fn run_selected(
         },
     };
     // Report scenario errors here, before they make a worker fail.
-    let selection = scenario_source::select(&settings)?;
-    warn_about_scenarios(&settings);
+    let selection = load_and_warn(&settings)?.selection();
     let names = if arguments.scenarios.is_empty() {
         Vec::new()
     } else {

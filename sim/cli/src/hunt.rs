@@ -16,12 +16,11 @@ use synod_scenario::choices::Strategy;
 use synod_sweep::hunt::{HuntOptions, HuntResult, hunt_within};
 use synod_sweep::injectable_bugs::{bugs, unknown_bug_message};
 use synod_sweep::known_failures;
-use synod_sweep::scenario_source;
 use synod_sweep::seeds::Seeds;
 use synod_sweep::settings::{CheckScope, Settings};
 
 use crate::options::{Format, GlobalOptions, WorkerOptions, json_document};
-use crate::scenario_warnings::warn_about_scenarios;
+use crate::scenario_warnings::load_and_warn;
 use crate::terminal::{self, CommandError, fail, print, print_stderr, warn};
 use crate::{exit, units};
 
@@ -169,8 +168,7 @@ fn try_run(arguments: &HuntArgs, global: &GlobalOptions) -> Result<u8, CommandEr
         strategy: arguments.strategy,
         ..Settings::default()
     };
-    warn_about_scenarios(&base);
-    let selection = scenario_source::select(&base)?;
+    let selection = load_and_warn(&base)?.selection();
     let scenarios = if arguments.scenario.is_empty() {
         Vec::new()
     } else {

@@ -21,7 +21,7 @@ use synod_sweep::source::{PlanSource, ReproMetadata};
 
 use crate::exit;
 use crate::options::{RunOptions, jobs};
-use crate::scenario_warnings::warn_about_scenarios;
+use crate::scenario_warnings::print_warnings;
 use crate::terminal::{fail, print_stderr, shell_quote};
 use crate::units;
 
@@ -87,12 +87,14 @@ impl RunSelector {
             }
             let settings = options.settings(Vec::new());
             let source = scenario_source::open(&settings)?;
-            warn_about_scenarios(&options.settings(vec![argument.clone()]));
+            print_warnings(&scenario_source::warnings(
+                &options.settings(vec![argument.clone()]),
+            ));
             return Ok((settings, source, Target::Repro(argument.clone())));
         };
         let settings = options.settings(vec![argument.clone()]);
-        let source = scenario_source::open(&settings)?;
-        let selection = scenario_source::select(&settings)?;
+        let scenarios = scenario_source::SelectedScenarios::load(&settings)?;
+        let selection = scenarios.selection();
         let name = match (selection.names.as_slice(), selection.once.as_slice()) {
             ([name], []) => name.clone(),
             ([], [(name, own)]) if *own == seed => name.clone(),
@@ -103,7 +105,8 @@ impl RunSelector {
             }
             _ => return Err(ambiguous_scenario_message(argument, &selection.all())),
         };
-        warn_about_scenarios(&settings);
+        print_warnings(&scenarios.warnings());
+        let source = scenarios.into_source(&settings)?;
         Ok((settings, source, Target::Scenario(name, seed)))
     }
 

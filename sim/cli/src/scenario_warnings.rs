@@ -1,6 +1,6 @@
 //! Prints the scenario warnings of a command that runs scenarios.
 
-use synod_sweep::scenario_source;
+use synod_sweep::scenario_source::{SelectedScenarios, SourceError};
 use synod_sweep::settings::Settings;
 
 use crate::terminal::{invocation, warn};
@@ -8,9 +8,15 @@ use crate::terminal::{invocation, warn};
 /// One `--set` can cause a warning in every scenario of the library.
 const SHOWN_MAX: usize = 10;
 
-/// Prints the warnings of the scenarios that `settings` select to standard error.
-pub(super) fn warn_about_scenarios(settings: &Settings) {
-    let warnings = scenario_source::warnings(settings);
+/// Loads the scenarios that `settings` select, and prints their warnings.
+pub(super) fn load_and_warn(settings: &Settings) -> Result<SelectedScenarios, SourceError> {
+    let scenarios = SelectedScenarios::load(settings)?;
+    print_warnings(&scenarios.warnings());
+    Ok(scenarios)
+}
+
+/// Prints the first scenario warnings to standard error.
+pub(super) fn print_warnings(warnings: &[String]) {
     warnings.iter().take(SHOWN_MAX).for_each(|line| warn(line));
     if warnings.len() > SHOWN_MAX {
         warn(&format!(

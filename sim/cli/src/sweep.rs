@@ -27,14 +27,14 @@ use synod_sweep::result_folder::{self, JUNIT_FILE, ResultFolder, RunInfo};
 use synod_sweep::results::results;
 use synod_sweep::retention;
 use synod_sweep::run_index::RunIndex;
-use synod_sweep::scenario_source;
+use synod_sweep::scenario_source::SelectedScenarios;
 use synod_sweep::seeds::{Seeds, SeedsArgument, Shard};
 use synod_sweep::shrink_failures::shrink_failures;
 use synod_sweep::shrink_job::event_budget;
 
 use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions};
 use crate::profile::Profile;
-use crate::scenario_warnings::warn_about_scenarios;
+use crate::scenario_warnings::load_and_warn;
 use crate::summary::{
     check_step_summary, print_excuses, print_reproduce_commands, print_summary, replay_commands,
     report_sweep_to_github, write_partial_junit,
@@ -214,6 +214,7 @@ pub fn run(arguments: &SweepArgs, global: &GlobalOptions) -> u8 {
 /// A new or resumed sweep that is ready to run.
 struct PreparedSweep {
     info: RunInfo,
+    scenarios: SelectedScenarios,
     path: PathBuf,
     /// The indices of the runs that already have results.
     known: BTreeSet<u64>,
@@ -230,8 +231,7 @@ fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, CommandError> {
     let scenarios = arguments.scenarios.iter().map(resolve_latest).collect();
     let mut settings = arguments.run.settings(scenarios);
     settings.verify_ppm = arguments.verify_determinism.unwrap_or(profile.verify_ppm());
-    let selection = scenario_source::select(&settings)?;
-    warn_about_scenarios(&settings);
+    let scenarios = load_and_warn(&settings)?;
     let seeds = match arguments.seeds {
         Some(given) => given.resolve(entropy()),
         None if arguments.time.is_some() && profile != Profile::Nightly => Seeds {
@@ -261,7 +261,7 @@ fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, CommandError> {
         seeds,
         shard,
         arguments.max_fail.or(profile.max_fail()),
-        selection,
+        scenarios.selection(),
     );
     info.time = arguments.time.or(profile.time());
     let subject = info.settings.subject.as_deref();
@@ -289,6 +289,7 @@ fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, CommandError> {
     Ok(PreparedSweep {
         time: info.time,
         info,
+        scenarios,
         path,
         known: BTreeSet::new(),
         cost: ResourceUsage::default(),
@@ -307,7 +308,8 @@ fn resume(path: &Path) -> Result<PreparedSweep, CommandError> {
             build::identity(),
         )));
     }
-    scenario_source::check_unchanged(&info.settings)
+    let scenarios = SelectedScenarios::load(&info.settings)
+        .and_then(|it| it.check_unchanged(&info.settings.hashes).map(|()| it))
         .map_err(|message| format!("{}: {message}", path.display()))?;
     let known = results(path, &info)?.map(|line| line.map(|(index, _)| index));
     let known: BTreeSet<u64> = known.collect::<Result<_, _>>().map_err(|message| {
@@ -326,6 +328,7 @@ fn resume(path: &Path) -> Result<PreparedSweep, CommandError> {
     Ok(PreparedSweep {
         time: info.time.map(|time| time.saturating_sub(spent)),
         info,
+        scenarios,
         path,
         known,
         cost,
@@ -339,8 +342,12 @@ fn entropy() -> u64 {
 }
 
 /// Checks every path that the sweep will write, so that none fails after an hour of work.
-fn check_outputs(arguments: &SweepArgs, info: &RunInfo, path: &Path) -> Result<(), CommandError> {
-    let scenarios = scenario_source::input_files(&info.settings);
+fn check_outputs(
+    arguments: &SweepArgs,
+    scenarios: &SelectedScenarios,
+    path: &Path,
+) -> Result<(), CommandError> {
+    let scenarios = scenarios.input_files();
     let mut guard = OutputGuard::new(scenarios.into_iter().chain(arguments.known.clone()));
     let option = arguments.resume.as_ref().map_or("--out", |_| "--resume");
     result_folder::check_output(&mut guard, option, path)?;
@@ -360,6 +367,7 @@ fn sweep(
 ) -> Result<u8, CommandError> {
     let PreparedSweep {
         info,
+        scenarios,
         path,
         known,
         cost,
@@ -371,8 +379,8 @@ fn sweep(
             "this sweep has used up its time limit: extend it, such as with --time 10m",
         ));
     }
-    check_outputs(arguments, &info, &path)?;
-    let mut source = scenario_source::open(&info.settings)?;
+    check_outputs(arguments, &scenarios, &path)?;
+    let mut source = scenarios.into_source(&info.settings)?;
     let mut place = arguments.work.executor(source.as_mut())?;
     let before = || results(&path, &info);
     let (before, opened) = match arguments.resume {

@@ -10,6 +10,7 @@ use synod_check::trace::log_capture::LOG_TARGET;
 use synod_check::trace::log_capture::LogCapture;
 use synod_sweep::github_log::escape_workflow_commands;
 use synod_sweep::pool::HarnessError;
+use synod_sweep::scenario_source::SourceError;
 use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
@@ -154,6 +155,12 @@ impl From<String> for CommandError {
     fn from(message: String) -> Self {
         let status = exit::USAGE;
         Self { status, message }
+    }
+}
+
+impl From<SourceError> for CommandError {
+    fn from(error: SourceError) -> Self {
+        Self::usage(error)
     }
 }
 

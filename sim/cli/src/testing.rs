@@ -66,11 +66,12 @@ fn run_seeds(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), C
             "the seed range {seeds:?} is empty"
         )));
     }
-    let mut source = scenario_source::open(settings)?;
-    let selection = scenario_source::select(settings)?;
-    for warning in scenario_source::warnings(settings) {
+    let scenarios = scenario_source::SelectedScenarios::load(settings)?;
+    let selection = scenarios.selection();
+    for warning in scenarios.warnings() {
         eprintln!("warning: {warning}");
     }
+    let mut source = scenarios.into_source(settings)?;
     let reproducers = selection.once.into_iter().map(|(name, _)| name);
     let mut names = selection.names.into_iter().chain(reproducers);
     let (Some(scenario), None) = (names.next(), names.next()) else {

@@ -19,7 +19,7 @@ use synod_sweep::source::{self, Selection};
 use crate::exit;
 use crate::options::{Format, GlobalOptions, WorkerOptions, json_document, length_multiplier};
 use crate::run_selector::ambiguous_scenario_message;
-use crate::scenario_warnings::warn_about_scenarios;
+use crate::scenario_warnings::load_and_warn;
 use crate::terminal::{self, CommandError, fail, invocation, print, shell_quote, warn};
 use crate::units;
 
@@ -148,8 +148,7 @@ fn plan(arguments: &TryArgs) -> Result<EvaluationOptions, CommandError> {
         subject: arguments.subject.clone(),
         ..Settings::default()
     };
-    let selection = scenario_source::select(&settings)?;
-    warn_about_scenarios(&settings);
+    let selection = load_and_warn(&settings)?.selection();
     let scenario = single_scenario(&arguments.scenario, &selection)?;
     let subject = scenario_source::subject_name(&settings, &scenario)?;
     let milestones = selection

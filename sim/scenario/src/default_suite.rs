@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::library::Library;
+use crate::load::Loaded;
 use crate::model::Scenario;
 use crate::problem::LoadError;
 
@@ -21,7 +22,8 @@ pub const SHORT_FOLDER: &str = "short/";
 #[derive(Clone, Debug)]
 pub struct DefaultSuite {
     scenarios: Vec<Scenario>,
-    content_hashes: BTreeMap<String, u64>,
+    /// The scenarios as their files define them, by name.
+    loaded: BTreeMap<String, Loaded>,
 }
 
 impl DefaultSuite {
@@ -63,23 +65,28 @@ impl DefaultSuite {
         is_member: fn(&str) -> bool,
     ) -> Result<Self, LoadError> {
         let names = library.names().into_iter().filter(|name| is_member(name));
-        let (mut scenarios, mut content_hashes) = (Vec::new(), BTreeMap::new());
+        let (mut scenarios, mut by_name) = (Vec::new(), BTreeMap::new());
         for name in names {
             for loaded in library.load(name, sets)? {
-                content_hashes.insert(loaded.scenario.name.clone(), loaded.content_hash);
-                scenarios.push(loaded.scenario);
+                scenarios.push(loaded.scenario.clone());
+                by_name.insert(loaded.scenario.name.clone(), loaded);
             }
         }
         Ok(Self {
             scenarios,
-            content_hashes,
+            loaded: by_name,
         })
     }
 
     /// Returns each scenario with its [content hash](crate::load::Loaded::content_hash).
     pub fn with_hashes(&self) -> impl Iterator<Item = (&Scenario, u64)> {
         let scenarios = self.scenarios.iter();
-        scenarios.map(|scenario| (scenario, self.content_hashes[&scenario.name]))
+        scenarios.map(|scenario| (scenario, self.loaded[&scenario.name].content_hash))
+    }
+
+    /// Returns each scenario with its file and its warnings.
+    pub fn loaded(&self) -> impl Iterator<Item = &Loaded> {
+        self.scenarios.iter().map(|it| &self.loaded[&it.name])
     }
 
     /// Keeps only the scenarios that satisfy `wanted`. Only the seeds of removed scenarios are

@@ -1,6 +1,6 @@
 //! Resolves a sweep's scenario arguments, and implements [`PlanSource`] for the loaded scenarios.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use synod_adapter::catalog::{self, default_subject};
@@ -14,11 +14,9 @@ use synod_core::run::{
 use synod_external::Engine;
 use synod_reports::aliases::SCENARIOS;
 use synod_reports::record::NO_DIGEST;
-use synod_scenario::default_suite::DefaultSuite;
 use synod_scenario::embedded;
-use synod_scenario::extends;
 use synod_scenario::form::Repro;
-use synod_scenario::library::{Library, resolve_with_paths, resolve_with_warnings, split_cell};
+use synod_scenario::library::Library;
 use synod_scenario::load::{Loaded, load_all};
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::{draw, entry_draws};
@@ -27,21 +25,20 @@ use synod_scenario::plan::{EntryDraw, Plan};
 use synod_scenario::problem::{Problem, Warning};
 use synod_scenario::units::Diagnostic;
 
-use crate::applicability::{is_built_in, scenarios_for_other_engines, why_inapplicable};
+use crate::applicability::{is_built_in, why_inapplicable};
 use crate::injectable_bugs::bugs;
 use crate::settings::{CheckScope, Settings, Target};
-use crate::source::{LoadedPlan, PlanSource, ReproMetadata, Selection, sweep_requirements};
+use crate::source::{LoadedPlan, PlanSource, ReproMetadata, Selection};
 
 mod error;
+mod selected;
 
-use error::SourceError;
+pub use error::SourceError;
+pub use selected::SelectedScenarios;
 
 /// The scenarios of a sweep, each loaded once.
 struct ScenarioSource {
-    /// The default suite, loaded on first use.
-    mix: Option<DefaultSuite>,
-    /// The scenarios that the user named, by name.
-    named: BTreeMap<String, Scenario>,
+    scenarios: SelectedScenarios,
     /// The path and content of the most recently used reproducer.
     repro: Option<(String, Scenario)>,
     settings: Settings,
@@ -53,19 +50,7 @@ struct ScenarioSource {
 /// Fails if a named scenario is invalid or does not match [`Settings::hashes`], or if the system
 /// under test, the bug or a check is unknown.
 pub fn open(settings: &Settings) -> Result<Box<dyn PlanSource>, String> {
-    check_names(settings)?;
-    let named = load_named(settings)?;
-    check_hashes(settings, &named)?;
-    let named = named
-        .into_iter()
-        .map(|(scenario, _)| (scenario.name.clone(), scenario))
-        .collect();
-    Ok(Box::new(ScenarioSource {
-        mix: None,
-        named,
-        repro: None,
-        settings: settings.clone(),
-    }))
+    Ok(SelectedScenarios::named(settings)?.into_source(settings)?)
 }
 
 /// Returns the scenarios that `settings` select.
@@ -73,81 +58,21 @@ pub fn open(settings: &Settings) -> Result<Box<dyn PlanSource>, String> {
 /// # Errors
 /// Fails if a scenario is invalid, or if the system under test, the bug or a check is unknown.
 pub fn select(settings: &Settings) -> Result<Selection, String> {
-    check_names(settings)?;
-    let mut selection = Selection::default();
-    for (scenario, hash) in load_selected(settings)? {
-        if let Some(subject) = scenario.subject.as_deref().or(scenario
-            .repro
-            .as_ref()
-            .and_then(|repro| repro.subject.as_deref()))
-            && settings.subject.is_none()
-        {
-            check_subject(subject).map_err(|message| format!("{}: {message}", scenario.name))?;
-        }
-        selection.demands.insert(
-            scenario.name.clone(),
-            sweep_requirements(
-                &draw(&scenario, 0),
-                subject_of(settings, &scenario),
-                &settings.only,
-                settings.judges.unwrap_or_default().checks(),
-            ),
-        );
-        selection.hashes.insert(scenario.name.clone(), hash);
-        match &scenario.repro {
-            Some(repro) => selection.once.push((scenario.name.clone(), repro.seed)),
-            None => selection.names.push(scenario.name.clone()),
-        }
-    }
-    Ok(selection)
+    Ok(SelectedScenarios::load(settings)?.selection())
 }
 
 /// Returns the files of the selected scenarios, including the files that they extend. A scenario
 /// that does not load is omitted: [`open`] and [`select`] report it.
 pub fn input_files(settings: &Settings) -> Vec<PathBuf> {
-    let mut files = BTreeSet::new();
-    if settings.scenarios.is_empty() {
-        files.extend(Library::standard(&names()).iter().flat_map(Library::files));
-    }
-    for argument in &settings.scenarios {
-        let found = resolve_with_paths(argument, &settings.set, &names()).unwrap_or_default();
-        files.extend(found.into_iter().map(|(file, _)| file));
-    }
-    files.iter().flat_map(|file| extends::files(file)).collect()
+    SelectedScenarios::valid_named(settings).input_files()
 }
 
 /// Returns the warnings of the selected scenarios, one line each, without duplicates. A scenario
 /// that does not load has no warnings: [`select`] reports its errors.
 pub fn warnings(settings: &Settings) -> Vec<String> {
-    let names = names();
-    let mut found = Vec::new();
-    for argument in &settings.scenarios {
-        let mut loaded = resolve_with_warnings(argument, &settings.set, &names).unwrap_or_default();
-        // If no scenario of an argument applies, that is an error and not a warning.
-        if loaded
-            .iter()
-            .any(|it| why_skipped(settings, &it.scenario).is_none())
-        {
-            found.append(&mut loaded);
-        }
-    }
-    if settings.scenarios.is_empty()
-        && let (Ok(library), Ok(mix)) = (Library::standard(&names), load_default_suite(settings))
-    {
-        for scenario in mix.scenarios() {
-            found.extend(
-                library
-                    .load(&scenario.name, &settings.set)
-                    .unwrap_or_default(),
-            );
-        }
-    }
-    let mut seen = BTreeSet::new();
-    let warnings = found
-        .iter()
-        .flat_map(|loaded| warnings_of(settings, loaded));
-    let lines = warnings.map(|warning| warning.to_string());
-    lines.filter(|line| seen.insert(line.clone())).collect()
+    let mut scenarios = SelectedScenarios::valid_named(settings);
+    _ = scenarios.load_suite();
+    scenarios.warnings()
 }
 
 /// Returns the warnings of one scenario, including those that depend on its system under test.
@@ -180,145 +105,12 @@ pub fn inapplicable_warning(loaded: &Loaded, reason: String) -> Warning {
     loaded.warning(Problem { wrong, place: None })
 }
 
-/// A scenario and its content hash, formatted as in `run.json`.
-type Hashed = (Scenario, String);
-
-fn hashed(scenario: Scenario, content_hash: u64) -> Hashed {
-    (scenario, format!("{content_hash:016x}"))
-}
-
-fn hashed_suite(suite: &DefaultSuite) -> Vec<Hashed> {
-    let all = suite.with_hashes();
-    all.map(|(scenario, hash)| hashed(scenario.clone(), hash))
-        .collect()
-}
-
-/// Loads the named scenarios, or the default suite if none is named.
-fn load_selected(settings: &Settings) -> Result<Vec<Hashed>, SourceError> {
-    if settings.scenarios.is_empty() {
-        load_default_suite(settings).map(|suite| hashed_suite(&suite))
-    } else {
-        load_named(settings)
-    }
-}
-
 /// Checks that the selected scenarios still match [`Settings::hashes`].
 ///
 /// # Errors
 /// Fails if a scenario was edited, added or removed.
 pub fn check_unchanged(settings: &Settings) -> Result<(), String> {
-    Ok(check_hashes(settings, &load_selected(settings)?)?)
-}
-
-fn check_hashes(settings: &Settings, scenarios: &[Hashed]) -> Result<(), SourceError> {
-    let was = &settings.hashes;
-    if was.is_empty() || scenarios.is_empty() {
-        return Ok(());
-    }
-    let now: BTreeMap<String, String> = scenarios
-        .iter()
-        .map(|(scenario, hash)| (scenario.name.clone(), hash.clone()))
-        .collect();
-    let Some(name) = was
-        .keys()
-        .chain(now.keys())
-        .find(|name| was.get(*name) != now.get(*name))
-    else {
-        return Ok(());
-    };
-    let change = match (was.get(name), now.get(name)) {
-        (Some(_), Some(_)) => "edited",
-        (Some(_), None) => "removed",
-        _ => "added",
-    };
-    Err(SourceError::Changed(
-        SCENARIOS.shown(name).to_owned(),
-        change,
-    ))
-}
-
-/// Loads the scenarios of the default suite that apply to the system under test.
-fn load_default_suite(settings: &Settings) -> Result<DefaultSuite, SourceError> {
-    let library = Library::standard(&names())?;
-    let asked = settings.subject.as_deref();
-    let is_slow = catalog::find(asked.unwrap_or(default_subject())).is_some_and(Subject::is_slow);
-    let load = if is_slow {
-        DefaultSuite::short
-    } else {
-        DefaultSuite::of
-    };
-    let mut mix = load(&library, &settings.set)?;
-    let mut first_reason = None;
-    let others = scenarios_for_other_engines(asked, default_subject(), mix.scenarios());
-    mix.retain(|scenario| !others.contains(&scenario.name));
-    // The default suite of a third-party harness spends no seeds on the built-in engines.
-    let is_built_in = |name: &str| catalog::built_in().any(|subject| subject.name() == name);
-    if !is_built_in(asked.unwrap_or(default_subject())) {
-        mix.retain(|scenario| !scenario.subject.as_deref().is_some_and(is_built_in));
-    }
-    mix.retain(|scenario| {
-        let why = why_skipped(settings, scenario);
-        first_reason = first_reason.take().or(why.clone());
-        why.is_none()
-    });
-    match first_reason {
-        Some(why) if mix.scenarios().is_empty() => Err(SourceError::Inapplicable(why)),
-        _ => Ok(mix),
-    }
-}
-
-/// Loads the named scenarios in argument order, without duplicates.
-///
-/// Scenarios that do not apply to the system under test are skipped. It is an error if that leaves
-/// an argument without any scenario.
-fn load_named(settings: &Settings) -> Result<Vec<Hashed>, SourceError> {
-    let mut all: Vec<Loaded> = Vec::new();
-    for argument in &settings.scenarios {
-        let mut found = resolve_with_warnings(argument, &settings.set, &names())?;
-        // Filter only folders. Naming a file selects every cell of its matrix.
-        if found.iter().any(|loaded| loaded.file != found[0].file) {
-            let asked = settings.subject.as_deref();
-            let scenarios = found.iter().map(|loaded| &loaded.scenario);
-            let others = scenarios_for_other_engines(asked, default_subject(), scenarios);
-            found.retain(|loaded| !others.contains(&loaded.scenario.name));
-        }
-        let (mut any_applies, mut first_reason) = (false, None);
-        for loaded in found {
-            match why_skipped(settings, &loaded.scenario) {
-                Some(why) => _ = first_reason.get_or_insert(why),
-                None => {
-                    any_applies = true;
-                    all.extend(with_unique_name(&all, loaded));
-                }
-            }
-        }
-        if let (false, Some(why)) = (any_applies, first_reason) {
-            return Err(SourceError::Inapplicable(why));
-        }
-    }
-    let all = all.into_iter();
-    Ok(all
-        .map(|loaded| hashed(loaded.scenario, loaded.content_hash))
-        .collect())
-}
-
-/// Returns `new` with a canonical path, or `None` if `all` already contains it. If another file
-/// uses the same scenario name, `new` is renamed to its path.
-fn with_unique_name(all: &[Loaded], mut new: Loaded) -> Option<Loaded> {
-    let canonical = new.file.canonicalize().unwrap_or_else(|_| new.file.clone());
-    let cell = split_cell(&new.scenario.name).1;
-    if all
-        .iter()
-        .any(|other| other.file == canonical && split_cell(&other.scenario.name).1 == cell)
-    {
-        return None;
-    }
-    let path = |file: &Path| format!("{}{cell}", file.with_extension("").display());
-    let names = [new.scenario.name.clone(), path(&new.file), path(&canonical)];
-    let is_free = |name: &String| all.iter().all(|other| other.scenario.name != *name);
-    new.scenario.name = names.into_iter().find(is_free)?;
-    new.file = canonical;
-    Some(new)
+    Ok(SelectedScenarios::load(settings)?.check_unchanged(&settings.hashes)?)
 }
 
 /// Returns the system under test for `scenario`, or `None` if its name is not in the catalog.
@@ -342,12 +134,9 @@ fn subject_of(settings: &Settings, scenario: &Scenario) -> Option<&'static dyn S
 /// # Errors
 /// Fails if the scenario is invalid or not named, or if its system under test is unknown.
 pub fn subject_name(settings: &Settings, scenario: &str) -> Result<&'static str, String> {
-    let named = load_named(settings)?;
-    let found = named
-        .iter()
-        .find(|(known, _)| known.name == SCENARIOS.stored(scenario));
-    found
-        .and_then(|(scenario, _)| subject_of(settings, scenario))
+    SelectedScenarios::named(settings)?
+        .find(scenario)
+        .and_then(|scenario| subject_of(settings, scenario))
         .map(Subject::name)
         .ok_or_else(|| format!("{scenario} has no known system under test"))
 }
@@ -371,18 +160,10 @@ fn why_skipped(settings: &Settings, scenario: &Scenario) -> Option<String> {
 impl ScenarioSource {
     fn scenario_of(&mut self, target: &Target) -> Result<&Scenario, SourceError> {
         match target {
-            Target::Mix(seed) => {
-                if self.mix.is_none() {
-                    let mix = load_default_suite(&self.settings)?;
-                    check_hashes(&self.settings, &hashed_suite(&mix))?;
-                    self.mix = Some(mix);
-                }
-                let mix = self.mix.as_ref().expect("the suite was just loaded");
-                mix.scenario(*seed).ok_or(SourceError::EmptySuite)
-            }
+            Target::Mix(seed) => self.scenarios.draw(*seed, &self.settings.hashes),
             Target::Scenario(name, _) => self
-                .named
-                .get(SCENARIOS.stored(name))
+                .scenarios
+                .find(name)
                 .ok_or_else(|| SourceError::NotSelected(name.clone())),
             Target::Repro(path) => self.repro(path),
         }

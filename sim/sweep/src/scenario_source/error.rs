@@ -5,8 +5,13 @@ use synod_scenario::problem::LoadError;
 
 use crate::injectable_bugs::unknown_bug_message;
 
+/// The reason why settings do not select runnable scenarios.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum SourceError {
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum SourceError {
+    #[error("{0}: {1}")]
+    InScenario(String, Box<Self>),
     #[error(transparent)]
     Load(#[from] LoadError),
     /// Holds the reason why a scenario does not apply to the system under test.

@@ -326,3 +326,22 @@ fn unobservable_milestones_are_not_required() {
     assert!(asked("synod").contains(&"leader-changed".to_owned()));
     assert_eq!(asked("abd"), Vec::<String>::new());
 }
+
+#[test]
+fn selected_scenarios_are_not_read_again() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("once.toml");
+    let text = "format = 1\ntitle = \"x\"\nwhy = \"y\"\n[workload]\n";
+    std::fs::write(&file, text).unwrap();
+    let settings = Settings {
+        scenarios: vec![file.display().to_string()],
+        ..Settings::default()
+    };
+    let scenarios = SelectedScenarios::load(&settings).unwrap();
+    std::fs::remove_file(&file).unwrap();
+    assert!(select(&settings).is_err());
+    assert!(scenarios.input_files().contains(&file));
+    let name = scenarios.selection().names.remove(0);
+    let mut source = scenarios.into_source(&settings).unwrap();
+    assert!(source.plan(&Target::Scenario(name, 0)).is_ok());
+}
