@@ -269,40 +269,19 @@ mod tests {
         };
         let mut event = EventRecord::default();
         assert!(all.matches(&line, &event) && EventFilter::default().matches(&line, &event));
-        for other in [
-            EventFilter {
-                slot: Some(7),
-                ..all.clone()
-            },
-            EventFilter {
-                key: Some("j".to_owned()),
-                ..all.clone()
-            },
-            EventFilter {
-                node: Some("r3".to_owned()),
-                ..all.clone()
-            },
-            EventFilter {
-                kind: Some("accept".to_owned()),
-                ..all.clone()
-            },
-            EventFilter {
-                from: at("#41"),
-                ..all.clone()
-            },
-            EventFilter {
-                from: at("3ms"),
-                ..all.clone()
-            },
-            EventFilter {
-                until: at("#39"),
-                ..all.clone()
-            },
-            EventFilter {
-                until: at("1999us"),
-                ..all.clone()
-            },
-        ] {
+        let changes: [&dyn Fn(&mut EventFilter); 8] = [
+            &|it| it.slot = Some(7),
+            &|it| it.key = Some("j".to_owned()),
+            &|it| it.node = Some("r3".to_owned()),
+            &|it| it.kind = Some("accept".to_owned()),
+            &|it| it.from = at("#41"),
+            &|it| it.from = at("3ms"),
+            &|it| it.until = at("#39"),
+            &|it| it.until = at("1999us"),
+        ];
+        for change in changes {
+            let mut other = all.clone();
+            change(&mut other);
             assert!(!other.matches(&line, &event), "{other:?}");
         }
         let fault = Line {

@@ -46,6 +46,10 @@ impl LineTags {
             nodes: vec![name.to_string()],
             ..Self::default()
         };
+        let action = |name: &dyn ToString, kind: &str| Self {
+            kind: Some(kind.to_owned()),
+            ..named(name)
+        };
         match event {
             Event::Boot { node, .. }
             | Event::Ready(node)
@@ -55,28 +59,19 @@ impl LineTags {
             | Event::Paused(node)
             | Event::Resumed(node)
             | Event::Session { node, .. } => named(node),
-            Event::Noted { node, .. } => Self {
-                kind: Some(NOTE.to_owned()),
-                ..named(node)
-            },
-            Event::DiskFailed { node, .. } => Self {
-                kind: Some("disk-error".to_owned()),
-                ..named(node)
-            },
-            Event::Synced { node, .. } => Self {
-                kind: Some("sync".to_owned()),
-                ..named(node)
-            },
-            Event::NamesSynced { node, .. } => Self {
-                kind: Some("sync-directory".to_owned()),
-                ..named(node)
-            },
-            Event::Fact { node, fact } => Self {
-                slots: slot_of(fact).map(|slot| (slot, slot)),
-                ballot: ballot_of(fact),
-                kind: Some(kind_of(fact).to_owned()),
-                ..named(node)
-            },
+            Event::Noted { node, .. } => action(node, NOTE),
+            Event::DiskFailed { node, .. } => action(node, "disk-error"),
+            Event::Synced { node, .. } => action(node, "sync"),
+            Event::NamesSynced { node, .. } => action(node, "sync-directory"),
+            Event::Effect { node, kind, .. } => action(node, kind),
+            Event::Fact { node, fact } => {
+                let (kind, slot, ballot) = tags_of(fact);
+                Self {
+                    slots: slot.map(|slot| (slot, slot)),
+                    ballot,
+                    ..action(node, kind)
+                }
+            }
             Event::Sent { from, to, bytes } | Event::Delivered { from, to, bytes } => {
                 Self::of_message([from, to], bytes, reader)
             }
@@ -92,8 +87,7 @@ impl LineTags {
             },
             Event::Invoked { client, call, .. } => Self {
                 key: Some(text(&call.key)),
-                kind: Some("asks".to_owned()),
-                ..named(client)
+                ..action(client, "asks")
             },
             Event::Returned {
                 process,
@@ -130,10 +124,6 @@ impl LineTags {
                 kind: Some((*kind).to_owned()),
                 ..Self::default()
             },
-            Event::Effect { node, kind, .. } => Self {
-                kind: Some((*kind).to_owned()),
-                ..named(node)
-            },
             Event::Contacts(_) | Event::Lull => Self::default(),
         }
     }
@@ -168,66 +158,25 @@ fn text(bytes: &Text) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-fn slot_of(fact: &Fact) -> Option<u64> {
+/// Returns the `--kind` value, the slot and the ballot of an instrumentation event.
+const fn tags_of(fact: &Fact) -> (&'static str, Option<u64>, Option<BallotPair>) {
     match *fact {
-        Fact::Voted { slot, .. }
-        | Fact::Chosen { slot, .. }
-        | Fact::Applied { slot, .. }
-        | Fact::Executed { slot, .. } => Some(slot),
-        Fact::Decided { below } | Fact::Installed { below, .. } | Fact::Repaired { below, .. } => {
-            below.checked_sub(1)
-        }
-        Fact::Recovered { .. }
-        | Fact::FellBack
-        | Fact::Resumed
-        | Fact::FoundDamage(_)
-        | Fact::Repairs { .. }
-        | Fact::Promised(_)
-        | Fact::Campaigned(_)
-        | Fact::Led(_)
-        | Fact::SteppedDown(_) => None,
-    }
-}
-
-/// Returns the `--kind` value of an instrumentation event.
-const fn kind_of(fact: &Fact) -> &'static str {
-    match fact {
-        Fact::Recovered { .. } => "recovers",
-        Fact::Promised(_) => "promises",
-        Fact::Voted { .. } => "votes",
-        Fact::Campaigned(_) => "campaigns",
-        Fact::Led(_) => "leads",
-        Fact::SteppedDown(_) => "steps-down",
-        Fact::Chosen { .. } | Fact::Decided { .. } => "learns",
-        Fact::Applied { .. } => "applies",
-        Fact::Installed { .. } => "installs",
-        Fact::FellBack => "falls-back",
-        Fact::Resumed => "resumes",
-        Fact::FoundDamage(_) => "finds-damage",
-        Fact::Repairs { .. } => "repairs",
-        Fact::Repaired { .. } => "is-repaired",
-        Fact::Executed { .. } => "executes",
-    }
-}
-
-const fn ballot_of(fact: &Fact) -> Option<BallotPair> {
-    match *fact {
-        Fact::Voted { ballot, .. }
-        | Fact::Promised(ballot)
-        | Fact::Campaigned(ballot)
-        | Fact::Led(ballot)
-        | Fact::SteppedDown(ballot)
-        | Fact::Repaired { ballot, .. } => Some(ballot),
-        Fact::Recovered { .. }
-        | Fact::FellBack
-        | Fact::Resumed
-        | Fact::FoundDamage(_)
-        | Fact::Repairs { .. }
-        | Fact::Chosen { .. }
-        | Fact::Decided { .. }
-        | Fact::Applied { .. }
-        | Fact::Installed { .. }
-        | Fact::Executed { .. } => None,
+        Fact::Recovered { .. } => ("recovers", None, None),
+        Fact::Promised(ballot) => ("promises", None, Some(ballot)),
+        Fact::Voted { slot, ballot, .. } => ("votes", Some(slot), Some(ballot)),
+        Fact::Campaigned(ballot) => ("campaigns", None, Some(ballot)),
+        Fact::Led(ballot) => ("leads", None, Some(ballot)),
+        Fact::SteppedDown(ballot) => ("steps-down", None, Some(ballot)),
+        Fact::Chosen { slot, .. } => ("learns", Some(slot), None),
+        Fact::Decided { below } => ("learns", below.checked_sub(1), None),
+        Fact::Applied { slot, .. } => ("applies", Some(slot), None),
+        Fact::Installed { below, .. } => ("installs", below.checked_sub(1), None),
+        Fact::FellBack => ("falls-back", None, None),
+        Fact::Resumed => ("resumes", None, None),
+        Fact::FoundDamage(_) => ("finds-damage", None, None),
+        Fact::Repairs { .. } => ("repairs", None, None),
+        Fact::Repaired { below, ballot } => ("is-repaired", below.checked_sub(1), Some(ballot)),
+        Fact::Executed { slot, .. } => ("executes", Some(slot), None),
     }
 }
 
