@@ -168,6 +168,12 @@ impl FaultKind {
         is_same(self.written_in, "cluster")
     }
 
+    /// Returns whether the kind is a step of its own in a file, and not further keys of a table.
+    #[must_use]
+    pub const fn is_action(&self) -> bool {
+        self.key.verb
+    }
+
     /// Returns the keys of the fault's table, which are none if its value is a single quantity.
     pub(crate) const fn keys(&self) -> &'static [Key] {
         match self.key.kind.table() {

@@ -200,7 +200,7 @@ impl FaultInjector<'_, '_> {
             }
             Operation::WriteDisk(_, files, detail) => {
                 cluster.lifecycle().take_down(node, Some(number));
-                cluster.lifecycle().erase_disk(node);
+                cluster.lifecycle().erase_keeping_identity(node);
                 cluster.disk_io().install_files(node, files);
                 fault.count(&mut cluster.ctx, node, format_args!("{detail}"));
             }

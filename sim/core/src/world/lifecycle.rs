@@ -262,7 +262,7 @@ impl<'o> Lifecycle<'_, 'o> {
     }
 
     /// Removes all files of `node`, which must have no process. Returns whether it had any.
-    pub fn erase_disk(&mut self, node: Node) -> bool {
+    fn erase_disk(&mut self, node: Node) -> bool {
         if !self.machines[node].disk.lose_everything() {
             return false;
         }
@@ -278,6 +278,16 @@ impl<'o> Lifecycle<'_, 'o> {
         self.ctx.emit(&Event::PowerLost(node));
         self.disk_io().publish_durable_names(node);
         true
+    }
+
+    /// Erases the disk of `node` for files that still claim its identity. The checkers then judge
+    /// the new files as they do a disk that was formatted again.
+    pub fn erase_keeping_identity(&mut self, node: Node) {
+        let member = self.membership.log.latest().member_at(node);
+        let is_founder = member.is_some_and(|member| member.generation == 0);
+        self.erase_disk(node);
+        self.trackers.on_formatted(self.config, node);
+        self.ctx.notify(&Notice::Formatted { node, is_founder });
     }
 
     /// Erases and formats the disk of `node`, which must have no process.

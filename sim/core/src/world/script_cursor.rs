@@ -12,7 +12,7 @@ use synod_check::verdict::Failure;
 use synod_linearizability::history::operation::{Return, Text};
 use synod_reports::record::Verdict;
 use synod_scenario::fault::ReplicaTarget;
-use synod_scenario::plan::{Expectation, ExpectedOutcome, Plan, Verb, When};
+use synod_scenario::plan::{Expectation, ExpectedOutcome, Plan, Step, Verb, When};
 
 use super::clients::client::{Finished, Purpose};
 use super::context::Context;
@@ -183,8 +183,13 @@ impl ScriptCursor {
 
     /// Fails the run because of the step at `index`.
     pub fn fail(&mut self, plan: &Plan, index: usize, message: &str) {
+        let is_written = |step: &&Step| match &step.verb {
+            Verb::Inject { fault, .. } => fault.definition().is_action(),
+            _ => true,
+        };
+        let position = plan.script[..=index].iter().filter(is_written).count();
         let message = match plan.script[index].line {
-            0 => format!("step {}: {message}", index + 1),
+            0 => format!("step {position}: {message}"),
             line => format!("line {line}: {message}"),
         };
         self.failure = Some(Failure::new(Verdict::Expectation, EXPECTATION, message));

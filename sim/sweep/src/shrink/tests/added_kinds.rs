@@ -73,7 +73,7 @@ fn shrunk_file(plan: &Plan) -> String {
     let case = TrialRunner {
         spec,
         scribe,
-        ..case(goal.clone(), 1, 100_000)
+        ..case(goal.clone(), 1, 1_000_000)
     };
     let shrunk = shrink(case, plan, &mut |_, _| ()).expect("the plan can be written");
     let replayed = reader.read(&shrunk.file).expect("the reproducer loads");
@@ -84,7 +84,7 @@ fn shrunk_file(plan: &Plan) -> String {
 #[test]
 fn shrinking_keeps_a_stale_disk_that_the_failure_needs() {
     let mut plan = plan_of(STALE_DISK, &[]);
-    let pause = Fault::Pause(synod_scenario::fault::ReplicaTarget::All);
+    let pause = Fault::Pause(synod_scenario::fault::ReplicaTarget::Nodes(vec![Node(1)]));
     plan.nemesis = synod_scenario::plan::samples::with(&[(50, 10, pause)]).nemesis;
     plan.nemesis[0].number.0 = 1001;
     let file = shrunk_file(&plan);
@@ -95,27 +95,23 @@ fn shrinking_keeps_a_stale_disk_that_the_failure_needs() {
 }
 
 #[test]
-fn shrinking_renumbers_a_learner_and_the_read_at_it() {
-    let steps = "step=[{ after = '100ms', partition = { groups = [['r1'], ['r4']] } }, \
+fn shrinking_keeps_and_renumbers_a_learner_and_the_read_at_it() {
+    // The last expectation is false, because the learner serves its old state.
+    let steps = "step=[\
+        { invoke = { client = 'c9', op = 'get', key = 'x', replica = 'r4', read = 'follower' } }, \
+        { partition = { groups = [['r1'], ['r4']] } }, \
         { invoke = { client = 'c9', op = 'put', key = 'x', value = '1' } }, \
         { invoke = { client = 'c9', op = 'get', key = 'x', replica = 'r4', read = 'stale', \
           staleness = '1min', expect = ['timeout', { value = '1' }] } }]";
-    let sets = [
-        "cluster.replicas=4",
-        "cluster.learners=['r4']",
-        "workload.operations=0",
-        steps,
-    ];
-    let plan = plan_of(AT_A_LEARNER, &sets);
-    let smallest = edits::fewer_replicas(&plan)
-        .into_iter()
-        .find(|it| it.faults().count() == 3);
-    let file = to_toml(&smallest.expect("r2 and r3 are spares"), &repro(None));
-    assert!(
-        file.contains("learners = [\"r2\"]") && file.contains("replica = \"r2\", read ="),
-        "{file}"
-    );
-    assert!(!shrunk_file(&plan).contains("invoke-at"));
+    let cluster = ["cluster.replicas=4", "cluster.learners=['r4']"];
+    let more = ["engine.max-drift=1%", "workload.operations=0", steps];
+    let plan = plan_of(AT_A_LEARNER, &[&cluster[..], &more].concat());
+    let message = run(&spec(plan.clone(), None)).record.message;
+    assert!(message.is_some_and(|it| it.starts_with("step 4: ")));
+    let file = shrunk_file(&plan);
+    for kept in ["learners = [\"r2\"]", "replica = \"r2\", read = \"stale\""] {
+        assert!(file.contains(kept), "{file}");
+    }
 }
 
 #[test]
