@@ -32,7 +32,7 @@ Examples:
   synod hunt accept-below-promise --runs 20000 --up-to 0
   synod hunt --cpu-limit 1m                    spend at most one CPU minute on each bug
   synod hunt --checks client --format json     use only the black-box checks
-  synod hunt --only ghost --until-found        see which bugs one check detects alone
+  synod hunt --only prefix --until-found       see which bugs one check detects alone
   synod hunt --until-found --runs 500          fastest: stop at each bug's first detection
   synod hunt --ablate --runs 500               find the checks and faults that each bug needs
 
@@ -92,7 +92,7 @@ pub struct HuntArgs {
         default_value_t
     )]
     checks: CheckScope,
-    /// Run only these checks (comma-separated); the engine's assertions are the check `contract`
+    /// Run only these checks (comma-separated); the engine's assertions are the check `assertion`
     #[arg(long, env = "SYNOD_ONLY", value_name = "CHECK", value_delimiter = ',')]
     only: Vec<String>,
     /// Stop at each bug's first detection; the detection rates are then unreliable

@@ -30,7 +30,7 @@ pub(crate) const USUAL_BUDGET: u64 = 60;
 Examples:
   synod shrink target/synod/latest/failures/agreement-1a2b3c4d/repro.toml
   synod shrink safety/mixed-faults-5 --seed 8 --bug accept-below-promise
-  synod shrink safety/mixed-faults-5 --seed 8 --bug accept-below-promise --out small.toml --budget 20
+  synod shrink safety/mixed-faults-5 --seed 8 --bug accept-below-promise --out min.toml --budget 20
   synod shrink repro.toml --checks client --format json
 
 Removes everything from the plan that the failure does not need: the time after the failure, faults, \

@@ -53,7 +53,7 @@ Examples:
   synod sweep --seeds 0..50000 --verify-determinism 10%
   synod sweep safety/ liveness/unresponsive-catch-up-source.toml --seeds 0..500
   synod sweep --bug accept-below-promise --max-fail 1  inject a bug; stop at the first failure
-  synod sweep --bug promise-before-fsync --only ghost,before-durable
+  synod sweep --bug promise-before-fsync --only reference-model,before-durable
   synod sweep --checks client                          use only the black-box checks
   synod sweep --profile nightly --time 30m --shard auto
   synod sweep safety/ --seeds 0..20 --set longer=10    make each run ten times as long

@@ -26,7 +26,7 @@ const PERFETTO_ROWS: usize = 200_000;
 Examples:
   synod trace safety/mixed-faults-3 --seed 8 --bug accept-below-promise --as html --out report.html
   synod trace safety/stale-read --seed 7 --as text
-  synod trace safety/stale-read --seed 7 --as jsonl --out tale.jsonl
+  synod trace safety/stale-read --seed 7 --as jsonl --out events.jsonl
   synod trace safety/stale-read --seed 7 --as perfetto --out trace.json   for ui.perfetto.dev
   synod trace target/synod/latest/failures/agreement-1a2b3c4d/repro.toml --as html --out report.html
 

@@ -353,6 +353,10 @@ fn a_reply_to_a_request_that_was_never_sent_is_a_misuse() {
         let step =
             format!(r#"case $line in *'"c1"'*) echo '{{"dest":"c1","body":{{{fields}}}}}';; esac"#);
         let result = synod(&replica(&step), "replay short/partitions --seed 0");
-        assert_reports(&result, 1, &["check    port", "has sent no request with"]);
+        assert_reports(
+            &result,
+            1,
+            &["check    adapter-misuse", "has sent no request with"],
+        );
     }
 }

@@ -197,7 +197,7 @@ fn resume_rejects_setting_flags_and_ignores_environment_variables() {
         "--known known.toml",
         "--bug x",
         "--strategy random",
-        "--beyond-contract",
+        "--beyond-fault-model",
     ] {
         let option = flags.split(' ').next().expect("a word");
         let refusal = format!("remove {option}, or start a new sweep");

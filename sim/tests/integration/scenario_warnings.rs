@@ -61,7 +61,7 @@ cluster.replicas = 2;[[step]];kill = 'minority' => a cluster of 2 has no minorit
 [[step]];delay = { kind = 'acept', by = '1ms' } => did you mean `accept`?
 [[step]];lose.kind = ['accept', 'promis'] => did you mean `promise`?
 checks.milestones = ['leader-change'] => did you mean `leader-changed`?
-engine.scrub = '0s';checks.milestones = ['damage-found'] => `damage-found` requires scrubbing
+engine.scrub = '0s';checks.milestones = ['corruption-found'] => `corruption-found` requires scrubbing
 workload.sticky = 9 => `sticky` is 9, but the workload has 4 clients
 workload.operations = 100;end.events = 150 => 100 operations do not fit in 150 events
 nemesis.every = '900ms' => the nemesis has no faults

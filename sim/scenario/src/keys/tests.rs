@@ -336,7 +336,12 @@ fn stating_a_documented_default_does_not_change_the_plan() {
     let keys = keys.filter(|key| key.kind.table().is_some());
     let examples: Vec<Value> = keys
         .filter_map(|key| key.description().example)
-        .map(|example| Value::Table(complete(&example).parse().unwrap()))
+        .map(|example| {
+            let text = complete(&example);
+            let mut document = toml::de::DeTable::parse(&text).unwrap();
+            crate::aliases::respell(document.get_mut(), &names);
+            serde::Deserialize::deserialize(toml::de::Deserializer::from(document)).unwrap()
+        })
         .collect();
     for (path, table) in all_tables() {
         // The nemesis and the conditions share the tables of their faults with the script.

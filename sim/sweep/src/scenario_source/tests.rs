@@ -19,7 +19,7 @@ fn unknown_and_unavailable_checks_are_rejected() {
     let message = refused(CheckScope::All, "agrement").unwrap_err();
     assert!(
         message.contains("unknown check `agrement`")
-            && message.contains("agreement, answers, ballots"),
+            && message.contains("agreement, reply-consistency, ballots"),
         "{message}"
     );
     assert_eq!(refused(CheckScope::All, "contract"), Ok(()));
