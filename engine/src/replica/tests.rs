@@ -246,7 +246,8 @@ fn acting_before_the_promise_is_durable_fails_an_assertion() {
 fn reporting_an_accept_above_the_promise_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
     let (acceptor, above) = (&mut replica.core.acceptor, BALLOT.next_for(NodeId(1)));
-    acceptor.store_accept(above, Slot(0), Value::noop(), Lsn(0), &mut ());
+    let lenient = &mut FullProbe::without_assertions(None);
+    acceptor.store_accept(above, Slot(0), Value::noop(), Lsn(0), lenient);
     replica.on_prepare(NOW, NodeId(0), BALLOT, Slot(0), &mut fx);
 }
 
