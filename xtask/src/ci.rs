@@ -32,6 +32,10 @@ const HUNTED_BUGS: &str =
 /// The cargo arguments that lint every target of a workspace.
 const CLIPPY: &str = "clippy --quiet --locked --workspace --all-targets -- --deny warnings";
 
+/// The cargo arguments that run the long tests. The skipped tests are ignored for other reasons.
+const LONG_TESTS: &str = "test --workspace --tests --no-fail-fast -- --ignored \
+    --skip known_verdicts --skip write_fixtures --skip memory_limit::tests::worker";
+
 /// The number of steps that run at once. Sweeps and builds use every core, so a second step is only
 /// needed to fill the time in which the first is single-threaded.
 const CONCURRENT_STEPS: usize = 2;
@@ -39,7 +43,7 @@ const CONCURRENT_STEPS: usize = 2;
 /// The arguments of `ci`.
 #[derive(clap::Args)]
 pub struct Arguments {
-    /// Add the long sweeps, the crash points, a release build and the API and installation checks
+    /// Add the long tests and sweeps, the crash points, a release build and the API and installation checks
     #[arg(long)]
     full: bool,
     /// Skip `cargo test --workspace`, for a caller that runs it itself
@@ -112,6 +116,9 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
         Step::new("tests", cargo::command(), "test --workspace"),
         Step::new("browser", Command::new(&build.xtask), "browser"),
     ];
+    if arguments.full {
+        exclusive.push(Step::new("long-tests", cargo::command(), LONG_TESTS));
+    }
 
     let all = concurrent.iter().chain(&exclusive);
     let names: Vec<&str> = all.map(|step| step.name.as_str()).collect();
@@ -170,7 +177,11 @@ fn default_steps(root: &Path, build: &DevBuild) -> Result<Vec<Step>> {
     Ok(vec![
         rustfmt_step(root)?,
         Step::new("tidy", Command::new(&build.xtask), "tidy"),
-        Step::new("clippy", cargo::command(), CLIPPY),
+        Step::new(
+            "clippy",
+            cargo::command(),
+            &CLIPPY.replace("--all-targets", "--all-targets --all-features"),
+        ),
         standalone_clippy_step(root)?,
         // No test or example uses these seeds.
         synod_step(
@@ -230,7 +241,10 @@ fn rustfmt_step(root: &Path) -> Result<Step> {
         step.commands.push(cargo);
     }
     let mut rustfmt = with_arguments(Command::new("rustfmt"), "--check --edition 2024");
-    rustfmt.args(files_below(&root.join("sim/cli/template"), "rs")?);
+    // `cargo fmt` does not find modules that a macro declares, as it does the fault kinds.
+    for folder in ["sim/cli/template", "sim/scenario/src/kinds"] {
+        rustfmt.args(files_below(&root.join(folder), "rs")?);
+    }
     step.commands.push(rustfmt);
     Ok(step)
 }

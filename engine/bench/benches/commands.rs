@@ -1,4 +1,5 @@
-//! Measures the commit throughput of three replicas: `cargo bench --package synod-bench`.
+//! Measures the commit throughput of three replicas:
+//! `cargo bench --package synod-bench --features criterion`.
 //! To profile, append `-- --profile-time 20 bytes` and run under a profiler.
 
 use std::hint::black_box;

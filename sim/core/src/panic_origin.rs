@@ -34,10 +34,8 @@ mod tests {
 
     #[test]
     fn only_the_harness_crates_are_blamed() {
-        // The prefix of this crate's paths depends on the package that builds its tests.
-        let in_this_crate = file!().replace("panic_origin.rs", "world/network.rs:7");
         for own in [
-            in_this_crate.as_str(),
+            "sim/core/src/world/network.rs:7",
             "sim/check/src/checkers/suite.rs:7",
             "sim/linearizability/src/checker/breadth_first.rs:7",
             "sim/scenario/src/plan/draw.rs:7",

@@ -1,4 +1,5 @@
-//! Microbenchmarks of the code in which a run spends its time: `cargo bench --package xtask-sim`.
+//! Microbenchmarks of the code in which a run spends its time:
+//! `cargo bench --package xtask-sim --features criterion`.
 //! They help to explain a figure of `cargo xtask bench`, and do not replace it.
 //!
 //! The digest and the network are private to the simulated world, so the ping benchmark measures

@@ -50,14 +50,7 @@ impl Trial {
     pub fn build_arguments(&self) -> &'static [&'static str] {
         match self {
             Self::Sweep(_) => &["build", "--package", "synod-sim", "--bin", "synod"],
-            Self::Tests => &[
-                "test",
-                "--no-run",
-                "--package",
-                "synod-engine",
-                "--lib",
-                "--tests",
-            ],
+            Self::Tests => &["test", "--no-run", "--package", "synod-engine"],
         }
     }
 

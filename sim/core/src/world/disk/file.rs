@@ -507,7 +507,7 @@ impl File {
 
     /// Replaces both the visible and the durable content of a synced sector.
     pub fn corrupt(&mut self, sector: u32, content: Sector) {
-        debug_assert!(
+        assert!(
             self.unsynced
                 .binary_search_by_key(&sector, |entry| entry.sector)
                 .is_err(),
