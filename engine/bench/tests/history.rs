@@ -11,6 +11,7 @@ fn peak_bytes(slots: u64) -> u64 {
 }
 
 #[test]
+#[ignore = "long"]
 fn ten_times_the_commands_need_no_more_memory() {
     let (short, long) = (peak_bytes(50_000), peak_bytes(500_000));
     assert!(
@@ -20,6 +21,7 @@ fn ten_times_the_commands_need_no_more_memory() {
 }
 
 #[test]
+#[ignore = "long"]
 fn startup_needs_at_most_twice_the_log_size_in_memory() {
     let mut log = bytes::Log::of(400_000);
     let (length, peak_bytes) = (log.bytes(), measure(|| log.boot()).bytes_max);

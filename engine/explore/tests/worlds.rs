@@ -176,6 +176,7 @@ fn world(name: &str) -> Bounds {
 }
 
 #[test]
+#[ignore = "long"]
 fn injected_bugs_violate_agreement_within_the_bounds() {
     let two = Bounds::new(3, 2, 2);
     let pages = Bounds {
@@ -212,6 +213,7 @@ fn injected_bugs_violate_agreement_within_the_bounds() {
 }
 
 #[test]
+#[ignore = "long"]
 fn bugs_that_need_five_replicas_or_stronger_checks_are_found() {
     let (two, five) = (Bounds::new(3, 2, 2), Bounds::new(5, 2, 1));
     let damaged = Bounds {

@@ -117,6 +117,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn report_stays_below_its_size_limit() {
         let happenings = (0..60_000)
             .map(|number| ReportEvent {

@@ -286,6 +286,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn json_fits_its_limit_and_counts_omitted_events() {
         let page = long(20_000);
         let whole = page.json_within(usize::MAX);

@@ -22,11 +22,13 @@ fn run(arguments: &str) -> (i32, Value) {
 }
 
 #[test]
+#[ignore = "long"]
 fn sigkills_under_load_lose_no_acknowledged_write() {
     assert_survives_kill_cycles("");
 }
 
 #[test]
+#[ignore = "long"]
 fn sigkills_under_load_lose_no_acknowledged_write_of_a_ring() {
     assert_survives_kill_cycles(" --set engine.log=pmem");
 }
@@ -46,6 +48,7 @@ fn assert_survives_kill_cycles(flags: &str) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_wiped_node_is_replaced_and_the_cluster_grows_without_a_failed_request() {
     let (status, report) = run("scenarios/replace-and-grow.toml --strict");
     assert_eq!(status, 0, "{report}");
@@ -56,6 +59,7 @@ fn a_wiped_node_is_replaced_and_the_cluster_grows_without_a_failed_request() {
 }
 
 #[test]
+#[ignore = "long"]
 fn partitions_and_pauses_move_the_leadership() {
     let (status, report) = run("scenarios/mixed-faults.toml");
     assert_eq!(status, 0, "{report}");

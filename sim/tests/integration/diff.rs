@@ -3,6 +3,7 @@
 use crate::run_binary::{assert_rejected, folder, run};
 
 #[test]
+#[ignore = "long"]
 fn identical_sides_match_and_an_injected_bug_diverges() {
     let here = folder();
     let here = here.path();

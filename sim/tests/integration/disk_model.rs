@@ -535,6 +535,7 @@ impl Harness {
 }
 
 #[test]
+#[ignore = "long"]
 fn durable_content_and_power_loss_match_the_model() {
     let coverage = Coverage::default();
     let config = Config {

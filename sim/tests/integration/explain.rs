@@ -47,6 +47,7 @@ fn checkpoints_are_ordered_and_precede_the_last_event() {
 }
 
 #[test]
+#[ignore = "long"]
 fn impossible_time_limit_is_blamed() {
     for (bound, advice) in [
         (

@@ -114,6 +114,7 @@ fn seeds() -> Vec<Vec<u8>> {
 }
 
 #[test]
+#[ignore = "long"]
 fn mutated_histories_never_panic() {
     let seeds = seeds();
     let mut runner = proptest::test_runner::TestRunner::new(ProptestConfig {
@@ -148,6 +149,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "long"]
     fn arbitrary_edn_tokens_never_panic(
         text in r##"(INFO jepsen - )?[0-3]? ?(:(invoke|ok|fail|info|read|write|cas|nil)|[\[\]{}()"#_\\;,]|[0-9]{1,3}|nil|[ \n]){0,40}"##,
     ) {

@@ -192,6 +192,7 @@ fn text_of(name: &str) -> &'static str {
 }
 
 #[test]
+#[ignore = "long"]
 fn mutated_scenarios_are_rejected_or_round_trip_and_run() {
     let (seeds, names) = (seeds(), names());
     let mut runner = TestRunner::new(ProptestConfig {

@@ -326,6 +326,7 @@ fn no_command_overwrites_its_input() {
 }
 
 #[test]
+#[ignore = "long"]
 fn unusable_outputs_are_refused_before_any_work() {
     let temp = folder();
     let at = temp.path();

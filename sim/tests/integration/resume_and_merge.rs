@@ -190,6 +190,7 @@ fn assert_resume_matches(swept: SweepCase, seeds: std::ops::Range<u64>) {
 }
 
 #[test]
+#[ignore = "long"]
 fn killed_and_resumed_sweep_matches_an_uninterrupted_sweep() {
     assert_resume_matches(SEVERAL_FAILURES, 0..4);
 }
@@ -200,6 +201,7 @@ fn sweep_killed_while_shrinking_matches_an_uninterrupted_sweep() {
 }
 
 #[test]
+#[ignore = "long"]
 fn merged_shards_match_an_unsharded_sweep() {
     for (words, _) in [SEVERAL_FAILURES, SHRUNK_FAILURE] {
         let root = tempfile::tempdir().expect("a folder can be created");

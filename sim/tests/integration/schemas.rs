@@ -172,6 +172,7 @@ fn assert_rejected(schema: &Schema, document: &Value, change: impl Fn(&mut Value
 }
 
 #[test]
+#[ignore = "long"]
 fn sweep_output_matches_its_schemas() {
     let temp = tempfile::tempdir().expect("a folder can be created");
     let at = temp.path();

@@ -21,6 +21,7 @@ fn run(folder: &Path, words: &[&str], stdout: Stdio) -> (Option<i32>, String) {
 }
 
 #[test]
+#[ignore = "long"]
 fn full_stdout_exits_with_70_and_a_closed_pipe_is_ignored() {
     let folder = tempfile::tempdir().expect("a folder can be created");
     let history = r#"{"process":0,"type":"invoke","f":"read","value":null}

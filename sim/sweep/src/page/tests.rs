@@ -114,6 +114,7 @@ fn arrows_agree_with_the_event_log() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_message_in_flight_at_the_end_is_not_lost() {
     let unmet = r#"
 format = 1

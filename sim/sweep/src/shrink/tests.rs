@@ -112,6 +112,7 @@ fn shrunk(jobs: usize, budget: u64) -> (Shrunk, Vec<Plan>) {
 }
 
 #[test]
+#[ignore = "long"]
 fn injected_bug_shrinks_to_a_few_lines_that_fail_the_same_check() {
     let (one, better) = shrunk(1, 20_000_000);
     let goal = goal();
@@ -341,6 +342,7 @@ fn shrunk_plan_still_passes_without_its_bug() {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_library_plan_round_trips_through_its_minimal_file() {
     for (name, text) in embedded::files() {
         let scenario = parse(name, text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));

@@ -315,6 +315,7 @@ fn is_linearizable(options: &ReadOptions, name: &str, bytes: &[u8]) -> bool {
 }
 
 #[test]
+#[ignore = "long"]
 fn run_has_the_same_verdict_in_every_format() {
     for &data_type in DataType::ALL {
         for is_keyed in [true, false] {

@@ -219,7 +219,7 @@ fn removing_a_sampled_part_changes_no_other_decision() {
 }
 
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "long"]
 fn removing_any_part_of_200_plans_changes_no_other_decision() {
     println!("{} parts", check_default_suite(200, 1, 8));
 }
