@@ -25,6 +25,7 @@ use self::value::Value;
 macro_rules! reasons {
     ($($visibility:vis $name:ident($($parameter:ident: $role:ident),*) = $template:literal;)+) => {$(
         #[cold]
+        #[allow(clippy::too_many_arguments, reason = "one for each value in the sentence")]
         $visibility fn $name(
             $($parameter: $crate::reason::value::$role),*
         ) -> $crate::reason::FailureReason {

@@ -441,7 +441,7 @@ impl<J: TestOracle> Run<J> {
         if self.events_at_this_instant != MAX_EVENTS_PER_INSTANT {
             return Ok(());
         }
-        let mut reason = time_stands_still(MAX_EVENTS_PER_INSTANT.into());
+        let mut reason = time_stands_still(MAX_EVENTS_PER_INSTANT);
         if let Some(node) = self.world.first_overdue() {
             let cause = deadline_always_due(node, self.world.now().to_string());
             reason = FailureReason::list(vec![reason, cause], ": ");
