@@ -1,6 +1,7 @@
 //! Faults that affect selected messages between replicas.
 
 use synod_adapter::assumptions::Links;
+use synod_reports::aliases::MESSAGES;
 
 use super::*;
 use crate::fault::{MessageFault, MessageFilter, ReleaseEvent};
@@ -173,7 +174,7 @@ fn filter(fault: &FaultSpec, host: &mut dyn FaultHost, effect: MessageFault) {
 
 /// Describes the messages that `fault` selects on `links`.
 fn selection(fault: &FaultSpec, links: &str) -> String {
-    let kinds = match fault.get::<Vec<String>>("kind").join(", ") {
+    let kinds = match MESSAGES.list(&fault.get::<Vec<String>>("kind")) {
         kinds if kinds.is_empty() => kinds,
         kinds => format!(" (messages: {kinds})"),
     };
