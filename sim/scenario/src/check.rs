@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use synod_adapter::ids::FaultNumber;
+use synod_adapter::ids::{FaultNumber, Node};
 use toml::Spanned;
 
 use crate::constants::DEFAULT_REPLICAS;
@@ -91,15 +91,9 @@ fn checked(
         source,
         replicas: u8::try_from(replicas.min()).expect("the bounds of `replicas` are checked"),
         largest: u8::try_from(replicas.max()).expect("the bounds of `replicas` are checked"),
-        voters: file
-            .cluster
-            .voters
-            .as_ref()
-            .map(|it| it.get_ref().0.clone()),
         clients: u16::try_from(clients).unwrap_or(u16::MAX),
         operations: max_operations(&file),
         invoked: BTreeSet::new(),
-        invokes_get: false,
         pinned: file.repro.is_some(),
         highest: match &file.nemesis {
             Some(nemesis) if nemesis.get_ref().every.is_some() => FaultNumber::MAX_SCRIPTED,
@@ -110,7 +104,11 @@ fn checked(
         problems: Vec::new(),
     };
     converter.check_founders(&file.cluster);
-    let steps = converter.steps(std::mem::take(&mut file.step));
+    let voters = match &file.cluster.voters {
+        Some(voters) => voters.get_ref().0.clone(),
+        None => (0..converter.largest).map(Node).collect(),
+    };
+    let steps = converter.steps_with_voters(std::mem::take(&mut file.step), &voters);
     let nemesis_place = file.nemesis.as_ref().map(Spanned::span);
     let nemesis = file
         .nemesis

@@ -28,7 +28,7 @@ use crate::keys::faults::*;
 use crate::keys::{COUNT, RATE, TIME};
 use crate::lint::faults::FaultLint;
 use crate::lint::subject::ClockDemand;
-use crate::steps::StepConverter;
+use crate::steps::{StepContext, StepConverter};
 use crate::units::{Rate, Time};
 
 /// Declares the kinds of a file. Each is a key in the syntax of `keys!`, and the fields of
@@ -69,6 +69,8 @@ register! {
     initial_learners,
 }
 
+type Conflict = (String, &'static str);
+
 /// A property of a kind that code outside its file acts on.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -106,6 +108,8 @@ pub struct FaultKind {
     pub(crate) traits: &'static [Trait],
     /// Reports the errors that the key table cannot express.
     pub(crate) check: fn(&FaultTemplate, &Range<usize>, &mut StepConverter<'_>),
+    /// Returns the title and the help of an error if the fault conflicts with the keys around it.
+    pub(crate) conflict: fn(&FaultTemplate, &StepContext<'_>) -> Option<Conflict>,
     /// Warns about values that have no effect.
     pub(crate) lint: fn(&FaultTemplate, &mut FaultLint<'_>),
     /// Returns the most that the fault asks of a clock.
@@ -133,6 +137,7 @@ impl FaultKind {
             written_in: "",
             traits: &[],
             check: |_, _, _| (),
+            conflict: |_, _| None,
             lint: |_, _| (),
             clock_demand: |_| None,
             lacks: |_, _| None,

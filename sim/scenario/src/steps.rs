@@ -16,6 +16,14 @@ use crate::select::{ALL, ReplicaSelection, client};
 use crate::step_form::{FaultForm, NemesisFaultForm, StepForm};
 use crate::value::Ranged;
 
+/// What the keys around a scripted fault say.
+pub(crate) struct StepContext<'a> {
+    /// The initial voters.
+    pub voters: &'a [Node],
+    /// Whether the fault's step invokes a `get`.
+    pub invokes_get: bool,
+}
+
 /// Converts raw steps to the scenario model and collects their errors.
 pub struct StepConverter<'a> {
     /// The text of the file.
@@ -24,16 +32,12 @@ pub struct StepConverter<'a> {
     pub replicas: u8,
     /// The size of the largest cluster that a seed can draw.
     pub largest: u8,
-    /// The initial voters, or `None` for all replicas.
-    pub voters: Option<Vec<Node>>,
     /// The smallest number of workload clients that a seed can draw.
     pub clients: u16,
     /// The most operations that the workload and the steps can invoke together.
     pub operations: i64,
     /// The clients that `invoke` steps use.
     pub invoked: BTreeSet<Client>,
-    /// Whether the current step invokes a `get`.
-    pub invokes_get: bool,
     /// Whether the file is a reproducer, whose values were drawn and may be zero or empty.
     pub pinned: bool,
     /// The highest number that a step may have.
@@ -68,6 +72,15 @@ impl StepConverter<'_> {
 
     /// Converts the steps, and omits those that have no valid action.
     pub fn steps(&mut self, forms: Vec<Spanned<StepForm>>) -> Vec<Step> {
+        self.steps_with_voters(forms, &[])
+    }
+
+    /// As [`steps`](Self::steps), in a cluster with the initial `voters`.
+    pub(super) fn steps_with_voters(
+        &mut self,
+        forms: Vec<Spanned<StepForm>>,
+        voters: &[Node],
+    ) -> Vec<Step> {
         for form in &forms {
             if let Some(invoke) = &form.get_ref().invoke {
                 self.invoked.extend(client(&invoke.get_ref().client));
@@ -86,7 +99,7 @@ impl StepConverter<'_> {
         forms
             .into_iter()
             .zip(numbers)
-            .filter_map(|(form, number)| self.step(form, number))
+            .filter_map(|(form, number)| self.step(form, number, voters))
             .flatten()
             .collect()
     }
@@ -126,18 +139,31 @@ impl StepConverter<'_> {
     }
 
     /// Converts a step. An `invoke` follows the fault that its added keys make up, if it has any.
-    fn step(&mut self, spanned: Spanned<StepForm>, mut number: FaultNumber) -> Option<Vec<Step>> {
+    fn step(
+        &mut self,
+        spanned: Spanned<StepForm>,
+        mut number: FaultNumber,
+        voters: &[Node],
+    ) -> Option<Vec<Step>> {
         let place = spanned.span();
         let mut form = spanned.into_inner();
         let mut verbs: Vec<(&'static str, Range<usize>, Option<Verb>)> = Vec::new();
         let mut prefix = None;
-        self.invokes_get = form
+        let invokes_get = form
             .invoke
             .as_ref()
             .is_some_and(|it| it.get_ref().op == "get");
+        let context = StepContext {
+            voters,
+            invokes_get,
+        };
         for (name, at, fault) in form.take_faults() {
             let fault = fault.qualified(form.qualifiers.take());
             self.check_fault(&fault, &at);
+            let template = fault.template();
+            if let Some((title, help)) = (template.kind.conflict)(&template, &context) {
+                self.report(at.clone(), title, "conflicts with another key", help);
+            }
             if fault.definition().prepares_run() {
                 // A reproducer has no place for this step's number.
                 number = FaultNumber::NONE;

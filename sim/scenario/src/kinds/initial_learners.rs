@@ -9,7 +9,7 @@ kinds! {
     "initial-learners": ValueKind::Table(&TABLE) => {
         written_in: "cluster",
         traits: &[Instantaneous, Operator, Membership],
-        check: check,
+        conflict: conflict,
         lacks: operator::lacks_for_change,
         start: start,
     }
@@ -26,20 +26,13 @@ static TABLE: Table = Table::new(
     },
 );
 
-fn check(fault: &FaultTemplate, place: &Range<usize>, steps: &mut StepConverter<'_>) {
+fn conflict(fault: &FaultTemplate, context: &StepContext<'_>) -> Option<Conflict> {
     let Some(ReplicaSelection::Nodes(learners)) = fault.selection("learners") else {
-        return;
+        return None;
     };
-    let is_voter = |node: &&_| steps.voters.as_ref().is_none_or(|it| it.contains(node));
-    if let Some(node) = learners.iter().find(is_voter) {
-        let title = format!("`{node}` is both a voter and a learner");
-        steps.report(
-            place.clone(),
-            title,
-            "a voter",
-            "set `voters` to the other replicas",
-        );
-    }
+    let node = learners.iter().find(|it| context.voters.contains(it))?;
+    let title = format!("`{node}` is both a voter and a learner");
+    Some((title, "set `voters` to the other replicas"))
 }
 
 fn start(fault: &FaultSpec, host: &mut dyn FaultHost) {

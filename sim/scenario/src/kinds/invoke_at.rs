@@ -12,6 +12,7 @@ kinds! {
         written_in: "invoke",
         traits: &[Instantaneous],
         check: check,
+        conflict: conflict,
         lacks: lacks,
         start: start,
     }
@@ -54,12 +55,15 @@ fn check(fault: &FaultTemplate, place: &Range<usize>, steps: &mut StepConverter<
             "`read` requires `replica`",
             "name the replica that serves the read: replica = \"r2\"",
         )
-    } else if has("read") && !steps.invokes_get {
-        ("`read` is only for a `get`", "remove `read`")
     } else {
         return;
     };
     steps.report(place.clone(), title, "conflicting or missing keys", help);
+}
+
+fn conflict(fault: &FaultTemplate, context: &StepContext<'_>) -> Option<Conflict> {
+    let is_misplaced = fault.options("read").is_some() && !context.invokes_get;
+    is_misplaced.then(|| ("`read` is only for a `get`".to_owned(), "remove `read`"))
 }
 
 fn mode(word: &str, staleness: Span) -> ReadMode {
