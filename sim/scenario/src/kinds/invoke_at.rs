@@ -48,7 +48,7 @@ fn check(fault: &FaultTemplate, place: &Range<usize>, steps: &mut StepConverter<
     let (title, help) = if has("staleness") && !fault.may_be("read", &"stale") {
         (
             "`staleness` requires a `stale` read",
-            "add read = \"stale\"",
+            "set read = \"stale\", or remove `staleness`",
         )
     } else if !has("replica") {
         (

@@ -68,6 +68,8 @@ fn restore(host: &mut dyn FaultHost, node: Node, copy: &[StoredFile], rate: u32)
     if !names.is_empty() {
         files.retain(|file| !names.contains(&file.name));
         files.extend(names.iter().filter_map(|name| find(copy, *name)));
+        // Checkers see the files in this order, which must not depend on which of them are old.
+        files.sort_by_key(|file| file.name);
         let names: Vec<_> = names.iter().map(|name| name.as_str()).collect();
         let detail = format!("the old state of {} returns", names.join(", "));
         host.apply(Operation::WriteDisk(node, files, detail));
