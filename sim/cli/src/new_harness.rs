@@ -389,10 +389,8 @@ mod tests {
             let (mut expected, mut actual) = (table(&workspace[name]), table(&template[name]));
             let [mut expected_packages, mut actual_packages] = [&mut expected, &mut actual]
                 .map(|profile| table(&profile.remove("package").expect("overrides exist")));
-            // A harness does not depend on these, and Cargo warns about an unused override.
-            for unused in ["synod-bench", "synod-explore"] {
-                expected_packages.remove(unused);
-            }
+            // A harness does not depend on this crate, and Cargo warns about an unused override.
+            expected_packages.remove("synod-explore");
             // The template's top level is for the user's crate, and `*` resets it for dependencies.
             let dependencies = table(&actual_packages.remove("*").expect("`*` exists"));
             assert_eq!(actual_packages, expected_packages, "profile.{name}.package");
