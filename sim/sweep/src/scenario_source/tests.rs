@@ -310,8 +310,11 @@ fn bug_must_belong_to_the_scenarios_subject() {
         "{refused}"
     );
     assert!(with(naive, Some(default_subject())).is_ok());
-    let folder = with("negative", None).expect("one scenario of the folder applies");
-    assert_eq!(folder.names, ["negative/lease-beyond-drift-bound"]);
+    let folder = with("negative", None).expect("two scenarios of the folder apply");
+    assert_eq!(
+        folder.names,
+        ["negative/lease-beyond-drift-bound", "negative/stale-disk"]
+    );
 }
 
 #[test]
