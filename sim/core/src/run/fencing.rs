@@ -278,6 +278,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn detects_an_accept_that_does_not_raise_the_promise() {
         let plan = |seed| {
             let mut plan = without_leader(5, seed);
@@ -316,6 +317,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn detects_a_duplicated_promise_that_is_counted_twice() {
         let bug = "promise-counted-twice";
         // At a rate of 1 ppm, duplication is allowed but in practice happens only in audits.

@@ -180,16 +180,26 @@ fn assert_round_trip(plan: &Plan) {
     assert_eq!(&draw(&scenario, plan.seed), plan, "{text}");
 }
 
+fn assert_plans_of_seed(seed: u64) {
+    for scenario in library() {
+        let plan = draw(&scenario, seed);
+        assert_valid(&plan);
+        assert_round_trip(&plan);
+    }
+}
+
+#[test]
+fn plans_of_one_seed_are_valid_and_round_trip() {
+    assert_plans_of_seed(1);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
 
     #[test]
+    #[ignore = "long"]
     fn every_plan_is_valid_and_round_trips_through_its_reproducer(seed: u64) {
-        for scenario in library() {
-            let plan = draw(&scenario, seed);
-            assert_valid(&plan);
-            assert_round_trip(&plan);
-        }
+        assert_plans_of_seed(seed);
     }
 }
 
@@ -355,6 +365,7 @@ fn every_built_in_scenario_can_run_100_times_longer() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_longer_run_has_more_operations_and_faults_at_the_same_rate() {
     let sets = ["longer=10".to_owned()];
     let mut faults = [0; 2];

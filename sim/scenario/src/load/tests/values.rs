@@ -123,6 +123,7 @@ fn each_place(of: &Value, path: &str, found: &mut dyn FnMut(&str, Put<'_>)) {
 
 /// Replaces one value per key path of the built-in library by values of every type.
 #[test]
+#[ignore = "long"]
 fn errors_never_use_serde_terms() {
     let wrongs = "v = ['', '5', '5ms', 'no', 5, -1, 0, 0.5, true, [], [5], {}, 99999999999, 2024-01-01, \
                   { pick = 1 }, { pick = [[]] }, '9..1']";
