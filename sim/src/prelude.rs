@@ -3,7 +3,7 @@
 pub use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 
 pub use synod_adapter::assumptions::{Clocks, Disks, Links};
-pub use synod_adapter::fact::Fact;
+pub use synod_adapter::fact::{Fact, value_hash};
 pub use synod_adapter::ids::{Client, Node};
 pub use synod_adapter::kit::batching::BATCHING;
 pub use synod_adapter::kit::client_codec::{self as dialect, PlainCodec, Request};
@@ -19,6 +19,7 @@ pub use synod_adapter::kit::ordered_outputs::OrderedOutputs;
 pub use synod_adapter::kit::replicated_state::{Proposal, ReplicatedState};
 pub use synod_adapter::kit::reply_cache::{DedupStatus, ReplyCache};
 pub use synod_adapter::kit::voters::VOTERS;
+pub use synod_adapter::log_event::{LogEvent, LogEventKind, Voters};
 pub use synod_adapter::process::{
     BugInfo, Claim, ClientCodec, ClientReply, FactLevel, Input, MessageInfo, Now, Output, Process,
     Reader, Refusal, Session, Setup, StorageReader, Subject,

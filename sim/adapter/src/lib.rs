@@ -15,7 +15,7 @@
 //! client handling, deduplication of retries and crash-safe storage.
 //!
 //! With either way, the black-box checks such as linearizability need no further code. Reporting
-//! [`Fact`]s and providing a [`Reader`] enable the checks of internal invariants.
+//! [`LogEvent`]s or [`Fact`]s, and providing a [`Reader`], enable the checks of internal invariants.
 //!
 //! # Rules
 //!
@@ -83,6 +83,7 @@ pub mod fact;
 pub mod fault_model;
 pub mod ids;
 pub mod kit;
+pub mod log_event;
 pub mod membership;
 pub mod process;
 pub mod reads;
@@ -104,6 +105,8 @@ pub use crate::kit::log_replica::{BootInfo, ReplicatedLog};
 #[doc(inline)]
 pub use crate::kit::log_subject::LogSubject;
 #[doc(inline)]
+pub use crate::log_event::{LogEvent, LogEventKind, Voters};
+#[doc(inline)]
 pub use crate::process::{
     BugInfo, ClientCodec, ClientReply, FactLevel, Input, Now, Output, Process, Reader, Refusal,
     Session, Setup, StorageReader, Subject,
@@ -112,6 +115,7 @@ pub use crate::process::{
 pub use crate::settings::{EngineSettings, SubjectOption};
 #[doc(inline)]
 pub use crate::time::Span;
+pub use synod_assert as assert;
 pub use synod_linearizability::history::operation::{Action, Call, Return};
 pub use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 pub use synod_port::memory::{self, MemoryOp};

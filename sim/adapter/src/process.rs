@@ -19,6 +19,7 @@ use crate::event::Event;
 use crate::fact::Fact;
 use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
+use crate::log_event::{LogEvent, LogEventKind};
 use crate::membership::{
     CommandResult, Deployment, MemberStatus, OperatorCommand, VersionedFeature,
 };
@@ -195,6 +196,12 @@ pub trait Process {
     ///
     /// The simulator calls this right after each call of [`facts`](Self::facts).
     fn events(&mut self, _into: &mut Vec<Event>) {}
+
+    /// Moves the [`LogEvent`]s since the last call to the given vector, oldest first.
+    ///
+    /// The simulator calls this after every step, if [`Subject::log_events`] lists any kind. The
+    /// checkers receive the events before the step's outputs.
+    fn log_events(&mut self, _into: &mut Vec<LogEvent>) {}
 
     /// Returns how often, in this boot, the injected bug's code was reached and how often the bug
     /// changed the behaviour, in that order.
@@ -514,6 +521,16 @@ pub trait Subject: Sync {
         false
     }
 
+    /// Returns whether the engine takes [`OperatorCommand::Reconfigure`] as a request for new voters,
+    /// although it does not [reconfigure](Self::reconfigures): every other replica stays in the cluster
+    /// as a learner, and keeps its disk and its identity.
+    ///
+    /// The operator sends each request once, and the engine may ignore it. Only all replicas together
+    /// are then certain to be a quorum, so a run with a request heals them all and destroys no data.
+    fn changes_voters(&self) -> bool {
+        false
+    }
+
     /// Returns whether a configuration may have learners.
     fn has_learners(&self) -> bool {
         false
@@ -606,6 +623,18 @@ pub trait Subject: Sync {
     /// required only with [`FactLevel::All`].
     fn tells_facts(&self) -> FactLevel {
         FactLevel::Nothing
+    }
+
+    /// Returns the kinds of event that [`Process::log_events`] reports. Reporting any other kind is
+    /// misuse.
+    fn log_events(&self) -> &'static [LogEventKind] {
+        &[]
+    }
+
+    /// Returns the names of the `sometimes` assertions that are not compiled into this program, so
+    /// that a sweep can list those that no run reaches.
+    fn sometimes(&self) -> &[String] {
+        &[]
     }
 
     /// Returns whether a session with up to 256 requests expires only after more than

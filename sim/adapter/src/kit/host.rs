@@ -11,6 +11,7 @@ use crate::kit::bugs::APPLIES_TWICE;
 use crate::kit::client_codec::reply;
 use crate::kit::frame::{CHECKSUM_BYTES, Packed, pack, unpack, with_checksum};
 use crate::kit::replicated_state::{ApplyResult, Proposal, ReplicatedState};
+use crate::log_event::LogEvent;
 use crate::process::{BugInfo, ClientReply, Output, Session};
 
 /// Metadata of a message, for the event log, targeted faults and leader detection. The receiving
@@ -70,7 +71,8 @@ pub struct Host {
     pub(super) awaiting_current_write: Vec<Output>,
     /// Whether the run observes instrumentation events.
     pub(super) emits_facts: bool,
-    pub(super) facts: FactQueues,
+    pub(super) facts: HeldEvents<Fact>,
+    pub(super) log_events: HeldEvents<LogEvent>,
     /// Whether the links deliver messages in order.
     pub(super) in_order: bool,
     /// The name of the injected bug. `triggered` counts how often it changed the behaviour.
@@ -80,14 +82,35 @@ pub struct Host {
 
 /// Instrumentation events, which are held back until the engine's earlier changes are durable.
 /// Before that, an entry that the engine has applied may not be committed.
-#[derive(Clone, Debug, Default)]
-pub(super) struct FactQueues {
+#[derive(Clone, Debug)]
+pub(super) struct HeldEvents<T> {
     /// The events that wait for the next write to the disk.
-    awaiting_next_write: Vec<Fact>,
+    awaiting_next_write: Vec<T>,
     /// The events that wait for the write in progress.
-    awaiting_current_write: Vec<Fact>,
+    awaiting_current_write: Vec<T>,
     /// The events that the simulator may collect.
-    pub(super) ready: Vec<Fact>,
+    pub(super) ready: Vec<T>,
+}
+
+impl<T> Default for HeldEvents<T> {
+    fn default() -> Self {
+        Self {
+            awaiting_next_write: Vec::new(),
+            awaiting_current_write: Vec::new(),
+            ready: Vec::new(),
+        }
+    }
+}
+
+impl<T> HeldEvents<T> {
+    pub(super) fn on_write_started(&mut self) {
+        self.awaiting_current_write
+            .append(&mut self.awaiting_next_write);
+    }
+
+    pub(super) fn on_write_durable(&mut self) {
+        self.ready.append(&mut self.awaiting_current_write);
+    }
 }
 
 /// A client read that has not been answered yet.
@@ -133,17 +156,15 @@ impl Host {
     pub(super) fn on_write_started(&mut self) {
         self.awaiting_current_write
             .append(&mut self.awaiting_next_write);
-        self.facts
-            .awaiting_current_write
-            .append(&mut self.facts.awaiting_next_write);
+        self.facts.on_write_started();
+        self.log_events.on_write_started();
     }
 
     /// Releases the outputs and events that waited for the write that has just become durable.
     pub(super) fn on_write_durable(&mut self) {
         self.ready.append(&mut self.awaiting_current_write);
-        self.facts
-            .ready
-            .append(&mut self.facts.awaiting_current_write);
+        self.facts.on_write_durable();
+        self.log_events.on_write_durable();
     }
 
     fn push(&mut self, output: Output, policy: SendPolicy) {
@@ -170,6 +191,18 @@ impl Host {
     /// Adds a line to the run's event log.
     pub fn note(&mut self, text: String) {
         self.ready.push(Output::Note(text));
+    }
+
+    /// Reports a change of the term, the vote or the log, of a kind that
+    /// [`ReplicatedLog::EVENTS`](crate::ReplicatedLog::EVENTS) lists.
+    ///
+    /// The checkers receive the event once all of the engine's state changes so far are durable, so
+    /// report a change no later than the step in which it is stored. The events of
+    /// [`start`](crate::ReplicatedLog::start) must describe exactly the recovered state.
+    pub fn report(&mut self, event: LogEvent) {
+        if self.emits_facts {
+            self.log_events.awaiting_next_write.push(event);
+        }
     }
 
     /// Reports that all entries below this index are committed.

@@ -23,6 +23,8 @@ use crate::kit::frame::strip_checksum;
 use crate::kit::host::{Host, PendingRead, SendPolicy, decode_label};
 use crate::kit::replicated_state::Proposal;
 use crate::kit::voters;
+use crate::log_event::{LogEvent, LogEventKind};
+use crate::membership::OperatorCommand;
 use crate::process::{BugInfo, ClientReply, Input, Now, Output, Process, Refusal, Setup};
 use crate::settings::SubjectOption;
 
@@ -71,6 +73,16 @@ pub trait ReplicatedLog: Sized + 'static {
 
     /// Whether the engine implements [`on_campaign`](Self::on_campaign).
     const CAMPAIGNS_WHEN_ASKED: bool = false;
+
+    /// Whether the engine implements [`on_snapshot`](Self::on_snapshot).
+    const SNAPSHOTS_WHEN_ASKED: bool = false;
+
+    /// Whether the engine implements [`on_transfer`](Self::on_transfer).
+    const TRANSFERS_LEADERSHIP: bool = false;
+
+    /// The kinds of event that the engine passes to [`Host::report`]. [`Host::apply`] has checks of its
+    /// own, so [`LogEventKind::Apply`] adds none.
+    const EVENTS: &'static [LogEventKind] = &[];
 
     /// The multiplier for the liveness timeouts. See
     /// [`Subject::patience`](crate::Subject::patience).
@@ -129,6 +141,13 @@ pub trait ReplicatedLog: Sized + 'static {
     /// The fault counts as having taken effect if the step has any output. An engine that defers
     /// the election should therefore emit a [note](Host::note).
     fn on_campaign(&mut self, _: &mut Host) {}
+
+    /// Called when an operator asks this replica to take a snapshot. The fault counts as for
+    /// [`on_campaign`](Self::on_campaign).
+    fn on_snapshot(&mut self, _: &mut Host) {}
+
+    /// Called when an operator asks the leader to hand over to the replica `to`.
+    fn on_transfer(&mut self, _to: Node) {}
 
     /// Called when an operator asks for these replicas to be the voters and for the rest to be
     /// learners. The engine may ignore a request that it cannot serve now. See [`voters`].
@@ -287,6 +306,9 @@ impl<L: ReplicatedLog> LogReplica<L> {
         self.next_tick = now + ((self.tick * phase) >> 16) + 1;
         self.boot_info.boot = self.blob.boot_number();
         self.log = Some(L::start(&self.boot_info, stored, &mut self.host));
+        // These events describe what is on the disk already.
+        self.host.log_events.on_write_started();
+        self.host.log_events.on_write_durable();
     }
 
     fn on_tick(&mut self, now: u64) {
@@ -430,6 +452,14 @@ impl<L: ReplicatedLog> Process for LogReplica<L> {
             (Input::Connected { peer, .. }, Some(log)) => log.on_connected(peer),
             (Input::Disconnected { peer, .. }, Some(log)) => log.on_disconnected(peer),
             (Input::Campaign, Some(log)) => log.on_campaign(&mut self.host),
+            (Input::Snapshot, Some(log)) => log.on_snapshot(&mut self.host),
+            (Input::Operator(OperatorCommand::TransferLeadership(to)), Some(log)) => {
+                log.on_transfer(*to);
+            }
+            (Input::Operator(OperatorCommand::Reconfigure(change)), Some(log)) => {
+                let voters: Vec<Node> = change.voters.iter().map(|it| it.node).collect();
+                log.on_voters(&voters);
+            }
             (Input::Deadline, Some(_)) if now.mono >= self.next_tick => self.on_tick(now.mono),
             _ => {}
         }
@@ -457,6 +487,10 @@ impl<L: ReplicatedLog> Process for LogReplica<L> {
 
     fn facts(&mut self, into: &mut Vec<Fact>) {
         into.append(&mut self.host.facts.ready);
+    }
+
+    fn log_events(&mut self, into: &mut Vec<LogEvent>) {
+        into.append(&mut self.host.log_events.ready);
     }
 
     fn bug(&self) -> (u64, u64) {

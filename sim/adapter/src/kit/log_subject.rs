@@ -14,6 +14,7 @@ use crate::kit::frame::strip_checksum;
 use crate::kit::host::decode_label;
 use crate::kit::log_replica::{LogReplica, ReplicatedLog};
 use crate::kit::voters;
+use crate::log_event::LogEventKind;
 use crate::process::{
     BugInfo, Claim, ClientCodec, FactLevel, MessageInfo, Process, Reader, Setup, Subject,
 };
@@ -102,6 +103,22 @@ impl<L: ReplicatedLog> Subject for LogSubject<L> {
 
     fn campaigns_when_asked(&self) -> bool {
         L::CAMPAIGNS_WHEN_ASKED
+    }
+
+    fn snapshots_when_asked(&self) -> bool {
+        L::SNAPSHOTS_WHEN_ASKED
+    }
+
+    fn transfers_leadership(&self) -> bool {
+        L::TRANSFERS_LEADERSHIP
+    }
+
+    fn changes_voters(&self) -> bool {
+        L::SETTINGS.iter().any(|it| it.name == voters::VOTERS.name)
+    }
+
+    fn log_events(&self) -> &'static [LogEventKind] {
+        L::EVENTS
     }
 
     fn tells_facts(&self) -> FactLevel {
