@@ -7,6 +7,7 @@
 //! |---|---|
 //! | client operations | the simulated clients; always available |
 //! | instrumentation events | the [`Fact`](synod_adapter::fact::Fact)s that a replica reports |
+//! | log events | the [`LogEvent`](synod_adapter::LogEvent)s that a replica reports |
 //! | message reader | the adapter's `Reader::claim` and `Reader::acknowledged` |
 //! | disk reader | the adapter's `Reader::media`, which decodes the sectors that became durable |
 //!
@@ -18,18 +19,27 @@
 //! and an index in that slot's batch, written `slot.index`.
 
 pub(crate) mod agreement;
+mod always;
 pub(crate) mod appends;
+mod applied_entries;
 pub(crate) mod ballots;
 pub mod before_durable;
 pub mod checker;
+mod commit_index;
+mod committed_entries;
 pub mod convergence;
 pub(crate) mod cow_vec;
 pub(crate) mod durability;
 mod durable_prefix;
 pub(crate) mod exactly_once;
 pub mod filter;
+mod leader_completeness;
 pub(crate) mod lease;
+mod log_checker;
+mod log_matching;
 pub(crate) mod log_order;
+mod match_index;
+mod one_leader;
 pub mod prefix;
 pub mod progress;
 pub(crate) mod promises;
@@ -40,12 +50,15 @@ pub(crate) mod read_staleness;
 pub(crate) mod reference_model;
 pub mod registry;
 pub mod reply_consistency;
+mod reported_logs;
 pub(crate) mod sent_promises;
 pub(crate) mod session_order;
 pub(crate) mod signal;
 pub(crate) mod stability;
 pub mod suite;
 pub(crate) mod tallies;
+mod terms;
+mod votes;
 
 // Checkers receive a signal in this order, which decides which of two violations is reported.
 registry::checkers! {
@@ -67,6 +80,16 @@ registry::checkers! {
     read_staleness::ReadStalenessChecker,
     session_order::SessionOrderChecker,
     stability::StabilityChecker,
+    always::AlwaysChecker,
+    terms::TermChecker,
+    votes::VoteChecker,
+    one_leader::OneLeaderChecker,
+    log_matching::LogMatchingChecker,
+    commit_index::CommitIndexChecker,
+    committed_entries::CommittedEntriesChecker,
+    leader_completeness::LeaderCompletenessChecker,
+    applied_entries::AppliedEntriesChecker,
+    match_index::MatchIndexChecker,
 }
 
 #[cfg(test)]

@@ -37,6 +37,7 @@ use synod_adapter::time::Instant;
 use self::epochs::{Epochs, Quorum};
 use self::reported_epoch::ReportedEpoch;
 use crate::checkers::cow_vec::CowVec;
+use crate::checkers::reported_logs::ReportedLogs;
 use crate::checkers::sent_promises::SentPromises;
 use crate::checkers::signal::{
     CheckResult, Finding, PackedBallot, Signal, SignalMask, replica_entry, to_finding,
@@ -178,6 +179,8 @@ pub struct ReferenceModel {
     is_rewritten: bool,
     now: Instant,
     checked: u64,
+    /// The model of an engine that reports log events instead. The suite keeps it up to date.
+    pub(crate) logs: ReportedLogs,
 }
 
 /// The check's name in verdicts and on the command line.
@@ -212,6 +215,7 @@ impl ReferenceModel {
             is_rewritten: false,
             now: Instant(0),
             checked: 0,
+            logs: ReportedLogs::default(),
         }
     }
 

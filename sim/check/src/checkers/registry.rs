@@ -23,6 +23,7 @@ pub(crate) const MODEL_BIT: u32 = 1;
 macro_rules! checkers {
     ($($field:ident::$checker:ident,)+) => {
         use synod_adapter::ids::Node;
+        use synod_adapter::log_event::LogEventKind;
 
         use self::checker::Checker;
         use self::reference_model::ReferenceModel;
@@ -44,6 +45,10 @@ macro_rules! checkers {
             /// reader, because instrumentation events alone never prove that a value is chosen.
             const NEEDS: &'static [(&'static str, SignalMask)] =
                 &[(reference_model::NAME, SignalMask::MEDIA), $((<$checker>::NAME, <$checker>::NEEDS),)+];
+
+            /// The kinds of log event that each checker needs.
+            const LOG_EVENTS: &'static [(&'static str, &'static [LogEventKind])] =
+                &[$((<$checker>::NAME, <$checker>::LOG_EVENTS),)+];
 
             fn new(replicas: u8) -> Self {
                 Self { $($field: <$checker>::new(replicas),)+ }

@@ -95,10 +95,14 @@ impl SignalMask {
     /// [`Notice`](crate::trace::notice::Notice)s, which a checker receives in
     /// [`on_notice`](crate::checkers::checker::Checker::on_notice).
     pub const NOTICES: Self = Self(4096);
+    /// The notices about log events.
+    pub const LOGS: Self = Self(8192);
+    /// The notices about the engine's own assertions.
+    pub const ASSERTIONS: Self = Self(16384);
     /// No kind.
     pub(crate) const NOTHING: Self = Self(0);
     /// All kinds.
-    pub const ALL: Self = Self(8191);
+    pub const ALL: Self = Self(32767);
 
     /// The kinds that are checked when the adapter has no disk reader.
     pub const WITHOUT_MEDIA: Self =

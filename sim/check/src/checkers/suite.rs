@@ -7,7 +7,10 @@
 use std::ops::ControlFlow;
 
 use synod_adapter::ids::{Endpoint, Node};
-use synod_adapter::process::{Claim, DurableRecord, Reader, Stop, StorageReader, Subject};
+use synod_adapter::log_event::LogEventKind;
+use synod_adapter::process::{
+    Claim, DurableRecord, FactLevel, Reader, Stop, StorageReader, Subject,
+};
 
 use crate::checkers::Checkers;
 use crate::checkers::filter::{CheckFilter, FENCING_AUDIT, LAST_QUORUM_AUDIT};
@@ -81,8 +84,15 @@ impl Suite {
         subject: &dyn Subject,
     ) -> impl Iterator<Item = (&'static str, &'static str)> {
         let available = SignalMask::available_for(subject);
-        let needs = Checkers::NEEDS.iter();
-        needs.filter_map(move |(name, needs)| Some((*name, needs.missing_in(available)?)))
+        // The step protocol has only log events, so a child process can enable none of these.
+        let needs = Checkers::NEEDS
+            .iter()
+            .filter(|_| subject.command().is_none());
+        let missing =
+            needs.filter_map(move |(name, needs)| Some((*name, needs.missing_in(available)?)));
+        let events = Checkers::LOG_EVENTS.iter();
+        missing
+            .chain(events.filter_map(|(name, kinds)| Some((*name, missing_event(subject, kinds)?))))
     }
 
     /// Creates a suite for a new run.
@@ -228,7 +238,7 @@ impl Suite {
     /// Returns the suite's approximate memory usage in bytes.
     #[must_use]
     pub fn accounted_bytes(&self) -> u64 {
-        self.checkers.bytes() + self.model.bytes()
+        self.checkers.bytes() + self.model.bytes() + self.model.logs.bytes()
     }
 
     /// Checks a signal, and records the violation if there is one.
@@ -274,6 +284,7 @@ impl Suite {
             *media = blank;
             self.corrupted_disks &= !(1 << node.0);
         }
+        self.model.logs.on_notice(notice);
         if self.uses_model {
             let result = self.model.check_notice(notice, self.reader);
             if self.enabled & MODEL_BIT != 0 {
@@ -363,6 +374,24 @@ impl Suite {
             return self.dispatch(&Signal::Heard(node, from, &promise));
         }
         ControlFlow::Continue(())
+    }
+}
+
+/// Names the first of `kinds` that `subject` does not report, although it would enable a check.
+fn missing_event(subject: &dyn Subject, kinds: &[LogEventKind]) -> Option<&'static str> {
+    let missing = kinds.iter().find(|it| !subject.log_events().contains(it))?;
+    match (missing, subject.tells_facts()) {
+        _ if !subject.has_leader() && subject.command().is_none() => None,
+        // Instrumentation events enable stronger checks.
+        (_, FactLevel::All) | (LogEventKind::Apply, FactLevel::Applied) => None,
+        (LogEventKind::Term, _) => Some("the `term` event"),
+        (LogEventKind::Vote, _) => Some("the `vote` event"),
+        (LogEventKind::Leader, _) => Some("the `leader` event"),
+        (LogEventKind::Append, _) => Some("the `append` event"),
+        (LogEventKind::Commit, _) => Some("the `commit` event"),
+        (LogEventKind::Apply, _) => Some("the `apply` event"),
+        (LogEventKind::Match, _) => Some("the `match` event"),
+        _ => Some("further log events"),
     }
 }
 

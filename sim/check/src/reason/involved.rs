@@ -18,6 +18,9 @@ pub struct Involved {
     pub slots: Vec<u64>,
     /// The ballots.
     pub ballots: Vec<BallotPair>,
+    /// The terms.
+    #[serde(default)]
+    pub terms: Vec<u64>,
     /// The operation's session.
     pub session: Option<u64>,
     /// The operation's sequence number in its session.
@@ -44,6 +47,7 @@ impl Involved {
         match value {
             Value::Replica(node) => add_new(&mut self.replicas, node.0),
             Value::Slot(slot) | Value::Position((slot, _)) => add_new(&mut self.slots, *slot),
+            Value::Term(term) => add_new(&mut self.terms, *term),
             Value::Ballot(ballot) => add_new(&mut self.ballots, ballot.pair()),
             Value::Session(session) => self.session = self.session.or(Some(*session)),
             Value::Request(request) => self.request = self.request.or(Some(*request)),

@@ -21,6 +21,8 @@ values! {
     Slot(u64),
     /// A slot and an index in its batch.
     Position((u64, u16)),
+    /// A term of an engine that reports log events.
+    Term(u64),
     Ballot(crate::checkers::signal::PackedBallot),
     Client(synod_adapter::ids::Client),
     Session(u64),
@@ -50,7 +52,11 @@ impl fmt::Display for Value {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Replica(node) => node.fmt(f),
-            Self::Slot(n) | Self::Session(n) | Self::Request(n) | Self::Number(n) => n.fmt(f),
+            Self::Slot(n)
+            | Self::Term(n)
+            | Self::Session(n)
+            | Self::Request(n)
+            | Self::Number(n) => n.fmt(f),
             Self::Position((slot, index)) => write!(f, "{slot}.{index}"),
             Self::Ballot(ballot) => ballot.fmt(f),
             Self::Client(client) => client.fmt(f),

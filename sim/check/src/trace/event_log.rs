@@ -423,7 +423,10 @@ impl Observer for EventLogRecorder {
             _ => {}
         }
         if let Some(line) = NoticeLine::of(stamp, notice) {
-            let record = EventRecord::default();
+            let mut record = EventRecord::default();
+            if let Notice::LogLine { event, .. } = notice {
+                record.kind = EventKind::Log(event.term());
+            }
             self.push(stamp, line.tags, (line.depth, line.text), record);
         }
         ControlFlow::Continue(())

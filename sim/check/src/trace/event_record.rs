@@ -111,6 +111,8 @@ pub enum EventKind {
     FileSync,
     /// The directory became durable.
     DirectorySync,
+    /// A log event of a replica, with the term that it names. The line's tags have its kind and index.
+    Log(Option<u64>),
     /// Any other event.
     #[default]
     Other,

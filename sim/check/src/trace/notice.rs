@@ -1,8 +1,10 @@
 //! Observations beyond [`Event`](super::event::Event), which cannot gain variants.
 
+use synod_adapter::assert::collector::Evaluation;
 use synod_adapter::event::Event as EngineEvent;
 use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::Node;
+use synod_adapter::log_event::{LogEvent, LogEventKind, Voters};
 use synod_adapter::time::Instant;
 use synod_port::files::FileName;
 
@@ -64,6 +66,55 @@ pub enum Notice<'a> {
     Fault(FaultStage, &'a FaultIdentity),
     /// The next [`Event::Effect`](super::event::Event::Effect) with a description concerns this file.
     FileAffected(FileName),
+    /// The engine reports log events. This precedes all of them.
+    LogReporting {
+        /// The kinds that the engine reports.
+        kinds: &'static [LogEventKind],
+        /// The number of replicas.
+        replicas: u8,
+        /// The initial voters, or `None` if the run's quorums do not follow from these and the
+        /// reported configurations.
+        founders: Option<Voters>,
+    },
+    /// The line of one log event. Of the entries that a replica recovers, only the last has one.
+    LogLine {
+        /// The replica.
+        node: Node,
+        /// Whether the event describes the recovered state.
+        origin: LogOrigin,
+        /// The event.
+        event: LogEvent,
+    },
+    /// All log events of one step of a replica, or of its whole recovery. This follows their lines.
+    LogStep {
+        /// The replica.
+        node: Node,
+        /// Whether the events describe the recovered state.
+        origin: LogOrigin,
+        /// The events, oldest first.
+        events: &'a [LogEvent],
+    },
+    /// A replica evaluated one of its own assertions.
+    Assertion {
+        /// The replica.
+        node: Node,
+        /// The evaluations in one step.
+        evaluation: &'a Evaluation,
+        /// Whether this is a violation, or the first time in the run that a `sometimes` holds.
+        is_news: bool,
+    },
+}
+
+/// The occasion on which a replica reports log events.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum LogOrigin {
+    /// The replica is ready, and reports changes.
+    Step,
+    /// The replica has booted, and reports its whole state.
+    Recovery,
+    /// As `Recovery`, from a disk that a fault has corrupted, erased or replaced.
+    RecoveryAfterDataLoss,
 }
 
 impl Notice<'_> {
@@ -74,7 +125,9 @@ impl Notice<'_> {
         match self {
             Self::ReadFeatures { .. } => SignalMask::CLIENTS.union(SignalMask::NOTICES),
             Self::WeakRead(_) => SignalMask::CLIENTS,
-            Self::Fault(..) | Self::FileAffected(_) => SignalMask::NOTHING,
+            Self::LogReporting { .. } | Self::LogStep { .. } => SignalMask::LOGS,
+            Self::Assertion { .. } => SignalMask::ASSERTIONS,
+            Self::Fault(..) | Self::FileAffected(_) | Self::LogLine { .. } => SignalMask::NOTHING,
             _ => SignalMask::NOTICES,
         }
     }
@@ -85,7 +138,11 @@ impl Notice<'_> {
     pub const fn is_logged(&self) -> bool {
         matches!(
             self,
-            Self::Engine { .. } | Self::Lease { .. } | Self::WeakRead(_)
+            Self::Engine { .. }
+                | Self::Lease { .. }
+                | Self::WeakRead(_)
+                | Self::LogLine { .. }
+                | Self::Assertion { is_news: true, .. }
         )
     }
 }

@@ -2,10 +2,11 @@
 
 use synod_adapter::event::Event as EngineEvent;
 use synod_adapter::ids::Node;
+use synod_adapter::log_event::LogEvent;
 
 use crate::trace::event::Stamp;
 use crate::trace::event_log::LogDepth;
-use crate::trace::notice::Notice;
+use crate::trace::notice::{LogOrigin, Notice};
 use crate::trace::pretty::Pretty;
 use crate::trace::tags::LineTags;
 
@@ -58,8 +59,43 @@ impl NoticeLine {
                 line.tags.key = Some(String::from_utf8_lossy(&read.key).into_owned());
                 Some(line)
             }
+            Notice::LogLine {
+                node,
+                origin,
+                event,
+            } => Some(Self::of_log_event(node, origin, event)),
+            Notice::Assertion {
+                node,
+                evaluation,
+                is_news: true,
+            } => {
+                let (name, text) = (evaluation.name, evaluation.violation.as_ref());
+                let text = match text {
+                    Some(_) => format!("{node} violates the assertion \"{name}\""),
+                    None => format!("{node} finds \"{name}\" true for the first time"),
+                };
+                Some(Self::new(LogDepth::Story, node, "assertion", text))
+            }
             _ => None,
         }
+    }
+
+    fn of_log_event(node: Node, origin: LogOrigin, event: LogEvent) -> Self {
+        use LogEvent::{Append, Apply, Commit, Match};
+        let (depth, text) = match (event, origin == LogOrigin::Step) {
+            (Append { .. } | Commit(_) | Apply { .. } | Match { .. }, true) => {
+                (LogDepth::Wire, format!("{node} {event}"))
+            }
+            (_, true) => (LogDepth::Story, format!("{node} {event}")),
+            (Append { index, term, .. }, false) => (
+                LogDepth::Story,
+                format!("{node} recovers its log up to entry {index} of term {term}"),
+            ),
+            (_, false) => (LogDepth::Story, format!("{node} recovers, and {event}")),
+        };
+        let mut line = Self::new(depth, node, event.kind().name(), text);
+        line.tags.slots = event.index().map(|index| (index, index));
+        line
     }
 
     fn new(depth: LogDepth, node: Node, kind: &str, text: String) -> Self {

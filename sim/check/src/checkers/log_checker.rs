@@ -1,0 +1,88 @@
+//! [`LogRule`], the form of a check of log events, and the [`Checker`] that runs one.
+
+use synod_adapter::ids::Node;
+use synod_adapter::log_event::{LogEvent, LogEventKind};
+
+use crate::checkers::checker::Checker;
+use crate::checkers::reference_model::ReferenceModel;
+use crate::checkers::reported_logs::ReportedLogs;
+use crate::checkers::signal::{CheckResult, SignalMask};
+use crate::trace::notice::{LogOrigin, Notice};
+
+/// The events that one replica has reported in one step or in its recovery.
+pub(crate) struct LogStep<'a> {
+    pub node: Node,
+    pub origin: LogOrigin,
+    pub events: &'a [LogEvent],
+    /// The state of all replicas after the step.
+    pub logs: &'a ReportedLogs,
+    /// The number of comparisons so far, which the rule increases.
+    pub checked: &'a mut u64,
+}
+
+/// A property of the log events of a run.
+pub(crate) trait LogRule: Clone + Default {
+    /// The check's name.
+    const NAME: &'static str;
+
+    /// The kinds of event that the engine must all report for the rule to run.
+    const EVENTS: &'static [LogEventKind];
+
+    fn check(&mut self, step: LogStep<'_>) -> CheckResult;
+
+    /// Returns the approximate heap usage in bytes.
+    fn bytes(&self) -> usize {
+        0
+    }
+}
+
+/// Runs the rule `R` if the engine reports its events.
+#[derive(Clone, Default)]
+pub(crate) struct LogChecker<R> {
+    rule: R,
+    is_active: bool,
+    checked: u64,
+}
+
+impl<R: LogRule> Checker for LogChecker<R> {
+    const NAME: &'static str = R::NAME;
+    const HEARS: SignalMask = SignalMask::LOGS;
+    const LOG_EVENTS: &'static [LogEventKind] = R::EVENTS;
+
+    fn new(_: u8) -> Self {
+        Self::default()
+    }
+
+    fn check_notice(&mut self, model: &ReferenceModel, notice: &Notice<'_>) -> CheckResult {
+        match *notice {
+            Notice::LogReporting { .. } => self.is_active = model.logs.has(R::EVENTS),
+            Notice::LogStep {
+                node,
+                origin,
+                events,
+            } if self.is_active => {
+                return self.rule.check(LogStep {
+                    node,
+                    origin,
+                    events,
+                    logs: &model.logs,
+                    checked: &mut self.checked,
+                });
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn applies(&self) -> bool {
+        self.is_active
+    }
+
+    fn checked(&self) -> u64 {
+        self.checked
+    }
+
+    fn bytes(&self) -> u64 {
+        self.rule.bytes() as u64
+    }
+}

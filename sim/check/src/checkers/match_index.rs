@@ -1,0 +1,131 @@
+//! The `match-index` check: within a term and a configuration, a leader's match index for a follower
+//! never decreases, and is below its next index. If the engine reports appends, the follower has had the
+//! leader's entry at that index.
+//!
+//! **Exceptions:** The match index of a follower whose data a fault has destroyed may decrease.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use synod_adapter::ids::Node;
+use synod_adapter::log_event::{LogEvent, LogEventKind};
+
+use crate::checkers::log_checker::{LogChecker, LogRule, LogStep};
+use crate::checkers::signal::CheckResult;
+use crate::trace::notice::LogOrigin;
+
+crate::reasons! {
+    match_index_decreased(node: Replica, follower: Replica, earlier: Slot, index: Number) =
+        "the match index of {node} for {follower} went back from {earlier} to {index}";
+    next_index_not_above_match(node: Replica, follower: Replica, index: Slot, next: Number) =
+        "the next index of {node} for {follower} is {next}, which is not above its match index \
+         {index}";
+    match_index_unfounded(node: Replica, follower: Replica, index: Slot) =
+        "{node} has match index {index} for {follower}, which has never stored that entry of {node}";
+}
+
+pub(crate) type MatchIndexChecker = LogChecker<MatchIndex>;
+
+#[derive(Clone, Default)]
+pub(crate) struct MatchIndex {
+    /// By leader and follower.
+    matched: BTreeMap<(Node, Node), u64>,
+    has_lost_data: BTreeSet<Node>,
+}
+
+/// Returns whether `follower` may have acknowledged the entry that the step's leader has at `index`.
+fn is_founded(step: &LogStep<'_>, follower: Node, index: u64) -> bool {
+    let (logs, leader) = (step.logs, step.logs.replica(step.node));
+    // A deposed leader may already have another log.
+    let is_comparable = logs.has(&[LogEventKind::Append, LogEventKind::Term]) && leader.leads;
+    let has_had = |term| {
+        logs.appenders(index, term).ever >> follower.0 & 1 == 1 || logs.holds(follower, index, term)
+    };
+    let term = leader.log.term_at(index);
+    index == 0 || !is_comparable || term.map_or(leader.log.covers(index), has_had)
+}
+
+impl LogRule for MatchIndex {
+    const NAME: &'static str = "match-index";
+    const EVENTS: &'static [LogEventKind] = &[LogEventKind::Match];
+
+    fn check(&mut self, step: LogStep<'_>) -> CheckResult {
+        let node = step.node;
+        if step.origin == LogOrigin::RecoveryAfterDataLoss {
+            self.has_lost_data.insert(node);
+        }
+        let resets = |event: &LogEvent| {
+            use LogEvent::{Configuration, Leader, Term};
+            matches!(event, Term(_) | Leader(_) | Configuration(_))
+        };
+        let is_reset = step.origin != LogOrigin::Step || step.events.iter().any(resets);
+        if is_reset {
+            self.matched.retain(|(leader, _), _| *leader != node);
+        }
+        // The matches before a reset belong to an earlier term or configuration.
+        for event in step.events.rsplit(resets).next().unwrap_or_default() {
+            let LogEvent::Match {
+                follower,
+                index,
+                next,
+            } = *event
+            else {
+                continue;
+            };
+            *step.checked += 1;
+            let earlier = self.matched.insert((node, follower), index).unwrap_or(0);
+            if index < earlier && !self.has_lost_data.contains(&follower) {
+                return Err(match_index_decreased(node, follower, earlier, index));
+            }
+            if let Some(next) = next.filter(|next| *next <= index && index > 0) {
+                return Err(next_index_not_above_match(node, follower, index, next));
+            }
+            if !is_founded(&step, follower, index) {
+                return Err(match_index_unfounded(node, follower, index));
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checkers::reported_logs::testing::*;
+
+    const fn matched(index: u64, next: u64) -> LogEvent {
+        let (follower, next) = (Node(1), Some(next));
+        LogEvent::Match {
+            follower,
+            index,
+            next,
+        }
+    }
+
+    /// Returns a leader r1 with three entries, which knows that r2 has the first two.
+    fn cluster() -> Cluster<MatchIndexChecker> {
+        let mut cluster = Cluster::new(2);
+        cluster.all(&[1, 2], &[Term(1), append(1, 1), append(2, 1)]);
+        cluster.all(&[1], &[Leader(1), append(3, 1), matched(2, 4)]);
+        cluster
+    }
+
+    #[test]
+    fn a_match_index_starts_again_in_a_new_term_and_after_lost_data() {
+        cluster().step(1, &[Leader(2), matched(0, 4)]).unwrap();
+        let mut cluster = cluster();
+        cluster.lose_disk(2, &[]).unwrap();
+        cluster.step(1, &[matched(0, 1)]).unwrap();
+    }
+
+    #[test]
+    fn each_kind_of_wrong_match_is_found() {
+        for (event, expected) in [
+            (matched(1, 4), "match_index_decreased"),
+            (matched(2, 2), "next_index_not_above_match"),
+            (matched(3, 4), "match_index_unfounded"),
+            (matched(9, 10), "match_index_unfounded"),
+        ] {
+            assert_eq!(kind(cluster().step(1, &[event])), expected);
+        }
+    }
+}
