@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::counts::entry;
 use crate::fault_entry::FaultEntry;
+use crate::markers::setting_name;
 use crate::record::{Deliveries, RunRecord};
 
 #[doc(hidden)]
@@ -25,7 +26,8 @@ const STATES_MAX: usize = 1 << 20;
 pub struct Coverage {
     /// For each pair of fault kinds, the number of runs in which both took effect. The outer key is
     /// the alphabetically first kind. A kind paired with itself counts its own runs. Every pair of
-    /// kinds that took effect at all is listed, so 0 means that they never occurred together.
+    /// kinds that took effect at all is listed, so 0 means that they never occurred together. A
+    /// setting that an adaptive scenario has drawn, such as `cluster.replicas=5`, counts as a kind.
     pub fault_pairs: BTreeMap<String, BTreeMap<String, u64>>,
     /// By phase and message type, the number of runs in which a replica in each role received such
     /// a message. Every phase lists all message types that were delivered in any phase.
@@ -84,8 +86,10 @@ impl Coverage {
     /// Returns the number of pairs of distinct fault kinds that took effect.
     #[must_use]
     pub fn pairs(&self) -> usize {
-        let kinds = self.fault_pairs.len();
-        kinds * kinds.saturating_sub(1) / 2
+        let others = |(one, met): (&String, &BTreeMap<String, u64>)| {
+            met.keys().filter(|other| *other != one).count()
+        };
+        self.fault_pairs.iter().map(others).sum()
     }
 }
 
@@ -94,7 +98,14 @@ impl CoverageTally {
     pub fn add(&mut self, record: &RunRecord) {
         let effective = record.faults.iter().filter(|(_, times)| **times > 0);
         let kinds = effective.map(|(kind, _)| kind);
-        let kinds: Vec<&String> = kinds.filter(|kind| !FaultEntry::is_key(kind)).collect();
+        let mut kinds: Vec<&String> = kinds.filter(|kind| !FaultEntry::is_key(kind)).collect();
+        kinds.extend(
+            record
+                .milestones
+                .keys()
+                .filter(|key| setting_name(key).is_some()),
+        );
+        kinds.sort_unstable();
         for (place, one) in kinds.iter().enumerate() {
             let met = entry(&mut self.fault_pairs, one);
             kinds[place..]
@@ -116,8 +127,11 @@ impl CoverageTally {
     pub fn coverage(&self) -> Coverage {
         let mut fault_pairs = self.fault_pairs.clone();
         for (one, met) in &mut fault_pairs {
-            for other in self.fault_pairs.range(one.clone()..) {
-                entry(met, other.0);
+            for (other, _) in self.fault_pairs.range(one.clone()..) {
+                // Two values of one setting exclude each other.
+                if setting_name(one).is_none() || setting_name(one) != setting_name(other) {
+                    entry(met, other);
+                }
             }
         }
         let mut cells = self.cells.clone();

@@ -2,9 +2,11 @@
 //! to be reported as vacuous.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use crate::aliases::{COUNTERS, SCENARIOS};
 use crate::fault_entry::FaultEntry;
+use crate::markers::SOMETIMES;
 use crate::summary::{Summary, SweepOutcome, VACUITY_RUNS_MIN};
 use crate::table::count;
 
@@ -18,8 +20,30 @@ struct Gap<'a> {
     runs: u64,
 }
 
-/// Returns one line for unreached milestones and one for entries without effect, if there are any.
+/// Returns one line each for the `sometimes` assertions that never held, the unreached milestones and the
+/// entries without effect, if there are any.
 pub(crate) fn notes(summary: &Summary) -> Vec<String> {
+    never_held(summary)
+        .into_iter()
+        .chain(unmet(summary))
+        .collect()
+}
+
+fn never_held(summary: &Summary) -> Option<String> {
+    let counts = summary.scenarios.values().flat_map(|it| &it.milestones);
+    let is_unheld = |key: &&String| summary.milestones.get(*key).is_none_or(|runs| *runs == 0);
+    let unheld = counts.map(|(key, _)| key).filter(is_unheld);
+    let names = unheld.filter_map(|key| Some(format!("`{}`", key.strip_prefix(SOMETIMES)?)));
+    let names = Vec::from_iter(BTreeSet::from_iter(names));
+    (!names.is_empty()).then(|| {
+        format!(
+            "`sometimes` assertions that never held: {}",
+            names.join(", ")
+        )
+    })
+}
+
+fn unmet(summary: &Summary) -> Vec<String> {
     // A failing run ends early, so it misses milestones and faults for that reason.
     if matches!(
         summary.ending(),
@@ -34,7 +58,10 @@ pub(crate) fn notes(summary: &Summary) -> Vec<String> {
             scenario: SCENARIOS.shown(scenario),
             runs,
         };
-        let unreached = totals.milestones.iter().filter(|(_, runs)| **runs == 0);
+        let unreached = totals
+            .milestones
+            .iter()
+            .filter(|(name, runs)| **runs == 0 && !name.starts_with(SOMETIMES));
         milestones.extend(unreached.map(|(name, _)| gap(name, totals.runs)));
         let idle = totals.planned.iter().filter(|(key, runs)| {
             FaultEntry::is_key(key)

@@ -59,6 +59,7 @@ pub mod latency;
 pub mod line;
 pub mod markdown;
 mod markdown_escape;
+pub mod markers;
 pub mod measurement;
 pub mod page;
 pub mod record;

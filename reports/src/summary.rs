@@ -304,7 +304,7 @@ pub struct Summary {
     /// The required faults, milestones, checks and operations that were not exercised.
     pub vacuous: Vec<Vacuity>,
     /// The checks that could not run on this engine, each with its missing input: `media` (a disk
-    /// reader), `facts` (instrumentation events) or `facts of ballots`.
+    /// reader), `facts` (instrumentation events), `facts of ballots`, or a phrase that names a log event.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unjudged: BTreeMap<String, String>,
     /// The user and system CPU time of all processes, in seconds.

@@ -45,14 +45,16 @@ pub fn verdict(summary: &Summary, title: &str) -> String {
     for vacuity in &summary.vacuous {
         lines.push(format!("  vacuous: {}", self::vacuity(vacuity)));
     }
-    if !summary.unjudged.is_empty() {
-        let each = summary.unjudged.iter();
-        let each: Vec<_> = each
-            .map(|(check, input)| {
-                format!("{} (needs {})", CHECKS.shown(check), missing_input(input))
-            })
-            .collect();
-        lines.push(format!("  not checked: {}", each.join(", ")));
+    let mut by_input: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (check, input) in &summary.unjudged {
+        let checks = by_input.entry(missing_input(input)).or_default();
+        checks.push(CHECKS.shown(check));
+    }
+    for (input, checks) in by_input {
+        lines.push(format!(
+            "  not checked without {input}: {}",
+            checks.join(", ")
+        ));
     }
     let idle = idle_faults(summary);
     // A failing run ends before most of its faults are injected.
@@ -202,7 +204,7 @@ pub fn coverage(coverage: &Coverage, most: usize) -> Vec<String> {
             let _ = write!(named, " and {} more", grouped((apart.len() - shown) as u64));
         }
         lines.push(format!(
-            "{} of {} pairs of faults took effect in the same run{}{named}",
+            "{} of {} pairs of faults and settings met in a run{}{named}",
             grouped((coverage.pairs() - apart.len()) as u64),
             grouped(coverage.pairs() as u64),
             if apart.is_empty() {
@@ -439,7 +441,7 @@ pub(crate) mod tests {
         assert_eq!(
             super::coverage(&coverage, 1),
             [
-                "1 of 3 pairs of faults took effect in the same run; never together: clog + pause \
+                "1 of 3 pairs of faults and settings met in a run; never together: clog + pause \
                  and 1 more",
                 "never delivered in the fault phase (to a replica in this role): prepare (leader)",
                 "4 abstract states (1,333 per 1,000 runs); 3 seen in one run only, 0 in two; an \

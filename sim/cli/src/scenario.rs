@@ -6,6 +6,7 @@ use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
+use synod_adapter::catalog;
 use synod_core::known_names::names;
 use synod_reports::aliases::SCENARIOS;
 use synod_reports::table::count;
@@ -247,7 +248,11 @@ fn show(scenario: &str, seed: Option<u64>, sets: &[String]) -> u8 {
         Err(error) => print_load_error(error),
         Ok([loaded]) => {
             print_warnings([loaded]);
-            let scenario = &loaded.scenario;
+            let scenario = &mut loaded.scenario.clone();
+            let name = scenario.subject.as_deref();
+            if let Some(subject) = catalog::find(name.unwrap_or(catalog::default_subject())) {
+                synod_sweep::applicability::fit(scenario, subject);
+            }
             let repro = scenario.repro.clone().unwrap_or_else(|| Repro {
                 subject: scenario.subject.clone(),
                 ..Repro::default()

@@ -2,6 +2,9 @@
 //!
 //! It uses weighted rendezvous hashing over the scenario names: a new file takes over some seeds,
 //! and every other seed keeps its scenario.
+//!
+//! Adaptive scenarios take most seeds, so that the others would run only by luck. A suite that has one
+//! therefore reserves evenly spaced seeds for a rotation through all its scenarios.
 
 use std::collections::BTreeMap;
 
@@ -17,6 +20,13 @@ pub const EXCLUDED_FOLDERS: [&str; 2] = ["negative/", "regressions/"];
 
 /// The folder of the suite for slow engines.
 pub const SHORT_FOLDER: &str = "short/";
+
+/// The number of consecutive seeds within which the rotation runs every scenario, if there are at most
+/// half as many scenarios. It is the length of a default sweep.
+pub const ROTATION_SEEDS: u64 = 2000;
+
+/// A prime by which the rotation steps through the scenarios, so that it alternates between folders.
+const ROTATION_STEP: u64 = 1_000_003;
 
 /// The scenarios of the default suite.
 #[derive(Clone, Debug)]
@@ -43,7 +53,7 @@ impl DefaultSuite {
 
     /// Loads the suite for slow engines: the scenarios in [`SHORT_FOLDER`], or the default suite if
     /// the library has none there. A weight of 0, which keeps a scenario out of the default suite,
-    /// counts as 1 here.
+    /// counts as 1 here, and as 100 for an adaptive scenario.
     ///
     /// # Errors
     /// Fails if a scenario or an entry of `sets` is invalid.
@@ -52,10 +62,9 @@ impl DefaultSuite {
         if short.scenarios.is_empty() {
             return Self::of(library, sets);
         }
-        short
-            .scenarios
-            .iter_mut()
-            .for_each(|scenario| scenario.weight = scenario.weight.max(1));
+        for scenario in short.scenarios.iter_mut().filter(|it| it.weight == 0) {
+            scenario.weight = if scenario.is_adaptive() { 100 } else { 1 };
+        }
         Ok(short)
     }
 
@@ -95,6 +104,11 @@ impl DefaultSuite {
         self.scenarios.retain(wanted);
     }
 
+    /// Lets `change` edit each scenario, apart from its name.
+    pub fn edit(&mut self, change: impl FnMut(&mut Scenario)) {
+        self.scenarios.iter_mut().for_each(change);
+    }
+
     /// Returns the scenarios, sorted by file name.
     #[must_use]
     pub fn scenarios(&self) -> &[Scenario] {
@@ -104,6 +118,13 @@ impl DefaultSuite {
     /// Returns the index of the scenario that `seed` runs, or `None` if the suite is empty.
     #[must_use]
     pub fn draw_scenario(&self, seed: u64) -> Option<usize> {
+        if self.scenarios.iter().any(Scenario::is_adaptive) {
+            let count = self.scenarios.len() as u64;
+            let spacing = (ROTATION_SEEDS / count).max(2);
+            if seed % spacing == spacing - 1 {
+                return usize::try_from(seed / spacing % count * ROTATION_STEP % count).ok();
+            }
+        }
         let score = |scenario: &Scenario| best_ticket(&scenario.name, scenario.weight, seed);
         (0..self.scenarios.len())
             .max_by_key(|index| (score(&self.scenarios[*index]), &self.scenarios[*index].name))

@@ -52,7 +52,10 @@ pub enum Operation {
     /// Affects the links from the first replicas to the second.
     ImpairLinks(ReplicaTarget, ReplicaTarget, LinkFault),
     FilterMessages(MessageFilter, MessageFault),
+    /// Delays matching messages by less than the span, with this probability in parts per million.
+    Jitter(MessageFilter, u32, Span),
     Kill(CrashTiming),
+    Reboot(UnsyncedSurvival),
     CutPower(CrashTiming, UnsyncedSurvival),
     Pause {
         stops_clocks: bool,

@@ -80,6 +80,20 @@ pub static FILE: Table = Table::new(
         /// Default: `false`
         "swarm": ValueKind::Bool;
 
+        /// Fits the scenario to the system under test, and draws a situation per seed.
+        ///
+        /// Cluster sizes, picks of `engine.reads` and `engine.log`, kinds of gets, random faults and
+        /// `[subject]` settings that the system does not support are left out. Each of its other
+        /// settings has its default in half of the seeds, and any other value in the rest.
+        ///
+        /// Each seed keeps between three and all of the nemesis faults, and a third of the gets that
+        /// are not the leader's. It draws one mean interval from each `every`. Both numbers are
+        /// log-uniform. This replaces the choice of faults by `swarm`. The default `workload.think`
+        /// spreads the operations over the whole fault phase.
+        ///
+        /// Default: `false`
+        "adaptive": ValueKind::Bool;
+
         /// The strategy for the random decisions within a run.
         ///
         /// - `random`: Every decision is independent.

@@ -39,6 +39,7 @@
 //! [`library`] finds scenarios by name, and [`default_suite`] assigns one to each seed. [`plan`] draws the
 //! values of a run, and [`choices`] supplies the random decisions during the run.
 
+pub mod adaptive;
 mod aliases;
 mod assignment;
 mod check;
@@ -82,6 +83,7 @@ mod qualifiers;
 pub mod released;
 pub mod schema;
 mod select;
+mod sometimes;
 mod step_form;
 mod steps;
 mod subject_form;

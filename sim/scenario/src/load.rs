@@ -298,14 +298,25 @@ fn read_cell<'i>(
 }
 
 pub(crate) fn deserialize_file(mut document: Spanned<DeTable<'_>>) -> Result<FileForm, Problem> {
+    crate::sometimes::lower(document.get_mut())?;
+    let adaptive = document.get_mut().remove("adaptive");
     let added = qualifiers::lift(document.get_mut())?;
     // The recorded command is dropped here, so that no later code can run it.
     if let Some(DeValue::Table(repro)) = document.get_mut().get_mut("repro").map(Spanned::get_mut) {
         repro.remove("exec");
     }
     let span = document.span();
-    let mut file = deserialize(&Spanned::new(span, DeValue::Table(document.into_inner())))?;
+    let mut file: FileForm =
+        deserialize(&Spanned::new(span, DeValue::Table(document.into_inner())))?;
     qualifiers::attach(&mut file, added)?;
+    if let Some(flag) = adaptive.filter(|it| it.get_ref().as_bool() == Some(true)) {
+        let empty = || Spanned::new(flag.span(), Default::default());
+        let own = &mut file.subject.get_or_insert_with(empty).get_mut().own;
+        own.insert(
+            crate::adaptive::MARK.to_owned(),
+            crate::value::Choice(Vec::new()),
+        );
+    }
     Ok(file)
 }
 

@@ -12,6 +12,24 @@ use crate::value::Picks;
 /// The word that selects every message kind.
 pub const ANY: &str = "any";
 
+/// The role of a request for votes.
+pub const FROM_CANDIDATE: &str = "from-candidate";
+/// The role of a message to a replica that has recently asked for votes, and does not lead yet.
+pub const TO_CANDIDATE: &str = "to-candidate";
+/// The role of a leader's messages in its first two heartbeat intervals.
+pub const FROM_NEW_LEADER: &str = "from-new-leader";
+/// The role of the messages to a leader in that time.
+pub const TO_NEW_LEADER: &str = "to-new-leader";
+
+/// The roles of a message in an election. They select messages like kinds, in any engine with a leader.
+pub const ROLES: [&str; 4] = [FROM_CANDIDATE, TO_CANDIDATE, FROM_NEW_LEADER, TO_NEW_LEADER];
+
+/// Returns whether `selected` names one of `roles`.
+#[inline]
+pub fn includes_role(selected: &[String], roles: &[&str]) -> bool {
+    selected.iter().any(|name| roles.contains(&name.as_str()))
+}
+
 /// Returns whether `selected` includes a message's kind. An empty list includes every message, and
 /// `kind` is then not called.
 pub fn includes_kind(selected: &[String], kind: impl FnOnce() -> Option<&'static str>) -> bool {

@@ -119,7 +119,8 @@ impl Scenario {
         }
     }
 
-    /// Returns the faults of the script, then those of the nemesis, without their qualifiers.
+    /// Returns the faults of the script, then those of the nemesis, without their qualifiers. The
+    /// entries that an adaptive scenario leaves out are omitted.
     pub fn faults(&self) -> impl Iterator<Item = &FaultForm> {
         let steps = self.steps.iter().filter_map(|step| {
             if let Verb::Fault(fault) = &step.verb {
@@ -128,12 +129,10 @@ impl Scenario {
                 None
             }
         });
+        let random = self.nemesis.iter().flat_map(|nemesis| &nemesis.faults);
+        let random = random.filter(|entry| entry.weight > 0 || !self.is_adaptive());
         steps
-            .chain(
-                self.nemesis
-                    .iter()
-                    .flat_map(|nemesis| nemesis.faults.iter().map(|fault| &fault.fault)),
-            )
+            .chain(random.map(|entry| &entry.fault))
             .map(FaultForm::unqualified)
     }
 }

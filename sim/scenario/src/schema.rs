@@ -42,7 +42,11 @@ pub fn schema(names: &Names) -> Value {
         .iter()
         .map(|key| (key.name.to_owned(), property(key, names)));
     let trigger = (TRIGGER.to_owned(), table(&WHEN, names));
-    let kinds = json!({ "enum": spellings(NameCategory::Message, names) });
+    let kinds = [
+        &spellings(NameCategory::Message, names)[..],
+        &crate::message_kinds::ROLES,
+    ];
+    let kinds = json!({ "enum": kinds.concat() });
     let shared = [
         trigger,
         (MESSAGE_KIND.to_owned(), kinds),
@@ -228,6 +232,7 @@ fn kind(value_kind: ValueKind, names: &Names) -> Value {
                 "items": { "type": "array", "minItems": 1, "items": member },
             })
         }
+        ValueKind::Texts => json!({ "type": "array", "items": { "type": "string" } }),
         ValueKind::Loose => {
             let part = r"[0-9]+\+?|length\+?|create|rename|remove";
             let files = files(names).join("|");

@@ -235,7 +235,9 @@ impl KeyValidator<'_> {
             ValueKind::Text | ValueKind::FilePrefix | ValueKind::Named(_) | ValueKind::Digest => {
                 self.check_parses_as::<String>(value);
             }
-            ValueKind::AllNamed(_) | ValueKind::Loose => self.check_parses_as::<Vec<String>>(value),
+            ValueKind::AllNamed(_) | ValueKind::Texts | ValueKind::Loose => {
+                self.check_parses_as::<Vec<String>>(value)
+            }
             ValueKind::SomeNamed(_) => self.check_parses_as::<MessageKinds>(value),
             ValueKind::Bool => self.check_parses_as::<bool>(value),
             ValueKind::Flag => self.check_parses_as::<Choice<bool>>(value),
@@ -529,6 +531,9 @@ impl KeyValidator<'_> {
             return None;
         }
         known.extend(also);
+        if naming == NameCategory::Message {
+            known.extend(crate::message_kinds::ROLES);
+        }
         if known.contains(&name) {
             return None;
         }

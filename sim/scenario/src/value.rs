@@ -28,6 +28,23 @@ impl<U: Unit> Ranged<U> {
         Self::between(value, value)
     }
 
+    /// Returns the values from `low` to `high`, or the nearest value in that range if there is none.
+    #[must_use]
+    pub fn within(&self, low: i64, high: i64) -> Self {
+        let options = self
+            .options
+            .iter()
+            .map(|it| (it.0.max(low), it.1.min(high)));
+        let options: Vec<_> = options.filter(|(first, last)| first <= last).collect();
+        if options.is_empty() {
+            return Self::fixed(self.min().max(low).min(high));
+        }
+        Self {
+            options,
+            unit: PhantomData,
+        }
+    }
+
     /// Creates the inclusive range from `low` to `high`.
     #[must_use]
     pub fn between(low: i64, high: i64) -> Self {

@@ -1,5 +1,6 @@
 //! Decides whether a scenario applies to a system under test.
 
+mod fit;
 mod membership;
 mod reads;
 mod storage;
@@ -15,6 +16,7 @@ use synod_scenario::model::{Scenario, Step, Verb};
 use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::{self, Plan};
 
+pub use self::fit::fit;
 use crate::injectable_bugs::{bugs, unknown_bug_message};
 use crate::source::fault_has_target;
 
@@ -62,6 +64,9 @@ pub fn why_inapplicable(
     bug: Option<&String>,
     scenario: &Scenario,
 ) -> Option<String> {
+    let mut fitted = scenario.is_adaptive().then(|| scenario.clone());
+    fitted.iter_mut().for_each(|it| fit(it, subject));
+    let scenario = fitted.as_ref().unwrap_or(scenario);
     let scenario_name = SCENARIOS.shown(&scenario.name);
     if let Some(bug) = bug
         && !bugs(subject.name()).iter().any(|card| card.name == *bug)

@@ -227,7 +227,8 @@ fn count_baseline(plan: &EvaluationOptions, baseline: &[ResultLine], report: &mu
             verdict if verdict.is_failure() => report.failed.push(failed()),
             _ => {}
         }
-        for name in record.milestones.keys() {
+        let reached = record.milestones.iter().filter(|(_, times)| **times > 0);
+        for (name, _) in reached {
             *report.milestones.entry(name.clone()).or_default() += 1;
         }
         for kind in &line.planned {

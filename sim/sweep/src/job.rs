@@ -184,6 +184,12 @@ pub fn execute_in_detail(
             planned_fault_kinds(&spec.plan, catalog::find(&spec.subject), outcome.in_weather);
         line.expected = decided.expected_failure.occurred();
         line.twice = rerun == Rerun::Compare;
+        if let Some(subject) = catalog::find(&spec.subject) {
+            crate::markers::add_unreached_assertions(&mut line.record, subject);
+            if source.is_adaptive(&item.target) {
+                crate::markers::add_settings(&mut line.record, &spec.plan, subject);
+            }
+        }
         let rows = if let Artifacts::Page(rows) = item.keep {
             rows
         } else {

@@ -76,6 +76,7 @@ pub mod injectable_bugs;
 pub mod job;
 pub mod known_failures;
 mod lost_run;
+mod markers;
 mod measured_cost;
 pub mod memory_limit;
 pub mod merge;

@@ -226,6 +226,10 @@ impl PlanSource for ScenarioSource {
         run_in_detail(spec, details)
     }
 
+    fn is_adaptive(&mut self, target: &Target) -> bool {
+        self.scenario_of(target).is_ok_and(Scenario::is_adaptive)
+    }
+
     fn entry_draws(&mut self, target: &Target, subject: &str) -> Vec<EntryDraw> {
         let (Target::Mix(seed) | Target::Scenario(_, seed)) = target else {
             return Vec::new();

@@ -15,11 +15,13 @@ use synod_core::run::final_verdict::required_failure;
 use synod_core::run::{Checks, RunDetails, RunOutcome, RunSpec};
 use synod_core::world::counters::{Effect, Milestone};
 use synod_core::world::script_cursor::is_client_visible;
+use synod_reports::markers::SOMETIMES;
 use synod_reports::summary::ScenarioRequirements;
 use synod_scenario::choices::{PPM_CERTAIN, Strategy};
 use synod_scenario::conditions;
 use synod_scenario::fault::{Fault, ReplicaTarget, Trigger};
 use synod_scenario::kinds;
+use synod_scenario::message_kinds::ROLES;
 use synod_scenario::plan::{Distribution, EntryDraw, Network, Plan, Verb};
 
 use crate::settings::{CheckScope, Target};
@@ -106,6 +108,11 @@ pub trait PlanSource {
     /// `target`. By default effects are counted per kind of fault only.
     fn entry_draws(&mut self, _target: &Target, _subject: &str) -> Vec<EntryDraw> {
         Vec::new()
+    }
+
+    /// Returns whether `target` draws its settings, which then count towards the sweep's coverage.
+    fn is_adaptive(&mut self, _target: &Target) -> bool {
+        false
     }
 }
 
@@ -292,13 +299,17 @@ fn matches_only_built_in_files(prefix: &str, own: &[&str]) -> bool {
 /// Targeting by message kind, by accepts or by disk contents needs a reader that decodes them.
 pub fn fault_has_target(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> bool {
     let kinds = subject.map(|subject| subject.reader().map_or(&[][..], |reader| reader.kinds()));
+    let has_leader = subject.is_none_or(Subject::has_leader);
     let has_none_of = move |named: &[String]| {
-        let known = |kind: &String| kinds.is_none_or(|kinds| kinds.contains(&kind.as_str()));
+        let known = |kind: &String| {
+            kinds.is_none_or(|kinds| kinds.contains(&kind.as_str()))
+                || has_leader && ROLES.contains(&kind.as_str())
+                || kind.starts_with(SOMETIMES)
+        };
         !named.is_empty() && !named.iter().any(known)
     };
     let hides_storage = subject.is_some_and(|subject| !subject.shows_media());
     let reconfigures = subject.is_none_or(Subject::reconfigures);
-    let has_leader = subject.is_none_or(Subject::has_leader);
     let left_out: Vec<_> = subject.map_or_else(Vec::new, kinds::unsupported_by);
     move |fault| {
         let needs_reader =

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use synod_check::verdict::TestOracle;
+use synod_reports::markers::SOMETIMES;
 use synod_scenario::fault::NonCoreFault;
 
 use super::state::Run;
@@ -20,7 +21,7 @@ impl<J: TestOracle> Run<J> {
         std::array::from_fn(|index| self.world.milestones(Milestone::ALL[index]))
     }
 
-    /// Returns the nonzero counts for the run's record, by name.
+    /// Returns the nonzero counts for the run's record by name, and those of the engine's assertions.
     pub(super) fn reported_milestones(&self) -> BTreeMap<String, u64> {
         let has_outsiders = self.healed.len() < usize::from(self.plan.cluster.replicas);
         let impairment = has_outsiders.then_some(self.plan.heal.others);
@@ -29,8 +30,10 @@ impl<J: TestOracle> Run<J> {
             _ => self.world.milestones(milestone),
         };
         let reached = Milestone::ALL.iter().filter(|it| count(**it) > 0);
+        let assertions = self.world.sometimes().iter();
         reached
             .map(|it| (it.name().to_owned(), count(*it)))
+            .chain(assertions.map(|(name, held)| (format!("{SOMETIMES}{name}"), *held)))
             .collect()
     }
 }

@@ -32,6 +32,9 @@ pub(super) struct Budget<'a> {
 impl Budget<'_> {
     /// Returns the minimal quorums of n `voters`: those that the engine declares for n replicas.
     pub fn quorums_of(&self, voters: &[Member]) -> Vec<Vec<Member>> {
+        if self.config.needs_every_voter {
+            return vec![voters.to_vec()];
+        }
         let replicas = u8::try_from(voters.len()).expect("at most 9 replicas");
         let setup = Setup {
             replicas,

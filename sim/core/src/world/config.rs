@@ -23,6 +23,8 @@ pub(super) struct RunConfig {
     pub setup: Arc<Setup>,
     /// [`Plan::follows_membership`] of the original run, also in its forks.
     pub follows_membership: bool,
+    /// Whether the run asks for new voters, and the engine does not tell which of them it has.
+    pub needs_every_voter: bool,
     /// The settings for every boot after the first, if they differ from `setup`.
     restart_setup: Option<Arc<Setup>>,
 }
@@ -32,6 +34,9 @@ impl RunConfig {
         Self {
             audit_plan: Arc::new(quorum_audit::plan(&plan)),
             follows_membership: plan.follows_membership(),
+            needs_every_voter: plan.changes_membership()
+                && !subject.reconfigures()
+                && subject.changes_voters(),
             plan,
             subject,
             restart_setup: setup.after_restart().map(Arc::new),
@@ -57,6 +62,7 @@ impl RunConfig {
             audit_plan: self.audit_plan.clone(),
             subject: self.subject,
             follows_membership: self.follows_membership,
+            needs_every_voter: self.needs_every_voter,
             restart_setup: setup.after_restart().map(Arc::new),
             setup: Arc::new(setup),
         }

@@ -7,7 +7,7 @@ mod host;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 use synod_check::trace::event_record::FaultStage;
-use synod_scenario::fault::{Fault, ReplicaTarget};
+use synod_scenario::fault::{Fault, MessageFilter, ReplicaTarget};
 use synod_scenario::kinds::{FaultHost, Operation, Trait};
 
 use self::host::Host;
@@ -18,7 +18,7 @@ use super::digest::{Digest, DigestTag};
 use super::lend;
 use super::machine::Machines;
 use super::nemesis::{ActiveFault, Nemesis};
-use super::network::Network;
+use super::network::{FilterFault, Network};
 use super::operator::monitor::MembershipMonitor;
 use super::scheduled_event::{Port, ScheduledEvent};
 use super::storage_checks::StorageChecks;
@@ -129,10 +129,10 @@ impl<'o> Environment<'_, 'o> {
                 fault.link_fault = Some(effect.clone());
             }
             Operation::FilterMessages(filter, effect) => {
-                let (from, to) = fault.ends.insert((ports(&filter.from), ports(&filter.to)));
-                self.network
-                    .aimed
-                    .begin(fault.number, from, to, filter, effect);
+                self.filter_messages(fault, filter, FilterFault::Released(effect.clone()));
+            }
+            Operation::Jitter(filter, ppm, most) => {
+                self.filter_messages(fault, filter, FilterFault::Jitter(*ppm, *most));
             }
             Operation::ImpairDisk(effect, files) => fault.disk.push((*effect, files.clone())),
             Operation::SlowCpu(by) => fault.step_time = Some(*by),
@@ -140,6 +140,12 @@ impl<'o> Environment<'_, 'o> {
         }
         fault.open_scopes(operation, &mut self.ctx.fault_counts);
         true
+    }
+
+    fn filter_messages(&mut self, fault: &mut ActiveFault, aim: &MessageFilter, what: FilterFault) {
+        let mut ports = |who: &ReplicaTarget| Port::of_replicas(&self.targets().resolve(who));
+        let (from, to) = fault.ends.insert((ports(&aim.from), ports(&aim.to)));
+        self.network.aimed.begin(fault.number, from, to, aim, what);
     }
 
     /// Traces the start of a fault, and keeps it active for `hold` or else until a heal.

@@ -8,7 +8,7 @@ mod reformat;
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 
-use synod_scenario::fault::{Fault, FaultBudget};
+use synod_scenario::fault::{CrashTiming, Fault, FaultBudget};
 use synod_scenario::kinds::Operation;
 
 use super::cluster::DynCluster;
@@ -162,13 +162,21 @@ impl FaultInjector<'_, '_> {
                 let mut lifecycle = cluster.lifecycle();
                 lifecycle.inject_crash(node, CrashMode::Power(*keep), boundary, number, hold);
             }
+            Operation::Reboot(keep) if cluster.machines[node].runs() => {
+                fault.count(&mut cluster.ctx, node, format_args!("it restarts at once"));
+                let (mode, now) = (CrashMode::Power(*keep), &CrashTiming::Now);
+                cluster
+                    .lifecycle()
+                    .inject_crash(node, mode, now, number, None);
+                self.restart_after_fault(node, number);
+            }
             Operation::Campaign if cluster.config.subject.campaigns_when_asked() => {
                 cluster.send_command(node, Command::Campaign(number));
             }
             Operation::Snapshot if cluster.config.subject.snapshots_when_asked() => {
                 cluster.send_command(node, Command::Snapshot(number));
             }
-            Operation::Campaign | Operation::Snapshot => {}
+            Operation::Reboot(_) | Operation::Campaign | Operation::Snapshot => {}
             Operation::Pause {
                 stops_clocks: false,
             } => cluster.lifecycle().pause(node, number),

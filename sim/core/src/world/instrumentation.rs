@@ -2,14 +2,17 @@
 
 mod accepted_slots;
 mod leases;
+mod log_reports;
 
 use synod_adapter::event::Event;
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
-use synod_adapter::process::Subject;
+use synod_adapter::log_event::LogEvent;
+use synod_adapter::process::{FactLevel, Subject};
 
 use self::accepted_slots::AcceptedSlots;
 use self::leases::Leases;
+use self::log_reports::LogReports;
 use super::config::RunConfig;
 use super::context::Context;
 use super::counters::Milestone;
@@ -45,6 +48,7 @@ pub(super) struct Instrumentation {
     /// The number of campaigns that replicas have reported.
     pub campaigns: u64,
     pub leases: Leases,
+    pub logs: LogReports,
     /// Reused for the events of every step. Empty between steps.
     pub buffer: Vec<Fact>,
     /// The same for the events that are not [`Fact`]s.
@@ -63,6 +67,7 @@ impl Instrumentation {
             committed: 0,
             campaigns: 0,
             leases: Leases::default(),
+            logs: LogReports::new(config),
             buffer: Vec::new(),
             event_buffer: Vec::new(),
         }
@@ -104,10 +109,28 @@ impl Instrumentation {
 
     pub fn on_boot(&mut self, node: Node) {
         self.replicas[usize::from(node.0)].applied = 0;
+        self.logs.on_boot(node);
     }
 
     pub fn on_process_end(&mut self, node: Node) {
         self.replicas[usize::from(node.0)].repairing = false;
+    }
+
+    /// Records, checks and traces the buffered log events of `node`.
+    pub fn process_log_events(&mut self, ctx: &mut Context<'_>, subject: &dyn Subject, node: Node) {
+        let has_other_source = subject.tells_facts() != FactLevel::Nothing;
+        let is_used = self.is_checked() && !has_other_source;
+        let applied = &mut self.replicas[usize::from(node.0)].applied;
+        for event in self.logs.buffer.iter().filter(|_| is_used) {
+            if let LogEvent::Apply { index, .. } | LogEvent::Snapshot { index, .. } = *event {
+                *applied = (*applied).max(index.saturating_add(1));
+            }
+            // A commit index may be that of a no-op, which no replica reports as applied.
+            if let LogEvent::Apply { index, .. } = *event {
+                self.committed = self.committed.max(index.saturating_add(1));
+            }
+        }
+        self.logs.on_step(ctx, node);
     }
 
     /// Counts the milestones that `event` shows. `facts` are those of the same step.

@@ -37,6 +37,7 @@ use synod_scenario::plan;
 
 use self::connections::Sessions;
 use self::link::Link;
+pub(super) use self::message_filters::FilterFault;
 use self::message_filters::MessageFilters;
 pub(super) use self::send::Sent;
 use super::config::RunConfig;

@@ -60,6 +60,10 @@ impl<'o> Outbox<'_, 'o> {
         let costs = &mut self.ctx.counters.costs;
         costs.messages += 1;
         costs.bytes += bytes.len() as u64;
+        if self.network.aimed.selects_roles() {
+            let (trackers, now) = (&self.trackers, self.ctx.now);
+            self.network.aimed.roles = trackers.message_roles(self.config, now, (node, to), &bytes);
+        }
         let boot = self.machines[node].boot;
         let sent = self
             .network
@@ -99,11 +103,12 @@ impl<'o> Outbox<'_, 'o> {
         if let Some(ballot) = self.config.subject.leads(node, message) {
             self.track_leader_message(node, ballot);
         }
-        if let Some(ballot) = self.config.subject.campaigns(node, message)
-            && self.trackers.leaders.campaigned(node, ballot)
-        {
-            self.reach_milestone(Milestone::Campaigned, ReleaseEvent::Campaigned, node);
-            self.trackers.requests.on_new_ballot(node, self.ctx.now);
+        if let Some(ballot) = self.config.subject.campaigns(node, message) {
+            self.trackers.leaders.asks_for_votes(node, self.ctx.now);
+            if self.trackers.leaders.campaigned(node, ballot) {
+                self.reach_milestone(Milestone::Campaigned, ReleaseEvent::Campaigned, node);
+                self.trackers.requests.on_new_ballot(node, self.ctx.now);
+            }
         }
         if let Some(accepts) = &mut self.trackers.accepts {
             accepts.sent(node, message);

@@ -80,6 +80,8 @@ impl<'o> DynSimulation<'o> {
             let founders = cluster.membership.log.founders();
             cluster.ctx.notify(&Notice::Founded(founders));
         }
+        let logs = &cluster.instrumentation.logs;
+        logs.announce(&mut cluster.ctx, &cluster.config);
         for node in cluster.config.replicas() {
             cluster.disk_io().publish_durable_names(node);
             let fault = FaultNumber::NONE;

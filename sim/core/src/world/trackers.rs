@@ -7,18 +7,21 @@ pub(super) mod accepts;
 pub(super) mod durability;
 pub(super) mod leaders;
 mod requests;
+mod sometimes;
 mod voters;
 
 use synod_adapter::ids::Node;
 use synod_adapter::membership::Configuration;
 use synod_adapter::process::{Acknowledgement, ClientReply};
-use synod_adapter::time::Instant;
+use synod_adapter::time::{Instant, Span};
 use synod_port::files::FileName;
+use synod_scenario::message_kinds::{FROM_CANDIDATE, FROM_NEW_LEADER, TO_CANDIDATE, TO_NEW_LEADER};
 
 use self::accepts::AcceptTracker;
 use self::durability::DurabilityTracker;
 use self::leaders::LeaderTracker;
 use self::requests::RequestTracker;
+use self::sometimes::SometimesTracker;
 use self::voters::BallotVoters;
 use super::config::RunConfig;
 use super::machine::Machines;
@@ -29,6 +32,7 @@ use super::recovery_audit::Participation;
 pub(super) struct Trackers {
     pub leaders: LeaderTracker,
     pub requests: RequestTracker,
+    pub sometimes: SometimesTracker,
     /// The other trackers have copies of this.
     pub voters: BallotVoters,
     /// Present if a fault or the branching search depends on recent accepts.
@@ -49,6 +53,7 @@ impl Trackers {
             voters: BallotVoters::new(founders, config.subject.reader()),
             leaders: LeaderTracker::new(replicas.into(), config.max_election_timeout()),
             requests: RequestTracker::default(),
+            sometimes: SometimesTracker::default(),
             accepts: None,
             durability: None,
             participation: None,
@@ -92,6 +97,34 @@ impl Trackers {
     pub fn is_first_ack(&self, config: &RunConfig, node: Node, reply: &[u8]) -> bool {
         let decoded = || config.subject.dialect().reply(reply);
         self.leaders.is_unheard(node) && matches!(decoded(), Some(ClientReply::Done { .. }))
+    }
+
+    /// Returns the [election roles](synod_scenario::message_kinds::ROLES) of a message that is sent
+    /// `now`.
+    pub fn message_roles(
+        &self,
+        config: &RunConfig,
+        now: Instant,
+        (from, to): (Node, Node),
+        message: &[u8],
+    ) -> &'static [&'static str] {
+        let new_for = Span(2 * config.plan.cluster.knobs.heartbeat.0);
+        let leaders = &self.leaders;
+        let is_leader = |node| leaders.latest() == Some(node);
+        if config.subject.campaigns(from, message).is_some() {
+            &[FROM_CANDIDATE]
+        } else if leaders.is_new(from, now, new_for) {
+            &[FROM_NEW_LEADER]
+        } else if leaders.is_new(to, now, new_for) {
+            &[TO_NEW_LEADER]
+        } else if leaders.is_candidate(to, now) && config.subject.leads(from, message).is_none() {
+            &[TO_CANDIDATE]
+        } else if leaders.shows_only_leaders() && !is_leader(from) && !is_leader(to) {
+            // Followers talk to each other only about elections.
+            &[FROM_CANDIDATE, TO_CANDIDATE]
+        } else {
+            &[]
+        }
     }
 
     /// Returns whether `reply` acknowledges a slot that no quorum has on disk.

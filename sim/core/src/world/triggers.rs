@@ -2,11 +2,12 @@
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::Output;
+use synod_adapter::time::Instant;
 use synod_port::files::{DiskOp, FileName};
 use synod_port::memory::MemoryOp;
 use synod_scenario::fault::{DiskTriggerOp, Fault, Trigger};
 use synod_scenario::kinds::Trait;
-use synod_scenario::message_kinds::includes_kind;
+use synod_scenario::message_kinds::{ROLES, includes_kind, includes_role};
 
 use super::config::RunConfig;
 use super::machine::Machines;
@@ -24,10 +25,20 @@ pub(super) struct TriggerMatcher<'a> {
 
 impl TriggerMatcher<'_> {
     /// Returns whether `output` of `node` matches `trigger`.
-    pub fn matches(&self, node: Node, output: &Output, trigger: &Trigger) -> bool {
+    pub fn matches(&self, now: Instant, node: Node, output: &Output, trigger: &Trigger) -> bool {
+        if let Some(name) = trigger.sometimes() {
+            return self.trackers.sometimes.is_fresh(node, name);
+        }
         match (trigger, output) {
-            (Trigger::Send(kinds), Output::Send { bytes, .. }) => {
+            (Trigger::Send(kinds), Output::Send { to, bytes }) => {
+                let roles = || {
+                    let is_replica = to.0 < self.config.plan.cluster.replicas;
+                    let link = is_replica.then_some((node, *to))?;
+                    Some(self.trackers.message_roles(self.config, now, link, bytes))
+                };
                 includes_kind(kinds, || self.config.subject.reader()?.kind_of(bytes))
+                    || includes_role(kinds, &ROLES)
+                        && roles().is_some_and(|roles| includes_role(kinds, roles))
             }
             (
                 Trigger::Sync(prefix),

@@ -334,6 +334,11 @@ impl<O: Observer> World<O> {
         self.sim.cluster.ctx.counters.milestones[milestone as usize]
     }
 
+    /// Returns how often each evaluated `sometimes` assertion of the engine has held.
+    pub(crate) const fn sometimes(&self) -> &BTreeMap<&'static str, u64> {
+        &self.sim.cluster.trackers.sometimes.counts
+    }
+
     /// Returns how often a process has halted itself.
     #[must_use]
     pub const fn halts(&self) -> u64 {

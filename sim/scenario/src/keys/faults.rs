@@ -14,6 +14,10 @@ pub static WHEN: Table = Table::new(
         /// Fires just before a replica sends a message of one of these kinds to another replica.
         "sends": ValueKind::SomeNamed(NameCategory::Message);
 
+        /// Fires just before a replica's next message or disk operation, once the engine's `sometimes`
+        /// assertion of this name has held at that replica.
+        "sometimes": ValueKind::Text;
+
         /// Fires just before a replica fsyncs a file that has unsynced writes.
         "between": ValueKind::Sequence(&["write", "sync"]);
 

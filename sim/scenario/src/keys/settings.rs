@@ -486,6 +486,12 @@ pub static CHECKS: Table = Table::new(
         /// Default: `[]`
         "milestones": ValueKind::AllNamed(NameCategory::Milestone);
 
+        /// The names of the engine's `sometimes` assertions that must each hold in at least one run of a
+        /// sweep, as for `milestones`.
+        ///
+        /// Default: `[]`
+        "sometimes": ValueKind::Texts;
+
         /// The check or failure class that the scenario is expected to fail. A run that fails in
         /// this way counts as a pass.
         "fails": ValueKind::Named(NameCategory::Failure);

@@ -41,6 +41,21 @@ kinds! {
         },
         simpler: simpler,
     }
+
+    /// Cuts the power of replicas, and restarts them at once. Instantaneous.
+    ///
+    /// With `when`, a replica first finishes its step. It is then back before its peers notice, without
+    /// whatever it has acted on but not synced.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// hold = "5s"
+    /// reboot = { replicas = "all", when = { sends = "to-candidate" } }
+    /// ```
+    "reboot": ValueKind::ReplicasOr(&REBOOT), action(&["bounce", "reset"]) => {
+        traits: &[Instantaneous, Storage],
+        start: |fault, host| host.apply(Operation::Reboot(fault.get("keep"))),
+    }
 }
 
 const CRASH_POINT: &[Key] = keys! {
@@ -68,22 +83,25 @@ const CRASH_POINT: &[Key] = keys! {
 
 static KILL: Table = Table::new("a key of `kill`", concat_keys![REPLICAS, CRASH_POINT]);
 
+const KEEP: &[Key] = keys! {
+    /// The part of the unsynced data that survives.
+    ///
+    /// - `any`: A random subset of the unsynced sectors and directory entries.
+    /// - `nothing`: No unsynced data.
+    /// - `everything`: All unsynced data.
+    ///
+    /// Default: `"any"`
+    "keep": ValueKind::Words(keywords!(UnsyncedSurvival));
+};
+
 static POWER_LOSS: Table = Table::new(
     "a key of `power-loss`",
-    concat_keys![
-        REPLICAS,
-        keys! {
-            /// The part of the unsynced data that survives.
-            ///
-            /// - `any`: A random subset of the unsynced sectors and directory entries.
-            /// - `nothing`: No unsynced data.
-            /// - `everything`: All unsynced data.
-            ///
-            /// Default: `"any"`
-            "keep": ValueKind::Words(keywords!(UnsyncedSurvival));
-        },
-        CRASH_POINT
-    ],
+    concat_keys![REPLICAS, KEEP, CRASH_POINT],
+);
+
+static REBOOT: Table = Table::new(
+    "a key of `reboot`",
+    concat_keys![REPLICAS, KEEP, REPLICA_TRIGGER],
 );
 
 fn check(fault: &FaultTemplate, place: &Range<usize>, steps: &mut StepConverter<'_>) {

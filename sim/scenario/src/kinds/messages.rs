@@ -75,6 +75,30 @@ kinds! {
         start: |fault, host| filter(fault, host, MessageFault::Delay(fault.get("by"))),
     }
 
+    /// Delays each matching message between replicas by its own random time, which reorders them.
+    ///
+    /// A delayed message arrives even if a partition cuts its link in the meantime.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// hold = "5s"
+    /// jitter = { by = "300ms", rate = "20%" }
+    /// ```
+    "jitter": ValueKind::Table(&JITTER), action(&["shuffle"]) => {
+        traits: &[Network],
+        lint: |fault, lint| {
+            lint_delay(fault, lint);
+            lint_rate(fault, lint);
+        },
+        describe: |fault, links, clocks| {
+            describe_with_rate(fault, links, clocks) + &fault.phrase::<Time>("by up to", "by")
+        },
+        start: |fault, host| {
+            host.apply(Operation::Jitter(filter_of(fault), fault.get("rate"), fault.get("by")));
+        },
+        simpler: fewer_replicas_or_certain,
+    }
+
     /// Withholds matching messages between replicas until an event, then delivers them in the order
     /// in which they were sent.
     ///
@@ -120,6 +144,19 @@ static LOSE_OR_CORRUPT: Table = Table::new(
     concat_keys![MESSAGE_FILTER, MESSAGE_RATE, CLUSTER_TRIGGER],
 );
 
+static JITTER: Table = Table::new(
+    "a key of `jitter`",
+    concat_keys![
+        MESSAGE_FILTER,
+        MESSAGE_RATE,
+        keys! {
+            /// The longest delay. Each affected message draws its own, uniformly.
+            "by": TIME, required();
+        },
+        CLUSTER_TRIGGER
+    ],
+);
+
 static DUPLICATE: Table = Table::new(
     "a key of `duplicate`",
     concat_keys![
@@ -163,13 +200,16 @@ static HOLD_BACK: Table = Table::new(
 );
 
 fn filter(fault: &FaultSpec, host: &mut dyn FaultHost, effect: MessageFault) {
-    let filter = MessageFilter {
+    host.apply(Operation::FilterMessages(filter_of(fault), effect));
+}
+
+fn filter_of(fault: &FaultSpec) -> MessageFilter {
+    MessageFilter {
         from: fault.get("from"),
         to: fault.get("to"),
         kinds: fault.get("kind"),
         nth: fault.get("nth"),
-    };
-    host.apply(Operation::FilterMessages(filter, effect));
+    }
 }
 
 /// Describes the messages that `fault` selects on `links`.

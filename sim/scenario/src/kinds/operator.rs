@@ -237,7 +237,8 @@ pub(super) fn lacks_for_change(
     fault: &FaultTemplate,
     subject: &dyn Subject,
 ) -> Option<&'static str> {
-    if !subject.reconfigures() {
+    let only_asks = fault.kind.key.name == "reconfigure" && subject.changes_voters();
+    if !subject.reconfigures() && !only_asks {
         return Some("membership changes");
     }
     let has_learners = fault

@@ -7,6 +7,7 @@ use synod_adapter::time::{Instant, Span};
 use synod_linearizability::history::operation::Text;
 use toml::Spanned;
 
+use crate::adaptive;
 use crate::check::{ELECTION, EVENTS, HEARTBEAT, SEGMENT_UNIT};
 use crate::choices::PPM_CERTAIN;
 use crate::client_step_form::AllowedOutcome;
@@ -40,6 +41,10 @@ pub fn entry_draws(scenario: &Scenario, seed: u64) -> Vec<EntryDraw> {
 }
 
 fn draw_with_nemesis_entries(scenario: &Scenario, seed: u64) -> (Plan, Vec<(FaultNumber, usize)>) {
+    let situation = scenario
+        .is_adaptive()
+        .then(|| adaptive::situation(scenario, seed));
+    let scenario = situation.as_ref().unwrap_or(scenario);
     let dice = &mut PlanRng::new(seed).with_swarm(scenario.swarm);
     let replicas = u8::try_from(
         dice.stream(PlanKey::Replicas, 0)
@@ -64,7 +69,7 @@ fn draw_with_nemesis_entries(scenario: &Scenario, seed: u64) -> (Plan, Vec<(Faul
             &targets,
             heal.at,
             scenario.nemesis_number_base(),
-            dice,
+            &mut PlanRng::new(seed).with_swarm(scenario.swarm && situation.is_none()),
         )
     });
     let (mut nemesis, entries) = random.unwrap_or_default();
@@ -267,6 +272,7 @@ pub(crate) fn engine_settings(scenario: &Scenario, dice: &mut PlanRng) -> Engine
         ),
         own: (0..)
             .zip(&scenario.own)
+            .filter(|(_, (name, _))| *name != adaptive::MARK)
             .map(|(nth, (name, choice))| {
                 (name.clone(), dice.stream(PlanKey::Own, nth).choice(choice))
             })
@@ -387,7 +393,11 @@ fn workload(scenario: &Scenario, heal: Instant, dice: &mut PlanRng) -> Workload 
             dice.stream(PlanKey::Rate, 0).unsigned(rate.get_ref()),
         ),
         (None, None) => think_time(
-            heal.0 / 2,
+            if scenario.is_adaptive() {
+                heal.0
+            } else {
+                heal.0 / 2
+            },
             u64::from(clients) * if open { 1 } else { u64::from(pipeline) },
             u64::from(operations),
         ),

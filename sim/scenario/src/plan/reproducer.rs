@@ -9,6 +9,7 @@ use std::fmt::{Display, Write};
 use synod_adapter::catalog;
 use synod_adapter::settings::EngineSettings;
 use synod_reports::aliases::{CHECKS, SCENARIOS};
+use synod_reports::markers::SOMETIMES;
 
 use crate::choices::Branch;
 use crate::choices::Strategy;
@@ -152,12 +153,17 @@ fn write(
     if !plan.checks.milestones.is_empty() || plan.checks.expect_failure.is_some() {
         writeln!(out, "\n[checks]")?;
     }
-    if !plan.checks.milestones.is_empty() {
-        writeln!(
-            out,
-            "milestones = [{}]",
-            join(plan.checks.milestones.iter().map(|name| quoted(name)))
-        )?;
+    let required = plan.checks.milestones.iter();
+    let (assertions, milestones): (Vec<_>, Vec<_>) =
+        required.partition(|it| it.starts_with(SOMETIMES));
+    for (key, names, prefix) in [
+        ("milestones", milestones, ""),
+        ("sometimes", assertions, SOMETIMES),
+    ] {
+        if !names.is_empty() {
+            let names = names.iter().map(|name| quoted(&name[prefix.len()..]));
+            writeln!(out, "{key} = [{}]", join(names))?;
+        }
     }
     if let Some(fails) = &plan.checks.expect_failure {
         writeln!(

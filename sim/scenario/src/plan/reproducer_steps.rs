@@ -4,6 +4,8 @@ use std::fmt::Write;
 
 use synod_linearizability::history::operation::{Action, Call};
 
+use synod_reports::markers::SOMETIMES;
+
 use crate::client_step_form::SlotRange;
 use crate::fault::{CrashTiming, Fault, Partition, ReplicaTarget, Side, Trigger};
 use crate::fault_spec::{FaultSpec, Value};
@@ -245,7 +247,10 @@ fn format_crash_boundary(boundary: &CrashTiming) -> String {
 
 fn format_trigger(moment: &Trigger) -> String {
     match moment {
-        Trigger::Send(kinds) => format!("when = {{ sends = {} }}", format_kinds(kinds)),
+        Trigger::Send(kinds) => match kinds.first().and_then(|it| it.strip_prefix(SOMETIMES)) {
+            Some(name) => format!("when = {{ sometimes = {} }}", quoted(name)),
+            None => format!("when = {{ sends = {} }}", format_kinds(kinds)),
+        },
         Trigger::Sync(file) => {
             let file = quoted(file);
             format!("when = {{ between = [\"write\", \"sync\"], file = {file} }}")

@@ -1,6 +1,7 @@
 //! Decides whether a system under test has the capabilities that a scenario's faults need.
 
 use synod_adapter::process::Subject;
+use synod_scenario::kinds::Trait;
 use synod_scenario::model::{Condition, Expect, FaultForm, Scenario, Verb};
 use synod_scenario::plan::Plan;
 
@@ -20,7 +21,20 @@ pub(super) fn unsupported(
     let transfers = scenario.repro.is_none()
         && verbs.any(|it| matches!(it, Verb::Fault(fault) if matches!(fault.unqualified(), FaultForm::Transfer(_))));
     let versions = subject.versions();
-    let missing = (has_spares && !subject.reconfigures())
+    // An engine that only changes its voters does not report whether a change is complete.
+    let awaits_change = scenario.steps.iter().any(|step| {
+        matches!(
+            &step.verb,
+            Verb::Expect(Expect {
+                what: Condition::Configuration { .. },
+                ..
+            })
+        )
+    }) || super::is_built_in(scenario) && !scenario.is_adaptive();
+    let changes = scenario
+        .faults()
+        .any(|it| it.definition().has(Trait::Membership));
+    let missing = ((has_spares || changes && awaits_change) && !subject.reconfigures())
         .then_some("membership changes")
         .or_else(|| {
             scenario

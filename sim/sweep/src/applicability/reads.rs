@@ -7,6 +7,18 @@ use synod_adapter::time::Span;
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw;
 
+/// The keys of `workload.read-mix` that any replica serves, each with a mode that stands for it.
+pub(super) const REPLICA_READS: [(&str, ReadMode); 3] = [
+    ("follower", ReadMode::Linearizable),
+    ("position", ReadMode::AtOrAfter(0)),
+    ("stale", ReadMode::Within(Span(0))),
+];
+
+pub(super) fn offers(subject: &dyn Subject, mode: ReadMode) -> bool {
+    let request = subject.dialect().replica_read(Session(1), 0, b"k0", mode);
+    request.is_some()
+}
+
 /// Returns the predicate of a sentence that says what `scenario` needs and `subject` lacks.
 pub(super) fn unsupported(subject: &dyn Subject, scenario: &Scenario) -> Option<String> {
     let name = subject.name();
@@ -16,14 +28,12 @@ pub(super) fn unsupported(subject: &dyn Subject, scenario: &Scenario) -> Option<
         ));
     }
     let mix = scenario.workload.as_ref()?.read_mix.as_ref()?.get_ref();
-    let kinds = [
-        ("follower", mix.follower, ReadMode::Linearizable),
-        ("position", mix.position, ReadMode::AtOrAfter(0)),
-        ("stale", mix.stale, ReadMode::Within(Span(0))),
-    ];
-    let encode = |mode| subject.dialect().replica_read(Session(1), 0, b"k0", mode);
-    let mut used = kinds.into_iter().filter(|(_, weight, _)| *weight > 0);
-    let (kind, ..) = used.find(|(_, _, mode)| encode(*mode).is_none())?;
+    let weights = [mix.follower, mix.position, mix.stale];
+    let mut used = REPLICA_READS
+        .into_iter()
+        .zip(weights)
+        .filter(|(_, weight)| *weight > 0);
+    let ((kind, _), _) = used.find(|((_, mode), _)| !offers(subject, *mode))?;
     Some(format!(
         "has `{kind}` gets in `workload.read-mix`, which `{name}` does not support"
     ))

@@ -18,7 +18,7 @@ use super::{
     ScenarioSource, SourceError, check_names, subject_of, validate_subject, warnings_of,
     why_skipped,
 };
-use crate::applicability::scenarios_for_other_engines;
+use crate::applicability::{fit, scenarios_for_other_engines};
 use crate::settings::Settings;
 use crate::source::{PlanSource, Selection, sweep_requirements};
 
@@ -86,6 +86,9 @@ impl SelectedScenarios {
     fn add_argument(&mut self, argument: &str) -> Result<(), SourceError> {
         let settings = &self.settings;
         let mut found = resolve_with_warnings(argument, &settings.set, &names())?;
+        for loaded in &mut found {
+            fit_to_subject(settings, &mut loaded.scenario);
+        }
         self.by_argument.push(found.clone());
         // Filter only folders. Naming a file selects every cell of its matrix.
         if found.iter().any(|loaded| loaded.file != found[0].file) {
@@ -220,6 +223,12 @@ impl SelectedScenarios {
     }
 }
 
+fn fit_to_subject(settings: &Settings, scenario: &mut Scenario) {
+    if let Some(subject) = subject_of(settings, scenario) {
+        fit(scenario, subject);
+    }
+}
+
 /// Returns the content hash of a scenario, formatted as in `run.json`.
 fn hash_of(loaded: &Loaded) -> String {
     format!("{:016x}", loaded.content_hash)
@@ -264,6 +273,7 @@ fn load_default_suite(settings: &Settings) -> Result<DefaultSuite, SourceError> 
         DefaultSuite::of
     };
     let mut mix = load(&library, &settings.set)?;
+    mix.edit(|scenario| fit_to_subject(settings, scenario));
     let mut first_reason = None;
     let others = scenarios_for_other_engines(asked, default_subject(), mix.scenarios());
     mix.retain(|scenario| !others.contains(&scenario.name));

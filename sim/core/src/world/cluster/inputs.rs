@@ -25,6 +25,7 @@ impl DynCluster<'_> {
             if let Some(windows) = &mut self.crash_points.windows {
                 windows.booted(node);
             }
+            self.trackers.sometimes.expire(node);
             self.step(node, Input::Boot { entropy });
         }
     }

@@ -2,7 +2,9 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
+use synod_adapter::assert::collector;
 use synod_adapter::ids::Node;
+use synod_adapter::membership::Member;
 use synod_adapter::process::{Input, Output};
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
@@ -17,6 +19,7 @@ use crate::world::digest::DigestTag;
 use crate::world::faults::divergence;
 use crate::world::lend;
 use crate::world::lifecycle::pending_crashes::TriggeredCrash;
+use crate::world::operator::log::DiskIdentity;
 use crate::world::triggers::{TriggerMatcher, first_matching_store};
 
 /// The reason that the remaining outputs of a step are discarded.
@@ -42,6 +45,10 @@ impl DynCluster<'_> {
         if self.instrumentation.has_buffered_events() {
             self.process_instrumentation(node);
         }
+        if !self.instrumentation.logs.buffer.is_empty() {
+            self.instrumentation
+                .process_log_events(&mut self.ctx, self.config.subject, node);
+        }
         let is_observed = self.membership.is_active;
         let has_proposed = is_observed && self.read_member_status(node);
         let had_outputs = !outputs.is_empty();
@@ -60,6 +67,9 @@ impl DynCluster<'_> {
         }
         let interruption = self.execute_outputs(node, &mut outputs);
         self.machines.output_buffer = outputs;
+        if had_outputs {
+            self.trackers.sometimes.expire(node);
+        }
         if is_observed && crash.is_none() && interruption.is_none() {
             let (view, machine) = (self.membership.view_mut(node), &self.machines[node]);
             if machine.runs() {
@@ -97,7 +107,17 @@ impl DynCluster<'_> {
 
         let watchdog = watchdog::begin_step(node.0, self.ctx.next_trace_number);
         let old_deadline = command.map(|_| process.deadline());
-        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| process.step(now, input, outputs))) {
+        collector::begin_step();
+        let result = catch_unwind(AssertUnwindSafe(|| process.step(now, input, outputs)));
+        for evaluation in &collector::end_step() {
+            let is_first = self.trackers.sometimes.record(node, evaluation);
+            self.ctx.notify(&Notice::Assertion {
+                node,
+                evaluation,
+                is_news: is_first || evaluation.violation.is_some(),
+            });
+        }
+        if let Err(panic) = result {
             // The last lines that the engine logged often explain its panic.
             self.ctx.emit_engine_logs(node);
             resume_unwind(panic);
@@ -115,6 +135,10 @@ impl DynCluster<'_> {
         if self.instrumentation.is_enabled() {
             process.facts(&mut self.instrumentation.buffer);
             process.events(&mut self.instrumentation.event_buffer);
+        }
+        let logs = &mut self.instrumentation.logs;
+        if !logs.kinds.is_empty() {
+            process.log_events(&mut logs.buffer);
         }
     }
 
@@ -192,7 +216,7 @@ impl DynCluster<'_> {
             if has_triggers {
                 let triggers =
                     lend!(self => TriggerMatcher { config, machines, membership, trackers });
-                let matches = |it: &_| triggers.matches(node, &output, it);
+                let matches = |it: &_| triggers.matches(self.ctx.now, node, &output, it);
                 if self.nemesis.fire_triggers(node, matches) {
                     self.environment().on_triggers_fired();
                 }
@@ -243,6 +267,10 @@ impl DynCluster<'_> {
         self.ctx
             .mix_digest(DigestTag::Ready, node.0.into(), boot.into());
         self.ctx.emit(&Event::Ready(node));
+        let has_lost_data = self.storage_checks.injected.had_disk_fault(node)
+            || self.membership.log.disk(node) != DiskIdentity::Of(Member::founder(node));
+        let logs = &mut self.instrumentation.logs;
+        logs.on_ready(&mut self.ctx, node, has_lost_data);
         self.connections().connect_to_peers(node);
         self.machines[node].schedule_commands(&mut self.ctx, node);
     }

@@ -40,7 +40,7 @@ impl TriggeredCrash {
                     (usize::try_from(position).ok(), Effect::DiedInStep)
                 }
                 CrashTrigger::Before(moment) => {
-                    let matches = |output| triggers.matches(node, output, moment);
+                    let matches = |output| triggers.matches(ctx.now, node, output, moment);
                     if let Some(store) = first_matching_store(buffered, moment) {
                         memory_ops = store;
                         (Some(0), Effect::DiedAtMoment)

@@ -70,6 +70,9 @@ fn describe_trigger(trigger: &Trigger) -> String {
         "" => String::new(),
         prefix => format!(" of {prefix}*"),
     };
+    if let Some(name) = trigger.sometimes() {
+        return format!("the assertion \"{name}\"");
+    }
     match trigger {
         Trigger::Send(kinds) if kinds.is_empty() => "sending any message".to_owned(),
         Trigger::Send(kinds) => format!("sending {}", kinds.join(" or ")),

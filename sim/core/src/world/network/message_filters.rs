@@ -13,7 +13,7 @@ use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::MessageFate;
 use synod_scenario::choices::{DecisionTarget, FaultSite, StreamKey, Topic};
 use synod_scenario::fault::{MessageFault, MessageFilter, ReleaseEvent};
-use synod_scenario::message_kinds::includes_kind;
+use synod_scenario::message_kinds::{ROLES, includes_kind, includes_role};
 
 use crate::world::context::{Context, fraction_of};
 use crate::world::counters::Effect;
@@ -31,7 +31,15 @@ struct ActiveFilter {
     nth: Option<u32>,
     /// The number of matching messages so far.
     seen: u32,
-    fault: MessageFault,
+    fault: FilterFault,
+}
+
+/// What a filter does to a matching message.
+#[derive(Clone, Debug)]
+pub(crate) enum FilterFault {
+    Released(MessageFault),
+    /// With this probability in parts per million, adds a uniform delay below the given time.
+    Jitter(u32, Span),
 }
 
 /// A message that is held back.
@@ -70,6 +78,8 @@ pub(crate) struct MessageFilters {
     shots: Vec<ActiveFilter>,
     /// In the order of sending.
     kept: Vec<HeldMessage>,
+    /// The election roles of the message that a replica is sending, if a fault selects by role.
+    pub roles: &'static [&'static str],
 }
 
 impl MessageFilters {
@@ -79,6 +89,13 @@ impl MessageFilters {
         self.shots.is_empty()
     }
 
+    /// Returns whether a fault selects messages by their role in an election.
+    #[inline]
+    pub fn selects_roles(&self) -> bool {
+        let mut filters = self.shots.iter();
+        filters.any(|filter| includes_role(&filter.kinds, &ROLES))
+    }
+
     /// Starts a fault. `from` and `to` are the resolved senders and receivers of `aim`.
     pub fn begin(
         &mut self,
@@ -86,7 +103,7 @@ impl MessageFilters {
         from: &[Port],
         to: &[Port],
         aim: &MessageFilter,
-        fault: &MessageFault,
+        fault: FilterFault,
     ) {
         self.shots.push(ActiveFilter {
             number,
@@ -95,7 +112,7 @@ impl MessageFilters {
             kinds: aim.kinds.clone(),
             nth: aim.nth,
             seen: 0,
-            fault: fault.clone(),
+            fault,
         });
     }
 
@@ -168,7 +185,7 @@ impl MessageFilters {
                 continue;
             }
             let kind = || *decoded_kind.get_or_insert_with(|| reader?.kind_of(&packet.bytes));
-            if !includes_kind(&filter.kinds, kind) {
+            if !includes_kind(&filter.kinds, kind) && !includes_role(&filter.kinds, self.roles) {
                 continue;
             }
             filter.seen = filter.seen.saturating_add(1);
@@ -192,7 +209,18 @@ impl ActiveFilter {
         let source = FaultSite::link(self.number, from, to);
         let label = |topic| StreamKey::fault(topic, source);
         ctx.choices.about(DecisionTarget::Fault(source));
-        let fired = match self.fault {
+        let fault = match self.fault {
+            FilterFault::Released(ref fault) => fault,
+            FilterFault::Jitter(ppm, most) => {
+                if let Some(bits) = ctx.draw_fault_bits(label(Topic::FaultDuplicate), ppm) {
+                    effects.late = effects.late + fraction_of(most, bits);
+                    ctx.fault_counts.credit(self.number);
+                    *ctx.counters.named.entry("jitter").or_default() += 1;
+                }
+                return;
+            }
+        };
+        let fired = match *fault {
             MessageFault::Lose(ppm) => {
                 let lost = ctx.choices.chance(label(Topic::FaultLoss), ppm);
                 effects.lost |= lost;

@@ -5,10 +5,13 @@
 //! current epoch competes with the current one, and may win.
 
 use synod_adapter::ids::{FaultNumber, Node};
-use synod_adapter::membership::{MemberStatus, MembershipChange, OperatorCommand, Standing};
+use synod_adapter::membership::{
+    Member, MemberStatus, MembershipChange, OperatorCommand, Standing,
+};
 use synod_scenario::choices::Topic;
 
 use crate::world::cluster::DynCluster;
+use crate::world::counters::Effect;
 use crate::world::machine::Command;
 
 /// One in this many polls sends each kind of needless command.
@@ -90,6 +93,22 @@ impl<'a, 'o> CommandSender<'a, 'o> {
             self.cluster
                 .send_command(node, Command::Operator(index, self.fault));
         }
+    }
+
+    /// Asks the leader once for these voters, on behalf of an engine that only
+    /// [changes its voters](synod_adapter::Subject::changes_voters).
+    pub fn request_voters(&mut self, voters: &[Node]) {
+        let Some(leader) = self.cluster.current_leader() else {
+            return;
+        };
+        let all = self.cluster.config.replicas().map(Member::founder);
+        let (voters, learners) = all.partition(|member| voters.contains(&member.node));
+        let command = OperatorCommand::Reconfigure(MembershipChange::new(0, voters, learners));
+        let index = self.cluster.membership.index_of(command);
+        self.cluster.trackers.requests.credit(self.fault);
+        self.cluster.ctx.count_effect(Effect::Reconfigure, leader);
+        self.cluster
+            .send_command(leader, Command::Operator(index, self.fault));
     }
 
     pub fn transfer_leadership(&mut self, candidates: &[Node]) {

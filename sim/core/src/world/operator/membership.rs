@@ -83,6 +83,10 @@ impl MemberChanges {
         if cluster.config.subject.reconfigures() {
             self.goal = Some(goal);
             cluster.schedule_poll(Span(0));
+        } else if cluster.config.needs_every_voter {
+            CommandSender::new(cluster, goal.fault).request_voters(&goal.voters);
+            // Without polls, the goal is only the base of the next change.
+            self.goal = Some(goal);
         }
     }
 

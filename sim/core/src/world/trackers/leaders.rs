@@ -13,6 +13,8 @@ use synod_adapter::time::{Instant, Span};
 struct LeaderActivity {
     ballot: BallotPair,
     time: Instant,
+    /// The time of its first such message at this ballot.
+    since: Instant,
 }
 
 /// The ballots that one replica has used in its messages.
@@ -22,6 +24,8 @@ struct ReplicaBallots {
     led: Option<LeaderActivity>,
     /// The highest ballot at which it has campaigned.
     campaigned: Option<BallotPair>,
+    /// The time of its latest message as candidate.
+    asked_for_votes: Option<Instant>,
     /// The highest ballot that it has promised or accepted.
     promised: Option<BallotPair>,
     /// The ballot at which it last acted as leader although a higher ballot had already won.
@@ -89,6 +93,30 @@ impl LeaderTracker {
         raised(&mut self.ballots_mut(node).campaigned, ballot)
     }
 
+    /// Records that `node` sends a message as candidate.
+    pub fn asks_for_votes(&mut self, node: Node, time: Instant) {
+        self.ballots_mut(node).asked_for_votes = Some(time);
+    }
+
+    /// Returns whether `node` has recently asked for votes, and has not led since.
+    pub fn is_candidate(&self, node: Node, now: Instant) -> bool {
+        let ballots = self.ballots(node);
+        let has_led_since = |asked| ballots.led.is_some_and(|led| led.time >= asked);
+        let asked = ballots.asked_for_votes;
+        asked.is_some_and(|asked| now - asked <= self.fresh && !has_led_since(asked))
+    }
+
+    /// Returns whether `node` has first acted as leader at its ballot at most `within` ago.
+    pub fn is_new(&self, node: Node, now: Instant, within: Span) -> bool {
+        let led = self.ballots(node).led;
+        led.is_some_and(|led| now - led.since <= within)
+    }
+
+    /// Returns whether messages have shown a leader, but never a candidate.
+    pub fn shows_only_leaders(&self) -> bool {
+        self.highest.is_some() && self.replicas.iter().all(|it| it.campaigned.is_none())
+    }
+
     /// Records a promise or an accept. Returns whether `ballot` is the highest of `node` so far.
     pub fn promised(&mut self, node: Node, ballot: BallotPair) -> bool {
         raised(&mut self.ballots_mut(node).promised, ballot)
@@ -96,7 +124,15 @@ impl LeaderTracker {
 
     /// Records that `node` acts as leader at `ballot`.
     pub fn acted(&mut self, node: Node, ballot: BallotPair, time: Instant) -> LeaderUpdate {
-        self.ballots_mut(node).led = Some(LeaderActivity { ballot, time });
+        let led = &mut self.ballots_mut(node).led;
+        let since = led
+            .filter(|it| it.ballot == ballot)
+            .map_or(time, |it| it.since);
+        *led = Some(LeaderActivity {
+            ballot,
+            time,
+            since,
+        });
         match self.highest {
             Some(winner) if ballot < winner.ballot => {
                 let is_first = self.ballots_mut(node).deposed.replace(ballot) != Some(ballot);

@@ -1,0 +1,18 @@
+//! The entries of a run's `milestones` that are not Synod's own milestones.
+
+/// The prefix of the count of one of the engine's `sometimes` assertions, as in `sometimes:log is full`.
+/// The count is 0 if the assertion never held.
+pub const SOMETIMES: &str = "sometimes:";
+
+/// Returns the key that marks a setting which a run has drawn, such as `cluster.replicas=5`.
+#[must_use]
+pub fn setting_key(name: &str, value: impl std::fmt::Display) -> String {
+    format!("{name}={value}")
+}
+
+/// Returns the name of the setting, if `key` comes from [`setting_key`].
+#[must_use]
+pub fn setting_name(key: &str) -> Option<&str> {
+    let (name, _) = key.split_once('=')?;
+    (!key.starts_with(SOMETIMES)).then_some(name)
+}

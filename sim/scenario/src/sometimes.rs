@@ -1,0 +1,81 @@
+//! The keys that name a `sometimes` assertion of the engine.
+//!
+//! The released forms have no field for them. So `checks.sometimes` travels among the milestones, and
+//! `when.sometimes` as the only kind of message in `sends`, each name with the prefix [`SOMETIMES`].
+
+use synod_reports::markers::SOMETIMES;
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use crate::fault::Trigger;
+use crate::problem::Problem;
+
+const KEY: &str = "sometimes";
+
+impl Trigger {
+    /// Returns the name of the `sometimes` assertion at which this trigger fires, if it is one.
+    #[must_use]
+    pub fn sometimes(&self) -> Option<&str> {
+        match self {
+            Self::Send(kinds) => kinds.first()?.strip_prefix(SOMETIMES),
+            _ => None,
+        }
+    }
+}
+
+/// Moves each `sometimes` key in `table` or below it to the key in which it travels.
+pub(crate) fn lower(table: &mut DeTable<'_>) -> Result<(), Problem> {
+    for (key, value) in table.iter_mut() {
+        match (key.get_ref().as_ref(), value.get_mut()) {
+            ("when", DeValue::Table(when)) => lower_trigger(when)?,
+            ("checks", DeValue::Table(checks)) => lower_requirements(checks),
+            (_, DeValue::Table(inner)) => lower(inner)?,
+            (_, DeValue::Array(list)) => {
+                for item in list.iter_mut() {
+                    if let DeValue::Table(inner) = item.get_mut() {
+                        lower(inner)?;
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+fn lower_trigger(when: &mut DeTable<'_>) -> Result<(), Problem> {
+    let Some(mut name) = when.remove(KEY) else {
+        return Ok(());
+    };
+    let place = name.span();
+    add_prefix(&mut name);
+    match when.insert(Spanned::new(place.clone(), "sends".into()), name) {
+        None => Ok(()),
+        Some(_) => Err(Problem::at(
+            place,
+            "`when` has both `sends` and `sometimes`",
+            "several triggers",
+            "remove one of them",
+        )),
+    }
+}
+
+fn lower_requirements(checks: &mut DeTable<'_>) {
+    let Some(mut names) = checks.remove(KEY) else {
+        return;
+    };
+    let milestones = checks.remove("milestones").map(Spanned::into_inner);
+    if let DeValue::Array(list) = names.get_mut() {
+        list.iter_mut().for_each(add_prefix);
+        if let Some(DeValue::Array(milestones)) = milestones {
+            milestones.into_iter().for_each(|it| list.push(it));
+        }
+    }
+    checks.insert(Spanned::new(names.span(), "milestones".into()), names);
+}
+
+fn add_prefix(name: &mut Spanned<DeValue<'_>>) {
+    if let DeValue::String(name) = name.get_mut() {
+        *name = format!("{SOMETIMES}{name}").into();
+    }
+}

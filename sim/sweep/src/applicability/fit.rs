@@ -1,0 +1,86 @@
+//! Fits an adaptive scenario to a system under test.
+
+use std::iter::repeat_n;
+
+use synod_adapter::process::Subject;
+use synod_scenario::adaptive::{MARK, retain_random_faults};
+use synod_scenario::log_medium::LogMedium;
+use synod_scenario::model::Scenario;
+use synod_scenario::plan::draw::draw;
+use synod_scenario::reads::LeaderReads;
+use synod_scenario::value::Choice;
+
+use super::reads::{REPLICA_READS, offers};
+use crate::source::fault_can_affect;
+
+/// Removes what `subject` does not support from an adaptive scenario, and adds a pick for each option of
+/// `subject` that the scenario does not set. Any other scenario stays as it is.
+pub fn fit(scenario: &mut Scenario, subject: &dyn Subject) {
+    if !scenario.is_adaptive() {
+        return;
+    }
+    fit_options(scenario, subject);
+    if let Some(sizes) = scenario.cluster.replicas.as_mut().map(|it| it.get_mut()) {
+        let (fewest, most) = subject.replicas().into_inner();
+        *sizes = sizes.within(fewest.into(), most.into());
+    }
+    if let Some(reads) = scenario
+        .engine
+        .reads
+        .as_mut()
+        .filter(|_| !subject.has_leases())
+    {
+        remove(reads.get_mut(), &LeaderReads::Lease);
+    }
+    if let Some(log) = &mut scenario.engine.log
+        && !subject.has_persistent_memory_log()
+    {
+        remove(log.get_mut(), &LogMedium::PersistentMemory);
+    }
+    if let Some(mix) = scenario
+        .workload
+        .as_mut()
+        .and_then(|it| it.read_mix.as_mut())
+    {
+        let mix = mix.get_mut();
+        let weights = [&mut mix.follower, &mut mix.position, &mut mix.stale];
+        for (weight, (_, mode)) in weights.into_iter().zip(REPLICA_READS) {
+            if mix.leader > 0 && !offers(subject, mode) {
+                *weight = 0;
+            }
+        }
+    }
+    let plan = draw(scenario, 0);
+    let can_affect = fault_can_affect(Some(subject), &plan);
+    retain_random_faults(scenario, |form, fault| {
+        form.missing_capability(subject).is_none()
+            && can_affect(fault)
+            && (subject.has_storage() || !fault.needs_storage())
+    });
+}
+
+/// Removes `option` from a pick that has another.
+fn remove<T: PartialEq>(choice: &mut Choice<T>, option: &T) {
+    if choice.0.iter().any(|it| it != option) {
+        choice.0.retain(|it| it != option);
+    }
+}
+
+/// Drops the settings that `subject` lacks, and picks its other options. Half of the seeds keep an
+/// option's default, so that a run is not always unusual in every respect.
+fn fit_options(scenario: &mut Scenario, subject: &dyn Subject) {
+    let options = subject.settings();
+    // A scenario for one engine should not have a setting that this engine lacks.
+    let is_generic = scenario.subject.is_none();
+    scenario.own.retain(|name, _| {
+        !is_generic || name == MARK || options.iter().any(|option| option.name == name)
+    });
+    for option in options {
+        let Some((default, others)) = option.values.split_first() else {
+            continue;
+        };
+        let values = repeat_n(default, others.len().max(1)).chain(others);
+        let pick = Choice(values.map(|value| (*value).to_owned()).collect());
+        scenario.own.entry(option.name.to_owned()).or_insert(pick);
+    }
+}
