@@ -52,6 +52,7 @@ pub use mimalloc::MiMalloc as Allocator;
 #[doc(hidden)]
 pub use released::*;
 pub use synod_adapter as adapter;
+pub use synod_adapter::assert;
 pub use synod_builtin as builtin;
 pub use synod_cli::main_with;
 pub use synod_linearizability as linearizability;
@@ -60,3 +61,8 @@ pub use synod_linearizability as linearizability;
 #[cfg(doctest)]
 #[doc = include_str!("../docs/guides/testing-your-engine.md")]
 struct EngineGuide;
+
+/// Compiles the Rust example of the guide to assertions.
+#[cfg(doctest)]
+#[doc = include_str!("../docs/guides/assertions.md")]
+struct AssertionGuide;

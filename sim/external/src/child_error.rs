@@ -89,6 +89,17 @@ pub(crate) enum ProtocolError {
     NoStorage,
     #[error("the handshake declares the other kind of `storage`")]
     OtherStorage,
+    #[error("{0:?} is not one of `node_ids`")]
+    UnknownReplica(String),
+    #[error("`{0}` is not among the handshake's `events`")]
+    UndeclaredEvent(&'static str),
+    #[error("`always` and `sometimes` need a `condition`")]
+    NoCondition,
+    #[error(
+        "the `name` of an assertion must be a short line of text, and one of at most 1,000; put \
+         values that vary in `details`"
+    )]
+    AssertionName,
     #[error("an offset or a length is above 4 GiB")]
     FileTooLarge,
     #[error("{0:?} is not a file name of 1 to 23 ASCII characters without a slash")]

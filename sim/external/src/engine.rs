@@ -7,12 +7,12 @@ use std::time::Duration;
 use synod_adapter::assumptions::majorities;
 use synod_adapter::kit::durable_blob::{DurableBlob, FILE_PREFIXES};
 use synod_adapter::{
-    BugInfo, ClientCodec, Clocks, Disks, FileName, Links, Node, Process, Reader, Setup, Span,
-    Subject, SubjectOption, catalog,
+    BugInfo, ClientCodec, Clocks, Disks, FileName, Links, LogEventKind, Node, Process, Reader,
+    Setup, Span, Subject, SubjectOption, catalog,
 };
 
 use crate::clients::Codec;
-use crate::handshake::{self, Handshake, Storage, Suite};
+use crate::handshake::{self, CommandName, Handshake, Storage, Suite};
 use crate::peer_messages::{PeerFrames, Role, ballot_as};
 use crate::pool::Pool;
 use crate::replica::Replica;
@@ -36,6 +36,8 @@ pub(crate) struct Declared {
     pub handshake: &'static Handshake,
     pub pool: Pool,
     pub frames: PeerFrames,
+    pub events: Vec<LogEventKind>,
+    pub leads_is_event: bool,
     codec: Codec,
     options: Vec<SubjectOption>,
 }
@@ -68,9 +70,15 @@ impl Engine {
             handshake,
             pool,
             frames: PeerFrames(names(&handshake.kinds)),
+            events: handshake.event_kinds(),
+            leads_is_event: handshake.leads_is_event(),
             codec: Codec(handshake),
             options: options.collect(),
         }))))
+    }
+
+    fn takes(&self, command: CommandName) -> bool {
+        self.0.handshake.commands.contains(&command)
     }
 
     /// Makes this the default engine of the process.
@@ -229,6 +237,30 @@ impl Subject for Engine {
 
     fn has_leader(&self) -> bool {
         self.0.handshake.leader
+    }
+
+    fn campaigns_when_asked(&self) -> bool {
+        self.takes(CommandName::Campaign)
+    }
+
+    fn snapshots_when_asked(&self) -> bool {
+        self.takes(CommandName::Snapshot)
+    }
+
+    fn transfers_leadership(&self) -> bool {
+        self.takes(CommandName::Transfer)
+    }
+
+    fn changes_voters(&self) -> bool {
+        self.takes(CommandName::Reconfigure)
+    }
+
+    fn log_events(&self) -> &'static [LogEventKind] {
+        &self.0.events
+    }
+
+    fn sometimes(&self) -> &[String] {
+        &self.0.handshake.sometimes
     }
 
     fn reader(&self) -> Option<&'static dyn Reader> {

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
+use synod_adapter::LogEventKind;
 use synod_adapter::ids::REPLICAS_MAX;
 
 use crate::child_error::ProtocolError;
+use crate::events::EventName;
 use crate::protocol::{Base64, Name, VERSION};
 
 /// The first line of a child: the answer to `hello`.
@@ -68,6 +70,18 @@ pub(crate) struct Handshake {
     /// Whether a leader adds `leads` to its messages.
     #[serde(default)]
     pub leader: bool,
+    /// Whether several replicas may lead with the same `leads`, as with ballots that pair a round with a
+    /// replica. By default, whether `kinds` has `prepare` or `promise` and there are no `events`.
+    pub shared_terms: Option<bool>,
+    /// The log events that the replica reports.
+    #[serde(default)]
+    pub events: Vec<EventName>,
+    /// The commands of the operator that the replica takes.
+    #[serde(default)]
+    pub commands: Vec<CommandName>,
+    /// The names of its `sometimes` assertions, so that a sweep can list those that no run reaches.
+    #[serde(default)]
+    pub sometimes: Vec<String>,
     /// The description of each bug that `--bug` can inject, by name.
     #[serde(default)]
     pub bugs: BTreeMap<String, String>,
@@ -108,6 +122,16 @@ pub(crate) enum Operation {
     Append,
     Cas,
     Delete,
+}
+
+#[derive(Deserialize, Clone, Copy, PartialEq, Eq, Debug)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum CommandName {
+    Campaign,
+    Snapshot,
+    Transfer,
+    Reconfigure,
 }
 
 #[derive(Deserialize, Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -191,6 +215,20 @@ impl Handshake {
         const LIN_KV: &[Operation] = &[Operation::Read, Operation::Write, Operation::Cas];
         let operations = self.operations.as_deref().unwrap_or(LIN_KV);
         operations.contains(&operation)
+    }
+
+    /// Returns whether `leads` in a message stands for the `leader` event.
+    pub fn leads_is_event(&self) -> bool {
+        let is_of_paxos = |kind: &String| matches!(&*kind.to_lowercase(), "prepare" | "promise");
+        let has_ballots = || self.kinds.iter().any(is_of_paxos) && self.events.is_empty();
+        self.leader && !self.shared_terms.unwrap_or_else(has_ballots)
+    }
+
+    /// Returns the declared events, and the one that `leads` stands for.
+    pub fn event_kinds(&self) -> Vec<LogEventKind> {
+        let implied = self.leads_is_event().then_some(LogEventKind::Leader);
+        let declared = self.events.iter().map(|name| LogEventKind::from(*name));
+        declared.chain(implied).collect()
     }
 
     pub fn replica_range(&self) -> (u8, u8) {

@@ -34,6 +34,7 @@ mod clients;
 #[cfg(unix)]
 mod crash_report;
 mod engine;
+mod events;
 mod handshake;
 mod peer_messages;
 mod pool;

@@ -13,6 +13,7 @@ use serde_json::value::RawValue;
 use synod_adapter::{DiskError, DiskOk, DiskOp, FileName, Now};
 
 use crate::child_error::ProtocolError;
+use crate::events::{Assertion, Event};
 
 /// The JSON Schema of a line of the protocol.
 pub const SCHEMA: &str = include_str!("../step-protocol-v1.json");
@@ -105,6 +106,7 @@ pub(crate) enum Notice<'a> {
         election_timeout: [u64; 2],
         /// The interval between heartbeats, in nanoseconds.
         heartbeat: u64,
+        settings: Settings,
         /// The value of each option of the handshake.
         options: BTreeMap<&'a str, &'a str>,
         /// The bug to inject.
@@ -118,6 +120,14 @@ pub(crate) enum Notice<'a> {
     Connected { peer: String },
     /// With `sessions` links, the connection to `peer` has closed.
     Disconnected { peer: String },
+    /// The operator asks the replica to start an election.
+    Campaign,
+    /// The operator asks the replica to take a snapshot.
+    Snapshot,
+    /// The operator asks the leader to hand over to the replica `to`.
+    Transfer { to: String },
+    /// The operator asks the leader for these voters. The other replicas become learners.
+    Reconfigure { voters: Vec<String> },
     /// A disk operation has succeeded.
     DiskOk {
         in_reply_to: u64,
@@ -137,6 +147,18 @@ pub(crate) enum Notice<'a> {
         /// `not_found`, `exists`, `no_space` or `io`.
         error: &'a str,
     },
+}
+
+/// The settings of `[engine]` that apply to most engines. An engine ignores those that it does not have.
+#[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Settings {
+    /// The most entries in one message.
+    pub batch: u32,
+    /// The most proposals that are not committed yet.
+    pub window: u32,
+    /// The number of applied entries between snapshots, or 0 for none.
+    pub snapshot: u32,
 }
 
 impl Notice<'_> {
@@ -190,6 +212,10 @@ pub(crate) enum Command {
         #[serde(default)]
         damaged: bool,
     },
+    /// Reports a log event.
+    Event(Event),
+    /// Reports an evaluation of an assertion.
+    Assert(Assertion),
     /// With `records` storage, adds records to a file.
     Append { file: String, records: Vec<Value> },
     /// With `records` storage, replaces all records of a file.

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, VecDeque};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use synod_adapter::kit::durable_blob::{BlobEvent, DurableBlob};
-use synod_adapter::{DiskError, DiskOk, Output};
+use synod_adapter::{DiskError, DiskOk, LogEvent, Output};
 
 /// A change of one file. The blob is a sequence of these, in JSON.
 #[derive(Serialize, Deserialize)]
@@ -33,6 +33,8 @@ pub(crate) struct RecordStore {
     writes_durable: u64,
     /// Each waiting output, with the number of writes that must be durable first.
     held: VecDeque<(u64, Output)>,
+    /// The same for log events.
+    held_events: VecDeque<(u64, LogEvent)>,
 }
 
 impl RecordStore {
@@ -81,8 +83,25 @@ impl RecordStore {
 
     /// Queues an output behind all syncs so far.
     pub fn push(&mut self, output: Output) {
-        let writes = self.writes_started + u64::from(!self.next_write.is_empty());
-        self.held.push_back((writes, output));
+        self.held.push_back((self.writes_needed(), output));
+    }
+
+    /// Queues log events behind all syncs so far.
+    pub fn push_events(&mut self, events: Vec<LogEvent>) {
+        let writes = self.writes_needed();
+        self.held_events
+            .extend(events.into_iter().map(|event| (writes, event)));
+    }
+
+    fn writes_needed(&self) -> u64 {
+        self.writes_started + u64::from(!self.next_write.is_empty())
+    }
+
+    /// Moves the log events that no longer wait to `into`.
+    pub fn take_events(&mut self, into: &mut Vec<LogEvent>) {
+        let held = &mut self.held_events;
+        let ready = held.partition_point(|(writes, _)| *writes <= self.writes_durable);
+        into.extend(held.drain(..ready).map(|(_, event)| event));
     }
 
     /// Emits the outputs that no longer wait, and the next disk operation.

@@ -6,15 +6,17 @@ use std::ops::ControlFlow;
 use serde::Serialize;
 use serde_json::value::RawValue;
 use synod_adapter::kit::client_codec;
-use synod_adapter::{Client, Input, Node, Now, OpId, Output, Process, Setup};
+use synod_adapter::membership::OperatorCommand;
+use synod_adapter::{Client, Input, LogEvent, Node, Now, OpId, Output, Process, Setup};
 
 use crate::child::Child;
 use crate::child_error::ProtocolError;
 use crate::clients::{Reply, Request};
 use crate::engine::Declared;
+use crate::events::{Event, PendingEvents};
 use crate::handshake::Storage;
-use crate::peer_messages;
-use crate::protocol::{Command, Envelope, Notice, ReplicaLine, SIMULATOR, parse_body};
+use crate::peer_messages::{self, Role};
+use crate::protocol::{Command, Envelope, Notice, ReplicaLine, SIMULATOR, Settings, parse_body};
 use crate::records::{Change, RecordStore};
 use crate::transcript::{self, Line};
 
@@ -29,6 +31,7 @@ pub(crate) struct Replica {
     child: Option<Child>,
     /// Present only with `records` storage.
     records: Option<RecordStore>,
+    events: PendingEvents,
     deadline: Option<u64>,
     /// The time of the running step, if that handles `timer`.
     timer_at: Option<u64>,
@@ -49,6 +52,7 @@ impl Replica {
             entropy: [0; 32],
             child: None,
             records: (engine.handshake.storage == Storage::Records).then(RecordStore::recover),
+            events: PendingEvents::default(),
             deadline: None,
             timer_at: None,
             is_ready: false,
@@ -71,6 +75,11 @@ impl Replica {
             entropy: self.entropy.map(|byte| format!("{byte:02x}")).concat(),
             election_timeout: [shortest.0, longest.0],
             heartbeat: setup.knobs.heartbeat.0,
+            settings: Settings {
+                batch: setup.knobs.batch,
+                window: setup.knobs.window,
+                snapshot: setup.knobs.snapshot,
+            },
             options: options
                 .map(|(name, values)| (&name[..], setup.option(name).unwrap_or(&values[0])))
                 .collect(),
@@ -78,10 +87,16 @@ impl Replica {
             files: self.records.as_ref().map_or(&no_files, RecordStore::files),
         };
         Envelope::new(SIMULATOR, &self.name, now, init).write(&mut self.line);
-        if self.engine.handshake.storage != Storage::Files {
+        let recovers_in_init = self.engine.handshake.storage != Storage::Files;
+        // The events of `init` describe the recovered state, so they precede `Ready`.
+        if recovers_in_init && self.engine.handshake.events.is_empty() {
             self.report_ready(out);
         }
+        self.events.is_binding = true;
         self.exchange(out);
+        if recovers_in_init {
+            self.report_ready(out);
+        }
     }
 
     /// Runs a step of the child with this input. Inputs before `init` are dropped.
@@ -104,6 +119,9 @@ impl Replica {
             error.end_run(self.node);
         }
         (self.child, self.line) = (Some(child), line);
+        if let Some(store) = &mut self.records {
+            store.push_events(self.events.end_step());
+        }
     }
 
     fn on_line(
@@ -122,6 +140,12 @@ impl Replica {
                 .engine
                 .frames
                 .encode(self.node, client.map(Client), body)?;
+            self.events.is_binding = true;
+            if let Some((term, _)) = peer_messages::ballot_as(Role::Leader, &bytes)
+                && self.engine.leads_is_event
+            {
+                self.events.of_step.push(LogEvent::Leader(term));
+            }
             self.emit(Output::Send { to, bytes }, out);
         } else if let Some(client) = number_after('c', &dest) {
             let bytes = parse_body::<Reply>(body)?.encode(|name| self.replica_named(name))?;
@@ -161,6 +185,8 @@ impl Replica {
             (Command::Halt { reason, damaged }, _) => {
                 self.emit(Output::Halt { reason, damaged }, out);
             }
+            (Command::Event(event), _) => self.on_event(event)?,
+            (Command::Assert(assertion), _) => assertion.record()?,
             _ if storage == Storage::None => {
                 return Err(ProtocolError::NoStorage);
             }
@@ -170,7 +196,10 @@ impl Replica {
             (Command::Replace { file, records }, Some(store)) => {
                 store.change(Change::Replace(file, records));
             }
-            (Command::Sync, Some(store)) => store.sync(),
+            (Command::Sync, Some(store)) => {
+                store.sync();
+                self.events.is_binding = true;
+            }
             (Command::Disk { msg_id, operation }, None) => out.push(Output::Disk {
                 op: OpId(msg_id),
                 what: operation.try_into()?,
@@ -178,6 +207,18 @@ impl Replica {
             _ => return Err(ProtocolError::OtherStorage),
         }
         Ok(ControlFlow::Continue(()))
+    }
+
+    fn on_event(&mut self, event: Event) -> Result<(), ProtocolError> {
+        let mut events = Vec::new();
+        event.decode(|name| self.replica_named(name), &mut events)?;
+        if let Some(kind) = events.first().map(LogEvent::kind)
+            && !self.engine.events.contains(&kind)
+        {
+            return Err(ProtocolError::UndeclaredEvent(kind.name()));
+        }
+        self.events.of_step.append(&mut events);
+        Ok(())
     }
 
     fn report_ready(&mut self, out: &mut Vec<Output>) {
@@ -239,6 +280,16 @@ impl Process for Replica {
                 let peer = peer.to_string();
                 self.send(SIMULATOR, now, Notice::Disconnected { peer }, out);
             }
+            Input::Campaign => self.send(SIMULATOR, now, Notice::Campaign, out),
+            Input::Snapshot => self.send(SIMULATOR, now, Notice::Snapshot, out),
+            Input::Operator(OperatorCommand::TransferLeadership(to)) => {
+                let to = to.to_string();
+                self.send(SIMULATOR, now, Notice::Transfer { to }, out);
+            }
+            Input::Operator(OperatorCommand::Reconfigure(change)) => {
+                let voters = change.voters.iter().map(|it| it.node.to_string()).collect();
+                self.send(SIMULATOR, now, Notice::Reconfigure { voters }, out);
+            }
             Input::Deadline => {
                 self.timer_at = Some(now.mono);
                 self.send(SIMULATOR, now, Notice::Timer, out);
@@ -264,6 +315,13 @@ impl Process for Replica {
 
     fn fork(&self) -> Option<Box<dyn Process>> {
         None
+    }
+
+    fn log_events(&mut self, into: &mut Vec<LogEvent>) {
+        match &mut self.records {
+            Some(store) => store.take_events(into),
+            None => into.append(&mut self.events.of_step),
+        }
     }
 
     fn bug(&self) -> (u64, u64) {
