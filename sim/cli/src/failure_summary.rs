@@ -14,6 +14,7 @@ mod causes;
 mod counterexample;
 mod io_faults;
 mod lines;
+mod log_events;
 mod notes;
 mod operation;
 mod rows;

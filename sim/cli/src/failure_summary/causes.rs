@@ -17,6 +17,7 @@ use synod_check::trace::event_record::{EventKind, FaultIdentity, FaultStage};
 use synod_check::trace::replica_summary::ReplicaStatus;
 
 use super::lines::{Entry, last, positions};
+use super::log_events;
 use super::operation::Operation;
 use super::rows::trim;
 use super::suspects::Suspects;
@@ -54,6 +55,7 @@ pub(super) fn select(log: &[Entry], suspects: &Suspects) -> BTreeSet<usize> {
         selected.extend(trim(log, messages, SLOT_MESSAGE_ROWS / slots));
     }
     selected.extend(suspects.operations.iter().flat_map(Operation::events));
+    selected.extend(log_events::select(log, suspects));
     if suspects.has_trigger {
         // A check that runs after a whole step can fail at an unrelated event.
         let is_related = |last: &usize| {

@@ -49,6 +49,7 @@ pub(super) struct Mentions {
     pub(super) replicas: Vec<String>,
     pub(super) slots: Vec<u64>,
     pub(super) ballots: Vec<BallotPair>,
+    pub(super) terms: Vec<u64>,
     pub(super) key: Option<String>,
     /// The id of a client session.
     pub(super) session: Option<u64>,
@@ -73,6 +74,7 @@ impl Mentions {
             replicas: failure.replicas().map(|node| node.to_string()).collect(),
             slots: failure.slots.clone(),
             ballots: failure.ballots.clone(),
+            terms: failure.terms.clone(),
             key: failure.key.clone(),
             session: failure.session,
             request: failure.request,
@@ -178,7 +180,8 @@ impl Suspects {
 
         let mut slots = mentions.slots.clone();
         let mut values = mentions.values.clone();
-        if slots.is_empty() && mentions.key.is_none() && mentions.ballots.is_empty() {
+        let names_election = !mentions.ballots.is_empty() || !mentions.terms.is_empty();
+        if slots.is_empty() && mentions.key.is_none() && !names_election {
             // The message gives nothing to follow, so follow what the replica was handling.
             slots.extend(last.and_then(|line| line.about.slots).map(|range| range.0));
             values.extend(slots.first().and_then(|slot| value_in(log, *slot)));
@@ -292,6 +295,12 @@ impl Suspects {
             .chain(session.map(|session| format!("session {session}")))
             .chain(self.mentions.key.iter().map(|key| format!("key {key}")))
             .chain(self.slots.iter().map(|slot| format!("slot {slot}")))
+            .chain(
+                self.mentions
+                    .terms
+                    .iter()
+                    .map(|term| format!("term {term}")),
+            )
             .chain(ballots.map(|ballot| format!("ballot {}", Pretty(*ballot))))
             .collect();
         if names.is_empty() {
