@@ -18,7 +18,16 @@ var handshake = object{
 	"leader":      true,
 	"cas_creates": true,
 	"kinds":       messageKinds(),
+	"events":      eventKinds,
+	"commands":    []string{"campaign", "transfer", "snapshot", "reconfigure"},
+	"options":     object{"transition": []string{"explicit", "auto"}},
 	"bugs":        object{"no-log-sync": "The write-ahead log is synced for a new term or vote, but not for new entries."},
+}
+
+// control is a message from the simulator, with the arguments of its commands.
+type control struct {
+	Type, To string
+	Voters   []string
 }
 
 var stdout = bufio.NewWriter(os.Stdout)
@@ -62,7 +71,7 @@ func main() {
 		case 'c':
 			r.onRequest(command{input.Src, decode[request](input.Body)})
 		default:
-			switch decode[struct{ Type string }](input.Body).Type {
+			switch body := decode[control](input.Body); body.Type {
 			case "hello":
 				write("synod", handshake)
 				continue
@@ -70,6 +79,14 @@ func main() {
 				r = newReplica(decode[initBody](input.Body), input.Now)
 			case "timer":
 				r.onTimer(input.Now)
+			case "campaign":
+				check(r.node.Campaign())
+			case "transfer":
+				r.node.TransferLeader(raftID(body.To))
+			case "snapshot":
+				r.compact()
+			case "reconfigure":
+				r.reconfigure(body.Voters)
 			}
 		}
 		r.handleReady()

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log"
+	"math"
 	"os"
 	"sort"
 	"strconv"
@@ -12,8 +13,8 @@ import (
 	"go.etcd.io/etcd/raft/raftpb"
 )
 
-// The log is compacted after this many applied entries.
-const snapshotInterval = 16
+// The library limits messages and proposals in bytes. This is the size of an entry with short values.
+const entryBytes = 120
 
 type initBody struct {
 	NodeID          string   `json:"node_id"`
@@ -22,6 +23,8 @@ type initBody struct {
 	ElectionTimeout [2]int64 `json:"election_timeout"`
 	Heartbeat       int64
 	Bug             string
+	Settings        struct{ Batch, Window, Snapshot uint64 }
+	Options         struct{ Transition string }
 	Files           struct{ WAL []record }
 }
 
@@ -49,9 +52,18 @@ type pendingRead struct {
 type replica struct {
 	node           *raft.RawNode
 	storage        *raft.MemoryStorage
-	voters         raftpb.ConfState
 	tick, deadline int64
 	skipsLogSync   bool
+	// The applied entries between snapshots, or 0 for none.
+	snapshotInterval uint64
+
+	// The configuration as of the last applied entry.
+	members    raftpb.ConfState
+	transition raftpb.ConfChangeTransition
+	// The index of the last change that this replica has proposed as leader of the current term.
+	changeIndex uint64
+	// The last `match` events of the current term.
+	reported map[uint64]progress
 
 	values                 keyValues
 	applied, snapshotIndex uint64
@@ -80,23 +92,29 @@ func newReplica(init initBody, now int64) *replica {
 	r := &replica{
 		storage: raft.NewMemoryStorage(), tick: init.Heartbeat / 2, deadline: now,
 		skipsLogSync: init.Bug == "no-log-sync", proposed: map[string]bool{}, bootID: init.Entropy[16:32],
+		snapshotInterval: init.Settings.Snapshot,
+	}
+	if init.Options.Transition == "explicit" {
+		r.transition = raftpb.ConfChangeTransitionJointExplicit
 	}
 	for _, node := range init.NodeIDs {
-		r.voters.Voters = append(r.voters.Voters, raftID(node))
+		r.members.Voters = append(r.members.Voters, raftID(node))
 	}
 	// Every replica starts from the same snapshot, which holds the membership.
-	first := raftpb.Snapshot{Data: []byte("{}"), Metadata: raftpb.SnapshotMetadata{ConfState: r.voters, Index: 1, Term: 1}}
+	first := raftpb.Snapshot{Data: []byte("{}"), Metadata: raftpb.SnapshotMetadata{ConfState: r.members, Index: 1, Term: 1}}
 	r.load(record{Snapshot: &first, HardState: raftpb.HardState{Term: 1, Commit: 1}})
 	for _, stored := range init.Files.WAL {
 		r.load(stored)
 	}
+	reportRecord(r.wholeState(), raftpb.HardState{})
 	electionTicks := int(init.ElectionTimeout[0] / r.tick)
 	if electionTicks < 3 {
 		electionTicks = 3
 	}
 	r.node = must(raft.NewRawNode(&raft.Config{
 		ID: raftID(init.NodeID), ElectionTick: electionTicks, HeartbeatTick: 2,
-		Storage: r.storage, Applied: r.applied, MaxSizePerMsg: 1 << 16, MaxInflightMsgs: 64,
+		Storage: r.storage, Applied: r.applied, MaxSizePerMsg: init.Settings.Batch * entryBytes,
+		MaxInflightMsgs: int(init.Settings.Window), MaxUncommittedEntriesSize: init.Settings.Window * entryBytes,
 		CheckQuorum: true, PreVote: true, DisableProposalForwarding: true,
 		Logger: &raft.DefaultLogger{Logger: log.New(os.Stderr, "", 0)},
 	}))
@@ -107,7 +125,7 @@ func newReplica(init initBody, now int64) *replica {
 func (r *replica) load(stored record) {
 	if snapshot := stored.Snapshot; snapshot != nil && snapshot.Metadata.Index > r.applied {
 		check(r.storage.ApplySnapshot(*snapshot))
-		r.values = decode[keyValues](snapshot.Data)
+		r.values, r.members = decode[keyValues](snapshot.Data), snapshot.Metadata.ConfState
 		r.applied, r.snapshotIndex = snapshot.Metadata.Index, snapshot.Metadata.Index
 	}
 	check(r.storage.Append(stored.Entries))
@@ -118,6 +136,7 @@ func (r *replica) load(stored record) {
 
 func (r *replica) onTimer(now int64) {
 	r.deadline = now + r.tick
+	r.leaveJointIfDue()
 	r.node.Tick()
 }
 
@@ -149,6 +168,10 @@ func (r *replica) handleReady() {
 	for r.node.HasReady() {
 		ready := r.node.Ready()
 		r.persist(ready)
+		if ready.SoftState != nil && ready.RaftState == raft.StateLeader {
+			r.changeIndex, r.reported = 0, map[uint64]progress{}
+			report("leader", object{"term": r.hardState().Term})
+		}
 		for _, m := range ready.Messages {
 			r.send(m)
 		}
@@ -166,8 +189,11 @@ func (r *replica) handleReady() {
 				r.node.ReportSnapshot(m.To, raft.SnapshotFinish)
 			}
 		}
-		r.compactIfDue()
+		if r.snapshotInterval > 0 && r.applied >= r.snapshotIndex+r.snapshotInterval {
+			r.compact()
+		}
 	}
+	r.reportProgress()
 }
 
 func (r *replica) persist(ready raft.Ready) {
@@ -179,6 +205,7 @@ func (r *replica) persist(ready raft.Ready) {
 	}
 	before := r.hardState()
 	r.load(stored)
+	reportRecord(stored, before)
 	after := r.hardState()
 	write("synod", object{"type": "append", "file": "wal", "records": []record{stored}})
 	mustSync := ready.MustSync
@@ -210,6 +237,11 @@ func (r *replica) send(m raftpb.Message) {
 func (r *replica) apply(entries []raftpb.Entry) {
 	for _, entry := range entries {
 		r.applied = entry.Index
+		report("apply", object{"index": entry.Index, "hash": hashOf(entry)})
+		if entry.Type == raftpb.EntryConfChangeV2 {
+			r.applyChange(entry)
+			continue
+		}
 		if len(entry.Data) == 0 {
 			continue
 		}
@@ -220,17 +252,24 @@ func (r *replica) apply(entries []raftpb.Entry) {
 	}
 }
 
-// compactIfDue replaces the write-ahead log by a snapshot and the entries after it.
-func (r *replica) compactIfDue() {
-	if r.applied < r.snapshotIndex+snapshotInterval {
+// wholeState returns one record with the snapshot, the entries after it and the hard state.
+func (r *replica) wholeState() record {
+	snapshot := must(r.storage.Snapshot())
+	stored := record{Snapshot: &snapshot, HardState: r.hardState()}
+	if last := must(r.storage.LastIndex()); last > r.snapshotIndex {
+		stored.Entries = must(r.storage.Entries(r.snapshotIndex+1, last+1, math.MaxUint64))
+	}
+	return stored
+}
+
+// compact replaces the write-ahead log by a snapshot and the entries after it.
+func (r *replica) compact() {
+	if r.applied == r.snapshotIndex {
 		return
 	}
-	snapshot := must(r.storage.CreateSnapshot(r.applied, &r.voters, must(json.Marshal(r.values))))
-	stored := record{Snapshot: &snapshot, HardState: r.hardState()}
-	if last := must(r.storage.LastIndex()); last > r.applied {
-		stored.Entries = must(r.storage.Entries(r.applied+1, last+1, 1<<30))
-	}
-	write("synod", object{"type": "replace", "file": "wal", "records": []record{stored}})
-	check(r.storage.Compact(r.applied - snapshotInterval/4))
+	reportSnapshot(must(r.storage.CreateSnapshot(r.applied, &r.members, must(json.Marshal(r.values)))))
+	// A quarter of the entries stay in memory, for followers that lag a little.
+	check(r.storage.Compact(r.applied - (r.applied-r.snapshotIndex)/4))
 	r.snapshotIndex = r.applied
+	write("synod", object{"type": "replace", "file": "wal", "records": []record{r.wholeState()}})
 }
