@@ -18,6 +18,7 @@ pub mod pgo;
 pub mod process;
 pub mod subjects;
 mod suite_weights;
+mod textbook_bugs;
 mod tidy;
 mod workspace;
 
