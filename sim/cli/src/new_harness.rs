@@ -20,7 +20,7 @@ Examples:
   synod new-harness my-engine --lang python           a program for `synod sweep --exec`
 
 The project contains a small working engine with one injectable bug. Replace the engine in \
-src/engine.rs, node.py or main.go with your own.")]
+src/engine.rs, node.py, main.go or node.mjs with your own.")]
 pub struct NewHarnessArgs {
     /// The name of the package and of the engine: lowercase letters, digits and hyphens, starting
     /// with a letter
@@ -46,6 +46,8 @@ enum Language {
     Python,
     /// A Go program that speaks the step protocol
     Go,
+    /// A Node.js program that speaks the step protocol
+    Javascript,
 }
 
 /// A project whose engine runs as a child process.
@@ -75,6 +77,15 @@ const GO: ExternalTemplate = ExternalTemplate {
     ],
     build: "go build -o node && ",
     exec: "./node",
+};
+
+const JAVASCRIPT: ExternalTemplate = ExternalTemplate {
+    files: &[
+        ("node.mjs", include_str!("../template/javascript/node.mjs")),
+        (".gitignore", "/target\n"),
+    ],
+    build: "",
+    exec: "'node node.mjs'",
 };
 
 /// The README of an [`ExternalTemplate`].
@@ -257,6 +268,7 @@ fn generate(arguments: &NewHarnessArgs) -> Result<(PathBuf, String), GenerateErr
         Language::Rust => generate_package(arguments, &folder),
         Language::Python => generate_program(&arguments.name, &PYTHON, &folder),
         Language::Go => generate_program(&arguments.name, &GO, &folder),
+        Language::Javascript => generate_program(&arguments.name, &JAVASCRIPT, &folder),
     }?;
     Ok((folder, sweep))
 }
@@ -370,6 +382,25 @@ mod tests {
         assert!(lines < 150, "{lines}");
         let again = generate(&arguments("mine", folder)).expect_err("the folder exists");
         assert!(matches!(again, GenerateError::FolderExists(_)), "{again}");
+    }
+
+    #[test]
+    fn program_has_its_name_and_a_readme_with_its_command() {
+        for (lang, source) in [
+            (Language::Python, "node.py"),
+            (Language::Go, "main.go"),
+            (Language::Javascript, "node.mjs"),
+        ] {
+            let temp = tempfile::tempdir().expect("a temporary folder can be created");
+            let arguments = NewHarnessArgs {
+                lang,
+                ..arguments("mine", temp.path().join("made"))
+            };
+            let (folder, sweep) = generate(&arguments).expect("the project is generated");
+            let read = |file| fs::read_to_string(folder.join(file)).expect("the file exists");
+            assert!(read(source).contains("\"mine\""), "{source}");
+            assert!(read("README.md").contains(&sweep), "{sweep}");
+        }
     }
 
     /// Cargo reads profiles only from the root of a workspace, so the template needs its own copy.

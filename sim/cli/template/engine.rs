@@ -3,6 +3,7 @@
 //! Replace it with your engine, then raise `replicas` in the scenarios. Every majority of the
 //! replicas must then be able to make progress.
 
+use synod_sim::assert::{always, sometimes};
 use synod_sim::prelude::*;
 
 /// Describes the engine to the simulator. [`Subject`] has optional methods that enable more checks.
@@ -43,6 +44,11 @@ impl Subject for Engine {
         vec![ANSWERS_BEFORE_SAVING]
     }
 
+    /// Each kind of event enables more checks. An engine with a Raft log can report all of them.
+    fn log_events(&self) -> &'static [LogEventKind] {
+        &[LogEventKind::Commit, LogEventKind::Apply]
+    }
+
     /// If your engine elects a leader, remove this method and implement `leads`.
     fn has_leader(&self) -> bool {
         false
@@ -52,22 +58,29 @@ impl Subject for Engine {
 /// The durable state: the store, and the results of recent requests for deduplication.
 #[derive(Clone, Default)]
 struct State {
+    /// The number of saves, each of which counts as one log entry.
+    index: u64,
     store: KeyValue,
     answered: ReplyCache,
 }
 
 impl State {
     fn bytes(&self) -> Vec<u8> {
-        let mut bytes = Vec::new();
+        let mut bytes = self.index.to_le_bytes().to_vec();
         self.store.write(&mut bytes);
         self.answered.write(&mut bytes);
         bytes
     }
 
     fn read(bytes: &[u8]) -> Option<Self> {
-        let (store, rest) = KeyValue::read(bytes)?;
+        let (index, rest) = bytes.split_first_chunk()?;
+        let (store, rest) = KeyValue::read(rest)?;
         let (answered, _) = ReplyCache::read(rest)?;
-        Some(Self { store, answered })
+        Some(Self {
+            index: u64::from_le_bytes(*index),
+            store,
+            answered,
+        })
     }
 }
 
@@ -81,6 +94,10 @@ struct Replica {
     awaiting_current_save: Vec<Output>,
     /// Replies that need another save.
     awaiting_next_save: Vec<Output>,
+    /// Log events to report when the save in progress is durable. Until then a crash can undo them.
+    saving_events: Vec<LogEvent>,
+    /// Log events that the simulator has not collected yet.
+    events: Vec<LogEvent>,
     /// Whether the bug is injected.
     replies_early: bool,
     /// How often the bug has changed the replica's behaviour.
@@ -99,7 +116,9 @@ impl Replica {
         }
         // A client retransmits after a timeout, so apply each request at most once.
         let client = u64::from(to.0);
-        let result = match self.state.answered.lookup(client, sequence, answered_below) {
+        let status = self.state.answered.lookup(client, sequence, answered_below);
+        sometimes!(matches!(status, DedupStatus::Done(_)), "a request repeats");
+        let result = match status {
             DedupStatus::Past => return,
             DedupStatus::Done(result) => result,
             DedupStatus::New => self.state.store.apply(&call),
@@ -131,6 +150,7 @@ impl Process for Replica {
                 }
                 BlobEvent::Saved => {
                     out.append(&mut self.awaiting_current_save);
+                    self.events.append(&mut self.saving_events);
                     if !std::mem::replace(&mut self.ready, true) {
                         out.push(Output::Ready);
                     }
@@ -141,10 +161,19 @@ impl Process for Replica {
             _ => {}
         }
         if self.ready && self.cell.is_idle() && !self.awaiting_next_save.is_empty() {
+            always!(self.awaiting_current_save.is_empty(), "no reply is dropped");
             self.awaiting_current_save = std::mem::take(&mut self.awaiting_next_save);
-            self.cell.save(&self.state.bytes());
+            self.state.index += 1;
+            let bytes = self.state.bytes();
+            let (index, hash) = (self.state.index, value_hash(&bytes));
+            self.saving_events = vec![LogEvent::Commit(index), LogEvent::Apply { index, hash }];
+            self.cell.save(&bytes);
         }
         self.cell.pump(out);
+    }
+
+    fn log_events(&mut self, into: &mut Vec<LogEvent>) {
+        into.append(&mut self.events);
     }
 
     fn deadline(&self) -> Option<u64> {

@@ -8,7 +8,6 @@ package main
 import (
 	"bufio"
 	"encoding/json"
-	"fmt"
 	"io"
 	"math/rand"
 	"os"
@@ -26,6 +25,8 @@ var handshake = object{
 	"leader":      true,
 	"cas_creates": true,
 	"kinds":       []string{"request_vote", "vote", "append_entries", "append_reply"},
+	"events":      []string{"term", "vote", "leader", "append", "commit", "apply"},
+	"sometimes":   []string{"a follower truncates"},
 	"bugs":        object{"late-sync": "A replica syncs its changes only after it has sent its messages."},
 }
 
@@ -42,6 +43,7 @@ type initBody struct {
 	Entropy         string
 	ElectionTimeout [2]int64 `json:"election_timeout"`
 	Heartbeat       int64
+	Settings        struct{ Batch int }
 	Bug             string
 	Files           struct {
 		Vote []vote
@@ -126,6 +128,24 @@ func write(dest string, body any) {
 	check(json.NewEncoder(stdout).Encode(line{dest, body}))
 }
 
+// report writes a log event, on which Synod checks the invariants of Raft.
+func report(event string, fields object) {
+	fields["type"], fields["event"] = "event", event
+	write("synod", fields)
+}
+
+// expect evaluates an assertion that must hold "always", or "sometimes" in a sweep.
+func expect(kind, name string, condition bool) {
+	write("synod", object{"type": "assert", "kind": kind, "name": name, "condition": condition})
+}
+
+func smaller(a, b int) int {
+	if a < b {
+		return a
+	}
+	return b
+}
+
 func newReplica(init initBody, now int64) *replica {
 	seed, err := strconv.ParseInt(init.Entropy[:15], 16, 64)
 	check(err)
@@ -142,6 +162,8 @@ func newReplica(init initBody, now int64) *replica {
 	for _, stored := range init.Files.Log {
 		r.log = append(r.log[:stored.Index], stored.Entry)
 	}
+	r.reportVote()
+	r.reportEntries(1)
 	r.restartElectionTimer()
 	return r
 }
@@ -180,11 +202,28 @@ func (r *replica) send(dest string, m message) {
 func (r *replica) storeVote(v vote) {
 	r.vote = v
 	write("synod", object{"type": "replace", "file": "vote", "records": []vote{v}})
+	r.reportVote()
 }
 
 func (r *replica) storeEntry(index int, e entry) {
 	r.log = append(r.log[:index], e)
 	write("synod", object{"type": "append", "file": "log", "records": []storedEntry{{index, e}}})
+	r.reportEntries(index)
+}
+
+func (r *replica) reportVote() {
+	report("term", object{"term": r.vote.Term})
+	if r.vote.For != "" {
+		report("vote", object{"term": r.vote.Term, "candidate": r.vote.For})
+	}
+}
+
+func (r *replica) reportEntries(index int) {
+	entries := []object{}
+	for _, e := range r.log[index:] {
+		entries = append(entries, object{"term": e.Term, "hash": e})
+	}
+	report("append", object{"index": index, "entries": entries})
 }
 
 func (r *replica) restartElectionTimer() {
@@ -256,7 +295,7 @@ func (r *replica) countVote(voter string) {
 	if len(r.votes) < r.majority() {
 		return
 	}
-	fmt.Fprintln(os.Stderr, "leads in term", r.vote.Term)
+	report("leader", object{"term": r.vote.Term})
 	r.leader, r.votes = r.id, nil
 	r.nextIndex, r.matchIndex = map[string]int{}, map[string]int{}
 	for _, peer := range r.peers {
@@ -269,34 +308,38 @@ func (r *replica) countVote(voter string) {
 func (r *replica) replicate() {
 	r.deadline = r.now + r.init.Heartbeat
 	for _, peer := range r.peers {
-		after := r.nextIndex[peer] - 1
-		r.send(peer, message{
-			Type: "append_entries", Leads: r.vote.Term, Commit: r.applied,
-			Index: after, IndexTerm: r.log[after].Term, Entries: r.log[after+1:],
-		})
+		r.sendEntries(peer)
 	}
 	r.commit()
+}
+
+func (r *replica) sendEntries(peer string) {
+	first := r.nextIndex[peer]
+	end := smaller(first+r.init.Settings.Batch, len(r.log))
+	r.send(peer, message{
+		Type: "append_entries", Leads: r.vote.Term, Commit: r.applied,
+		Index: first - 1, IndexTerm: r.log[first-1].Term, Entries: r.log[first:end],
+	})
 }
 
 func (r *replica) onAppendEntries(leader string, m message) {
 	r.leader, r.votes = leader, nil
 	r.restartElectionTimer()
 	if m.Index > r.lastIndex() || r.log[m.Index].Term != m.IndexTerm {
-		r.send(leader, message{Type: "append_reply", Index: r.applied})
+		r.send(leader, message{Type: "append_reply", Index: smaller(m.Index-1, r.lastIndex())})
 		return
 	}
 	index := m.Index
 	for _, e := range m.Entries {
 		index++
 		if index > r.lastIndex() || r.log[index].Term != e.Term {
+			expect("always", "committed entries stay", index > r.applied)
+			expect("sometimes", "a follower truncates", index <= r.lastIndex())
 			r.storeEntry(index, e)
 		}
 	}
 	r.send(leader, message{Type: "append_reply", OK: true, Index: index})
-	if m.Commit < index {
-		index = m.Commit
-	}
-	r.applyUpTo(index)
+	r.applyUpTo(smaller(m.Commit, index))
 }
 
 func (r *replica) onAppendReply(peer string, m message) {
@@ -306,7 +349,12 @@ func (r *replica) onAppendReply(peer string, m message) {
 	if m.OK {
 		r.matchIndex[peer] = m.Index
 	}
-	r.nextIndex[peer] = m.Index + 1
+	if next := m.Index + 1; next != r.nextIndex[peer] {
+		r.nextIndex[peer] = next
+		if next <= r.lastIndex() {
+			r.sendEntries(peer)
+		}
+	}
 	r.commit()
 }
 
@@ -325,6 +373,8 @@ func (r *replica) applyUpTo(index int) {
 	for r.applied < index {
 		r.applied++
 		e := r.log[r.applied]
+		report("commit", object{"index": r.applied})
+		report("apply", object{"index": r.applied, "hash": e})
 		if e.Request == nil {
 			continue
 		}

@@ -22,6 +22,8 @@ HANDSHAKE: Json = {
     "leader": True,
     "cas_creates": True,
     "kinds": ["request_vote", "vote", "append_entries", "append_reply"],
+    "events": ["term", "vote", "leader", "append", "commit", "apply"],
+    "sometimes": ["a follower truncates"],
     "bugs": {"late-sync": "A replica syncs its changes only after it has sent its messages."},
 }
 
@@ -33,6 +35,16 @@ MISMATCH = 22
 
 def write(dest: str, body: Json) -> None:
     sys.stdout.write(json.dumps({"dest": dest, "body": body}) + "\n")
+
+
+def report(event: str, **fields: object) -> None:
+    """Reports a log event, on which Synod checks the invariants of Raft."""
+    write("synod", {"type": "event", "event": event, **fields})
+
+
+def expect(kind: str, name: str, condition: bool) -> None:
+    """Evaluates an assertion that must hold `always`, or `sometimes` in a sweep."""
+    write("synod", {"type": "assert", "kind": kind, "name": name, "condition": condition})
 
 
 class Replica:
@@ -54,6 +66,8 @@ class Replica:
         self.log: list[Json] = [{"term": 0}]
         for index, entry in init["files"].get("log", []):
             self.log[index:] = [entry]
+        self.report_vote()
+        self.report_entries(1)
 
         self.leader: str | None = None
         self.votes: set[str] = set()
@@ -88,10 +102,21 @@ class Replica:
     def store_vote(self, term: int, voted_for: str | None) -> None:
         self.term, self.voted_for = term, voted_for
         write("synod", {"type": "replace", "file": "vote", "records": [[term, voted_for]]})
+        self.report_vote()
 
     def store_entry(self, index: int, entry: Json) -> None:
         self.log[index:] = [entry]
         write("synod", {"type": "append", "file": "log", "records": [[index, entry]]})
+        self.report_entries(index)
+
+    def report_vote(self) -> None:
+        report("term", term=self.term)
+        if self.voted_for is not None:
+            report("vote", term=self.term, candidate=self.voted_for)
+
+    def report_entries(self, index: int) -> None:
+        entries = [{"term": entry["term"], "hash": entry} for entry in self.log[index:]]
+        report("append", index=index, entries=entries)
 
     def election_timeout(self) -> int:
         return self.random.randint(*self.init["election_timeout"])
@@ -143,7 +168,7 @@ class Replica:
     def count_vote(self, voter: str) -> None:
         self.votes.add(voter)
         if len(self.votes) >= self.majority:
-            print(f"leads in term {self.term}", file=sys.stderr)
+            report("leader", term=self.term)
             self.leader, self.votes = self.id, set()
             self.next_index = dict.fromkeys(self.peers, len(self.log))
             self.match_index = dict.fromkeys(self.peers, 0)
@@ -153,27 +178,32 @@ class Replica:
     def replicate(self) -> None:
         self.deadline = self.now + self.init["heartbeat"]
         for peer in self.peers:
-            after = self.next_index[peer] - 1
-            self.send(
-                peer,
-                "append_entries",
-                leads=self.term,
-                after=after,
-                after_term=self.log[after]["term"],
-                entries=self.log[after + 1 :],
-                commit=self.applied,
-            )
+            self.send_entries(peer)
         self.commit()
+
+    def send_entries(self, peer: str) -> None:
+        first = self.next_index[peer]
+        self.send(
+            peer,
+            "append_entries",
+            leads=self.term,
+            after=first - 1,
+            after_term=self.log[first - 1]["term"],
+            entries=self.log[first : first + self.init["settings"]["batch"]],
+            commit=self.applied,
+        )
 
     def on_append_entries(self, leader: str, message: Json) -> None:
         self.leader, self.votes = leader, set()
         self.deadline = self.now + self.election_timeout()
         after = message["after"]
         if after >= len(self.log) or self.log[after]["term"] != message["after_term"]:
-            self.send(leader, "append_reply", ok=False, index=self.applied)
+            self.send(leader, "append_reply", ok=False, index=min(after, len(self.log)) - 1)
             return
         for index, entry in enumerate(message["entries"], after + 1):
             if index >= len(self.log) or self.log[index]["term"] != entry["term"]:
+                expect("always", "committed entries stay", index > self.applied)
+                expect("sometimes", "a follower truncates", index < len(self.log))
                 self.store_entry(index, entry)
         matched = after + len(message["entries"])
         self.apply_up_to(min(message["commit"], matched))
@@ -182,7 +212,11 @@ class Replica:
     def on_append_reply(self, peer: str, message: Json) -> None:
         if message["ok"]:
             self.match_index[peer] = max(self.match_index[peer], message["index"])
-        self.next_index[peer] = max(self.match_index[peer], message["index"]) + 1
+        next_index = max(self.match_index[peer], message["index"]) + 1
+        if next_index != self.next_index[peer]:
+            self.next_index[peer] = next_index
+            if next_index < len(self.log):
+                self.send_entries(peer)
         self.commit()
 
     def commit(self) -> None:
@@ -194,6 +228,8 @@ class Replica:
         while self.applied < index:
             self.applied += 1
             entry = self.log[self.applied]
+            report("commit", index=self.applied)
+            report("apply", index=self.applied, hash=entry)
             if "request" in entry:
                 reply = self.execute(entry["request"])
                 reply["in_reply_to"] = entry["request"]["msg_id"]
