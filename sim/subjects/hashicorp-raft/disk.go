@@ -105,6 +105,9 @@ func (d *disk) commit(c change) error {
 		d.append([]change{c}, c.Logs == nil || d.syncsLogs)
 	}
 	d.apply(c)
+	if d.batch == nil && (c.Numbers[termKey] != 0 || c.Bytes[candidateKey] != nil) {
+		d.reportBallot()
+	}
 	return nil
 }
 

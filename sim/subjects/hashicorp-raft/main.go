@@ -98,6 +98,7 @@ func start(init initBody) (*raft.Raft, *transport) {
 		// stored, a replica would neither know the members nor bootstrap again.
 		disk.atomically(func() { check(raft.BootstrapCluster(config, disk, disk, disk, network, members)) })
 	}
+	disk.reportBallot()
 	return must(raft.NewRaft(config, &stateMachine{keyValues{}}, disk, disk, disk, network)), network
 }
 
