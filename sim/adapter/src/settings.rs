@@ -78,6 +78,9 @@ impl Default for EngineSettings {
 
 /// An engine-specific option. Scenarios set it in `[subject]`, and the command line with
 /// `--set subject.NAME=VALUE`.
+///
+/// The default suite draws from all values, so each must be a correct use of the engine. A mistake
+/// belongs in [`Subject::bugs`](crate::Subject::bugs).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SubjectOption {
     /// The option's key in `[subject]`. The key `name` is reserved.

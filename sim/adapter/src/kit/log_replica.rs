@@ -441,7 +441,8 @@ impl<L: ReplicatedLog> Process for LogReplica<L> {
                         out.push(Output::Ready);
                     }
                 }
-                BlobEvent::Halt(halt) => out.push(halt),
+                // The blob is idle now, but nothing that waits for the write may be released.
+                BlobEvent::Halt(halt) => return out.push(halt),
             },
             (Input::Message { from, bytes }, Some(log)) => {
                 // Drop corrupt messages.
@@ -744,6 +745,23 @@ mod tests {
             [(1, false), (0, true), (2, false), (1, true)]
         );
         assert_eq!(events(&mut world), []);
+    }
+
+    #[test]
+    fn a_failed_write_releases_nothing_that_waits_for_it() {
+        for successes in 0.. {
+            let mut world = World::new(None);
+            world.ask(0, append());
+            (0..successes).for_each(|_| drop(world.disk(Ok(DiskOk::Done))));
+            if world.1.is_empty() {
+                return assert!(successes > 0);
+            }
+            let out = world.disk(Err(synod_port::files::DiskError::Io));
+            assert!(matches!(out[..], [Output::Halt { .. }]), "{out:?}");
+            let mut facts = Vec::new();
+            world.0.facts(&mut facts);
+            assert_eq!(facts, []);
+        }
     }
 
     #[test]
