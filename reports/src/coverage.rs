@@ -205,6 +205,17 @@ mod tests {
     }
 
     #[test]
+    fn a_setting_pairs_with_faults_but_not_with_its_other_values() {
+        let with = |setting: &str, faults| RunRecord {
+            milestones: [(setting.to_owned(), 1)].into(),
+            ..record(faults, &[])
+        };
+        let coverage = coverage(&[with("size=3", &["kill"]), with("size=5", &[])]);
+        let apart: Vec<_> = coverage.uncovered_fault_pairs().collect();
+        assert_eq!((apart, coverage.pairs()), (vec![("kill", "size=5")], 2));
+    }
+
+    #[test]
     fn pairs_of_faults_that_never_coincide_are_listed() {
         let mut without = record(&["kill", "pause"], &[]);
         without.faults.insert("clog".to_owned(), 0);

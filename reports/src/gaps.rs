@@ -159,6 +159,22 @@ mod tests {
     }
 
     #[test]
+    fn only_a_sometimes_that_held_in_no_run_is_listed() {
+        let mut tally = Tally::new();
+        for (scenario, held) in [("a", 0), ("b", 3)] {
+            let mut line = line(scenario, 0);
+            let counts = [("sometimes:rare", held), ("sometimes:never", 0)];
+            line.record.milestones = counts.map(|(key, n)| (key.to_owned(), n)).into();
+            tally.add(&line);
+        }
+        let summary = tally.finish(&BTreeMap::new(), ResourceUsage::default(), false);
+        assert_eq!(
+            notes(&summary),
+            ["`sometimes` assertions that never held: `never`"]
+        );
+    }
+
+    #[test]
     fn a_long_sweep_is_vacuous_instead() {
         let summary = sweep(VACUITY_RUNS_MIN, Verdict::Pass);
         let names: Vec<&str> = summary.vacuous.iter().map(|it| it.name.as_str()).collect();

@@ -406,8 +406,8 @@ pub(crate) mod tests {
             .map(|(check, lacks)| (check.to_owned(), lacks.to_owned()))
             .into();
         let text = verdict(&summary, "x");
-        let line = "\n  not checked: agreement (needs instrumentation events), reference-model (needs a \
-                    disk reader)\n";
+        let line = "\n  not checked without a disk reader: reference-model\n  not checked without \
+                    instrumentation events: agreement\n";
         assert!(text.contains(line), "{text}");
     }
 

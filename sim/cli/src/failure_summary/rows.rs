@@ -87,6 +87,11 @@ fn group(
     let mut rows: Vec<Vec<usize>> = Vec::new();
     for position in positions {
         let line = &log[position];
+        // "r1 votes for r1 (also r3)" would not say for whom r3 votes.
+        if line.is_log_event() && line.about.kind.as_deref() == Some("vote") {
+            rows.push(vec![position]);
+            continue;
+        }
         // Simultaneous events may interleave, as the sends and losses of one broadcast do.
         let is_simultaneous = |row: &&Vec<usize>| log[row[0]].time == line.time;
         let reach = rows.iter().rev().take_while(is_simultaneous).count().max(1);

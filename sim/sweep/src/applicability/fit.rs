@@ -84,3 +84,45 @@ fn fit_options(scenario: &mut Scenario, subject: &dyn Subject) {
         scenario.own.entry(option.name.to_owned()).or_insert(pick);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use synod_builtin::abd::Abd;
+    use synod_builtin::paxos::Synod;
+    use synod_core::known_names::names;
+    use synod_scenario::library::Library;
+    use synod_scenario::plan::Plan;
+
+    use super::*;
+    use crate::applicability::why_inapplicable;
+
+    #[test]
+    fn the_general_scenarios_apply_to_any_engine_and_draw_only_what_it_has() {
+        let library = Library::standard(&names()).unwrap();
+        let has_change: fn(&Plan) -> bool = Plan::changes_membership;
+        let features = [
+            has_change,
+            |plan| plan.cluster.knobs.reads.lease.is_some(),
+            |plan| plan.workload.reads.mix.follower > 0,
+            |plan| {
+                plan.cluster
+                    .knobs
+                    .own
+                    .get("state")
+                    .is_some_and(|it| it == "persistent")
+            },
+        ];
+        for name in ["swarm/elections", "swarm/everything", "short/swarm"] {
+            for (subject, has_features) in [(&Synod as &dyn Subject, true), (&Abd, false)] {
+                let mut scenario = library.get(name).unwrap();
+                assert_eq!(why_inapplicable(subject, None, &scenario), None);
+                fit(&mut scenario, subject);
+                let plans: Vec<_> = (0..40).map(|seed| draw(&scenario, seed)).collect();
+                for feature in features {
+                    assert_eq!(plans.iter().any(feature), has_features, "{name}");
+                    assert!(!plans.iter().all(feature), "{name}");
+                }
+            }
+        }
+    }
+}

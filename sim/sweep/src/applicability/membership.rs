@@ -14,7 +14,7 @@ pub(super) fn unsupported(
 ) -> Option<String> {
     let name = subject.name();
     let founders = plan.cluster.founders();
-    let has_spares = plan.cluster.voters.is_some()
+    let has_spares = scenario.cluster.voters.is_some()
         && i64::try_from(founders.len()) != Ok(scenario.replicas().max());
     // A nemesis has other faults to draw, so only a script depends on a transfer.
     let mut verbs = scenario.steps.iter().map(|step| &step.verb);

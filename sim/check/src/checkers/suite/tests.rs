@@ -168,7 +168,15 @@ fn correct_commit_of_one_slot_passes() {
     suite.close(&[Node(0), Node(1), Node(2)]);
     assert_eq!(suite.violation(), None);
     let counts: Vec<_> = suite.counts().collect();
-    let unused = ["lease", "read-position", "read-prefix", "read-staleness"];
+    let mut unused = vec![
+        "always",
+        "lease",
+        "read-position",
+        "read-prefix",
+        "read-staleness",
+    ];
+    let of_logs = Checkers::LOG_EVENTS.iter().filter(|it| !it.1.is_empty());
+    unused.extend(of_logs.map(|(name, _)| *name));
     assert!(counts.iter().all(|(name, _)| !unused.contains(name)));
     assert_eq!(counts.len() + unused.len(), Suite::NAMES.len());
     for (name, count) in counts {

@@ -273,6 +273,21 @@ mod tests {
     }
 
     #[test]
+    fn a_replica_is_a_candidate_until_it_leads_and_then_briefly_a_new_leader() {
+        let (mut tracker, node) = (LeaderTracker::new(3, Span(10)), Node(0));
+        let mut roles_after = |action: fn(&mut LeaderTracker, Instant), time| {
+            action(&mut tracker, Instant(time));
+            let is_new = tracker.is_new(node, Instant(time), Span(4));
+            (tracker.is_candidate(node, Instant(time)), is_new)
+        };
+        let leads = |it: &mut LeaderTracker, time| _ = it.acted(Node(0), (1, 0), time);
+        let asks = |it: &mut LeaderTracker, time| it.asks_for_votes(Node(0), time);
+        assert_eq!(roles_after(asks, 1), (true, false));
+        assert_eq!(roles_after(leads, 2), (false, true));
+        assert_eq!(roles_after(leads, 7), (false, false));
+    }
+
+    #[test]
     fn first_ack_is_awaited_only_after_a_leader_change() {
         let mut tracker = LeaderTracker::new(3, Span(10));
         tracker.acted(Node(0), (1, 0), Instant(1));
