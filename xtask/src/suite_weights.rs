@@ -37,8 +37,8 @@ pub struct Arguments {
 }
 
 /// The scenarios whose faults are all drawn at random, and the total share reserved for them.
-const UNTARGETED: [&str; 2] = ["safety/weather-3", "safety/weather-5"];
-const UNTARGETED_SHARE: f64 = 0.25;
+const UNTARGETED: [&str; 2] = ["swarm/elections", "swarm/everything"];
+const UNTARGETED_SHARE: f64 = 0.51;
 /// The share that is divided evenly among all scenarios.
 const EVEN_SHARE: f64 = 0.2;
 /// The number of steps of the ascent.
@@ -213,7 +213,7 @@ mod tests {
 
     #[test]
     fn the_only_scenario_that_detects_a_bug_gets_the_largest_share() {
-        let names = ["safety/a", "safety/b", "safety/c", "safety/weather-5"];
+        let names = ["safety/a", "safety/b", "safety/c", "swarm/everything"];
         // Scenario a detects only the common bug, b also detects the rare one, and c detects none.
         let bugs = [vec![0.5, 0.2, 0.0, 0.4], vec![0.0, 0.01, 0.0, 0.0]];
         let best = best_shares(&names, &bugs, 100.0);
@@ -221,7 +221,7 @@ mod tests {
             panic!("expected four shares")
         };
         assert!((best.iter().sum::<f64>() - 1.0 + UNTARGETED_SHARE / 2.0).abs() < 1e-9);
-        assert!(b > 0.5 && c < 0.06 && a < 0.1, "{best:?}");
+        assert!(b > 0.3 && c < 0.06 && a < 0.1, "{best:?}");
         assert!(untargeted > UNTARGETED_SHARE / 2.0);
         let even = [0.25; 4];
         assert!(

@@ -1,14 +1,13 @@
 //! The default suite, which assigns a scenario to each seed when the user names none.
 //!
-//! It uses weighted rendezvous hashing over the scenario names: a new file takes over some seeds,
-//! and every other seed keeps its scenario.
-//!
-//! Adaptive scenarios take most seeds, so that the others would run only by luck. A suite that has one
-//! therefore reserves evenly spaced seeds for a rotation through all its scenarios.
+//! Seeds go round a *schedule* in which each scenario has as many evenly spaced places as its weight. Any
+//! range of seeds that is as long as the schedule therefore runs every scenario, and a bug that only one
+//! scenario finds waits half as long for it as with independent draws.
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
-use xxhash_rust::xxh3::xxh3_64_with_seed;
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::library::Library;
 use crate::load::Loaded;
@@ -21,19 +20,14 @@ pub const EXCLUDED_FOLDERS: [&str; 2] = ["negative/", "regressions/"];
 /// The folder of the suite for slow engines.
 pub const SHORT_FOLDER: &str = "short/";
 
-/// The number of consecutive seeds within which the rotation runs every scenario, if there are at most
-/// half as many scenarios. It is the length of a default sweep.
-pub const ROTATION_SEEDS: u64 = 2000;
-
-/// A prime by which the rotation steps through the scenarios, so that it alternates between folders.
-const ROTATION_STEP: u64 = 1_000_003;
-
 /// The scenarios of the default suite.
 #[derive(Clone, Debug)]
 pub struct DefaultSuite {
     scenarios: Vec<Scenario>,
     /// The scenarios as their files define them, by name.
     loaded: BTreeMap<String, Loaded>,
+    /// Indexes into `scenarios`. Computed on first use.
+    schedule: OnceLock<Vec<usize>>,
 }
 
 impl DefaultSuite {
@@ -84,6 +78,7 @@ impl DefaultSuite {
         Ok(Self {
             scenarios,
             loaded: by_name,
+            schedule: OnceLock::new(),
         })
     }
 
@@ -98,15 +93,16 @@ impl DefaultSuite {
         self.scenarios.iter().map(|it| &self.loaded[&it.name])
     }
 
-    /// Keeps only the scenarios that satisfy `wanted`. Only the seeds of removed scenarios are
-    /// reassigned.
+    /// Keeps only the scenarios that satisfy `wanted`.
     pub fn retain(&mut self, wanted: impl FnMut(&Scenario) -> bool) {
         self.scenarios.retain(wanted);
+        self.schedule.take();
     }
 
     /// Lets `change` edit each scenario, apart from its name.
     pub fn edit(&mut self, change: impl FnMut(&mut Scenario)) {
         self.scenarios.iter_mut().for_each(change);
+        self.schedule.take();
     }
 
     /// Returns the scenarios, sorted by file name.
@@ -118,16 +114,9 @@ impl DefaultSuite {
     /// Returns the index of the scenario that `seed` runs, or `None` if the suite is empty.
     #[must_use]
     pub fn draw_scenario(&self, seed: u64) -> Option<usize> {
-        if self.scenarios.iter().any(Scenario::is_adaptive) {
-            let count = self.scenarios.len() as u64;
-            let spacing = (ROTATION_SEEDS / count).max(2);
-            if seed % spacing == spacing - 1 {
-                return usize::try_from(seed / spacing % count * ROTATION_STEP % count).ok();
-            }
-        }
-        let score = |scenario: &Scenario| best_ticket(&scenario.name, scenario.weight, seed);
-        (0..self.scenarios.len())
-            .max_by_key(|index| (score(&self.scenarios[*index]), &self.scenarios[*index].name))
+        let schedule = self.schedule.get_or_init(|| schedule(&self.scenarios));
+        let place = seed.checked_rem(schedule.len() as u64)?;
+        schedule.get(usize::try_from(place).ok()?).copied()
     }
 
     /// Returns the scenario that `seed` runs.
@@ -137,20 +126,16 @@ impl DefaultSuite {
     }
 }
 
-/// Returns the highest of `weight` hashes, so that a scenario wins in proportion to its weight.
-fn best_ticket(name: &str, weight: u32, seed: u64) -> u64 {
-    let base = xxh3_64_with_seed(name.as_bytes(), seed);
-    (0..u64::from(weight))
-        .map(|ticket| scramble(base.wrapping_add(ticket.wrapping_mul(0x9E37_79B9_7F4A_7C15))))
-        .max()
-        .unwrap_or(0)
-}
-
-/// The finalizer of SplitMix64, in which every input bit affects every output bit.
-const fn scramble(mut word: u64) -> u64 {
-    word = (word ^ (word >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-    word = (word ^ (word >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-    word ^ (word >> 31)
+/// Spreads each scenario's places over a circle, from an offset that its name decides.
+fn schedule(scenarios: &[Scenario]) -> Vec<usize> {
+    let places = scenarios.iter().enumerate().flat_map(|(index, scenario)| {
+        let weight = u64::from(scenario.weight);
+        let offset = xxh3_64(scenario.name.as_bytes()) >> 32;
+        (0..weight).map(move |nth| ((nth << 32 | offset) / weight, index))
+    });
+    let mut places: Vec<_> = places.collect();
+    places.sort_unstable();
+    places.into_iter().map(|(_, index)| index).collect()
 }
 
 #[cfg(test)]
@@ -174,43 +159,25 @@ mod tests {
         );
     }
 
-    #[test]
-    fn adding_a_scenario_reassigns_only_its_own_seeds() {
-        let all = &*SUITE;
-        let mut fewer = all.clone();
-        let gone = fewer.scenarios.remove(3).name;
-        let mut taken = 0;
-        for seed in 0..5_000 {
-            let (with, without) = (all.scenario(seed).unwrap(), fewer.scenario(seed).unwrap());
-            if with.name == gone {
-                taken += 1;
-            } else {
-                assert_eq!(with.name, without.name, "seed {seed}");
-            }
-        }
-        assert!(taken > 0);
+    fn runs_per_scenario(seeds: std::ops::Range<u64>) -> Vec<u32> {
+        let mut runs = vec![0; SUITE.scenarios().len()];
+        seeds.for_each(|seed| runs[SUITE.draw_scenario(seed).unwrap()] += 1);
+        runs
     }
 
     #[test]
-    fn seeds_are_distributed_by_weight() {
-        let mix = &*SUITE;
-        let total: u64 = mix
-            .scenarios()
-            .iter()
-            .map(|scenario| u64::from(scenario.weight))
-            .sum();
-        let mut hits = vec![0u64; mix.scenarios().len()];
-        let runs = 40_000;
-        for seed in 0..runs {
-            hits[mix.draw_scenario(seed).unwrap()] += 1;
-        }
-        for (scenario, hits) in mix.scenarios().iter().zip(hits) {
-            let expected = runs * u64::from(scenario.weight) / total;
-            assert!(
-                hits.abs_diff(expected) < expected / 4 + 60,
-                "{}: {hits} of {expected}",
-                scenario.name
-            );
-        }
+    fn any_full_round_of_seeds_runs_each_scenario_by_its_weight() {
+        let weights = Vec::from_iter(SUITE.scenarios().iter().map(|it| it.weight));
+        let round = u64::from(weights.iter().sum::<u32>());
+        assert_eq!(runs_per_scenario(12_345..12_345 + round), weights);
+    }
+
+    #[test]
+    fn a_default_sweep_runs_every_scenario_and_mostly_adaptive_ones() {
+        let runs = runs_per_scenario(0..2000);
+        assert!(!runs.contains(&0));
+        let adaptive = runs.iter().zip(SUITE.scenarios());
+        let adaptive = adaptive.filter(|(_, scenario)| scenario.is_adaptive());
+        assert!(adaptive.map(|(runs, _)| runs).sum::<u32>() > 1000);
     }
 }

@@ -14,6 +14,7 @@ mod fuzz_scenarios;
 mod golden;
 mod histories;
 mod mutation;
+mod own_assertions;
 mod replicated_log;
 mod reproducers;
 mod result_folders;

@@ -106,7 +106,20 @@ mod tests {
 
     #[test]
     fn every_check_has_one_row_with_an_existing_bug() {
-        for check in synod_core::run::checks() {
+        // The built-in engine has neither log events nor assertions of this kind.
+        let of_other_engines = [
+            "always",
+            "applied-entries",
+            "commit-index",
+            "committed-entries",
+            "leader-completeness",
+            "log-matching",
+            "match-index",
+            "one-leader",
+            "terms",
+            "votes",
+        ];
+        for check in synod_core::run::checks().filter(|it| !of_other_engines.contains(it)) {
             let rows = ROWS.iter().filter(|row| row.0 == check).count();
             assert_eq!(
                 rows, 1,

@@ -12,6 +12,8 @@ pub static WHEN: Table = Table::new(
     "a key of `when`",
     keys! {
         /// Fires just before a replica sends a message of one of these kinds to another replica.
+        /// The roles `from-candidate`, `to-candidate`, `from-new-leader` and `to-new-leader` count as
+        /// kinds in any engine with a leader.
         "sends": ValueKind::SomeNamed(NameCategory::Message);
 
         /// Fires just before a replica's next message or disk operation, once the engine's `sometimes`

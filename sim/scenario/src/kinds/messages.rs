@@ -120,7 +120,7 @@ kinds! {
 const MESSAGE_FILTER: &[Key] = concat_keys![
     LINK_ENDS,
     keys! {
-        /// The message kinds to match.
+        /// The message kinds to match, or roles in an election as for the trigger `sends`.
         ///
         /// Default: `"any"`
         "kind": ValueKind::SomeNamed(NameCategory::Message);
