@@ -1,5 +1,9 @@
 //! The Synod command line for `openraft` 0.10. Start with `cargo run --release -- sweep`.
 
+#[path = "../../openraft/src/bugs.rs"]
+mod bugs;
+#[path = "../../openraft/src/events.rs"]
+mod events;
 #[path = "../../openraft/src/executor.rs"]
 mod executor;
 #[path = "../../openraft/src/log.rs"]

@@ -4,7 +4,8 @@ use openraft::errors::{RPCError, ReplicationClosed};
 use openraft::network::RPCOption;
 use openraft::network::v2::RaftNetworkV2;
 use openraft::raft::{
-    AppendEntriesRequest, AppendError, AppendResult, ConflictHint, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, ConflictHint, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::type_config::TypeConfigExt;
 use serde::{Deserialize, Serialize};
@@ -21,7 +22,7 @@ type RpcError = RPCError<Types>;
 #[rustfmt::skip]
 pub const KINDS: &[&str] = &[
     "prepare", "accept", "heartbeat", "catch-up-reply", "promise", "accepted", "snapshot-taken",
-    "canvass", "canvass-reply",
+    "canvass", "canvass-reply", "resign", "resign-reply",
 ];
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -30,6 +31,7 @@ pub enum Request {
     Vote(VoteRequest<Types>),
     Append(AppendEntriesRequest<Types>),
     Snapshot(Vote, Meta, ByteBuf),
+    Transfer(TransferLeaderRequest<Types>),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -38,6 +40,7 @@ pub enum Response {
     Vote(VoteResponse<Types>),
     Append(AppendReply),
     Snapshot(SnapshotResponse),
+    Transfer(TransferLeaderResponse<Types>),
 }
 
 /// An [`AppendResult`], which openraft does not serialise itself.
@@ -84,6 +87,7 @@ impl Request {
             }
             Self::Append(request) => ("accept", Some(&request.vote)),
             Self::Snapshot(vote, ..) => ("catch-up-reply", Some(vote)),
+            Self::Transfer(_) => ("resign", None),
         }
     }
 }
@@ -95,6 +99,7 @@ impl Response {
             Self::Vote(_) => "promise",
             Self::Append(_) => "accepted",
             Self::Snapshot(_) => "snapshot-taken",
+            Self::Transfer(_) => "resign-reply",
         }
     }
 }
@@ -110,6 +115,9 @@ pub async fn handle(raft: Raft, rpc: Request) -> Option<Response> {
         Request::Snapshot(vote, meta, snapshot) => {
             let taken = raft.install_full_snapshot(vote, Snapshot { meta, snapshot });
             Response::Snapshot(taken.await.ok()?)
+        }
+        Request::Transfer(request) => {
+            Response::Transfer(raft.handle_transfer_leader(request).await.ok()?)
         }
     })
 }
@@ -154,6 +162,17 @@ impl RaftNetworkV2<Types> for Link {
     ) -> Result<VoteResponse<Types>, RpcError> {
         match self.call_with(Request::Vote(request), option).await? {
             Response::Vote(response) => Ok(response),
+            _ => unreachable!("a response has the type of its request"),
+        }
+    }
+
+    async fn transfer_leader(
+        &mut self,
+        request: TransferLeaderRequest<Types>,
+        option: RPCOption,
+    ) -> Result<TransferLeaderResponse<Types>, RpcError> {
+        match self.call_with(Request::Transfer(request), option).await? {
+            Response::Transfer(response) => Ok(response),
             _ => unreachable!("a response has the type of its request"),
         }
     }

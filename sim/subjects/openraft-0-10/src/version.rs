@@ -1,18 +1,18 @@
 //! The types, options and calls that are specific to openraft 0.10.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 
 use openraft::async_runtime::WatchReceiver;
 use openraft::type_config::alias;
-use openraft::{Config, EmptyNode, EntryPayload, Membership, ReadPolicy};
+use openraft::{Config, EmptyNode, EntryPayload, ReadPolicy};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use synod_sim::prelude::*;
 
-use crate::log::Applied;
+use crate::log::{Applied, COMPACTION, SNAPSHOTS};
 use crate::runtime::Simulated;
-use crate::store::{Store, StoreOptions};
+use crate::store::Store;
 
 openraft::declare_raft_types!(
     pub Types:
@@ -28,6 +28,7 @@ pub type LogId = alias::LogIdOf<Types>;
 pub type Vote = alias::VoteOf<Types>;
 pub type Meta = alias::SnapshotMetaOf<Types>;
 pub type Snapshot = alias::SnapshotOf<Types, ByteBuf>;
+pub type Membership = openraft::Membership<u64, EmptyNode>;
 pub type StoredMembership = alias::StoredMembershipOf<Types>;
 
 /// A command in the kit's encoding.
@@ -53,7 +54,8 @@ impl Display for Command {
 }
 
 pub const NAME: &str = "openraft-0-10";
-pub const SETTINGS: &[SubjectOption] = &[ELECTIONS, VOTERS, BATCHING];
+pub const SETTINGS: &[SubjectOption] = &[ELECTIONS, COMPACTION, SNAPSHOTS, VOTERS, BATCHING];
+pub const TRANSFERS_LEADERSHIP: bool = true;
 
 const ELECTIONS: SubjectOption = SubjectOption {
     name: "elections",
@@ -72,11 +74,8 @@ pub fn complete_config(config: Config, setup: &Setup) -> Config {
     }
 }
 
-pub fn store_options(_: &Setup) -> StoreOptions {
-    StoreOptions {
-        installs_apart: true,
-        ..StoreOptions::default()
-    }
+pub fn installs_apart(_: &Setup) -> bool {
+    true
 }
 
 /// Returns the entry that `Raft::initialize` would write.
@@ -88,6 +87,26 @@ pub fn first_entry(members: BTreeSet<u64>) -> Entry {
 
 pub fn leader(raft: &Raft) -> Option<u64> {
     raft.metrics().borrow_watched().current_leader
+}
+
+/// Returns the last entry that each replica is known to have, if the metrics belong to `vote`.
+pub fn replication(raft: &Raft, vote: &Vote) -> BTreeMap<u64, Option<LogId>> {
+    let metrics = raft.metrics();
+    let metrics = metrics.borrow_watched();
+    let current = metrics
+        .replication
+        .as_ref()
+        .filter(|_| metrics.vote == *vote);
+    current.cloned().unwrap_or_default()
+}
+
+/// Starts an election without a pre-vote.
+pub async fn campaign(raft: Raft) {
+    drop(raft.trigger().elect(false).await);
+}
+
+pub async fn transfer(raft: Raft, to: u64) {
+    drop(raft.trigger().transfer_leader(to).await);
 }
 
 /// Returns the error with which openraft has stopped, if it has.

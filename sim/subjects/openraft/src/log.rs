@@ -4,6 +4,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
+use std::time::Duration;
 
 use futures::executor::LocalPool;
 use openraft::{AsyncRuntime, Config, SnapshotPolicy};
@@ -12,12 +13,27 @@ use serde_bytes::ByteBuf;
 use synod_sim::{adapter::kit::host::CommandOutcome, prelude::*};
 use tokio::sync::oneshot;
 
+use crate::bugs::{self, FORGETS_COMMITTED, KEEPS_OLDER_SNAPSHOT};
+use crate::events;
 use crate::executor::Runtime;
 use crate::network::{IDS, Message, Network};
 use crate::rpc::{self, handle};
 use crate::runtime::{Simulated, waking_in_order};
-use crate::store::Store;
+use crate::store::{Store, StoreOptions};
 use crate::version::{self, Raft};
+
+pub const COMPACTION: SubjectOption = SubjectOption {
+    name: "compaction",
+    values: &["keeps-tail", "whole-log"],
+    doc: "Whether the log keeps the last 8 entries that a snapshot covers, or none of them.",
+};
+
+pub const SNAPSHOTS: SubjectOption = SubjectOption {
+    name: "snapshots",
+    values: &["instant", "slow"],
+    doc: "With `slow`, each boot draws how long it takes to build a snapshot, up to the maximum \
+          election timeout. Entries are applied in the meantime.",
+};
 
 /// The result of a command, as `client_write` returns it. It is never sent to a peer.
 #[derive(Debug, Serialize, Deserialize)]
@@ -99,6 +115,7 @@ fn run(runtime: &Rc<Runtime>, pool: &mut LocalPool, store: &Store, host: &mut Ho
 fn config(setup: &Setup) -> Config {
     let knobs = &setup.knobs;
     let milliseconds = |time: u64| (time / 1_000_000).max(1);
+    let keeps_tail = setup.option(COMPACTION.name) != Some("whole-log");
     let config = Config {
         // A third, as in openraft's defaults. 0.9 abandons an RPC after this interval.
         heartbeat_interval: milliseconds(knobs.election_timeout.0.0 / 3),
@@ -106,12 +123,24 @@ fn config(setup: &Setup) -> Config {
         election_timeout_max: milliseconds(knobs.election_timeout.1.0) + 1,
         // The time allowed to send, install and store a snapshot.
         install_snapshot_timeout: milliseconds(knobs.election_timeout.1.0 * 10),
-        snapshot_policy: SnapshotPolicy::LogsSinceLast(24),
-        max_in_snapshot_log_to_keep: 8,
+        snapshot_policy: match knobs.snapshot {
+            0 => SnapshotPolicy::Never,
+            // The limit gives short runs several snapshots.
+            entries => SnapshotPolicy::LogsSinceLast(entries.min(24).into()),
+        },
+        max_in_snapshot_log_to_keep: if keeps_tail { 8 } else { 0 },
         ..Config::default()
     };
     let config = version::complete_config(config, setup);
     config.validate().expect("the configuration is valid")
+}
+
+fn snapshot_build_time(start: &BootInfo) -> Duration {
+    if start.setup.option(SNAPSHOTS.name) != Some("slow") {
+        return Duration::ZERO;
+    }
+    let longest = start.setup.knobs.election_timeout.1.0;
+    Duration::from_nanos(longest / 256 * u64::from(start.entropy[8]))
 }
 
 /// Describes a message to the checkers.
@@ -131,6 +160,11 @@ impl ReplicatedLog for Log {
     const NAME: &'static str = version::NAME;
     const KINDS: &'static [&'static str] = rpc::KINDS;
     const SETTINGS: &'static [SubjectOption] = version::SETTINGS;
+    const BUGS: &'static [BugInfo] = bugs::ALL;
+    const EVENTS: &'static [LogEventKind] = events::KINDS;
+    const CAMPAIGNS_WHEN_ASKED: bool = true;
+    const SNAPSHOTS_WHEN_ASKED: bool = true;
+    const TRANSFERS_LEADERSHIP: bool = version::TRANSFERS_LEADERSHIP;
 
     fn format(setup: &Setup) -> Vec<u8> {
         Store::format(IDS.all(setup).collect())
@@ -139,13 +173,21 @@ impl ReplicatedLog for Log {
     /// Restores the latest snapshot, and runs `Raft::new` to its end.
     fn start(start: &BootInfo, stored: &[u8], host: &mut Host) -> Self {
         let config = config(&start.setup).into();
-        let options = version::store_options(&start.setup);
-        let (store, network) = (Store::read(stored, options), Network::new(start.entropy));
+        let options = StoreOptions {
+            forgets_committed: host.is_injected(&FORGETS_COMMITTED),
+            keeps_any_snapshot: host.is_injected(&KEEPS_OLDER_SNAPSHOT),
+            installs_apart: version::installs_apart(&start.setup),
+            build_time: snapshot_build_time(start),
+        };
+        let id = IDS.of(start.node);
+        let store = Store::read(id, stored, options);
+        // What openraft writes while it starts is not durable yet, so `settle` reports that.
+        store.report(host);
         if let Some((applied, bytes)) = store.snapshot() {
             let state = ReplicatedState::read(&bytes).expect("an intact snapshot");
             host.restore(applied, state);
         }
-        let id = IDS.of(start.node);
+        let network = Network::new(start.entropy);
         let mut pool = LocalPool::new();
         let runtime = Runtime::new(start.entropy, pool.spawner());
         let raft = Raft::new(id, config, network.clone(), store.clone(), store.clone());
@@ -183,6 +225,19 @@ impl ReplicatedLog for Log {
                 });
             }
         }
+    }
+
+    fn on_campaign(&mut self, _: &mut Host) {
+        self.spawn(version::campaign(self.raft.clone()));
+    }
+
+    fn on_snapshot(&mut self, _: &mut Host) {
+        let raft = self.raft.clone();
+        self.spawn(async move { drop(raft.trigger().snapshot().await) });
+    }
+
+    fn on_transfer(&mut self, to: Node) {
+        self.spawn(version::transfer(self.raft.clone(), IDS.of(to)));
     }
 
     /// Changes the voters through a joint configuration. Removed voters stay as learners.
@@ -223,6 +278,10 @@ impl ReplicatedLog for Log {
         run(&self.runtime, &mut self.pool, &self.store, host);
         if let Some(error) = version::fatal_error(&self.raft) {
             panic!("openraft has ended: {error}");
+        }
+        self.store.report(host);
+        if let Some(vote) = self.store.vote() {
+            events::report_matches(self.id, &vote, &self.raft, host);
         }
         for (to, message) in self.network.out() {
             let bytes = bincode::serialize(&message).expect("serialising cannot fail");

@@ -1,6 +1,8 @@
 //! The Synod command line for the `openraft` crate. Start with `cargo run --release -- sweep`.
 
 // The adapter of openraft 0.10 includes these files too.
+mod bugs;
+mod events;
 mod executor;
 mod log;
 mod network;

@@ -7,14 +7,14 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use futures::future::{Either, select};
-use openraft::EmptyNode;
 use openraft::network::RaftNetworkFactory;
-use openraft::type_config::TypeConfigExt;
+use openraft::{AsyncRuntime, EmptyNode};
 use serde::{Deserialize, Serialize};
 use synod_sim::prelude::*;
 use tokio::sync::oneshot;
 
 use crate::rpc::{NetworkError, Request, Response, SnapshotResponse, StreamingError};
+use crate::runtime::Simulated;
 use crate::version::Types;
 
 pub const IDS: IdMapping = IdMapping { apart: 10 };
@@ -91,13 +91,13 @@ impl Link {
         let mut timeout = ttl / 10;
         let attempts = async {
             loop {
-                if let Ok(answer) = Types::timeout(timeout, self.call(rpc.clone())).await {
+                if let Ok(answer) = Simulated::timeout(timeout, self.call(rpc.clone())).await {
                     return answer;
                 }
                 timeout *= 2;
             }
         };
-        let answer = Types::timeout(ttl, attempts);
+        let answer = Simulated::timeout(ttl, attempts);
         match select(Box::pin(cancel), Box::pin(answer)).await {
             Either::Left((closed, _)) => Err(closed.into()),
             Either::Right((Ok(Ok(Response::Snapshot(response))), _)) => Ok(response),

@@ -98,7 +98,7 @@ impl RaftNetwork<Types> for Link {
         &mut self,
         vote: Vote,
         snapshot: Snapshot,
-        cancel: impl Future<Output = ReplicationClosed> + 'static,
+        cancel: impl Future<Output = ReplicationClosed>,
         option: RPCOption,
     ) -> Result<SnapshotResponse, StreamingError> {
         let rpc = Request::Snapshot(vote, snapshot.meta, *snapshot.snapshot);

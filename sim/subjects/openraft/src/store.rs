@@ -5,6 +5,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::ops::{Bound, RangeBounds};
 use std::rc::Rc;
+use std::time::Duration;
 
 use openraft::{EntryPayload, LogState};
 use serde::{Deserialize, Serialize};
@@ -12,6 +13,9 @@ use serde_bytes::ByteBuf;
 use synod_sim::prelude::*;
 use tokio::sync::oneshot;
 
+use crate::bugs::{FORGETS_COMMITTED, KEEPS_OLDER_SNAPSHOT};
+use crate::events;
+use crate::executor::{SimInstant, Sleep};
 use crate::log::{Applied, MachineOp};
 use crate::version::{Entry, LogId, Meta, StoredMembership, Types, Vote, first_entry};
 
@@ -35,10 +39,14 @@ pub struct StoreOptions {
     pub keeps_any_snapshot: bool,
     /// An installed snapshot is a separate write, which follows the purge of the log.
     pub installs_apart: bool,
+    /// How long it takes to build a snapshot, before it is written.
+    pub build_time: Duration,
 }
 
 #[derive(Default)]
 struct Disk {
+    /// The id of the replica.
+    id: u64,
     options: StoreOptions,
     metadata: Metadata,
     log: MemoryLog<Entry>,
@@ -47,6 +55,10 @@ struct Disk {
     applied: Option<LogId>,
     membership: StoredMembership,
     machine_ops: Vec<MachineOp>,
+    /// The changes that have not been reported yet.
+    events: Vec<LogEvent>,
+    /// The injected bugs that have changed the behaviour since the last report.
+    triggered: Vec<BugInfo>,
 }
 
 /// A handle to the storage, which openraft and the adapter share.
@@ -61,11 +73,12 @@ impl Store {
         store.take(true).expect("the log has an entry")
     }
 
-    pub fn read(stored: &[u8], options: StoreOptions) -> Self {
+    pub fn read(id: u64, stored: &[u8], options: StoreOptions) -> Self {
         let entry = |bytes: &[u8]| bincode::deserialize(bytes).expect("an intact entry");
         let (log, metadata) = MemoryLog::read(stored, entry).expect("an intact log");
         let metadata = bincode::deserialize(&metadata).expect("intact metadata");
         let mut disk = Disk {
+            id,
             options,
             metadata,
             log,
@@ -74,7 +87,17 @@ impl Store {
         if let Some((meta, _)) = disk.snapshot() {
             (disk.applied, disk.membership) = (meta.last_log_id, meta.last_membership);
         }
+        disk.events = disk.recovered_state();
         Self(Rc::new(RefCell::new(disk)))
+    }
+
+    /// Reports the changes since the last call. The first call reports the recovered state.
+    pub fn report(&self, host: &mut Host) {
+        let disk = &mut *self.0.borrow_mut();
+        disk.events.drain(..).for_each(|event| host.report(event));
+        for bug in disk.triggered.drain(..) {
+            host.trigger_bug(&bug);
+        }
     }
 
     /// Returns the index after the latest snapshot's last entry, and the snapshot's state.
@@ -113,15 +136,9 @@ impl Store {
         receiver.await.expect("a disk error halts the replica");
     }
 
-    /// Stores a snapshot if it is newer than the current one. It may be older if another snapshot
-    /// was installed while it was being built.
+    /// Stores a snapshot, and waits until it is durable.
     async fn keep(&self, meta: &Meta, state: &ByteBuf) {
-        let last = self.0.borrow().snapshot().map(|(last, _)| last.last_log_id);
-        let is_newer = last.is_none_or(|last| last < meta.last_log_id);
-        if is_newer || self.0.borrow().options.keeps_any_snapshot {
-            let bytes = bincode::serialize(&(meta, state)).expect("serialisable");
-            self.0.borrow_mut().log.set_snapshot(bytes);
-        }
+        self.0.borrow_mut().keep(meta, state);
         self.stored().await;
     }
 
@@ -154,7 +171,11 @@ impl Store {
     }
 
     pub async fn set_vote(&self, vote: Vote) {
-        self.0.borrow_mut().metadata.vote = Some(vote);
+        {
+            let disk = &mut *self.0.borrow_mut();
+            disk.metadata.vote = Some(vote);
+            disk.events.extend(events::vote(disk.id, &vote));
+        }
         self.stored().await;
     }
 
@@ -163,7 +184,11 @@ impl Store {
     }
 
     pub async fn set_committed(&self, committed: Option<LogId>) {
-        if !self.0.borrow().options.forgets_committed {
+        let event = committed.map(|last| LogEvent::Commit(last.index));
+        self.0.borrow_mut().events.extend(event);
+        if self.0.borrow().options.forgets_committed {
+            self.0.borrow_mut().triggered.push(FORGETS_COMMITTED);
+        } else {
             self.0.borrow_mut().metadata.committed = committed;
             self.stored().await;
         }
@@ -171,17 +196,24 @@ impl Store {
 
     /// Appends `entries`, and calls `notify` when they are durable.
     pub fn put(&self, entries: impl IntoIterator<Item = Entry>, notify: impl FnOnce() + 'static) {
-        let mut disk = self.0.borrow_mut();
+        let disk = &mut *self.0.borrow_mut();
         let mut entries = entries.into_iter().peekable();
         let from = entries
             .peek()
             .map_or(disk.log.end(), |entry| entry.log_id.index);
+        let entries = entries.inspect(|entry| {
+            disk.events.push(events::append(entry));
+            disk.events.extend(events::configuration_in(entry));
+        });
         disk.log.put(from, entries);
         disk.waiting.push(Box::new(notify));
     }
 
     pub fn remove_from(&self, index: u64) {
-        self.0.borrow_mut().log.put(index, []);
+        let disk = &mut *self.0.borrow_mut();
+        disk.log.put(index, []);
+        disk.events.push(LogEvent::Truncate { from: index });
+        disk.events.extend(disk.configuration());
     }
 
     pub fn remove_up_to(&self, last: LogId) {
@@ -250,10 +282,54 @@ impl Disk {
         bincode::deserialize(self.log.snapshot()).ok()
     }
 
+    /// Takes a snapshot if it is newer than the current one. It may be older if another snapshot
+    /// was installed while it was being built.
+    fn keep(&mut self, meta: &Meta, state: &ByteBuf) {
+        let current = self.snapshot().and_then(|(meta, _)| meta.last_log_id);
+        if meta.last_log_id < current {
+            if !self.options.keeps_any_snapshot {
+                return;
+            }
+            self.triggered.push(KEEPS_OLDER_SNAPSHOT);
+        }
+        let bytes = bincode::serialize(&(meta, state)).expect("serialisable");
+        self.log.set_snapshot(bytes);
+        self.events.extend(meta.last_log_id.map(events::snapshot));
+        self.events.extend(self.configuration());
+    }
+
+    fn entries(&self) -> &[Entry] {
+        let entries = self.log.get(self.log.first(), self.log.end());
+        entries.unwrap_or_default()
+    }
+
+    /// Returns the configuration that Raft prescribes: the last one in the log after the snapshot,
+    /// or else the snapshot's.
+    fn configuration(&self) -> Option<LogEvent> {
+        let meta = self.snapshot().map(|(meta, _)| meta);
+        let covered = meta.as_ref().and_then(|meta| Some(meta.last_log_id?.index));
+        let newest_first = self.entries().iter().rev();
+        newest_first
+            .take_while(|entry| Some(entry.log_id.index) > covered)
+            .find_map(events::configuration_in)
+            .or_else(|| Some(events::configuration(meta?.last_membership.membership())))
+    }
+
+    fn recovered_state(&self) -> Vec<LogEvent> {
+        let vote = self.metadata.vote.iter();
+        let snapshot = self.snapshot().and_then(|(meta, _)| meta.last_log_id);
+        let first_term = self.metadata.vote.is_none().then_some(LogEvent::Term(0));
+        first_term
+            .into_iter()
+            .chain(vote.flat_map(|vote| events::vote(self.id, vote)))
+            .chain(self.configuration())
+            .chain(snapshot.map(events::snapshot))
+            .chain(self.entries().iter().map(events::append))
+            .collect()
+    }
+
     fn last(&self) -> Option<LogId> {
-        let end = self.log.end();
-        let last = self.log.get(end.saturating_sub(1), end)?;
-        last.first().map(|entry| entry.log_id)
+        self.entries().last().map(|entry| entry.log_id)
     }
 }
 
@@ -265,6 +341,8 @@ impl Builder {
     pub async fn build(&mut self) -> (Meta, ByteBuf) {
         let state = self.2.take().expect("a builder is used once");
         let state = ByteBuf::from(state.await.expect("the state machine replies"));
+        let build_time = self.0.0.borrow().options.build_time;
+        Sleep(SimInstant::now() + build_time).await;
         self.0.keep(&self.1, &state).await;
         (self.1.clone(), state)
     }

@@ -1,14 +1,13 @@
 //! The types, options and calls that are specific to openraft 0.9.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use openraft::{Config, EmptyNode, EntryPayload, Membership};
+use openraft::{Config, EmptyNode, EntryPayload};
 use serde_bytes::ByteBuf;
 use synod_sim::prelude::*;
 
-use crate::log::Applied;
+use crate::log::{Applied, COMPACTION, SNAPSHOTS};
 use crate::runtime::Simulated;
-use crate::store::StoreOptions;
 
 openraft::declare_raft_types!(
     pub Types:
@@ -25,23 +24,12 @@ pub type LogId = openraft::LogId<u64>;
 pub type Vote = openraft::Vote<u64>;
 pub type Meta = openraft::SnapshotMeta<u64, EmptyNode>;
 pub type Snapshot = openraft::Snapshot<Types>;
+pub type Membership = openraft::Membership<u64, EmptyNode>;
 pub type StoredMembership = openraft::StoredMembership<u64, EmptyNode>;
 
 pub const NAME: &str = "openraft";
-pub const SETTINGS: &[SubjectOption] = &[COMMITTED, SNAPSHOTS, INSTALLATION, VOTERS, BATCHING];
-
-const COMMITTED: SubjectOption = SubjectOption {
-    name: "committed",
-    values: &["saved", "forgotten"],
-    doc: "Whether the store implements the optional `save_committed`.",
-};
-
-const SNAPSHOTS: SubjectOption = SubjectOption {
-    name: "snapshots",
-    values: &["newest", "as-they-come"],
-    doc: "Whether a snapshot that was still being built may replace a newer installed snapshot, \
-          as in openraft-memstore 0.9.25.",
-};
+pub const SETTINGS: &[SubjectOption] = &[INSTALLATION, COMPACTION, SNAPSHOTS, VOTERS, BATCHING];
+pub const TRANSFERS_LEADERSHIP: bool = false;
 
 const INSTALLATION: SubjectOption = SubjectOption {
     name: "installation",
@@ -55,12 +43,8 @@ pub fn complete_config(config: Config, _: &Setup) -> Config {
     config
 }
 
-pub fn store_options(setup: &Setup) -> StoreOptions {
-    StoreOptions {
-        forgets_committed: setup.option(COMMITTED.name) == Some("forgotten"),
-        keeps_any_snapshot: setup.option(SNAPSHOTS.name) == Some("as-they-come"),
-        installs_apart: setup.option(INSTALLATION.name) != Some("with-the-log"),
-    }
+pub fn installs_apart(setup: &Setup) -> bool {
+    setup.option(INSTALLATION.name) != Some("with-the-log")
 }
 
 /// Returns the entry that `Raft::initialize` would write.
@@ -73,6 +57,24 @@ pub fn first_entry(members: BTreeSet<u64>) -> Entry {
 pub fn leader(raft: &Raft) -> Option<u64> {
     raft.metrics().borrow().current_leader
 }
+
+/// Returns the last entry that each replica is known to have, if the metrics belong to `vote`.
+pub fn replication(raft: &Raft, vote: &Vote) -> BTreeMap<u64, Option<LogId>> {
+    let metrics = raft.metrics();
+    let metrics = metrics.borrow();
+    let current = metrics
+        .replication
+        .as_ref()
+        .filter(|_| metrics.vote == *vote);
+    current.cloned().unwrap_or_default()
+}
+
+pub async fn campaign(raft: Raft) {
+    drop(raft.trigger().elect().await);
+}
+
+/// Does nothing, because this release cannot transfer the leadership.
+pub async fn transfer(_: Raft, _to: u64) {}
 
 /// Returns the error with which openraft has stopped, if it has.
 pub fn fatal_error(raft: &Raft) -> Option<impl std::fmt::Display> {
