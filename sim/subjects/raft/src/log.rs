@@ -7,14 +7,16 @@ use protobuf::Message as _;
 use raft::ReadOnlyOption::{LeaseBased, Safe};
 use raft::eraftpb::ConfChangeType::{AddLearnerNode, AddNode};
 use raft::eraftpb::{ConfChangeV2, ConfState, EntryType, Message, MessageType, Snapshot};
-use raft::{Config, RawNode, SnapshotStatus, StateRole};
+use raft::{Config, RawNode, Ready, SnapshotStatus, StateRole};
+use synod_sim::assert::sometimes;
 use synod_sim::prelude::SendPolicy::{AtOnce, WhenStored};
 use synod_sim::prelude::*;
 
 use crate::bugs::*;
+use crate::events::EventRecorder;
 use crate::store::{Store, decode, encode};
 
-const IDS: IdMapping = IdMapping { apart: 10 };
+pub const IDS: IdMapping = IdMapping { apart: 10 };
 
 /// The message kinds, indexed by `MessageType`. They use the scenario library's names where
 /// possible, so that its faults match: an append is `accept`, a vote request `prepare`, a pre-vote
@@ -29,6 +31,7 @@ const KINDS: [&str; 19] = [
 pub struct Raft {
     raft: RawNode<Store>,
     start: BootInfo,
+    events: EventRecorder,
     /// The numbers of the latest `Ready`, and of the latest one that the write in flight covers.
     latest: u64,
     storing: Option<u64>,
@@ -52,8 +55,41 @@ impl Raft {
         (!leads).then(|| Refusal::Retry(IDS.node(self.raft.raft.leader_id)))
     }
 
+    fn record_events(&mut self) {
+        self.events.record(&self.raft.raft);
+    }
+
+    fn compact(&mut self, host: &Host) {
+        let snapshot = self.raft.mut_store().compact(host);
+        self.events.record_snapshot(&snapshot);
+    }
+
+    /// Shows whether the runs reach the situations that are hardest for raft and for this adapter.
+    fn note_coverage(&self, ready: &Ready) {
+        let raft = &self.raft.raft;
+        let is_elected = ready.ss().is_some() && raft.state == StateRole::Leader;
+        sometimes!(
+            is_elected && !raft.prs().conf().to_conf_state().voters_outgoing.is_empty(),
+            "a leader is elected in a joint configuration"
+        );
+        sometimes!(
+            !ready.snapshot().is_empty() && self.storing.is_some(),
+            "a snapshot arrives during a write"
+        );
+        sometimes!(
+            raft.state == StateRole::Leader && raft.raft_log.committed > raft.raft_log.persisted,
+            "a leader commits an entry that it has not stored yet"
+        );
+        sometimes!(
+            raft.state == StateRole::Leader && !raft.promotable(),
+            "a leader is demoted to a learner"
+        );
+    }
+
     fn on_ready(&mut self, host: &mut Host) {
+        self.record_events();
         let mut ready = self.raft.ready();
+        self.note_coverage(&ready);
         self.latest = ready.number();
         // A sole voter leads before its term is durable (reports/findings/raft-sole-voter.md).
         let waits =
@@ -77,13 +113,16 @@ impl Raft {
                     .raft
                     .apply_conf_change(&change)
                     .expect("a valid change");
-                host.note(format!("{voters:?}"));
+                self.events.record_configuration(&self.raft.raft);
+                self.record_events();
                 if !host.trigger_bug(&FIRST_VOTERS_AGAIN) {
                     self.raft.mut_store().voters = voters;
                 }
             }
         }
-        self.raft.mut_store().compact(host);
+        if self.raft.store().is_snapshot_due(host) {
+            self.compact(host);
+        }
         self.raft.advance_append_async(ready);
         // Avoids stale reads (reports/findings/raft-demoted-leader-reads.md).
         let raft = &mut self.raft.raft;
@@ -113,6 +152,19 @@ impl ReplicatedLog for Raft {
     const BUGS: &'static [BugInfo] = &BUGS;
     const SETTINGS: &'static [SubjectOption] = &[VOTERS, BATCHING];
     const CAMPAIGNS_WHEN_ASKED: bool = true;
+    const SNAPSHOTS_WHEN_ASKED: bool = true;
+    const TRANSFERS_LEADERSHIP: bool = true;
+    const EVENTS: &'static [LogEventKind] = &[
+        LogEventKind::Term,
+        LogEventKind::Vote,
+        LogEventKind::Leader,
+        LogEventKind::Append,
+        LogEventKind::Truncate,
+        LogEventKind::Commit,
+        LogEventKind::Snapshot,
+        LogEventKind::Configuration,
+        LogEventKind::Match,
+    ];
 
     fn start(start: &BootInfo, stored: &[u8], host: &mut Host) -> Self {
         let knobs = &start.setup.knobs;
@@ -133,8 +185,12 @@ impl ReplicatedLog for Raft {
             ..Config::default()
         };
         let logger = slog::Logger::root(slog::Discard, slog::o!());
+        let raft = RawNode::new(&config, store, &logger).expect("the configuration is valid");
+        let mut events = EventRecorder::recovered(&raft.raft);
+        events.flush(host);
         Self {
-            raft: RawNode::new(&config, store, &logger).expect("the configuration is valid"),
+            raft,
+            events,
             start: start.clone(),
             latest: 0,
             storing: None,
@@ -150,7 +206,9 @@ impl ReplicatedLog for Raft {
         // (reports/findings/raft-campaign-during-snapshot.md).
         let waits = self.storing.is_some() && self.redirect().is_some();
         if !waits || host.trigger_bug(&TICKS_WHILE_SAVING) {
-            self.raft.tick();
+            if self.raft.tick() {
+                self.record_events();
+            }
         }
         // Datagrams have no delivery report, so a snapshot counts as failed after a timeout.
         for (_, left) in &mut self.snapshots {
@@ -165,6 +223,7 @@ impl ReplicatedLog for Raft {
     fn on_message(&mut self, _: Node, bytes: &[u8]) {
         if let Ok(message) = Message::parse_from_bytes(bytes) {
             let _ = self.raft.step(message);
+            self.record_events();
         }
     }
 
@@ -173,6 +232,17 @@ impl ReplicatedLog for Raft {
         if self.raft.raft.leader_id == 0 {
             host.note("it will ask the next leader to hand over".to_owned());
         }
+    }
+
+    fn on_snapshot(&mut self, host: &mut Host) {
+        if host.applied() > self.raft.store().last_snapshot().get_metadata().index {
+            self.compact(host);
+            host.note(format!("takes a snapshot at index {}", host.applied()));
+        }
+    }
+
+    fn on_transfer(&mut self, to: Node) {
+        self.raft.transfer_leader(IDS.of(to));
     }
 
     /// Changing several voters uses a joint configuration, which raft leaves automatically.
@@ -222,6 +292,7 @@ impl ReplicatedLog for Raft {
                 self.raft.on_persist_ready(self.latest);
             }
         }
+        self.events.flush(host);
         let log = &self.raft.raft.raft_log;
         let applied = host.applied().min(log.persisted);
         if log.applied < applied {

@@ -1,6 +1,7 @@
 //! The Synod command line for TiKV's `raft` crate. Start with `cargo run --release -- sweep`.
 
 mod bugs;
+mod events;
 mod log;
 mod store;
 

@@ -61,12 +61,14 @@ impl Store {
         }
     }
 
-    /// Takes a snapshot and compacts the log, if enough entries have been applied.
-    pub fn compact(&mut self, host: &Host) {
+    /// Returns whether enough entries have been applied for the next snapshot.
+    pub fn is_snapshot_due(&self, host: &Host) -> bool {
+        host.applied() >= self.log.first() + RETAINED_ENTRIES + SNAPSHOT_INTERVAL
+    }
+
+    /// Takes a snapshot of the applied entries, and compacts the log.
+    pub fn compact(&mut self, host: &Host) -> Snapshot {
         let applied = host.applied();
-        if applied < self.log.first() + RETAINED_ENTRIES + SNAPSHOT_INTERVAL {
-            return;
-        }
         let mut snapshot = Snapshot::default();
         let metadata = snapshot.mut_metadata();
         metadata.index = applied;
@@ -74,7 +76,9 @@ impl Store {
         metadata.set_conf_state(self.voters.clone());
         snapshot.data = host.machine().bytes().into();
         self.log.set_snapshot(encode(&snapshot));
-        self.log.drop_below(applied - RETAINED_ENTRIES);
+        self.log
+            .drop_below(applied.saturating_sub(RETAINED_ENTRIES));
+        snapshot
     }
 }
 
