@@ -12,10 +12,13 @@ use omnipaxos::storage::{Entry, Snapshot};
 use omnipaxos::util::LogEntry;
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 use serde::{Deserialize, Serialize};
+use synod_sim::assert::sometimes;
 use synod_sim::prelude::*;
 
 use crate::disk::Store;
+use crate::events::{self, EventRecorder};
 use crate::reconfiguration::ConfigurationChain;
+use crate::version::{self, Index};
 
 /// A log entry, which holds one client command.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -66,8 +69,8 @@ impl<const SNAPSHOTS: bool> Snapshot<Command<SNAPSHOTS>> for StateSnapshot<SNAPS
 }
 
 /// The log lengths at which the leader requests a snapshot everywhere, and a replica takes its own.
-const LEADER_SNAPSHOT_ENTRIES: usize = 24;
-const LOCAL_SNAPSHOT_ENTRIES: usize = 40;
+const LEADER_SNAPSHOT_ENTRIES: Index = 24;
+const LOCAL_SNAPSHOT_ENTRIES: Index = 40;
 
 const SNAPSHOTS: SubjectOption = SubjectOption {
     name: "snapshots",
@@ -81,18 +84,22 @@ const CONFIGURATIONS: SubjectOption = SubjectOption {
     doc: "Whether replicas keep reconfiguring with stop signs. `many` disables snapshots.",
 };
 
-const PIDS: IdMapping = IdMapping { apart: 3 };
+/// The older releases send messages to the unused ids in a gap.
+pub const PIDS: IdMapping = IdMapping {
+    apart: if version::IS_OLD { 1 } else { 3 },
+};
 
 /// Labels a message. Kinds use the scenario library's names where possible, so its faults match.
 fn label<const S: bool>(message: &Message<Command<S>>) -> MessageLabel {
     let (kind, ballot) = match message {
         Message::SequencePaxos(message) => match &message.msg {
-            PaxosMsg::PrepareReq(_) => ("prepare-req", None),
+            PaxosMsg::PrepareReq { .. } => ("prepare-req", None),
             PaxosMsg::Prepare(msg) => ("prepare", Some(msg.n)),
             PaxosMsg::Promise(msg) => ("promise", Some(msg.n)),
             PaxosMsg::AcceptSync(msg) => ("accept-sync", Some(msg.n)),
             PaxosMsg::AcceptDecide(msg) => ("accept", Some(msg.n)),
             PaxosMsg::Accepted(msg) => ("accepted", Some(msg.n)),
+            #[cfg(not(feature = "api-0-2-1"))]
             PaxosMsg::NotAccepted(_) => ("reject", None),
             PaxosMsg::Decide(msg) => ("decide", Some(msg.n)),
             PaxosMsg::ProposalForward(_) => ("proposal-forward", None),
@@ -112,6 +119,7 @@ pub struct Log<const S: bool> {
     /// The configuration id, and the index of its first entry across all configurations.
     id: u32,
     first: u64,
+    pid: u64,
     pub disk: Store<S>,
     pub engine: OmniPaxos<Command<S>, Store<S>>,
 }
@@ -127,22 +135,27 @@ impl<const S: bool> Log<S> {
 
     pub fn of(start: &BootInfo, id: u32, first: u64, stored: &[u8]) -> Self {
         let knobs = &start.setup.knobs;
-        let batched = knobs.batch_delay.0 > 0;
+        // The older releases have no timer that flushes a batch.
+        let batched = knobs.batch_delay.0 > 0 && !version::IS_OLD;
         let server = ServerConfig {
             pid: PIDS.of(start.node),
             election_tick_timeout: start.timeout(0),
             // Links lose nothing, and a retransmitted promise costs an extra prepare phase.
             resend_message_tick_timeout: start.timeouts.1 * 2,
+            #[cfg(not(feature = "api-0-2-1"))]
             flush_batch_tick_timeout: (knobs.batch_delay.0 / knobs.heartbeat.0).max(1),
             batch_size: if batched { knobs.batch as usize } else { 1 },
             ..ServerConfig::default()
         };
-        let disk = Store::read(stored);
+        let is_chained = start.setup.option(CONFIGURATIONS.name) == Some("many");
+        let events = EventRecorder::new(server.pid, is_chained.then_some(id));
+        let disk = Store::read(stored, events);
         let engine = Self::cluster(start, id).build_for_server(server, disk.clone());
         let engine = engine.expect("the configuration is valid");
         Self {
             id,
             first,
+            pid: PIDS.of(start.node),
             disk,
             engine,
         }
@@ -163,6 +176,9 @@ impl<const S: bool> ReplicatedLog for Log<S> {
     /// The engine sends a heartbeat on every tick.
     const TICKS: u64 = 1;
     const SETTINGS: &'static [SubjectOption] = &[SNAPSHOTS, CONFIGURATIONS, BATCHING];
+    const CAMPAIGNS_WHEN_ASKED: bool = !version::IS_OLD;
+    const SNAPSHOTS_WHEN_ASKED: bool = true;
+    const EVENTS: &'static [LogEventKind] = events::KINDS;
 
     fn make(setup: &Setup, node: Node) -> Box<dyn Process> {
         match (
@@ -175,8 +191,10 @@ impl<const S: bool> ReplicatedLog for Log<S> {
         }
     }
 
-    fn start(start: &BootInfo, stored: &[u8], _: &mut Host) -> Self {
-        Self::of(start, 1, 0, stored)
+    fn start(start: &BootInfo, stored: &[u8], host: &mut Host) -> Self {
+        let log = Self::of(start, 1, 0, stored);
+        log.disk.report(host);
+        log
     }
 
     fn tick(&mut self, _: &mut Host) {
@@ -195,6 +213,24 @@ impl<const S: bool> ReplicatedLog for Log<S> {
         self.engine.reconnected(PIDS.of(peer));
     }
 
+    #[cfg(not(feature = "api-0-2-1"))]
+    fn on_campaign(&mut self, host: &mut Host) {
+        self.engine.try_become_leader();
+        host.note(format!(
+            "campaigns in round {}",
+            self.engine.get_promise().n
+        ));
+    }
+
+    fn on_snapshot(&mut self, host: &mut Host) {
+        let decided = self.engine.get_decided_idx();
+        if S && decided > self.engine.get_compacted_idx() {
+            let compacted = self.engine.snapshot(None, true);
+            compacted.expect("decided entries can be snapshotted");
+            host.note(format!("takes a snapshot of {decided} entries"));
+        }
+    }
+
     /// A follower forwards the entry to the leader. The engine refuses entries after a stop sign.
     fn propose(&mut self, command: Vec<u8>) -> Result<(), Refusal> {
         let taken = self.engine.append(Command(command));
@@ -202,13 +238,14 @@ impl<const S: bool> ReplicatedLog for Log<S> {
     }
 
     fn settle(&mut self, host: &mut Host) {
+        self.disk.report(host);
         let engine = &mut self.engine;
-        let applied =
-            usize::try_from(host.applied() - self.first).expect("a log index fits in usize");
+        let applied = (host.applied() - self.first) as Index;
         for entry in engine.read_decided_suffix(applied).unwrap_or_default() {
             match entry {
                 LogEntry::Decided(command) => host.apply(&command.0, SendPolicy::WhenStored),
                 LogEntry::Snapshotted(image) => {
+                    sometimes!(applied > 0, "a running replica skips to a snapshot");
                     host.restore(image.trimmed_idx as u64, image.snapshot.machine());
                 }
                 LogEntry::StopSign(_, true) => host.apply(b"stop", SendPolicy::WhenStored),
@@ -216,14 +253,12 @@ impl<const S: bool> ReplicatedLog for Log<S> {
             }
         }
         let length = engine.get_decided_idx() - engine.get_compacted_idx();
-        let leads = engine.get_current_leader() == Some((engine.get_pid(), true));
+        let leads = version::leads(engine, self.pid);
         if S && (length >= LOCAL_SNAPSHOT_ENTRIES || leads && length >= LEADER_SNAPSHOT_ENTRIES) {
             let compacted = engine.snapshot(None, !leads);
             compacted.expect("decided entries can be snapshotted");
         }
-        let mut messages = Vec::new();
-        engine.take_outgoing_messages(&mut messages);
-        for message in messages {
+        for message in version::take_messages(engine) {
             let to = PIDS.node(message.get_receiver()).expect("a replica's id");
             let bytes = bincode::serialize(&(self.id, &message)).expect("serialising cannot fail");
             host.send(to, label(&message), &bytes, SendPolicy::WhenStored);

@@ -6,12 +6,14 @@
 
 use std::collections::BTreeMap;
 
+use synod_sim::assert::sometimes;
 use synod_sim::prelude::*;
 
 use crate::log::Log;
+use crate::version::Index;
 
 /// The number of decided entries after which a configuration is asked to end.
-const ENTRIES_PER_CONFIGURATION: usize = 60;
+const ENTRIES_PER_CONFIGURATION: Index = 60;
 
 /// A sequence of engines, one per configuration, which together form one log.
 pub struct ConfigurationChain {
@@ -26,6 +28,7 @@ impl ConfigurationChain {
     /// Starts the next configuration, whose log begins at index `first`.
     fn start_next(&mut self, first: u64) {
         let id = self.logs.len() as u32 + 1;
+        sometimes!(id > 2, "a replica reaches a third configuration");
         let stored = self.stored.remove(&id.into()).unwrap_or_default();
         self.logs.push(Log::of(&self.start, id, first, &stored));
     }
@@ -77,6 +80,10 @@ impl ReplicatedLog for ConfigurationChain {
 
     fn on_connected(&mut self, peer: Node) {
         self.logs.iter_mut().for_each(|log| log.on_connected(peer));
+    }
+
+    fn on_campaign(&mut self, host: &mut Host) {
+        self.last().on_campaign(host);
     }
 
     fn propose(&mut self, command: Vec<u8>) -> Result<(), Refusal> {
