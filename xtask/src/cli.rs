@@ -8,7 +8,7 @@ use clap::{Args, Parser};
 use crate::cargo::DevBuild;
 use crate::{
     bench_server, browser, check_api, check_install, ci, compare_profiles, harness_template,
-    mutants, pgo, run_in_workspace, subjects, suite_weights, tidy,
+    mutants, pgo, real_bugs, run_in_workspace, subjects, suite_weights, tidy,
 };
 
 /// Development commands.
@@ -50,6 +50,8 @@ enum Task {
     SuiteWeights(suite_weights::Arguments),
     /// Sweep the adapters of third-party engines, and print their results and speed
     Subjects(subjects::Arguments),
+    /// Measure which bugs of released third-party libraries the default suite finds
+    RealBugs(real_bugs::Arguments),
     /// Measure speed with the profile-guided build and compare it with the goals
     Bench(Forwarded),
     /// Measure synod-kv: against etcd and Valkey, after a failover, or under a long load
@@ -83,6 +85,7 @@ pub fn main() -> ExitCode {
         Task::Mutants(arguments) => mutants::run(root, &arguments),
         Task::SuiteWeights(arguments) => suite_weights::run(&arguments),
         Task::Subjects(arguments) => subjects::run(root, &arguments),
+        Task::RealBugs(arguments) => real_bugs::run(root, &arguments),
         Task::BenchServer(forwarded) => bench_server::run(&forwarded.arguments),
         Task::Dist => pgo::build().map(|folder| println!("{}", folder.display())),
         Task::Bless(_)

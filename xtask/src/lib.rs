@@ -16,6 +16,7 @@ mod harness_template;
 mod mutants;
 pub mod pgo;
 pub mod process;
+mod real_bugs;
 pub mod subjects;
 mod suite_weights;
 mod tidy;

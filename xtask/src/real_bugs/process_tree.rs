@@ -1,0 +1,118 @@
+//! A child process and its descendants: their CPU time, read from `/proc`, and their termination.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::process::{Child, Command, ExitStatus};
+use std::thread::sleep;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+/// The unit of the times in `/proc`. Linux fixes `USER_HZ` at 100.
+const CLOCK_TICK: Duration = Duration::from_millis(10);
+
+/// The number of ticks for which a process may keep running after `SIGTERM`.
+const GRACE_TICKS: u32 = 1_000;
+
+/// A running command. Dropping it ends the command and its descendants.
+pub(super) struct ProcessTree {
+    root: Child,
+}
+
+impl ProcessTree {
+    pub fn spawn(command: &mut Command) -> Result<Self> {
+        let root = command.spawn();
+        let root = root.with_context(|| format!("cannot start {command:?}"))?;
+        Ok(Self { root })
+    }
+
+    /// Returns the exit status if the command has ended.
+    pub fn exit_status(&mut self) -> Result<Option<ExitStatus>> {
+        Ok(self.root.try_wait()?)
+    }
+
+    /// Returns the user and system time of the processes, and of those that they have waited for.
+    pub fn cpu_time(&self) -> Duration {
+        CLOCK_TICK * self.ticks_by_process().values().sum()
+    }
+
+    fn ticks_by_process(&self) -> BTreeMap<u32, u32> {
+        let (mut ticks, mut pending) = (BTreeMap::new(), vec![self.root.id()]);
+        while let Some(process) = pending.pop() {
+            // A parent is read before its children, so a child that ends is not counted twice.
+            let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
+            if let Some(used) = parse_ticks(&stat)
+                && ticks.insert(process, used).is_none()
+            {
+                pending.extend(children(process));
+            }
+        }
+        ticks
+    }
+}
+
+impl Drop for ProcessTree {
+    /// Sends `SIGTERM` first, on which a sweep writes its summary and stops its workers.
+    fn drop(&mut self) {
+        // The process may have ended in the meantime.
+        let signal = |process: u32, signal| _ = kill(Pid::from_raw(process.cast_signed()), signal);
+        for tick in 0..GRACE_TICKS {
+            if !matches!(self.root.try_wait(), Ok(None)) {
+                return;
+            }
+            if tick == 0 {
+                signal(self.root.id(), Signal::SIGTERM);
+            }
+            sleep(CLOCK_TICK);
+        }
+        for process in self.ticks_by_process().into_keys() {
+            signal(process, Signal::SIGKILL);
+        }
+        _ = self.root.wait();
+    }
+}
+
+fn children(process: u32) -> Vec<u32> {
+    let threads = fs::read_dir(format!("/proc/{process}/task"));
+    let mut children = Vec::new();
+    for thread in threads.into_iter().flatten().flatten() {
+        let list = fs::read_to_string(thread.path().join("children")).unwrap_or_default();
+        children.extend(list.split_whitespace().flat_map(str::parse::<u32>));
+    }
+    children
+}
+
+/// Sums `utime`, `stime`, `cutime` and `cstime`, which are fields 14 to 17 of `/proc/PID/stat`.
+fn parse_ticks(stat: &str) -> Option<u32> {
+    // Field 2 is the program's name in parentheses, which may contain any character.
+    let (_, from_third) = stat.rsplit_once(')')?;
+    let times = from_third.split_whitespace().skip(11).take(4);
+    times.map(|time| time.parse::<u32>().ok()).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_four_times_follow_a_name_with_spaces_and_parentheses() {
+        let stat = "7 (a) b) R 1 7 7 0 -1 4194304 90 0 0 0 1000 200 30 4 20 0 1 0";
+        assert_eq!(parse_ticks(stat), Some(1234));
+        assert_eq!(parse_ticks(""), None);
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn the_time_of_a_running_grandchild_counts() {
+        let script = "trap 'kill $!; wait; exit' TERM; (ulimit -t 10; while :; do :; done) & wait";
+        let tree = ProcessTree::spawn(Command::new("sh").args(["-c", script])).unwrap();
+        let has_counted = (0..GRACE_TICKS).any(|_| {
+            sleep(CLOCK_TICK);
+            tree.cpu_time() >= 5 * CLOCK_TICK
+        });
+        assert!(has_counted);
+        assert_eq!(tree.ticks_by_process().len(), 2);
+    }
+}
