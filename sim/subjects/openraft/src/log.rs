@@ -123,11 +123,11 @@ fn config(setup: &Setup) -> Config {
         election_timeout_max: milliseconds(knobs.election_timeout.1.0) + 1,
         // The time allowed to send, install and store a snapshot.
         install_snapshot_timeout: milliseconds(knobs.election_timeout.1.0 * 10),
-        snapshot_policy: match knobs.snapshot {
-            0 => SnapshotPolicy::Never,
-            // The limit gives short runs several snapshots.
-            entries => SnapshotPolicy::LogsSinceLast(entries.min(24).into()),
-        },
+        // Every run has snapshots, and a scenario may ask for more of them.
+        snapshot_policy: SnapshotPolicy::LogsSinceLast(match knobs.snapshot {
+            entries @ 1..24 => entries.into(),
+            _ => 24,
+        }),
         max_in_snapshot_log_to_keep: if keeps_tail { 8 } else { 0 },
         ..Config::default()
     };
