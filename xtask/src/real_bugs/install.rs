@@ -54,7 +54,7 @@ impl<'a> Installer<'a> {
         } else if source.join(PYTHON_NODE).is_file() {
             let packages = folder.join("python");
             pip_install(&packages, library, release)?;
-            let node = format!("exec python3 {FOLDER}/{adapter}/{PYTHON_NODE}");
+            let node = format!("python3 {FOLDER}/{adapter}/{PYTHON_NODE}");
             let mut synod = Command::new(self.synod()?);
             synod.args(["--exec", &node]).env("PYTHONPATH", packages);
             synod
