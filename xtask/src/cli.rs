@@ -9,6 +9,7 @@ use crate::cargo::DevBuild;
 use crate::{
     bench_server, browser, check_api, check_install, ci, compare_profiles, harness_template,
     mutants, pgo, run_in_workspace, subjects, suite_weights, textbook_bugs, tidy,
+    mutants, pgo, real_bugs, run_in_workspace, subjects, suite_weights, tidy,
 };
 
 /// Development commands.
@@ -52,6 +53,8 @@ enum Task {
     Subjects(subjects::Arguments),
     /// Measure how quickly the default suite finds textbook bugs in a Raft in JavaScript
     TextbookBugs(textbook_bugs::Arguments),
+    /// Measure which bugs of released third-party libraries the default suite finds
+    RealBugs(real_bugs::Arguments),
     /// Measure speed with the profile-guided build and compare it with the goals
     Bench(Forwarded),
     /// Measure synod-kv: against etcd and Valkey, after a failover, or under a long load
@@ -86,6 +89,7 @@ pub fn main() -> ExitCode {
         Task::SuiteWeights(arguments) => suite_weights::run(&arguments),
         Task::Subjects(arguments) => subjects::run(root, &arguments),
         Task::TextbookBugs(arguments) => textbook_bugs::run(root, &arguments),
+        Task::RealBugs(arguments) => real_bugs::run(root, &arguments),
         Task::BenchServer(forwarded) => bench_server::run(&forwarded.arguments),
         Task::Dist => pgo::build().map(|folder| println!("{}", folder.display())),
         Task::Bless(_)
