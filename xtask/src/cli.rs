@@ -8,8 +8,7 @@ use clap::{Args, Parser};
 use crate::cargo::DevBuild;
 use crate::{
     bench_server, browser, check_api, check_install, ci, compare_profiles, harness_template,
-    mutants, pgo, run_in_workspace, subjects, suite_weights, textbook_bugs, tidy,
-    mutants, pgo, real_bugs, run_in_workspace, subjects, suite_weights, tidy,
+    mutants, pgo, real_bugs, run_in_workspace, subjects, suite_weights, textbook_bugs, tidy,
 };
 
 /// Development commands.

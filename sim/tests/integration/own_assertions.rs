@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use synod_check::verdict::RunChecker;
+use synod_check::verdict::run_checker::RunChecker;
 use synod_core::known_names::names;
 use synod_core::run::{RunSpec, run_with_checker};
 use synod_reports::record::{RunRecord, Verdict};
