@@ -281,6 +281,7 @@ mod tests {
         for (name, text) in crate::embedded::files() {
             let mut document = DeTable::parse(text).unwrap();
             document.get_mut().remove(crate::matrix::KEY);
+            document.get_mut().remove("adaptive");
             crate::aliases::respell(document.get_mut(), &crate::test_names::names());
             crate::qualifiers::lift(document.get_mut()).unwrap();
             let root = Spanned::new(document.span(), DeValue::Table(document.get_ref().clone()));

@@ -309,7 +309,9 @@ pub(crate) fn deserialize_file(mut document: Spanned<DeTable<'_>>) -> Result<Fil
     let mut file: FileForm =
         deserialize(&Spanned::new(span, DeValue::Table(document.into_inner())))?;
     qualifiers::attach(&mut file, added)?;
-    if let Some(flag) = adaptive.filter(|it| it.get_ref().as_bool() == Some(true)) {
+    if let Some(flag) = adaptive
+        && deserialize::<bool>(&flag)?
+    {
         let empty = || Spanned::new(flag.span(), Default::default());
         let own = &mut file.subject.get_or_insert_with(empty).get_mut().own;
         own.insert(

@@ -49,8 +49,8 @@ kinds! {
     ///
     /// ```toml
     /// [[step]]
-    /// hold = "5s"
-    /// reboot = { replicas = "all", when = { sends = "to-candidate" } }
+    /// at = "2s"
+    /// reboot = "leader"
     /// ```
     "reboot": ValueKind::ReplicasOr(&REBOOT), action(&["bounce", "reset"]) => {
         traits: &[Instantaneous, Storage],

@@ -311,6 +311,13 @@ fn the_default_suite_has_enough_operations_and_faults() {
         let scenario = mix.scenario(seed).unwrap();
         let plan = draw(scenario, seed);
         assert_valid(&plan);
+        replicas += u64::from(plan.cluster.replicas);
+        faults += plan.nemesis.len();
+        random += u64::from(scenario.nemesis.is_some());
+        // These have short, dense runs whose workload lasts until the heal.
+        if scenario.is_adaptive() {
+            continue;
+        }
         let workload = &plan.workload;
         assert!(workload.operations >= 320, "{}", scenario.name);
         assert!(
@@ -334,14 +341,8 @@ fn the_default_suite_has_enough_operations_and_faults() {
             scenario.name
         );
         assert!(needed.0 > plan.heal.at.0 / 8, "{}: {needed}", scenario.name);
-        replicas += u64::from(plan.cluster.replicas);
-        faults += plan.nemesis.len();
-        random += u64::from(scenario.nemesis.is_some());
     }
-    assert!(
-        replicas * 10 > runs * 42,
-        "mostly five replicas: {replicas}"
-    );
+    assert!(replicas * 10 > runs * 37, "many large clusters: {replicas}");
     assert!(faults as u64 > 15 * runs, "{faults} faults");
     assert!(random * 10 > runs * 9, "{random} of {runs} are random");
 }

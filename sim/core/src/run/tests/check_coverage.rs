@@ -220,7 +220,10 @@ fn every_check_makes_comparisons_in_a_run_with_faults() {
         ]
         .contains(name)
     });
-    for name in expected {
+    // The built-in engine has no log events and no `always`, whose checks come last in the suite.
+    let names = Suite::NAMES.iter();
+    let of_other_engines: Vec<_> = names.skip_while(|name| **name != "always").collect();
+    for name in expected.filter(|name| !of_other_engines.contains(&name)) {
         assert!(record.checks[name] > 0, "{name}: {:?}", record.checks);
     }
     // Promises are sampled rarely, so the fencing audit needs several seeds.
