@@ -25,7 +25,7 @@ impl<const LIMIT: u64, const FORGETS: bool> ReplicatedLog for Solo<LIMIT, FORGET
     const EVENTS: &'static [LogEventKind] = &[LogEventKind::Term];
 
     fn start(_: &BootInfo, stored: &[u8], _: &mut Host) -> Self {
-        let (log, _) = MemoryLog::read(stored, <[u8]>::to_vec).unwrap();
+        let (log, _) = MemoryLog::read(stored, <[u8]>::to_vec).expect("`store` wrote it");
         let forgotten = if FORGETS { log.end() } else { 0 };
         Self(log, forgotten)
     }
@@ -67,7 +67,10 @@ reboot = { replicas = "all", when = { sometimes = "five entries" } }
 "#;
 
 fn run<L: ReplicatedLog>(scenario: &str) -> RunRecord {
-    let spec = RunSpec::new(draw(&parse("x", scenario, &[], &names()).unwrap(), 1));
+    let spec = RunSpec::new(draw(
+        &parse("x", scenario, &[], &names()).expect("valid"),
+        1,
+    ));
     let subject = &LogSubject::<L>::SUBJECT;
     let checker = RunChecker::new(1, subject.reader(), spec.checks, spec.jury.clone());
     run_with_checker(&spec, subject, checker).record

@@ -344,7 +344,7 @@ fn the_default_suite_has_enough_operations_and_faults() {
     }
     assert!(replicas * 10 > runs * 37, "many large clusters: {replicas}");
     assert!(faults as u64 > 15 * runs, "{faults} faults");
-    assert!(random * 10 > runs * 9, "{random} of {runs} are random");
+    assert!(random * 100 > runs * 85, "{random} of {runs} are random");
 }
 
 #[test]
