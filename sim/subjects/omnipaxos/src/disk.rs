@@ -88,7 +88,7 @@ impl<const S: bool> Store<S> {
         if from != log.end() || !entries.is_empty() {
             log.put(from, entries);
         }
-        Ok(version::appended(log.end() - log.first()))
+        version::appended(log.end() - log.first())
     }
 }
 

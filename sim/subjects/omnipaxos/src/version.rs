@@ -26,7 +26,9 @@ mod selected {
     /// The result of an append to the storage.
     pub type Appended = ();
 
-    pub const fn appended(_length: u64) -> Appended {}
+    pub const fn appended<E>(_length: u64) -> Result<Appended, E> {
+        Ok(())
+    }
 
     pub fn leads<const S: bool>(engine: &Engine<S>, pid: u64) -> bool {
         engine.get_current_leader() == Some((pid, true))
@@ -48,8 +50,8 @@ mod selected {
     /// The result of an append to the storage: the number of entries that are not compacted.
     pub type Appended = u64;
 
-    pub const fn appended(length: u64) -> Appended {
-        length
+    pub const fn appended<E>(length: u64) -> Result<Appended, E> {
+        Ok(length)
     }
 
     pub fn leads<const S: bool>(engine: &Engine<S>, pid: u64) -> bool {

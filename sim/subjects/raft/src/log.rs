@@ -205,10 +205,8 @@ impl ReplicatedLog for Raft {
         // sent, and raft 0.7.0 panics if it campaigns while a snapshot is being persisted
         // (reports/findings/raft-campaign-during-snapshot.md).
         let waits = self.storing.is_some() && self.redirect().is_some();
-        if !waits || host.trigger_bug(&TICKS_WHILE_SAVING) {
-            if self.raft.tick() {
-                self.record_events();
-            }
+        if (!waits || host.trigger_bug(&TICKS_WHILE_SAVING)) && self.raft.tick() {
+            self.record_events();
         }
         // Datagrams have no delivery report, so a snapshot counts as failed after a timeout.
         for (_, left) in &mut self.snapshots {
