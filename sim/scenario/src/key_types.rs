@@ -351,8 +351,6 @@ pub enum ValueKind {
     Groups,
     /// A list of the unsynced parts of files that survive a crash.
     Loose,
-    /// A list of any strings.
-    Texts,
     /// The options of a pick, which have the type of the key that holds the pick.
     Options,
     /// The `[matrix]` section: key paths, each with a list of values.

@@ -112,6 +112,10 @@ fn property(key: &Key, names: &Names) -> Value {
     let mut schema = match (key.kind, key.bounds) {
         (ValueKind::Whole, bounds) => whole(bounds),
         (ValueKind::Quantity(measure), bounds) => quantity(measure, bounds),
+        // `ValueKind` is released, and cannot gain a variant for a list of any strings.
+        (ValueKind::Loose, _) if key.name == crate::sometimes::KEY => {
+            json!({ "type": "array", "items": { "type": "string" } })
+        }
         (other, _) => kind(other, names),
     };
     schema["description"] = json!(hover_text(key));
@@ -232,7 +236,6 @@ fn kind(value_kind: ValueKind, names: &Names) -> Value {
                 "items": { "type": "array", "minItems": 1, "items": member },
             })
         }
-        ValueKind::Texts => json!({ "type": "array", "items": { "type": "string" } }),
         ValueKind::Loose => {
             let part = r"[0-9]+\+?|length\+?|create|rename|remove";
             let files = files(names).join("|");

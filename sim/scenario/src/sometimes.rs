@@ -10,7 +10,7 @@ use toml::de::{DeTable, DeValue};
 use crate::fault::Trigger;
 use crate::problem::Problem;
 
-const KEY: &str = "sometimes";
+pub(crate) const KEY: &str = "sometimes";
 
 impl Trigger {
     /// Returns the name of the `sometimes` assertion at which this trigger fires, if it is one.

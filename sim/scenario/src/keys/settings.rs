@@ -490,7 +490,7 @@ pub static CHECKS: Table = Table::new(
         /// sweep, as for `milestones`.
         ///
         /// Default: `[]`
-        "sometimes": ValueKind::Texts;
+        "sometimes": ValueKind::Loose;
 
         /// The check or failure class that the scenario is expected to fail. A run that fails in
         /// this way counts as a pass.
