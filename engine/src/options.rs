@@ -38,8 +38,8 @@ pub struct Options {
     ///
     /// Turn it off during a rolling upgrade that changes the digest of equal states.
     pub compares_digests: bool,
-    /// The most accepts that a leader sends to one peer without an answer. The peer fetches further
-    /// slots by catch-up. At least 1; default `None`, which sets no limit.
+    /// The most accepts that a leader sends to one peer without an answer. The peer gets further
+    /// slots once it answers, by catch-up if they are chosen by then. At least 1; default `None`, which sets no limit.
     ///
     /// A limit below twice [`window`](crate::config::Config::window) also slows healthy peers.
     pub peer_window: Option<usize>,

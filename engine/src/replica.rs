@@ -247,6 +247,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 if self.core.leads() == Some(ballot) {
                     self.followers
                         .on_heartbeat_reply(now, from, round, chosen_below, &self.core);
+                    self.followers
+                        .send_withheld(from, self.reads.round(), &self.core, fx);
                 }
                 self.on_heartbeat_reply(now, from, ballot, round, fx)
             }

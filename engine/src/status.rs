@@ -185,7 +185,7 @@ pub struct Statistics {
     pub bytes_applied: u64,
     /// The records that it appended to its log.
     pub records_appended: u64,
-    /// The accepts that it did not send because of
+    /// The accepts that it delayed or did not send because of
     /// [`peer_window`](crate::options::Options::peer_window).
     pub accepts_withheld: u64,
     /// The comparisons in which a quorum had its state digest.

@@ -170,6 +170,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         for slot in slots {
             self.core.count_ack(now, from, ballot, *slot);
         }
+        self.followers
+            .send_withheld(from, self.reads.round(), &self.core, fx);
         self.apply_chosen(now, fx);
     }
 

@@ -2,8 +2,9 @@
 //!
 //! A quorum can commit much faster than a slow peer receives, so the window alone does not bound the
 //! accepts that queue on that peer's link. With `peer_window`, the leader withholds new accepts from
-//! a peer that has that many unanswered. The peer fetches those slots by catch-up, at its own pace.
-//! Retransmissions ignore the limit, so a quorum that needs the peer still gets it.
+//! a peer that has that many unanswered. When the peer answers, it gets those that are still in flight,
+//! because a quorum may need it. It fetches the chosen slots by catch-up, at its own pace.
+//! Retransmissions ignore the limit.
 
 use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
@@ -18,6 +19,8 @@ pub(crate) struct Followers {
     /// The accepts that may still be on the link to each peer, oldest first: the slot, and the
     /// latest heartbeat round when the accept was sent.
     unanswered: SortedDeque<NodeId, VecDeque<(Slot, u64)>>,
+    /// For each peer at its limit, the slot from which on no accept was sent to it.
+    withheld_from: SortedDeque<NodeId, Slot>,
     /// The time of each peer's last heartbeat reply, and the commit index in it.
     latest: SortedDeque<NodeId, (Mono, Slot)>,
     /// The commit index that a peer must have reached to count as healthy. It is one to two maximum
@@ -31,6 +34,7 @@ pub(crate) struct Followers {
 impl Hash for Followers {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         self.unanswered.hash(hasher);
+        self.withheld_from.hash(hasher);
     }
 }
 
@@ -42,6 +46,7 @@ impl Followers {
         self.required = chosen_below;
         self.next_required = (chosen_below, now);
         self.unanswered.clear();
+        self.withheld_from.clear();
     }
 
     /// Records a reply to the heartbeat of `round`, which followed the earlier accepts on the link.
@@ -105,12 +110,48 @@ impl Followers {
                 fx.send(peer, accept.clone());
             } else {
                 core.statistics.0.accepts_withheld += 1;
+                if self.withheld_from.get(peer).is_none() {
+                    self.withheld_from.insert(peer, slot);
+                }
             }
         }
         // A broadcast is encoded only once.
         if fx.sends.len() - before == core.members.peer_set().len() {
             fx.sends.truncate(before);
             fx.broadcast(accept);
+        }
+    }
+
+    /// Sends `peer` the withheld accepts that are still in flight, as far as its limit allows.
+    #[inline]
+    pub fn send_withheld(
+        &mut self,
+        peer: NodeId,
+        round: u64,
+        core: &Core<impl Probe>,
+        fx: &mut Effects,
+    ) {
+        let (Some(from), Some(ballot), Some(limit)) = (
+            self.withheld_from.remove(peer),
+            core.leads(),
+            core.options.peer_window,
+        ) else {
+            return;
+        };
+        let sent = self.unanswered.get_or_default(peer);
+        for (slot, value) in core.proposer.proposals_from(from) {
+            if sent.len() >= limit {
+                self.withheld_from.insert(peer, slot);
+                return;
+            }
+            sent.push_back((slot, round));
+            let accept = Message::Accept {
+                ballot,
+                slot,
+                value: value.clone(),
+                chosen_below: core.chosen_below(),
+            };
+            fx.send(peer, accept);
         }
     }
 

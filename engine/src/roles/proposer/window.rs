@@ -104,6 +104,16 @@ impl Proposer {
         }
     }
 
+    /// The values in flight in `first` and all later slots, in order.
+    pub(crate) fn proposals_from(&self, first: Slot) -> impl Iterator<Item = (Slot, &Value)> {
+        let in_flight = match &self.phase {
+            Phase::Leading(lead) => Some(lead.in_flight.from(first)),
+            _ => None,
+        };
+        let proposals = in_flight.into_iter().flatten();
+        proposals.map(|(slot, proposal)| (slot, &proposal.value))
+    }
+
     /// Removes a chosen slot from the window.
     ///
     /// If its proposal was never overdue, the round-trip time sets the retransmission timeout (Karn
