@@ -3,6 +3,7 @@
 use synod_adapter::Action;
 use synod_adapter::ids::Node;
 use synod_adapter::process::Session;
+use synod_adapter::time::Span;
 use synod_check::trace::event::{Event, Outcome};
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 
@@ -110,7 +111,8 @@ impl Clients {
         }
         request.asked = target;
         request.refused = false;
-        request.next_try = ctx.now + self.workload.attempt_timeout.max(BACKOFF);
+        let timeout = self.workload.attempt_timeout.max(BACKOFF);
+        request.next_try = ctx.now + Span(timeout.0 << state.timeout_doublings);
 
         let session = state.open().expect("attempts need an open session");
         let ended_below = state.ended_below();

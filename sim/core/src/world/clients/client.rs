@@ -179,6 +179,7 @@ impl Request {
             process: self.process,
             call: self.call.clone(),
             since: self.since,
+            purpose: self.purpose,
             heard: result.cloned(),
         }
     }
@@ -193,6 +194,7 @@ pub(crate) struct EndedRequest {
     pub process: u32,
     pub call: Call,
     pub since: Stamp,
+    pub purpose: Purpose,
     /// The result in the first reply, if one has arrived.
     pub heard: Option<Return>,
 }
@@ -239,6 +241,9 @@ pub(crate) struct ClientState {
     pub seen: Vec<Option<Text>>,
     /// The replica that responded last, or to which the client was redirected last.
     pub favourite: Option<Node>,
+    /// How often the client has doubled its attempt timeout, because a write that tests progress was
+    /// acknowledged after that timeout.
+    pub timeout_doublings: u8,
     /// For each idle lane, the time at which it starts a workload request. A closed loop has one
     /// lane for each request in its pipeline, and an open loop has a single lane.
     pub lanes: Vec<Instant>,
@@ -263,6 +268,7 @@ impl ClientState {
             processes: Vec::new(),
             seen: vec![None; keys],
             favourite: None,
+            timeout_doublings: 0,
             lanes: Vec::new(),
             burst: BurstShare::default(),
             wake: None,

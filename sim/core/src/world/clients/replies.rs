@@ -21,6 +21,9 @@ const REREAD: u32 = 1 << 31;
 /// An engine may close a session that has more requests than this, to bound its cached replies.
 const REPLIES_KEPT: u64 = 256;
 
+/// The limit of `ClientState::timeout_doublings`.
+const MAX_DOUBLINGS: u8 = 2;
+
 /// About one in this many acknowledgements is sampled for the last-quorum audit.
 const AUDIT_ONE_IN: u64 = 600;
 /// The rate for the first acknowledgement after a leader change, a crash, a boot or a disk error.
@@ -228,6 +231,10 @@ impl Clients {
         match (&past.heard, result) {
             (None, _) => {
                 past.heard = Some(result.clone());
+                // Without a back-off, the writes that replace it would overload a slow, correct engine.
+                if past.purpose == Purpose::Progress {
+                    state.timeout_doublings = (state.timeout_doublings + 1).min(MAX_DOUBLINGS);
+                }
                 ctx.emit(&Event::Learned {
                     process: past.process,
                     client: state.number,
