@@ -33,6 +33,7 @@ pub(crate) mod durability;
 mod durable_prefix;
 pub(crate) mod exactly_once;
 pub mod filter;
+mod final_configuration;
 mod leader_completeness;
 pub(crate) mod lease;
 mod log_checker;
@@ -82,6 +83,7 @@ registry::checkers! {
     stability::StabilityChecker,
     always::AlwaysChecker,
     terms::TermChecker,
+    final_configuration::FinalConfigurationChecker,
     votes::VoteChecker,
     one_leader::OneLeaderChecker,
     log_matching::LogMatchingChecker,

@@ -113,6 +113,7 @@ mod tests {
             "applied-entries",
             "commit-index",
             "committed-entries",
+            "final-configuration",
             "leader-completeness",
             "log-matching",
             "match-index",

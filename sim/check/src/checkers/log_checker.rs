@@ -7,6 +7,7 @@ use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::reported_logs::ReportedLogs;
 use crate::checkers::signal::{CheckResult, SignalMask};
+use crate::reason::FailureReason;
 use crate::trace::notice::{LogOrigin, Notice};
 
 /// The events that one replica has reported in one step or in its recovery.
@@ -29,6 +30,12 @@ pub(crate) trait LogRule: Clone + Default {
     const EVENTS: &'static [LogEventKind];
 
     fn check(&mut self, step: LogStep<'_>) -> CheckResult;
+
+    /// Checks the replicas that are healed and have caught up at the end of the run. Returns the
+    /// number of comparisons.
+    fn check_end(&self, _logs: &ReportedLogs, _ready_core: &[Node]) -> Result<u64, FailureReason> {
+        Ok(0)
+    }
 
     /// Returns the approximate heap usage in bytes.
     fn bytes(&self) -> usize {
@@ -70,6 +77,13 @@ impl<R: LogRule> Checker for LogChecker<R> {
                 });
             }
             _ => {}
+        }
+        Ok(())
+    }
+
+    fn check_end(&mut self, model: &ReferenceModel, ready_core: &[Node]) -> CheckResult {
+        if self.is_active {
+            self.checked += self.rule.check_end(&model.logs, ready_core)?;
         }
         Ok(())
     }

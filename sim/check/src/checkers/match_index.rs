@@ -1,6 +1,6 @@
 //! The `match-index` check: within a term and a configuration, a leader's match index for a follower
-//! never decreases, and is below its next index. If the engine reports appends, the follower has had the
-//! leader's entry at that index.
+//! never decreases, and is below its next index. If the engine reports terms and appends, the follower has
+//! reached the leader's term, and keeps the leader's entry at that index until it enters a later term.
 //!
 //! **Exceptions:** The match index of a follower whose data a fault has destroyed may decrease.
 
@@ -10,6 +10,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::log_event::{LogEvent, LogEventKind};
 
 use crate::checkers::log_checker::{LogChecker, LogRule, LogStep};
+use crate::checkers::reported_logs::ReportedLogs;
 use crate::checkers::signal::CheckResult;
 use crate::trace::notice::LogOrigin;
 
@@ -21,6 +22,12 @@ crate::reasons! {
          {index}";
     match_index_unfounded(node: Replica, follower: Replica, index: Slot) =
         "{node} has match index {index} for {follower}, which has never stored that entry of {node}";
+    match_index_of_earlier_term(node: Replica, follower: Replica, index: Slot, term: Term, earlier: Number) =
+        "{node} has match index {index} for {follower} in term {term}, but {follower} is still in \
+         term {earlier} and cannot have acknowledged it";
+    acknowledged_entry_removed(follower: Replica, index: Slot, node: Replica, term: Term) =
+        "{follower} no longer has entry {index}, which it acknowledged to {node}, the leader of its \
+         current term {term}";
 }
 
 pub(crate) type MatchIndexChecker = LogChecker<MatchIndex>;
@@ -32,16 +39,44 @@ pub(crate) struct MatchIndex {
     has_lost_data: BTreeSet<Node>,
 }
 
-/// Returns whether `follower` may have acknowledged the entry that the step's leader has at `index`.
-fn is_founded(step: &LogStep<'_>, follower: Node, index: u64) -> bool {
-    let (logs, leader) = (step.logs, step.logs.replica(step.node));
-    // A deposed leader may already have another log.
-    let is_comparable = logs.has(&[LogEventKind::Append, LogEventKind::Term]) && leader.leads;
-    let has_had = |term| {
-        logs.appenders(index, term).ever >> follower.0 & 1 == 1 || logs.holds(follower, index, term)
-    };
-    let term = leader.log.term_at(index);
-    index == 0 || !is_comparable || term.map_or(leader.log.covers(index), has_had)
+impl MatchIndex {
+    /// Checks that `follower` has acknowledged the entry that `node` has at `index`, and keeps it.
+    fn check_founded(
+        &self,
+        logs: &ReportedLogs,
+        node: Node,
+        follower: Node,
+        index: u64,
+    ) -> CheckResult {
+        let leader = logs.replica(node);
+        // A deposed leader may already have another log.
+        if index == 0 || !leader.leads || !logs.has(&[LogEventKind::Append, LogEventKind::Term]) {
+            return Ok(());
+        }
+        let entry_term = leader.log.term_at(index);
+        let is_held = |term| logs.holds(follower, index, term);
+        let has_had =
+            |term| logs.appenders(index, term).ever >> follower.0 & 1 == 1 || is_held(term);
+        if !entry_term.map_or(leader.log.covers(index), has_had) {
+            return Err(match_index_unfounded(node, follower, index));
+        }
+        let term = logs.replica(follower).term;
+        if self.has_lost_data.contains(&follower) || follower == node {
+            Ok(())
+        } else if term < leader.term {
+            Err(match_index_of_earlier_term(
+                node,
+                follower,
+                index,
+                leader.term,
+                term,
+            ))
+        } else if term == leader.term && !entry_term.is_none_or(is_held) {
+            Err(acknowledged_entry_removed(follower, index, node, term))
+        } else {
+            Ok(())
+        }
+    }
 }
 
 impl LogRule for MatchIndex {
@@ -79,8 +114,11 @@ impl LogRule for MatchIndex {
             if let Some(next) = next.filter(|next| *next <= index && index > 0) {
                 return Err(next_index_not_above_match(node, follower, index, next));
             }
-            if !is_founded(&step, follower, index) {
-                return Err(match_index_unfounded(node, follower, index));
+            self.check_founded(step.logs, node, follower, index)?;
+        }
+        if step.logs.step.previous_log.is_some() {
+            for (&(leader, _), &index) in self.matched.iter().filter(|(key, _)| key.1 == node) {
+                self.check_founded(step.logs, leader, node, index)?;
             }
         }
         Ok(())
@@ -115,6 +153,29 @@ mod tests {
         let mut cluster = cluster();
         cluster.lose_disk(2, &[]).unwrap();
         cluster.step(1, &[matched(0, 1)]).unwrap();
+    }
+
+    #[test]
+    fn a_match_index_needs_an_acknowledgement_in_the_leaders_term() {
+        let mut cluster = cluster();
+        let elected = [Leader(2), matched(2, 4)];
+        assert_eq!(
+            kind(cluster.step(1, &elected)),
+            "match_index_of_earlier_term"
+        );
+        cluster.all(&[2], &[Term(2)]).all(&[1], &elected);
+    }
+
+    #[test]
+    fn a_follower_keeps_an_acknowledged_entry_until_a_later_term() {
+        let truncate = LogEvent::Truncate { from: 2 };
+        cluster().step(2, &[Term(2), truncate]).unwrap();
+        assert_eq!(
+            kind(cluster().step(2, &[truncate])),
+            "acknowledged_entry_removed"
+        );
+        let restart = cluster().restart(2, &[Term(1), append(1, 1)]);
+        assert_eq!(kind(restart), "acknowledged_entry_removed");
     }
 
     #[test]

@@ -100,6 +100,14 @@ pub fn replication(raft: &Raft, vote: &Vote) -> BTreeMap<u64, Option<LogId>> {
     current.cloned().unwrap_or_default()
 }
 
+/// Returns the membership that openraft counts, if `last` is both its last and its last applied entry.
+pub fn membership_at(raft: &Raft, last: LogId) -> Option<Membership> {
+    let metrics = raft.metrics();
+    let metrics = metrics.borrow_watched();
+    let is_current = metrics.last_log_index == Some(last.index) && metrics.last_applied == Some(last);
+    is_current.then(|| metrics.membership_config.membership().clone())
+}
+
 /// Starts an election without a pre-vote.
 pub async fn campaign(raft: Raft) {
     drop(raft.trigger().elect(false).await);

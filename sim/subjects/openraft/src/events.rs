@@ -4,7 +4,7 @@ use openraft::EntryPayload;
 use synod_sim::prelude::*;
 
 use crate::network::IDS;
-use crate::version::{Entry, LogId, Membership, Raft, Vote, replication};
+use crate::version::{Entry, LogId, Membership, Raft, Vote, membership_at, replication};
 
 pub const KINDS: &[LogEventKind] = &[
     LogEventKind::Term,
@@ -70,6 +70,14 @@ pub fn configuration(membership: &Membership) -> LogEvent {
         ids.filter_map(|id| IDS.node(*id))
     };
     LogEvent::Configuration(Voters::joint(next_set(), next_set()))
+}
+
+/// Reports the membership in openraft's memory, once the metrics have caught up with the stored log,
+/// which ends at `last`. Until then, the store reports the membership that the log prescribes.
+pub fn report_membership(last: LogId, raft: &Raft, host: &mut Host) {
+    if let Some(membership) = membership_at(raft, last) {
+        host.report(configuration(&membership));
+    }
 }
 
 /// Reports the match indexes of replica `id`, if it leads with the stored vote `vote`. They come

@@ -280,6 +280,9 @@ impl ReplicatedLog for Log {
             panic!("openraft has ended: {error}");
         }
         self.store.report(host);
+        if let Some(last) = self.store.log_state().last_log_id {
+            events::report_membership(last, &self.raft, host);
+        }
         if let Some(vote) = self.store.vote() {
             events::report_matches(self.id, &vote, &self.raft, host);
         }

@@ -58,6 +58,13 @@ impl<C: Checker> Cluster<C> {
         self.report(replica, LogOrigin::Recovery, recovered)
     }
 
+    /// Ends the run with `ready` as the healed replicas.
+    pub fn end(&mut self, ready: &[u8]) -> Outcome {
+        let ready = Vec::from_iter(ready.iter().map(|replica| Node(replica - 1)));
+        let result = self.1.check_end(&self.0, &ready);
+        result.map_err(|reason| (reason.kind().unwrap(), reason.to_string()))
+    }
+
     pub fn lose_disk(&mut self, replica: u8, recovered: &[LogEvent]) -> Outcome {
         self.report(replica, LogOrigin::RecoveryAfterDataLoss, recovered)
     }
