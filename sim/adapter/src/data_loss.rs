@@ -15,9 +15,6 @@ pub struct StoredFile {
     pub content: Vec<u8>,
     /// The indices of the corrupt or unreadable 512-byte sectors, in ascending order.
     pub corrupt_sectors: Vec<u32>,
-    /// The sectors in which a process reads other bytes than `content`, because a write or a store is
-    /// not durable yet. In ascending order.
-    pub unsynced_sectors: Vec<u32>,
 }
 
 impl StoredFile {
@@ -28,7 +25,6 @@ impl StoredFile {
             name,
             content,
             corrupt_sectors,
-            unsynced_sectors: Vec::new(),
         }
     }
 

@@ -182,10 +182,11 @@ impl Disk {
             let corrupt = file
                 .durable_sectors()
                 .filter(|(_, sector)| corruption_of(sector).is_some());
-            let corrupt = corrupt.map(|(index, _)| index).collect();
-            let mut stored = StoredFile::new(name, file.durable_bytes(), corrupt);
-            stored.unsynced_sectors = file.unsynced_sectors();
-            stored
+            StoredFile::new(
+                name,
+                file.durable_bytes(),
+                corrupt.map(|(index, _)| index).collect(),
+            )
         };
         self.directory.visible.iter().map(describe).collect()
     }

@@ -494,15 +494,6 @@ impl File {
             .filter(|(_, content)| content.is_some())
     }
 
-    /// Returns the sorted sectors whose visible content may differ from the durable content.
-    pub fn unsynced_sectors(&self) -> Vec<u32> {
-        let written = self.unsynced.iter().map(|entry| entry.sector);
-        let mut sectors: Vec<u32> = written.chain(self.sectors_with_stores()).collect();
-        sectors.sort_unstable();
-        sectors.dedup();
-        sectors
-    }
-
     /// Returns the sectors whose visible content is durable, including sparse sectors.
     pub fn synced_sectors(&self) -> impl Iterator<Item = (u32, &Sector)> {
         let settled = |sector: &u32| {

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use synod_port::memory::LINE_BYTES;
 use synod_scenario::choices::unsynced::UnsyncedPart;
 
-use super::{File, split_offset};
+use super::File;
 use crate::world::disk::memory::{CpuCache, LINE, LineWords, WORD};
 use crate::world::disk::sector::{SECTOR, SectorData, ZEROS, bytes_of};
 use crate::world::disk::sync_set::{SectorVersion, SyncSet, Version};
@@ -79,12 +79,6 @@ impl File {
                 }
             }
         }
-    }
-
-    /// Returns the sector of each cache line that has stores that are not durable.
-    pub(super) fn sectors_with_stores(&self) -> impl Iterator<Item = u32> {
-        let lines = self.cache.iter().flat_map(|cache| cache.lines());
-        lines.map(|line| split_offset(u64::from(line.line) * LINE_BYTES).0)
     }
 
     /// Returns the words of `line` that differ from the durable content.
