@@ -400,6 +400,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.handover.advance(now, &mut self.lease, &mut self.core);
         self.digests
             .retransmit_if_due(now, &self.executor, &mut self.core, fx);
+        if self.digests.forces_resignation(now, &self.core) {
+            self.resign(now, fx);
+        }
         self.halt_if_stuck(now, fx);
     }
 

@@ -5,7 +5,8 @@
 //! have passed the index. It then names one that no replica has passed: its next free slot.
 //!
 //! A replica halts if a quorum has another digest, or if no digest can reach a quorum. While the
-//! silent voters could decide either way, it refuses clients, and keeps asking those voters.
+//! silent voters could decide either way, it refuses clients, and keeps asking those voters. If it
+//! leads, it resigns after a while, because its peers may reach the voters that it cannot.
 
 mod verdict;
 
@@ -16,6 +17,9 @@ use verdict::{Round, Verdict, verdict};
 
 /// How often a replica asks silent voters for their digest, unless its state is disputed.
 const MAX_RETRIES: u32 = 3;
+
+/// The number of maximum election timeouts for which a leader with a disputed state stays in office.
+const DISPUTE_TIMEOUTS: u64 = 3;
 
 /// The number of rounds that are kept at or below the applied index, and separately above it.
 const KEPT_ROUNDS: usize = 8;
@@ -30,6 +34,8 @@ pub(crate) struct Digests {
     verified: Option<Slot>,
     /// An index above `verified` at which a voter had another digest.
     disputed: Option<Slot>,
+    /// When the dispute began, or this replica last resigned because of it.
+    disputed_since: Mono,
     /// When to ask the silent voters again, and how often that has been done for the latest round.
     retry: Option<(Mono, u32)>,
 }
@@ -41,6 +47,7 @@ impl Default for Digests {
             next: Slot::MAX,
             verified: None,
             disputed: None,
+            disputed_since: Mono::default(),
             retry: None,
         }
     }
@@ -218,6 +225,7 @@ impl Digests {
             Verdict::Disputed if !core.flip(Bug::FirstMismatchHalts, false, true) => {
                 if !self.is_disputed() {
                     core.probe.event(|| Event::StateDisputed(below));
+                    self.disputed_since = now;
                 }
                 self.disputed = self.disputed.max(Some(below));
                 return self.retry_later(now, 0, core);
@@ -289,6 +297,17 @@ impl Digests {
         }
         // A membership change may have made the reported digests decisive.
         self.judge(now, below, core, fx);
+    }
+
+    /// Returns whether this replica must resign now, because it has led for too long without serving.
+    pub fn forces_resignation(&mut self, now: Mono, core: &Core<impl Probe>) -> bool {
+        let limit = core.config.election_max.times(DISPUTE_TIMEOUTS);
+        let is_due =
+            self.is_disputed() && core.leads().is_some() && now - self.disputed_since >= limit;
+        if is_due {
+            self.disputed_since = now;
+        }
+        is_due
     }
 
     /// Asserts that a replica that refuses clients because of a dispute works on settling it.
