@@ -11,7 +11,8 @@ use synod_port::files::FileName;
 pub struct StoredFile {
     /// The name under which a process sees the file.
     pub name: FileName,
-    /// The durable content, including the corrupt sectors.
+    /// The content, including the corrupt sectors. If a disk has unsynced writes, a reader is asked
+    /// twice: with the durable content, and with what a boot would read without a power loss.
     pub content: Vec<u8>,
     /// The indices of the corrupt or unreadable 512-byte sectors, in ascending order.
     pub corrupt_sectors: Vec<u32>,

@@ -110,11 +110,29 @@ impl Budget<'_> {
         if !files.iter().any(StoredFile::is_corrupt) {
             return None;
         }
-        let loss = match self.config.subject.reader() {
-            Some(reader) => reader.data_loss(&files, &self.config.deployment(machine.version))?,
-            None => DataLoss::UNKNOWN,
+        let Some(reader) = self.config.subject.reader() else {
+            return Some(LostData::in_files(node, DataLoss::UNKNOWN, &files));
         };
-        Some(LostData::in_files(node, loss, &files))
+        // The next boot reads the unsynced writes too, unless a power loss undoes them.
+        let (unsynced, deployment) = (
+            machine.disk.unsynced_files(),
+            self.config.deployment(machine.version),
+        );
+        let losses = unsynced.iter().chain([&files]);
+        let losses = losses.filter_map(|files| reader.data_loss(files, &deployment));
+        let worst = losses.max_by_key(|loss| match loss {
+            DataLoss::Accepts { last_epoch } => *last_epoch,
+            _ => u64::MAX,
+        });
+        Some(LostData::in_files(node, worst?, &files))
+    }
+
+    /// Returns whether a diverged replica is in every quorum of a configuration that still matters. No
+    /// engine can then tell which state is right.
+    pub fn needs_diverged_voter(&self) -> bool {
+        let injected = &self.storage_checks.injected;
+        let agreeing = || self.joint_quorums(|member| !injected.has_diverged(member.node));
+        injected.has_divergence() && !agreeing().is_sufficient(self.config.replicas().collect())
     }
 
     /// Returns the replicas to heal now.

@@ -137,7 +137,7 @@ impl InjectedFaultLog {
         self.record(node).has_diverged = true;
     }
 
-    /// Records that `node` has taken over the state of a diverged replica.
+    /// Records that `node` has taken over the state of a diverged replica, or cannot outvote it.
     pub fn record_spread_divergence(&mut self, node: Node) {
         self.has_spread = true;
         self.record_divergence(node);

@@ -138,6 +138,10 @@ impl<'o> Lifecycle<'_, 'o> {
     /// Checks that an injected fault forces a halt of `node`, and logs the data that it has lost.
     fn check_halt(&mut self, node: Node, reason: &str, damaged: bool) {
         let budget = lend!(self => Budget { config, machines, membership, storage_checks });
+        if budget.needs_diverged_voter() {
+            self.storage_checks.injected.record_spread_divergence(node);
+        }
+        let budget = lend!(self => Budget { config, machines, membership, storage_checks });
         match budget.lost_data(node).filter(LostData::permits_halt) {
             Some(lost) => {
                 let why = format_args!("it may halt, because {lost}");

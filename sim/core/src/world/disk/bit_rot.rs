@@ -191,6 +191,18 @@ impl Disk {
         self.directory.visible.iter().map(describe).collect()
     }
 
+    /// Returns [`Self::stored_files`] with the content that a process reads, if that may differ.
+    pub(crate) fn unsynced_files(&self) -> Option<Vec<StoredFile>> {
+        let files = || self.directory.visible.iter().map(|(_, it)| self.file(it));
+        files().any(|file| file.is_unsynced()).then(|| {
+            let mut stored = self.stored_files();
+            for (stored, file) in stored.iter_mut().zip(files()) {
+                stored.content = file.visible_bytes();
+            }
+            stored
+        })
+    }
+
     /// Returns the synced, uncorrupted sectors that satisfy `which`, in the files whose durable
     /// name starts with `prefix`.
     pub(super) fn corruptible_sectors(

@@ -487,6 +487,17 @@ impl File {
         bytes
     }
 
+    /// Returns the visible content, also that of unreadable sectors.
+    pub fn visible_bytes(&self) -> Vec<u8> {
+        let mut bytes: Vec<u8> = self.sectors.iter().flat_map(bytes_of).copied().collect();
+        bytes.resize(
+            usize::try_from(self.length).expect("a file fits in memory"),
+            0,
+        );
+        self.overlay_stores(0, &mut bytes);
+        bytes
+    }
+
     /// Returns the durable sectors that are not sparse.
     pub fn durable_sectors(&self) -> impl Iterator<Item = (u32, &Sector)> {
         (0..sector_count(self.media_length))

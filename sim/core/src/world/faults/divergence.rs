@@ -3,7 +3,8 @@
 //! The change is invisible to clients, so all checks of their results stay on. The replica counts
 //! against the fault budget like one that has lost its disk: it may halt for good, and no other may.
 //! If a snapshot carries the change to another replica first, the run is past its budget, because the
-//! diverged replicas may then outvote the others.
+//! diverged replicas may then outvote the others. So it is if a change of the voters puts the replica in
+//! every quorum.
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::{FaultNumber, Node};
