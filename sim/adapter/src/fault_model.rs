@@ -36,9 +36,20 @@ impl FaultModel {
     }
 }
 
-/// Returns an error message if [`Subject::disks`] or [`Subject::quorums`] is invalid for `setup`.
+/// Returns an error message if [`Subject::workload`], [`Subject::disks`] or [`Subject::quorums`] is
+/// invalid for `setup`.
 #[must_use]
 pub fn invalid_declaration(subject: &dyn Subject, setup: &Setup) -> Option<String> {
+    if let Some(workload) = subject.workload() {
+        if !subject.runs_workloads() {
+            let rule = "the engine cannot run a workload: it is no `ReplicatedLog`, and does not \
+                        declare `Subject::runs_workloads`";
+            return Some(rule.to_owned());
+        }
+        if workload.audit_reads().is_empty() {
+            return Some("the workload must have at least one read in `audit_reads`".to_owned());
+        }
+    }
     let (atomic, sector) = (subject.disks().atomic, Disks::ANY.atomic);
     if atomic == 0 || !atomic.is_multiple_of(sector) {
         return Some(format!(

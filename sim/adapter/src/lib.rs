@@ -91,6 +91,7 @@ pub mod reads;
 pub mod released;
 pub mod settings;
 pub mod time;
+pub mod workload;
 
 #[doc(inline)]
 pub use crate::assumptions::{Clocks, Disks, Links};

@@ -26,6 +26,7 @@ use crate::membership::{
 use crate::reads::ReadMode;
 use crate::settings::EngineSettings;
 use crate::settings::SubjectOption;
+use crate::workload::DynWorkload;
 
 pub use reader::{
     Acknowledgement, Claim, DurableRecord, MessageInfo, Promise, PromiseEntry, Reader, Stop,
@@ -393,6 +394,18 @@ pub trait Subject: Sync {
 
     /// Returns the codec with which simulated clients encode requests and decode replies.
     fn dialect(&self) -> &'static dyn ClientCodec;
+
+    /// Returns the workload whose operations clients send in place of those of the key-value store.
+    fn workload(&self) -> Option<&dyn DynWorkload> {
+        None
+    }
+
+    /// Returns whether the engine can replicate a user's state machine. Its replicas then pass every
+    /// [`OpaqueCall`](crate::workload::OpaqueCall) to a
+    /// [`SimulatedMachine`](crate::workload::SimulatedMachine), and reply with [`Return::Value`].
+    fn runs_workloads(&self) -> bool {
+        false
+    }
 
     /// Returns whether a request takes effect at most once, however often and wherever it arrives.
     ///

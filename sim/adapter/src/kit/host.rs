@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use synod_linearizability::history::operation::{Return, Text};
+use synod_linearizability::history::operation::Text;
 
 use crate::fact::{Fact, value_hash};
 use crate::ids::{Client, Node};
@@ -327,7 +327,7 @@ impl Host {
                 session: Session(0),
                 sequence: read.sequence,
                 place: applied.checked_sub(1).map(|last| (last, u16::MAX)),
-                result: Return::Value(self.machine.get(&read.key).cloned()),
+                result: self.machine.read_key(&read.key),
             };
             self.push(reply(read.client, &answer), policy);
             false

@@ -70,6 +70,10 @@ impl<L: ReplicatedLog> Subject for LogSubject<L> {
         &PlainCodec::WITHOUT_SESSIONS
     }
 
+    fn runs_workloads(&self) -> bool {
+        true
+    }
+
     fn links(&self) -> Links {
         L::LINKS
     }

@@ -1,5 +1,5 @@
-//! The state machine behind a [`ReplicatedLog`](crate::ReplicatedLog): a key-value store and a
-//! reply cache.
+//! The state machine behind a [`ReplicatedLog`](crate::ReplicatedLog): a key-value store or the
+//! machine of a user's workload, and a reply cache.
 //!
 //! A client's retry becomes a new proposal of the same request, and is answered from the cache. If
 //! the log holds the same proposal twice, the engine has duplicated it. The state machine then
@@ -7,13 +7,14 @@
 
 use std::collections::BTreeSet;
 
-use synod_linearizability::history::operation::{Call, Return, Text};
+use synod_linearizability::history::operation::{Action, Call, Return, Text};
 
 use crate::ids::Client;
 use crate::kit::client_codec::{read_call, write_call};
 use crate::kit::frame::{Packed, pack, unpack};
 use crate::kit::key_value::KeyValue;
 use crate::kit::reply_cache::{DedupStatus, ReplyCache};
+use crate::workload::{OpaqueCall, SNAPSHOT_KEY, SimulatedMachine};
 
 /// A client request as a log entry.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,6 +37,7 @@ pub struct Proposal {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ReplicatedState {
     store: KeyValue,
+    machine: SimulatedMachine,
     reply_cache: ReplyCache,
     applied_proposals: BTreeSet<u64>,
 }
@@ -102,7 +104,15 @@ impl ReplicatedState {
                 DedupStatus::New => {}
             }
         }
-        let result = self.store.apply(&proposal.call);
+        let result = match OpaqueCall::of(&proposal.call) {
+            // The number of earlier writes stands for the position, which a proposal does not have.
+            Some(OpaqueCall::Write(id, operation)) => {
+                let position = (self.machine.count() as u64, 0);
+                Return::Value(Some(self.machine.apply(id, position, operation)))
+            }
+            Some(_) => self.read_key(&proposal.call.key),
+            None => self.store.apply(&proposal.call),
+        };
         self.reply_cache.record(client, sequence, result.clone());
         if is_new {
             ApplyResult::Done(result)
@@ -117,17 +127,32 @@ impl ReplicatedState {
         self.store.get(key)
     }
 
-    /// Returns a hash of the key-value store, without the reply cache.
+    /// Returns the result of a get, which may be a read of a user's workload.
+    pub(super) fn read_key(&self, key: &[u8]) -> Return {
+        Return::Value(match OpaqueCall::decode(key, &[]) {
+            Some(OpaqueCall::Read(operation)) => Some(self.machine.read(operation)),
+            _ => self.store.get(key).cloned(),
+        })
+    }
+
+    /// Returns a hash of the state, without the reply cache.
     #[must_use]
     pub const fn digest(&self) -> u64 {
-        self.store.digest()
+        self.store.digest() ^ self.machine.digest()
     }
 
     /// Encodes the whole state, for a snapshot.
     #[must_use]
     pub fn bytes(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
-        self.store.write(&mut bytes);
+        match self.machine.snapshot() {
+            None => self.store.write(&mut bytes),
+            Some(snapshot) => {
+                let mut store = self.store.clone();
+                store.apply(&on_snapshot_key(Action::Put(snapshot.into())));
+                store.write(&mut bytes);
+            }
+        }
         self.reply_cache.write(&mut bytes);
         let seen: Vec<u64> = self.applied_proposals.iter().copied().collect();
         pack(&seen, &[], &mut bytes);
@@ -137,7 +162,12 @@ impl ReplicatedState {
     /// Decodes the output of [`ReplicatedState::bytes`], or returns `None` if the input is malformed.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<Self> {
-        let (store, rest) = KeyValue::read(bytes)?;
+        let (mut store, rest) = KeyValue::read(bytes)?;
+        let mut machine = SimulatedMachine::default();
+        if let Some(snapshot) = store.get(SNAPSHOT_KEY) {
+            machine = machine.load(snapshot)?;
+            store.apply(&on_snapshot_key(Action::Delete));
+        }
         let (answered, rest) = ReplyCache::read(rest)?;
         let (seen, []) = rest.as_chunks() else {
             return None;
@@ -145,8 +175,14 @@ impl ReplicatedState {
         let seen = seen.iter().map(|seen| u64::from_le_bytes(*seen)).collect();
         Some(Self {
             store,
+            machine,
             reply_cache: answered,
             applied_proposals: seen,
         })
     }
+}
+
+fn on_snapshot_key(action: Action) -> Call {
+    let key = SNAPSHOT_KEY.into();
+    Call { key, action }
 }

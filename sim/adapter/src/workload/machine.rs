@@ -1,0 +1,257 @@
+//! One live instance of a user's state machine.
+
+use std::any::Any;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::rc::Rc;
+
+use synod_linearizability::history::operation::Text;
+use synod_port::files::Bytes;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::{DynWorkload, Operation, OperationKind, Storage};
+
+/// A view of a machine's state that later writes must not change.
+pub type Checkpoint = Box<dyn Any>;
+
+/// A type-erased state machine. The methods are those of the engine's state machine traits.
+pub trait DynMachine: Any {
+    /// Applies a write at a log position, and returns its result.
+    fn apply(&mut self, position: (u64, u16), operation: &[u8]) -> Vec<u8>;
+
+    /// Returns the result of a read.
+    fn read(&self, operation: &[u8]) -> Vec<u8>;
+
+    /// Returns the digest of the state.
+    fn digest(&self) -> u64;
+
+    /// Returns a view of the current state.
+    fn checkpoint(&self) -> Checkpoint;
+
+    /// Serialises all pieces of a checkpoint of this type of machine.
+    fn save(&self, checkpoint: Checkpoint) -> Vec<u8>;
+
+    /// Returns the machine that replaces this one when it loads `bytes`, or `None` if it rejects them.
+    fn load(&self, bytes: &[u8]) -> Option<Box<dyn DynMachine>>;
+
+    /// Returns whether equal states must have equal snapshots.
+    fn has_canonical_snapshots(&self) -> bool;
+
+    /// Commits `checkpoint` with `record`, and waits for the end. Only for a persistent machine.
+    fn commit(&mut self, checkpoint: Checkpoint, record: Bytes);
+
+    /// Returns the record of the commit in which a persistent machine was opened.
+    fn recovered_record(&self) -> Option<Bytes>;
+
+    /// Returns a persistent machine to the empty state.
+    fn reset(&mut self);
+}
+
+/// A write in the log.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Write {
+    /// The number that identifies the client's request in the run.
+    pub id: u32,
+    /// The slot, and the index in its batch.
+    pub position: (u64, u16),
+    /// The bytes that the machine receives.
+    pub bytes: Text,
+}
+
+impl Write {
+    /// Creates a write from its fields.
+    #[must_use]
+    pub fn new(id: u32, position: (u64, u16), bytes: &[u8]) -> Self {
+        let bytes = bytes.into();
+        Self {
+            id,
+            position,
+            bytes,
+        }
+    }
+
+    /// Returns the write as an operation.
+    #[must_use]
+    pub fn operation(&self) -> Operation<'_> {
+        Operation::new(OperationKind::Write, &self.bytes)
+    }
+}
+
+/// A panic in a method of a user's machine, as [`Machine`] passes it on in the panic's message.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct MachinePanic<'a> {
+    /// The method.
+    pub method: &'a str,
+    /// The description of the method's operation. Empty if it has none.
+    pub operation: &'a str,
+    /// The original message.
+    pub message: &'a str,
+}
+
+impl<'a> MachinePanic<'a> {
+    const PREFIX: &'static str = "synod state machine: ";
+
+    /// Decodes the message of a panic, or returns `None` if it did not come from a machine.
+    #[must_use]
+    pub fn parse(text: &'a str) -> Option<Self> {
+        let mut parts = text.strip_prefix(Self::PREFIX)?.splitn(3, '\n');
+        Some(Self {
+            method: parts.next()?,
+            operation: parts.next()?,
+            message: parts.next()?,
+        })
+    }
+}
+
+/// A user's state machine with its workload. A panic in any method becomes a [`MachinePanic`].
+pub struct Machine {
+    workload: &'static dyn DynWorkload,
+    audit_reads: Rc<[Vec<u8>]>,
+    inner: Box<dyn DynMachine>,
+}
+
+impl Machine {
+    /// Returns an empty machine.
+    ///
+    /// # Panics
+    /// Panics if the machine of `workload` is inside a child process.
+    #[must_use]
+    pub fn new(workload: &'static dyn DynWorkload) -> Self {
+        let inner = guard(workload, "machine", None, || workload.machine());
+        Self::of(workload, inner.expect("the workload has a machine"))
+    }
+
+    /// Opens a machine in the last commit in `storage`, or returns `None` if it is not persistent.
+    #[must_use]
+    pub fn open(workload: &'static dyn DynWorkload, storage: &Storage) -> Option<Self> {
+        let inner = guard(workload, "open", None, || workload.open(storage))?;
+        Some(Self::of(workload, inner))
+    }
+
+    fn of(workload: &'static dyn DynWorkload, inner: Box<dyn DynMachine>) -> Self {
+        Self {
+            workload,
+            audit_reads: workload.audit_reads().into(),
+            inner,
+        }
+    }
+
+    /// Applies `write`, and returns its result.
+    pub fn apply(&mut self, write: &Write) -> Vec<u8> {
+        guard(self.workload, "apply", Some(write.operation()), || {
+            self.inner.apply(write.position, &write.bytes)
+        })
+    }
+
+    /// Returns the result of a read.
+    #[must_use]
+    pub fn read(&self, bytes: &[u8]) -> Vec<u8> {
+        let operation = Some(Operation::new(OperationKind::Read, bytes));
+        guard(self.workload, "read", operation, || self.inner.read(bytes))
+    }
+
+    /// Returns the machine's own digest.
+    #[must_use]
+    pub fn digest(&self) -> u64 {
+        guard(self.workload, "digest", None, || self.inner.digest())
+    }
+
+    /// Returns the reads that observe the whole state.
+    #[must_use]
+    pub fn audit_reads(&self) -> &[Vec<u8>] {
+        &self.audit_reads
+    }
+
+    /// Returns a hash of all that can be observed without a write: the digest and the audit reads.
+    #[must_use]
+    pub fn observed_state(&self) -> u64 {
+        let results = self.audit_reads.iter().map(|read| self.read(read));
+        results.fold(self.digest(), |all, it| xxh3_64_with_seed(&it, all))
+    }
+
+    /// Checks the workload's invariant.
+    ///
+    /// # Errors
+    /// Returns what is wrong with the state.
+    pub fn invariant(&self) -> Result<(), String> {
+        guard(self.workload, "invariant", None, || {
+            self.workload.invariant(&*self.inner)
+        })
+    }
+
+    /// Returns a view of the current state.
+    #[must_use]
+    pub fn checkpoint(&self) -> Checkpoint {
+        guard(self.workload, "checkpoint", None, || {
+            self.inner.checkpoint()
+        })
+    }
+
+    /// Serialises a checkpoint.
+    #[must_use]
+    pub fn save(&self, checkpoint: Checkpoint) -> Vec<u8> {
+        guard(self.workload, "save", None, || self.inner.save(checkpoint))
+    }
+
+    /// Serialises the current state.
+    #[must_use]
+    pub fn snapshot(&self) -> Vec<u8> {
+        self.save(self.checkpoint())
+    }
+
+    /// Returns the machine that replaces this one when it loads `bytes`, or `None` if it rejects them.
+    #[must_use]
+    pub fn load(&self, bytes: &[u8]) -> Option<Self> {
+        Some(Self {
+            workload: self.workload,
+            audit_reads: self.audit_reads.clone(),
+            inner: guard(self.workload, "load", None, || self.inner.load(bytes))?,
+        })
+    }
+
+    /// Returns whether equal states must have equal snapshots.
+    #[must_use]
+    pub fn has_canonical_snapshots(&self) -> bool {
+        self.inner.has_canonical_snapshots()
+    }
+
+    /// Commits `checkpoint` with `record`, and waits for the end.
+    pub fn commit(&mut self, checkpoint: Checkpoint, record: Bytes) {
+        guard(self.workload, "commit", None, || {
+            self.inner.commit(checkpoint, record);
+        });
+    }
+
+    /// Returns the record of the commit in which the machine was opened.
+    #[must_use]
+    pub fn recovered_record(&self) -> Option<Bytes> {
+        guard(self.workload, "recovered_record", None, || {
+            self.inner.recovered_record()
+        })
+    }
+
+    /// Returns the machine to the empty state.
+    pub fn reset(&mut self) {
+        guard(self.workload, "reset", None, || self.inner.reset());
+    }
+}
+
+/// Calls a `method` of the user's machine. Resuming a panic keeps its source location.
+fn guard<T>(
+    workload: &dyn DynWorkload,
+    method: &str,
+    operation: Option<Operation<'_>>,
+    call: impl FnOnce() -> T,
+) -> T {
+    catch_unwind(AssertUnwindSafe(call)).unwrap_or_else(|panic| {
+        let message = panic.downcast_ref::<String>().map(String::as_str);
+        let message = message.or_else(|| panic.downcast_ref::<&str>().copied());
+        let message = message.unwrap_or("a panic without a message");
+        let operation = operation.map(|it| workload.show(it)).unwrap_or_default();
+        let prefix = MachinePanic::PREFIX;
+        resume_unwind(Box::new(format!(
+            "{prefix}{method}\n{operation}\n{message}"
+        )))
+    })
+}

@@ -1,0 +1,276 @@
+//! The user's state machine inside a simulated replica.
+//!
+//! A run must be copyable, while a user's machine may be neither `Clone` nor `Send`, or may have a
+//! wrong `clone`. A [`SimulatedMachine`] is therefore plain data: its last snapshot and the writes
+//! since. The live machine is a cache in the thread, which a copy rebuilds at its first use.
+//!
+//! The simulator names the workload before each step and collects the [`MachineEvent`]s after it, so an
+//! engine passes neither around.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use synod_linearizability::history::operation::Text;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
+use super::operation::RESERVED;
+use super::{DynWorkload, Machine, Write};
+use crate::kit::frame::{Packed, pack, unpack};
+use crate::process::MISUSE_PREFIX;
+
+/// The key under which a key-value store can carry a [`SimulatedMachine::snapshot`] in its own.
+pub const SNAPSHOT_KEY: &[u8] = &[RESERVED];
+
+/// The last cache key that was given out.
+static LAST_CACHE_KEY: AtomicU64 = AtomicU64::new(0);
+
+thread_local! {
+    static WORKLOAD: Cell<Option<&'static dyn DynWorkload>> = const { Cell::new(None) };
+    static EVENTS: RefCell<Vec<MachineEvent>> = const { RefCell::new(Vec::new()) };
+    static LIVE: RefCell<BTreeMap<u64, Machine>> = const { RefCell::new(BTreeMap::new()) };
+}
+
+/// Names the workload of the step that begins on this thread.
+#[doc(hidden)]
+pub fn begin_step(workload: &'static dyn DynWorkload) {
+    WORKLOAD.set(Some(workload));
+    EVENTS.with_borrow_mut(Vec::clear);
+}
+
+/// Returns the events of the step that has ended on this thread.
+#[doc(hidden)]
+#[must_use]
+pub fn end_step() -> Vec<MachineEvent> {
+    WORKLOAD.set(None);
+    EVENTS.take()
+}
+
+/// Adds a [`MachineEvent::Reported`] to the current step.
+#[doc(hidden)]
+pub fn report_write(id: u32, result: Text) {
+    report(MachineEvent::Reported { id, result });
+}
+
+/// The loading of a snapshot. Each state is named by its number of writes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Restore {
+    /// The state in the snapshot.
+    pub at: usize,
+    /// The state of the machine that loaded it.
+    pub into: usize,
+}
+
+/// What the machine of a replica has done.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum MachineEvent {
+    /// The machine has applied a write.
+    Applied {
+        /// The number of writes before this one.
+        count: usize,
+        /// The write.
+        write: Arc<Write>,
+        /// Its result.
+        result: Text,
+        /// The machine's digest afterwards.
+        digest: u64,
+        /// The last snapshot that the machine has loaded.
+        restore: Option<Restore>,
+    },
+    /// A machine outside this process says that it has applied a write.
+    Reported {
+        /// [`Write::id`].
+        id: u32,
+        /// The write's result.
+        result: Text,
+    },
+    /// The machine has panicked in a write.
+    Panicked {
+        /// The number of writes before this one.
+        count: usize,
+        /// The write.
+        write: Arc<Write>,
+    },
+    /// The machine has loaded an intact snapshot.
+    Restored {
+        /// The two states.
+        restore: Restore,
+        /// [`Machine::observed_state`] afterwards, or `None` if the machine rejected the snapshot.
+        state: Option<u64>,
+    },
+}
+
+/// The state machine of the run's workload, as a part of a replica's state. The default is empty.
+///
+/// An engine that [runs workloads](crate::Subject::runs_workloads) passes it every
+/// [`OpaqueCall`](super::OpaqueCall), from within [`Process::step`](crate::Process::step).
+#[derive(Debug, Default)]
+pub struct SimulatedMachine {
+    /// The user's bytes in the last snapshot that was loaded.
+    origin: Option<(Restore, Text)>,
+    since: Vec<Arc<Write>>,
+    /// A hash of the ids of all writes, or 0 if there are none.
+    history: u64,
+    /// The key of the live machine in `LIVE`, or 0 before the first use.
+    cache_key: AtomicU64,
+}
+
+impl SimulatedMachine {
+    /// Applies the write `id` at a log position, and returns its result.
+    pub fn apply(&mut self, id: u32, position: (u64, u16), operation: &[u8]) -> Text {
+        let write = Arc::new(Write::new(id, position, operation));
+        let apply = |machine: &mut Machine| (Text::from(machine.apply(&write)), machine.digest());
+        let applied = catch_unwind(AssertUnwindSafe(|| self.with_live(apply)));
+        let (result, digest) = applied.unwrap_or_else(|panic| {
+            let (count, write) = (self.count(), write.clone());
+            report(MachineEvent::Panicked { count, write });
+            resume_unwind(panic)
+        });
+        report(MachineEvent::Applied {
+            count: self.count(),
+            write: write.clone(),
+            result: result.clone(),
+            digest,
+            restore: self.origin.as_ref().map(|(restore, _)| *restore),
+        });
+        self.history = xxh3_64_with_seed(&id.to_le_bytes(), self.history);
+        self.since.push(write);
+        result
+    }
+
+    /// Returns the result of a read.
+    #[must_use]
+    pub fn read(&self, operation: &[u8]) -> Text {
+        self.with_live(|machine| machine.read(operation)).into()
+    }
+
+    /// Returns the number of writes in the state.
+    #[must_use]
+    pub fn count(&self) -> usize {
+        self.origin.as_ref().map_or(0, |(restore, _)| restore.at) + self.since.len()
+    }
+
+    /// Returns a digest of the sequence of writes, which is 0 if there are none.
+    ///
+    /// It does not depend on the user's code, so the checks of the engine that compare digests cannot
+    /// blame the engine for a bug of the machine.
+    #[inline]
+    #[must_use]
+    pub const fn digest(&self) -> u64 {
+        self.history
+    }
+
+    /// Returns a snapshot of the state, or `None` if no write was applied.
+    #[inline]
+    #[must_use]
+    pub fn snapshot(&self) -> Option<Vec<u8>> {
+        (self.count() > 0).then(|| {
+            let state = self.with_live(|machine| machine.snapshot());
+            let (count, mut bytes) = (self.count() as u64, Vec::new());
+            let checksum = checksum(count, self.history, &state);
+            pack(&[count, self.history, checksum], &[], &mut bytes);
+            bytes.extend(state);
+            bytes
+        })
+    }
+
+    /// Returns the machine that replaces this one when it loads a [`snapshot`](Self::snapshot), or
+    /// `None` if that is corrupt or the user's machine rejects it.
+    #[must_use]
+    pub fn load(&self, snapshot: &[u8]) -> Option<Self> {
+        let Packed {
+            words: [count, history, expected],
+            rest: state,
+            ..
+        } = unpack::<3, 0>(snapshot)?;
+        // An engine that passes corrupt bytes here would pass them to the user's machine in production.
+        let live = self.with_live(|machine| machine.load(state));
+        if checksum(count, history, state) != expected {
+            return None;
+        }
+        let (at, into) = (usize::try_from(count).ok()?, self.count());
+        let restore = Restore { at, into };
+        report(MachineEvent::Restored {
+            restore,
+            state: live.as_ref().map(Machine::observed_state),
+        });
+        let mut loaded = Self::default();
+        (loaded.origin, loaded.history) = (Some((restore, state.into())), history);
+        loaded.cache(live?);
+        Some(loaded)
+    }
+
+    fn with_live<T>(&self, call: impl FnOnce(&mut Machine) -> T) -> T {
+        let mut machine = self.take_live().unwrap_or_else(|| self.rebuild());
+        let result = call(&mut machine);
+        self.cache(machine);
+        result
+    }
+
+    fn take_live(&self) -> Option<Machine> {
+        let key = self.cache_key.load(Ordering::Relaxed);
+        if key == 0 {
+            return None;
+        }
+        LIVE.try_with(|live| live.borrow_mut().remove(&key)).ok()?
+    }
+
+    /// Uses a new key each time, so that a machine that is left behind in another thread is never used.
+    fn cache(&self, machine: Machine) {
+        let key = LAST_CACHE_KEY.fetch_add(1, Ordering::Relaxed) + 1;
+        self.cache_key.store(key, Ordering::Relaxed);
+        LIVE.with_borrow_mut(|live| live.insert(key, machine));
+    }
+
+    fn rebuild(&self) -> Machine {
+        let Some(workload) = WORKLOAD.get() else {
+            panic!("{MISUSE_PREFIX}a workload's state machine was used outside `Process::step`");
+        };
+        let mut machine = Machine::new(workload);
+        if let Some((_, state)) = &self.origin {
+            let loaded = machine.load(state);
+            machine = loaded.expect("the state machine has loaded this snapshot before");
+        }
+        self.since.iter().for_each(|it| drop(machine.apply(it)));
+        machine
+    }
+}
+
+impl Clone for SimulatedMachine {
+    fn clone(&self) -> Self {
+        Self {
+            origin: self.origin.clone(),
+            since: self.since.clone(),
+            history: self.history,
+            cache_key: AtomicU64::new(0),
+        }
+    }
+}
+
+impl PartialEq for SimulatedMachine {
+    fn eq(&self, other: &Self) -> bool {
+        self.history == other.history
+    }
+}
+
+impl Eq for SimulatedMachine {}
+
+impl Drop for SimulatedMachine {
+    #[inline]
+    fn drop(&mut self) {
+        if *self.cache_key.get_mut() != 0 {
+            self.take_live();
+        }
+    }
+}
+
+fn checksum(count: u64, history: u64, state: &[u8]) -> u64 {
+    xxh3_64_with_seed(&count.to_le_bytes(), xxh3_64(state) ^ history)
+}
+
+fn report(event: MachineEvent) {
+    EVENTS.with_borrow_mut(|events| events.push(event));
+}
