@@ -22,6 +22,7 @@ pub mod paxos;
 pub mod primary_copy;
 #[doc(hidden)]
 pub mod released;
+pub mod workload;
 
 inventory::submit! {
     synod_adapter::catalog::BuiltInSubjects(&[&paxos::Synod, &primary_copy::PrimaryCopy, &abd::Abd, &forwarding::Forwarding])

@@ -122,6 +122,10 @@ impl Subject for Synod {
         ]
     }
 
+    fn runs_workloads(&self) -> bool {
+        true
+    }
+
     fn keeps_sessions(&self) -> bool {
         true
     }

@@ -1,8 +1,10 @@
 //! The state machine of simulated nodes: the engine's key-value store, which a scenario can make
-//! persistent.
+//! persistent, and the machine of a user's workload. A checkpoint is the store, with a snapshot of the
+//! user's machine under one more key.
 
+use synod_adapter::workload::{OpaqueCall, SNAPSHOT_KEY, SimulatedMachine};
 use synod_engine::ids::CommandPosition;
-use synod_engine::key_value::KeyValue;
+use synod_engine::key_value::{KeyValue, Operation, OperationResult};
 use synod_engine::persistent::PersistentStateMachine;
 use synod_engine::streaming::StreamingStateMachine;
 use synod_port::files::Bytes;
@@ -13,7 +15,8 @@ const COMMIT_SLOTS: u64 = 3;
 /// A key-value store whose commits a [`StateFile`](super::state_file::StateFile) writes.
 #[derive(Clone, Default)]
 pub(super) struct SimMachine {
-    pub store: KeyValue,
+    store: KeyValue,
+    machine: SimulatedMachine,
     /// If set, a checkpoint starts with this byte and as many bytes of padding. Each replica has
     /// another value, so the checkpoints of equal states differ.
     padding: Option<u8>,
@@ -37,6 +40,32 @@ impl SimMachine {
     fn empty(&self) -> Self {
         self.padding.map_or_else(Self::default, Self::padded)
     }
+
+    /// Takes the state of the store of a checkpoint. `previous` loads the user's part of it.
+    fn adopt(&mut self, mut store: KeyValue, previous: &SimulatedMachine) -> Option<()> {
+        if let Some(snapshot) = store.get(SNAPSHOT_KEY) {
+            self.machine = previous.load(snapshot)?;
+            store.delete(SNAPSHOT_KEY);
+        }
+        self.store = store;
+        Some(())
+    }
+
+    /// Opens the empty machine in a commit. It stays empty if the user's machine rejects its part.
+    pub fn open(&mut self, store: KeyValue, record: Bytes) {
+        let adopted = self.adopt(store, &SimulatedMachine::default());
+        self.recovered = adopted.map(|()| record);
+    }
+}
+
+/// Returns the operation of a user's workload that `operation` carries, if any.
+#[inline]
+fn opaque(operation: &[u8]) -> Option<OpaqueCall<'_>> {
+    match Operation::decode(operation)? {
+        Operation::Get { key } => OpaqueCall::decode(key, &[]),
+        Operation::Put { key, value } => OpaqueCall::decode(key, value),
+        _ => None,
+    }
 }
 
 impl StreamingStateMachine for SimMachine {
@@ -44,21 +73,38 @@ impl StreamingStateMachine for SimMachine {
 
     #[inline]
     fn apply(&mut self, place: CommandPosition, operation: &[u8], result: &mut Vec<u8>) {
-        self.store.apply(place, operation, result);
+        match opaque(operation) {
+            None => self.store.apply(place, operation, result),
+            Some(OpaqueCall::Write(id, operation)) => {
+                let position = (place.slot.0, place.index);
+                let value = self.machine.apply(id, position, operation);
+                OperationResult::Value(Some(&value)).encode(result);
+            }
+            Some(_) => self.read(operation, result),
+        }
     }
 
     #[inline]
     fn read(&self, operation: &[u8], result: &mut Vec<u8>) {
-        self.store.read(operation, result);
+        match opaque(operation) {
+            Some(OpaqueCall::Read(operation)) => {
+                OperationResult::Value(Some(&self.machine.read(operation))).encode(result);
+            }
+            _ => self.store.read(operation, result),
+        }
     }
 
     #[inline]
     fn digest(&self) -> u64 {
-        self.store.digest()
+        self.store.digest() ^ self.machine.digest()
     }
 
     fn checkpoint(&self) -> Self::Checkpoint {
-        (self.store.checkpoint(), self.padding)
+        let mut store = self.store.checkpoint();
+        if let Some(snapshot) = self.machine.snapshot() {
+            store.put(SNAPSHOT_KEY, &snapshot);
+        }
+        (store, self.padding)
     }
 
     fn save((store, padding): &mut Self::Checkpoint, piece: u64, out: &mut Vec<u8>) -> bool {
@@ -78,7 +124,12 @@ impl StreamingStateMachine for SimMachine {
         };
         let mut store = partial.take().map(|partial| partial.store);
         let consumed = self.store.load(&mut store, rest, is_last)?;
-        partial.insert(self.empty()).store = store?;
+        let loaded = partial.insert(self.empty());
+        if is_last {
+            loaded.adopt(store?, &self.machine)?;
+        } else {
+            loaded.store = store?;
+        }
         Some(skipped + consumed)
     }
 }

@@ -76,7 +76,7 @@ impl StateFile {
             if let Ok(DiskOk::Data(bytes)) = result
                 && let Some((store, record)) = decode(bytes)
             {
-                (machine.store, machine.recovered) = (store, Some(record));
+                machine.open(store, record);
             }
             return Some(entropy);
         }

@@ -1,0 +1,166 @@
+//! Combines a workload with an engine.
+
+use std::any::Any;
+use std::ops::RangeInclusive;
+use std::panic::RefUnwindSafe;
+
+use synod_adapter::membership::{Deployment, VersionedFeature};
+use synod_adapter::workload::{
+    DynMachine, DynWorkload, ModelChecker, Operation, OperationKind, OperationSource, Storage,
+};
+use synod_adapter::{
+    BugInfo, ClientCodec, Clocks, Disks, EngineSettings, FactLevel, FileName, Links, LogEventKind,
+    Node, Process, Reader, Setup, Subject, SubjectOption,
+};
+
+use super::Workload;
+use super::erased::Erased;
+use crate::paxos::Synod;
+
+/// The [`Subject`] in which an engine replicates the machine of the workload `W`.
+pub struct Simulated<W> {
+    workload: W,
+    engine: &'static dyn Subject,
+}
+
+impl<W: Workload> Simulated<W> {
+    /// Runs `workload` on Synod's multi-Paxos engine.
+    pub const fn new(workload: W) -> Self {
+        Self::on(&Synod, workload)
+    }
+
+    /// Runs `workload` on an engine that [runs workloads](Subject::runs_workloads), as every
+    /// [`LogSubject`](synod_adapter::LogSubject) does.
+    pub const fn on(engine: &'static dyn Subject, workload: W) -> Self {
+        Self { workload, engine }
+    }
+
+    fn erase(&self, machine: W::Machine) -> Box<dyn DynMachine> {
+        let persistence = self.workload.persistence();
+        Box::new(Erased {
+            machine,
+            persistence,
+        })
+    }
+}
+
+/// A workload and an engine keep no state, so a panic cannot leave either inconsistent.
+impl<W> RefUnwindSafe for Simulated<W> {}
+
+impl<W: Workload> DynWorkload for Simulated<W> {
+    fn next(&self, kind: OperationKind, source: &mut OperationSource<'_>) -> Vec<u8> {
+        match kind {
+            OperationKind::Write => self.workload.next_write(source),
+            OperationKind::Read => self.workload.next_read(source),
+        }
+    }
+
+    fn audit_reads(&self) -> Vec<Vec<u8>> {
+        self.workload.audit_reads()
+    }
+
+    fn describe(&self, operation: Operation<'_>) -> String {
+        self.workload.describe(operation)
+    }
+
+    fn describe_result(&self, operation: Operation<'_>, result: &[u8]) -> String {
+        self.workload.describe_result(operation, result)
+    }
+
+    fn parse(&self, kind: OperationKind, text: &str) -> Result<Vec<u8>, String> {
+        self.workload.parse(kind, text)
+    }
+
+    fn machine(&self) -> Option<Box<dyn DynMachine>> {
+        Some(self.erase(self.workload.machine()))
+    }
+
+    fn open(&self, storage: &Storage) -> Option<Box<dyn DynMachine>> {
+        let open = self.workload.persistence()?.open;
+        Some(self.erase(open(storage.clone())))
+    }
+
+    fn invariant(&self, machine: &dyn DynMachine) -> Result<(), String> {
+        let erased = (machine as &dyn Any).downcast_ref::<Erased<W::Machine>>();
+        let erased = erased.expect("the machine is of this workload");
+        self.workload.invariant(&erased.machine)
+    }
+
+    fn model(&self) -> Option<ModelChecker> {
+        self.workload.model()
+    }
+}
+
+/// Defines methods of [`Subject`] that return the engine's answer.
+macro_rules! from_engine {
+    ($($method:ident($($name:ident: $type:ty),*) -> $result:ty;)+) => {$(
+        fn $method(&self, $($name: $type),*) -> $result {
+            self.engine.$method($($name),*)
+        }
+    )+};
+}
+
+#[warn(
+    clippy::missing_trait_methods,
+    reason = "a default would hide the engine's declaration"
+)]
+impl<W: Workload> Subject for Simulated<W> {
+    fn name(&self) -> &'static str {
+        W::NAME
+    }
+
+    fn workload(&self) -> Option<&dyn DynWorkload> {
+        Some(self)
+    }
+
+    from_engine! {
+        format(setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)>;
+        files() -> &'static [&'static str];
+        make(setup: &Setup, node: Node) -> Box<dyn Process>;
+        bugs() -> Vec<BugInfo>;
+        settings() -> &'static [SubjectOption];
+        dialect() -> &'static dyn ClientCodec;
+        runs_workloads() -> bool;
+        deduplicates() -> bool;
+        has_storage() -> bool;
+        is_slow() -> bool;
+        command() -> Option<&'static str>;
+        links() -> Links;
+        disks() -> Disks;
+        clocks() -> Clocks;
+        clocks_for(settings: &EngineSettings) -> Clocks;
+        has_leases() -> bool;
+        has_persistent_memory_log() -> bool;
+        replicas() -> RangeInclusive<u8>;
+        quorums(setup: &Setup) -> Vec<Vec<Node>>;
+        patience() -> u32;
+        disk_failures_borne() -> u32;
+        has_leader() -> bool;
+        catches_up_from_peers() -> bool;
+        campaigns_when_asked() -> bool;
+        snapshots_when_asked() -> bool;
+        reconfigures() -> bool;
+        changes_voters() -> bool;
+        has_learners() -> bool;
+        transfers_leadership() -> bool;
+        detects_divergence() -> bool;
+        refuses_reformatted_disks() -> bool;
+        tolerates(fault: &str) -> bool;
+        versions() -> RangeInclusive<u32>;
+        first_version_with(feature: VersionedFeature) -> u32;
+        check_founders(founders: &[Node]) -> Result<(), String>;
+        format_founder(setup: &Setup, node: Node, deployment: &Deployment) -> Vec<(FileName, Vec<u8>)>;
+        format_new_member(setup: &Setup, node: Node, deployment: &Deployment) -> Vec<(FileName, Vec<u8>)>;
+        make_deployed(setup: &Setup, node: Node, deployment: &Deployment) -> Box<dyn Process>;
+        tells_facts() -> FactLevel;
+        log_events() -> &'static [LogEventKind];
+        sometimes() -> &[String];
+        keeps_sessions() -> bool;
+        is_probe_independent() -> bool;
+        reads_wall_clock() -> bool;
+        reader() -> Option<&'static dyn Reader>;
+        shows_media() -> bool;
+        leads(from: Node, bytes: &[u8]) -> Option<(u64, u8)>;
+        campaigns(from: Node, bytes: &[u8]) -> Option<(u64, u8)>;
+    }
+}
