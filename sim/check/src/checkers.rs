@@ -61,6 +61,8 @@ pub(crate) mod tallies;
 mod terms;
 mod votes;
 
+use crate::workload::{log_replay, state_machine};
+
 // Checkers receive a signal in this order, which decides which of two violations is reported.
 registry::checkers! {
     agreement::AgreementChecker,
@@ -92,6 +94,8 @@ registry::checkers! {
     leader_completeness::LeaderCompletenessChecker,
     applied_entries::AppliedEntriesChecker,
     match_index::MatchIndexChecker,
+    state_machine::StateMachineChecker,
+    log_replay::LogReplayChecker,
 }
 
 #[cfg(test)]

@@ -56,6 +56,7 @@ pub mod reason;
 pub mod released;
 pub mod trace;
 pub mod verdict;
+mod workload;
 
 /// The path of this file as panic locations spell it. The simulator uses it to recognise its own
 /// panics.

@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn every_check_has_one_row_with_an_existing_bug() {
-        // The built-in engine has neither log events nor assertions of this kind.
+        // The built-in engine has neither log events, nor assertions of this kind, nor a workload.
         let of_other_engines = [
             "always",
             "applied-entries",
@@ -116,8 +116,10 @@ mod tests {
             "final-configuration",
             "leader-completeness",
             "log-matching",
+            "log-replay",
             "match-index",
             "one-leader",
+            "state-machine",
             "terms",
             "votes",
         ];

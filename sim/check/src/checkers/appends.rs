@@ -16,6 +16,7 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::rc::Rc;
 
+use synod_adapter::workload::OpaqueCall;
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 
 use crate::checkers::checker::Checker;
@@ -94,6 +95,9 @@ impl AppendChecker {
 
     /// Records an invocation.
     pub fn invoked(&mut self, process: u32, call: &Call) {
+        if OpaqueCall::of(call).is_some() {
+            return;
+        }
         if !self.keys.contains_key(&call.key) {
             self.keys.insert(call.key.clone(), Some(Rc::default()));
         }

@@ -41,6 +41,8 @@ pub const OPERATOR: &str = "operator";
 /// After the faults are healed, every client gets its first reply within
 /// `heal.first-answer-within`.
 pub const RECOVERY_TIME: &str = "recovery-time";
+/// A user's state machine is correct. This is a check of the suite, whose failures need no cluster.
+pub const STATE_MACHINE: &str = "state-machine";
 /// A replica halts or reports corruption only if an injected disk fault explains it.
 pub const UNEXPLAINED_HALT: &str = "unexplained-halt";
 

@@ -13,6 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use synod_adapter::fact::value_hash;
+use synod_adapter::workload::OpaqueCall;
 use synod_linearizability::history::operation::{Action, Return};
 
 use crate::checkers::checker::Checker;
@@ -83,7 +84,9 @@ impl Checker for LogOrderChecker {
     fn check_signal(&mut self, _: &ReferenceModel, signal: &Signal<'_>) -> CheckResult {
         match *signal {
             Signal::Invoked(process, call) => {
-                if let Action::Put(value) | Action::Cas { new: value, .. } = &call.action {
+                if let Action::Put(value) | Action::Cas { new: value, .. } = &call.action
+                    && OpaqueCall::of(call).is_none()
+                {
                     let (ending, value) = (value.last().copied(), value_hash(value));
                     let shown = self.value_uses.entry(value).or_default();
                     (shown.writes, shown.last_byte) = (shown.writes + 1, ending);

@@ -49,6 +49,8 @@ struct KeyHistory {
 pub struct ReadPrefixChecker {
     /// Whether the run has weak reads. If not, nothing is recorded.
     is_active: bool,
+    /// Whether the operations are a user's own, whose weak reads `log-replay` checks.
+    has_workload: bool,
     /// The writes without a definite outcome, by process.
     pending: BTreeMap<u32, (Text, Instant, Write)>,
     keys: BTreeMap<Text, KeyHistory>,
@@ -80,6 +82,8 @@ impl Checker for ReadPrefixChecker {
 
     fn check_notice(&mut self, model: &ReferenceModel, notice: &Notice<'_>) -> CheckResult {
         match *notice {
+            Notice::Workload { .. } => self.has_workload = true,
+            _ if self.has_workload => {}
             Notice::ReadFeatures {
                 positions,
                 staleness,

@@ -1,7 +1,7 @@
 //! [`Violation`], and the `checkers!` macro.
 //!
 //! The macro turns a list of checkers into one struct with static dispatch. A set of checks is a
-//! `u32` with one bit per entry of `Checkers::NAMES`.
+//! `u64` with one bit per entry of `Checkers::NAMES`.
 
 use crate::reason::FailureReason;
 
@@ -18,7 +18,7 @@ pub struct Violation {
 pub(crate) type SuiteResult = Result<(), (&'static str, FailureReason)>;
 
 /// The reference model's bit in a set of checks. The checkers' bits follow in list order.
-pub(crate) const MODEL_BIT: u32 = 1;
+pub(crate) const MODEL_BIT: u64 = 1;
 
 macro_rules! checkers {
     ($($field:ident::$checker:ident,)+) => {
@@ -66,7 +66,7 @@ macro_rules! checkers {
             }
 
             /// Returns the set of black-box checkers.
-            fn client_visible() -> u32 {
+            fn client_visible() -> u64 {
                 let mut bit = MODEL_BIT;
                 let mut bits = 0;
                 $(
@@ -78,7 +78,7 @@ macro_rules! checkers {
 
             /// Returns the kinds of signals that the checks in `listening` subscribe to, and
             /// whether any of those checks uses the reference model.
-            fn needs(listening: u32) -> (SignalMask, bool) {
+            fn needs(listening: u64) -> (SignalMask, bool) {
                 let mut bit = MODEL_BIT;
                 let mut needs = (SignalMask::default(), listening & MODEL_BIT != 0);
                 $(
@@ -95,7 +95,7 @@ macro_rules! checkers {
             #[inline]
             fn check_signal(
                 &mut self,
-                (listening, enabled): (u32, u32),
+                (listening, enabled): (u64, u64),
                 kind: SignalMask,
                 model: &ReferenceModel,
                 signal: &Signal<'_>,
@@ -117,7 +117,7 @@ macro_rules! checkers {
             /// Like `check_signal`, for a notice.
             fn check_notice(
                 &mut self,
-                (listening, enabled): (u32, u32),
+                (listening, enabled): (u64, u64),
                 model: &ReferenceModel,
                 notice: &Notice<'_>,
             ) -> SuiteResult {
@@ -136,7 +136,7 @@ macro_rules! checkers {
 
             fn check_end(
                 &mut self,
-                enabled: u32,
+                enabled: u64,
                 model: &ReferenceModel,
                 ready_core: &[Node],
             ) -> SuiteResult {

@@ -99,10 +99,12 @@ impl SignalMask {
     pub const LOGS: Self = Self(8192);
     /// The notices about the engine's own assertions.
     pub const ASSERTIONS: Self = Self(16384);
+    /// The notices about a user's state machine.
+    pub const MACHINES: Self = Self(32768);
     /// No kind.
     pub(crate) const NOTHING: Self = Self(0);
     /// All kinds.
-    pub const ALL: Self = Self(32767);
+    pub const ALL: Self = Self(u16::MAX);
 
     /// The kinds that are checked when the adapter has no disk reader.
     pub const WITHOUT_MEDIA: Self =

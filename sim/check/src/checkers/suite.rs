@@ -61,10 +61,10 @@ pub struct Suite {
     model: ReferenceModel,
     checkers: Checkers,
     /// The enabled checks, which may report a violation: one bit per entry of [`Self::NAMES`].
-    enabled: u32,
+    enabled: u64,
     /// The checkers that receive signals, as bits: the enabled ones, plus the black-box checkers if
     /// an audit needs their state.
-    listening: u32,
+    listening: u64,
     /// The kinds of signals that are available and that some checker needs.
     subscribed: SignalMask,
     /// Whether the reference model receives signals.

@@ -18,7 +18,7 @@ use synod_reports::table::count;
 
 use crate::trace::event::{Event, Outcome, Stamp};
 use crate::trace::event_record::{EventKind, EventRecord};
-use crate::trace::names::{OperationNames, completion, describe_call, value_labels};
+use crate::trace::names::{OperationNames, value_labels};
 use crate::trace::notice::Notice;
 use crate::trace::notice_line::NoticeLine;
 use crate::trace::observer::Observer;
@@ -214,10 +214,11 @@ impl EventLogRecorder {
     /// Describes the outcome of the latest operation of `process`, and completes `record` with it.
     fn outcome(&self, process: u32, outcome: &Outcome, record: &mut EventRecord) -> String {
         let Some((call, request)) = self.calls.get(&process) else {
-            return completion("its operation", outcome);
+            return self.names.completion("its operation", None, outcome);
         };
         (record.request, record.values) = (Some(*request), value_labels(call));
-        completion(&describe_call(call), outcome)
+        self.names
+            .completion(&self.names.describe(call), Some(call), outcome)
     }
 
     /// Returns the depth and the text of `event`, and stores the details that it shows in `record`.
@@ -282,7 +283,7 @@ impl EventLogRecorder {
                 request,
             } => {
                 (record.request, record.values) = (Some(request), value_labels(call));
-                let (call, id) = (describe_call(call), request_id(request));
+                let (call, id) = (self.names.describe(call), request_id(request));
                 let text = format!("{client} invokes {call} as process {process}{id}");
                 (Story, text)
             }
@@ -311,7 +312,9 @@ impl EventLogRecorder {
                 process,
             } => {
                 let reply = format!("second reply to the read at #{}", since.number);
-                let outcome = completion(&describe_call(call), outcome);
+                let outcome =
+                    self.names
+                        .completion(&self.names.describe(call), Some(call), outcome);
                 let text = format!("{client} (process {process}): {reply}, {outcome}");
                 (Story, text)
             }
@@ -322,7 +325,9 @@ impl EventLogRecorder {
                 outcome,
             } => {
                 record.request = Some((session, sequence));
-                let outcome = completion(&self.names.request(client, (session, sequence)), outcome);
+                let (names, request) = (&self.names, (session, sequence));
+                let call = names.call(client, request);
+                let outcome = names.completion(&names.request(client, request), call, outcome);
                 (Wire, format!("{client} handles a reply: {outcome}"))
             }
             Event::SessionGone { client, session } => (
@@ -422,7 +427,7 @@ impl Observer for EventLogRecorder {
             Notice::FileAffected(file) => self.next_files.push(file.to_string()),
             _ => {}
         }
-        if let Some(line) = NoticeLine::of(stamp, notice) {
+        if let Some(line) = NoticeLine::of(stamp, notice, &self.names) {
             let mut record = EventRecord::default();
             if let Notice::LogLine { event, .. } = notice {
                 record.kind = EventKind::Log(event.term());

@@ -3,21 +3,29 @@
 //! Times are event numbers, so the order is total. An operation with an unknown outcome has no
 //! completion line unless a late reply arrives. The extra reads that stand for duplicate replies
 //! ([`Event::Reread`]) are written after all other lines.
+//!
+//! An operation of a user's workload has no `key`. Its `f` is `own-write` or `own-read`, and its `value`
+//! and `result` are the workload's descriptions.
 
 use std::fmt::Write;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
+use synod_adapter::workload::{DynWorkload, OpaqueCall};
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 
 use crate::trace::event::{Event, Outcome, Stamp};
+use crate::trace::notice::Notice;
 use crate::trace::observer::Observer;
+use crate::workload::log_replay::bytes_of;
 
 /// An observer that records the client history.
 #[derive(Clone, Debug, Default)]
 pub struct HistoryRecorder {
     history: String,
+    /// Describes the run's own operations, if it has any.
+    workload: Option<&'static dyn DynWorkload>,
     pending: Vec<(u32, Arc<Call>)>,
     reread: Vec<Reread>,
 }
@@ -76,6 +84,19 @@ impl HistoryRecorder {
             "value": value,
             "time": stamp.number,
         });
+        if let (Some(workload), Some(call)) = (self.workload, OpaqueCall::of(call)) {
+            let operation = call.operation();
+            line = json!({
+                "process": process,
+                "type": kind,
+                "f": format!("own-{}", operation.kind.name()),
+                "value": workload.show(operation),
+                "time": stamp.number,
+            });
+            if let Some(result) = result {
+                line["result"] = json!(workload.show_result(operation, &bytes_of(result)));
+            }
+        }
         if let Some(Return::Mismatch(saw)) = result {
             line["type"] = json!("fail");
             line["saw"] = saw.as_ref().map_or(Value::Null, text);
@@ -93,6 +114,13 @@ fn text(bytes: &Text) -> Value {
 }
 
 impl Observer for HistoryRecorder {
+    fn on_notice(&mut self, _: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
+        if let Notice::Workload { workload, .. } = *notice {
+            self.workload = Some(workload);
+        }
+        ControlFlow::Continue(())
+    }
+
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
         match event {
             Event::Invoked { process, call, .. } => {

@@ -8,12 +8,14 @@ use synod_adapter::membership::Configuration;
 use synod_adapter::process::{
     Claim, ClientReply, FactLevel, MessageInfo, Refusal, Session, Subject,
 };
+use synod_adapter::workload::{DynWorkload, OpaqueCall, Operation};
 use synod_linearizability::history::operation::{Action, Call, FILLER, Return, Text};
 use synod_reports::aliases::MESSAGES;
 
 use crate::trace::event::{Event, Outcome};
 use crate::trace::event_record::{EventRecord, MessageContent, value_label};
 use crate::trace::pretty::{Pretty, unnamed_value};
+use crate::workload::log_replay::bytes_of;
 
 /// The number of bytes after which a key or value is truncated.
 const SHOWN_MAX: usize = 24;
@@ -141,15 +143,51 @@ impl OperationNames {
     #[must_use]
     pub fn request(&self, client: Client, request: (u64, u64)) -> String {
         let call = self.call(client, request);
-        call.map_or_else(|| describe_by_number(request), describe_call)
+        call.map_or_else(|| describe_by_number(request), |it| self.describe(it))
     }
 
     /// Describes the operation in a session's request with its client, such as `c1's put(k1, v)`.
     #[must_use]
     pub fn client_request(&self, session: u64, sequence: u64) -> String {
         match self.operations.get(&(Ok(session), sequence)) {
-            Some((client, call)) => format!("{client}'s {}", describe_call(call)),
+            Some((client, call)) => format!("{client}'s {}", self.describe(call)),
             None => describe_by_number((session, sequence)),
+        }
+    }
+
+    /// Returns the run's workload and the operation in `call`, if that is a user's own.
+    fn own<'c>(&self, call: &'c Call) -> Option<(&'static dyn DynWorkload, Operation<'c>)> {
+        Some((self.subject?.workload()?, OpaqueCall::of(call)?.operation()))
+    }
+
+    /// Describes an operation, such as `put(k1, v)`.
+    pub(super) fn describe(&self, call: &Call) -> String {
+        match self.own(call) {
+            Some((workload, operation)) => format!("`{}`", workload.show(operation)),
+            None => describe_call(call),
+        }
+    }
+
+    fn describe_result(&self, call: Option<&Call>, result: &Return) -> String {
+        match call.and_then(|call| self.own(call)) {
+            Some((workload, it)) => format!("`{}`", workload.show_result(it, &bytes_of(result))),
+            None => describe_result(result),
+        }
+    }
+
+    /// Describes the outcome of `call`, which `operation` names.
+    pub(super) fn completion(
+        &self,
+        operation: &str,
+        call: Option<&Call>,
+        outcome: &Outcome,
+    ) -> String {
+        match outcome {
+            Outcome::Ok { result, .. } => {
+                format!("{operation} returns {}", self.describe_result(call, result))
+            }
+            Outcome::Fail => format!("{operation} fails without effect"),
+            Outcome::Unknown => "timed out, outcome unknown".to_owned(),
         }
     }
 
@@ -222,7 +260,8 @@ impl OperationNames {
                 ..
             } => {
                 let request = self.decode_request(client, (session.0, sequence), record);
-                format!("{request} returns {}", describe_result(result))
+                let call = self.call(client, (session.0, sequence));
+                format!("{request} returns {}", self.describe_result(call, result))
             }
             ClientReply::Refused {
                 session,
@@ -238,7 +277,7 @@ impl OperationNames {
                 let call = self.call(client, (session.0, sequence));
                 record.request = Some((session.0, sequence));
                 record.message = Some(MessageContent::Rejection(call.map(action_name)));
-                let request = call.map_or_else(|| "request".to_owned(), describe_call);
+                let request = call.map_or_else(|| "request".to_owned(), |it| self.describe(it));
                 format!("{request} is rejected ({reason})")
             }
         }
@@ -246,12 +285,14 @@ impl OperationNames {
 }
 
 fn action_name(call: &Call) -> String {
-    Action::KINDS[call.action.kind()].to_owned()
+    let own = OpaqueCall::of(call).map(|it| it.operation().kind.name());
+    own.unwrap_or(Action::KINDS[call.action.kind()]).to_owned()
 }
 
 /// Returns the labels of the workload values in `call`. The value that it writes comes last.
 pub(super) fn value_labels(call: &Call) -> Vec<String> {
     let values = match &call.action {
+        _ if OpaqueCall::of(call).is_some() => [None, None],
         Action::Get | Action::Delete => [None, None],
         Action::Put(new) | Action::Append(new) => [None, Some(new)],
         Action::Cas { expected, new } => [expected.as_ref(), Some(new)],
@@ -328,7 +369,7 @@ fn display_bytes(bytes: &Text) -> String {
 }
 
 /// Formats an operation as a call, such as `put(k1, v)`.
-pub(super) fn describe_call(call: &Call) -> String {
+fn describe_call(call: &Call) -> String {
     let key = display_bytes(&call.key);
     match &call.action {
         Action::Get => format!("get({key})"),
@@ -342,15 +383,6 @@ pub(super) fn describe_call(call: &Call) -> String {
             display_bytes(new)
         ),
         Action::Delete => format!("delete({key})"),
-    }
-}
-
-/// Describes the outcome of an already formatted `operation`.
-pub(super) fn completion(operation: &str, outcome: &Outcome) -> String {
-    match outcome {
-        Outcome::Ok { result, .. } => format!("{operation} returns {}", describe_result(result)),
-        Outcome::Fail => format!("{operation} fails without effect"),
-        Outcome::Unknown => "timed out, outcome unknown".to_owned(),
     }
 }
 

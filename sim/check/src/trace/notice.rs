@@ -6,6 +6,7 @@ use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::Node;
 use synod_adapter::log_event::{LogEvent, LogEventKind, Voters};
 use synod_adapter::time::Instant;
+use synod_adapter::workload::{DynWorkload, MachineEvent};
 use synod_port::files::FileName;
 
 use crate::checkers::signal::SignalMask;
@@ -94,6 +95,20 @@ pub enum Notice<'a> {
         /// The events, oldest first.
         events: &'a [LogEvent],
     },
+    /// Clients send the operations of a user's workload. This precedes all other notices and events.
+    Workload {
+        /// The workload.
+        workload: &'static dyn DynWorkload,
+        /// Whether the replicas run its machine in this process, so that `Machine` notices follow.
+        has_machine: bool,
+    },
+    /// The user's state machine in a replica has applied a write or loaded a snapshot.
+    Machine {
+        /// The replica.
+        node: Node,
+        /// The event.
+        event: &'a MachineEvent,
+    },
     /// A replica evaluated one of its own assertions.
     Assertion {
         /// The replica.
@@ -125,6 +140,9 @@ impl Notice<'_> {
         match self {
             Self::ReadFeatures { .. } => SignalMask::CLIENTS.union(SignalMask::NOTICES),
             Self::WeakRead(_) => SignalMask::CLIENTS,
+            Self::Workload { .. } | Self::Machine { .. } => {
+                SignalMask::CLIENTS.union(SignalMask::MACHINES)
+            }
             Self::LogReporting { .. } | Self::LogStep { .. } => SignalMask::LOGS,
             Self::Assertion { .. } => SignalMask::ASSERTIONS,
             Self::Fault(..) | Self::FileAffected(_) | Self::LogLine { .. } => SignalMask::NOTHING,

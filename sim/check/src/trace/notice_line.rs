@@ -6,6 +6,7 @@ use synod_adapter::log_event::LogEvent;
 
 use crate::trace::event::Stamp;
 use crate::trace::event_log::LogDepth;
+use crate::trace::names::OperationNames;
 use crate::trace::notice::{LogOrigin, Notice};
 use crate::trace::pretty::Pretty;
 use crate::trace::tags::LineTags;
@@ -20,7 +21,7 @@ pub(super) struct NoticeLine {
 
 impl NoticeLine {
     /// Returns the line of `notice`, or `None` if it has none.
-    pub fn of(stamp: Stamp, notice: &Notice<'_>) -> Option<Self> {
+    pub fn of(stamp: Stamp, notice: &Notice<'_>, names: &OperationNames) -> Option<Self> {
         match *notice {
             Notice::Engine { node, event } => {
                 let depth = match event {
@@ -54,9 +55,14 @@ impl NoticeLine {
                 Some(line)
             }
             Notice::WeakRead(read) => {
-                let mut line = Self::new(LogDepth::Story, read.node, "weak-read", read.to_string());
+                let mut line = Self::new(
+                    LogDepth::Story,
+                    read.node,
+                    "weak-read",
+                    read.describe(names),
+                );
                 line.tags.nodes.push(read.client.to_string());
-                line.tags.key = Some(String::from_utf8_lossy(&read.key).into_owned());
+                line.tags.key = str::from_utf8(&read.key).ok().map(str::to_owned);
                 Some(line)
             }
             Notice::LogLine {

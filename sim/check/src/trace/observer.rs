@@ -3,6 +3,7 @@
 use std::ops::ControlFlow;
 
 use crate::trace::event::{Event, Stamp};
+use crate::trace::names::OperationNames;
 use crate::trace::notice::Notice;
 use crate::trace::notice_line::NoticeLine;
 
@@ -24,7 +25,7 @@ pub trait Observer: Clone {
     /// By default, a notice that has an event number is passed to `on` as an [`Event::Noted`], so
     /// that the numbers have no gaps.
     fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
-        match NoticeLine::of(stamp, notice) {
+        match NoticeLine::of(stamp, notice, &OperationNames::new(None)) {
             Some(NoticeLine { node, text, .. }) => {
                 self.on(stamp, &Event::Noted { node, text: &text })
             }

@@ -8,7 +8,7 @@ use synod_adapter::time::Instant;
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 
 use crate::trace::event::Outcome;
-use crate::trace::names::{completion, describe_call};
+use crate::trace::names::OperationNames;
 
 /// A reply to a read at a log position or with a staleness bound. A read that was sent more than once
 /// can have several.
@@ -48,29 +48,33 @@ impl WeakRead {
             result,
         }
     }
-}
 
-impl Display for WeakRead {
-    /// Writes the read's line in the event log.
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let get = describe_call(&Call {
+    /// Returns the read's line in the event log.
+    pub(super) fn describe(&self, names: &OperationNames) -> String {
+        let call = Call {
             key: self.key.clone(),
             action: Action::Get,
-        });
+        };
+        let get = names.describe(&call);
         let read = match self.mode {
             ReadMode::AtOrAfter(position) => format!("{get} at or after position {position}"),
             ReadMode::Within(bound) => format!("{get} at most {bound} stale"),
             _ => get,
         };
         let (result, place) = (self.result.clone(), None);
-        write!(
-            f,
+        format!(
             "{}: {} (sent at {}; {} had applied the slots below {})",
             self.client,
-            completion(&read, &Outcome::Ok { result, place }),
+            names.completion(&read, Some(&call), &Outcome::Ok { result, place }),
             self.invoked,
             self.node,
             self.below
         )
+    }
+}
+
+impl Display for WeakRead {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.describe(&OperationNames::new(None)))
     }
 }

@@ -9,6 +9,7 @@ use std::ops::ControlFlow;
 use std::rc::Rc;
 
 use synod_adapter::ids::Node;
+use synod_adapter::workload::OpaqueCall;
 use synod_linearizability::checker::final_reads::FinalReadChecker;
 use synod_linearizability::checker::pipeline::PartitionVerdict;
 use synod_linearizability::history::operation::{Action, Return, Text};
@@ -24,6 +25,7 @@ use crate::verdict::linearizability::{
     BUDGET, budget_exceeded, not_linearizable, read_got_write_reply,
 };
 use crate::verdict::{FinalCheck, RunFailure, TestOracle};
+use crate::workload::model_history::ModelHistory;
 
 /// Checks one fork of an audit. Clone it for each further fork.
 #[derive(Clone)]
@@ -35,6 +37,8 @@ pub struct Auditor {
     /// its reads.
     pending: Vec<(u32, Option<Text>)>,
     reads: Vec<Read>,
+    /// The history of a user's workload, if only its model can check the reads.
+    own_history: Option<ModelHistory>,
 }
 
 /// A completed read.
@@ -46,12 +50,17 @@ struct Read {
 }
 
 impl Auditor {
-    pub(super) fn new(suite: Suite, before: FinalReadChecker) -> Self {
+    pub(super) fn new(
+        suite: Suite,
+        before: FinalReadChecker,
+        own_history: Option<ModelHistory>,
+    ) -> Self {
         Self {
             suite,
             before: Rc::new(RefCell::new(before)),
             pending: Vec::new(),
             reads: Vec::new(),
+            own_history,
         }
     }
 
@@ -103,7 +112,8 @@ impl Observer for Auditor {
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
         match event {
             Event::Invoked { process, call, .. } => {
-                let key = (call.action == Action::Get).then(|| call.key.clone());
+                let is_get = call.action == Action::Get && OpaqueCall::of(call).is_none();
+                let key = is_get.then(|| call.key.clone());
                 self.pending.push((*process, key));
             }
             Event::Returned {
@@ -111,10 +121,16 @@ impl Observer for Auditor {
             } => self.returned(*process, outcome),
             _ => {}
         }
+        self.own_history
+            .iter_mut()
+            .for_each(|it| it.on(stamp, event));
         self.suite.on(stamp, event)
     }
 
     fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
+        if let (Notice::Machine { event, .. }, Some(history)) = (notice, &mut self.own_history) {
+            history.on_machine_event(stamp, event);
+        }
         self.suite.on_notice(stamp, notice)
     }
 }
@@ -140,7 +156,10 @@ impl TestOracle for Auditor {
 
     fn check_end(&mut self, ready_core: &[Node]) -> Option<RunFailure> {
         self.suite.close(ready_core);
-        self.failure().or_else(|| self.check_reads())
+        let of_model = || self.own_history.as_ref()?.check();
+        self.failure()
+            .or_else(|| self.check_reads())
+            .or_else(of_model)
     }
 }
 
@@ -160,7 +179,8 @@ mod tests {
                 checks: Checks::All,
                 jury: CheckFilter::default(),
             });
-            let mut auditor = Auditor::new(suite, FinalReadChecker::new(&OnlineChecker::new()));
+            let mut auditor =
+                Auditor::new(suite, FinalReadChecker::new(&OnlineChecker::new()), None);
             auditor.pending.push((1, Some(Text::from(&b"k"[..]))));
             auditor.returned(
                 1,

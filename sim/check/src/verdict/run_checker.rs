@@ -25,12 +25,17 @@ use crate::verdict::deliveries::DeliveryCounter;
 use crate::verdict::linearizability::{BUDGET, LINEARIZABILITY, budget_exceeded, not_linearizable};
 use crate::verdict::visited_states::VisitedStates;
 use crate::verdict::{FinalCheck, Phase, RunCoverage, RunFailure, TestOracle};
+use crate::workload::model_history::ModelHistory;
 
 /// Runs all enabled checkers and the linearizability check on a run, and measures its coverage.
 #[derive(Clone)]
 pub struct RunChecker {
     suite: Suite,
+    /// The history of the key-value store. It stays empty in a run with a user's workload.
     history: OnlineChecker,
+    has_workload: bool,
+    /// The history of a user's workload, if that has a model.
+    own_history: Option<ModelHistory>,
     /// Whether the linearizability check is enabled.
     checks_linearizability: bool,
     /// The number of operations that the linearizability check covered.
@@ -63,6 +68,8 @@ impl RunChecker {
                 jury: filter,
             }),
             history: OnlineChecker::new(),
+            has_workload: false,
+            own_history: None,
             checks_linearizability: judges_histories,
             checked_operations: 0,
             cluster_state: AbstractClusterState::new(replicas),
@@ -74,6 +81,10 @@ impl RunChecker {
     fn check_history(&mut self) -> Option<RunFailure> {
         if !self.checks_linearizability {
             return None;
+        }
+        if let Some(history) = &self.own_history {
+            self.checked_operations = history.len() as u64;
+            return history.check();
         }
         self.checked_operations = self.history.operations() as u64;
         let Report {
@@ -113,6 +124,11 @@ impl Observer for RunChecker {
     #[inline]
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
         match event {
+            _ if self.has_workload => {
+                self.own_history
+                    .iter_mut()
+                    .for_each(|it| it.on(stamp, event));
+            }
             Event::Invoked { process, call, .. } => {
                 self.history.invoke(u64::from(*process), call, stamp.number)
             }
@@ -148,6 +164,22 @@ impl Observer for RunChecker {
     }
 
     fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
+        match (*notice, &mut self.own_history) {
+            (
+                Notice::Workload {
+                    workload,
+                    has_machine,
+                },
+                _,
+            ) => {
+                self.has_workload = true;
+                self.own_history = ModelHistory::new(workload, has_machine);
+            }
+            (Notice::Machine { event, .. }, Some(history)) => {
+                history.on_machine_event(stamp, event)
+            }
+            _ => {}
+        }
         self.suite.on_notice(stamp, notice)
     }
 }
@@ -161,12 +193,17 @@ impl TestOracle for RunChecker {
 
     fn auditor(&self, sent: &[InFlightReply]) -> Auditor {
         let (mut suite, mut history) = (self.suite.auditor(), self.history.clone());
+        let mut own_history = self.own_history.as_ref().and_then(ModelHistory::for_audit);
         for sent in sent {
-            record_completion(&mut history, sent.stamp, sent.process, &sent.outcome);
+            match &mut own_history {
+                Some(history) => history.on(sent.stamp, &sent.as_event()),
+                None if self.has_workload => {}
+                None => record_completion(&mut history, sent.stamp, sent.process, &sent.outcome),
+            }
             // The suite keeps any violation, and the auditor reports it later.
             let _ = suite.on(sent.stamp, &sent.as_event());
         }
-        Auditor::new(suite, FinalReadChecker::new(&history))
+        Auditor::new(suite, FinalReadChecker::new(&history), own_history)
     }
 
     fn judge_clients(&mut self) {
@@ -188,8 +225,8 @@ impl TestOracle for RunChecker {
     }
 
     fn checked(&self) -> Vec<(&'static str, u64)> {
-        let history = self
-            .checks_linearizability
+        let has_model = !self.has_workload || self.own_history.is_some();
+        let history = (self.checks_linearizability && has_model)
             .then_some((LINEARIZABILITY, self.checked_operations));
         self.suite.counts().chain(history).collect()
     }

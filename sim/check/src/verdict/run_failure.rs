@@ -6,10 +6,12 @@ use synod_reports::record::Verdict;
 
 use super::inconclusive::InconclusiveReason;
 use super::{Failure, FinalCheck, HANG, PANIC, PORT};
+use crate::checkers::checker::Checker;
 use crate::checkers::filter::CONTRACT;
 use crate::checkers::registry::Violation;
 use crate::panics::CaughtPanic;
 use crate::reason::FailureReason;
+use crate::workload::state_machine::StateMachineChecker;
 
 /// The reason why a run did not pass, with the check that found it.
 #[derive(Clone, Debug)]
@@ -52,10 +54,13 @@ impl RunFailure {
     /// Classifies a panic in the system under test by the prefix of its message.
     ///
     /// A failed engine assertion (`contract `) is a safety violation. Misuse of the adapter
-    /// interface (`port: `) is a panic under the check [`PORT`], and any other panic falls under
-    /// [`PANIC`].
+    /// interface (`port: `) is a panic under the check [`PORT`], and one in a user's state machine is
+    /// under `state-machine`. Any other falls under [`PANIC`].
     #[must_use]
     pub fn of_panic(panic: &CaughtPanic) -> Self {
+        if let Some(reason) = StateMachineChecker::of_panic(panic, None) {
+            return Self::new(Verdict::Panic, StateMachineChecker::NAME, reason);
+        }
         let (class, check, text) = if let Some(misuse) = panic.message.strip_prefix(MISUSE_PREFIX) {
             (Verdict::Panic, PORT, misuse.to_owned())
         } else if let Some(hang) = panic.message.strip_prefix(HANG_PREFIX) {

@@ -171,6 +171,8 @@ fn correct_commit_of_one_slot_passes() {
     let mut unused = vec![
         "always",
         "lease",
+        "log-replay",
+        "state-machine",
         "read-position",
         "read-prefix",
         "read-staleness",

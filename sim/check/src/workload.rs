@@ -1,0 +1,16 @@
+//! The checks of a run whose clients send a user's own operations.
+//!
+//! | check | blames | how |
+//! |---|---|---|
+//! | [`state_machine`] | the user's machine | compares replicas and restored machines with one that never restarts |
+//! | [`log_replay`] | the engine | compares the clients' results with a replay of the log |
+//! | [`model_history`] | either | checks the client history against the user's sequential model |
+
+mod applied_log;
+mod determinism;
+mod diagnosis;
+pub(crate) mod log_replay;
+mod minimise;
+pub(crate) mod model_history;
+mod reference;
+pub(crate) mod state_machine;
