@@ -10,14 +10,20 @@ use crate::select::{Replica, ReplicaSelection};
 use crate::units::{Count, Diagnostic, Time};
 use crate::value::{Keyword, Ranged};
 
+/// Stands for an absent `key`, because the released field is not optional.
+pub(crate) fn no_key() -> String {
+    "\0".to_owned()
+}
+
 form!(
     /// The table of `invoke`.
     InvokeForm {
         /// The client's name, such as `c1`.
         client: String,
-        /// The operation: `get`, `put`, `append`, `cas` or `delete`.
+        /// The operation: `get`, `put`, `append`, `cas` or `delete`, or a workload's `write` or `read`.
         op: String,
-        /// The key.
+        /// The key, or a single NUL if the step has none.
+        #[serde(default = "no_key")]
         key: String,
         /// The value to put or append.
         value: Option<String>,

@@ -2,14 +2,18 @@
 
 use std::ops::Range;
 
+use synod_adapter::workload::{OpaqueCall, OperationKind};
 use synod_linearizability::history::operation::{Action, Call, Text};
 
-use crate::client_step_form::{ExpectForm, InvokeForm, LagForm};
+use crate::client_step_form::{ExpectForm, InvokeForm, LagForm, no_key};
 use crate::model::{Condition, Expect, Invoke};
 use crate::select::{CLIENTS_MAX, ReplicaSelection, client};
 use crate::steps::{Extent, StepConverter};
 use crate::units::Count;
 use crate::value::{Ranged, suggest};
+
+/// The values of `invoke.op`.
+pub(crate) const OPERATIONS: [&str; 7] = ["get", "put", "append", "cas", "delete", "write", "read"];
 
 type ConditionOf = fn(ReplicaSelection) -> Condition;
 
@@ -109,6 +113,41 @@ impl StepConverter<'_> {
             );
             return None;
         };
+        let (expect, background) = (form.expect.0.clone(), form.background);
+        let call = match form.op.as_str() {
+            "write" => self.own_call(OperationKind::Write, &form, place),
+            "read" => self.own_call(OperationKind::Read, &form, place),
+            _ => self.key_value_call(form, place),
+        };
+        Some(Invoke {
+            client,
+            call: call?,
+            expect,
+            background,
+        })
+    }
+
+    fn own_call(
+        &mut self,
+        kind: OperationKind,
+        form: &InvokeForm,
+        place: &Range<usize>,
+    ) -> Option<Call> {
+        let has_others = form.key != no_key() || form.old.is_some() || form.new.is_some();
+        if let Some(text) = form.value.as_ref().filter(|_| !has_others) {
+            return Some(OpaqueCall::Script(kind, text).to_call());
+        }
+        self.report(
+            place.clone(),
+            format!("wrong arguments for `{}`", form.op),
+            "a key is missing or not allowed",
+            "`write` and `read` are for your own workload, and take only `value`, the text of the \
+             operation; for the key-value store, use `put` and `get`",
+        );
+        None
+    }
+
+    fn key_value_call(&mut self, form: InvokeForm, place: &Range<usize>) -> Option<Call> {
         let text = |text: &String| Text::from(text.as_bytes());
         let InvokeForm {
             op,
@@ -116,10 +155,18 @@ impl StepConverter<'_> {
             value,
             old,
             new,
-            expect,
-            background,
             ..
         } = form;
+        if key == no_key() && Action::KINDS.contains(&op.as_str()) {
+            let message = format!("`{op}` needs a `key`");
+            self.report(
+                place.clone(),
+                message,
+                "no key",
+                "add one, such as key = \"k0\"",
+            );
+            return None;
+        }
         let action = match (op.as_str(), value, new) {
             ("get", None, None) if old.is_none() => Action::Get,
             ("delete", None, None) if old.is_none() => Action::Delete,
@@ -141,24 +188,17 @@ impl StepConverter<'_> {
                 return None;
             }
             _ => {
-                let hint = suggest(&op, Action::KINDS.into_iter());
+                let hint = suggest(&op, OPERATIONS.into_iter());
                 self.report(
                     self.source.find(place.clone(), &op),
                     format!("`{op}` is not an operation"),
                     "unknown operation",
-                    format!("{hint}allowed: {}", Action::KINDS.join(", ")),
+                    format!("{hint}allowed: {}", OPERATIONS.join(", ")),
                 );
                 return None;
             }
         };
-        Some(Invoke {
-            client,
-            call: Call {
-                key: text(&key),
-                action,
-            },
-            expect: expect.0,
-            background,
-        })
+        let key = text(&key);
+        Some(Call { key, action })
     }
 }

@@ -2,6 +2,7 @@
 
 mod fit;
 mod membership;
+mod operations;
 mod reads;
 mod storage;
 
@@ -12,7 +13,7 @@ use synod_adapter::process::Subject;
 use synod_core::run::RunSpec;
 use synod_reports::aliases::SCENARIOS;
 use synod_scenario::fault::ReplicaTarget;
-use synod_scenario::model::{Scenario, Step, Verb};
+use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::{self, Plan};
 
@@ -55,6 +56,7 @@ pub fn scenarios_for_other_engines<'s>(
 /// - The scenario changes members or versions in a way that `subject` does not support.
 /// - The scenario needs leases, reads at any replica or persistent memory, and `subject` has none.
 /// - The scenario depends on crashes or disk faults, and `subject` has no storage.
+/// - The script's operations are not those of the workload of `subject`, or of the key-value store.
 /// - A built-in script invokes operations, and `subject` cannot take retries of them.
 /// - A generic script assumes majority quorums, but some majority is not a quorum of `subject`.
 /// - An expectation depends on a fault whose target cannot be identified in `subject`.
@@ -128,31 +130,8 @@ pub fn why_inapplicable(
             subject.name()
         ));
     }
-    let lacks = |step: &&Step| {
-        matches!(
-            &step.verb,
-            Verb::Invoke(invoke) if !subject.dialect().offers(&invoke.call.action),
-        )
-    };
-    if let Some(step) = scenario.steps.iter().find(lacks) {
-        return Some(format!(
-            "{}: line {} invokes an operation that `{}` does not support",
-            scenario_name,
-            step.line,
-            subject.name()
-        ));
-    }
-    let relies_on_retries = |step: &&Step| matches!(step.verb, Verb::Invoke(_));
-    if let Some(step) = scenario.steps.iter().find(relies_on_retries)
-        && !subject.deduplicates()
-        && is_built_in(scenario)
-    {
-        return Some(format!(
-            "{}: line {} may need to be retried, but `{}` does not deduplicate requests",
-            scenario_name,
-            step.line,
-            subject.name()
-        ));
+    if let Some(reason) = operations::unsupported(subject, scenario) {
+        return Some(format!("{scenario_name}: {reason}"));
     }
     let (fewest, most) = (*subject.replicas().start(), *subject.replicas().end());
     let replicas = scenario.replicas();

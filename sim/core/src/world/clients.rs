@@ -6,6 +6,7 @@ pub(super) mod checks;
 pub(super) mod client;
 mod completion;
 mod generator;
+mod own_operations;
 mod replica_reads;
 mod replies;
 mod service;
@@ -18,12 +19,14 @@ use synod_adapter::ids::{Client, Node};
 use synod_adapter::process::ClientCodec;
 use synod_adapter::reads::ReadMode;
 use synod_adapter::time::{Instant, Span};
-use synod_linearizability::history::operation::Action;
+use synod_adapter::workload::OperationKind;
+use synod_linearizability::history::operation::{Action, Text};
 use synod_reports::record::Operations;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 use synod_scenario::plan::Workload;
 
 use self::client::{ClientState, Finished, OnRefusal, Purpose, Request, RequestParameters};
+use self::own_operations::OwnOperations;
 use self::replica_reads::WeakReads;
 pub(super) use self::replies::{Acknowledgement, Completion};
 use self::service::ServiceStats;
@@ -55,6 +58,8 @@ pub(super) struct Clients {
     workload: Workload,
     pub keys: Keys,
     variations: ValueVariations,
+    /// Set if the clients send a user's own operations.
+    own: Option<OwnOperations>,
     each: Vec<ClientState>,
     /// Whether the workload may start requests.
     working: bool,
@@ -97,6 +102,7 @@ impl Clients {
             each: (0..count).map(client).collect(),
             keys,
             variations: ValueVariations::of(&config.plan),
+            own: config.workload.map(OwnOperations::new),
             working: false,
             retry_order: RetryOrder::Random,
             unlisted: 0,
@@ -126,6 +132,7 @@ impl Clients {
         }
         self.processes = original.processes;
         self.asked_for = original.asked_for;
+        self.own.clone_from(&original.own);
     }
 
     /// Keeps the open requests of the workload from timing out before `deadline`, and switches to
@@ -143,8 +150,11 @@ impl Clients {
         &mut self,
         ctx: &mut Context<'_>,
         network: &mut Network,
-        spec: RequestParameters,
+        mut spec: RequestParameters,
     ) {
+        if let Some(own) = &mut self.own {
+            own.parse(&mut spec.call);
+        }
         let process = self.process(spec.client.0);
         self.submit_for_purpose(ctx, network, process, spec);
     }
@@ -159,9 +169,16 @@ impl Clients {
     ) {
         let process = self.process(client.0);
         self.values += 1;
+        let call = match &mut self.own {
+            Some(own) => {
+                ctx.choices.about(DecisionTarget::Client(client.0));
+                own.draw(OperationKind::Write, client, &mut *ctx.choices)
+            }
+            None => self.keys.write(process, self.values),
+        };
         let spec = RequestParameters {
             client,
-            call: self.keys.write(process, self.values),
+            call,
             purpose: Purpose::Progress,
             patience: timeout,
             on_refusal: OnRefusal::Retry,
@@ -235,6 +252,14 @@ impl Clients {
         }
     }
 
+    /// Returns the keys of the gets that observe the whole state.
+    pub fn audit_keys(&self) -> Vec<Text> {
+        let of_store = || self.keys.names.to_vec();
+        self.own
+            .as_ref()
+            .map_or_else(of_store, OwnOperations::audit_keys)
+    }
+
     /// Returns the number of open requests that have `purpose`.
     pub fn open_for(&self, purpose: Purpose) -> usize {
         let requests = self.each.iter().flat_map(|state| &state.requests);
@@ -258,7 +283,11 @@ impl Clients {
 
     /// Returns the counts of the workload's operations, for each kind that was sent at least once.
     pub fn operations_by_kind(&self) -> BTreeMap<String, Operations> {
-        let kinds = Action::KINDS.into_iter().map(str::to_owned);
+        let mut kinds = Action::KINDS;
+        if self.own.is_some() {
+            kinds[..2].copy_from_slice(&[OperationKind::Read.name(), OperationKind::Write.name()]);
+        }
+        let kinds = kinds.into_iter().map(str::to_owned);
         let counts = kinds.zip(self.by_kind);
         counts.filter(|(_, counts)| counts.sent > 0).collect()
     }

@@ -7,6 +7,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::membership::Deployment;
 use synod_adapter::process::{ProbeLevel, Setup, Subject};
 use synod_adapter::time::Span;
+use synod_adapter::workload::DynWorkload;
 use synod_check::trace::notice::Notice;
 use synod_scenario::fault::{Fault, Partition};
 use synod_scenario::plan::{Plan, Verb};
@@ -20,6 +21,8 @@ pub(super) struct RunConfig {
     /// The plan for last-quorum audits. Computed once, because a run has many audits.
     audit_plan: Arc<Plan>,
     pub subject: &'static dyn Subject,
+    /// [`Subject::workload`], which every step needs.
+    pub workload: Option<&'static dyn DynWorkload>,
     pub setup: Arc<Setup>,
     /// [`Plan::follows_membership`] of the original run, also in its forks.
     pub follows_membership: bool,
@@ -39,6 +42,7 @@ impl RunConfig {
                 && subject.changes_voters(),
             plan,
             subject,
+            workload: subject.workload(),
             restart_setup: setup.after_restart().map(Arc::new),
             setup: Arc::new(setup),
         }
@@ -61,6 +65,7 @@ impl RunConfig {
             plan: self.audit_plan.clone(),
             audit_plan: self.audit_plan.clone(),
             subject: self.subject,
+            workload: self.workload,
             follows_membership: self.follows_membership,
             needs_every_voter: self.needs_every_voter,
             restart_setup: setup.after_restart().map(Arc::new),

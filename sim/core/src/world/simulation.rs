@@ -76,6 +76,13 @@ impl<'o> DynSimulation<'o> {
     /// Schedules the first boots, the faults of the plan, the script and the workload.
     pub fn start(&mut self) {
         let cluster = &mut self.cluster;
+        if let Some(workload) = cluster.config.workload {
+            let has_machine = cluster.config.subject.command().is_none();
+            cluster.ctx.notify(&Notice::Workload {
+                workload,
+                has_machine,
+            });
+        }
         if cluster.config.follows_membership {
             let founders = cluster.membership.log.founders();
             cluster.ctx.notify(&Notice::Founded(founders));

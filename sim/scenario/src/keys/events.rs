@@ -1,9 +1,8 @@
 //! The keys of the script (`[[step]]`) and of the nemesis. Both also accept every fault.
 
-use synod_linearizability::history::operation::Action;
-
 use super::faults::TARGET;
 use super::{COUNT, MS, TIME, TIME_MAX};
+use crate::client_steps::OPERATIONS;
 use crate::constants::VERSION_MAX;
 use crate::fault::FaultBudget;
 use crate::key_types::{Key, Table, ValueKind, concat_keys, keys, keywords};
@@ -208,12 +207,15 @@ static INVOKE: Table = Table::new(
             /// - `append`: Appends `value` to the key's value.
             /// - `cas`: Sets the key to `new` if its value is `old`.
             /// - `delete`: Removes the key.
-            "op": ValueKind::Word(&Action::KINDS), required();
+            /// - `write`: Sends the write in `value` to your own state machine.
+            /// - `read`: Sends the read in `value` to your own state machine.
+            "op": ValueKind::Word(&OPERATIONS), required();
 
-            /// The key to operate on.
-            "key": ValueKind::Text, required();
+            /// The key to operate on. Required, except for `write` and `read`.
+            "key": ValueKind::Text;
 
-            /// The value to write. Required for `put` and `append`, and not allowed otherwise.
+            /// The value of a `put` or an `append`, or the text of a `write` or a `read`. Required for
+            /// those, and not allowed otherwise.
             "value": ValueKind::Text;
 
             /// The value that a `cas` expects to find.
@@ -228,7 +230,8 @@ static INVOKE: Table = Table::new(
             ///
             /// - `ok`: The operation succeeded. For a `cas`, the comparison matched.
             /// - `absent`: A `get` found no value.
-            /// - `{ value = "1" }`: A `get` returned this value.
+            /// - `{ value = "1" }`: A `get` returned this value, or a `write` or `read` a result with this
+            ///   description.
             /// - `mismatch`: A `cas` found a value other than `old`.
             /// - `refused`: A replica rejected the operation, so it had no effect. Unless this outcome
             ///   is listed, the client retries after a rejection.

@@ -423,7 +423,7 @@ fn invoke_needs_the_arguments_of_its_operation() {
     );
     assert_contains(
         &errors("[[step]]\ninvoke = { client = \"c1\", op = \"get\" }\n"),
-        &["the key `key` is missing"],
+        &["`get` needs a `key`"],
     );
     assert_contains(
         &errors(

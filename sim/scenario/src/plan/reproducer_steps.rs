@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use synod_adapter::workload::OpaqueCall;
 use synod_linearizability::history::operation::{Action, Call};
 
 use synod_reports::markers::SOMETIMES;
@@ -70,27 +71,15 @@ fn write_step(out: &mut String, step: &Step, verb: &Verb, more: &[String]) -> st
         Verb::Resume(who) => writeln!(out, "resume = {}", format_selector(who)),
         Verb::Invoke {
             client,
-            call: Call { key, action },
+            call,
             expect,
             background,
         } => {
             write!(
                 out,
-                "invoke = {{ client = \"{client}\", key = {}",
-                text(key)
+                "invoke = {{ client = \"{client}\", {}",
+                format_call(call)
             )?;
-            match action {
-                Action::Get => write!(out, ", op = \"get\"")?,
-                Action::Delete => write!(out, ", op = \"delete\"")?,
-                Action::Put(value) => write!(out, ", op = \"put\", value = {}", text(value))?,
-                Action::Append(value) => write!(out, ", op = \"append\", value = {}", text(value))?,
-                Action::Cas { expected, new } => {
-                    write!(out, ", op = \"cas\", new = {}", text(new))?;
-                    if let Some(old) = expected {
-                        write!(out, ", old = {}", text(old))?;
-                    }
-                }
-            }
             more.iter().try_for_each(|entry| write!(out, ", {entry}"))?;
             writeln!(
                 out,
@@ -114,6 +103,26 @@ fn write_step(out: &mut String, step: &Step, verb: &Verb, more: &[String]) -> st
         }
         Verb::Sleep(length) => writeln!(out, "sleep = {}", span(*length)),
     }
+}
+
+/// Formats the keys of an `invoke` that describe its operation.
+fn format_call(call: &Call) -> String {
+    if let Some(operation) = OpaqueCall::of(call).map(OpaqueCall::operation) {
+        let value = text(&operation.bytes.into());
+        return format!("op = \"{}\", value = {value}", operation.kind.name());
+    }
+    let arguments = match &call.action {
+        Action::Get | Action::Delete => String::new(),
+        Action::Put(value) | Action::Append(value) => format!(", value = {}", text(value)),
+        Action::Cas { expected, new } => {
+            let old = expected
+                .as_ref()
+                .map(|old| format!(", old = {}", text(old)));
+            format!(", new = {}{}", text(new), old.unwrap_or_default())
+        }
+    };
+    let (key, op) = (text(&call.key), Action::KINDS[call.action.kind()]);
+    format!("key = {key}, op = \"{op}\"{arguments}")
 }
 
 /// Formats a fault as a TOML key and value.

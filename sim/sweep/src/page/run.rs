@@ -24,7 +24,7 @@ use synod_reports::table::{duration, grouped};
 use crate::build;
 use crate::page::rows::{RowCollector, at, state};
 use crate::page::spans::spans_of;
-use crate::page::{counterexample, stall, transition};
+use crate::page::{counterexample, own_operations, stall, transition};
 
 /// The number of messages and other events that fit into an HTML report.
 pub const REPORT_ROWS_MAX: usize = 24_000;
@@ -58,11 +58,15 @@ pub(crate) fn of_typed_run(
     rows_max: usize,
 ) -> Page {
     let failed = record.verdict.is_failure();
+    let lines = history;
     let history = history.and_then(parse_history);
     let failing = history.as_ref().filter(|_| failed);
     let why = failing.and_then(|history| counterexample_for(involved, history));
     let end = at(seen.last());
-    let operations = operations(seen, history.as_ref());
+    let mut operations = operations(seen, history.as_ref());
+    if let (Some(lines), None) = (lines, &history) {
+        own_operations::label(&mut operations, lines);
+    }
     let stuck = why.as_ref().and_then(|why| {
         let found = operations.iter().find(|one| one.id == why.operation);
         found.and_then(|one| one.ret)

@@ -80,8 +80,8 @@ impl ClientChecks {
         timeout: Span,
     ) -> usize {
         self.finished.clear();
-        let keys = clients.keys.names.clone();
-        for key in keys.iter() {
+        let keys = clients.audit_keys();
+        for key in &keys {
             let read =
                 RequestParameters::read(self.audit_reader(), key.clone(), Purpose::Audit, timeout);
             clients.submit(ctx, network, read);

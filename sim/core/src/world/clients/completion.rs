@@ -60,7 +60,7 @@ impl Clients {
     }
 
     /// Ends a request that is no longer in the list of open requests.
-    fn end(&mut self, ctx: &mut Context<'_>, client: u16, request: Request, outcome: Outcome) {
+    fn end(&mut self, ctx: &mut Context<'_>, client: u16, request: Request, mut outcome: Outcome) {
         let is_weak_read = request.weak_mode().is_some();
         let is_in_history = request.attempts > 0 && !is_weak_read;
         if is_in_history {
@@ -75,7 +75,9 @@ impl Clients {
             state.processes.push(request.process);
         }
         if let Outcome::Ok { result, .. } = &outcome {
-            if let Some(key) = self.keys.index(&request.call.key) {
+            if let Some(own) = &mut self.own {
+                own.on_result(state.number, &request.call, result);
+            } else if let Some(key) = self.keys.index(&request.call.key) {
                 state.remember_value(key, &request.call.action, result);
             }
             if is_in_history && !request.was_sent_once() && request.call.action == Action::Get {
@@ -85,6 +87,9 @@ impl Clients {
             if request.purpose == Purpose::Workload {
                 self.by_kind[request.call.action.kind()].answered += 1;
             }
+        }
+        if let (Some(own), Purpose::Script(_)) = (&self.own, request.purpose) {
+            own.describe(&request.call, &mut outcome);
         }
         if request.purpose != Purpose::Workload {
             self.finished.push(Finished {

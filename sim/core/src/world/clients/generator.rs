@@ -2,6 +2,7 @@
 
 use synod_adapter::ids::Client;
 use synod_adapter::time::Span;
+use synod_adapter::workload::OperationKind;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
 use synod_scenario::plan::Workload;
 
@@ -100,9 +101,16 @@ impl Clients {
         let process = self.process(client);
         self.values += 1;
         let last_seen = self.each[usize::from(client)].seen[drawn.key].as_ref();
-        let mut call = self.keys.call(drawn, process, self.values, last_seen);
-        self.variations
-            .apply(&mut call.action, last_seen, client, choices);
+        let call = match (&mut self.own, drawn.kind) {
+            (Some(own), Kind::Get) => own.draw(OperationKind::Read, Client(client), choices),
+            (Some(own), _) => own.draw(OperationKind::Write, Client(client), choices),
+            (None, _) => {
+                let mut call = self.keys.call(drawn, process, self.values, last_seen);
+                self.variations
+                    .apply(&mut call.action, last_seen, client, choices);
+                call
+            }
+        };
         let spec = RequestParameters {
             client: Client(client),
             call,

@@ -7,6 +7,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::membership::Member;
 use synod_adapter::process::{Input, Output};
 use synod_adapter::time::Span;
+use synod_adapter::workload;
 use synod_check::trace::event::Event;
 use synod_check::trace::notice::Notice;
 use synod_port::files::{DiskOp, OpId};
@@ -108,6 +109,9 @@ impl DynCluster<'_> {
         let watchdog = watchdog::begin_step(node.0, self.ctx.next_trace_number);
         let old_deadline = command.map(|_| process.deadline());
         collector::begin_step();
+        if let Some(own) = self.config.workload {
+            workload::begin_step(own);
+        }
         let result = catch_unwind(AssertUnwindSafe(|| process.step(now, input, outputs)));
         for evaluation in &collector::end_step() {
             let is_first = self.trackers.sometimes.record(node, evaluation);
@@ -116,6 +120,11 @@ impl DynCluster<'_> {
                 evaluation,
                 is_news: is_first || evaluation.violation.is_some(),
             });
+        }
+        if self.config.workload.is_some() {
+            for event in &workload::end_step() {
+                self.ctx.notify(&Notice::Machine { node, event });
+            }
         }
         if let Err(panic) = result {
             // The last lines that the engine logged often explain its panic.

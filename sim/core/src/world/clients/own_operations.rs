@@ -1,0 +1,94 @@
+//! Draws the operations of a user's workload, in place of those of the key-value store.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use synod_adapter::ids::Client;
+use synod_adapter::process::MISUSE_PREFIX;
+use synod_adapter::workload::{DynWorkload, OpaqueCall, OperationKind, OperationSource};
+use synod_check::trace::event::Outcome;
+use synod_linearizability::history::operation::{Call, Return, Text};
+use synod_scenario::choices::{DecisionSource, StreamKey, Topic};
+
+/// The state of a user's workload in one run.
+#[derive(Clone)]
+pub(super) struct OwnOperations {
+    workload: &'static dyn DynWorkload,
+    /// The number of operations so far.
+    count: u32,
+    /// The last acknowledged write of each client, and its result.
+    last_writes: BTreeMap<Client, (Text, Text)>,
+}
+
+impl OwnOperations {
+    pub const fn new(workload: &'static dyn DynWorkload) -> Self {
+        Self {
+            workload,
+            count: 0,
+            last_writes: BTreeMap::new(),
+        }
+    }
+
+    /// Draws an operation of `client`. `choices` must be about the request.
+    pub fn draw(
+        &mut self,
+        kind: OperationKind,
+        client: Client,
+        choices: &mut dyn DecisionSource,
+    ) -> Call {
+        let seed = choices.draw(StreamKey::link(Topic::Value, client.0, 1), 1 << 62);
+        let last_write = self.last_writes.get(&client);
+        let last_write = last_write.map(|(operation, result)| (&operation[..], &result[..]));
+        let mut source = OperationSource::new(seed, self.count, client, last_write);
+        let bytes = self.workload.next(kind, &mut source);
+        self.call(kind, &bytes)
+    }
+
+    /// Replaces the text of a script's operation with the operation.
+    pub fn parse(&mut self, call: &mut Call) {
+        let Some(OpaqueCall::Script(kind, text)) = OpaqueCall::of(call) else {
+            return;
+        };
+        match self.workload.parse(kind, text) {
+            Ok(bytes) => *call = self.call(kind, &bytes),
+            Err(problem) => panic!("{MISUSE_PREFIX}the workload cannot parse `{text}`: {problem}"),
+        }
+    }
+
+    fn call(&mut self, kind: OperationKind, bytes: &[u8]) -> Call {
+        self.count += 1;
+        match kind {
+            OperationKind::Write => OpaqueCall::Write(self.count, bytes).to_call(),
+            OperationKind::Read => OpaqueCall::Read(bytes).to_call(),
+        }
+    }
+
+    /// Returns the keys of the gets that carry the audit reads.
+    pub fn audit_keys(&self) -> Vec<Text> {
+        let reads = BTreeSet::from_iter(self.workload.audit_reads());
+        let key = |read: &Vec<u8>| OpaqueCall::Read(read).to_call().key;
+        reads.iter().map(key).collect()
+    }
+
+    /// Notes that `call` of `client` has succeeded with `result`.
+    pub fn on_result(&mut self, client: Client, call: &Call, result: &Return) {
+        if let (Some(OpaqueCall::Write(_, bytes)), Return::Value(Some(result))) =
+            (OpaqueCall::of(call), result)
+        {
+            self.last_writes
+                .insert(client, (bytes.into(), result.clone()));
+        }
+    }
+
+    /// Replaces the result in `outcome` with its description, which is what a script expects.
+    pub fn describe(&self, call: &Call, outcome: &mut Outcome) {
+        if let Some(call) = OpaqueCall::of(call)
+            && let Outcome::Ok {
+                result: Return::Value(Some(result)),
+                ..
+            } = outcome
+        {
+            let text = self.workload.describe_result(call.operation(), result);
+            *result = text.as_bytes().into();
+        }
+    }
+}
