@@ -1,4 +1,5 @@
-//! Translates between the simulator's clients and the bodies of Maelstrom's `lin-kv` workload.
+//! Translates between the simulator's clients and the bodies of Maelstrom's `lin-kv` workload, or those
+//! of the engine's own workload.
 //!
 //! A `msg_id` encodes the request's sequence number and its operation. The meaning of an error
 //! depends on the operation, and the replica that answers may never have seen the request. So a
@@ -10,12 +11,14 @@ use std::borrow::Cow;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use synod_adapter::kit::client_codec::{PlainCodec, encode_reply};
+use synod_adapter::workload::OpaqueCall;
 use synod_adapter::{
     Action, Bytes, Call, ClientCodec, ClientReply, Node, Refusal, Return, Session,
 };
 
 use crate::child_error::ProtocolError;
 use crate::handshake::{Handshake, Operation};
+use crate::workload;
 
 /// The distance between the `msg_id`s of consecutive requests.
 const ID_STRIDE: u64 = 8;
@@ -115,7 +118,9 @@ const fn operation_of(action: &Action) -> Operation {
 pub(crate) struct Request<'a> {
     #[serde(flatten)]
     operation: RequestOperation<'a>,
-    key: Cow<'a, str>,
+    /// Absent from `apply` and `query`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key: Option<Cow<'a, str>>,
     /// Increases with each request of the client, and stays the same in a retry.
     msg_id: u64,
     /// The client will not retry a request with a lower `msg_id`.
@@ -142,12 +147,30 @@ enum RequestOperation<'a> {
         create_if_not_exists: bool,
     },
     Delete,
+    /// A write of the engine's own workload.
+    Apply {
+        /// Identifies the write in the run, for `applied`.
+        id: u32,
+        operation: Value,
+    },
+    /// A read of the engine's own workload.
+    Query {
+        operation: Value,
+    },
 }
 
 impl<'a> Request<'a> {
     pub fn new(sequence: u64, answered_below: u64, call: &'a Call) -> Self {
         let text = |bytes: &'a [u8]| String::from_utf8_lossy(bytes);
-        let operation = match &call.action {
+        let own = OpaqueCall::of(call).map(|own| {
+            let operation = workload::decode(own.operation().bytes);
+            match own {
+                OpaqueCall::Write(id, _) => RequestOperation::Apply { id, operation },
+                _ => RequestOperation::Query { operation },
+            }
+        });
+        let key = own.is_none().then(|| text(&call.key));
+        let operation = own.unwrap_or_else(|| match &call.action {
             Action::Get => RequestOperation::Read,
             Action::Put(value) => RequestOperation::Write { value: text(value) },
             Action::Append(value) => RequestOperation::Append { value: text(value) },
@@ -157,10 +180,10 @@ impl<'a> Request<'a> {
                 create_if_not_exists: expected.is_none(),
             },
             Action::Delete => RequestOperation::Delete,
-        };
+        });
         Self {
             operation,
-            key: text(&call.key),
+            key,
             msg_id: msg_id(sequence, &call.action),
             answered_below: answered_below * ID_STRIDE,
         }
@@ -176,6 +199,9 @@ pub(crate) struct Reply {
     in_reply_to: u64,
     /// In `read_ok`, the value, or null if there is none. In error 22, optionally the value found.
     value: Option<String>,
+    /// In `apply_ok` and `query_ok`, the result.
+    #[serde(default)]
+    result: Value,
     /// In `error`, one of Maelstrom's codes. By default 0, which its Go library omits.
     code: Option<u32>,
     /// In error 11, optionally the replica to try next. Any other value is ignored.
@@ -192,6 +218,8 @@ enum ReplyKind {
     AppendOk,
     CasOk,
     DeleteOk,
+    ApplyOk,
+    QueryOk,
     Error,
 }
 
@@ -220,6 +248,9 @@ impl Reply {
             | (ReplyKind::AppendOk, Operation::Append)
             | (ReplyKind::CasOk, Operation::Cas)
             | (ReplyKind::DeleteOk, Operation::Delete) => done(Return::Done),
+            (ReplyKind::ApplyOk, Operation::Write) | (ReplyKind::QueryOk, Operation::Read) => {
+                done(Return::Value(Some(workload::encode(self.result).into())))
+            }
             (ReplyKind::Error, _) => match (self.code.unwrap_or(TIMEOUT), operation) {
                 (TEMPORARILY_UNAVAILABLE, _) => {
                     refused(Refusal::Retry(self.leader.as_str().and_then(replica)))

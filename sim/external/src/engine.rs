@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use synod_adapter::assumptions::majorities;
 use synod_adapter::kit::durable_blob::{DurableBlob, FILE_PREFIXES};
+use synod_adapter::workload::DynWorkload;
 use synod_adapter::{
     BugInfo, ClientCodec, Clocks, Disks, FileName, Links, LogEventKind, Node, Process, Reader,
     Setup, Span, Subject, SubjectOption, catalog,
@@ -16,6 +17,7 @@ use crate::handshake::{self, CommandName, Handshake, Storage, Suite};
 use crate::peer_messages::{PeerFrames, Role, ballot_as};
 use crate::pool::Pool;
 use crate::replica::Replica;
+use crate::workload::ChildWorkload;
 
 /// The engine that this process tests, if it is an external one.
 static INSTALLED: OnceLock<&Engine> = OnceLock::new();
@@ -34,7 +36,8 @@ pub struct Engine(&'static Declared);
 /// What an engine has declared. It is never freed, because a [`Subject`] hands out static data.
 pub(crate) struct Declared {
     pub handshake: &'static Handshake,
-    pub pool: Pool,
+    pub pool: &'static Pool,
+    workload: Option<ChildWorkload>,
     pub frames: PeerFrames,
     pub events: Vec<LogEventKind>,
     pub leads_is_event: bool,
@@ -55,6 +58,7 @@ impl Engine {
             problem: format!("failed the handshake: it {error}"),
         })?;
         pool.idle().push(child);
+        let pool: &'static Pool = Box::leak(Box::new(pool));
         let handshake: &'static Handshake = Box::leak(Box::new(handshake));
         let names =
             |names: &'static [String]| &*Vec::leak(names.iter().map(String::as_str).collect());
@@ -69,6 +73,8 @@ impl Engine {
         Ok(Self(Box::leak(Box::new(Declared {
             handshake,
             pool,
+            workload: (handshake.workload.as_ref())
+                .map(|declaration| ChildWorkload { declaration, pool }),
             frames: PeerFrames(names(&handshake.kinds)),
             events: handshake.event_kinds(),
             leads_is_event: handshake.leads_is_event(),
@@ -174,6 +180,14 @@ impl Subject for Engine {
 
     fn dialect(&self) -> &'static dyn ClientCodec {
         &self.0.codec
+    }
+
+    fn workload(&self) -> Option<&dyn DynWorkload> {
+        Some(self.0.workload.as_ref()?)
+    }
+
+    fn runs_workloads(&self) -> bool {
+        self.0.workload.is_some()
     }
 
     fn deduplicates(&self) -> bool {

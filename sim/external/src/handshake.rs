@@ -9,6 +9,7 @@ use synod_adapter::ids::REPLICAS_MAX;
 use crate::child_error::ProtocolError;
 use crate::events::EventName;
 use crate::protocol::{Base64, Name, VERSION};
+use crate::workload::WorkloadDeclaration;
 
 /// The first line of a child: the answer to `hello`.
 #[derive(Deserialize, Debug)]
@@ -39,6 +40,8 @@ pub(crate) struct Handshake {
     pub resets: bool,
     /// The supported operations. By default, `read`, `write` and `cas`.
     pub operations: Option<Vec<Operation>>,
+    /// The engine's own operations, which clients send in place of `operations`.
+    pub workload: Option<WorkloadDeclaration>,
     /// Whether a `cas` with a null `from` must create a missing key. Otherwise it may fail with
     /// error 20, as in Maelstrom's `lin-kv` workload.
     #[serde(default)]
@@ -179,6 +182,14 @@ impl Handshake {
             (
                 self.offers(Operation::Read) && self.offers(Operation::Write),
                 "`operations` must include `read` and `write`",
+            ),
+            (
+                self.workload.is_none() || self.operations.is_none(),
+                "an engine has either `operations` or a `workload`",
+            ),
+            (
+                (self.workload.as_ref()).is_none_or(|it| !it.audit_reads.is_empty()),
+                "`workload.audit_reads` needs at least one read",
             ),
             (
                 1 <= fewest && fewest <= most && most <= REPLICAS_MAX,

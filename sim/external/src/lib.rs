@@ -43,6 +43,7 @@ mod protocol;
 mod records;
 mod replica;
 mod transcript;
+mod workload;
 
 pub use engine::{Engine, StartError};
 pub use process_tree::{record_orphans, unreaped_cpu_time};

@@ -216,6 +216,8 @@ pub(crate) enum Command {
     Event(Event),
     /// Reports an evaluation of an assertion.
     Assert(Assertion),
+    /// The replica has applied a write of the engine's own workload.
+    Applied { id: u32, result: Value },
     /// With `records` storage, adds records to a file.
     Append { file: String, records: Vec<Value> },
     /// With `records` storage, replaces all records of a file.
@@ -350,6 +352,7 @@ mod tests {
     use crate::clients::{Reply, Request};
     use crate::handshake::Handshake;
     use crate::peer_messages::PeerBody;
+    use crate::workload::{Answer, Question};
 
     /// One line of Synod's step protocol, version 1.
     #[derive(JsonSchema)]
@@ -371,6 +374,7 @@ mod tests {
     enum InputBody<'a> {
         Notice(Notice<'a>),
         Request(Request<'a>),
+        Question(Question),
         Peer(PeerBody<'a>),
     }
 
@@ -381,6 +385,7 @@ mod tests {
         Handshake(Box<Handshake>),
         ToSimulator(Command),
         ToClient(Reply),
+        Answer(Answer),
         ToPeer(PeerBody<'a>),
     }
 

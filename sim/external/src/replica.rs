@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 use synod_adapter::kit::client_codec;
 use synod_adapter::membership::OperatorCommand;
+use synod_adapter::workload::report_write;
 use synod_adapter::{Client, Input, LogEvent, Node, Now, OpId, Output, Process, Setup};
 
 use crate::child::Child;
@@ -19,6 +20,7 @@ use crate::peer_messages::{self, Role};
 use crate::protocol::{Command, Envelope, Notice, ReplicaLine, SIMULATOR, Settings, parse_body};
 use crate::records::{Change, RecordStore};
 use crate::transcript::{self, Line};
+use crate::workload;
 
 /// A replica whose logic runs in a child process.
 pub(crate) struct Replica {
@@ -187,6 +189,10 @@ impl Replica {
             }
             (Command::Event(event), _) => self.on_event(event)?,
             (Command::Assert(assertion), _) => assertion.record()?,
+            (Command::Applied { id, result }, _) if self.engine.handshake.workload.is_some() => {
+                report_write(id, workload::encode(result).into());
+            }
+            (Command::Applied { .. }, _) => {}
             _ if storage == Storage::None => {
                 return Err(ProtocolError::NoStorage);
             }

@@ -111,7 +111,7 @@ export class Replica {
   onRequest(client, request) {
     if (this.role !== "leader") {
       this.refuse(client, request);
-    } else if (request.type === "read") {
+    } else if (request.type === "read" || request.type === "query") {
       this.reads.push({ round: ++this.round, client, request });
       this.broadcast();
       this.serveReads();
@@ -421,6 +421,9 @@ export class Replica {
       this.host.report("apply", { index: this.commitIndex, hash: entry });
       if (!entry.request || !entry.client) continue;
       const reply = execute(this.values, entry.request);
+      if (entry.request.type === "apply") {
+        this.host.write("synod", { type: "applied", id: entry.request.id, result: reply.result });
+      }
       if (this.role === "leader" && entry.term === this.term) this.host.send(entry.client, reply);
     }
     const interval = this.init.settings.snapshot;
