@@ -44,6 +44,16 @@ pub fn with_fingerprint_of(check: &str, message: String, identity: &str) -> Stri
     format!("{message}{TAG}{:08x}]", hash(check, identity))
 }
 
+/// Returns `message` without the tag that fixes its fingerprint, for a reader.
+#[must_use]
+pub fn untagged(message: &str) -> String {
+    let tagged = message.rsplit_once(TAG);
+    match tagged.and_then(|(text, rest)| Some((text, rest.split_once(']')?.1))) {
+        Some((text, rest)) => format!("{text}{rest}"),
+        None => message.to_owned(),
+    }
+}
+
 /// Returns the hash in the tag of `message`, if it has one.
 fn tagged_hash(message: &str) -> Option<u64> {
     let (digits, _) = message.rsplit_once(TAG)?.1.split_once(']')?;

@@ -36,7 +36,8 @@ pub fn verdict(summary: &Summary, title: &str) -> String {
             run_name(&failure.scenario, failure.seed),
             failure.fingerprint
         ));
-        let shown = failure.message.lines().take(3);
+        let message = crate::fingerprint::untagged(&failure.message);
+        let shown = message.lines().take(3);
         lines.extend(shown.map(|text| format!("    {}", text.trim_end())));
     }
     for known in &summary.known {

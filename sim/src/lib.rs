@@ -29,11 +29,17 @@
 //! 3. Run `cargo run --release -- sweep` in the package. [`main!`] gives it the whole `synod`
 //!    command, with your engine as the default.
 //!
+//! # Test your own state machine
+//!
+//! Run `synod new-harness my-service --state-machine`, or implement [`workload::Workload`] and name it
+//! in [`test!`].
+//!
 //! # Contents
 //!
 //! | Item | Purpose |
 //! |---|---|
 //! | [`adapter`], [`prelude`] | the traits that an engine implements, and a kit of reusable parts |
+//! | [`workload`] | your own state machine and operations, on any engine |
 //! | [`main!`], [`main_with`] | the `synod` command for your own engines |
 //! | [`test!`], [`testing`] | scenarios as `cargo test` tests |
 //! | [`builtin`] | the adapters that ship with Synod |
@@ -54,6 +60,8 @@ pub use released::*;
 pub use synod_adapter as adapter;
 pub use synod_adapter::assert;
 pub use synod_builtin as builtin;
+#[doc(inline)]
+pub use synod_builtin::workload;
 pub use synod_cli::main_with;
 pub use synod_linearizability as linearizability;
 
@@ -61,6 +69,11 @@ pub use synod_linearizability as linearizability;
 #[cfg(doctest)]
 #[doc = include_str!("../docs/guides/testing-your-engine.md")]
 struct EngineGuide;
+
+/// Compiles the Rust example of the guide to testing a state machine.
+#[cfg(doctest)]
+#[doc = include_str!("../docs/guides/your-state-machine.md")]
+struct StateMachineGuide;
 
 /// Compiles the Rust example of the guide to assertions.
 #[cfg(doctest)]

@@ -3,11 +3,14 @@
 //!
 //! The package's engine is then replaced with a copy of the built-in `abd` adapter, which must give
 //! the same digests as the original. This shows that the public API is enough to write an adapter.
+//!
+//! The package of `--state-machine` must pass its test, run on a real cluster, and fail with the bug that
+//! its README suggests.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 
 use crate::cargo::{self, DevBuild};
 use crate::process;
@@ -28,7 +31,8 @@ pub struct Arguments {
 
 /// Creates the package under `target/`, and returns an error for the first step that fails.
 pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
-    let package = Package::create(root)?;
+    check_state_machine(root)?;
+    let package = Package::create(root, PACKAGE_NAME, &[])?;
     process::stdout(&mut package.cargo("test"))?;
     for (line, status) in [
         ("sweep --seeds 0..200", 0),
@@ -51,6 +55,32 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<()> {
     Ok(())
 }
 
+fn check_state_machine(root: &Path) -> Result<()> {
+    let package = Package::create(root, "bank", &["--state-machine"])?;
+    process::stdout(&mut package.cargo("test"))?;
+    let serve = |operations: &[&str]| {
+        process::stdout(package.cargo("run --features server").args(operations))
+    };
+    serve(&["open ann", "deposit ann 5"])?;
+    let balance = serve(&["balance ann"])?;
+    ensure!(
+        balance == "balance ann: 5\n",
+        "after a restart, the bank answers {balance:?}"
+    );
+
+    let file = package.folder.join("src/lib.rs");
+    write(
+        &file,
+        read(&file)?.replace("    receipts:", "    #[serde(skip)]\n    receipts:"),
+    )?;
+    let output = process::stdout_with_status(&mut package.cargo("test"), 101)?;
+    ensure!(
+        output.contains("a field were missing"),
+        "the bank's bug is not blamed:\n{output}"
+    );
+    Ok(())
+}
+
 /// The generated package.
 struct Package {
     folder: PathBuf,
@@ -59,12 +89,13 @@ struct Package {
 }
 
 impl Package {
-    fn create(root: &Path) -> Result<Self> {
+    fn create(root: &Path, name: &str, options: &[&str]) -> Result<Self> {
         let parent = root.join("target/harness-template");
-        let (folder, build) = (parent.join(PACKAGE_NAME), parent.join("build"));
+        let (folder, build) = (parent.join(name), parent.join("build"));
         remove_folder(&folder)?;
         let mut synod = Command::new(DevBuild::new()?.synod);
-        process::stdout(synod.args(["new-harness", PACKAGE_NAME, "-o"]).arg(&folder))?;
+        synod.args(["new-harness", name]).args(options);
+        process::stdout(synod.arg("-o").arg(&folder))?;
         // The workspace's dependency versions are downloaded already, so the build can be offline.
         write(&folder.join("Cargo.lock"), read(&root.join("Cargo.lock"))?)?;
         Ok(Self { folder, build })
@@ -74,7 +105,8 @@ impl Package {
     fn cargo(&self, subcommand: &str) -> Command {
         let mut cargo = cargo::command();
         cargo
-            .args([subcommand, "--release", "--quiet", "--offline", "--"])
+            .args(subcommand.split(' '))
+            .args(["--release", "--quiet", "--offline", "--"])
             .current_dir(&self.folder)
             .env("CARGO_TARGET_DIR", &self.build);
         cargo

@@ -24,7 +24,7 @@ mod suspects;
 #[cfg(test)]
 mod tests;
 
-use synod_check::checkers::filter::EXPECTATION;
+use synod_check::checkers::filter::{EXPECTATION, STATE_MACHINE};
 use synod_check::reason::Involved;
 use synod_check::trace::event_record::TypedTrace;
 use synod_reports::record::{RunRecord, Verdict};
@@ -76,6 +76,11 @@ pub(crate) fn failure_summary(
     let Some(last) = log.last() else {
         return String::new();
     };
+    // The message lists the writes that matter, and no event of the cluster adds to that.
+    if record.check.as_deref() == Some(STATE_MACHINE) {
+        let commands = next_commands(replay_command, &EventFilter::default(), last, true);
+        return section("Next", commands);
+    }
     let anomaly = counterexample.as_ref().map(|found| &found.description[..]);
     let is_stall = record.verdict == Verdict::Liveness;
     let is_whole_log = log.len() == report.tale.len();

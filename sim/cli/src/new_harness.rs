@@ -1,4 +1,4 @@
-//! `synod new-harness`: generates a project for testing a user's own engine.
+//! `synod new-harness`: generates a project for testing a user's own engine or state machine.
 
 use std::fs;
 use std::path::{Component, Path, PathBuf};
@@ -18,6 +18,7 @@ Examples:
   synod new-harness my-engine                         create ./my-engine
   synod new-harness my-engine -o ../tests/simulated
   synod new-harness my-engine --lang python           a program for `synod sweep --exec`
+  synod new-harness my-service --state-machine        a state machine on Synod's engine
 
 The project contains a small working engine with one injectable bug. Replace the engine in \
 src/engine.rs, node.py, main.go or node.mjs with your own.")]
@@ -28,6 +29,9 @@ pub struct NewHarnessArgs {
     /// The language of the engine
     #[arg(long, value_enum, default_value = "rust")]
     lang: Language,
+    /// Write a small bank with its simulation test and its server, in place of an engine
+    #[arg(long, conflicts_with = "lang")]
+    state_machine: bool,
     /// The folder to create, which must not exist [default: ./NAME]
     #[arg(short, long, value_name = "DIR")]
     output: Option<PathBuf>,
@@ -92,7 +96,7 @@ const JAVASCRIPT: ExternalTemplate = ExternalTemplate {
 const EXTERNAL_GUIDE: &str = include_str!("../template/external-guide.md");
 
 /// Names that Cargo reserves, and the names of Synod's own packages.
-const RESERVED: [&str; 19] = [
+const RESERVED: &[&str] = &[
     "build",
     "deps",
     "examples",
@@ -106,6 +110,7 @@ const RESERVED: [&str; 19] = [
     "synod-engine",
     "synod-external",
     "synod-forward",
+    "synod-host",
     "synod-linearizability",
     "synod-port",
     "synod-reports",
@@ -117,7 +122,13 @@ const RESERVED: [&str; 19] = [
 /// The path and template of each generated file. `NAME` stands for the package's name, and `SYNOD`
 /// for its dependency on `synod-sim`.
 const FILES: [(&str, &str); 8] = [
-    ("Cargo.toml", include_str!("../template/manifest.toml")),
+    (
+        "Cargo.toml",
+        concat!(
+            include_str!("../template/manifest.toml"),
+            include_str!("../template/profiles.toml")
+        ),
+    ),
     ("README.md", include_str!("../template/guide.md")),
     (".gitignore", "/target\n"),
     ("clippy.toml", include_str!("../template/bans.toml")),
@@ -130,6 +141,35 @@ const FILES: [(&str, &str); 8] = [
     (
         "scenarios/lossy-clients.toml",
         include_str!("../template/lossy-clients.toml"),
+    ),
+];
+
+/// As [`FILES`], for `--state-machine`. `PACKAGE` stands for the name, and `ENGINE` and `HOST` for the
+/// sources of `synod-engine` and `synod-host`.
+const STATE_MACHINE_FILES: [(&str, &str); 6] = [
+    (
+        "Cargo.toml",
+        concat!(
+            include_str!("../template/state-machine/manifest.toml"),
+            include_str!("../template/profiles.toml")
+        ),
+    ),
+    (
+        "README.md",
+        include_str!("../template/state-machine/guide.md"),
+    ),
+    (".gitignore", "/data\n/target\n"),
+    (
+        "src/lib.rs",
+        include_str!("../template/state-machine/lib.rs"),
+    ),
+    (
+        "src/main.rs",
+        include_str!("../template/state-machine/main.rs"),
+    ),
+    (
+        "examples/simulate.rs",
+        include_str!("../template/state-machine/simulate.rs"),
     ),
 ];
 
@@ -196,18 +236,37 @@ impl Dependency {
 
     /// Returns the value of `synod-sim` in `Cargo.toml`.
     fn to_toml(&self) -> String {
+        let source = self.source_of("");
+        match self {
+            Self::Version => toml::Value::from(build::VERSION).to_string(),
+            Self::Git { .. } => format!("{{ {source} }}"),
+            Self::Path(_) => format!(
+                "{{ {source} }}\n# Note: {}",
+                portability_hint().join("\n# ")
+            ),
+        }
+    }
+
+    /// Returns the keys of a dependency on the package in `folder` of the repository, or on `synod-sim`
+    /// if that is empty.
+    fn source_of(&self, folder: &str) -> String {
         let string = |text: &str| toml::Value::from(text).to_string();
         match self {
-            Self::Version => string(build::VERSION),
+            Self::Version => format!("version = {}", string(build::VERSION)),
             Self::Git { url, revision } => {
-                format!("{{ git = {}, rev = {} }}", string(url), string(revision))
+                format!("git = {}, rev = {}", string(url), string(revision))
             }
-            Self::Path(path) => {
-                let path = path
-                    .to_string_lossy()
-                    .replace(std::path::MAIN_SEPARATOR, "/");
-                let hint = portability_hint().join("\n# ");
-                format!("{{ path = {} }}\n# Note: {hint}", string(&path))
+            Self::Path(sim) => {
+                let path = match folder {
+                    "" => sim.clone(),
+                    _ if sim.ends_with("sim") => sim.with_file_name(folder),
+                    _ => sim.join("..").join(folder),
+                };
+                let path = path.to_string_lossy();
+                format!(
+                    "path = {}",
+                    string(&path.replace(std::path::MAIN_SEPARATOR, "/"))
+                )
             }
         }
     }
@@ -321,14 +380,23 @@ fn generate_package(arguments: &NewHarnessArgs, folder: &Path) -> Result<String,
     let (name, sources) = (&arguments.name, arguments.sources.as_deref());
     let dependency = Dependency::choose(sources, build::info().built_from, folder)?;
     let synod = dependency.to_toml();
-    for (file, text) in FILES {
-        let text = text.replace("NAME", name).replace("SYNOD", &synod);
-        write(&folder.join(file), &text)?;
+    let [engine, host] = ["engine", "engine/host"].map(|it| dependency.source_of(it));
+    let (files, placeholder, command) = match arguments.state_machine {
+        true => (&STATE_MACHINE_FILES[..], "PACKAGE", "cargo test"),
+        false => (&FILES[..], "NAME", "cargo run --release -- sweep"),
+    };
+    for (file, text) in files {
+        let text = text.replace(placeholder, name).replace("SYNOD", &synod);
+        let text = text.replace("{ ENGINE ", &format!("{{ {engine} "));
+        write(
+            &folder.join(file),
+            &text.replace("{ HOST,", &format!("{{ {host},")),
+        )?;
     }
     if matches!(dependency, Dependency::Path(_)) {
         print_stderr(&format!("note: {}", portability_hint().join("\n      ")));
     }
-    Ok("cargo run --release -- sweep".to_owned())
+    Ok(command.to_owned())
 }
 
 fn write(path: &Path, text: &str) -> Result<(), GenerateError> {
@@ -348,6 +416,7 @@ mod tests {
         NewHarnessArgs {
             name: name.to_owned(),
             lang: Language::Rust,
+            state_machine: false,
             output: Some(output),
             sources: Some(concat!(env!("CARGO_MANIFEST_DIR"), "/..").into()),
         }
@@ -385,6 +454,28 @@ mod tests {
     }
 
     #[test]
+    fn state_machine_package_finds_its_dependencies_and_has_a_test_under_50_lines() {
+        let temp = tempfile::tempdir().unwrap();
+        let arguments = NewHarnessArgs {
+            state_machine: true,
+            ..arguments("mine", temp.path().join("made"))
+        };
+        let (folder, _) = generate(&arguments).unwrap();
+        let read = |file: &Path| fs::read_to_string(folder.join(file)).unwrap();
+        let manifest: toml::Table = read("Cargo.toml".as_ref()).parse().unwrap();
+        for (table, name) in [
+            ("dependencies", "synod-engine"),
+            ("dependencies", "synod-host"),
+            ("dev-dependencies", "synod-sim"),
+        ] {
+            let path = Path::new(manifest[table][name]["path"].as_str().unwrap());
+            assert!(read(&path.join("Cargo.toml")).contains(&format!("name = \"{name}\"")));
+        }
+        let test = read("examples/simulate.rs".as_ref());
+        assert!(test.contains("const NAME: &str = \"mine\"") && test.lines().count() < 50);
+    }
+
+    #[test]
     fn program_has_its_name_and_a_readme_with_its_command() {
         for (lang, source) in [
             (Language::Python, "node.py"),
@@ -413,7 +504,7 @@ mod tests {
         };
         let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../../Cargo.toml");
         let workspace = profiles(&fs::read_to_string(root).expect("the file is readable"));
-        let template = profiles(include_str!("../template/manifest.toml"));
+        let template = profiles(include_str!("../template/profiles.toml"));
         for name in ["dev", "release"] {
             let table =
                 |value: &toml::Value| value.as_table().expect("the value is a table").clone();

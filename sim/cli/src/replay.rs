@@ -12,6 +12,7 @@ use synod_check::trace::event_record::{EventRecord, TypedTrace};
 use synod_check::verdict::OUT_OF_MEMORY;
 use synod_external::Engine;
 use synod_reports::aliases::{CHECKS, COUNTERS, run_name};
+use synod_reports::fingerprint::untagged;
 use synod_reports::record::{NO_DIGEST, RunRecord, Verdict};
 use synod_reports::table::{duration, grouped};
 use synod_scenario::plan::run_length;
@@ -380,13 +381,8 @@ fn header(
     if let Some(check) = &record.check {
         out.push_str(&format!("  check    {}\n", CHECKS.shown(check)));
     }
-    for (number, line) in record
-        .message
-        .as_deref()
-        .unwrap_or_default()
-        .lines()
-        .enumerate()
-    {
+    let message = untagged(record.message.as_deref().unwrap_or_default());
+    for (number, line) in message.lines().enumerate() {
         out.push_str(&format!(
             "  {}{line}\n",
             if number == 0 {

@@ -1,20 +1,28 @@
 //! Runs scenarios from `cargo test`. A test fails with the failure summary of its first failing
 //! run.
 
+use std::fs;
 use std::ops::Range;
 use std::path::Path;
 
-use synod_adapter::catalog;
+use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::process::Subject;
-use synod_reports::aliases::{CHECKS, run_name};
+use synod_reports::aliases::{CHECKS, SCENARIOS, run_name};
+use synod_reports::fingerprint::untagged;
+use synod_sweep::github_log::escape_workflow_commands;
 use synod_sweep::job::{DetailedReport, execute_in_detail};
-use synod_sweep::scenario_source;
+use synod_sweep::scenario_source::SelectedScenarios;
 use synod_sweep::settings::{Artifacts, Job, Settings, Target};
+use synod_sweep::shrink_job::event_budget;
+use synod_sweep::source::{PlanSource, Selection};
 
 use crate::exit;
 use crate::failure_summary::failure_summary;
 use crate::run_selector::flags_for;
 use crate::terminal::{CommandError, shell_quote};
+
+/// The budget for shrinking the failure of a test, in millions of events.
+const SHRINK_MILLIONS: u64 = 3;
 
 /// The engine of a test: a reference to a [`Subject`], or the name of a built-in engine.
 pub trait Tested {
@@ -52,66 +60,163 @@ pub fn passes(folder: &str, scenario: &str, seeds: Range<u64>, mut settings: Set
         scenario.to_owned()
     };
     settings.scenarios = vec![name.clone()];
-    if let Err(CommandError { message, .. }) = run_seeds(&name, seeds, &settings) {
-        panic!(
-            "{}",
-            synod_sweep::github_log::escape_workflow_commands(&message)
-        );
+    panic_on_error(run_scenario(&name, seeds, &settings));
+}
+
+/// Asserts that the default suite passes with each of `seeds`.
+///
+/// # Panics
+/// Shrinks the first run that does not pass, writes its reproducer below `folder`, and panics with its
+/// failure summary. Also panics if the suite cannot be loaded or `seeds` is empty.
+#[track_caller]
+pub fn suite_passes(folder: &str, seeds: Range<u64>, mut settings: Settings) {
+    settings.scenarios.clear();
+    panic_on_error(run_suite(Path::new(folder), seeds, &settings));
+}
+
+#[track_caller]
+fn panic_on_error(result: Result<(), CommandError>) {
+    if let Err(CommandError { message, .. }) = result {
+        panic!("{}", escape_workflow_commands(&message));
     }
 }
 
-fn run_seeds(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), CommandError> {
-    if seeds.is_empty() {
-        return Err(CommandError::usage(format!(
-            "the seed range {seeds:?} is empty"
-        )));
+/// Executes the runs of a test in this process.
+struct Runner<'a> {
+    settings: &'a Settings,
+    selection: Selection,
+    source: Box<dyn PlanSource>,
+}
+
+impl<'a> Runner<'a> {
+    fn load(settings: &'a Settings) -> Result<Self, CommandError> {
+        let scenarios = SelectedScenarios::load(settings)?;
+        for warning in scenarios.warnings() {
+            eprintln!("warning: {warning}");
+        }
+        Ok(Self {
+            settings,
+            selection: scenarios.selection(),
+            source: scenarios.into_source(settings)?,
+        })
     }
-    let scenarios = scenario_source::SelectedScenarios::load(settings)?;
-    let selection = scenarios.selection();
-    for warning in scenarios.warnings() {
-        eprintln!("warning: {warning}");
+
+    fn run(&mut self, target: Target, keep: Artifacts) -> Result<DetailedReport, CommandError> {
+        let job = Job {
+            number: 0,
+            target,
+            keep,
+        };
+        Ok(execute_in_detail(
+            self.source.as_mut(),
+            self.settings,
+            &job,
+            &mut |_| (),
+        )?)
     }
-    let mut source = scenarios.into_source(settings)?;
-    let reproducers = selection.once.into_iter().map(|(name, _)| name);
-    let mut names = selection.names.into_iter().chain(reproducers);
-    let (Some(scenario), None) = (names.next(), names.next()) else {
+
+    /// Returns the first of `seeds` whose run does not pass, with its exit status.
+    fn first_failure(
+        &mut self,
+        seeds: Range<u64>,
+        target: impl Fn(u64) -> Target,
+    ) -> Result<Option<(Target, u8)>, CommandError> {
+        if seeds.is_empty() {
+            let message = format!("the seed range {seeds:?} is empty");
+            return Err(CommandError::usage(message));
+        }
+        for seed in seeds {
+            let record = self.run(target(seed), Artifacts::Line)?.report.line.record;
+            let status = exit::run_status(record.verdict, record.check.as_deref());
+            if status != exit::PASSED {
+                return Ok(Some((target(seed), status)));
+            }
+        }
+        Ok(None)
+    }
+}
+
+fn run_scenario(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), CommandError> {
+    let mut runner = Runner::load(settings)?;
+    let Selection { names, once, .. } = &runner.selection;
+    let mut names = names.iter().chain(once.iter().map(|(name, _)| name));
+    let (Some(scenario), None) = (names.next().cloned(), names.next()) else {
         return Err(CommandError::usage(format!(
             "`{name}` must match exactly one scenario"
         )));
     };
-    let mut run = |seed, keep| {
-        let item = Job {
-            number: 0,
-            target: Target::Scenario(scenario.clone(), seed),
-            keep,
-        };
-        execute_in_detail(source.as_mut(), settings, &item, &mut |_| ())
+    let target = |seed| Target::Scenario(scenario.clone(), seed);
+    let Some((target, status)) = runner.first_failure(seeds, target)? else {
+        return Ok(());
     };
-    for seed in seeds {
-        let record = run(seed, Artifacts::Line)?.report.line.record;
-        let status = exit::run_status(record.verdict, record.check.as_deref());
-        if status != exit::PASSED {
-            let message = failure_text(&run(seed, Artifacts::Story)?, name, settings);
-            return Err(CommandError { status, message });
-        }
-    }
-    Ok(())
+    let run = runner.run(target, Artifacts::Story)?;
+    let message = failure_text(&run, &replay_of_seed(name, &run, settings));
+    Err(CommandError { status, message })
 }
 
-fn failure_text(run: &DetailedReport, name: &str, settings: &Settings) -> String {
+fn run_suite(folder: &Path, seeds: Range<u64>, settings: &Settings) -> Result<(), CommandError> {
+    let mut runner = Runner::load(settings)?;
+    let Some((target, status)) = runner.first_failure(seeds, Target::Mix)? else {
+        return Ok(());
+    };
+    let run = runner.run(target.clone(), Artifacts::Story)?;
     let record = &run.report.line.record;
-    let again = format!(
-        "synod replay {} --seed {}{}",
-        shell_quote(name),
-        record.seed,
-        flags_for(settings)
-    );
+    let subject = settings.subject.as_deref().unwrap_or(default_subject());
+    let budget = event_budget(None, SHRINK_MILLIONS, subject);
+    let shrunk = runner.run(target, Artifacts::Shrunk(budget))?.report.shrunk;
+    let path = folder.join(format!(
+        "target/synod/shrunk/{subject}-{}.toml",
+        record.seed
+    ));
+    let message = match shrunk
+        .and_then(Result::ok)
+        .map(|it| replay_shrunk(&path, &it.file))
+    {
+        Some(Ok(text)) => text,
+        // The original failure matters more than the reason why it was not shrunk.
+        _ => {
+            let scenario = SCENARIOS.shown(&record.scenario);
+            failure_text(&run, &replay_of_seed(scenario, &run, settings))
+        }
+    };
+    Err(CommandError { status, message })
+}
+
+/// Writes the shrunk `reproducer` to `path`, and returns it after the failure summary of its run.
+fn replay_shrunk(path: &Path, reproducer: &str) -> Result<String, CommandError> {
+    let name = path.display().to_string();
+    let written = fs::create_dir_all(path.parent().unwrap_or(path));
+    let written = written.and_then(|()| fs::write(path, reproducer));
+    written.map_err(|error| CommandError::usage(error.to_string()))?;
+    let settings = Settings {
+        scenarios: vec![name.clone()],
+        ..Settings::default()
+    };
+    let mut runner = Runner::load(&settings)?;
+    let first = runner.selection.once.first().cloned();
+    let (scenario, seed) = first.ok_or_else(|| CommandError::usage("no reproducer".to_owned()))?;
+    let run = runner.run(Target::Scenario(scenario, seed), Artifacts::Story)?;
+    let text = failure_text(&run, &format!("synod replay {}", shell_quote(&name)));
+    Ok(format!("{text}\nThe shrunk reproducer:\n{reproducer}"))
+}
+
+fn replay_of_seed(scenario: &str, run: &DetailedReport, settings: &Settings) -> String {
+    let (seed, flags) = (run.report.line.record.seed, flags_for(settings));
+    format!(
+        "synod replay {} --seed {seed}{flags}",
+        shell_quote(scenario)
+    )
+}
+
+/// Returns the verdict and the failure summary of `run`, which the command `again` repeats.
+fn failure_text(run: &DetailedReport, again: &str) -> String {
+    let record = &run.report.line.record;
     format!(
         "{}: {} `{}`\n  {}\n{}\nReproduce with: {again}\n",
         run_name(&record.scenario, record.seed),
         record.verdict.name(),
         CHECKS.shown(record.check.as_deref().unwrap_or_default()),
-        record.message.as_deref().unwrap_or_default(),
-        failure_summary(&run.report, &run.trace, None, &again)
+        untagged(record.message.as_deref().unwrap_or_default()),
+        failure_summary(&run.report, &run.trace, None, again)
     )
 }

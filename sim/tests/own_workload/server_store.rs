@@ -1,0 +1,89 @@
+//! The store of `synod-kv`, with its transactions and pipelines, under the default suite.
+
+use synod_kv::{Command, Condition, Response, Store};
+use synod_sim::workload::{Operation, OperationSource, Workload};
+
+/// Few keys and values, so that conditions hold and increments meet text.
+const KEYS: [&[u8]; 4] = [b"a", b"b", b"c", b"d"];
+const VALUES: [&[u8]; 4] = [b"1", b"-7", b"9223372036854775807", b"text"];
+
+struct RedisCommands;
+
+fn next_command(source: &mut OperationSource<'_>) -> Command<'static> {
+    let (key, other, value) = (
+        *source.pick(&KEYS),
+        *source.pick(&KEYS),
+        *source.pick(&VALUES),
+    );
+    let expected = Condition::Equals(source.pick::<&[u8]>(&VALUES));
+    let condition = *source.pick(&[
+        Condition::Always,
+        Condition::Absent,
+        Condition::Present,
+        expected,
+    ]);
+    let keys = vec![key, other];
+    match source.range(0..9) {
+        0 => Command::Get { key },
+        1 => Command::Exists { keys },
+        2 => Command::Delete { keys },
+        3 => Command::Append { key, suffix: value },
+        4..6 => Command::Increment {
+            key,
+            by: *source.pick(&[1, -1, 40]),
+        },
+        _ => Command::Set {
+            key,
+            value,
+            condition,
+        },
+    }
+}
+
+impl Workload for RedisCommands {
+    type Machine = Store;
+    const NAME: &str = "synod-kv";
+
+    fn machine(&self) -> Store {
+        Store::default()
+    }
+
+    fn next_write(&self, source: &mut OperationSource<'_>) -> Vec<u8> {
+        let mut operation = source.pick(&[
+            synod_kv::Operation::transaction,
+            synod_kv::Operation::pipeline,
+        ])();
+        for _ in 0..source.range(1..5) {
+            operation.push(&next_command(source));
+        }
+        operation.as_bytes().to_vec()
+    }
+
+    fn audit_reads(&self) -> Vec<Vec<u8>> {
+        let mut all = synod_kv::Operation::transaction();
+        KEYS.iter().for_each(|key| all.push(&Command::Get { key }));
+        let count = synod_kv::Operation::of(&Command::Exists {
+            keys: KEYS.to_vec(),
+        });
+        vec![all.as_bytes().to_vec(), count.as_bytes().to_vec()]
+    }
+
+    fn invariant(&self, store: &Store) -> Result<(), String> {
+        let entries = store.entries();
+        let present = KEYS.iter().filter(|key| entries.get(key).is_some()).count();
+        let counted = entries.count_keys();
+        (present == counted)
+            .then_some(())
+            .ok_or(format!("{present} keys count as {counted}"))
+    }
+
+    fn describe_result(&self, _: Operation<'_>, result: &[u8]) -> String {
+        format!("{:?}", Vec::from_iter(Response::all(result)))
+    }
+}
+
+synod_sim::test!(
+    passes_the_default_suite,
+    seeds = 0..100,
+    workload = RedisCommands
+);
