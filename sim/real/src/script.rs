@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::time::Span;
+use synod_adapter::workload::OpaqueCall;
 use synod_check::trace::event::Outcome;
 use synod_linearizability::history::operation::{Action, Call, Return};
 use synod_scenario::fault::ReplicaTarget;
@@ -48,6 +49,11 @@ impl Run<'_> {
                 Verb::Expect { what, .. } if is_hidden(what) => (
                     "expect",
                     Some("it needs the engine's messages or files"),
+                    true,
+                ),
+                Verb::Invoke { call, .. } if OpaqueCall::of(call).is_some() => (
+                    "invoke",
+                    Some("the server has no workload of a user's own"),
                     true,
                 ),
                 Verb::Expect { .. } if !is_faithful => ("expect", None, true),

@@ -9,7 +9,7 @@ use crate::trace::event_log::LogDepth;
 use crate::trace::names::OperationNames;
 use crate::trace::notice::{LogOrigin, Notice};
 use crate::trace::pretty::Pretty;
-use crate::trace::tags::LineTags;
+use crate::trace::tags::{LineTags, key_text};
 
 /// The depth, the tags and the text of a line.
 pub(super) struct NoticeLine {
@@ -62,7 +62,7 @@ impl NoticeLine {
                     read.describe(names),
                 );
                 line.tags.nodes.push(read.client.to_string());
-                line.tags.key = str::from_utf8(&read.key).ok().map(str::to_owned);
+                line.tags.key = key_text(&read.key);
                 Some(line)
             }
             Notice::LogLine {

@@ -35,6 +35,11 @@ pub struct LineTags {
     pub kind: Option<String>,
 }
 
+/// Returns a key as text, or `None` if it is not text, as that of a user's own operation.
+pub(super) fn key_text(key: &[u8]) -> Option<String> {
+    str::from_utf8(key).ok().map(str::to_owned)
+}
+
 impl LineTags {
     /// Returns the tags of `event`. `key_of` maps a process to the key of its latest operation.
     pub fn of(
@@ -86,7 +91,7 @@ impl LineTags {
                 ..Self::of_message([from, to], bytes, reader)
             },
             Event::Invoked { client, call, .. } => Self {
-                key: Some(text(&call.key)),
+                key: key_text(&call.key),
                 ..action(client, "asks")
             },
             Event::Returned {
@@ -99,7 +104,7 @@ impl LineTags {
                 client,
                 outcome,
             } => Self {
-                key: key_of(*process).as_ref().map(text),
+                key: key_of(*process).and_then(|key| key_text(&key)),
                 slots: slots_of(outcome),
                 ..named(client)
             },
@@ -109,7 +114,7 @@ impl LineTags {
                 outcome,
                 ..
             } => Self {
-                key: Some(text(&call.key)),
+                key: key_text(&call.key),
                 slots: slots_of(outcome),
                 ..named(client)
             },
@@ -152,10 +157,6 @@ impl LineTags {
             kind: described.map(|message| message.kind.to_owned()),
         }
     }
-}
-
-fn text(bytes: &Text) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
 }
 
 /// Returns the `--kind` value, the slot and the ballot of an instrumentation event.
