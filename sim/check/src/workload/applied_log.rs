@@ -5,7 +5,7 @@ use std::sync::Arc;
 use synod_adapter::workload::{DynWorkload, Machine, Write};
 
 /// The number of writes that a message lists.
-const LISTED_MAX: usize = 8;
+const LISTED_MAX: usize = 24;
 
 /// A sequence of writes of a workload.
 #[derive(Clone, Debug)]

@@ -15,6 +15,7 @@ use synod_adapter::workload::{
 };
 
 use super::applied_log::AppliedLog;
+use super::minimise;
 use crate::panics::catch_panic;
 use crate::reason::FailureReason;
 
@@ -77,8 +78,18 @@ fn test(workload: &'static dyn DynWorkload) -> Option<FailureReason> {
         }
     });
     wait_for_the_next_second();
-    let reads = |count: usize| &reads[count..=count];
-    catch_panic(|| compare(&log, log.writes.len(), &reads, &earlier)).ok()?
+    let read_after = |count: usize| &reads[count..=count];
+    let found = catch_panic(|| compare(&log, log.writes.len(), &read_after, &earlier));
+    let (count, reason) = found.ok()??;
+    log.writes.truncate(count);
+    let repeat = |log: &AppliedLog| {
+        catch_panic(|| compare(log, log.writes.len(), &|_| read_after(count - 1), &[])).ok()?
+    };
+    // A difference that needs the earlier second cannot be repeated quickly.
+    Some(match repeat(&log) {
+        Some(_) => minimise::reduce(log, reason, repeat).1,
+        None => reason,
+    })
 }
 
 #[expect(
@@ -93,16 +104,17 @@ fn wait_for_the_next_second() {
 
 /// Tests the first `count` writes of a run. The machines also answer `reads` after each.
 pub(super) fn of_log(log: &AppliedLog, count: usize, reads: &[Vec<u8>]) -> Option<FailureReason> {
-    compare(log, count, &|_| reads, &[])
+    compare(log, count, &|_| reads, &[]).map(|(_, reason)| reason)
 }
 
 /// Applies the first `count` writes to many machines. `earlier` has the observations of one more.
+/// Returns the number of writes up to the first difference, and its description.
 fn compare<'r>(
     log: &AppliedLog,
     count: usize,
     reads: &dyn Fn(usize) -> &'r [Vec<u8>],
     earlier: &[Vec<u64>],
-) -> Option<FailureReason> {
+) -> Option<(usize, FailureReason)> {
     let mut machines: Vec<Machine> = (0..MACHINES).map(|_| log.replay(0)).collect();
     (0..count).find_map(|at| {
         let observed = machines.iter_mut().map(|machine| {
@@ -125,7 +137,7 @@ fn compare<'r>(
             false => machine_depends_on_time,
         };
         let aspect = name_of(log, at, aspect, reads(at));
-        Some(reason(aspect, log.list(at + 1, None)))
+        Some((at + 1, reason(aspect, log.list(at + 1, None))))
     })
 }
 

@@ -13,9 +13,24 @@ use crate::reason::FailureReason;
 const WRITES_TRIED_MAX: usize = 10_000;
 
 /// Returns the reason for the `symptom` that the reference shows with `log`, in terms of a short log.
-pub(super) fn reason_for(log: &AppliedLog, mut symptom: Symptom) -> FailureReason {
-    let (mut log, mut tried) = (log.clone(), 0);
-    let mut length = log.writes.len().div_ceil(2);
+pub(super) fn reason_for(log: &AppliedLog, symptom: Symptom) -> FailureReason {
+    let kind = discriminant(&symptom);
+    let (log, symptom) = reduce(log.clone(), symptom, |trial| {
+        let mut reference = Reference::new(trial);
+        let found = reference.catch_up(trial).err()?;
+        (discriminant(&found) == kind).then_some((reference.begun, found))
+    });
+    symptom.into_reason(&log)
+}
+
+/// Removes writes from a `log` that shows `failure`, and returns the rest with its failure. `test`
+/// returns the number of writes up to the failure of a log, and that failure.
+pub(super) fn reduce<T>(
+    mut log: AppliedLog,
+    mut failure: T,
+    test: impl Fn(&AppliedLog) -> Option<(usize, T)>,
+) -> (AppliedLog, T) {
+    let (mut length, mut tried) = (log.writes.len().div_ceil(2), 0);
     while length > 0 && tried < WRITES_TRIED_MAX {
         let (before, mut start) = (log.writes.len(), 0);
         while start < log.writes.len() && tried < WRITES_TRIED_MAX {
@@ -24,13 +39,12 @@ pub(super) fn reason_for(log: &AppliedLog, mut symptom: Symptom) -> FailureReaso
                 .writes
                 .drain(start..log.writes.len().min(start + length));
             tried += trial.writes.len() + 1;
-            let mut reference = Reference::new(&trial);
-            match reference.catch_up(&trial) {
-                Err(found) if discriminant(&found) == discriminant(&symptom) => {
-                    trial.writes.truncate(reference.begun);
-                    (log, symptom) = (trial, found);
+            match test(&trial) {
+                Some((count, found)) => {
+                    trial.writes.truncate(count);
+                    (log, failure) = (trial, found);
                 }
-                _ => start += length,
+                None => start += length,
             }
         }
         // A removal can make earlier writes removable too.
@@ -38,5 +52,5 @@ pub(super) fn reason_for(log: &AppliedLog, mut symptom: Symptom) -> FailureReaso
             length /= 2;
         }
     }
-    symptom.into_reason(&log)
+    (log, failure)
 }
