@@ -50,6 +50,15 @@ struct Applied {
     result: Text,
 }
 
+/// The time in which a write may take effect. It begins at the write's first application.
+#[derive(Clone, Copy)]
+enum Narrowing {
+    /// Only then, which leaves no order to search.
+    AtApplication,
+    /// Up to the first return of it or of a later write, because another replica may serve older reads.
+    UntilReturn,
+}
+
 /// The client history of a workload.
 #[derive(Clone, Debug)]
 pub(crate) struct ModelHistory {
@@ -142,10 +151,9 @@ impl ModelHistory {
     /// Returns the failure or the inconclusive result, if the history does not pass.
     pub fn check(&self) -> Option<RunFailure> {
         let model = self.workload.model()?;
-        if self
-            .in_log_order()
-            .is_some_and(|it| model.check(&it, BUDGET).is_linearizable())
-        {
+        let narrowings = [Narrowing::AtApplication, Narrowing::UntilReturn];
+        let mut narrowed = narrowings.iter().filter_map(|it| self.in_log_order(*it));
+        if narrowed.any(|it| model.check(&it, BUDGET).is_linearizable()) {
             return None;
         }
         let history: Vec<_> = self.entries().map(|(_, entry)| entry).collect();
@@ -188,10 +196,9 @@ impl ModelHistory {
         })
     }
 
-    /// Returns the history without the writes that no replica has applied. Each other write is narrowed
-    /// to the time from its first application to the first return of it or of a later write. If that
-    /// history is linearizable, then so is the original.
-    fn in_log_order(&self) -> Option<Vec<HistoryEntry<'_>>> {
+    /// Returns the history without the writes that no replica has applied. Each other write is narrowed.
+    /// If that history is linearizable, then so is the original.
+    fn in_log_order(&self, narrowing: Narrowing) -> Option<Vec<HistoryEntry<'_>>> {
         // Several writes are applied just before one event, so time gets a finer scale.
         let scale = self.applied.len() as u64 + 1;
         let of_event = |number: u64| (number + 1) * scale - 1;
@@ -211,10 +218,14 @@ impl ModelHistory {
             deadline = deadline.min(returned);
             let start = applied.event * scale + rank as u64;
             (write.invoked..=deadline).contains(&start).then_some(())?;
+            let end = match narrowing {
+                Narrowing::AtApplication => start,
+                Narrowing::UntilReturn => deadline,
+            };
             history.push(HistoryEntry::new(
                 write.operation,
                 start,
-                Some((result, deadline)),
+                Some((result, end)),
             ));
         }
         writes
