@@ -10,7 +10,7 @@ use synod_check::trace::observer::Observer;
 use synod_check::verdict::{RunFailure, TestOracle};
 use synod_reports::record::Verdict;
 
-use super::state::{Run, StepResult, check_fork};
+use super::state::{Run, StepResult, check_fork, is_of_state_machine};
 use crate::world::fencing_audit::{FencingFault, FencingSample};
 use crate::world::world::World;
 
@@ -68,6 +68,9 @@ impl<J: TestOracle> Run<J> {
             self.world.observer_mut().1 = fork.observer_mut().1.take();
         }
         let Some(end) = closing else { return result };
+        if is_of_state_machine(&end) {
+            return Err(end);
+        }
         let (check, pledged) = (end.check, FailureReason::text(pledge.description()));
         if end.class == Verdict::Inconclusive {
             let reason = fencing_unverified(pledged, check.into(), end.reason);

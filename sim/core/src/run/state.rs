@@ -10,7 +10,9 @@ use std::sync::Arc;
 use synod_adapter::ids::Node;
 use synod_adapter::time::Instant;
 use synod_check::checkers::checker::Checker;
-use synod_check::checkers::filter::{CheckFilter, EXPECTATION, OPERATOR, UNEXPLAINED_HALT};
+use synod_check::checkers::filter::{
+    CheckFilter, EXPECTATION, OPERATOR, STATE_MACHINE, UNEXPLAINED_HALT,
+};
 use synod_check::checkers::progress::ProgressChecker;
 use synod_check::panics::{CaughtPanic, catch_panic};
 use synod_check::reason::FailureReason;
@@ -198,6 +200,12 @@ pub(super) fn check_fork<T>(
         Err(failure) if failure.class == Verdict::Safety => None,
         _ => judge.failure().or_else(|| judge.check_end(&[])),
     }
+}
+
+/// Returns whether a failure in a fork is that of a user's state machine. It owes nothing to the fork's
+/// faults, so an audit reports it unchanged.
+pub(super) fn is_of_state_machine(failure: &RunFailure) -> bool {
+    failure.check == STATE_MACHINE
 }
 
 impl<J: TestOracle> Run<J> {

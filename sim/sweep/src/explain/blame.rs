@@ -3,7 +3,7 @@
 
 use serde::Serialize;
 use synod_adapter::process::ProbeLevel;
-use synod_check::checkers::filter::{LAST_QUORUM_AUDIT, RECOVERY_TIME};
+use synod_check::checkers::filter::{LAST_QUORUM_AUDIT, RECOVERY_TIME, STATE_MACHINE};
 use synod_check::checkers::suite::Checks;
 use synod_check::verdict::DETERMINISM;
 use synod_check::verdict::HARNESS;
@@ -79,6 +79,12 @@ pub fn blame(spec: &RunSpec, record: &RunRecord) -> Blame {
         return one(
             FailureSource::Nondeterminism,
             "a second run gave a different result",
+        );
+    }
+    if check == STATE_MACHINE {
+        return one(
+            FailureSource::Subject,
+            "the state machine fails with the writes in the message, without any engine",
         );
     }
     let mut why = Vec::new();
