@@ -60,7 +60,7 @@ pub fn passes(folder: &str, scenario: &str, seeds: Range<u64>, mut settings: Set
         scenario.to_owned()
     };
     settings.scenarios = vec![name.clone()];
-    panic_on_error(run_scenario(&name, seeds, &settings));
+    panic_on_error(run_scenario(&name, seeds, &settings), &settings);
 }
 
 /// Asserts that the default suite passes with each of `seeds`.
@@ -71,12 +71,23 @@ pub fn passes(folder: &str, scenario: &str, seeds: Range<u64>, mut settings: Set
 #[track_caller]
 pub fn suite_passes(folder: &str, seeds: Range<u64>, mut settings: Settings) {
     settings.scenarios.clear();
-    panic_on_error(run_suite(Path::new(folder), seeds, &settings));
+    panic_on_error(run_suite(Path::new(folder), seeds, &settings), &settings);
 }
 
 #[track_caller]
-fn panic_on_error(result: Result<(), CommandError>) {
-    if let Err(CommandError { message, .. }) = result {
+fn panic_on_error(result: Result<(), CommandError>, settings: &Settings) {
+    if let Err(CommandError {
+        mut message,
+        status,
+    }) = result
+    {
+        let subject = settings.subject.as_deref().unwrap_or(default_subject());
+        if status != exit::USAGE && catalog::built_in().all(|it| it.name() != subject) {
+            message += &format!(
+                "\n`synod` does not know `{subject}`. In its place, run your program with `main!`, \
+                 such as `cargo run --` or `cargo run --example simulate --`.\n"
+            );
+        }
         panic!("{}", escape_workflow_commands(&message));
     }
 }

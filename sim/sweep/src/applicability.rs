@@ -18,6 +18,7 @@ use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::{self, Plan};
 
 pub use self::fit::fit;
+pub(crate) use self::operations::first_parse_error;
 use crate::injectable_bugs::{bugs, unknown_bug_message};
 use crate::source::fault_has_target;
 

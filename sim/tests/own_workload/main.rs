@@ -45,10 +45,11 @@ fn assert_blamed(workload: impl Workload, words: &[&str]) {
     let (_, writes) = summary.split_once("; writes: ").expect(&output);
     let is_short = !writes.lines().next().unwrap().contains("earlier");
     assert!(
-        is_short || summary.contains("not deterministic"),
+        is_short || summary.contains("a read of the clock"),
         "{output}"
     );
     assert!(!reproducer.contains("[[step]]"), "{output}");
+    assert!(output.contains("your program with `main!`"), "{output}");
 }
 
 /// Returns the output of a test of a scenario with these steps, if it fails.
@@ -163,6 +164,21 @@ fn only_a_model_finds_a_consistently_wrong_result() {
 }
 
 #[test]
+fn a_mistyped_operation_fails_the_sweep_of_its_folder() {
+    let folder = tempfile::tempdir().unwrap();
+    for operation in ["open", "rob"] {
+        let text = format!(
+            "format = 1\ntitle = \"A script\"\nwhy = \"A test.\"\n[[step]]\n\
+             invoke = {{ client = \"c1\", op = \"write\", value = \"{operation} ann\" }}"
+        );
+        std::fs::write(folder.path().join(format!("{operation}.toml")), text).unwrap();
+    }
+    let settings = settings_for(Customers::<{ Bug::NONE }>);
+    let output = panic_message(|| passes("", folder.path().to_str().unwrap(), 0..1, settings));
+    assert!(output.contains("invokes `rob ann`"), "{output}");
+}
+
+#[test]
 fn a_script_invokes_the_workloads_operations_and_expects_their_descriptions() {
     let script = |operation: &str, expected: &str| {
         let steps = format!(
@@ -179,7 +195,7 @@ fn a_script_invokes_the_workloads_operations_and_expects_their_descriptions() {
         (read, "c1 invokes `accounts`"),
         (
             "op = \"write\", value = \"rob ann\"",
-            "invokes `rob ann`, which is no write of",
+            "invokes `rob ann`, which is not a write of",
         ),
         ("op = \"get\", key = \"k\"", "uses the key-value store"),
         ("op = \"get\"", "`get` needs a `key`"),

@@ -391,6 +391,7 @@ fn missing_event(subject: &dyn Subject, kinds: &[LogEventKind]) -> Option<&'stat
         (LogEventKind::Commit, _) => Some("the `commit` event"),
         (LogEventKind::Apply, _) => Some("the `apply` event"),
         (LogEventKind::Match, _) => Some("the `match` event"),
+        (LogEventKind::Configuration, _) => Some("the `configuration` event"),
         _ => Some("further log events"),
     }
 }

@@ -15,6 +15,28 @@ pub(super) fn unsupported(subject: &dyn Subject, scenario: &Scenario) -> Option<
     })
 }
 
+/// Returns the error of the first operation that the workload of `subject` cannot parse.
+pub(crate) fn first_parse_error(subject: &dyn Subject, scenario: &Scenario) -> Option<String> {
+    scenario.steps.iter().find_map(|step| {
+        let problem = parse_error(subject, &step.verb)?;
+        Some(format!("line {} {problem}", step.line))
+    })
+}
+
+fn parse_error(subject: &dyn Subject, verb: &Verb) -> Option<String> {
+    let Verb::Invoke(invoke) = verb else {
+        return None;
+    };
+    let OpaqueCall::Script(kind, text) = OpaqueCall::of(&invoke.call)? else {
+        return None;
+    };
+    let problem = subject.workload()?.parse(kind, text).err()?;
+    let (kind, name) = (kind.name(), subject.name());
+    Some(format!(
+        "invokes `{text}`, which is not a {kind} of `{name}`: {problem}"
+    ))
+}
+
 fn problem_of(subject: &dyn Subject, verb: &Verb, is_built_in: bool) -> Option<String> {
     let name = subject.name();
     let uses_store = || {
@@ -37,13 +59,7 @@ fn problem_of(subject: &dyn Subject, verb: &Verb, is_built_in: bool) -> Option<S
         _ => return None,
     };
     match (OpaqueCall::of(&invoke.call), subject.workload()) {
-        (Some(OpaqueCall::Script(kind, text)), Some(workload)) => {
-            let problem = workload.parse(kind, text).err()?;
-            Some(format!(
-                "invokes `{text}`, which is no {} of `{name}`: {problem}",
-                kind.name()
-            ))
-        }
+        (Some(OpaqueCall::Script(..)), Some(_)) => parse_error(subject, verb),
         (Some(_), _) => Some(format!(
             "invokes an operation of a workload, but `{name}` has none; for the key-value store, use \
              `put` and `get`"

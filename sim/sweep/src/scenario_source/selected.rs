@@ -18,7 +18,7 @@ use super::{
     ScenarioSource, SourceError, check_names, subject_of, validate_subject, warnings_of,
     why_skipped,
 };
-use crate::applicability::{fit, scenarios_for_other_engines};
+use crate::applicability::{first_parse_error, fit, scenarios_for_other_engines};
 use crate::settings::Settings;
 use crate::source::{PlanSource, Selection, sweep_requirements};
 
@@ -99,6 +99,12 @@ impl SelectedScenarios {
         }
         let (mut any_applies, mut first_reason) = (false, None);
         for loaded in found {
+            // A mistyped operation must not let a sweep of its folder pass.
+            let subject = subject_of(settings, &loaded.scenario);
+            if let Some(error) = subject.and_then(|it| first_parse_error(it, &loaded.scenario)) {
+                let name = &loaded.scenario.name;
+                return Err(SourceError::Inapplicable(format!("{name}: {error}")));
+            }
             match why_skipped(settings, &loaded.scenario) {
                 Some(why) => _ = first_reason.get_or_insert(why),
                 None => {
