@@ -104,7 +104,8 @@ pub fn replication(raft: &Raft, vote: &Vote) -> BTreeMap<u64, Option<LogId>> {
 pub fn membership_at(raft: &Raft, last: LogId) -> Option<Membership> {
     let metrics = raft.metrics();
     let metrics = metrics.borrow_watched();
-    let is_current = metrics.last_log_index == Some(last.index) && metrics.last_applied == Some(last);
+    let is_current =
+        metrics.last_log_index == Some(last.index) && metrics.last_applied == Some(last);
     is_current.then(|| metrics.membership_config.membership().clone())
 }
 
