@@ -271,6 +271,7 @@ fn scenarios_that_need_unsupported_features_are_skipped() {
         "liveness/slow-pages",
         "liveness/slowest-disks",
         "liveness/snapshots-under-load",
+        "liveness/transfer-on-a-narrow-link",
         "safety/stalled-leader-cut-off",
         "smoke/healthy-3",
         "storage/crashes-during-repairs",
