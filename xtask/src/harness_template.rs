@@ -64,7 +64,7 @@ fn check_state_machine(root: &Path) -> Result<()> {
     serve(&["open ann", "deposit ann 5"])?;
     let balance = serve(&["balance ann"])?;
     ensure!(
-        balance == "balance ann: 5\n",
+        balance == "balance ann: 5",
         "after a restart, the bank answers {balance:?}"
     );
 
