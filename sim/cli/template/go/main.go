@@ -37,6 +37,9 @@ const (
 	mismatch    = 22
 )
 
+// A leader refuses requests while this many batches are uncommitted, so retries cannot pile up.
+const backlogBatches = 32
+
 type initBody struct {
 	NodeID          string   `json:"node_id"`
 	NodeIDs         []string `json:"node_ids"`
@@ -252,8 +255,12 @@ func (r *replica) onTimer() {
 }
 
 func (r *replica) onRequest(client string, q request) {
-	if r.leader != r.id {
-		refusal := object{"type": "error", "code": unavailable, "leader": r.leader, "in_reply_to": q.MsgID}
+	isFull := len(r.log)-r.applied > backlogBatches*r.init.Settings.Batch
+	if r.leader != r.id || isFull {
+		refusal := object{"type": "error", "code": unavailable, "in_reply_to": q.MsgID}
+		if r.leader != r.id {
+			refusal["leader"] = r.leader
+		}
 		r.outbox = append(r.outbox, line{client, refusal})
 		return
 	}

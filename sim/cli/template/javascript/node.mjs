@@ -48,6 +48,9 @@ const UNAVAILABLE = 11;
 const NO_SUCH_KEY = 20;
 const MISMATCH = 22;
 
+// A leader refuses requests while this many batches are uncommitted, so retries cannot pile up.
+const BACKLOG_BATCHES = 32;
+
 /** The lines of the running step. */
 let output = "";
 
@@ -192,8 +195,10 @@ class Replica {
 
   /** @param {string} client @param {Request} request */
   onRequest(client, request) {
-    if (this.leader !== this.id) {
-      const refusal = { type: "error", code: UNAVAILABLE, leader: this.leader };
+    const isFull = this.log.length - this.applied > BACKLOG_BATCHES * this.init.settings.batch;
+    if (this.leader !== this.id || isFull) {
+      const hint = this.leader === this.id ? null : this.leader;
+      const refusal = { type: "error", code: UNAVAILABLE, leader: hint };
       this.outbox.push([client, { ...refusal, in_reply_to: request.msg_id }]);
       return;
     }

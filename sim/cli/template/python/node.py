@@ -32,6 +32,9 @@ UNAVAILABLE = 11
 NO_SUCH_KEY = 20
 MISMATCH = 22
 
+# A leader refuses requests while this many batches are uncommitted, so retries cannot pile up.
+BACKLOG_BATCHES = 32
+
 
 def write(dest: str, body: Json) -> None:
     sys.stdout.write(json.dumps({"dest": dest, "body": body}) + "\n")
@@ -136,8 +139,10 @@ class Replica:
         self.count_vote(self.id)
 
     def on_request(self, client: str, request: Json) -> None:
-        if self.leader != self.id:
-            refusal = {"type": "error", "code": UNAVAILABLE, "leader": self.leader}
+        is_full = len(self.log) - self.applied > BACKLOG_BATCHES * self.init["settings"]["batch"]
+        if self.leader != self.id or is_full:
+            hint = None if self.leader == self.id else self.leader
+            refusal = {"type": "error", "code": UNAVAILABLE, "leader": hint}
             self.outbox.append((client, {**refusal, "in_reply_to": request["msg_id"]}))
             return
         self.store_entry(len(self.log), {"term": self.term, "client": client, "request": request})
