@@ -27,7 +27,12 @@ pub struct ClusterVersion(pub u16);
 impl ClusterVersion {
     /// The version of release 0.1.0, at which every cluster starts. Its members are fixed.
     pub const FIRST: Self = Self(1);
-    /// The highest version that this build supports. Version 2 adds membership changes.
+    /// The version that adds membership changes.
+    pub const SECOND: Self = Self(2);
+    /// The version from which a state machine may use new operations and snapshot formats. See
+    /// [`StateMachine::raise_version`](crate::state_machine::StateMachine::raise_version).
+    pub const THIRD: Self = Self(3);
+    /// The highest version that this build supports.
     pub const LATEST: Self = Self(2);
 }
 

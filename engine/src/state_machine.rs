@@ -1,6 +1,7 @@
 //! The trait that an application implements to be replicated.
 
 use crate::ids::CommandPosition;
+use crate::membership::ClusterVersion;
 
 /// A deterministic state machine that the engine replicates.
 /// [`KeyValue`](crate::key_value::KeyValue) is an example.
@@ -63,5 +64,25 @@ pub trait StateMachine: Clone {
         }
         *partial = Some(Self::load(bytes)?);
         Some(bytes.len())
+    }
+
+    /// Notes that the cluster version has been raised to `version`. From here on, the state machine
+    /// may execute operations and write snapshots that builds without that version cannot read.
+    ///
+    /// Every replica calls this in log order, when it applies the raise. Loading a snapshot does not
+    /// repeat the call, so a state machine that depends on the version must save it. It must ignore a
+    /// version that it has already reached: a restored cluster starts at the first version again.
+    /// It must also ignore version 2, which some builds apply without this call.
+    fn raise_version(&mut self, version: ClusterVersion) {
+        let _ = version;
+    }
+
+    /// Whether `operation` can only shrink the state, like a deletion. A cluster that is low on disk
+    /// space refuses all other operations.
+    ///
+    /// The answer affects only admission, so it may differ between replicas.
+    fn frees_space(&self, operation: &[u8]) -> bool {
+        let _ = operation;
+        false
     }
 }

@@ -1,6 +1,7 @@
 //! The trait for state machines that are too large to copy, or to hold as bytes in memory.
 
 use crate::ids::CommandPosition;
+use crate::membership::ClusterVersion;
 use crate::state_machine::StateMachine;
 
 /// A deterministic state machine that is saved and loaded piece by piece, and need not be `Clone`.
@@ -100,6 +101,17 @@ pub trait StreamingStateMachine: Sized {
     /// needed, and otherwise replaces `self` with it. The snapshot's checksum is only known at its
     /// end, so no sequence of bytes may cause a panic.
     fn load(&self, partial: &mut Option<Self>, bytes: &[u8], is_last: bool) -> Option<usize>;
+
+    /// Notes a raise of the cluster version. See [`StateMachine::raise_version`].
+    fn raise_version(&mut self, version: ClusterVersion) {
+        let _ = version;
+    }
+
+    /// Whether `operation` can only shrink the state. See [`StateMachine::frees_space`].
+    fn frees_space(&self, operation: &[u8]) -> bool {
+        let _ = operation;
+        false
+    }
 }
 
 impl<M: StateMachine> StreamingStateMachine for M {
@@ -130,5 +142,14 @@ impl<M: StateMachine> StreamingStateMachine for M {
 
     fn load(&self, partial: &mut Option<Self>, bytes: &[u8], is_last: bool) -> Option<usize> {
         self.load_piece(partial, bytes, is_last)
+    }
+
+    fn raise_version(&mut self, version: ClusterVersion) {
+        StateMachine::raise_version(self, version);
+    }
+
+    #[inline]
+    fn frees_space(&self, operation: &[u8]) -> bool {
+        StateMachine::frees_space(self, operation)
     }
 }

@@ -26,7 +26,7 @@ use crate::contract;
 use crate::fact::Fact;
 use crate::hash::Table;
 use crate::ids::{CommandPosition, Era, Origin, Sequence, SessionId, Slot};
-use crate::membership::Membership;
+use crate::membership::{ClusterVersion, Membership};
 use crate::message::Outcome;
 use crate::probe::Probe;
 use crate::safety_contract;
@@ -239,8 +239,12 @@ impl<M: StreamingStateMachine> Executor<M> {
             .map_or(Era::FOUNDING, |it| it.era())
     }
 
-    /// Applies a change of the membership.
+    /// Applies a change of the membership or a raise of the cluster version.
     pub(crate) fn set_membership(&mut self, membership: Arc<Membership>) {
+        let version = (self.membership.as_ref()).map_or(ClusterVersion::FIRST, |it| it.version);
+        if membership.version > version {
+            self.machine.raise_version(membership.version);
+        }
         self.injected.previous_membership = self.membership.replace(membership);
     }
 
