@@ -6,6 +6,7 @@
 
 mod commands;
 mod error;
+mod intake;
 mod reply;
 mod request;
 mod server;

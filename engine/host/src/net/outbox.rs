@@ -38,6 +38,8 @@ struct State {
     queued: Vec<u8>,
     /// The length of `queued`, plus the bytes that are being written.
     unwritten: usize,
+    /// The bytes that the connection has taken.
+    written: u64,
     is_closed: bool,
 }
 
@@ -77,6 +79,18 @@ impl Outbox {
         self.state().unwritten >= if is_tight { SMALL_BYTES } else { FULL_BYTES }
     }
 
+    /// Whether all bytes are written.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.state().unwritten == 0
+    }
+
+    /// Returns the number of bytes that the connection has taken so far.
+    #[must_use]
+    pub fn written_bytes(&self) -> u64 {
+        self.state().written
+    }
+
     /// Waits until the outbox is not full. At most one task may wait.
     pub async fn room(&self) {
         while self.is_full() {
@@ -95,23 +109,42 @@ impl Outbox {
     /// # Errors
     /// If a write fails. The kind is `TimedOut` if the other end has read nothing for 5 s.
     pub async fn write_to(&self, writer: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
+        self.write(writer, Some(STALL)).await
+    }
+
+    /// Like [`write_to`](Self::write_to), but waits for the other end without a limit.
+    ///
+    /// # Errors
+    /// If a write fails.
+    pub async fn write_without_timeout(
+        &self,
+        writer: &mut (impl AsyncWrite + Unpin),
+    ) -> io::Result<()> {
+        self.write(writer, None).await
+    }
+
+    async fn write(
+        &self,
+        writer: &mut (impl AsyncWrite + Unpin),
+        stall: Option<Duration>,
+    ) -> io::Result<()> {
         let mut bytes = Vec::new();
         while self.has_bytes().await {
             std::mem::swap(&mut bytes, &mut self.state().queued);
             let mut rest = &bytes[..];
             while !rest.is_empty() {
-                let count = unless_stalled(writer.write(rest)).await?;
+                let count = unless_stalled(stall, writer.write(rest)).await?;
                 rest = rest
                     .get(count..)
                     .filter(|_| count > 0)
                     .ok_or(io::ErrorKind::WriteZero)?;
                 self.release(count);
             }
-            unless_stalled(writer.flush()).await?;
+            unless_stalled(stall, writer.flush()).await?;
             bytes.clear();
             bytes.shrink_to(SMALL_BYTES);
         }
-        unless_stalled(writer.shutdown()).await
+        unless_stalled(stall, writer.shutdown()).await
     }
 
     /// Waits until there are bytes, or returns `false` if there will be no more.
@@ -137,7 +170,10 @@ impl Outbox {
     }
 
     fn release(&self, count: usize) {
-        self.state().unwritten -= count;
+        let mut state = self.state();
+        state.unwritten -= count;
+        state.written += count as u64;
+        drop(state);
         self.budget.0.fetch_sub(count, Relaxed);
         self.drained.notify_one();
     }
@@ -153,14 +189,20 @@ impl Drop for Outbox {
     }
 }
 
-async fn unless_stalled<T>(operation: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+async fn unless_stalled<T>(
+    stall: Option<Duration>,
+    operation: impl Future<Output = io::Result<T>>,
+) -> io::Result<T> {
+    let Some(stall) = stall else {
+        return operation.await;
+    };
     let stalled = |_| {
         io::Error::new(
             io::ErrorKind::TimedOut,
             "the other end has read nothing for 5 s",
         )
     };
-    tokio::time::timeout(STALL, operation)
+    tokio::time::timeout(stall, operation)
         .await
         .map_err(stalled)?
 }

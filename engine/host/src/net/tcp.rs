@@ -21,13 +21,25 @@ const UNACKNOWLEDGED: Duration = Duration::from_secs(10);
 #[derive(Clone, Debug, Default)]
 pub struct Tcp {
     tls: Option<Tls>,
+    has_slow_readers: bool,
 }
 
 impl Tcp {
     /// Returns a transport that uses TLS if `tls` is given. Both ends must agree on that.
     #[must_use]
     pub const fn new(tls: Option<Tls>) -> Self {
-        Self { tls }
+        Self {
+            tls,
+            has_slow_readers: false,
+        }
+    }
+
+    /// Lets the other end read nothing for any time. Otherwise, Linux closes a connection after
+    /// 10 s in which the other end has taken no data, which detects a partition quickly.
+    #[must_use]
+    pub const fn with_slow_readers(mut self) -> Self {
+        self.has_slow_readers = true;
+        self
     }
 }
 
@@ -41,6 +53,7 @@ impl Transport for Tcp {
                 socket,
                 address,
                 tls,
+                has_slow_readers: self.has_slow_readers,
             }) as Box<dyn Listener>)
         })
     }
@@ -52,7 +65,7 @@ impl Transport for Tcp {
     ) -> BoxFuture<'a, io::Result<Box<dyn Stream>>> {
         Box::pin(async move {
             let socket = TcpStream::connect(address.as_str()).await?;
-            configure(&socket)?;
+            configure(&socket, self.has_slow_readers)?;
             match &self.tls {
                 Some(tls) => tls.connect(socket, target).await,
                 None => Ok(Box::new(socket) as Box<dyn Stream>),
@@ -65,6 +78,7 @@ struct TcpAcceptor {
     socket: TcpListener,
     address: Address,
     tls: Option<tokio_rustls::TlsAcceptor>,
+    has_slow_readers: bool,
 }
 
 impl Listener for TcpAcceptor {
@@ -75,9 +89,9 @@ impl Listener for TcpAcceptor {
     fn accept(&mut self) -> BoxFuture<'_, io::Result<Incoming>> {
         Box::pin(async move {
             let (socket, remote) = self.socket.accept().await?;
-            let tls = self.tls.clone();
+            let (tls, has_slow_readers) = (self.tls.clone(), self.has_slow_readers);
             let stream = Box::pin(async move {
-                configure(&socket)?;
+                configure(&socket, has_slow_readers)?;
                 Ok(match tls {
                     Some(tls) => {
                         Box::new(tls.accept(socket).await.map_err(tls::explain)?) as Box<dyn Stream>
@@ -92,11 +106,13 @@ impl Listener for TcpAcceptor {
 
 impl Stream for TcpStream {}
 
-fn configure(socket: &TcpStream) -> io::Result<()> {
+fn configure(socket: &TcpStream, has_slow_readers: bool) -> io::Result<()> {
     socket.set_nodelay(true)?;
     let socket = SockRef::from(socket);
-    #[cfg(target_os = "linux")]
-    socket.set_tcp_user_timeout(Some(UNACKNOWLEDGED))?;
+    if !has_slow_readers {
+        #[cfg(target_os = "linux")]
+        socket.set_tcp_user_timeout(Some(UNACKNOWLEDGED))?;
+    }
     socket.set_tcp_keepalive(
         &TcpKeepalive::new()
             .with_time(KEEPALIVE)

@@ -157,7 +157,7 @@ impl Arguments {
         });
         let host = host.map_err(|error| explain(error, &self.dir))?;
         let handle = host.handle().clone();
-        let resp_listener = listen(&handle, &transport, &self.resp)?;
+        let resp_listener = listen(&handle, &transport.with_slow_readers(), &self.resp)?;
         let http_listener = self
             .metrics
             .map(|it| listen(&handle, &Tcp::default(), &it))

@@ -2,16 +2,17 @@
 
 use std::io::ErrorKind;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
-use bytes::{Buf, BytesMut};
+use bytes::Buf;
 use synod_host::net::{Incoming, Listener, Outbox, OutputBudget, Stream, accept_forever};
 use synod_host::{HostHandle, NodeStatus, Secret};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncWriteExt};
 use tokio::sync::{Semaphore, watch};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use super::intake::{Intake, READ_BYTES};
 use super::session::{Session, Step};
 
 /// The connections beyond the limit that can be refused at the same time.
@@ -21,8 +22,9 @@ const LOGIN: Duration = Duration::from_secs(10);
 /// How long a closed connection may keep sending. Closing with unread input would reset the
 /// connection, and could destroy the last replies.
 const LINGER: Duration = Duration::from_millis(500);
-/// The room that a read gets at least.
-const READ_BYTES: usize = 16 << 10;
+/// The seconds for which a client may neither read nor write, if its outbox is full or it was refused.
+const SILENT_SECONDS: u32 = 10;
+const NOT_READING: &str = "the client does not read its replies";
 
 /// The counters of the RESP port.
 #[derive(Debug, Default)]
@@ -120,20 +122,34 @@ impl RespServer {
     async fn converse(&self, stream: Box<dyn Stream>, remote: &str) -> Box<dyn Stream> {
         let (mut reader, mut writer) = tokio::io::split(stream);
         let outbox = Outbox::new(self.budget.clone());
+        let (received, is_refused) = (AtomicU64::new(0), AtomicBool::new(false));
         let answer = async {
-            if let Some(reason) = self.answer(&mut reader, &outbox).await {
+            let mut input = Intake::new(&mut reader, &outbox, &received);
+            if let Some(reason) = self.answer(&mut input, &outbox).await {
+                is_refused.store(true, Relaxed);
                 self.report(remote, &reason);
             }
+            drop(input);
             outbox.close();
+            // The client may read its replies only after it has written all of its commands.
+            let _ = tokio::io::copy(&mut reader, &mut tokio::io::sink()).await;
             std::future::pending().await
         };
-        let written = tokio::select! {
+        let silence = async {
+            let (mut moved, mut seconds) = (0, 0);
+            while seconds < SILENT_SECONDS {
+                sleep(Duration::from_secs(1)).await;
+                let before =
+                    std::mem::replace(&mut moved, outbox.written_bytes() + received.load(Relaxed));
+                let is_due = moved == before && (outbox.is_full() || is_refused.load(Relaxed));
+                seconds = if is_due { seconds + 1 } else { 0 };
+            }
+        };
+        tokio::select! {
             biased;
             never = answer => never,
-            written = outbox.write_to(&mut writer) => written,
-        };
-        if written.is_err_and(|error| error.kind() == ErrorKind::TimedOut) {
-            self.report(remote, "the client does not read its replies");
+            _ = outbox.write_without_timeout(&mut writer) => {}
+            () = silence => self.report(remote, NOT_READING),
         }
         reader.unsplit(writer)
     }
@@ -141,24 +157,27 @@ impl RespServer {
     /// Reads commands and queues their replies. Returns the reason if it refuses the client.
     async fn answer(
         &self,
-        reader: &mut (impl AsyncRead + Unpin),
+        input: &mut Intake<'_, impl AsyncRead + Unpin>,
         outbox: &Outbox,
     ) -> Option<String> {
         let id = self.counters.connections.fetch_add(1, Relaxed) + 1;
         let mut session = Session::new(id.cast_signed(), self.password.clone());
-        let (mut input, mut draining) = (BytesMut::new(), self.draining.subscribe());
+        let mut draining = self.draining.subscribe();
         let login_by = Instant::now() + LOGIN;
         loop {
-            let mut rest = &input[..];
+            let mut rest = &input.bytes[..];
             let step = session.advance(&mut rest);
-            input.advance(input.len() - rest.len());
+            input.bytes.advance(input.bytes.len() - rest.len());
             self.counters
                 .commands
                 .fetch_add(std::mem::take(&mut session.commands), Relaxed);
             if !session.replies.bytes.is_empty() {
                 outbox.push(|out| out.append(&mut session.replies.bytes));
                 session.replies.bytes.shrink_to(READ_BYTES);
-                outbox.room().await;
+                if !session.is_authenticated() && outbox.is_full() {
+                    return Some(NOT_READING.to_owned());
+                }
+                input.wait_for_room().await;
             }
             match step {
                 Step::Flush => tokio::task::yield_now().await,
@@ -179,11 +198,11 @@ impl RespServer {
                     .replies
                     .bulk(self.info(&self.host.status().await?).as_bytes()),
                 Step::Close(reason) => return reason,
+                Step::Read if input.is_shedding() => {
+                    input.answer_shed_commands().await;
+                    return Some("its unread replies exceeded the limit".to_owned());
+                }
                 Step::Read => {
-                    if input.is_empty() && input.capacity() > 4 * READ_BYTES {
-                        input = BytesMut::new();
-                    }
-                    input.reserve(READ_BYTES);
                     let is_anonymous = !session.is_authenticated();
                     tokio::select! {
                         biased;
@@ -191,7 +210,7 @@ impl RespServer {
                         () = async { sleep_until(login_by).await }, if is_anonymous => {
                             return Some("the client did not authenticate within 10 s".to_owned());
                         }
-                        read = reader.read_buf(&mut input) => { read.ok().filter(|count| *count > 0)?; }
+                        has_more = input.read() => has_more.then_some(())?,
                     }
                 }
             }

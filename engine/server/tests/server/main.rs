@@ -5,5 +5,6 @@ mod dev;
 mod harness;
 mod operations;
 mod persistent_memory;
+mod pipelines;
 mod refusals;
 mod released;

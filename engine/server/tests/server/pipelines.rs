@@ -1,0 +1,72 @@
+//! Clients that write a whole pipeline before they read.
+
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
+use std::time::Duration;
+
+use crate::harness::{Server, connect, format_cluster, resp};
+
+const VALUE_BYTES: usize = 10_000;
+
+/// Connects, and asks for `megabytes` of replies without reading them.
+fn ask_for(server: &Server, megabytes: usize) -> TcpStream {
+    let value = "v".repeat(VALUE_BYTES);
+    assert_eq!(resp(&server.report, &format!("SET v {value}")), "+OK");
+    let mut stream = connect(&server.report["resp"]);
+    stream
+        .set_write_timeout(Some(Duration::from_secs(60)))
+        .unwrap();
+    stream
+        .write_all(&b"GET v\r\n".repeat(megabytes * 100))
+        .unwrap();
+    stream
+}
+
+/// Reads the replies to [`ask_for`], and returns the lines after them.
+fn later_replies(stream: TcpStream, megabytes: usize) -> Vec<String> {
+    let mut lines = BufReader::new(stream).lines().map(Result::unwrap);
+    for _ in 0..megabytes * 100 {
+        assert_eq!(lines.next().unwrap(), format!("${VALUE_BYTES}"));
+        assert_eq!(lines.next().unwrap().len(), VALUE_BYTES);
+    }
+    lines.collect()
+}
+
+#[test]
+fn replies_wait_for_a_client_that_is_within_the_limit_or_still_writes() {
+    let root = format_cluster(1);
+    let server = Server::start(root.path(), "r1", "");
+    let (mut within, mut beyond) = (ask_for(&server, 25), ask_for(&server, 60));
+    // This outlasts the timeouts of the server, and that of the kernel for unacknowledged data.
+    for _ in 0..15 {
+        beyond.write_all(b"INCR n\r\n").unwrap();
+        std::thread::sleep(Duration::from_secs(1));
+    }
+    for stream in [&mut within, &mut beyond] {
+        stream.write_all(b"QUIT\r\n").unwrap();
+    }
+    assert_eq!(later_replies(beyond, 60)[14..], [":15", "+OK"]);
+    assert_eq!(later_replies(within, 25), ["+OK"]);
+}
+
+#[test]
+fn a_pipeline_beyond_the_limit_gets_an_error_for_each_command_that_did_not_run() {
+    let root = format_cluster(1);
+    let server = Server::start(root.path(), "r1", "");
+    let mut stream = ask_for(&server, 20);
+    // The replies and the commands both exceed all buffers.
+    let round = format!(
+        "MULTI\r\nINCR n\r\nEXEC\r\n\r\nECHO {}\r\n",
+        "e".repeat(VALUE_BYTES)
+    );
+    for _ in 0..8000 {
+        stream.write_all(round.as_bytes()).unwrap();
+    }
+    let mut replies = later_replies(stream, 20);
+    replies.retain(|line| !line.starts_with(['$', '*']));
+    assert_eq!(replies.len(), 4 * 8000);
+    let ran = replies.iter().position(|it| it.starts_with('-')).unwrap();
+    assert!(replies[ran..].iter().all(|it| it.contains("not executed")));
+    let increments = replies.iter().filter(|it| it.starts_with(':')).count();
+    assert_eq!(resp(&server.report, "INCRBY n 0"), format!(":{increments}"));
+}
