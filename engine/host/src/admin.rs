@@ -15,7 +15,8 @@ pub(crate) use server::serve;
 use tokio::task::JoinSet;
 
 use crate::backup::{BackupInfo, BackupWriter};
-use crate::cluster::{Cluster, Secret, write_new_file};
+use crate::cluster::{Cluster, Secret};
+use crate::directory::write_new_file;
 use crate::error::HostError;
 use crate::names::{Address, ClusterName, NodeName};
 use crate::net::handshake::{self, Hello, Role};

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Formatter};
 use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use ring::hmac;
@@ -13,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use synod_engine::ids::{ClusterId, NodeId};
 use synod_engine::membership::MAX_NODES;
 
-use crate::data_dir::{parent_of, sync_directory};
+use crate::directory::write_new_file;
 use crate::error::HostError;
 use crate::names::{Address, ClusterName, NodeName, ParseError};
 
@@ -98,7 +97,8 @@ impl Cluster {
     /// # Errors
     /// If the file is unreadable or invalid.
     pub fn load(path: &Path) -> Result<Self, HostError> {
-        let cluster: Self = read_toml(path)?;
+        let text = std::fs::read_to_string(path).map_err(HostError::file("read", path))?;
+        let cluster: Self = parse_toml(path, &text)?;
         cluster
             .validate()
             .map_err(|reason| HostError::invalid(path, reason))?;
@@ -110,7 +110,11 @@ impl Cluster {
     /// # Errors
     /// If the file exists or cannot be written.
     pub fn save(&self, path: &Path) -> Result<(), HostError> {
-        write_toml(path, self)
+        let text = to_toml(path, self)?;
+        write_new_file(path, |file| {
+            file.write_all(text.as_bytes())
+                .map_err(HostError::file("write", path))
+        })
     }
 
     /// Returns the names of the founders.
@@ -170,9 +174,8 @@ pub(crate) fn random<const N: usize>() -> [u8; N] {
     bytes
 }
 
-/// Reads a TOML file with a `format` key. Errors never quote the file, which has a secret.
-pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path) -> Result<T, HostError> {
-    let text = std::fs::read_to_string(path).map_err(HostError::file("read", path))?;
+/// Parses a TOML file with a `format` key. Errors never quote the file, which has a secret.
+pub(crate) fn parse_toml<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, HostError> {
     let mut table: toml::Table = text.parse().map_err(|error: toml::de::Error| {
         let before = error.span().and_then(|span| text.get(..span.start));
         let line = before.unwrap_or_default().matches('\n').count() + 1;
@@ -193,37 +196,10 @@ pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path) -> Result<T, HostError
     }
 }
 
-pub(crate) fn write_toml(path: &Path, value: &impl Serialize) -> Result<(), HostError> {
+/// Returns the content of a file that [`parse_toml`] reads. `path` is for errors.
+pub(crate) fn to_toml(path: &Path, value: &impl Serialize) -> Result<String, HostError> {
     let body = toml::to_string(value).map_err(|error| HostError::invalid(path, error))?;
-    let text = format!("# This file holds the cluster's secret.\nformat = {FORMAT}\n{body}");
-    write_new_file(path, |file| {
-        file.write_all(text.as_bytes())
-            .map_err(HostError::file("write", path))
-    })
-}
-
-/// Creates a durable file that only its owner can read. The file appears only once it is complete,
-/// and never replaces another.
-pub(crate) fn write_new_file<T, E: From<HostError>>(
-    path: &Path,
-    write: impl FnOnce(&mut std::fs::File) -> Result<T, E>,
-) -> Result<T, E> {
-    let failed = |cause| HostError::file("create", path)(cause);
-    if path.symlink_metadata().is_ok() {
-        let exists = std::io::Error::new(std::io::ErrorKind::AlreadyExists, "the file exists");
-        return Err(failed(exists).into());
-    }
-    let parent = parent_of(path);
-    let mut options = std::fs::File::options();
-    options.write(true).create_new(true).mode(0o600);
-    // Unlike `tempfile_in`, this keeps the temporary name out of the error.
-    let mut file = tempfile::Builder::new()
-        .make_in(parent, |name| options.open(name))
-        .map_err(failed)?;
-    let written = write(file.as_file_mut())?;
-    file.as_file().sync_all().map_err(failed)?;
-    file.persist_noclobber(path)
-        .map_err(|error| failed(error.error))?;
-    sync_directory(parent)?;
-    Ok(written)
+    Ok(format!(
+        "# This file holds the cluster's secret.\nformat = {FORMAT}\n{body}"
+    ))
 }

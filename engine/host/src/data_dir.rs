@@ -1,21 +1,24 @@
 //! A node's data directory: its lock, its manifest and its formatting.
 
-use std::fs::{self, File, TryLockError};
-use std::io::ErrorKind;
+use std::fs::{self, TryLockError};
+use std::io::{self, ErrorKind, Write};
+use std::ops::Deref;
 use std::os::unix::fs::DirBuilderExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
+use rustix::fs::OFlags;
 use serde::{Deserialize, Serialize};
 use synod_engine::config::Config;
 use synod_engine::membership::ClusterVersion;
 use synod_port::files::FileName;
 
-use crate::cluster::{Cluster, read_toml, write_new_file, write_toml};
+use crate::cluster::{Cluster, parse_toml, to_toml};
+use crate::directory::Directory;
 use crate::error::HostError;
 use crate::log_storage::Flush;
 use crate::names::{Address, ClusterName, NodeName};
 
-const MANIFEST: &str = "host.toml";
+pub(crate) const MANIFEST: &str = "host.toml";
 
 /// The content of `host.toml`, which identifies the node that a data directory belongs to.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -69,19 +72,26 @@ impl Manifest {
     /// # Errors
     /// If the directory is not formatted, or its manifest is unreadable or invalid.
     pub fn load(dir: &Path) -> Result<Self, HostError> {
-        let path = dir.join(MANIFEST);
-        let manifest: Self = read_toml(&path).map_err(|error| match error {
-            HostError::File { cause, .. } if cause.kind() == ErrorKind::NotFound => {
-                let mut entries = fs::read_dir(dir).into_iter().flatten().flatten();
-                if entries.any(|it| it.file_name().as_encoded_bytes().starts_with(b"log-")) {
-                    let reason = "it is missing; copy that of another node, and correct its `node` and `address`";
-                    HostError::invalid(&path, reason)
-                } else {
-                    HostError::NotFormatted(dir.to_owned())
-                }
+        Self::read(&open(dir)?)
+    }
+
+    pub(crate) fn read(dir: &Directory) -> Result<Self, HostError> {
+        let path = dir.path().join(MANIFEST);
+        let text = dir
+            .open_file(MANIFEST, OFlags::RDONLY)
+            .and_then(io::read_to_string);
+        let text = text.map_err(|cause| {
+            let mut names = dir.names().into_iter().flatten();
+            if cause.kind() != ErrorKind::NotFound {
+                HostError::file("read", &path)(cause)
+            } else if names.any(|name| name.as_encoded_bytes().starts_with(b"log-")) {
+                let reason = "it is missing; copy that of another node, and correct its `node` and `address`";
+                HostError::invalid(&path, reason)
+            } else {
+                HostError::NotFormatted(dir.path().to_owned())
             }
-            other => other,
         })?;
+        let manifest: Self = parse_toml(&path, &text)?;
         manifest
             .cluster
             .validate()
@@ -123,22 +133,21 @@ impl Manifest {
 
 /// A directory that this value has locked. The kernel releases the lock if the process dies.
 #[derive(Debug)]
-pub(crate) struct DataDir {
-    path: PathBuf,
-    handle: File,
+pub(crate) struct DataDir(Directory);
+
+impl Deref for DataDir {
+    type Target = Directory;
+
+    fn deref(&self) -> &Directory {
+        &self.0
+    }
 }
 
 impl DataDir {
     pub(crate) fn lock(path: &Path) -> Result<Self, HostError> {
-        let handle = File::open(path).map_err(|cause| match cause.kind() {
-            ErrorKind::NotFound => HostError::NotFormatted(path.to_owned()),
-            _ => HostError::file("open", path)(cause),
-        })?;
-        match handle.try_lock() {
-            Ok(()) => Ok(Self {
-                path: path.to_owned(),
-                handle,
-            }),
+        let dir = open(path)?;
+        match dir.handle().try_lock() {
+            Ok(()) => Ok(Self(dir)),
             Err(TryLockError::WouldBlock) => Err(HostError::Locked(path.to_owned())),
             Err(TryLockError::Error(cause)) => Err(HostError::file("lock", path)(cause)),
         }
@@ -155,23 +164,18 @@ impl DataDir {
             .create(path)
             .map_err(HostError::file("create", path))?;
         for dir in missing.into_iter().skip(1).chain([path]) {
-            sync_directory(parent_of(dir))?;
+            let parent = dir.parent().unwrap_or(dir);
+            Directory::open(parent)
+                .map_err(HostError::file("sync", parent))?
+                .sync()?;
         }
         let dir = Self::lock(path)?;
-        let mut entries = fs::read_dir(path).map_err(HostError::file("list", path))?;
+        let names = dir.names().map_err(HostError::file("list", path))?;
         // The root of a new ext4 file system has this folder.
-        if entries.any(|entry| !entry.is_ok_and(|it| it.file_name() == "lost+found")) {
+        if names.iter().any(|name| name != "lost+found") {
             return Err(HostError::NotEmpty(path.to_owned()));
         }
         Ok(dir)
-    }
-
-    pub(crate) fn path(&self) -> &Path {
-        &self.path
-    }
-
-    pub(crate) const fn handle(&self) -> &File {
-        &self.handle
     }
 
     /// Writes the engine's initial files, and then the manifest.
@@ -181,33 +185,33 @@ impl DataDir {
         files: Vec<(FileName, Vec<u8>)>,
     ) -> Result<(), HostError> {
         if let Some(flush) = manifest.flush {
-            flush.check_supported(&self.path)?;
+            flush.check_supported(self.path())?;
         }
         for (name, bytes) in files {
-            let path = self.path.join(name.as_str());
-            write_new_file(&path, |file| {
-                std::io::Write::write_all(file, &bytes).map_err(HostError::file("write", &path))
-            })?;
+            self.write(name.as_str(), &bytes)?;
         }
         self.write_manifest(manifest)
     }
 
     /// Completes the directory. Without a manifest, no node starts on it.
     pub(crate) fn write_manifest(&self, manifest: &Manifest) -> Result<(), HostError> {
-        write_toml(&self.path.join(MANIFEST), manifest)
+        self.write(
+            MANIFEST,
+            to_toml(&self.path().join(MANIFEST), manifest)?.as_bytes(),
+        )
+    }
+
+    fn write(&self, name: &str, bytes: &[u8]) -> Result<(), HostError> {
+        let failed = HostError::file("write", &self.path().join(name));
+        self.write_new(name, |file| file.write_all(bytes).map_err(failed))
     }
 }
 
-pub(crate) fn parent_of(path: &Path) -> &Path {
-    let parent = path
-        .parent()
-        .filter(|parent| !parent.as_os_str().is_empty());
-    parent.unwrap_or(Path::new("."))
-}
-
-pub(crate) fn sync_directory(path: &Path) -> Result<(), HostError> {
-    let synced = File::open(path).and_then(|directory| directory.sync_all());
-    synced.map_err(HostError::file("sync", path))
+fn open(path: &Path) -> Result<Directory, HostError> {
+    Directory::open(path).map_err(|cause| match cause.kind() {
+        ErrorKind::NotFound => HostError::NotFormatted(path.to_owned()),
+        _ => HostError::file("open", path)(cause),
+    })
 }
 
 #[cfg(test)]

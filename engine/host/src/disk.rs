@@ -2,6 +2,7 @@
 
 mod files;
 mod mapped;
+mod presence;
 mod threads;
 mod uncached;
 

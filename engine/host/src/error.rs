@@ -39,6 +39,13 @@ pub enum HostError {
         .0.display()
     )]
     NotFormatted(PathBuf),
+    /// Another program deleted or replaced this file while the node ran.
+    #[error(
+        "the node has halted: {} was deleted or replaced while the node ran; start the node again, \
+         and replace it with a new member if that fails",
+        .0.display()
+    )]
+    Deleted(PathBuf),
     /// The directory to format has files.
     #[error("{} is not empty, and formatting never overwrites data", .0.display())]
     NotEmpty(PathBuf),
@@ -89,7 +96,10 @@ pub enum HostError {
 
 impl HostError {
     /// Returns a function that wraps the error of `action` on `path`.
-    pub(crate) fn file(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
+    pub(crate) fn file(
+        action: &'static str,
+        path: &Path,
+    ) -> impl FnOnce(io::Error) -> Self + use<> {
         let path = path.to_owned();
         move |cause| Self::File {
             action,

@@ -290,7 +290,8 @@ impl HostBuilder {
     /// # Errors
     /// If the directory is not formatted, or another process uses it.
     pub fn open(dir: impl AsRef<Path>) -> Result<Self, HostError> {
-        let (manifest, dir) = (Manifest::load(dir.as_ref())?, DataDir::lock(dir.as_ref())?);
+        let dir = DataDir::lock(dir.as_ref())?;
+        let manifest = Manifest::read(&dir)?;
         let mut options = Options::default();
         options.peer_window = Some(256);
         Ok(Self {

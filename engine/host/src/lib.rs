@@ -39,6 +39,7 @@ mod client;
 mod clock;
 mod cluster;
 mod data_dir;
+mod directory;
 mod disk;
 mod error;
 mod host;

@@ -1,17 +1,19 @@
 //! One [`DiskOp`] at a time, and the meaning of the operating system's errors.
 
 use std::collections::HashMap;
-use std::fs::{self, File, OpenOptions};
+use std::fs::File;
 use std::io;
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use rustix::fs::OFlags;
 use rustix::io::Errno;
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
 use synod_port::memory::MemoryOp;
 
 use super::mapped::MappedFiles;
+use super::presence::VitalFiles;
 use super::uncached;
 use crate::data_dir::DataDir;
 use crate::error::HostError;
@@ -27,6 +29,7 @@ pub(crate) struct Files {
     /// and the fsync, the kernel might never report that the write was lost.
     open: Mutex<HashMap<FileName, Arc<File>>>,
     mapped: MappedFiles,
+    vital: VitalFiles,
 }
 
 impl Files {
@@ -35,6 +38,7 @@ impl Files {
             dir,
             open: Mutex::default(),
             mapped: MappedFiles::default(),
+            vital: VitalFiles::default(),
         }
     }
 
@@ -46,17 +50,47 @@ impl Files {
 
     /// Performs a store or a flush. After an error, the process must stop.
     pub(crate) fn perform_memory_op(&self, op: &MemoryOp) -> Result<(), HostError> {
-        self.mapped.perform(self.dir.path(), op)
+        self.mapped.perform(&self.dir, op)
     }
 
     pub(crate) const fn dir(&self) -> &DataDir {
         &self.dir
     }
 
+    /// Fails if another program has deleted or replaced a file that the node cannot run without. No
+    /// operation that changes a name may run meanwhile.
+    pub(crate) fn check_presence(&self) -> Result<(), HostError> {
+        let names = match self.dir.names() {
+            Ok(names) => names,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+            // The engine finds a failing disk by itself.
+            Err(_) => return Ok(()),
+        };
+        if let Some(name) = self.vital.missing_from(&names) {
+            return Err(HostError::Deleted(self.dir.path().join(name)));
+        }
+        let open: Vec<_> = self.open_files().keys().copied().collect();
+        open.into_iter()
+            .try_for_each(|file| self.check_linked(file))
+    }
+
+    fn check_linked(&self, name: FileName) -> Result<(), HostError> {
+        let file = self.open_files().get(&name).cloned();
+        if file.is_some_and(|file| self.vital.is_unlinked(name, &file)) {
+            return Err(HostError::Deleted(self.path(name)));
+        }
+        Ok(())
+    }
+
     /// Performs `op`. The outer error means that the process is misconfigured, and must stop. The
     /// engine would take such an error for a disk fault, and might start a repair.
     pub(crate) fn perform(&self, op: &DiskOp) -> Result<DiskResult, HostError> {
-        let cause = match self.try_perform(op) {
+        let result = self.try_perform(op);
+        // The fsync of a deleted file makes nothing durable.
+        if let DiskOp::Sync(file) = op {
+            self.check_linked(*file)?;
+        }
+        let cause = match result {
             Ok(ok) => return Ok(Ok(ok)),
             Err(cause) => cause,
         };
@@ -79,25 +113,20 @@ impl Files {
         match *op {
             DiskOp::List => return self.list().map(DiskOk::Names),
             DiskOp::Length(file) => {
-                return Ok(DiskOk::Length(fs::metadata(self.path(file))?.len()));
+                return Ok(DiskOk::Length(self.dir.length(file.as_str())?));
             }
             DiskOp::Read {
                 file,
                 offset,
                 length,
             } => {
-                return uncached::read(&self.path(file), offset, length as usize).map(DiskOk::Data);
+                return uncached::read(&self.dir, file.as_str(), offset, length as usize)
+                    .map(DiskOk::Data);
             }
             DiskOp::Create(file) => {
-                let mut options = OpenOptions::new();
-                let created = Arc::new(
-                    options
-                        .write(true)
-                        .create_new(true)
-                        .mode(0o600)
-                        .open(self.path(file))?,
-                );
+                let created = Arc::new(self.dir.create_file(file.as_str())?);
                 self.open_files().insert(file, created);
+                self.vital.insert(file);
             }
             DiskOp::Write {
                 file,
@@ -106,7 +135,9 @@ impl Files {
             } => self.file(file)?.write_all_at(data, offset)?,
             DiskOp::Truncate { file, length } => set_length(&*self.file(file)?, length)?,
             DiskOp::Rename { from, to } => {
-                fs::rename(self.path(from), self.path(to))?;
+                self.vital.remove(from);
+                self.vital.remove(to);
+                self.dir.rename(from.as_str(), to.as_str())?;
                 if to.as_str().starts_with("log-pmem-") {
                     tracing::info!("moved the log to a new ring, {to}");
                 }
@@ -115,9 +146,11 @@ impl Files {
                     Some(file) => open.insert(to, file),
                     None => open.remove(&to),
                 };
+                self.vital.insert(to);
             }
             DiskOp::Remove(file) => {
-                fs::remove_file(self.path(file))?;
+                self.vital.remove(file);
+                self.dir.remove(file.as_str())?;
                 // Closing frees the blocks, which is slow, so the lock is released first.
                 let removed = self.open_files().remove(&file);
                 drop(removed);
@@ -136,12 +169,12 @@ impl Files {
     /// Lists the engine's files. The names of all other files have a dot or a plus sign.
     fn list(&self) -> io::Result<Vec<FileName>> {
         let mut names = Vec::new();
-        for entry in fs::read_dir(self.dir.path())? {
-            let name = entry?.file_name();
+        for name in self.dir.names()? {
             let name = name.to_str().filter(|name| !name.contains(['.', '+']));
             names.extend(name.and_then(FileName::new));
         }
         names.sort_unstable();
+        names.iter().for_each(|name| self.vital.insert(*name));
         Ok(names)
     }
 
@@ -150,7 +183,7 @@ impl Files {
         if let Some(file) = open.get(&name) {
             return Ok(file.clone());
         }
-        let file = Arc::new(OpenOptions::new().write(true).open(self.path(name))?);
+        let file = Arc::new(self.dir.open_file(name.as_str(), OFlags::WRONLY)?);
         open.insert(name, file.clone());
         Ok(file)
     }
@@ -159,6 +192,7 @@ impl Files {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Returns the path for messages.
     fn path(&self, file: FileName) -> PathBuf {
         self.dir.path().join(file.as_str())
     }
@@ -209,6 +243,7 @@ const fn describe(op: &DiskOp) -> (&'static str, Option<FileName>) {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
     use std::os::unix::fs::MetadataExt;
 
     use super::*;
@@ -255,6 +290,33 @@ mod tests {
         assert_eq!(run(DiskOp::List), Ok(DiskOk::Names(vec![file])));
         run(DiskOp::Remove(file)).unwrap();
         assert_eq!(run(DiskOp::Sync(file)), Err(DiskError::NotFound));
+    }
+
+    #[test]
+    fn a_deleted_or_replaced_log_fails_its_fsync_and_the_check() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("host.toml"), "").unwrap();
+        let files = Files::new(DataDir::lock(dir.path()).unwrap());
+        let [old, log, snapshot] = ["log-1", "log-2", "snap-1"].map(name);
+        for op in [
+            DiskOp::Create(old),
+            DiskOp::Create(log),
+            DiskOp::Create(snapshot),
+            DiskOp::Remove(old),
+        ] {
+            files.perform(&op).unwrap().unwrap();
+        }
+        fs::remove_file(files.path(snapshot)).unwrap();
+        files.check_presence().unwrap();
+
+        fs::remove_file(files.path(log)).unwrap();
+        fs::write(files.path(log), "").unwrap();
+        for result in [
+            files.perform(&DiskOp::Sync(log)).map(drop),
+            files.check_presence(),
+        ] {
+            assert!(matches!(result, Err(HostError::Deleted(path)) if path == files.path(log)));
+        }
     }
 
     #[test]

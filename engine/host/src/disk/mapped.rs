@@ -1,15 +1,15 @@
 //! The files that a node has mapped as persistent memory.
 
 use std::collections::HashMap;
-use std::fs::OpenOptions;
 use std::io;
-use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use rustix::fs::OFlags;
 use synod_mapping::Mapping;
 use synod_port::files::FileName;
 use synod_port::memory::MemoryOp;
 
+use crate::directory::Directory;
 use crate::error::HostError;
 use crate::log_storage::Flush;
 
@@ -27,7 +27,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl MappedFiles {
     /// Performs a store or a flush on a file in `dir`.
-    pub(super) fn perform(&self, dir: &Path, op: &MemoryOp) -> Result<(), HostError> {
+    pub(super) fn perform(&self, dir: &Directory, op: &MemoryOp) -> Result<(), HostError> {
         let (file, result) = match op {
             MemoryOp::Store { file, offset, data } => {
                 (file, lock(&*self.map(dir, *file)?).store(*offset, data))
@@ -43,7 +43,7 @@ impl MappedFiles {
                 )));
             }
         };
-        result.map_err(|cause| HostError::file("store to", &dir.join(file.as_str()))(cause))
+        result.map_err(|cause| HostError::file("store to", &dir.path().join(file.as_str()))(cause))
     }
 
     /// Performs a fence, or returns `None` if `file` is not mapped.
@@ -59,13 +59,13 @@ impl MappedFiles {
         drop(mapping);
     }
 
-    fn map(&self, dir: &Path, name: FileName) -> Result<Arc<Mutex<Mapping>>, HostError> {
+    fn map(&self, dir: &Directory, name: FileName) -> Result<Arc<Mutex<Mapping>>, HostError> {
         let mut mappings = lock(&self.mappings);
         if let Some(mapping) = mappings.get(&name) {
             return Ok(mapping.clone());
         }
-        let path = dir.join(name.as_str());
-        let file = OpenOptions::new().read(true).write(true).open(&path);
+        let path = dir.path().join(name.as_str());
+        let file = dir.open_file(name.as_str(), OFlags::RDWR);
         let mapping = self
             .flush
             .map(&file.map_err(HostError::file("open", &path))?, &path)?;

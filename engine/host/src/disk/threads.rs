@@ -15,6 +15,9 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::files::{DiskResult, Files};
 use crate::error::HostError;
 
+/// The interval of the check that the node's files still exist.
+const PRESENCE_CHECK: Duration = Duration::from_millis(500);
+
 /// A finished operation.
 pub(crate) struct Completion {
     pub id: OpId,
@@ -26,6 +29,23 @@ pub(crate) struct Completion {
 enum Job {
     Disk(OpId, DiskOp),
     Memory(MemoryOp),
+    CheckPresence,
+}
+
+/// Waits for a job, or until `check_at`. Returns `None` once the queue is closed.
+fn next_job(jobs: &mpsc::Receiver<Job>, check_at: &mut Option<Instant>) -> Option<Job> {
+    let Some(due) = check_at else {
+        return jobs.recv().ok();
+    };
+    let left = due.checked_duration_since(Instant::now());
+    match left.map(|left| jobs.recv_timeout(left)) {
+        Some(Ok(job)) => Some(job),
+        Some(Err(mpsc::RecvTimeoutError::Disconnected)) => None,
+        None | Some(Err(mpsc::RecvTimeoutError::Timeout)) => {
+            *due = Instant::now() + PRESENCE_CHECK;
+            Some(Job::CheckPresence)
+        }
+    }
 }
 
 /// The two threads of one node. The engine bounds the number of its operations in flight.
@@ -45,15 +65,24 @@ impl DiskThreads {
             queues: Vec::new(),
             threads: Vec::new(),
         };
-        for name in ["synod-log", "synod-disk"] {
+        for (name, changes_names) in [("synod-log", false), ("synod-disk", true)] {
             let (queue, jobs) = mpsc::channel::<Job>();
             let (files, done) = (files.clone(), done.clone());
             let work = move || {
                 // A store has no completion, so the fence after it reports its error.
                 let mut stored = Ok(());
-                for job in jobs {
+                let mut check_at = changes_names.then(|| Instant::now() + PRESENCE_CHECK);
+                while let Some(job) = next_job(&jobs, &mut check_at) {
                     let (id, op) = match job {
                         Job::Disk(id, op) => (id, op),
+                        // Only a failure is reported, as that of a listing. It stops the node.
+                        Job::CheckPresence => match files.check_presence() {
+                            Ok(()) => continue,
+                            failed => {
+                                stored = failed;
+                                (OpId::default(), DiskOp::List)
+                            }
+                        },
                         Job::Memory(op) => {
                             stored = stored.and_then(|()| files.perform_memory_op(&op));
                             continue;

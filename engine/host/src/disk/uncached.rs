@@ -1,38 +1,37 @@
 //! Reads that bypass the page cache, so that the scrubber verifies the disk and not the memory.
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
-use std::path::Path;
 
+use rustix::fs::OFlags;
 use synod_port::files::Bytes;
+
+use crate::directory::Directory;
 
 /// The alignment of the offset, the length and the buffer of a direct read.
 const ALIGNMENT: usize = 4096;
 
 /// Reads up to `length` bytes at `offset`. A file system without direct I/O, such as tmpfs before
 /// Linux 6.6, is read through the cache.
-pub(super) fn read(path: &Path, offset: u64, length: usize) -> io::Result<Bytes> {
+pub(super) fn read(dir: &Directory, name: &str, offset: u64, length: usize) -> io::Result<Bytes> {
     let is_unsupported = |error: &io::Error| error.kind() == io::ErrorKind::InvalidInput;
-    match open(path).and_then(|file| read_aligned(&file, offset, length)) {
-        Err(error) if is_unsupported(&error) => read_aligned(&File::open(path)?, offset, length),
+    match open(dir, name).and_then(|file| read_aligned(&file, offset, length)) {
+        Err(error) if is_unsupported(&error) => {
+            read_aligned(&dir.open_file(name, OFlags::RDONLY)?, offset, length)
+        }
         result => result,
     }
 }
 
 #[cfg(target_os = "linux")]
-fn open(path: &Path) -> io::Result<File> {
-    use std::os::unix::fs::OpenOptionsExt;
-    let direct = rustix::fs::OFlags::DIRECT.bits().cast_signed();
-    OpenOptions::new()
-        .read(true)
-        .custom_flags(direct)
-        .open(path)
+fn open(dir: &Directory, name: &str) -> io::Result<File> {
+    dir.open_file(name, OFlags::RDONLY | OFlags::DIRECT)
 }
 
 #[cfg(not(target_os = "linux"))]
-fn open(path: &Path) -> io::Result<File> {
-    let file = OpenOptions::new().read(true).open(path)?;
+fn open(dir: &Directory, name: &str) -> io::Result<File> {
+    let file = dir.open_file(name, OFlags::RDONLY)?;
     #[cfg(target_vendor = "apple")]
     rustix::fs::fcntl_nocache(&file, true)?;
     Ok(file)

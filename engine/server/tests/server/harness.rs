@@ -106,12 +106,19 @@ impl Server {
             report: Value::Null,
         };
         let mut line = String::new();
-        BufReader::new(server.process.stdout.take().unwrap())
+        BufReader::new(server.process.stdout.as_mut().unwrap())
             .read_line(&mut line)
             .unwrap();
         server.report = serde_json::from_str(&line).unwrap();
         assert!(server.report["error"].is_null(), "{arguments}: {line}");
         server
+    }
+
+    /// Waits until the process has failed, and returns its error.
+    pub fn wait_for_error(&mut self) -> String {
+        eventually("an exit", || self.process.try_wait().unwrap().is_some());
+        assert_eq!(self.process.wait().unwrap().code(), Some(1));
+        std::io::read_to_string(self.process.stdout.take().unwrap()).unwrap()
     }
 
     /// Starts the node in the folder `node`, with free ports for RESP and metrics.

@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "a failed step fails the test")]
 
 mod dev;
+mod directories;
 mod harness;
 mod operations;
 mod persistent_memory;
