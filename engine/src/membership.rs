@@ -33,7 +33,7 @@ impl ClusterVersion {
     /// [`StateMachine::raise_version`](crate::state_machine::StateMachine::raise_version).
     pub const THIRD: Self = Self(3);
     /// The highest version that this build supports.
-    pub const LATEST: Self = Self(2);
+    pub const LATEST: Self = Self::THIRD;
 }
 
 /// Distinguishes the members that have used one [`NodeId`].
@@ -157,10 +157,10 @@ impl Membership {
         self.members().map(|member| member.node).collect()
     }
 
-    /// Returns the membership after a command in `slot` has raised the version to the latest.
-    pub(crate) fn with_latest_version(&self, slot: Slot) -> Self {
+    /// Returns the membership after a command in `slot` has raised the version by one.
+    pub(crate) fn with_next_version(&self, slot: Slot) -> Self {
         Self {
-            version: ClusterVersion::LATEST,
+            version: ClusterVersion(self.version.0 + 1),
             first_slot: slot.next(),
             ..self.clone()
         }

@@ -24,9 +24,9 @@ const MAX_LEASE: Span = Span::from_millis(3_600_000);
 pub struct Options {
     /// The highest cluster version that this node supports. Default [`ClusterVersion::LATEST`].
     ///
-    /// With [`ClusterVersion::FIRST`], the node behaves like release 0.1.0: it exchanges no
-    /// [`Control`](crate::control::Control) messages, and halts on data of a later version. Tests
-    /// use this to mix versions in one cluster.
+    /// The node halts on data of a later version. With [`ClusterVersion::FIRST`], it behaves like
+    /// release 0.1.0, and exchanges no [`Control`](crate::control::Control) messages. Tests use this
+    /// to mix versions in one cluster.
     pub max_version: ClusterVersion,
     /// The application's initial choices: priority, veto and data for the peers.
     pub policy: Policy,

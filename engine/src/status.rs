@@ -7,7 +7,7 @@ use std::sync::Arc;
 use synod_port::files::Bytes;
 
 use crate::ids::{Ballot, NodeId, NodeSet, Slot};
-use crate::membership::{MemberId, Membership, Standing};
+use crate::membership::{ClusterVersion, MemberId, Membership, Standing};
 use crate::time::Span;
 
 /// The state of a running node. Slot bounds are exclusive. `Display` gives a report of a few lines.
@@ -89,6 +89,8 @@ pub struct PeerStatus {
     pub data: Bytes,
     /// The peer's [payload](crate::leadership::Policy::payload).
     pub payload: u64,
+    /// The highest cluster version of the peer's build, if the peer has greeted this node.
+    pub max_version: Option<ClusterVersion>,
 }
 
 /// A peer's health, as the leader sees it.

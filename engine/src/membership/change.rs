@@ -164,10 +164,10 @@ pub enum ChangeError {
     /// The new voters have no quorum without these, which are silent or cannot accept.
     #[error("the new voters have no quorum without {0:?}; bring them back, or force the change")]
     WouldLoseQuorum(NodeSet),
-    /// These members have not advertised the latest cluster version.
+    /// These members have not advertised the cluster version that the request needs.
     #[error(
-        "the cluster version must be raised first, but {0:?} are down or run an old build; start or \
-         upgrade them, or remove them with the change"
+        "{0:?} are down or run a build that is too old for the cluster version; start or upgrade \
+         them, or leave them out of the cluster"
     )]
     NotUpgraded(NodeSet),
 }

@@ -9,7 +9,7 @@ use crate::ids::Incarnation;
 use crate::io::Sink;
 use crate::log::{LogMedium, store};
 use crate::membership::{
-    ChangeError, ChangeProgress, MemberId, Membership, MembershipChange, Standing,
+    ChangeError, ChangeProgress, ClusterVersion, MemberId, Membership, MembershipChange, Standing,
 };
 use crate::probe::Probe;
 use crate::replica::Replica;
@@ -71,8 +71,8 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     /// `out`.
     ///
     /// The call is idempotent. Repeat it at the leader until it returns
-    /// [`ChangeProgress::Complete`]. The leader first lets new voters catch up, and raises the
-    /// cluster version if that has not been done. A later call with another change replaces one that
+    /// [`ChangeProgress::Complete`]. The leader first lets new voters catch up, and raises a
+    /// cluster at version 1 to version 2. A later call with another change replaces one that
     /// is not proposed yet. To cancel earlier changes, request the current members: that also starts a
     /// new epoch.
     ///
@@ -89,8 +89,9 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             .unwrap_or(Err(ChangeError::NotReady))
     }
 
-    /// Raises the cluster version to the latest, and appends the resulting outputs to `out`. After
-    /// that, no member can be rolled back to a build without this version.
+    /// Raises the cluster version to this node's [`max_version`](crate::options::Options::max_version),
+    /// one version at a time, and appends the resulting outputs to `out`. After that, no member can
+    /// be rolled back to a build without this version.
     ///
     /// The call is idempotent. Repeat it at the leader until it returns
     /// [`ChangeProgress::Complete`].
@@ -104,6 +105,23 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     ) -> Result<ChangeProgress, ChangeError> {
         self.operate(now, out, |replica, fx| replica.raise_version(now, fx))
             .unwrap_or(Err(ChangeError::NotReady))
+    }
+
+    /// Like [`raise_version`](Self::raise_version), but stops at `version`. Members can still be
+    /// rolled back to any build that has it.
+    ///
+    /// # Errors
+    /// If a member is down or runs a build without `version`, or if this node is not the leader.
+    pub fn raise_version_to(
+        &mut self,
+        now: Now,
+        version: ClusterVersion,
+        out: &mut impl Sink,
+    ) -> Result<ChangeProgress, ChangeError> {
+        self.operate(now, out, |replica, fx| {
+            replica.raise_version_to(now, version, fx)
+        })
+        .unwrap_or(Err(ChangeError::NotReady))
     }
 
     /// Runs an operator's command as one step. Returns `None` if the node is not running.

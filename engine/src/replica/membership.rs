@@ -262,11 +262,22 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         now: Now,
         fx: &mut Effects,
     ) -> Result<ChangeProgress, ChangeError> {
-        if self.core.members.current().version == ClusterVersion::LATEST {
+        let version = self.core.options.max_version.max(ClusterVersion::SECOND);
+        self.raise_version_to(now, version, fx)
+    }
+
+    /// See [`Node::raise_version_to`](crate::node::Node::raise_version_to).
+    pub(crate) fn raise_version_to(
+        &mut self,
+        now: Now,
+        version: ClusterVersion,
+        fx: &mut Effects,
+    ) -> Result<ChangeProgress, ChangeError> {
+        if self.core.members.current().version >= version {
             return Ok(self.eras.change_progress(&self.core));
         }
         require_leader(&self.core)?;
-        let (goal, change) = self.changes.goal_of_raise(&self.core);
+        let (goal, change) = self.changes.goal_of_raise(version, &self.core);
         self.request_change(now.mono, goal, &change, fx)
     }
 
@@ -288,7 +299,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         change: &MembershipChange,
         fx: &mut Effects,
     ) -> Result<ChangeProgress, ChangeError> {
-        if !self.core.options.has_controls() {
+        if self.core.options.max_version < goal.version() {
             let me = NodeSet::from_iter([self.core.config.node]);
             return Err(ChangeError::NotUpgraded(me));
         }

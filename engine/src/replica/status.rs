@@ -65,6 +65,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             may_lead: self.profiles.may_lead(node),
             data: profile.map(|it| it.data.clone()).unwrap_or_default(),
             payload: profile.map_or(0, |it| it.payload),
+            max_version: self.greetings.of(node).map(|it| *it.hello.versions.end()),
         }
     }
 

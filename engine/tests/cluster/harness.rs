@@ -8,7 +8,9 @@ use synod_engine::config::Config;
 use synod_engine::ids::{Ballot, ClientAddr, ClusterId, Incarnation, NodeId, Sequence, SessionId};
 use synod_engine::io::{Halt, Input, Output, Outputs};
 use synod_engine::key_value::{KeyValue, Operation, OperationResult};
-use synod_engine::membership::{ChangeError, ChangeProgress, MemberId, MembershipChange};
+use synod_engine::membership::{
+    ChangeError, ChangeProgress, ClusterVersion, MemberId, MembershipChange,
+};
 use synod_engine::message::{Message, Outcome, Request};
 use synod_engine::node::Node;
 use synod_engine::notification::{Notification, Notifying};
@@ -149,6 +151,11 @@ impl Cluster {
     /// Repeats a version raise until it is complete or refused.
     pub fn raise_version(&mut self) -> Result<(), ChangeError> {
         self.poll(Node::raise_version)
+    }
+
+    /// Like [`Self::raise_version`], whichever version the build of a node has.
+    pub fn raise_version_to(&mut self, version: ClusterVersion) -> Result<(), ChangeError> {
+        self.poll(|node, now, out| node.raise_version_to(now, version, out))
     }
 
     /// Repeats a command at every node. Returns `InProgress` after ten virtual seconds.

@@ -129,6 +129,6 @@ fn request_for_the_current_members_settles_an_abandoned_version_raise() {
     let membership = cluster.node(0).membership().unwrap();
     assert_eq!(
         (membership.epoch, membership.version),
-        (1, ClusterVersion::LATEST)
+        (1, ClusterVersion::SECOND)
     );
 }

@@ -14,4 +14,5 @@ mod persistent;
 mod released;
 mod repairs;
 mod unknown_kinds;
+mod versions;
 mod voided_groups;

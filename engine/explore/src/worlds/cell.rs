@@ -139,7 +139,7 @@ impl Disk {
             return Self::default();
         };
         let mut raised = Membership::founding(change.founders);
-        (raised.version, raised.first_slot) = (ClusterVersion::LATEST, Slot(1));
+        (raised.version, raised.first_slot) = (ClusterVersion::SECOND, Slot(1));
         let ballot = Ballot::ZERO.next_for(NodeId(0));
         let (slot, value) = (Slot(0), encode_change(&raised));
         let end = slot.next();

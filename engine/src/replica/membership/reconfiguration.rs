@@ -33,9 +33,20 @@ pub(crate) struct Reconfiguration {
 /// The result that an operator's command asks for.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum Goal {
-    LatestVersion,
-    /// A new epoch, which needs the latest version first.
+    /// A cluster version, which is reached one version at a time.
+    Version(ClusterVersion),
     NextEpoch,
+}
+
+impl Goal {
+    /// The cluster version that the goal needs. A membership change needs no later one than its
+    /// own, so that it does not end a rolling upgrade.
+    pub const fn version(self) -> ClusterVersion {
+        match self {
+            Self::Version(version) => version,
+            Self::NextEpoch => ClusterVersion::SECOND,
+        }
+    }
 }
 
 /// A command that the leader has admitted and not yet proposed.
@@ -66,7 +77,8 @@ struct Obstacles {
     lagging: NodeSet,
     /// The voters that cannot accept, if the others are not a quorum.
     missing_for_quorum: NodeSet,
-    /// Needed members that have not advertised the version to which the cluster must be raised.
+    /// Needed members that have not advertised the version to which the cluster must be raised, and
+    /// new members that lack its current version.
     not_upgraded: NodeSet,
 }
 
@@ -99,13 +111,19 @@ impl Reconfiguration {
         })
     }
 
-    /// The request that raises the cluster version. A pending membership change raises the version
-    /// too, and must not be cancelled.
-    pub fn goal_of_raise(&self, core: &Core<impl Probe>) -> (Goal, MembershipChange) {
+    /// The request that raises the cluster version to `version`. A pending membership change goes
+    /// first, because it must not be cancelled.
+    pub fn goal_of_raise(
+        &self,
+        version: ClusterVersion,
+        core: &Core<impl Probe>,
+    ) -> (Goal, MembershipChange) {
         let current = core.members.current();
         match &self.pending {
-            Some(pending) if !pending.is_refused => (pending.goal, pending.change.clone()),
-            _ => (Goal::LatestVersion, MembershipChange::of(current)),
+            Some(it) if !it.is_refused && it.goal == Goal::NextEpoch => {
+                (it.goal, it.change.clone())
+            }
+            _ => (Goal::Version(version), MembershipChange::of(current)),
         }
     }
 
@@ -119,7 +137,10 @@ impl Reconfiguration {
         core: &Core<impl Probe>,
     ) -> Result<bool, ChangeError> {
         self.drop_outdated(now, core);
-        match self.pending.take().filter(|it| it.change == *change) {
+        // A refusal says nothing about a goal that needs another version.
+        let applies = |it: &PendingChange| !it.is_refused || it.goal.version() == goal.version();
+        let same = self.pending.take().filter(|it| it.change == *change);
+        match same.filter(applies) {
             Some(refused) if refused.is_refused => {
                 return Err(refused.obstacles.refusal().unwrap_or(ChangeError::NotReady));
             }
@@ -198,9 +219,9 @@ impl Reconfiguration {
             let has_waited = now - pending.since > limit;
             pending.is_refused = has_waited && pending.obstacles.refusal().is_some();
             self.pending = Some(pending);
-        } else if current.version < ClusterVersion::LATEST {
+        } else if current.version < pending.goal.version() {
             self.pending = Some(pending);
-            return Some(current.with_latest_version(core.proposer.next()?));
+            return Some(current.with_next_version(core.proposer.next()?));
         } else if pending.goal == Goal::NextEpoch {
             return Some(current.changed(&pending.change, core.proposer.next()?));
         }
@@ -241,8 +262,8 @@ fn obstacles(
     if !Quorum::majority_of(able.union(unable)).is_reached(able) {
         found.missing_for_quorum = unable;
     }
-    if current.version < ClusterVersion::LATEST {
-        let supports = |hello: &Hello| hello.versions.contains(&ClusterVersion::LATEST);
+    if current.version < pending.goal.version() {
+        let supports = |hello: &Hello| *hello.versions.end() > current.version;
         let is_upgraded = |member| member == me || answer(member).is_some_and(supports);
         let upgraded = current.members().filter(|member| is_upgraded(*member));
         let upgraded = upgraded.map(|it| it.node).collect();
@@ -252,6 +273,17 @@ fn obstacles(
         let is_old = |it: &MemberId| is_needed(*it) && !is_upgraded(*it);
         let old = current.members().filter(is_old);
         found.not_upgraded = old.map(|member| member.node).collect();
+    }
+    // Such a member halts while it catches up, so its last greeting counts whatever its age.
+    for member in pending.change.members().filter(|it| !current.contains(*it)) {
+        if greetings
+            .of(member.node)
+            .is_some_and(|ReceivedHello { hello, .. }| {
+                hello.generation == member.generation && *hello.versions.end() < current.version
+            })
+        {
+            found.not_upgraded.insert(member.node);
+        }
     }
     found
 }

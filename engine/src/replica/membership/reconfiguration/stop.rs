@@ -7,7 +7,8 @@
 //! without the stop, so the stop was not chosen.
 //!
 //! The first version raise is not a stop, because release 0.1.0 would propose behind it. It keeps
-//! the voters, so the ballots before and after it form one instance of Paxos.
+//! the voters, so the ballots before and after it form one instance of Paxos. Every later
+//! raise is a stop.
 
 use std::sync::Arc;
 
