@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 pub use edit::MemberEdit;
 use protocol::{AdminReply, AdminRequest, BACKUP_FRAME_BYTES, Change, MAX_FRAME_BYTES};
 pub(crate) use server::serve;
+use synod_engine::membership::ClusterVersion;
 use tokio::task::JoinSet;
 
 use crate::backup::{BackupInfo, BackupWriter};
@@ -156,7 +157,10 @@ impl Admin {
         let (_, leader) = self.leader()?;
         let mut change = Change::keeping(&leader, force);
         for edit in edits {
-            change.edit(&leader, edit, |address| Ok(self.status_of(address)?.member))?;
+            change.edit(&leader, edit, |address| {
+                let status = self.status_of(address)?;
+                require_version(&status, leader.version).map(|()| status.member)
+            })?;
         }
 
         self.settings
@@ -171,7 +175,9 @@ impl Admin {
     /// # Errors
     /// If a member is down or runs an older build.
     pub fn raise_version(&mut self) -> Result<NodeStatus, AdminError> {
-        self.complete(&AdminRequest::RaiseVersion)
+        // A leader with an older build reports its own latest version as complete.
+        let leader = self.complete(&AdminRequest::RaiseVersion)?;
+        require_version(&leader, ClusterVersion::LATEST.0).map(|()| leader)
     }
 
     /// Moves the leadership to `target`, or to the best other voter. Returns the new leader's status.
@@ -364,6 +370,17 @@ impl Admin {
             }
         })
     }
+}
+
+/// Refuses a node whose build lacks the cluster version `version`.
+fn require_version(node: &NodeStatus, version: u16) -> Result<(), AdminError> {
+    if node.max_version >= version {
+        return Ok(());
+    }
+    Err(AdminError::Refused(format!(
+        "{} runs a build that is too old for cluster version {version}; upgrade it first",
+        node.member
+    )))
 }
 
 fn is_refusal(error: &AdminError) -> bool {

@@ -29,8 +29,9 @@ pub struct Manifest {
     pub node: NodeName,
     /// The address at which peers and clients reach the node.
     pub address: Address,
-    /// The cluster version of the build that formatted the directory. No rollback can go below it,
-    /// so the leader raises the cluster to this version by itself.
+    /// The version to which this node raises the cluster by itself, if it leads. A founder has the
+    /// latest version of the build that formatted it. A later member has version 2, which its
+    /// addition needs anyway, so that it does not end a rolling upgrade.
     pub version: u16,
     /// How the stores to a ring become durable. `None` if the log is in files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -52,7 +53,7 @@ impl Manifest {
         Ok(Self {
             node,
             address,
-            version: ClusterVersion::LATEST.0,
+            version: ClusterVersion::SECOND.0,
             flush: None,
             cluster: cluster.clone(),
         })
@@ -60,11 +61,11 @@ impl Manifest {
 
     pub(crate) fn of_founder(cluster: &Cluster, node: NodeName) -> Result<Self, HostError> {
         let address = cluster.founders.get(usize::from(node.0.0));
-        Self::new(
-            cluster,
-            node,
-            address.ok_or(HostError::NotAFounder(node))?.clone(),
-        )
+        let address = address.ok_or(HostError::NotAFounder(node))?.clone();
+        Ok(Self {
+            version: ClusterVersion::LATEST.0,
+            ..Self::new(cluster, node, address)?
+        })
     }
 
     /// Reads the manifest of the data directory `dir`. The node may be running.

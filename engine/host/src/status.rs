@@ -1,7 +1,7 @@
 //! A node's status, in a form that can be sent and printed as JSON.
 
 use serde::{Deserialize, Serialize};
-use synod_engine::membership::{MemberId, Standing};
+use synod_engine::membership::{ClusterVersion, MemberId, Standing};
 use synod_engine::status::{PeerHealth, Role, Status};
 
 use crate::names::{Address, ClusterName, MemberName, NodeName};
@@ -32,6 +32,9 @@ pub struct NodeStatus {
     pub epoch: u64,
     /// The cluster version.
     pub version: u16,
+    /// The highest cluster version of the node's build.
+    #[serde(default = "unreported_max_version")]
+    pub max_version: u16,
     /// The highest commit index that the node knows of.
     pub commit_index: u64,
     /// The first slot that the node has not applied.
@@ -50,6 +53,11 @@ pub struct NodeStatus {
     pub members: Vec<MemberStatus>,
     /// The counters since the node's start.
     pub counters: Counters,
+}
+
+/// The highest cluster version of the builds that do not report it.
+const fn unreported_max_version() -> u16 {
+    ClusterVersion::SECOND.0
 }
 
 /// A node's knowledge of one member.
@@ -135,6 +143,7 @@ impl NodeStatus {
             ballot: status.promised.to_string(),
             epoch: status.membership.epoch,
             version: status.membership.version.0,
+            max_version: ClusterVersion::LATEST.0,
             commit_index: status.commit_index.0,
             applied_index: status.applied_index.0,
             snapshot_index: status.snapshots.newest.map(|slot| slot.0),

@@ -47,19 +47,18 @@ impl StateStream {
 pub(super) struct Operator {
     cluster: ClusterName,
     policy: Policy,
-    /// Whether the node raises the cluster version by itself. See [`Manifest::version`].
-    raises_version: bool,
+    /// See [`Manifest::version`].
+    own_version: ClusterVersion,
     is_resigned: bool,
     was_removed: bool,
 }
 
 impl Operator {
     pub(super) fn new(manifest: &Manifest, policy: Policy) -> Self {
-        let raises_version = manifest.version == ClusterVersion::LATEST.0;
         Self {
             cluster: manifest.cluster.id,
             policy,
-            raises_version,
+            own_version: ClusterVersion(manifest.version).min(ClusterVersion::LATEST),
             is_resigned: false,
             was_removed: false,
         }
@@ -72,18 +71,17 @@ impl Operator {
         now: Now,
         out: &mut Router,
     ) {
-        let is_due = self.raises_version
-            && node
-                .membership()
-                .is_some_and(|it| it.version < ClusterVersion::LATEST);
+        let is_due = (node.membership()).is_some_and(|it| it.version < self.own_version);
         let status = is_due.then(|| node.status(now)).flatten();
         if let Some(status) = status.filter(|status| status.role == Role::Leader)
             && status
                 .peers
                 .iter()
-                .all(|peer| peer.health == PeerHealth::Healthy)
+                .all(|it| it.health == PeerHealth::Healthy)
         {
-            let _ = node.raise_version(now, out);
+            // A raise that keeps being refused would hide the refusal of an operator's change.
+            let supported = status.peers.iter().filter_map(|peer| peer.max_version);
+            let _ = node.raise_version_to(now, supported.fold(self.own_version, Ord::min), out);
         }
     }
 

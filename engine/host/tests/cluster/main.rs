@@ -7,3 +7,4 @@ mod harness;
 mod membership;
 mod refusals;
 mod tls;
+mod versions;

@@ -69,7 +69,7 @@ fn a_client_follows_the_cluster_to_other_addresses_and_removed_nodes_exit() {
 fn unsafe_and_mistaken_changes_are_refused() {
     let mut local = LocalCluster::running(3);
     let mut admin = local.admin();
-    eventually("version 2", || local.status(local.leader()).version == 2);
+    eventually("version 3", || local.status(local.leader()).version == 3);
     assert_eq!(
         admin
             .transfer_leadership(Some(name("r1")))

@@ -151,7 +151,7 @@ fn garbage_and_foreign_sessions_are_refused() {
 fn a_client_that_never_reads_is_disconnected() {
     let local = LocalCluster::running(1);
     let client = local.client();
-    eventually("version 2", || local.status(local.leader()).version == 2);
+    eventually("version 3", || local.status(local.leader()).version == 3);
     assert_eq!(add(&client), 1);
     let read = Request::Read {
         nonce: 1,
