@@ -268,4 +268,7 @@ pub enum VersionedFeature {
     ReplicaReads,
     /// A log on persistent memory.
     PersistentMemoryLog,
+    /// Membership changes. If that is not the oldest version, a change may raise the cluster to it.
+    /// Otherwise a change may raise the cluster to any version.
+    MembershipChanges,
 }

@@ -199,7 +199,7 @@ impl Subject for Synod {
     }
 
     fn first_version_with(&self, _: VersionedFeature) -> u32 {
-        u32::from(ClusterVersion::FIRST.0) + 1
+        ClusterVersion::SECOND.0.into()
     }
 
     /// The engine numbers its founders from 0, and a ballot names its owner by that number.
@@ -251,6 +251,8 @@ fn options(setup: &Setup, deployment: &Deployment) -> Options {
         return Options::first_version();
     }
     let mut options = Options::default();
+    options.max_version =
+        u16::try_from(deployment.version).map_or(options.max_version, ClusterVersion);
     let reads = setup.knobs.reads;
     options.max_drift = reads.max_drift.and_then(DriftBound::from_ppm);
     options.lease = reads.lease.map(|lease| Span(lease.0));

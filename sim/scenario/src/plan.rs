@@ -136,7 +136,12 @@ impl Plan {
     /// [`Heal::core`] is only a preference.
     #[must_use]
     pub fn follows_membership(&self) -> bool {
-        self.cluster.voters.is_some() || self.changes_membership()
+        // Any raise but the first may be a stop, which the checkers must follow like a change.
+        let is_later_raise =
+            |fault: &Fault| matches!(fault.without_trigger(), Fault::RaiseVersion(3..));
+        self.cluster.voters.is_some()
+            || self.changes_membership()
+            || self.faults().any(is_later_raise)
     }
 
     /// Returns whether the run depends on the membership and the versions that replicas report.

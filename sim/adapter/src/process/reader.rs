@@ -197,6 +197,12 @@ pub trait Reader: Sync {
         0
     }
 
+    /// Returns the [`epoch`](Self::epoch) of the ballots that `configuration` runs. It is above the
+    /// configuration's own number in an engine that raises its cluster version with a [`Stop`].
+    fn ballot_epoch(&self, configuration: &Configuration) -> u64 {
+        configuration.epoch
+    }
+
     /// Decodes the value that a message proposes, if the value is a stop.
     ///
     /// Called for every [`Claim::Proposal`] in a run that can change its membership.

@@ -44,6 +44,14 @@ pub trait DynMachine: Any {
 
     /// Returns a persistent machine to the empty state.
     fn reset(&mut self);
+
+    /// Tells the machine the cluster version. It ignores a version that it has already reached.
+    fn raise_version(&mut self, _version: u16) {}
+
+    /// Returns whether a write can only shrink the state.
+    fn frees_space(&self, _operation: &[u8]) -> bool {
+        false
+    }
 }
 
 /// A write in the log.
@@ -56,6 +64,8 @@ pub struct Write {
     pub position: (u64, u16),
     /// The bytes that the machine receives.
     pub bytes: Text,
+    /// The cluster version to which the engine has raised the machine before this write, if any.
+    pub version: Option<u16>,
 }
 
 impl Write {
@@ -67,6 +77,7 @@ impl Write {
             id,
             position,
             bytes,
+            version: None,
         }
     }
 
@@ -139,6 +150,11 @@ impl Machine {
 
     /// Applies `write`, and returns its result.
     pub fn apply(&mut self, write: &Write) -> Vec<u8> {
+        if let Some(version) = write.version {
+            guard(self.workload, "raise_version", None, || {
+                self.inner.raise_version(version)
+            });
+        }
         guard(self.workload, "apply", Some(write.operation()), || {
             self.inner.apply(write.position, &write.bytes)
         })
@@ -149,6 +165,15 @@ impl Machine {
     pub fn read(&self, bytes: &[u8]) -> Vec<u8> {
         let operation = Some(Operation::new(OperationKind::Read, bytes));
         guard(self.workload, "read", operation, || self.inner.read(bytes))
+    }
+
+    /// Returns whether a write can only shrink the state.
+    #[must_use]
+    pub fn frees_space(&self, bytes: &[u8]) -> bool {
+        let operation = Some(Operation::new(OperationKind::Write, bytes));
+        guard(self.workload, "frees_space", operation, || {
+            self.inner.frees_space(bytes)
+        })
     }
 
     /// Returns the machine's own digest.

@@ -114,6 +114,7 @@ pub struct SimulatedMachine {
     since: Vec<Arc<Write>>,
     /// A hash of the ids of all writes, or 0 if there are none.
     history: u64,
+    version: Option<u16>,
     /// The key of the live machine in `LIVE`, or 0 before the first use.
     cache_key: AtomicU64,
 }
@@ -121,7 +122,10 @@ pub struct SimulatedMachine {
 impl SimulatedMachine {
     /// Applies the write `id` at a log position, and returns its result.
     pub fn apply(&mut self, id: u32, position: (u64, u16), operation: &[u8]) -> Text {
-        let write = Arc::new(Write::new(id, position, operation));
+        let write = Arc::new(Write {
+            version: self.version,
+            ..Write::new(id, position, operation)
+        });
         let apply = |machine: &mut Machine| (Text::from(machine.apply(&write)), machine.digest());
         let applied = catch_unwind(AssertUnwindSafe(|| self.with_live(apply)));
         let (result, digest) = applied.unwrap_or_else(|panic| {
@@ -145,6 +149,18 @@ impl SimulatedMachine {
     #[must_use]
     pub fn read(&self, operation: &[u8]) -> Text {
         self.with_live(|machine| machine.read(operation)).into()
+    }
+
+    /// Notes a raise of the cluster version, which the user's machine learns before its next write.
+    /// A [`snapshot`](Self::snapshot) does not hold it, so the engine repeats the call after a load.
+    pub const fn raise_version(&mut self, version: u16) {
+        self.version = Some(version);
+    }
+
+    /// Returns whether a write can only shrink the state.
+    #[must_use]
+    pub fn frees_space(&self, operation: &[u8]) -> bool {
+        self.with_live(|machine| machine.frees_space(operation))
     }
 
     /// Returns the number of writes in the state.
@@ -245,6 +261,7 @@ impl Clone for SimulatedMachine {
             origin: self.origin.clone(),
             since: self.since.clone(),
             history: self.history,
+            version: self.version,
             cache_key: AtomicU64::new(0),
         }
     }

@@ -5,12 +5,17 @@
 use synod_adapter::workload::{OpaqueCall, SNAPSHOT_KEY, SimulatedMachine};
 use synod_engine::ids::CommandPosition;
 use synod_engine::key_value::{KeyValue, Operation, OperationResult};
+use synod_engine::membership::ClusterVersion;
 use synod_engine::persistent::PersistentStateMachine;
 use synod_engine::streaming::StreamingStateMachine;
 use synod_port::files::Bytes;
 
 /// The number of slots between two commits. It is small, so that crashes often hit a commit.
 const COMMIT_SLOTS: u64 = 3;
+
+/// The key under which the store has the cluster version, from version 3 on. A replica that misses a
+/// raise therefore has another digest.
+const VERSION_KEY: &[u8] = &[SNAPSHOT_KEY[0], b'v'];
 
 /// A key-value store whose commits a [`StateFile`](super::state_file::StateFile) writes.
 #[derive(Clone, Default)]
@@ -46,6 +51,10 @@ impl SimMachine {
         if let Some(snapshot) = store.get(SNAPSHOT_KEY) {
             self.machine = previous.load(snapshot)?;
             store.delete(SNAPSHOT_KEY);
+        }
+        if let Some(version) = store.get(VERSION_KEY) {
+            self.machine
+                .raise_version(u16::from_le_bytes(version.try_into().ok()?));
         }
         self.store = store;
         Some(())
@@ -131,6 +140,22 @@ impl StreamingStateMachine for SimMachine {
             loaded.store = store?;
         }
         Some(skipped + consumed)
+    }
+
+    fn raise_version(&mut self, version: ClusterVersion) {
+        self.store.raise_version(version);
+        if version >= ClusterVersion::THIRD {
+            self.store.put(VERSION_KEY, &version.0.to_le_bytes());
+            self.machine.raise_version(version.0);
+        }
+    }
+
+    fn frees_space(&self, operation: &[u8]) -> bool {
+        match opaque(operation) {
+            None => self.store.frees_space(operation),
+            Some(OpaqueCall::Write(_, operation)) => self.machine.frees_space(operation),
+            Some(_) => false,
+        }
     }
 }
 

@@ -28,10 +28,9 @@ pub(super) fn execute<M: StreamingStateMachine, P: Probe>(
             change.force = request.force;
             node.reconfigure(now, &change, out)
         }
-        OperatorCommand::RaiseVersion(version)
-            if *version == u32::from(engine::ClusterVersion::LATEST.0) =>
-        {
-            node.raise_version(now, out)
+        OperatorCommand::RaiseVersion(version) => {
+            let version = engine::ClusterVersion(u16::try_from(*version).ok()?);
+            node.raise_version_to(now, version, out)
         }
         OperatorCommand::TransferLeadership(to) => {
             let _ = node.transfer_leadership(now, Some(NodeId(to.0)), out);

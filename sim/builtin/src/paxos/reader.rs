@@ -30,6 +30,7 @@ mod summaries;
 use crc_fast::crc32_iscsi;
 use synod_adapter::data_loss::{DataLoss, StoredFile};
 use synod_adapter::fact::value_hash;
+use synod_adapter::membership::Configuration;
 use synod_adapter::membership::Deployment;
 use synod_adapter::process::{
     Acknowledgement, Claim, MessageInfo, Promise, PromiseEntry, Reader, Stop, StorageReader,
@@ -198,6 +199,10 @@ impl Reader for SynodReader {
 
     fn epoch(&self, (round, _): (u64, u8)) -> u64 {
         membership::epoch_of_round(round)
+    }
+
+    fn ballot_epoch(&self, configuration: &Configuration) -> u64 {
+        membership::ballot_epoch(configuration)
     }
 
     fn proposed_stop(&self, bytes: &[u8]) -> Option<Stop> {

@@ -4,6 +4,7 @@ use std::any::TypeId;
 
 use synod_adapter::workload::{Checkpoint, DynMachine, Storage};
 use synod_engine::ids::{CommandPosition, Slot};
+use synod_engine::membership::ClusterVersion;
 use synod_engine::persistent::PersistentStateMachine;
 use synod_engine::streaming::StreamingStateMachine;
 use synod_port::files::Bytes;
@@ -128,5 +129,13 @@ impl<M: StreamingStateMachine<Checkpoint: 'static> + 'static> DynMachine for Era
 
     fn reset(&mut self) {
         (self.persistence().reset)(&mut self.machine);
+    }
+
+    fn raise_version(&mut self, version: u16) {
+        self.machine.raise_version(ClusterVersion(version));
+    }
+
+    fn frees_space(&self, operation: &[u8]) -> bool {
+        self.machine.frees_space(operation)
     }
 }

@@ -112,8 +112,8 @@ kinds! {
 
     /// Restarts initial voters with the software of the current cluster version. Instantaneous.
     ///
-    /// Once every initial voter has been upgraded and the operator has asked for a higher cluster
-    /// version or a membership change, the operator undoes all rollbacks and makes no more.
+    /// Once the operator has asked for a membership change or a raise that can take the cluster to
+    /// a higher version, it undoes the rollbacks below that version and makes no more of them.
     ///
     /// ```toml
     /// [[step]]

@@ -2,6 +2,7 @@
 //!
 //! The engine numbers its configurations by *era*. Era 1 only raises the cluster version: it keeps
 //! the voters, and its command is an ordinary value. Eras 0 and 1 therefore both belong to epoch 0.
+//! A later raise is a stop, so the checkers count it as an epoch.
 
 use synod_adapter::fact::value_hash;
 use synod_adapter::ids::Node;
@@ -28,6 +29,12 @@ pub(super) const fn epoch_of_round(round: u64) -> u64 {
     (round / ERA_ROUNDS).saturating_sub(1)
 }
 
+/// Returns the number of stops that have led to `configuration`.
+pub(super) fn ballot_epoch(configuration: &Configuration) -> u64 {
+    let later_raises = configuration.version.saturating_sub(2);
+    configuration.epoch.saturating_add(later_raises.into())
+}
+
 /// Returns the generation of a member, given an incarnation of its disk. The upper half of an
 /// incarnation is the disk's tag.
 pub(super) const fn generation_of(incarnation: u64) -> u64 {
@@ -41,12 +48,12 @@ pub(super) fn decode_stop(value: &[u8]) -> Option<Stop> {
     if value.first() != Some(&CHANGE) {
         return None;
     }
-    let epoch = u64_at(value, EPOCH).filter(|epoch| *epoch > 0)?;
+    let epoch = u64_at(value, EPOCH)?;
     let version = u16::from_le_bytes(*value.get(VERSION..)?.first_chunk()?);
     let (voters, rest) = decode_members(value.get(VOTERS..)?)?;
     let (learners, _) = decode_members(rest)?;
     let next = Configuration::new(epoch, version.into(), voters, learners);
-    Some(Stop::new(value_hash(value), next))
+    (ballot_epoch(&next) > 0).then(|| Stop::new(value_hash(value), next))
 }
 
 /// Decodes a list of members, and returns it with the bytes that follow.
@@ -87,6 +94,16 @@ pub(super) mod tests {
         assert_eq!(decode_stop(&change(0)), None);
         assert_eq!(decode_stop(&change(5)[..VOTERS + 8]), None);
         assert_eq!(decode_stop(&[]), None);
+    }
+
+    #[test]
+    fn raise_to_version_3_is_a_stop() {
+        let mut raise = change(0);
+        raise[VERSION] = 3;
+        assert_eq!(
+            decode_stop(&raise).map(|it| ballot_epoch(&it.next)),
+            Some(1)
+        );
     }
 
     #[test]

@@ -130,6 +130,12 @@ impl Epochs {
         reader.map_or(0, |reader| reader.0.epoch(ballot.pair()))
     }
 
+    /// Returns the number of the epoch that `configuration` begins.
+    pub fn number_for(&self, configuration: &Configuration) -> u64 {
+        let reader = self.reader;
+        reader.map_or(configuration.epoch, |it| it.0.ballot_epoch(configuration))
+    }
+
     /// Returns the epoch with this number, if it has begun.
     #[inline]
     pub fn get(&self, number: u64) -> Option<&Epoch> {
@@ -201,7 +207,9 @@ impl Epochs {
     /// Returns whether `value` ends the epoch of `ballot`.
     pub fn is_stop(&self, ballot: PackedBallot, value: u64) -> bool {
         let next = self.stops.get(&value);
-        next.is_some_and(|next| next.epoch.checked_sub(1) == Some(self.number_of(ballot)))
+        next.is_some_and(|next| {
+            self.number_for(next).checked_sub(1) == Some(self.number_of(ballot))
+        })
     }
 
     /// Returns the stops that were proposed for slots below `slot` in the epoch of `ballot`.
@@ -292,8 +300,8 @@ impl Epochs {
                 return Err(stop_chosen_before_value(slot, ballot, later, tally.ballot));
             }
         }
-        let is_ended = |epoch: &&mut Epoch| epoch.configuration.epoch == stop.epoch;
-        if let Some(epoch) = self.begun.iter_mut().find(is_ended) {
+        let index = usize::try_from(stop.epoch).unwrap_or(usize::MAX);
+        if let Some(epoch) = self.begun.get_mut(index) {
             epoch.end = end.filter(|end| end.ballot < ballot).or(Some(stop));
         }
         Ok(())
@@ -302,7 +310,7 @@ impl Epochs {
     /// Extends the chosen prefix of the log by `value` in `slot`, which may begin the next epoch.
     pub fn on_prefix_chosen(&mut self, slot: u64, value: u64) {
         if let Some(next) = self.stops.get(&value)
-            && next.epoch == self.begun.len() as u64
+            && self.number_for(next) == self.begun.len() as u64
         {
             self.begin(next.clone(), slot + 1);
         }

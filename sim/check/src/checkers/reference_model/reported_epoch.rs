@@ -55,7 +55,7 @@ impl ReportedEpoch {
         node: Node,
         (adopted, first_slot): (&Configuration, u64),
     ) -> CheckResult {
-        let number = adopted.epoch;
+        let number = epochs.number_for(adopted);
         self.epoch = number;
         let Some(epoch) = epochs.get(number) else {
             return Err(adopted_unchosen_epoch(node, number));

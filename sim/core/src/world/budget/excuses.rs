@@ -35,8 +35,10 @@ impl Excuses<'_> {
         };
         quorums.retain(|quorum| quorum.iter().all(is_available));
         let mut losses = BTreeSet::new();
+        let reader = self.budget.config.subject.reader();
+        let epoch = reader.map_or(configuration.epoch, |it| it.ballot_epoch(configuration));
         for quorum in quorums {
-            let loss = |voter: &Member| self.why_unable_to_vote(*voter, configuration.epoch);
+            let loss = |voter: &Member| self.why_unable_to_vote(*voter, epoch);
             losses.insert(quorum.iter().find_map(loss)?.to_string());
         }
         let losses = Vec::from_iter(losses).join(", and ");

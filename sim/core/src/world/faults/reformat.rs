@@ -19,7 +19,7 @@ pub(super) fn inject(faults: &mut FaultInjector<'_, '_>, node: Node, fault: Faul
         return;
     }
     // Old software would not recognise the disk.
-    faults.operator.upgrades.forbids_rollback = true;
+    faults.operator.upgrades.oldest_safe = faults.cluster.config.newest_version();
     let cluster = &mut *faults.cluster;
     cluster.lifecycle().take_down(node, Some(fault));
     cluster.lifecycle().format_disk(node, DiskRole::Founder);

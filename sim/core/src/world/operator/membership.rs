@@ -162,7 +162,7 @@ impl MemberChanges {
         self.replacements.retain(|(other, _)| *other != node);
         cluster.lifecycle().stop_process(node, fault);
         cluster.machines[node].version = cluster.config.newest_version();
-        upgrades.was_upgraded[usize::from(node.0)] = true;
+        upgrades.newest_installed[usize::from(node.0)] = cluster.config.newest_version();
         if cluster.membership.log.is_shut_down(node) {
             cluster.membership.log.set_shut_down(node, false);
             cluster.machines[node].banished = false;

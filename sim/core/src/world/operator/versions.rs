@@ -1,11 +1,12 @@
 //! Upgrades, rollbacks and raising the cluster version.
 //!
 //! A leader cannot know that a peer was rolled back just after it advertised a newer version. The
-//! operator therefore undoes all rollbacks before it sends a command that can raise the version. A
-//! member that was never upgraded keeps its software, and the engine must then refuse the command.
+//! operator therefore undoes the rollbacks below a version before it sends a command that can raise
+//! the cluster to it. A member that was never upgraded keeps its software, and the engine must then
+//! refuse the command.
 
 use synod_adapter::ids::{FaultNumber, Node};
-use synod_adapter::membership::{MembershipChange, OperatorCommand};
+use synod_adapter::membership::{MembershipChange, OperatorCommand, VersionedFeature};
 use synod_adapter::time::Span;
 
 use super::commands::CommandSender;
@@ -18,19 +19,19 @@ use crate::world::counters::Effect;
 pub(in crate::world) struct Upgrades {
     /// The cluster version to reach, with the fault that asked for it.
     version_goal: Option<(u32, FaultNumber)>,
-    /// Whether old software may no longer be safe to run.
-    pub forbids_rollback: bool,
-    /// For each machine, whether it has ever had the newest software.
-    pub(super) was_upgraded: Vec<bool>,
+    /// The oldest software that a rollback may install.
+    pub oldest_safe: u32,
+    /// For each machine, the newest software that it has ever had.
+    pub(super) newest_installed: Vec<u32>,
 }
 
 impl Upgrades {
     pub fn new(config: &RunConfig) -> Self {
-        let is_newest = |node| config.initial_version(node) == config.newest_version();
+        let initial = |node| config.initial_version(node);
         Self {
             version_goal: None,
-            forbids_rollback: false,
-            was_upgraded: config.replicas().map(is_newest).collect(),
+            oldest_safe: 0,
+            newest_installed: config.replicas().map(initial).collect(),
         }
     }
 
@@ -42,15 +43,21 @@ impl Upgrades {
     }
 
     fn upgrade_replica(&mut self, cluster: &mut DynCluster<'_>, node: Node, fault: FaultNumber) {
-        self.was_upgraded[usize::from(node.0)] = true;
         let version = cluster.config.newest_version();
+        self.newest_installed[usize::from(node.0)] = version;
         Self::install_software(cluster, node, version, Effect::Upgrade, fault);
     }
 
     pub fn roll_back(&mut self, cluster: &mut DynCluster<'_>, nodes: &[Node], fault: FaultNumber) {
-        let version = cluster.membership.log.latest().version;
+        let version = cluster
+            .membership
+            .log
+            .latest()
+            .version
+            .max(self.oldest_safe);
         for node in nodes {
-            if !self.forbids_rollback && cluster.membership.log.founders().contains(node) {
+            let is_founder = cluster.membership.log.founders().contains(node);
+            if is_founder && version < cluster.machines[*node].version {
                 // Old software may overwrite the data that only the new software keeps.
                 cluster.membership.view_mut(*node).remembered = 0;
                 Self::install_software(cluster, *node, version, Effect::Rollback, fault);
@@ -105,26 +112,34 @@ impl Upgrades {
         change: &MembershipChange,
         fault: FaultNumber,
     ) {
-        self.undo_rollbacks(cluster, fault);
+        let subject = cluster.config.subject;
+        let version = match subject.first_version_with(VersionedFeature::MembershipChanges) {
+            first if first == *subject.versions().start() => cluster.config.newest_version(),
+            later => later,
+        };
+        self.undo_rollbacks(cluster, version, fault);
         for node in cluster.config.replicas() {
             let mut members = change.voters.iter().chain(&change.learners);
-            if change.force || !members.any(|member| member.node == node) {
+            let is_unasked = change.force || !members.any(|member| member.node == node);
+            if is_unasked && cluster.machines[node].version < version {
                 self.upgrade_replica(cluster, node, fault);
             }
         }
     }
 
-    /// Undoes the rollbacks if the cluster version can now rise.
+    /// Undoes the rollbacks below the version to which the cluster can now rise.
     fn prepare_for_raise(&mut self, cluster: &mut DynCluster<'_>, fault: FaultNumber) {
-        if self.version_goal.is_some() && !self.was_upgraded.contains(&false) {
-            self.undo_rollbacks(cluster, fault);
+        if let Some((goal, _)) = self.version_goal {
+            let reachable = self.newest_installed.iter().copied().fold(goal, u32::min);
+            self.undo_rollbacks(cluster, reachable, fault);
         }
     }
 
-    fn undo_rollbacks(&mut self, cluster: &mut DynCluster<'_>, fault: FaultNumber) {
-        self.forbids_rollback = true;
+    fn undo_rollbacks(&mut self, cluster: &mut DynCluster<'_>, below: u32, fault: FaultNumber) {
+        self.oldest_safe = self.oldest_safe.max(below);
         for node in cluster.config.replicas() {
-            if self.was_upgraded[usize::from(node.0)] {
+            let had_version = self.newest_installed[usize::from(node.0)] >= below;
+            if had_version && cluster.machines[node].version < below {
                 self.upgrade_replica(cluster, node, fault);
             }
         }

@@ -30,6 +30,11 @@ impl BallotVoters {
 
     /// Adds the configuration of the next epoch.
     pub fn push(&mut self, configuration: &Configuration) {
+        // The epochs in between have only raised the cluster version.
+        let number = self.reader.map_or(0, |it| it.ballot_epoch(configuration));
+        while (self.epochs.len() as u64) < number {
+            self.epochs.push(self.epochs[self.epochs.len() - 1]);
+        }
         let voters = configuration.voters.iter();
         self.epochs
             .push(voters.fold(0, |all, voter| all | 1 << voter.node.0));
