@@ -1,4 +1,5 @@
-//! The logic of a client, without I/O: finding the leader, sessions, retries and timeouts.
+//! The logic of a client, without I/O: finding the leader, sessions, retries, timeouts, and
+//! [merging](Merger) concurrent calls.
 //!
 //! A *driver* owns the connections and the clock. It passes events to a [`ClientCore`], and then
 //! performs each [`ClientAction`]. `synod-host` has a driver for TCP, and the simulator has one for
@@ -26,6 +27,9 @@
 //! ```
 
 mod call;
+mod expiries;
+mod merger;
+mod merging;
 mod route;
 mod sessions;
 #[cfg(test)]
@@ -33,8 +37,12 @@ mod tests;
 mod window;
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 pub use call::{Answer, Call, CallError, Cause, ClientFrame};
+use expiries::EarlyExpiries;
+pub use merger::Merger;
+use merging::{Callers, Merging};
 use route::{Route, RouteStep};
 use sessions::{SessionState, Sessions};
 use window::Window;
@@ -95,7 +103,7 @@ type CallId = u64;
 #[derive(Clone, Debug)]
 struct Pending<T> {
     /// `None` for a registration.
-    call: Option<(Call, T)>,
+    call: Option<(Call, Callers<T>)>,
     expires: Mono,
     /// The place of a write in its session, once it has one.
     numbered: Option<(SessionId, Sequence)>,
@@ -129,30 +137,44 @@ pub struct ClientCore<T> {
     options: ClientOptions,
     members: NodeSet,
     connected: NodeSet,
-    /// All calls have the same timeout, so the first one expires first.
+    merging: Merging<T>,
+    /// The first call expires first, except for those in `early`.
     pending: Window<Pending<T>>,
+    early: EarlyExpiries,
     routes: [Route; 2],
     sessions: Sessions,
     /// The writes that wait for room in a session.
     unnumbered: VecDeque<CallId>,
     registration: Option<CallId>,
-    completed: VecDeque<(T, Result<Answer, CallError>)>,
 }
 
 impl<T> ClientCore<T> {
     /// Creates a client that tries `first` before the other `members`.
     #[must_use]
     pub fn new(options: ClientOptions, members: NodeSet, first: NodeId) -> Self {
+        Self::with_merger(options, members, first, None)
+    }
+
+    /// Like [`new`](Self::new). With a `merger`, the client merges calls that are submitted with
+    /// the same `now` and with no [`poll`](Self::poll) in between.
+    #[must_use]
+    pub fn with_merger(
+        options: ClientOptions,
+        members: NodeSet,
+        first: NodeId,
+        merger: Option<Arc<dyn Merger>>,
+    ) -> Self {
         Self {
             options,
             members,
             connected: NodeSet::default(),
+            merging: Merging::new(merger),
             pending: Window::default(),
+            early: EarlyExpiries::default(),
             routes: [Route::new(first, options), Route::new(first, options)],
             sessions: Sessions::default(),
             unnumbered: VecDeque::new(),
             registration: None,
-            completed: VecDeque::new(),
         }
     }
 
@@ -163,13 +185,8 @@ impl<T> ClientCore<T> {
 
     /// Starts a call. It ends with exactly one [`ClientAction::Complete`] that carries `tag`.
     pub fn submit(&mut self, now: Mono, call: Call, tag: T) {
-        let is_write = matches!(call, Call::Write(_));
-        let id = self.insert(now, Some((call, tag)));
-        if is_write {
-            self.unnumbered.push_back(id);
-        } else {
-            self.enqueue(now, id);
-        }
+        self.merging.add(call, tag, now + self.options.timeout);
+        self.start_outgoing(now);
     }
 
     /// Reports that a connection to `node` is open.
@@ -217,8 +234,10 @@ impl<T> ClientCore<T> {
         if is_current {
             self.routes[route].on_progress(now);
         }
-        if let (Some((_, tag)), Some(answer)) = (self.remove(id).and_then(|it| it.call), answer) {
-            self.completed.push_back((tag, Ok(answer)));
+        let expires = pending.expires;
+        let call = self.remove(id).and_then(|it| it.call);
+        if let (Some((_, callers)), Some(answer)) = (call, answer) {
+            self.merging.complete(callers, expires, Ok(answer));
         }
     }
 
@@ -227,15 +246,23 @@ impl<T> ClientCore<T> {
         while let Some((id, _)) = self.pending.first() {
             self.fail(id, Cause::Stopped);
         }
+        self.merging.flush();
+        while let Some(unsent) = self.merging.next_outgoing() {
+            let error = CallError::Failed(Cause::Stopped);
+            self.merging
+                .complete(unsent.callers, unsent.expires, Err(error));
+        }
     }
 
     /// Returns the next action. Call this after any other method and at the
     /// [`deadline`](Self::deadline), until it returns `None`.
     pub fn poll(&mut self, now: Mono) -> Option<ClientAction<T>> {
-        while let Some((id, _)) = self.pending.first().filter(|(_, it)| it.expires <= now) {
+        self.merging.flush();
+        self.start_outgoing(now);
+        while let Some((_, id)) = self.next_expiry().filter(|(expires, _)| *expires <= now) {
             self.fail(id, Cause::TimedOut);
         }
-        if let Some((tag, result)) = self.completed.pop_front() {
+        if let Some((tag, result)) = self.merging.next_completed() {
             return Some(ClientAction::Complete(tag, result));
         }
         self.number_writes(now);
@@ -245,7 +272,7 @@ impl<T> ClientCore<T> {
     /// Returns when [`poll`](Self::poll) must be called again, or `None` if no call is pending.
     #[must_use]
     pub fn deadline(&self) -> Option<Mono> {
-        let expires = self.pending.first()?.1.expires;
+        let (expires, _) = self.next_expiry()?;
         let [leader, replica] = &self.routes;
         earlier(
             Some(expires),
@@ -259,19 +286,39 @@ impl<T> ClientCore<T> {
         self.sessions.contains(session)
     }
 
-    fn insert(&mut self, now: Mono, call: Option<(Call, T)>) -> CallId {
-        self.pending.push(Pending {
+    fn next_expiry(&self) -> Option<(Mono, CallId)> {
+        let first = self.pending.first().map(|(id, it)| (it.expires, id))?;
+        Some(self.early.first().map_or(first, |early| early.min(first)))
+    }
+
+    fn start_outgoing(&mut self, now: Mono) {
+        while let Some(outgoing) = self.merging.next_outgoing() {
+            let is_write = matches!(outgoing.call, Call::Write(_));
+            let id = self.insert(outgoing.expires, Some((outgoing.call, outgoing.callers)));
+            if is_write {
+                self.unnumbered.push_back(id);
+            } else {
+                self.enqueue(now, id);
+            }
+        }
+    }
+
+    fn insert(&mut self, expires: Mono, call: Option<(Call, Callers<T>)>) -> CallId {
+        let id = self.pending.push(Pending {
             call,
-            expires: now + self.options.timeout,
+            expires,
             numbered: None,
             unrefused: 0,
             acknowledges_all: false,
             sent_at: None,
-        })
+        });
+        self.early.insert(expires, id);
+        id
     }
 
     fn remove(&mut self, id: CallId) -> Option<Pending<T>> {
         let pending = self.pending.remove(id)?;
+        self.early.remove(pending.expires, id);
         if let Some((session, sequence)) = pending.numbered {
             self.sessions.release(session, sequence);
         }
@@ -282,7 +329,8 @@ impl<T> ClientCore<T> {
 
     fn fail(&mut self, id: CallId, cause: Cause) {
         let Some(Pending {
-            call: Some((call, tag)),
+            call: Some((call, callers)),
+            expires,
             unrefused,
             ..
         }) = self.remove(id)
@@ -293,7 +341,7 @@ impl<T> ClientCore<T> {
             Call::Write(_) if unrefused > 0 => CallError::Unknown(cause),
             _ => CallError::Failed(cause),
         };
-        self.completed.push_back((tag, Err(error)));
+        self.merging.complete(callers, expires, Err(error));
     }
 
     /// Queues the next attempt of a call.
@@ -318,7 +366,7 @@ impl<T> ClientCore<T> {
         }
         let has_room = || self.sessions.len() < self.options.max_sessions.max(1);
         if !self.unnumbered.is_empty() && self.registration.is_none() && has_room() {
-            let id = self.insert(now, None);
+            let id = self.insert(now + self.options.timeout, None);
             self.registration = Some(id);
             self.enqueue(now, id);
         }

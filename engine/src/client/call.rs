@@ -27,6 +27,45 @@ pub enum Call {
     },
 }
 
+impl Call {
+    /// Returns the state machine's operation.
+    #[must_use]
+    pub fn operation(&self) -> &[u8] {
+        let (Self::Write(operation) | Self::Read(operation) | Self::ReplicaRead { operation, .. }) =
+            self;
+        operation
+    }
+
+    /// Returns a call that runs `operation` in the same way as this one.
+    pub(super) fn with_operation(&self, operation: Bytes) -> Self {
+        match *self {
+            Self::Write(_) => Self::Write(operation),
+            Self::Read(_) => Self::Read(operation),
+            Self::ReplicaRead {
+                freshness,
+                min_applied,
+                ..
+            } => Self::ReplicaRead {
+                operation,
+                freshness,
+                min_applied,
+            },
+        }
+    }
+
+    /// Returns what a replica must ensure before it serves this call, if any replica may.
+    pub(super) const fn replica_guarantees(&self) -> Option<(Freshness, Slot)> {
+        match *self {
+            Self::Write(_) | Self::Read(_) => None,
+            Self::ReplicaRead {
+                freshness,
+                min_applied,
+                ..
+            } => Some((freshness, min_applied)),
+        }
+    }
+}
+
 /// The result of a successful call.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -74,6 +113,9 @@ pub enum Cause {
     /// The client was stopped.
     #[error("the client has stopped")]
     Stopped,
+    /// The [`Merger`](super::Merger) found no result for this write in that of the merged write.
+    #[error("the result of the merged write has no part for this call")]
+    MissingResult,
 }
 
 /// A request that a driver must send.

@@ -1,5 +1,7 @@
 //! Scripted exchanges between a client and its nodes.
 
+mod merging;
+
 use super::*;
 use crate::ids::{CommandPosition, Slot};
 use crate::read::Freshness;
