@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::task::{Context, Poll};
 
 use driver::{Driver, Submission};
-use synod_engine::client::{Answer, Call, CallError, Cause, ClientOptions};
+use synod_engine::client::{Answer, Call, CallError, Cause, ClientOptions, Merger};
 use synod_port::files::Bytes;
 use tokio::sync::{mpsc, oneshot};
 
@@ -37,6 +37,9 @@ pub struct ClientSettings {
     /// The most calls that may be pending. Further ones fail with [`Cause::Overloaded`]. Default
     /// 65,536.
     pub max_pending: usize,
+    /// The state machine's rules for sending concurrent calls as one request. No call waits for
+    /// another. Default: none, so each call is a request.
+    pub merger: Option<Arc<dyn Merger>>,
 }
 
 impl ClientSettings {
@@ -51,6 +54,7 @@ impl ClientSettings {
             name: "client".to_owned(),
             options: ClientOptions::default(),
             max_pending: 1 << 16,
+            merger: None,
         }
     }
 

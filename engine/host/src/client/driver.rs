@@ -50,6 +50,8 @@ pub(super) struct Driver {
     events: (mpsc::Sender<Event>, mpsc::Receiver<Event>),
     tasks: JoinSet<()>,
     is_discovering: bool,
+    /// The number of calls that have ended and that no new call has followed yet.
+    expected_calls: usize,
     scratch: Vec<u8>,
 }
 
@@ -61,7 +63,12 @@ impl Driver {
         room: Arc<AtomicUsize>,
     ) -> Self {
         Self {
-            core: ClientCore::new(settings.options, NodeSet::default(), home.0.0),
+            core: ClientCore::with_merger(
+                settings.options,
+                NodeSet::default(),
+                home.0.0,
+                settings.merger.clone(),
+            ),
             settings,
             members: Members::default(),
             home,
@@ -72,6 +79,7 @@ impl Driver {
             events: mpsc::channel(64),
             tasks: JoinSet::new(),
             is_discovering: false,
+            expected_calls: 0,
             scratch: Vec::new(),
         }
     }
@@ -87,6 +95,9 @@ impl Driver {
                 count = self.submitted.recv_many(&mut calls, CALLS_PER_TURN), if has_handles => has_handles = count > 0,
                 () = alarm.ring(self.core.deadline()) => {}
             }
+            if !calls.is_empty() && self.settings.merger.is_some() {
+                self.gather(&mut calls).await;
+            }
             let now = clock::mono();
             while let Some(next) = event {
                 self.on_event(now, next);
@@ -99,6 +110,22 @@ impl Driver {
                 self.perform(now, action);
             }
         }
+    }
+
+    /// Lets the callers that were just woken make their next calls, so that those can be merged. A
+    /// multi-threaded runtime would otherwise run the driver after each single caller.
+    async fn gather(&mut self, calls: &mut Vec<Submission>) {
+        let received = calls.len();
+        if received < self.expected_calls {
+            tokio::task::yield_now().await;
+            let more = std::iter::from_fn(|| self.submitted.try_recv().ok());
+            calls.extend(more.take(CALLS_PER_TURN - received));
+        }
+        self.expected_calls = if calls.len() == received {
+            0
+        } else {
+            self.expected_calls.saturating_sub(calls.len())
+        };
     }
 
     /// Takes a node's list of the members, unless it is older than the known one.
@@ -164,6 +191,7 @@ impl Driver {
             ClientAction::Send { to, frame } => self.send(now, NodeName(to), &frame),
             ClientAction::Complete(responder, result) => {
                 self.room.fetch_add(1, Relaxed);
+                self.expected_calls = self.expected_calls.saturating_add(1);
                 let _ = responder.send(result);
             }
         }
