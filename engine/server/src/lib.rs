@@ -4,14 +4,18 @@
 //! [`Command`]s of this crate through a [`synod_host::Client`]:
 //!
 //! ```
+//! use std::sync::Arc;
+//!
 //! use synod_host::{Client, ClientSettings, Cluster, Host};
-//! use synod_kv::{Command, Operation, Response, Store};
+//! use synod_kv::{Command, CommandMerger, Operation, Response, Store};
 //!
 //! # let dir = tempfile::tempdir()?;
 //! # let cluster = Cluster::generate(["127.0.0.1:19011"])?;
 //! # Host::format(&dir, &cluster, "r1".parse()?)?;
 //! # let host = Host::start(&dir, Store::default())?;
-//! let client = Client::connect_blocking(ClientSettings::of(&cluster))?;
+//! let mut settings = ClientSettings::of(&cluster);
+//! settings.merger = Some(Arc::new(CommandMerger)); // Concurrent calls share a request.
+//! let client = Client::connect_blocking(settings)?;
 //! let visit = Operation::of(&Command::Increment { key: b"visits", by: 1 });
 //! let answer = client.call(visit.to_call()).wait()?;
 //! assert_eq!(Response::first(&answer.result), Some(Response::Integer(1)));
@@ -27,5 +31,6 @@ mod store;
 
 pub use cli::main_with_probe;
 pub use store::{
-    Command, CommandError, Condition, MAX_KEY_BYTES, MAX_VALUE_BYTES, Operation, Response, Store,
+    Command, CommandError, CommandMerger, Condition, MAX_KEY_BYTES, MAX_VALUE_BYTES, Operation,
+    Response, Store,
 };

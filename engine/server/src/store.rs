@@ -1,10 +1,12 @@
 //! The state machine: string keys and values, with the semantics of the Redis commands.
 
 mod command;
+mod merger;
 mod response;
 
 pub use command::{Command, Condition, Operation};
 use command::{Mode, Parsed};
+pub use merger::CommandMerger;
 pub use response::{CommandError, Response};
 use synod_engine::ids::CommandPosition;
 use synod_engine::key_value::{KEY_MAX, KeyValue};

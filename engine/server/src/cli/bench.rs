@@ -1,6 +1,7 @@
 //! `bench`: a closed-loop load through the native client.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use clap::value_parser;
@@ -11,7 +12,7 @@ use synod_host::{Admin, Call, Client, ClientSettings};
 use super::Result;
 use super::output::{Output, Reported};
 use super::target::Target;
-use crate::store::{Command, Condition, MAX_VALUE_BYTES, Operation};
+use crate::store::{Command, CommandMerger, Condition, MAX_VALUE_BYTES, Operation};
 
 #[derive(clap::Args)]
 pub(super) struct Arguments {
@@ -21,6 +22,9 @@ pub(super) struct Arguments {
     /// The number of commands in each call. An operation in the results is one command
     #[arg(long, default_value_t = 1, value_parser = value_parser!(u64).range(1..=1024), value_name = "N")]
     batch: u64,
+    /// Send each call as its own request. By default, concurrent calls with one command share one
+    #[arg(long)]
+    no_merge: bool,
     /// How long to start new calls
     #[arg(long, default_value = "10s", value_parser = humantime::parse_duration, value_name = "TIME")]
     duration: Duration,
@@ -51,6 +55,9 @@ impl Arguments {
         let mut client = ClientSettings::new(settings.cluster, [admin.leader()?.0]);
         (client.password, client.transport) = (Some(settings.secret), settings.transport);
         client.options.max_sessions = 128;
+        if !self.no_merge {
+            client.merger = Some(Arc::new(CommandMerger));
+        }
 
         let before = disk_totals(&mut admin);
         let runtime = tokio::runtime::Builder::new_current_thread()

@@ -4,6 +4,7 @@
 mod dev;
 mod directories;
 mod harness;
+mod merging;
 mod operations;
 mod persistent_memory;
 mod pipelines;
