@@ -1,6 +1,6 @@
 //! A key-value state machine with get, put, append, compare-and-set and delete.
 //!
-//! A clone copies one pointer for every few dozen keys, and shares the entries until either side
+//! A clone copies two pointers for every few dozen keys, and shares the entries until either side
 //! changes them. The digest is maintained incrementally, so reading it takes constant time.
 //!
 //! A key has at most 65,535 bytes. An operation that does not decode, or an append that would make
@@ -8,11 +8,14 @@
 
 mod chunked_map;
 mod entry;
+mod page;
 
 use std::hash::{Hash, Hasher};
 
 use chunked_map::ChunkedMap;
-use entry::{Entry, hash};
+pub use entry::Entry;
+use entry::hash;
+use page::{Stored, prefix_of};
 
 use crate::ids::CommandPosition;
 use crate::state_machine::StateMachine;
@@ -194,6 +197,7 @@ impl<'a> OperationResult<'a> {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct KeyValue {
     entries: ChunkedMap,
+    keys: usize,
     /// The wrapping sum of the entries' hashes, which does not depend on insertion order.
     digest: u64,
 }
@@ -212,61 +216,110 @@ impl KeyValue {
         Self::default()
     }
 
-    /// Returns the number of keys, in time proportional to that number.
+    /// Returns the number of keys.
     #[must_use]
-    pub fn count_keys(&self) -> usize {
-        (0..self.entries.len())
-            .map(|chunk| self.entries.chunk(chunk).len())
-            .sum()
+    pub const fn count_keys(&self) -> usize {
+        self.keys
     }
 
     /// Returns the value of `key`.
     #[must_use]
     pub fn get(&self, key: &[u8]) -> Option<&[u8]> {
-        self.entries.get(hash(key), key).map(Entry::value)
+        self.entry(key).map(|entry| entry.value)
     }
 
-    /// Sets the value of `key`.
+    /// Returns the value and the metadata of `key`.
+    #[must_use]
+    pub fn entry(&self, key: &[u8]) -> Option<Entry<'_>> {
+        self.entries
+            .get(prefix_of(hash(key)), key)
+            .map(Stored::entry)
+    }
+
+    /// Returns the entries whose position is at least `first`, with their positions, in ascending
+    /// order. A position depends only on the key, and several keys may have the same one.
+    pub fn entries_from(&self, first: u32) -> impl Iterator<Item = (u32, Entry<'_>)> {
+        let entries = self.entries.iter_from(first);
+        entries.map(|(prefix, stored)| (prefix, stored.entry()))
+    }
+
+    /// Sets the value of `key`, and removes its metadata.
     ///
     /// # Panics
     /// If the key is longer than [`KEY_MAX`].
     pub fn put(&mut self, key: &[u8], value: &[u8]) {
-        self.splice(key, 0, value);
+        self.put_with_metadata(key, value, &[]);
     }
 
-    /// Appends to the value of `key`. An absent value counts as empty.
+    /// Sets the value and the metadata of `key`.
+    ///
+    /// # Panics
+    /// If the key is longer than [`KEY_MAX`], or the metadata is longer than 255 bytes.
+    pub fn put_with_metadata(&mut self, key: &[u8], value: &[u8], metadata: &[u8]) {
+        assert!(key.len() <= KEY_MAX, "a key has {} bytes", key.len());
+        check_metadata(metadata);
+        self.store(Stored::Plain(Entry {
+            key,
+            value,
+            metadata,
+        }));
+    }
+
+    /// Appends to the value of `key`, and removes its metadata. An absent value counts as empty.
     ///
     /// # Panics
     /// If the key is longer than [`KEY_MAX`].
     pub fn append(&mut self, key: &[u8], suffix: &[u8]) {
-        self.splice(key, self.get(key).map_or(0, <[u8]>::len), suffix);
+        self.append_with_metadata(key, suffix, &[]);
     }
 
-    /// Keeps the first `kept` bytes of a key's value, and appends `suffix`. `kept` must be 0 or the
-    /// value's length.
-    fn splice(&mut self, key: &[u8], kept: usize, suffix: &[u8]) {
-        assert!(key.len() <= KEY_MAX, "a key has {} bytes", key.len());
+    /// Appends to the value of `key`, and replaces its metadata. An absent value counts as empty.
+    ///
+    /// # Panics
+    /// If the key is longer than [`KEY_MAX`], or the metadata is longer than 255 bytes.
+    pub fn append_with_metadata(&mut self, key: &[u8], suffix: &[u8], metadata: &[u8]) {
+        check_metadata(metadata);
         let hash = hash(key);
-        let entry = self.entries.entry(hash, key);
-        let old = entry.hash;
-        entry.splice(hash, kept, suffix);
-        self.digest = self.digest.wrapping_sub(old).wrapping_add(entry.hash);
+        let difference = self.entries.change_large(prefix_of(hash), key, |large| {
+            let old = large.digest(hash);
+            large.append(suffix, metadata);
+            large.digest(hash).wrapping_sub(old)
+        });
+        if let Some(difference) = difference {
+            self.digest = self.digest.wrapping_add(difference);
+        } else {
+            let value = [self.get(key).unwrap_or_default(), suffix].concat();
+            self.put_with_metadata(key, &value, metadata);
+        }
     }
 
-    /// Stores a copy of another store's entry, whose key has the hash `hash`.
-    fn insert(&mut self, hash: u64, entry: &Entry) {
-        let old = std::mem::replace(self.entries.entry(hash, entry.key()), entry.clone());
-        self.digest = self.digest.wrapping_sub(old.hash).wrapping_add(entry.hash);
+    fn store(&mut self, stored: Stored<'_>) {
+        let key = stored.entry().key;
+        let hash = hash(key);
+        let old = self.entries.get(prefix_of(hash), key);
+        let (old_digest, old_size) = old.map(|it| (it.digest(hash), it.entry().size())).unzip();
+        self.entries.put(prefix_of(hash), stored, old_size);
+        self.keys += usize::from(old_size.is_none());
+        let difference = stored.digest(hash).wrapping_sub(old_digest.unwrap_or(0));
+        self.digest = self.digest.wrapping_add(difference);
     }
 
     /// Removes `key`, and returns whether it was present.
     pub fn delete(&mut self, key: &[u8]) -> bool {
-        let removed = self.entries.remove(hash(key), key);
-        self.digest = self
-            .digest
-            .wrapping_sub(removed.as_ref().map_or(0, |it| it.hash));
-        removed.is_some()
+        let hash = hash(key);
+        let Some(old) = self.entries.get(prefix_of(hash), key) else {
+            return false;
+        };
+        self.digest = self.digest.wrapping_sub(old.digest(hash));
+        self.keys -= 1;
+        self.entries.remove(prefix_of(hash), key);
+        true
     }
+}
+
+fn check_metadata(metadata: &[u8]) {
+    let length = metadata.len();
+    assert!(u8::try_from(length).is_ok(), "metadata has {length} bytes");
 }
 
 impl StateMachine for KeyValue {
@@ -279,7 +332,7 @@ impl StateMachine for KeyValue {
                 if length + suffix.len() > VALUE_MAX {
                     return OperationResult::Malformed.encode(result);
                 }
-                self.splice(key, length, suffix);
+                self.append(key, suffix);
             }
             Some(Operation::CompareAndSet { key, expected, new }) => {
                 let found = self.get(key);
@@ -304,19 +357,14 @@ impl StateMachine for KeyValue {
         self.digest
     }
 
-    /// Writes each entry as the key's length (u16), the key, the value's length (u32) and the
-    /// value. Entries are sorted by the key's hash and then by the key.
+    /// Writes the entries, sorted by the key's hash and then by the key. A piece has at most 64
+    /// entries, with at most 256 KiB unless it has only one.
     fn save(&self, piece: u64, out: &mut Vec<u8>) -> bool {
         let number = usize::try_from(piece).unwrap_or(usize::MAX);
-        for (key, value) in self.entries.chunk(number).iter().map(Entry::pair) {
-            let length = u16::try_from(key.len()).expect("a key is at most 65,535 bytes");
-            out.extend_from_slice(&length.to_le_bytes());
-            out.extend_from_slice(key);
-            let length = u32::try_from(value.len()).expect("a value is less than 4 GiB");
-            out.extend_from_slice(&length.to_le_bytes());
-            out.extend_from_slice(value);
+        for (_, stored) in self.entries.chunk(number) {
+            stored.entry().save(out);
         }
-        number.saturating_add(1) < self.entries.len()
+        number.saturating_add(1) < self.entries.count_chunks()
     }
 
     fn load(bytes: &[u8]) -> Option<Self> {
@@ -325,30 +373,17 @@ impl StateMachine for KeyValue {
         loaded
     }
 
-    /// Loads the complete entries in `bytes`. An entry that `self` also has shares its bytes, so a
-    /// lagging replica needs memory only for the entries that have changed.
+    /// Loads the complete entries in `bytes`. A large entry that `self` also has shares its bytes,
+    /// so a lagging replica needs no memory for a second copy.
     fn load_piece(&self, partial: &mut Option<Self>, bytes: &[u8], is_last: bool) -> Option<usize> {
         let (loaded, mut rest) = (partial.get_or_insert_default(), bytes);
-        while let Some((key, value, after)) = split_entry(rest) {
-            let hash = hash(key);
-            match self.entries.get(hash, key) {
-                Some(same) if same.value() == value => loaded.insert(hash, same),
-                _ => loaded.put(key, value),
-            }
-            rest = after;
+        while let Some(entry) = Entry::take_saved(&mut rest) {
+            let own = self.entries.get(prefix_of(hash(entry.key)), entry.key);
+            let same = own.filter(|own| own.entry() == entry);
+            loaded.store(same.unwrap_or(Stored::Plain(entry)));
         }
         (!is_last || rest.is_empty()).then_some(bytes.len() - rest.len())
     }
-}
-
-/// Splits a saved entry off `bytes`. Returns its key, its value and the remaining bytes.
-fn split_entry(bytes: &[u8]) -> Option<(&[u8], &[u8], &[u8])> {
-    let (length, rest) = bytes.split_first_chunk()?;
-    let (key, rest) = rest.split_at_checked(usize::from(u16::from_le_bytes(*length)))?;
-    let (length, rest) = rest.split_first_chunk()?;
-    let (value, rest) =
-        rest.split_at_checked(usize::try_from(u32::from_le_bytes(*length)).ok()?)?;
-    Some((key, value, rest))
 }
 
 #[cfg(test)]
@@ -443,7 +478,7 @@ mod tests {
         let mut store = KeyValue::new();
         store.put(key, b"four");
         store.put(b"x", b"sixteen bytes of");
-        store.splice(key, b"four".len(), b" them, and more");
+        store.append(key, b" them, and more");
         assert_eq!(store.digest(), 0x15b7_eee9_bcea_80d5);
     }
 
@@ -531,13 +566,42 @@ mod tests {
                 });
             }
             let mut rebuilt = KeyValue::new();
-            for entry in store.entries.chunk(0).iter().rev() {
-                rebuilt.put(entry.key(), entry.value());
+            for (_, entry) in Vec::from_iter(store.entries_from(0)).into_iter().rev() {
+                rebuilt.put(entry.key, entry.value);
             }
             prop_assert_eq!(rebuilt.digest(), store.digest());
             prop_assert_eq!(&rebuilt, &store);
             rebuilt.put(b"another", b"");
             prop_assert_ne!(rebuilt.digest(), store.digest());
+        }
+
+        #[test]
+        fn an_entry_and_its_digest_are_independent_of_storage_and_survive_a_snapshot(
+            steps in prop::collection::vec(
+                (0u8..5, any::<bool>(), prop::collection::vec(any::<u8>(), 0..70), 0usize..4),
+                1..12,
+            ),
+        ) {
+            let (mut store, mut value, mut clones) = (KeyValue::new(), Vec::new(), Vec::new());
+            for (action, is_cloned, suffix, metadata) in steps {
+                clones.extend(is_cloned.then(|| (store.clone(), value.clone())));
+                let metadata = vec![action; metadata];
+                if action == 0 {
+                    value.clear();
+                    store.put_with_metadata(b"k", &suffix, &metadata);
+                } else {
+                    store.append_with_metadata(b"k", &suffix, &metadata);
+                }
+                value.extend(suffix);
+                let (mut at_once, mut bytes) = (KeyValue::new(), Vec::new());
+                at_once.put(b"k", &value);
+                prop_assert_eq!(at_once.digest() == store.digest(), metadata.is_empty());
+                at_once.put_with_metadata(b"k", &value, &metadata);
+                prop_assert_eq!(&at_once, &store);
+                store.save(0, &mut bytes);
+                prop_assert_eq!(KeyValue::load(&bytes), Some(at_once));
+            }
+            prop_assert!(clones.iter().all(|(clone, value)| clone.get(b"k").unwrap_or(&[]) == value));
         }
 
         #[test]

@@ -1,200 +1,209 @@
-//! An ordered map of entries in copy-on-write chunks. A clone copies one pointer per chunk, and the
-//! first change to a shared chunk copies that chunk.
+//! An ordered map of entries in copy-on-write chunks. A clone copies two pointers per chunk.
+//!
+//! The boundaries of the chunks depend only on the sequence of changes, and not on the clones.
 
 use std::sync::Arc;
 
-use super::entry::Entry;
+use super::entry::LargeEntry;
+use super::page::{Page, Prefix, Stored};
 
-/// The maximum number of entries in a chunk, unless their keys have equal hashes.
+/// The most entries in a chunk, unless they all have one prefix.
 const MAX_CHUNK_ENTRIES: usize = 64;
+/// The most bytes of entries in a chunk, unless they all have one prefix. A snapshot saves a chunk in
+/// one step.
+const MAX_CHUNK_BYTES: usize = 256 << 10;
+/// A shared page is copied once the changed entries are this fraction of it.
+const COPY_AT_ONE_IN: usize = 4;
 
-/// Entries sorted by key hash, which is fast to compare, and then by key. Colliding keys therefore
-/// still cost only a binary search.
+/// Entries sorted by the key's hash and then by the key.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ChunkedMap {
+    /// The lower bound of each chunk's prefixes. The first is 0.
+    bounds: Vec<Prefix>,
     chunks: Vec<Chunk>,
-    /// Chunk indexes by the hash's highest byte, which is enough to tell a few dozen chunks apart.
-    hints: Hints<7>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Chunk {
-    /// The lower bound of the chunk's hashes, which is above every hash of the previous chunk. It
-    /// is 0 in the first chunk.
-    first: u64,
-    content: Arc<ChunkEntries>,
-}
-
-/// The entries of a chunk. The key hashes have their own vector, so that a search touches less
-/// memory.
-#[derive(Clone, Debug, Default)]
-struct ChunkEntries {
-    hashes: Vec<u64>,
-    entries: Vec<Entry>,
-    /// Entry indexes by a middle byte of the hash. The high bytes are similar within a chunk, and
-    /// the low bytes are poorly mixed.
-    hints: Hints<4>,
-}
-
-/// A cache from byte `BYTE` of a hash to the index of the last change with that byte. The caller
-/// verifies the hint. A hit saves a binary search, whose loads depend on each other.
-#[derive(Clone, Debug)]
-struct Hints<const BYTE: usize>([u8; 256]);
-
-impl<const BYTE: usize> Default for Hints<BYTE> {
-    fn default() -> Self {
-        Self([0; 256])
-    }
-}
-
-impl<const BYTE: usize> Hints<BYTE> {
-    fn get(&self, hash: u64) -> usize {
-        self.0[usize::from(hash.to_le_bytes()[BYTE])].into()
-    }
-
-    fn set(&mut self, hash: u64, place: usize) {
-        self.0[usize::from(hash.to_le_bytes()[BYTE])] = place as u8;
-    }
+    base: Arc<Page>,
+    /// Entries that were written while a clone shared `base`, and that override it. Without this page,
+    /// scattered writes during a snapshot would copy the whole map.
+    changed: Option<Arc<Page>>,
+    len: usize,
+    /// The sum of the entries' sizes.
+    size: usize,
 }
 
 impl ChunkedMap {
-    /// Returns the entry of `key`, whose hash is `hash`.
-    pub(super) fn get(&self, hash: u64, key: &[u8]) -> Option<&Entry> {
-        let pairs = &self.chunks[self.chunk_index(hash)?].content;
-        let at = pairs.find(hash, key).ok()?;
-        Some(&pairs.entries[at])
+    #[inline]
+    pub(super) fn get(&self, prefix: Prefix, key: &[u8]) -> Option<Stored<'_>> {
+        self.chunks[self.chunk_index(prefix)?].get(prefix, key)
     }
 
-    /// Returns the entry of `key`, after inserting an empty one if the key is absent.
-    #[inline]
-    pub(super) fn entry(&mut self, hash: u64, key: &[u8]) -> &mut Entry {
-        let mut part = self.chunk_index(hash).unwrap_or_else(|| {
+    /// Inserts or replaces an entry. `old_size` is the size of the entry that it replaces.
+    pub(super) fn put(&mut self, prefix: Prefix, stored: Stored<'_>, old_size: Option<usize>) {
+        let index = self.chunk_index(prefix).unwrap_or_else(|| {
+            self.bounds.push(0);
             self.chunks.push(Chunk::default());
             0
         });
-        let parts = &mut self.chunks;
-        let at = parts[part]
-            .content
-            .find(hash, key)
-            .unwrap_or_else(|mut at| {
-                if parts[part].content.entries.len() >= MAX_CHUNK_ENTRIES
-                    && let Some(upper) = parts[part].split()
-                {
-                    if hash >= upper.first {
-                        at -= parts[part].content.entries.len();
-                        part += 1;
-                        parts.insert(part, upper);
-                    } else {
-                        parts.insert(part + 1, upper);
-                    }
-                }
-                let pairs = Arc::make_mut(&mut parts[part].content);
-                pairs.hashes.insert(at, hash);
-                pairs.entries.insert(at, Entry::new(key));
-                at
-            });
-        self.hints.set(hash, part);
-        let pairs = Arc::make_mut(&mut parts[part].content);
-        pairs.hints.set(hash, at);
-        &mut pairs.entries[at]
+        let chunk = &mut self.chunks[index];
+        chunk.page_to_write().put(prefix, stored);
+        chunk.len += usize::from(old_size.is_none());
+        chunk.size = chunk.size + stored.entry().size() - old_size.unwrap_or(0);
+        self.split(index);
     }
 
-    /// Removes and returns the entry of `key`.
-    pub(super) fn remove(&mut self, hash: u64, key: &[u8]) -> Option<Entry> {
-        let part = self.chunk_index(hash)?;
-        let parts = &mut self.chunks;
-        let at = parts[part].content.find(hash, key).ok()?;
-        let pairs = Arc::make_mut(&mut parts[part].content);
-        pairs.hashes.remove(at);
-        let removed = pairs.entries.remove(at);
-        if pairs.entries.is_empty() {
-            parts.remove(part);
-            if let Some(first) = parts.first_mut() {
-                first.first = 0;
-            }
+    /// Calls `change` on the entry of `key` if that is large and can be changed in place.
+    pub(super) fn change_large<T>(
+        &mut self,
+        prefix: Prefix,
+        key: &[u8],
+        change: impl FnOnce(&mut LargeEntry) -> T,
+    ) -> Option<T> {
+        let index = self.chunk_index(prefix)?;
+        let chunk = &mut self.chunks[index];
+        let (at, page) = (chunk.changed.iter_mut().chain([&mut chunk.base]))
+            .find_map(|page| Some((page.find(prefix, key).ok()?, page)))?;
+        let large = Arc::get_mut(page)?.unshared_large(at)?;
+        chunk.size -= large.entry().size();
+        let result = change(large);
+        chunk.size += large.entry().size();
+        self.split(index);
+        Some(result)
+    }
+
+    pub(super) fn remove(&mut self, prefix: Prefix, key: &[u8]) -> Option<()> {
+        let index = self.chunk_index(prefix)?;
+        let chunk = &mut self.chunks[index];
+        chunk.size -= chunk.get(prefix, key)?.entry().size();
+        chunk.len -= 1;
+        let page = chunk.merged();
+        page.remove(page.find(prefix, key).ok()?);
+        if chunk.len == 0 {
+            self.chunks.remove(index);
+            self.bounds.remove(index);
+            *self.bounds.first_mut()? = 0;
         }
-        Some(removed)
+        Some(())
     }
 
-    /// Returns the number of chunks.
-    pub(super) fn len(&self) -> usize {
+    pub(super) const fn count_chunks(&self) -> usize {
         self.chunks.len()
     }
 
-    /// Returns the entries of chunk `number`, or an empty slice if there is no such chunk.
-    pub(super) fn chunk(&self, number: usize) -> &[Entry] {
-        self.chunks
-            .get(number)
-            .map_or(&[], |part| &part.content.entries)
+    /// Returns the entries of chunk `number`, or none if there is no such chunk.
+    pub(super) fn chunk(&self, number: usize) -> impl Iterator<Item = (Prefix, Stored<'_>)> {
+        self.chunks.get(number).into_iter().flat_map(Chunk::iter)
     }
 
-    /// Returns all entries in order.
-    fn iter(&self) -> impl Iterator<Item = &Entry> {
-        self.chunks.iter().flat_map(|part| &part.content.entries)
+    /// Returns the entries whose prefix is at least `first`, in order.
+    pub(super) fn iter_from(&self, first: Prefix) -> impl Iterator<Item = (Prefix, Stored<'_>)> {
+        let chunks = &self.chunks[self.chunk_index(first).unwrap_or(0)..];
+        let entries = chunks.iter().flat_map(Chunk::iter);
+        entries.skip_while(move |(prefix, _)| *prefix < first)
     }
 
-    /// Returns the index of the chunk for `hash`, or `None` if the map is empty.
-    fn chunk_index(&self, hash: u64) -> Option<usize> {
-        let reaches = |part: &Chunk| part.first <= hash;
-        let hinted = self.hints.get(hash);
-        if self.chunks.get(hinted).is_some_and(reaches)
-            && !self.chunks.get(hinted + 1).is_some_and(reaches)
+    /// Returns the index of the chunk for `prefix`, or `None` if the map is empty.
+    #[inline]
+    fn chunk_index(&self, prefix: Prefix) -> Option<usize> {
+        let above = self.bounds.partition_point(|bound| *bound <= prefix);
+        above.checked_sub(1)
+    }
+
+    /// Splits a chunk until its parts are within the limits.
+    #[inline]
+    fn split(&mut self, index: usize) {
+        let chunk = &mut self.chunks[index];
+        if (chunk.len > MAX_CHUNK_ENTRIES || chunk.size > MAX_CHUNK_BYTES)
+            && let Some(upper) = chunk.split_off_half()
         {
-            return Some(hinted);
+            self.bounds.insert(index + 1, upper.base.prefix(0));
+            self.chunks.insert(index + 1, upper);
+            self.split(index + 1);
+            self.split(index);
         }
-        self.chunks.partition_point(reaches).checked_sub(1)
     }
 }
 
 /// Compares only the entries, because chunk boundaries depend on insertion order.
 impl PartialEq for ChunkedMap {
     fn eq(&self, other: &Self) -> bool {
-        self.iter().eq(other.iter())
+        let [own, other] = [self, other].map(|map| map.iter_from(0).map(|(_, it)| it.entry()));
+        own.eq(other)
     }
 }
 
 impl Eq for ChunkedMap {}
 
 impl Chunk {
-    /// Splits off the upper half. Returns `None` if all hashes up to the middle are equal.
-    fn split(&mut self) -> Option<Self> {
-        let hashes = &self.content.hashes;
-        let first = hashes[hashes.len() / 2];
-        let at = hashes.partition_point(|hash| *hash < first);
-        if at == 0 {
-            return None;
-        }
-        let pairs = Arc::make_mut(&mut self.content);
-        let upper = ChunkEntries {
-            hashes: pairs.hashes.split_off(at),
-            entries: pairs.entries.split_off(at),
-            hints: Hints::default(),
-        };
-        Some(Self {
-            first,
-            content: Arc::new(upper),
+    #[inline]
+    fn get(&self, prefix: Prefix, key: &[u8]) -> Option<Stored<'_>> {
+        let mut pages = self.changed.iter().chain([&self.base]);
+        pages.find_map(|page| Some(page.get(page.find(prefix, key).ok()?)))
+    }
+
+    fn iter(&self) -> impl Iterator<Item = (Prefix, Stored<'_>)> {
+        // Each changed entry, with its place in the base.
+        let changes = self.changed.iter().flat_map(|page| {
+            (0..page.len()).map(|at| {
+                let (prefix, stored) = (page.prefix(at), page.get(at));
+                (self.base.find(prefix, stored.entry().key), prefix, stored)
+            })
+        });
+        let (mut changes, mut at) = (changes.peekable(), 0);
+        std::iter::from_fn(move || {
+            if let Some((place, prefix, stored)) =
+                changes.next_if(|(Ok(place) | Err(place), ..)| *place == at)
+            {
+                at += usize::from(place.is_ok());
+                return Some((prefix, stored));
+            }
+            let next = (at < self.base.len()).then(|| (self.base.prefix(at), self.base.get(at)));
+            at += 1;
+            next
         })
     }
-}
 
-impl ChunkEntries {
-    /// Returns the index of `key`, or as the error the index at which to insert it.
-    fn find(&self, hash: u64, key: &[u8]) -> Result<usize, usize> {
-        let hinted = self.hints.get(hash);
-        if self.hashes.get(hinted) == Some(&hash) && self.entries[hinted].key() == key {
-            return Ok(hinted);
+    fn page_to_write(&mut self) -> &mut Page {
+        let changes = self.changed.as_ref().map_or(0, |page| page.len());
+        if Arc::strong_count(&self.base) > 1 && (changes + 1) * COPY_AT_ONE_IN < self.base.len() {
+            Arc::make_mut(self.changed.get_or_insert_default())
+        } else {
+            self.merged()
         }
-        let at = self.hashes.partition_point(|other| *other < hash);
-        if self.hashes.get(at) != Some(&hash) {
-            return Err(at);
+    }
+
+    /// Moves the changed entries into a base that is not shared, and returns that.
+    fn merged(&mut self) -> &mut Page {
+        let base = Arc::make_mut(&mut self.base);
+        if let Some(changed) = self.changed.take() {
+            (0..changed.len()).for_each(|at| base.put(changed.prefix(at), changed.get(at)));
         }
-        // Usually only one key has this hash.
-        if self.entries[at].key() == key {
-            return Ok(at);
+        base
+    }
+
+    /// Splits off about half of the entries. Returns `None` if all have one prefix.
+    fn split_off_half(&mut self) -> Option<Self> {
+        if self.len < 2 {
+            return None;
         }
-        let end = self.hashes.partition_point(|other| *other <= hash);
-        let place = self.entries[at..end].binary_search_by_key(&key, Entry::key);
-        place.map(|place| at + place).map_err(|place| at + place)
+        let page = self.merged();
+        let middle = page.prefix(page.len() / 2);
+        let at = match page.count_below(middle) {
+            0 => page.count_below(middle.checked_add(1)?),
+            at => at,
+        };
+        let upper = (at < page.len()).then(|| page.split_off(at))?;
+        let len = upper.len();
+        let size = (0..len).map(|at| upper.get(at).entry().size()).sum();
+        (self.len, self.size) = (self.len - len, self.size - size);
+        Some(Self {
+            base: Arc::new(upper),
+            changed: None,
+            len,
+            size,
+        })
     }
 }
 
@@ -202,69 +211,86 @@ impl ChunkEntries {
 mod tests {
     use std::collections::BTreeMap;
 
-    use super::*;
     use proptest::prelude::*;
 
-    /// Whether the keys are sorted, and every chunk is non-empty and within its bounds.
-    fn is_sound(parts: &ChunkedMap) -> bool {
-        let in_place = parts.chunks.iter().enumerate().all(|(at, part)| {
-            let next = parts.chunks.get(at + 1).map_or(u64::MAX, |next| next.first);
-            let ChunkEntries {
-                hashes,
-                entries: all,
-                ..
-            } = &*part.content;
-            (at > 0 || part.first == 0)
-                && !all.is_empty()
-                && hashes.len() == all.len()
-                && hashes.iter().all(|hash| (part.first..=next).contains(hash))
-        });
-        in_place && keys(parts).is_sorted_by(|one, next| one < next)
+    use super::super::entry::{Entry, hash};
+    use super::*;
+
+    type Model = BTreeMap<(Prefix, u64, [u8; 2]), Vec<u8>>;
+
+    fn put(map: &mut ChunkedMap, prefix: Prefix, key: &[u8], value: &[u8]) {
+        let entry = Entry {
+            key,
+            value,
+            metadata: &[],
+        };
+        let old_size = map.get(prefix, key).map(|old| old.entry().size());
+        map.put(prefix, Stored::Plain(entry), old_size);
     }
 
-    fn keys(parts: &ChunkedMap) -> impl Iterator<Item = (u64, &[u8])> {
-        let hashes = parts.chunks.iter().flat_map(|part| &part.content.hashes);
-        hashes.copied().zip(parts.iter().map(Entry::key))
+    fn assert_matches(map: &ChunkedMap, model: &Model) {
+        let stored = map.iter_from(0).map(|(prefix, it)| (prefix, it.entry()));
+        let stored = stored.map(|(prefix, it)| (prefix, it.key, it.value));
+        let expected = model
+            .iter()
+            .map(|(id, value)| (id.0, &id.2[..], &value[..]));
+        assert!(stored.eq(expected));
+        for chunk in &map.chunks {
+            let (prefixes, sizes): (Vec<_>, Vec<_>) = chunk
+                .iter()
+                .map(|(prefix, it)| (prefix, it.entry().size()))
+                .unzip();
+            assert_eq!((chunk.len, chunk.size), (sizes.len(), sizes.iter().sum()));
+            let fits = chunk.len <= MAX_CHUNK_ENTRIES && chunk.size <= MAX_CHUNK_BYTES;
+            assert!(fits || prefixes[0] == prefixes[chunk.len - 1]);
+        }
     }
 
     proptest! {
+        #![proptest_config(ProptestConfig::with_cases(64))]
+
         #[test]
-        fn behaves_like_a_btree_map(
-            steps in prop::collection::vec((0u8..4, 0u64..300, 0u8..3), 0..2000),
+        fn behaves_like_a_btree_map_and_clones_keep_their_content(
+            steps in prop::collection::vec((0u8..100, 0u32..300, 0u8..3, 0usize..150), 0..2000),
         ) {
-            let (mut parts, mut map) = (ChunkedMap::default(), BTreeMap::new());
-            for (at, (action, hash, key)) in steps.into_iter().enumerate() {
-                // A few hashes have many keys.
-                let (hash, key) = if hash < 4 { (hash, [key, at as u8]) } else { (hash, [key, 0]) };
-                if action == 0 {
-                    let removed = parts.remove(hash, &key).map(|removed| removed.hash);
-                    prop_assert_eq!(removed, map.remove(&(hash, key)));
-                } else {
-                    parts.entry(hash, &key).hash = at as u64;
-                    map.insert((hash, key), at as u64);
+            let (mut map, mut never_cloned) = (ChunkedMap::default(), ChunkedMap::default());
+            let (mut model, mut clones) = (Model::new(), Vec::new());
+            for (at, (action, prefix, key, length)) in steps.into_iter().enumerate() {
+                // One prefix has many keys.
+                let (prefix, key) = if prefix < 30 { (7, [key, at as u8]) } else { (prefix, [key, 0]) };
+                let id = (prefix, hash(&key), key);
+                match action {
+                    0 => clones.push((map.clone(), model.clone())),
+                    1 => clones.drain(..).for_each(|(map, model)| assert_matches(&map, &model)),
+                    2..20 => {
+                        map.remove(prefix, &key);
+                        never_cloned.remove(prefix, &key);
+                        model.remove(&id);
+                    }
+                    _ => {
+                        let value = vec![at as u8; if action == 20 { length << 10 } else { length }];
+                        put(&mut map, prefix, &key, &value);
+                        put(&mut never_cloned, prefix, &key, &value);
+                        model.insert(id, value);
+                    }
                 }
-                let found = parts.get(hash, &key).map(|found| found.hash);
-                prop_assert_eq!(found, map.get(&(hash, key)).copied());
+                let found = map.get(prefix, &key).map(|found| found.entry().value);
+                prop_assert_eq!(found, model.get(&id).map(Vec::as_slice));
             }
-            prop_assert!(is_sound(&parts));
-            let all = keys(&parts).zip(parts.iter().map(|entry| entry.hash));
-            prop_assert!(all.eq(map.iter().map(|((hash, key), at)| ((*hash, &key[..]), *at))));
+            assert_matches(&map, &model);
+            prop_assert_eq!(map.bounds, never_cloned.bounds);
         }
     }
 
     #[test]
-    fn clone_shares_unchanged_chunks() {
-        let mut parts = ChunkedMap::default();
-        for hash in 0..1000 {
-            parts.entry(hash, b"x");
-        }
-        let copy = parts.clone();
-        parts.entry(500, b"x").hash = 1;
-        assert_eq!(copy.get(500, b"x").map(|entry| entry.hash), Some(0));
-        let mut both = parts.chunks.iter().zip(&copy.chunks);
-        let unshared = both
-            .by_ref()
-            .filter(|(one, other)| !Arc::ptr_eq(&one.content, &other.content));
-        assert_eq!(unshared.count(), 1);
+    fn scattered_writes_copy_no_page_that_a_clone_shares() {
+        let mut map = ChunkedMap::default();
+        (0..1000).for_each(|prefix| put(&mut map, prefix, b"x", b"old"));
+        let clone = map.clone();
+        (0..100).for_each(|prefix| put(&mut map, prefix * 10, b"x", b"new"));
+        assert_eq!(clone.get(500, b"x").unwrap().entry().value, b"old");
+        assert_eq!(map.get(500, b"x").unwrap().entry().value, b"new");
+        let mut pairs = map.chunks.iter().zip(&clone.chunks);
+        assert!(pairs.all(|(one, other)| Arc::ptr_eq(&one.base, &other.base)));
     }
 }

@@ -1,133 +1,132 @@
-//! A key and its value, with an incrementally maintained hash.
-
-use std::sync::Arc;
+//! An entry of the store, its hash, and the storage of an entry that is too large for a page.
 
 use crate::hash::{WORD, mix, step, whole_words};
 
 const START: u64 = 0xcbf2_9ce4_8422_2325;
 
-/// The maximum combined length of a key and value that are stored inline. It makes an entry exactly
-/// one cache line.
-const INLINE: usize = 45;
+/// The bit of a saved value's length which says that metadata precedes the value.
+const HAS_METADATA: u32 = 1 << 31;
 
 /// A key with its value.
-#[derive(Clone, Debug)]
-pub(super) struct Entry {
-    stored: Stored,
-    /// The hash state after the value's complete words, from which an append continues.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Entry<'a> {
+    /// The key.
+    pub key: &'a [u8],
+    /// The value.
+    pub value: &'a [u8],
+    /// Up to 255 bytes that the application keeps with the key, such as a deadline.
+    pub metadata: &'a [u8],
+}
+
+impl<'a> Entry<'a> {
+    /// Returns the total length of key, value and metadata.
+    pub(super) const fn size(&self) -> usize {
+        self.key.len() + self.value.len() + self.metadata.len()
+    }
+
+    /// Returns the entry's term in the store's digest.
+    pub(super) fn digest(&self, key_hash: u64) -> u64 {
+        self.finish_digest(key_hash, whole_words(START, self.value))
+    }
+
+    /// Computes the digest from the hash of the value's complete words, and its remaining bytes.
+    fn finish_digest(&self, key_hash: u64, (words, rest): (u64, u64)) -> u64 {
+        let value = mix(step(words, rest).wrapping_add(self.value.len() as u64));
+        let pair = mix(key_hash.rotate_left(32) ^ value);
+        match self.metadata {
+            [] => pair,
+            metadata => mix(pair ^ hash(metadata)),
+        }
+    }
+
+    /// Appends the key's length (u16), the key, the value's length (u32) and the value. If there is
+    /// metadata, the value's length has its highest bit set, and is followed by the metadata's
+    /// length (u8) and the metadata.
+    pub(super) fn save(&self, out: &mut Vec<u8>) {
+        let length = u32::try_from(self.value.len()).unwrap_or(u32::MAX);
+        assert!(length < HAS_METADATA, "a value has {length} bytes");
+        out.extend_from_slice(&(self.key.len() as u16).to_le_bytes());
+        out.extend_from_slice(self.key);
+        if self.metadata.is_empty() {
+            out.extend_from_slice(&length.to_le_bytes());
+        } else {
+            out.extend_from_slice(&(length | HAS_METADATA).to_le_bytes());
+            out.push(self.metadata.len() as u8);
+            out.extend_from_slice(self.metadata);
+        }
+        out.extend_from_slice(self.value);
+    }
+
+    /// Takes one entry from the front of a [`KeyValue`](super::KeyValue)'s saved bytes. Returns
+    /// `None`, and takes nothing, if the entry is incomplete.
+    pub fn take_saved(bytes: &mut &'a [u8]) -> Option<Self> {
+        let (length, rest) = bytes.split_first_chunk()?;
+        let (key, rest) = rest.split_at_checked(u16::from_le_bytes(*length).into())?;
+        let (length, mut rest) = rest.split_first_chunk()?;
+        let (length, mut metadata) = (u32::from_le_bytes(*length), [].as_slice());
+        if length & HAS_METADATA != 0 {
+            let (length, after) = rest.split_first()?;
+            (metadata, rest) = after.split_at_checked((*length).into())?;
+        }
+        let value = rest.split_off(..usize::try_from(length & !HAS_METADATA).ok()?)?;
+        *bytes = rest;
+        Some(Self {
+            key,
+            value,
+            metadata,
+        })
+    }
+}
+
+/// An entry in an allocation of its own. An append to it takes time only for the suffix.
+#[derive(Debug)]
+pub(super) struct LargeEntry {
+    /// The key, the metadata and the value.
+    bytes: Vec<u8>,
+    /// The hash state after the value's complete words.
     words: u64,
-    /// The hash of key and value.
-    pub(super) hash: u64,
+    key_length: u16,
+    metadata_length: u8,
 }
 
-/// The key followed by the value. The field `key` is the key's length.
-#[derive(Clone, Debug)]
-enum Stored {
-    Inline {
-        key: u8,
-        end: u8,
-        bytes: [u8; INLINE],
-    },
-    /// Clones of the store share the bytes until one of them changes the value.
-    Shared { key: usize, bytes: Arc<Vec<u8>> },
-}
-
-impl Entry {
-    /// Creates an entry with an empty value and a hash of 0.
-    pub(super) fn new(key: &[u8]) -> Self {
+impl LargeEntry {
+    pub(super) fn new(entry: Entry<'_>) -> Self {
         Self {
-            stored: Stored::of(key, &[], &[]),
-            words: START,
-            hash: 0,
+            bytes: [entry.key, entry.metadata, entry.value].concat(),
+            words: whole_words(START, entry.value).0,
+            key_length: entry.key.len() as u16,
+            metadata_length: entry.metadata.len() as u8,
         }
     }
 
-    /// Returns the key and the value.
     #[inline]
-    pub(super) fn pair(&self) -> (&[u8], &[u8]) {
-        match &self.stored {
-            Stored::Inline { key, end, bytes } => {
-                bytes[..usize::from(*end)].split_at(usize::from(*key))
-            }
-            Stored::Shared { key, bytes } => bytes.split_at(*key),
+    pub(super) fn entry(&self) -> Entry<'_> {
+        let (key, rest) = self.bytes.split_at(self.key_length.into());
+        let (metadata, value) = rest.split_at(self.metadata_length.into());
+        Entry {
+            key,
+            value,
+            metadata,
         }
     }
 
-    pub(super) fn key(&self) -> &[u8] {
-        self.pair().0
+    pub(super) fn digest(&self, key_hash: u64) -> u64 {
+        let entry = self.entry();
+        let rest = entry.value.as_chunks::<WORD>().1;
+        entry.finish_digest(key_hash, whole_words(self.words, rest))
     }
 
-    pub(super) fn value(&self) -> &[u8] {
-        self.pair().1
-    }
-
-    /// Keeps the first `kept` bytes of the value, and appends `suffix`. `kept` must be 0 or the
-    /// value's length.
-    #[inline]
-    pub(super) fn splice(&mut self, key_hash: u64, kept: usize, suffix: &[u8]) {
-        if !self.stored.splice(kept, suffix) {
-            let (key, value) = self.pair();
-            self.stored = Stored::of(key, &value[..kept], suffix);
+    /// Appends `suffix` to the value, and replaces the metadata.
+    pub(super) fn append(&mut self, suffix: &[u8], metadata: &[u8]) {
+        let (start, length) = (usize::from(self.key_length), self.entry().value.len());
+        let old = start..start + usize::from(self.metadata_length);
+        if self.bytes[old.clone()] != *metadata {
+            self.bytes.splice(old, metadata.iter().copied());
+            self.metadata_length = metadata.len() as u8;
         }
-        // A new value is hashed from `suffix`, because reading back bytes that were just stored is
-        // slow.
-        let (words, rest) = match kept {
-            0 => whole_words(START, suffix),
-            _ => whole_words(self.words, &self.value()[kept - kept % WORD..]),
-        };
-        self.words = words;
-        let value = mix(step(words, rest).wrapping_add((kept + suffix.len()) as u64));
-        self.hash = mix(key_hash.rotate_left(32) ^ value);
-    }
-}
-
-impl PartialEq for Entry {
-    fn eq(&self, other: &Self) -> bool {
-        self.pair() == other.pair()
-    }
-}
-
-impl Stored {
-    fn of(key: &[u8], value: &[u8], suffix: &[u8]) -> Self {
-        let end = key.len() + value.len() + suffix.len();
-        if end > INLINE {
-            let bytes = Arc::new([key, value, suffix].concat());
-            let key = key.len();
-            return Self::Shared { key, bytes };
-        }
-        let mut bytes = [0; INLINE];
-        let (first, rest) = bytes[..end].split_at_mut(key.len());
-        let (second, third) = rest.split_at_mut(value.len());
-        first.copy_from_slice(key);
-        second.copy_from_slice(value);
-        third.copy_from_slice(suffix);
-        let (key, end) = (key.len() as u8, end as u8);
-        Self::Inline { key, end, bytes }
-    }
-
-    /// Changes the value in place if it fits and is not shared. Returns whether it did.
-    #[inline]
-    fn splice(&mut self, kept: usize, suffix: &[u8]) -> bool {
-        match self {
-            Self::Inline { key, end, bytes } => {
-                let start = usize::from(*key) + kept;
-                let Some(room) = bytes.get_mut(start..start + suffix.len()) else {
-                    return false;
-                };
-                room.copy_from_slice(suffix);
-                *end = (start + suffix.len()) as u8;
-            }
-            Self::Shared { key, bytes } => {
-                let Some(bytes) = Arc::get_mut(bytes) else {
-                    return false;
-                };
-                bytes.truncate(*key + kept);
-                // Only appends get spare capacity.
-                bytes.reserve_exact(if kept == 0 { suffix.len() } else { 0 });
-                bytes.extend_from_slice(suffix);
-            }
-        }
-        true
+        self.bytes.extend_from_slice(suffix);
+        self.words = whole_words(self.words, &self.entry().value[length - length % WORD..]).0;
     }
 }
 
@@ -135,38 +134,4 @@ impl Stored {
 pub(super) fn hash(key: &[u8]) -> u64 {
     let (words, rest) = whole_words(START, key);
     step(words, rest).wrapping_add(key.len() as u64)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use proptest::prelude::*;
-
-    #[test]
-    fn entry_is_one_cache_line() {
-        assert_eq!(size_of::<Entry>(), 64);
-    }
-
-    proptest! {
-        #[test]
-        fn value_and_hash_are_independent_of_storage_and_history(
-            key in prop::collection::vec(any::<u8>(), 0..50),
-            steps in prop::collection::vec(
-                (any::<bool>(), any::<bool>(), prop::collection::vec(any::<u8>(), 0..30)),
-                1..8,
-            ),
-        ) {
-            let (mut entry, mut value, mut copies) = (Entry::new(&key), Vec::new(), Vec::new());
-            for (appends, is_copied, suffix) in steps {
-                copies.extend(is_copied.then(|| (entry.clone(), value.clone())));
-                value.truncate(if appends { value.len() } else { 0 });
-                entry.splice(7, value.len(), &suffix);
-                value.extend(suffix);
-                let mut at_once = Entry::new(&key);
-                at_once.splice(7, 0, &value);
-                prop_assert_eq!((entry.pair(), entry.hash), ((&*key, &*value), at_once.hash));
-            }
-            prop_assert!(copies.iter().all(|(copy, value)| copy.value() == value));
-        }
-    }
 }

@@ -1,0 +1,222 @@
+//! A sorted run of entries, packed into one buffer.
+
+use std::sync::Arc;
+
+use super::entry::{Entry, LargeEntry, hash};
+
+/// The largest entry whose bytes are in the page's buffer.
+const MAX_SMALL_BYTES: usize = 96;
+
+/// Entries sorted by the key's hash and then by the key. A small entry takes 10 bytes more than its
+/// content.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Page {
+    slots: Vec<Slot>,
+    /// For each small entry: the lengths of key and metadata (u8), the key, the metadata and the value.
+    bytes: Vec<u8>,
+    /// The entries that have no bytes in `bytes`, in order.
+    large: Vec<Arc<LargeEntry>>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Slot {
+    prefix: Prefix,
+    /// The end of the entry in [`Page::bytes`].
+    end: u32,
+}
+
+/// The high half of a key's hash. The low half is computed again when two prefixes are equal.
+pub(super) type Prefix = u32;
+
+pub(super) const fn prefix_of(hash: u64) -> Prefix {
+    (hash >> 32) as Prefix
+}
+
+/// An entry in one of its two forms.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Stored<'a> {
+    Plain(Entry<'a>),
+    /// Pages share such an entry until one of them changes it.
+    Shared(&'a Arc<LargeEntry>),
+}
+
+impl<'a> Stored<'a> {
+    #[inline]
+    pub(super) fn entry(self) -> Entry<'a> {
+        match self {
+            Self::Plain(entry) => entry,
+            Self::Shared(large) => large.entry(),
+        }
+    }
+
+    #[inline]
+    pub(super) fn digest(self, key_hash: u64) -> u64 {
+        match self {
+            Self::Plain(entry) => entry.digest(key_hash),
+            Self::Shared(large) => large.digest(key_hash),
+        }
+    }
+}
+
+impl Page {
+    pub(super) const fn len(&self) -> usize {
+        self.slots.len()
+    }
+
+    pub(super) fn prefix(&self, at: usize) -> Prefix {
+        self.slots[at].prefix
+    }
+
+    /// Returns the number of entries whose prefix is below `prefix`.
+    pub(super) fn count_below(&self, prefix: Prefix) -> usize {
+        self.slots.partition_point(|slot| slot.prefix < prefix)
+    }
+
+    /// Returns the index of `key`, or as the error the index at which to insert it.
+    #[inline]
+    pub(super) fn find(&self, prefix: Prefix, key: &[u8]) -> Result<usize, usize> {
+        let mut low = self.count_below(prefix);
+        if self.slots.get(low).is_none_or(|it| it.prefix != prefix) {
+            return Err(low);
+        }
+        // Usually only one key has this prefix.
+        if self.get(low).entry().key == key {
+            return Ok(low);
+        }
+        let mut high = self.slots.partition_point(|slot| slot.prefix <= prefix);
+        let wanted = (hash(key), key);
+        while low < high {
+            let middle = low.midpoint(high);
+            let other = self.get(middle).entry().key;
+            match (hash(other), other).cmp(&wanted) {
+                std::cmp::Ordering::Less => low = middle + 1,
+                std::cmp::Ordering::Equal => return Ok(middle),
+                std::cmp::Ordering::Greater => high = middle,
+            }
+        }
+        Err(low)
+    }
+
+    #[inline]
+    pub(super) fn get(&self, at: usize) -> Stored<'_> {
+        match &self.bytes[self.start(at)..self.start(at + 1)] {
+            [key, metadata, rest @ ..] => {
+                let (key, rest) = rest.split_at((*key).into());
+                let (metadata, value) = rest.split_at((*metadata).into());
+                Stored::Plain(Entry {
+                    key,
+                    value,
+                    metadata,
+                })
+            }
+            _ => Stored::Shared(&self.large[self.large_before(at)]),
+        }
+    }
+
+    /// Returns the entry at `at` if it is large, and no other page has it.
+    pub(super) fn unshared_large(&mut self, at: usize) -> Option<&mut LargeEntry> {
+        let index = self.is_large(at).then(|| self.large_before(at))?;
+        Arc::get_mut(&mut self.large[index])
+    }
+
+    /// Inserts an entry, or replaces the one that has its key.
+    pub(super) fn put(&mut self, prefix: Prefix, stored: Stored<'_>) {
+        let entry = stored.entry();
+        let at = match self.find(prefix, entry.key) {
+            Ok(at) => {
+                self.remove_large(at);
+                at
+            }
+            Err(at) => {
+                let end = self.start(at) as u32;
+                self.slots.reserve_exact(1);
+                self.slots.insert(at, Slot { prefix, end });
+                at
+            }
+        };
+        let large = match stored {
+            Stored::Shared(large) => large.clone(),
+            Stored::Plain(_) if entry.size() > MAX_SMALL_BYTES => Arc::new(LargeEntry::new(entry)),
+            Stored::Plain(_) => {
+                let (lengths, rest) = self.resize(at, 2 + entry.size()).split_at_mut(2);
+                let (key, rest) = rest.split_at_mut(entry.key.len());
+                let (metadata, value) = rest.split_at_mut(entry.metadata.len());
+                lengths.copy_from_slice(&[key.len() as u8, metadata.len() as u8]);
+                key.copy_from_slice(entry.key);
+                metadata.copy_from_slice(entry.metadata);
+                return value.copy_from_slice(entry.value);
+            }
+        };
+        self.resize(at, 0);
+        self.large.insert(self.large_before(at), large);
+    }
+
+    pub(super) fn remove(&mut self, at: usize) {
+        self.remove_large(at);
+        self.resize(at, 0);
+        self.slots.remove(at);
+        if self.slots.len() * 2 < self.slots.capacity() {
+            self.shrink();
+        }
+    }
+
+    /// Splits off the entries from `at` on.
+    pub(super) fn split_off(&mut self, at: usize) -> Self {
+        let (start, large) = (self.start(at), self.large_before(at));
+        let mut upper = Self {
+            slots: self.slots.split_off(at),
+            bytes: self.bytes.split_off(start),
+            large: self.large.split_off(large),
+        };
+        for slot in &mut upper.slots {
+            slot.end -= start as u32;
+        }
+        self.shrink();
+        upper
+    }
+
+    /// Copies the vectors, because an allocator need not release memory when one shrinks in place.
+    fn shrink(&mut self) {
+        *self = self.clone();
+    }
+
+    /// Gives the entry at `at` room for `length` bytes, and returns that room.
+    fn resize(&mut self, at: usize, length: usize) -> &mut [u8] {
+        let (start, end, total) = (self.start(at), self.start(at + 1), self.bytes.len());
+        if start + length != end {
+            let new_total = total - (end - start) + length;
+            assert!(u32::try_from(new_total).is_ok(), "{new_total} bytes");
+            self.bytes.reserve_exact(new_total.saturating_sub(total));
+            self.bytes.resize(total.max(new_total), 0);
+            self.bytes.copy_within(end..total, start + length);
+            self.bytes.truncate(new_total);
+            for slot in &mut self.slots[at..] {
+                slot.end = slot.end - end as u32 + (start + length) as u32;
+            }
+        }
+        &mut self.bytes[start..start + length]
+    }
+
+    fn remove_large(&mut self, at: usize) {
+        if self.is_large(at) {
+            self.large.remove(self.large_before(at));
+        }
+    }
+
+    #[inline]
+    fn start(&self, at: usize) -> usize {
+        at.checked_sub(1)
+            .map_or(0, |before| self.slots[before].end as usize)
+    }
+
+    fn is_large(&self, at: usize) -> bool {
+        self.start(at) == self.start(at + 1)
+    }
+
+    fn large_before(&self, at: usize) -> usize {
+        match self.bytes.is_empty() {
+            true => at,
+            false => (0..at).filter(|before| self.is_large(*before)).count(),
+        }
+    }
+}
