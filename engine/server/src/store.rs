@@ -2,11 +2,13 @@
 
 mod command;
 mod merger;
+mod operation;
 mod response;
 
-pub use command::{Command, Condition, Operation};
-use command::{Mode, Parsed};
+pub use command::{Command, Condition};
 pub use merger::CommandMerger;
+pub use operation::Operation;
+use operation::{Mode, Parsed};
 pub use response::{CommandError, Response};
 use synod_engine::ids::CommandPosition;
 use synod_engine::key_value::{KEY_MAX, KeyValue};

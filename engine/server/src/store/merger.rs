@@ -2,7 +2,8 @@
 
 use synod_host::{Call, Merger};
 
-use super::command::{Command, Condition, Mode, Parsed, take_field};
+use super::command::{Command, Condition};
+use super::operation::{Mode, Parsed, take_field};
 
 /// Lets a [`Client`](synod_host::Client) send its concurrent calls as one pipeline. Set it as the
 /// client's [`merger`](synod_host::ClientSettings::merger).

@@ -1,6 +1,6 @@
 //! The responses to commands. The result of an operation is their concatenation.
 
-use super::command::{put_field, take_field};
+use super::operation::{put_field, take_field};
 
 /// The response to one command.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
