@@ -231,6 +231,20 @@ impl HostHandle {
         }
     }
 
+    /// Calls `read` on the event loop with the node's applied state, which may lag behind the cluster's.
+    /// Returns `None` if the node has stopped, or if its state machine is no `M`.
+    pub async fn read_state<M: 'static, T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&M) -> T + Send + 'static,
+    ) -> Option<T> {
+        let ask = |answer: oneshot::Sender<_>| {
+            Command::ReadState(Box::new(|state| {
+                drop(answer.send(state.downcast_ref().map(read)))
+            }))
+        };
+        self.ask(ask).await?
+    }
+
     /// Keeps the node from leading until its next start. If it leads, waits up to 2 s until it
     /// knows its successor. Needs a tokio runtime.
     pub async fn hand_over(&self) {

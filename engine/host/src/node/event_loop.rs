@@ -1,5 +1,6 @@
 //! The task that owns the engine's node, and passes it every input.
 
+use std::any::Any;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -54,10 +55,14 @@ pub(crate) enum Command {
     Admin(AdminRequest, oneshot::Sender<AdminReply>),
     /// Asks for a checkpoint of the state.
     Checkpoint(oneshot::Sender<Option<StateStream>>),
+    /// Calls a function with the state machine, or drops it if the node has no state.
+    ReadState(StateReader),
     /// Gives up the leadership for good. The answer tells whether a transfer has started.
     Resign(oneshot::Sender<bool>),
     Stop,
 }
+
+pub(crate) type StateReader = Box<dyn FnOnce(&dyn Any) + Send>;
 
 /// The receiving ends of the loop's channels.
 pub(crate) struct Inboxes {
@@ -329,6 +334,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
                 drop(answer.send(self.operator.execute(node, now, request, router)));
             }
             Command::Checkpoint(answer) => drop(answer.send(StateStream::of(node))),
+            Command::ReadState(read) => read(node.applied_state()?.1),
             Command::Resign(answer) => drop(answer.send(self.operator.resign(node, now, router))),
             Command::Stop => return Some(Exit::Stopped),
         }
