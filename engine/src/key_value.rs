@@ -236,8 +236,15 @@ impl KeyValue {
             .map(Stored::entry)
     }
 
-    /// Returns the entries whose position is at least `first`, with their positions, in ascending
-    /// order. A position depends only on the key, and several keys may have the same one.
+    /// Returns the position of `key` in the order of the entries. It is a hash that never changes, and
+    /// several keys may have the same one.
+    #[must_use]
+    pub fn position_of(key: &[u8]) -> u32 {
+        prefix_of(hash(key))
+    }
+
+    /// Returns the entries whose [position](Self::position_of) is at least `first`, with their
+    /// positions, in ascending order.
     pub fn entries_from(&self, first: u32) -> impl Iterator<Item = (u32, Entry<'_>)> {
         let entries = self.entries.iter_from(first);
         entries.map(|(prefix, stored)| (prefix, stored.entry()))

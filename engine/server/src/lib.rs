@@ -25,12 +25,14 @@
 //! `engine/docs/server.md` describes the server.
 
 mod cli;
+mod memory;
 mod metrics;
 mod resp;
 mod store;
+mod upkeep;
 
 pub use cli::main_with_probe;
 pub use store::{
-    Command, CommandError, CommandMerger, Condition, MAX_KEY_BYTES, MAX_VALUE_BYTES, Operation,
-    Response, Store,
+    ClockState, Command, CommandError, CommandMerger, Condition, ExpiryCondition, Lifetime,
+    MAX_KEY_BYTES, MAX_VALUE_BYTES, Operation, Response, Script, Store, Tick, Timekeeper,
 };

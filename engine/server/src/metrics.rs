@@ -13,6 +13,7 @@ use synod_host::net::{Incoming, Listener, accept_forever};
 use synod_host::{HostHandle, NodeStatus};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use crate::memory::Usage;
 use crate::resp::RespServer;
 
 const MAX_CONNECTIONS: usize = 32;
@@ -53,7 +54,8 @@ async fn serve(incoming: Incoming, host: &HostHandle, resp: &RespServer) -> io::
     let (code, kind, body) = match (request, host.status().await) {
         (None, _) => text("400 Bad Request", "this port speaks HTTP"),
         (Some(("GET" | "HEAD", "/metrics")), Some(status)) => {
-            ("200 OK", OPEN_METRICS, render(&status, resp))
+            let usage = Usage::of(host).await.unwrap_or_default();
+            ("200 OK", OPEN_METRICS, render(&status, &usage, resp))
         }
         (Some(("GET" | "HEAD", "/ready")), Some(status)) if status.ready => text("200 OK", "ready"),
         (Some(("GET" | "HEAD", "/ready" | "/metrics")), _) => {
@@ -81,7 +83,7 @@ async fn serve(incoming: Incoming, host: &HostHandle, resp: &RespServer) -> io::
         .map(drop)
 }
 
-fn render(status: &NodeStatus, resp: &RespServer) -> String {
+fn render(status: &NodeStatus, usage: &Usage, resp: &RespServer) -> String {
     let mut registry = Registry::with_prefix("synod");
     let voters = status.members.iter().filter(|member| member.voter).count();
     let gauges = [
@@ -107,6 +109,32 @@ fn render(status: &NodeStatus, resp: &RespServer) -> String {
             status.low_on_space.into(),
         ),
         ("epoch", "The number of membership changes", status.epoch),
+        (
+            "cluster_version",
+            "The cluster version",
+            status.version.into(),
+        ),
+        ("keys", "The number of keys", usage.keys),
+        (
+            "expiring_keys",
+            "Keys that have a time to live",
+            usage.expiring_keys,
+        ),
+        (
+            "state_bytes",
+            "The size of the state, as the quota counts it",
+            usage.state_bytes,
+        ),
+        (
+            "quota_bytes",
+            "The size at which the state stops growing, or 0",
+            usage.quota_bytes,
+        ),
+        (
+            "resident_memory_bytes",
+            "The resident memory of the process",
+            usage.resident_bytes,
+        ),
         ("voters", "The number of voters", voters as u64),
         (
             "commit_index",

@@ -1,157 +1,198 @@
 //! The state machine: string keys and values, with the semantics of the Redis commands.
+//!
+//! All replicas must compute the same results. A change to what a command does, including its limits and its
+//! syntax in a script, therefore needs a new cluster version.
 
+mod clock;
 mod command;
+mod glob;
+mod keyspace;
+mod limits;
 mod merger;
+mod metadata;
 mod operation;
+mod queries;
 mod response;
+mod script;
+mod script_cache;
+mod snapshot;
+pub(crate) mod syntax;
+#[cfg(test)]
+mod tests;
+mod updates;
 
-pub use command::{Command, Condition};
+pub use clock::{ClockState, Tick, Timekeeper};
+use command::Effect;
+pub use command::{Command, Condition, ExpiryCondition, Lifetime, Script};
+use keyspace::Keyspace;
+use limits::Allowance;
 pub use merger::CommandMerger;
 pub use operation::Operation;
 use operation::{Mode, Parsed};
 pub use response::{CommandError, Response};
+use script_cache::ScriptCache;
 use synod_engine::ids::CommandPosition;
 use synod_engine::key_value::{KEY_MAX, KeyValue};
+use synod_engine::membership::ClusterVersion;
 use synod_engine::state_machine::StateMachine;
+use synod_host::Call;
 
 /// The longest key, in bytes.
 pub const MAX_KEY_BYTES: usize = KEY_MAX;
 /// The longest value, in bytes.
 pub const MAX_VALUE_BYTES: usize = 1 << 20;
 
-/// The bytes of responses after which a pipeline stops.
-const PIPELINE_RESULT_BYTES: usize = 256 << 10;
-/// The bytes of responses after which a transaction returns no further values.
-const TRANSACTION_RESULT_BYTES: usize = 8 << 20;
-
 /// The replicated state. Its operations are [`Operation`]s, and its results are [`Response`]s.
+///
+/// Keys expire only while a node sends the ticks of a [`Timekeeper`], as `synod-kv` does.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Store(KeyValue);
+pub struct Store {
+    keyspace: Keyspace,
+    scripts: ScriptCache,
+    /// 0 if there is none.
+    quota_bytes: u64,
+}
 
 impl Store {
     /// Returns the keys and values.
     #[must_use]
     pub const fn entries(&self) -> &KeyValue {
-        &self.0
+        &self.keyspace.entries
     }
 
-    /// Appends the response of a read-only command.
-    fn query(&self, command: &Command<'_>, result: &mut Vec<u8>) {
-        let response = match command {
-            Command::Get { .. } if result.len() >= TRANSACTION_RESULT_BYTES => {
-                Response::Error(CommandError::ReplyTooLarge)
-            }
-            Command::Get { key } => self.0.get(key).map_or(Response::Nil, Response::Value),
-            Command::Exists { keys } => {
-                count(keys.iter().filter(|key| self.0.get(key).is_some()).count())
-            }
-            _ => Response::Error(CommandError::Malformed),
-        };
-        response.encode(result);
+    /// Returns the number of keys that have a time to live.
+    #[must_use]
+    pub fn count_expiring_keys(&self) -> usize {
+        self.keyspace.count_expiring()
     }
 
-    fn execute(&mut self, command: &Command<'_>, result: &mut Vec<u8>) {
-        let response = match *command {
-            Command::Get { .. } | Command::Exists { .. } => return self.query(command, result),
-            Command::Set {
-                key,
-                value,
-                condition,
-            } => self.set(key, value, condition),
-            Command::Delete { ref keys } => {
-                Ok(count(keys.iter().filter(|key| self.0.delete(key)).count()))
-            }
-            Command::Increment { key, by } => self.increment(key, by),
-            Command::Append { key, suffix } => self.append(key, suffix),
-        };
-        response.unwrap_or_else(Response::Error).encode(result);
+    /// Returns the size of the state: the bytes of the keys and values, 32 more for each key, and the key
+    /// again with 64 more for each time to live.
+    #[must_use]
+    pub const fn size_bytes(&self) -> u64 {
+        self.keyspace.size_bytes()
     }
 
-    fn set(
-        &mut self,
-        key: &[u8],
-        value: &[u8],
-        condition: Condition<'_>,
-    ) -> Result<Response<'static>, CommandError> {
-        check_lengths(key, value.len())?;
-        let holds = match condition {
-            Condition::Always => true,
-            Condition::Absent => self.0.get(key).is_none(),
-            Condition::Present => self.0.get(key).is_some(),
-            Condition::Equals(expected) => self.0.get(key) == Some(expected),
-        };
-        if !holds {
-            return Ok(Response::Nil);
-        }
-        self.0.put(key, value);
-        Ok(Response::Ok)
+    /// Returns the [size](Self::size_bytes) from which the store refuses to grow, or 0 if there is none.
+    #[must_use]
+    pub const fn quota_bytes(&self) -> u64 {
+        self.quota_bytes
     }
 
-    fn increment(&mut self, key: &[u8], by: i64) -> Result<Response<'static>, CommandError> {
-        check_lengths(key, 0)?;
-        let old = self
-            .0
-            .get(key)
-            .map_or(Some(0), parse_integer)
-            .ok_or(CommandError::NotAnInteger)?;
-        let new = old.checked_add(by).ok_or(CommandError::Overflow)?;
-        self.0.put(key, new.to_string().as_bytes());
-        Ok(Response::Integer(new))
+    /// Returns the state of the clock by which keys expire, or `None` before cluster version 3.
+    #[must_use]
+    pub fn clock(&self) -> Option<ClockState> {
+        self.keyspace.clock()
     }
 
-    fn append(&mut self, key: &[u8], suffix: &[u8]) -> Result<Response<'static>, CommandError> {
-        let length = self.0.get(key).map_or(0, <[u8]>::len) + suffix.len();
-        check_lengths(key, length)?;
-        self.0.append(key, suffix);
-        Ok(count(length))
+    /// Decodes an operation. Returns `None` if any command is malformed, or needs a higher version.
+    fn decode<'a>(&self, operation: &'a [u8]) -> Option<Parsed<'a>> {
+        let is_raised = self.keyspace.counters.is_some();
+        Parsed::decode(operation).filter(|it| is_raised || !it.needs_version_3())
+    }
+
+    /// Returns the size above which the next transaction must not grow the state.
+    fn max_size_bytes(&self) -> Option<u64> {
+        Some(self.size_bytes()).filter(|size| (1..=*size).contains(&self.quota_bytes))
     }
 }
 
 impl StateMachine for Store {
     fn apply(&mut self, _: CommandPosition, operation: &[u8], result: &mut Vec<u8>) {
-        run(operation, result, |command, result| {
-            self.execute(command, result)
+        let (parsed, max_size_at_start) = (self.decode(operation), self.max_size_bytes());
+        run(parsed, result, |mode, command, allowance, result| {
+            allowance.max_size_bytes = match mode {
+                Mode::Pipeline => self.max_size_bytes(),
+                Mode::Transaction => max_size_at_start,
+            };
+            updates::execute(self, command, allowance, result)
         });
     }
 
     fn read(&self, operation: &[u8], result: &mut Vec<u8>) {
-        run(operation, result, |command, result| {
-            self.query(command, result)
-        });
+        run(
+            self.decode(operation),
+            result,
+            |_, command, allowance, result| queries::query(self, command, allowance, result),
+        );
     }
 
+    /// Until cluster version 3, this is the digest of the entries.
     fn digest(&self) -> u64 {
-        self.0.digest()
+        let others = self.keyspace.counters.iter().flat_map(|it| {
+            [
+                it.revision,
+                it.ticks,
+                it.clock_millis,
+                self.quota_bytes,
+                self.scripts.digest(),
+            ]
+        });
+        others.fold(self.entries().digest(), |digest, word| {
+            (digest.rotate_left(23) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15)
+        })
     }
 
     fn save(&self, piece: u64, out: &mut Vec<u8>) -> bool {
-        self.0.save(piece, out)
+        snapshot::save(self, piece, out)
     }
 
     fn load(bytes: &[u8]) -> Option<Self> {
-        KeyValue::load(bytes).map(Self)
+        let mut loaded = None;
+        Self::default().load_piece(&mut loaded, bytes, true)?;
+        loaded
     }
 
     fn load_piece(&self, partial: &mut Option<Self>, bytes: &[u8], is_last: bool) -> Option<usize> {
-        let mut entries = partial.take().map(|store| store.0);
-        let consumed = self.0.load_piece(&mut entries, bytes, is_last);
-        *partial = entries.map(Self);
-        consumed
+        snapshot::load_piece(self, partial, bytes, is_last)
+    }
+
+    fn raise_version(&mut self, version: ClusterVersion) {
+        if version >= ClusterVersion::THIRD {
+            self.keyspace.counters.get_or_insert_default();
+        }
+    }
+
+    fn frees_space(&self, operation: &[u8]) -> bool {
+        let commands = self
+            .decode(operation)
+            .into_iter()
+            .flat_map(|it| it.commands);
+        commands.map(|it| it.effect()).max() == Some(Effect::Removes)
     }
 }
 
-/// Runs the commands of an operation. If any is malformed, none runs.
+/// Whether a call has a command that is malformed until the cluster has version 3.
+pub(crate) fn needs_version_3(call: &Call) -> bool {
+    let (Call::Write(operation) | Call::Read(operation)) = call else {
+        return false;
+    };
+    Parsed::decode(operation).is_some_and(|it| it.needs_version_3())
+}
+
+/// Runs the commands of an operation. If the operation is malformed, none runs.
 fn run(
-    operation: &[u8],
+    parsed: Option<Parsed<'_>>,
     result: &mut Vec<u8>,
-    mut execute: impl FnMut(&Command<'_>, &mut Vec<u8>),
+    mut execute: impl FnMut(
+        Mode,
+        &Command<'_>,
+        &mut Allowance,
+        &mut Vec<u8>,
+    ) -> Result<(), CommandError>,
 ) {
-    let Some(Parsed { mode, commands }) = Parsed::decode(operation) else {
+    let Some(Parsed { mode, commands }) = parsed else {
         return Response::Error(CommandError::Malformed).encode(result);
     };
+    let mut allowance = Allowance::default();
     for command in &commands {
-        execute(command, result);
-        if mode == Mode::Pipeline && result.len() >= PIPELINE_RESULT_BYTES {
+        let start = result.len();
+        if let Err(error) = execute(mode, command, &mut allowance, result) {
+            Response::Error(error).encode(result);
+        }
+        let is_aborted = matches!(command, Command::RequireUnchanged { .. })
+            && Response::first(&result[start..]) != Some(Response::Ok);
+        if is_aborted || (mode == Mode::Pipeline && allowance.ends_pipeline(result)) {
             break;
         }
     }
@@ -161,122 +202,4 @@ fn run(
 pub(crate) fn parse_integer(text: &[u8]) -> Option<i64> {
     let number = std::str::from_utf8(text).ok()?.parse().ok()?;
     matches!(text, [b'0'] | [b'1'..=b'9', ..] | [b'-', b'1'..=b'9', ..]).then_some(number)
-}
-
-fn count(count: usize) -> Response<'static> {
-    Response::Integer(i64::try_from(count).unwrap_or(i64::MAX))
-}
-
-const fn check_lengths(key: &[u8], value_bytes: usize) -> Result<(), CommandError> {
-    if key.len() > MAX_KEY_BYTES {
-        Err(CommandError::KeyTooLong)
-    } else if value_bytes > MAX_VALUE_BYTES {
-        Err(CommandError::ValueTooLong)
-    } else {
-        Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-
-    fn apply(store: &mut Store, operation: &[u8]) -> Vec<u8> {
-        let mut result = Vec::new();
-        store.apply(CommandPosition::default(), operation, &mut result);
-        result
-    }
-
-    #[test]
-    fn the_encoding_of_stored_commands_never_changes() {
-        let mut operation = Operation::transaction();
-        operation.push(&Command::Set {
-            key: b"k",
-            value: b"1",
-            condition: Condition::Always,
-        });
-        operation.push(&Command::Set {
-            key: b"k",
-            value: b"2",
-            condition: Condition::Absent,
-        });
-        operation.push(&Command::Set {
-            key: b"k",
-            value: b"3",
-            condition: Condition::Present,
-        });
-        operation.push(&Command::Set {
-            key: b"k",
-            value: b"4",
-            condition: Condition::Equals(b"3"),
-        });
-        operation.push(&Command::Increment { key: b"k", by: -1 });
-        operation.push(&Command::Append {
-            key: b"k",
-            suffix: b"x",
-        });
-        operation.push(&Command::Get { key: b"k" });
-        operation.push(&Command::Exists {
-            keys: vec![b"k", b"k"],
-        });
-        operation.push(&Command::Delete { keys: vec![b"k"] });
-        let stored = b"\x01\x03\x01k\x011\x04\x01k\x012\x05\x01k\x013\x06\x01k\x014\x013\
-            \x08\x01k\x08\xff\xff\xff\xff\xff\xff\xff\xff\x09\x01k\x01x\x01\x01k\x02\x02\x01k\x01k\x07\x01\x01k";
-        assert_eq!(operation.as_bytes(), stored);
-        let result = apply(&mut Store::default(), stored);
-        use Response::{Integer, Nil, Ok, Value};
-        let expected = [
-            Ok,
-            Nil,
-            Ok,
-            Ok,
-            Integer(3),
-            Integer(2),
-            Value(b"3x"),
-            Integer(2),
-            Integer(1),
-        ];
-        assert_eq!(Response::all(&result).collect::<Vec<_>>(), expected);
-    }
-
-    #[test]
-    fn a_pipeline_stops_at_its_limit_and_a_transaction_runs_whole() {
-        let (mut store, value) = (Store::default(), vec![0; MAX_VALUE_BYTES]);
-        store.0.put(b"k", &value);
-        for (mut operation, responses) in
-            [(Operation::pipeline(), 1), (Operation::transaction(), 10)]
-        {
-            (0..9).for_each(|_| operation.push(&Command::Get { key: b"k" }));
-            operation.push(&Command::Append {
-                key: b"k",
-                suffix: b"x",
-            });
-            let result = apply(&mut store, operation.as_bytes());
-            assert_eq!(Response::all(&result).count(), responses);
-            let errors =
-                [CommandError::ReplyTooLarge, CommandError::ValueTooLong].map(Response::Error);
-            assert!(responses == 1 || Response::all(&result).skip(8).eq(errors));
-        }
-    }
-
-    proptest! {
-        #![proptest_config(ProptestConfig::with_cases(4000))]
-
-        #[test]
-        fn any_operation_gets_responses_and_a_malformed_one_changes_nothing(
-            operation in prop::collection::vec(prop_oneof![4 => 0u8..3, 4 => 0u8..11, 1 => any::<u8>()], 0..24),
-        ) {
-            let mut store = Store::default();
-            let result = apply(&mut store, &operation);
-            let mut again = Vec::new();
-            Response::all(&result).for_each(|response| response.encode(&mut again));
-            prop_assert_eq!(&again, &result);
-            if Parsed::decode(&operation).is_none() {
-                prop_assert_eq!(Response::first(&result), Some(Response::Error(CommandError::Malformed)));
-                prop_assert_eq!(store, Store::default());
-            }
-        }
-    }
 }

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use synod_engine::ids::NodeId;
+use synod_engine::membership::ClusterVersion;
 use synod_engine::membership::MAX_NODES;
 use synod_host::{Admin, AdminSettings, Cluster, Host, HostBuilder, HostError, Manifest, NodeName};
 
@@ -230,7 +231,9 @@ fn wait_until_ready(mut admin: Admin) -> Result {
             .survey()
             .into_iter()
             .filter_map(|(_, status)| status.ok());
-        if nodes.all(|it| it.standing == "joining" || (it.ready && it.version > 1)) {
+        if nodes.all(|it| {
+            it.standing == "joining" || (it.ready && it.version == ClusterVersion::LATEST.0)
+        }) {
             break;
         }
         std::thread::sleep(POLL);

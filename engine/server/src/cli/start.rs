@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytesize::ByteSize;
 use clap::value_parser;
 use nix::sys::signal::{SigSet, Signal};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -22,9 +23,9 @@ use synod_host::{
 
 use super::Result;
 use super::output::Output;
-use crate::metrics;
 use crate::resp::RespServer;
 use crate::store::Store;
+use crate::{memory, metrics, upkeep};
 
 /// The descriptors that a node needs besides those of its clients: files, peers, handshakes, and
 /// connections that are being refused.
@@ -54,6 +55,10 @@ pub(super) struct Arguments {
     /// The most RESP connections, and separately the most native clients
     #[arg(long, default_value_t = 1024, value_parser = value_parser!(u32).range(1..=1_000_000), value_name = "N")]
     max_connections: u32,
+    /// Refuse to grow the state beyond this size, such as 2GiB; 0 turns the quota off. The leader's
+    /// setting applies [default: a quarter of the memory that the process may use]
+    #[arg(long, env = "SYNOD_KV_QUOTA", value_name = "SIZE")]
+    quota: Option<ByteSize>,
     /// Exit at once when standard input closes
     #[arg(long, hide = true)]
     exit_with_stdin: bool,
@@ -122,9 +127,10 @@ struct Tuning {
     /// Take a snapshot after this many slots; 0 turns this trigger off
     #[arg(long, default_value_t = 16_384, value_name = "N")]
     snapshot_slots: u64,
-    /// Take a snapshot after this many bytes of commands; 0 turns this trigger off
-    #[arg(long, default_value_t = 64 << 20, value_name = "N")]
-    snapshot_bytes: u64,
+    /// Take a snapshot after this many bytes of commands; 0 turns this trigger off [default: 64 MiB, or
+    /// 1/32 of the memory that the process may use if that is less]
+    #[arg(long, value_name = "N")]
+    snapshot_bytes: Option<u64>,
     /// The length of a log segment, for tests. A command must fit in half of it
     #[arg(long, hide = true)]
     segment_bytes: Option<u32>,
@@ -168,6 +174,12 @@ impl Arguments {
         );
         let resp = RespServer::new(handle.clone(), password, max_connections);
         handle.runtime().spawn(resp.clone().accept(resp_listener));
+        let quota = self
+            .quota
+            .map_or_else(memory::default_quota_bytes, |it| it.as_u64());
+        handle
+            .runtime()
+            .spawn(upkeep::run(handle.clone(), resp.clone(), quota));
         if let Some(listener) = http_listener {
             handle
                 .runtime()
@@ -242,7 +254,10 @@ impl Tuning {
         config.election_min = self.election_min;
         config.election_max = self.election_max.unwrap_or(self.election_min.twice());
         config.heartbeat = self.heartbeat.unwrap_or(Span(self.election_min.0 / 3));
-        (config.snapshot_slots, config.snapshot_bytes) = (self.snapshot_slots, self.snapshot_bytes);
+        config.snapshot_slots = self.snapshot_slots;
+        config.snapshot_bytes = self
+            .snapshot_bytes
+            .unwrap_or_else(memory::default_snapshot_bytes);
         config.segment_bytes = self.segment_bytes.unwrap_or(config.segment_bytes);
         config.batch_bytes = config.batch_bytes.min(config.segment_bytes / 2);
         builder.options.lease = self.lease;

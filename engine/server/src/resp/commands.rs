@@ -1,7 +1,10 @@
-//! The names and the arguments of the RESP commands.
+//! The names and the arguments of the RESP commands that concern the connection or the node.
 
 use super::error::RequestError;
-use crate::store::{Command, CommandError, Condition, parse_integer};
+use crate::store::Command;
+use crate::store::syntax::{
+    self, ALL_KEYS, CommandInfo, NO_KEYS, SyntaxError, is, shown, uppercase,
+};
 
 /// A command with valid arguments.
 pub(super) enum Request<'a> {
@@ -17,6 +20,12 @@ pub(super) enum Request<'a> {
     Multi,
     Exec,
     Discard,
+    Watch(Vec<&'a [u8]>),
+    Unwatch,
+    /// `COMMAND` and `COMMAND INFO`, with `None` for a name that is unknown.
+    CommandInfo(Vec<Option<&'static CommandInfo>>),
+    CommandCount,
+    CommandList,
     Quit,
     /// A command that clients send when they connect, and that changes nothing here.
     Accepted,
@@ -32,80 +41,79 @@ pub(super) struct Login<'a> {
 
 pub(super) const DEFAULT_USER: &[u8] = b"default";
 
+const CONNECTION: &[&str] = &["noscript"];
+
+/// The commands that [`interpret`] knows besides those of the store.
+const COMMANDS: &[CommandInfo] = &[
+    CommandInfo::new("auth", -2, &["noscript", "no_auth"], NO_KEYS),
+    CommandInfo::new("client", -2, &[], NO_KEYS),
+    CommandInfo::new("command", -1, &[], NO_KEYS),
+    CommandInfo::new("config", -2, &[], NO_KEYS),
+    CommandInfo::new("discard", 1, CONNECTION, NO_KEYS),
+    CommandInfo::new("echo", 2, &[], NO_KEYS),
+    CommandInfo::new("exec", 1, CONNECTION, NO_KEYS),
+    CommandInfo::new("hello", -1, &["noscript", "no_auth"], NO_KEYS),
+    CommandInfo::new("info", -1, &[], NO_KEYS),
+    CommandInfo::new("multi", 1, CONNECTION, NO_KEYS),
+    CommandInfo::new("ping", -1, &[], NO_KEYS),
+    CommandInfo::new("quit", -1, &["noscript", "no_auth"], NO_KEYS),
+    CommandInfo::new("select", 2, &[], NO_KEYS),
+    CommandInfo::new("unwatch", 1, CONNECTION, NO_KEYS),
+    CommandInfo::new("watch", -2, CONNECTION, ALL_KEYS),
+];
+
+pub(super) fn all_commands() -> impl Iterator<Item = &'static CommandInfo> {
+    syntax::COMMANDS.iter().chain(COMMANDS)
+}
+
 /// Returns the request, or its error reply.
 pub(super) fn interpret<'a>(
     name: &[u8],
     arguments: &[&'a [u8]],
 ) -> Result<Request<'a>, RequestError> {
-    let mut upper = [0; 8];
-    let upper = upper.get_mut(..name.len()).unwrap_or_default();
-    upper
-        .iter_mut()
-        .zip(name)
-        .for_each(|(upper, byte)| *upper = byte.to_ascii_uppercase());
-    let integer = |text| parse_integer(text).ok_or(CommandError::NotAnInteger);
-    let increment = |key, by: Option<i64>| match by {
-        Some(by) => Ok(Request::Store(Command::Increment { key, by })),
-        None => Err(CommandError::Overflow),
+    let unknown = match syntax::parse(name, arguments) {
+        Err(unknown @ SyntaxError::UnknownCommand(_)) => unknown,
+        parsed => return Ok(Request::Store(parsed?)),
     };
-    Ok(match (&*upper, arguments) {
-        (b"GET", &[key]) => Request::Store(Command::Get { key }),
-        (b"SET", &[key, value, ref options @ ..]) => Request::Store(Command::Set {
-            key,
-            value,
-            condition: condition(options)?,
-        }),
-        (b"DEL", keys @ [_, ..]) => Request::Store(Command::Delete {
-            keys: keys.to_vec(),
-        }),
-        (b"EXISTS", keys @ [_, ..]) => Request::Store(Command::Exists {
-            keys: keys.to_vec(),
-        }),
-        (b"APPEND", &[key, suffix]) => Request::Store(Command::Append { key, suffix }),
-        (b"INCR", &[key]) => increment(key, Some(1))?,
-        (b"DECR", &[key]) => increment(key, Some(-1))?,
-        (b"INCRBY", &[key, by]) => increment(key, Some(integer(by)?))?,
-        (b"DECRBY", &[key, by]) => increment(key, integer(by)?.checked_neg())?,
-        (b"PING", [] | [_]) => Request::Ping(arguments.first().copied()),
-        (b"ECHO", &[text]) => Request::Echo(text),
-        (b"INFO", _) => Request::Info,
-        (b"AUTH", &[password]) => Request::Auth(Login {
-            user: DEFAULT_USER,
-            password,
-        }),
-        (b"AUTH", &[user, password]) => Request::Auth(Login { user, password }),
-        (b"HELLO", _) => hello(arguments)?,
-        (b"MULTI", []) => Request::Multi,
-        (b"EXEC", []) => Request::Exec,
-        (b"DISCARD", []) => Request::Discard,
-        (b"QUIT", _) => Request::Quit,
-        (b"SELECT", [b"0"]) => Request::Accepted,
-        (b"SELECT", [_]) => return Err(RequestError::Database),
-        (b"CLIENT", [action, _, ..]) if is(action, "SETNAME") || is(action, "SETINFO") => {
-            Request::Accepted
-        }
-        (b"CONFIG", &[action, name]) if is(action, "GET") => Request::ConfigGet(name),
-        (b"CLIENT" | b"CONFIG", [action, ..]) => {
-            return Err(RequestError::UnknownSubcommand(shown(action)));
-        }
-        (b"POST" | b"HOST:", _) => Request::Http,
-        (
-            b"GET" | b"SET" | b"DEL" | b"EXISTS" | b"APPEND" | b"INCR" | b"DECR" | b"INCRBY"
-            | b"DECRBY" | b"PING" | b"ECHO" | b"AUTH" | b"MULTI" | b"EXEC" | b"DISCARD" | b"SELECT",
-            _,
-        ) => return Err(RequestError::Arity(shown(name).to_lowercase())),
-        _ => return Err(RequestError::UnknownCommand(shown(name))),
-    })
-}
-
-fn condition<'a>(options: &[&'a [u8]]) -> Result<Condition<'a>, RequestError> {
-    match *options {
-        [] => Ok(Condition::Always),
-        [option] if is(option, "NX") => Ok(Condition::Absent),
-        [option] if is(option, "XX") => Ok(Condition::Present),
-        [option, expected] if is(option, "IFEQ") => Ok(Condition::Equals(expected)),
-        _ => Err(RequestError::SetOption),
-    }
+    let find = |name: &&[u8]| all_commands().find(|it| is(name, it.name));
+    Ok(
+        match (uppercase(name, &mut Default::default()), arguments) {
+            (b"PING", [] | [_]) => Request::Ping(arguments.first().copied()),
+            (b"ECHO", &[text]) => Request::Echo(text),
+            (b"INFO", _) => Request::Info,
+            (b"AUTH", &[password]) => Request::Auth(Login {
+                user: DEFAULT_USER,
+                password,
+            }),
+            (b"AUTH", &[user, password]) => Request::Auth(Login { user, password }),
+            (b"HELLO", _) => hello(arguments)?,
+            (b"MULTI", []) => Request::Multi,
+            (b"EXEC", []) => Request::Exec,
+            (b"DISCARD", []) => Request::Discard,
+            (b"WATCH", [_, ..]) => Request::Watch(arguments.to_vec()),
+            (b"UNWATCH", []) => Request::Unwatch,
+            (b"COMMAND", []) => Request::CommandInfo(all_commands().map(Some).collect()),
+            (b"COMMAND", [action]) if is(action, "INFO") => interpret(name, &[])?,
+            (b"COMMAND", [action, names @ ..]) if is(action, "INFO") => {
+                Request::CommandInfo(names.iter().map(find).collect())
+            }
+            (b"COMMAND", [action]) if is(action, "COUNT") => Request::CommandCount,
+            (b"COMMAND", [action]) if is(action, "LIST") => Request::CommandList,
+            (b"QUIT", _) => Request::Quit,
+            (b"SELECT", [b"0"]) => Request::Accepted,
+            (b"SELECT", [_]) => return Err(RequestError::Database),
+            (b"CLIENT", [action, _, ..]) if is(action, "SETNAME") || is(action, "SETINFO") => {
+                Request::Accepted
+            }
+            (b"CONFIG", &[action, name]) if is(action, "GET") => Request::ConfigGet(name),
+            (b"CLIENT" | b"COMMAND" | b"CONFIG", [action, ..]) => {
+                return Err(SyntaxError::UnknownSubcommand(shown(action)).into());
+            }
+            (b"POST" | b"HOST:", _) => Request::Http,
+            _ if find(&name).is_some() => return Err(syntax::arity(name).into()),
+            _ => return Err(unknown.into()),
+        },
+    )
 }
 
 fn hello<'a>(arguments: &[&'a [u8]]) -> Result<Request<'a>, RequestError> {
@@ -122,16 +130,7 @@ fn hello<'a>(arguments: &[&'a [u8]]) -> Result<Request<'a>, RequestError> {
                 rest
             }
             [option, _, ref rest @ ..] if is(option, "SETNAME") => rest,
-            _ => return Err(RequestError::Syntax),
+            _ => return Err(SyntaxError::Options.into()),
         };
     }
-}
-
-fn is(word: &[u8], keyword: &str) -> bool {
-    word.eq_ignore_ascii_case(keyword.as_bytes())
-}
-
-/// Returns a client's word in a form that is safe in an error reply.
-fn shown(word: &[u8]) -> String {
-    word[..word.len().min(64)].escape_ascii().to_string()
 }

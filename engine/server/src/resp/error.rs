@@ -1,23 +1,17 @@
 //! The error replies of a session.
 
 use super::session::MAX_COMMAND_BYTES;
-use crate::store::CommandError;
+use crate::store::syntax::SyntaxError;
 
 /// The reason why a session rejects a command. Clients parse the first word of its text.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum RequestError {
-    #[error("ERR unknown command '{0}'")]
-    UnknownCommand(String),
-    #[error("ERR unknown subcommand '{0}'")]
-    UnknownSubcommand(String),
-    #[error("ERR wrong number of arguments for '{0}' command")]
-    Arity(String),
-    #[error("ERR {0}")]
-    Argument(#[from] CommandError),
-    #[error("ERR syntax error")]
-    Syntax,
-    #[error("ERR syntax error: SET takes only one of NX, XX and IFEQ, and keys never expire")]
-    SetOption,
+    #[error(transparent)]
+    Syntax(#[from] SyntaxError),
+    #[error(
+        "ERR this command needs cluster version 3; upgrade all nodes, and run `synod-kv raise-version`"
+    )]
+    ClusterVersion,
     #[error("ERR DB index is out of range")]
     Database,
     #[error("NOPROTO unsupported protocol version")]
@@ -36,7 +30,9 @@ pub(super) enum RequestError {
     WithoutMulti(&'static str),
     #[error("ERR only commands on keys are allowed in a transaction")]
     InTransaction,
-    #[error("ERR a transaction exceeds the limit of {MAX_COMMAND_BYTES} bytes")]
+    #[error(
+        "ERR a transaction, with its watched keys, exceeds the limit of {MAX_COMMAND_BYTES} bytes"
+    )]
     TransactionTooLong,
     #[error("EXECABORT Transaction discarded because of previous errors.")]
     TransactionAborted,

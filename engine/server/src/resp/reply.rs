@@ -3,7 +3,9 @@
 use redis_protocol::resp2::encode::encode_borrowed;
 use redis_protocol::resp2::types::BorrowedFrame;
 
-use crate::store::Response;
+use super::error::RequestError;
+use crate::store::syntax::CommandInfo;
+use crate::store::{CommandError, Response};
 
 /// The replies that a connection has not sent yet.
 #[derive(Debug, Default)]
@@ -58,7 +60,37 @@ impl Replies {
             Response::Nil => self.frame(&BorrowedFrame::Null),
             Response::Integer(number) => self.frame(&BorrowedFrame::Integer(number)),
             Response::Value(value) => self.bulk(value),
-            Response::Error(error) => self.error(&format!("ERR {error}")),
+            // A session sends nothing else that is malformed.
+            Response::Error(CommandError::Malformed) => {
+                self.error(&RequestError::ClusterVersion.to_string());
+            }
+            Response::Error(error) => self.error(&error.to_reply()),
+            Response::Status(text) => self.frame(&BorrowedFrame::SimpleString(text)),
+            Response::Failure(text) => self.error(&String::from_utf8_lossy(text)),
+            Response::Array(items) => {
+                self.array(Response::all(items).count());
+                Response::all(items).for_each(|item| self.response(item));
+            }
         }
+    }
+
+    /// The reply to an `EXEC` whose watched keys have changed.
+    pub(super) fn null_array(&mut self) {
+        let null: &[u8] = if self.is_resp3 { b"_\r\n" } else { b"*-1\r\n" };
+        self.bytes.extend(null);
+    }
+
+    pub(super) fn command_info(&mut self, info: &CommandInfo) {
+        // The ACL categories, tips, key specifications and subcommands are empty.
+        const EMPTY_LISTS: usize = 4;
+        self.array(6 + EMPTY_LISTS);
+        self.bulk(info.name.as_bytes());
+        self.frame(&BorrowedFrame::Integer(info.arity));
+        self.array(info.flags.len());
+        info.flags.iter().for_each(|flag| self.simple(flag));
+        for position in info.keys {
+            self.frame(&BorrowedFrame::Integer(position));
+        }
+        (0..EMPTY_LISTS).for_each(|_| self.array(0));
     }
 }

@@ -14,6 +14,8 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::intake::{Intake, READ_BYTES};
 use super::session::{Session, Step};
+use crate::memory::Usage;
+use crate::store::needs_version_3;
 
 /// The connections beyond the limit that can be refused at the same time.
 const REFUSING: usize = 64;
@@ -24,6 +26,8 @@ const LOGIN: Duration = Duration::from_secs(10);
 const LINGER: Duration = Duration::from_millis(500);
 /// The seconds for which a client may neither read nor write, if its outbox is full or it was refused.
 const SILENT_SECONDS: u32 = 10;
+/// How long a command waits for the cluster version that it needs.
+const RAISE: Duration = Duration::from_secs(1);
 const NOT_READING: &str = "the client does not read its replies";
 
 /// The counters of the RESP port.
@@ -44,6 +48,8 @@ pub(crate) struct RespServer {
     budget: OutputBudget,
     draining: watch::Sender<bool>,
     pub counters: RespCounters,
+    /// Whether the node has applied the raise to cluster version 3.
+    pub has_version_3: AtomicBool,
 }
 
 impl RespServer {
@@ -60,6 +66,7 @@ impl RespServer {
             budget: OutputBudget::default(),
             draining: watch::Sender::new(false),
             counters: RespCounters::default(),
+            has_version_3: AtomicBool::new(false),
         })
     }
 
@@ -166,6 +173,7 @@ impl RespServer {
         let login_by = Instant::now() + LOGIN;
         loop {
             let mut rest = &input.bytes[..];
+            session.has_version_3 = self.has_version_3.load(Relaxed);
             let step = session.advance(&mut rest);
             input.bytes.advance(input.bytes.len() - rest.len());
             self.counters
@@ -182,6 +190,9 @@ impl RespServer {
             match step {
                 Step::Flush => tokio::task::yield_now().await,
                 Step::Call(call) => {
+                    if !session.has_version_3 && needs_version_3(&call) {
+                        self.wait_for_version_3().await;
+                    }
                     let result = self
                         .host
                         .client()
@@ -194,9 +205,10 @@ impl RespServer {
                         return Some(error.to_string());
                     }
                 }
-                Step::Info => session
-                    .replies
-                    .bulk(self.info(&self.host.status().await?).as_bytes()),
+                Step::Info => {
+                    let (status, usage) = (self.host.status().await?, Usage::of(&self.host).await?);
+                    session.replies.bulk(self.info(&status, &usage).as_bytes());
+                }
                 Step::Close(reason) => return reason,
                 Step::Read if input.is_shedding() => {
                     input.answer_shed_commands().await;
@@ -217,7 +229,15 @@ impl RespServer {
         }
     }
 
-    fn info(&self, status: &NodeStatus) -> String {
+    /// A new cluster raises its version just after it has become ready.
+    async fn wait_for_version_3(&self) {
+        let until = Instant::now() + RAISE;
+        while !self.has_version_3.load(Relaxed) && Instant::now() < until {
+            sleep(Duration::from_millis(10)).await;
+        }
+    }
+
+    fn info(&self, status: &NodeStatus, usage: &Usage) -> String {
         let leader = status
             .leader
             .map_or_else(String::new, |leader| leader.to_string());
@@ -232,6 +252,16 @@ impl RespServer {
             "\r\n# Clients".to_owned(),
             format!("connected_clients:{}", self.open_connections()),
             format!("maxclients:{}", self.max_connections),
+            "\r\n# Memory".to_owned(),
+            format!("used_memory:{}", usage.state_bytes),
+            format!("used_memory_rss:{}", usage.resident_bytes),
+            format!("maxmemory:{}", usage.quota_bytes),
+            "maxmemory_policy:noeviction".to_owned(),
+            "\r\n# Keyspace".to_owned(),
+            format!(
+                "db0:keys={},expires={},avg_ttl=0",
+                usage.keys, usage.expiring_keys
+            ),
             "\r\n# Persistence".to_owned(),
             "loading:0".to_owned(),
             "\r\n# Stats".to_owned(),

@@ -3,11 +3,11 @@
 use redis_protocol::resp2::types::BorrowedFrame::{Array, BulkString, Integer};
 use synod_host::{Call, CallError, Secret};
 
-use super::commands::{DEFAULT_USER, Login, Request, interpret};
+use super::commands::{DEFAULT_USER, Login, Request, all_commands, interpret};
 use super::error::RequestError;
 use super::reply::Replies;
 use super::request::parse;
-use crate::store::{Operation, Response};
+use crate::store::{Command, CommandError, Operation, Response};
 
 /// The longest command or transaction. A slot holds one of these and a pipeline before it.
 pub(super) const MAX_COMMAND_BYTES: usize = 3 << 19;
@@ -34,8 +34,20 @@ pub(super) enum Step {
 
 /// The commands since `MULTI`.
 struct Transaction {
+    /// The conditions of the watched keys, and then the commands.
     operation: Operation,
+    conditions: usize,
     is_aborted: bool,
+}
+
+/// The purpose of the call that is in flight.
+#[derive(Default)]
+enum InFlight {
+    #[default]
+    Pipeline,
+    /// The read of the revision from which these keys are watched.
+    Watch(Vec<Vec<u8>>),
+    Exec(Transaction),
 }
 
 pub(super) struct Session {
@@ -46,8 +58,12 @@ pub(super) struct Session {
     /// The store commands that have no reply yet.
     pipeline: Operation,
     transaction: Option<Transaction>,
-    /// The number of commands in the transaction that is in flight.
-    executing: Option<usize>,
+    /// A condition for each watched key.
+    watches: Operation,
+    in_flight: InFlight,
+    /// Whether the cluster is known to have version 3. Until then, a command that needs it is sent alone,
+    /// because it would make a whole pipeline malformed.
+    pub has_version_3: bool,
     /// The number of commands that the client has sent.
     pub commands: u64,
 }
@@ -61,7 +77,9 @@ impl Session {
             id,
             pipeline: Operation::pipeline(),
             transaction: None,
-            executing: None,
+            watches: Operation::transaction(),
+            in_flight: InFlight::Pipeline,
+            has_version_3: false,
             commands: 0,
         }
     }
@@ -93,8 +111,12 @@ impl Session {
                 Some(Ok(Request::Store(command)))
                     if self.is_authenticated && self.transaction.is_none() =>
                 {
+                    let is_alone = !self.has_version_3 && command.needs_version_3();
+                    if is_alone && !self.pipeline.is_empty() {
+                        break;
+                    }
                     self.pipeline.push(&command);
-                    None
+                    is_alone.then(|| Step::Call(self.pipeline.to_call()))
                 }
                 // Any other reply must follow those of the pipeline.
                 _ if !self.pipeline.is_empty() => break,
@@ -120,25 +142,56 @@ impl Session {
     /// If the outcome is unknown. The connection must then close, because any error reply would tell
     /// the client that its commands had no effect.
     pub(super) fn complete(&mut self, result: Result<&[u8], CallError>) -> Result<(), CallError> {
-        let executing = self.executing.take();
-        let answered = match result {
-            Ok(result) => {
-                executing
-                    .into_iter()
-                    .for_each(|count| self.replies.array(count));
-                Response::all(result)
-                    .map(|response| self.replies.response(response))
-                    .count()
-            }
-            Err(error @ CallError::Failed(_)) => {
-                let count = executing.map_or(self.pipeline.len(), |_| 1);
+        match (std::mem::take(&mut self.in_flight), result) {
+            (_, Err(error @ CallError::Unknown(_))) => return Err(error),
+            (_, Err(error @ CallError::Failed(_))) => {
+                let count = self.pipeline.len().max(1);
                 (0..count).for_each(|_| self.replies.error(&format!("TRYAGAIN {error}")));
-                count
+                self.pipeline.advance(count);
             }
-            Err(error @ CallError::Unknown(_)) => return Err(error),
-        };
-        self.pipeline.advance(answered);
+            (InFlight::Pipeline, Ok(result)) => {
+                let replies = Response::all(result).map(|it| self.replies.response(it));
+                self.pipeline.advance(replies.count());
+            }
+            (InFlight::Watch(keys), Ok(result)) => self.complete_watch(&keys, result),
+            (InFlight::Exec(transaction), Ok(result)) => self.complete_exec(&transaction, result),
+        }
         Ok(())
+    }
+
+    fn complete_watch(&mut self, keys: &[Vec<u8>], result: &[u8]) {
+        let Some(Response::Integer(revision)) = Response::first(result) else {
+            return self
+                .replies
+                .error(&RequestError::ClusterVersion.to_string());
+        };
+        let (mut watches, since) = (self.watches.clone(), revision.cast_unsigned());
+        for key in keys {
+            watches.push(&Command::RequireUnchanged { key, since });
+        }
+        if watches.as_bytes().len() > MAX_COMMAND_BYTES {
+            return self
+                .replies
+                .error(&RequestError::TransactionTooLong.to_string());
+        }
+        self.watches = watches;
+        self.replies.simple("OK");
+    }
+
+    fn complete_exec(&mut self, transaction: &Transaction, result: &[u8]) {
+        if let Some(error @ Response::Error(CommandError::Malformed)) = Response::first(result) {
+            return self.replies.response(error);
+        }
+        let (mut responses, conditions) = (Response::all(result), transaction.conditions);
+        if !responses
+            .by_ref()
+            .take(conditions)
+            .all(|it| it == Response::Ok)
+        {
+            return self.replies.null_array();
+        }
+        self.replies.array(transaction.operation.len() - conditions);
+        responses.for_each(|response| self.replies.response(response));
     }
 
     fn answer(&mut self, request: Result<Request<'_>, RequestError>) -> Option<Step> {
@@ -178,7 +231,8 @@ impl Session {
             }
             Request::Multi => {
                 self.transaction = Some(Transaction {
-                    operation: Operation::transaction(),
+                    conditions: self.watches.len(),
+                    operation: std::mem::replace(&mut self.watches, Operation::transaction()),
                     is_aborted: false,
                 });
                 self.replies.simple("OK");
@@ -191,8 +245,33 @@ impl Session {
                 if transaction.is_aborted {
                     return Err(RequestError::TransactionAborted);
                 }
-                self.executing = Some(transaction.operation.len());
-                return Ok(Some(Step::Call(transaction.operation.to_call())));
+                let call = transaction.operation.to_call();
+                self.in_flight = InFlight::Exec(transaction);
+                return Ok(Some(Step::Call(call)));
+            }
+            Request::Watch(keys) => {
+                self.in_flight = InFlight::Watch(keys.iter().map(|key| key.to_vec()).collect());
+                return Ok(Some(Step::Call(
+                    Operation::of(&Command::Revision).to_call(),
+                )));
+            }
+            Request::Unwatch => {
+                self.watches = Operation::transaction();
+                self.replies.simple("OK");
+            }
+            Request::CommandInfo(commands) => {
+                self.replies.array(commands.len());
+                for command in commands {
+                    match command {
+                        Some(info) => self.replies.command_info(info),
+                        None => self.replies.response(Response::Nil),
+                    }
+                }
+            }
+            Request::CommandCount => self.replies.frame(&Integer(all_commands().count() as i64)),
+            Request::CommandList => {
+                self.replies.array(all_commands().count());
+                all_commands().for_each(|it| self.replies.bulk(it.name.as_bytes()));
             }
             Request::Discard => {
                 self.transaction

@@ -3,15 +3,23 @@
 use proptest::prelude::*;
 use redis_protocol::resp2::decode::decode_range;
 use synod_engine::ids::CommandPosition;
+use synod_engine::membership::ClusterVersion;
 use synod_engine::state_machine::StateMachine;
 use synod_host::{Call, CallError, Cause, Secret};
 
+use super::error::RequestError;
 use super::session::{MAX_COMMAND_BYTES, Session, Step};
 use crate::store::Store;
 
 /// Passes `input` in pieces of `piece` bytes. Returns the replies, and `<closed>` at a close.
-fn converse(mut session: Session, input: &[u8], piece: usize) -> Vec<u8> {
-    let (mut store, mut pieces) = (Store::default(), input.chunks(piece));
+fn converse(session: Session, input: &[u8], piece: usize) -> Vec<u8> {
+    let mut store = Store::default();
+    store.raise_version(ClusterVersion::THIRD);
+    converse_with(store, session, input, piece)
+}
+
+fn converse_with(mut store: Store, mut session: Session, input: &[u8], piece: usize) -> Vec<u8> {
+    let mut pieces = input.chunks(piece);
     let (mut buffer, mut output) = (Vec::new(), Vec::new());
     loop {
         let mut rest = &buffer[..];
@@ -81,7 +89,11 @@ fn commands_answer_as_in_redis() {
             ("SET k w IFEQ x", "$-1 "),
             ("SET k w IFEQ v", "+OK "),
             ("SET absent w IFEQ v", "$-1 "),
-            ("SET k x EX 5", "-ERR syntax error"),
+            ("SET k x EX 5 PX 5", "-ERR syntax error"),
+            (
+                "SET k x EXAT 5",
+                "-ERR the cluster does not trust wall clocks",
+            ),
             ("APPEND k yz", ":3 "),
             ("GET k", "$3 wyz "),
             ("INCR k", "-ERR value is not an integer"),
@@ -127,6 +139,36 @@ fn a_transaction_runs_whole_or_not_at_all() {
             ("DISCARD", "-ERR DISCARD without MULTI"),
             ("GET n", "$1 1 "),
         ],
+    );
+}
+
+#[test]
+fn a_transaction_runs_only_if_its_watched_keys_are_unchanged() {
+    for (between, reply) in [
+        ("SET other 1;SET k 2 NX;DEL absent", "*1 :1 "),
+        ("SET k 1", "*-1 "),
+        ("PEXPIRE k 100", "*-1 "),
+        ("SET absent 1;DEL absent", "*-1 "),
+        ("DEL k;WATCH k", "*-1 "),
+        ("DEL k;UNWATCH", "*1 :1 "),
+        ("DEL k;MULTI;DISCARD", "*1 :1 "),
+    ] {
+        let mut exchanges = vec![("SET k 1", "+OK "), ("WATCH k absent", "+OK ")];
+        exchanges.extend(between.split(';').map(|command| (command, "")));
+        exchanges.extend([("MULTI", "+OK "), ("INCR n", "+QUEUED "), ("EXEC", reply)]);
+        exchanges.push(("EXISTS n", if reply == "*-1 " { ":0 " } else { ":1 " }));
+        check(None, &exchanges);
+    }
+}
+
+#[test]
+fn a_command_of_a_later_cluster_version_fails_alone() {
+    let input = b"INCR n\nSET k v EX 1\nINCR n\nWATCH k\nMULTI\nINCR n\nTTL n\nEXEC\nGET n\n";
+    let output = converse_with(Store::default(), Session::new(1, None), input, input.len());
+    let error = RequestError::ClusterVersion;
+    assert_eq!(
+        String::from_utf8(output).unwrap().replace("\r\n", " "),
+        format!(":1 -{error} :2 -{error} +OK +QUEUED +QUEUED -{error} $1 2 ")
     );
 }
 
@@ -215,7 +257,7 @@ fn a_failure_is_reported_for_each_command_and_an_unknown_outcome_for_none() {
 /// Commands from a vocabulary, in both forms, with a few bytes overwritten.
 fn nearly_valid_input() -> impl Strategy<Value = Vec<u8>> {
     let words = "GET SET DEL EXISTS INCR INCRBY DECRBY APPEND PING ECHO INFO AUTH MULTI EXEC DISCARD CONFIG \
-        NX XX IFEQ k n 0 -1 9223372036854775807 -9223372036854775808 \r\n";
+        MGET MSET EXPIRE TTL WATCH SCAN KEYS EVAL COMMAND return EX * NX XX IFEQ k n 0 -1 9223372036854775807 -9223372036854775808 \r\n";
     let word = prop::sample::select(words.split(' ').map(str::as_bytes).collect::<Vec<_>>());
     let command =
         (prop::collection::vec(word, 0..5), any::<bool>()).prop_map(|(words, is_inline)| {

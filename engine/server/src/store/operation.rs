@@ -2,11 +2,13 @@
 //!
 //! An operation is a mode (0 pipeline, 1 transaction) and then its commands. A command is a kind and
 //! its fields. A field is a length and that many bytes, and a list of keys starts with its count.
-//! Lengths and counts are LEB128 numbers.
+//! Lengths and counts are LEB128 numbers. From kind 10 on, a command is always a list of fields, and a
+//! field that holds a number has 8 little-endian bytes.
 
 use synod_host::Call;
 
-use super::command::{Command, Condition};
+use super::clock::Tick;
+use super::command::{Command, Condition, Effect, ExpiryCondition, Lifetime, Script};
 
 const GET: u8 = 1;
 const EXISTS: u8 = 2;
@@ -17,6 +19,27 @@ const SET_IF_EQUAL: u8 = 6;
 const DELETE: u8 = 7;
 const INCREMENT: u8 = 8;
 const APPEND: u8 = 9;
+const SET_WITH_LIFETIME: u8 = 10;
+const SET_IF_ABSENT_COUNTED: u8 = 11;
+const GET_MANY: u8 = 12;
+const SET_MANY: u8 = 13;
+const DELETE_IF_EQUAL: u8 = 14;
+const EXPIRE: u8 = 15;
+const PERSIST: u8 = 16;
+const TIME_TO_LIVE: u8 = 17;
+const TYPE: u8 = 18;
+const COUNT_KEYS: u8 = 19;
+const KEYS: u8 = 20;
+const SCAN: u8 = 21;
+const REVISION: u8 = 22;
+const REQUIRE_UNCHANGED: u8 = 23;
+const EVAL_SOURCE: u8 = 24;
+const EVAL_DIGEST: u8 = 25;
+const LOAD_SCRIPT: u8 = 26;
+const HAS_SCRIPTS: u8 = 27;
+const FLUSH_SCRIPTS: u8 = 28;
+const SET_QUOTA: u8 = 29;
+const TICK: u8 = 30;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Mode {
@@ -69,8 +92,8 @@ impl Operation {
     pub fn push(&mut self, command: &Command<'_>) {
         self.starts.push(self.bytes.len());
         match *command {
-            Command::Get { key } => return self.put(GET, None, &[key]),
-            Command::Exists { ref keys } => return self.put(EXISTS, Some(keys.len()), keys),
+            Command::Get { key } => self.put(GET, None, &[key]),
+            Command::Exists { ref keys } => self.put(EXISTS, Some(keys.len()), keys),
             Command::Set {
                 key,
                 value,
@@ -84,8 +107,92 @@ impl Operation {
             Command::Delete { ref keys } => self.put(DELETE, Some(keys.len()), keys),
             Command::Increment { key, by } => self.put(INCREMENT, None, &[key, &by.to_le_bytes()]),
             Command::Append { key, suffix } => self.put(APPEND, None, &[key, suffix]),
+            Command::SetWithLifetime {
+                key,
+                value,
+                condition,
+                lifetime,
+                returns_old,
+            } => {
+                let (condition, old) = match condition {
+                    Condition::Always => (SET, [].as_slice()),
+                    Condition::Absent => (SET_IF_ABSENT, [].as_slice()),
+                    Condition::Present => (SET_IF_PRESENT, [].as_slice()),
+                    Condition::Equals(old) => (SET_IF_EQUAL, old),
+                };
+                let (lifetime, millis) = match lifetime {
+                    Lifetime::Unlimited => (0, 0),
+                    Lifetime::Unchanged => (1, 0),
+                    Lifetime::Millis(millis) => (2, millis),
+                };
+                let options = [condition, lifetime, returns_old.into()];
+                self.put_list(
+                    SET_WITH_LIFETIME,
+                    &[key, value, &options, old, &millis.to_le_bytes()],
+                );
+            }
+            Command::SetIfAbsent { key, value } => {
+                self.put_list(SET_IF_ABSENT_COUNTED, &[key, value])
+            }
+            Command::GetMany { ref keys } => self.put_list(GET_MANY, keys),
+            Command::SetMany { ref pairs } => self.put_list(SET_MANY, pairs.as_flattened()),
+            Command::DeleteIfEqual { key, value } => self.put_list(DELETE_IF_EQUAL, &[key, value]),
+            Command::Expire {
+                key,
+                millis,
+                condition,
+            } => {
+                self.put_list(EXPIRE, &[key, &millis.to_le_bytes(), &[condition.0]]);
+            }
+            Command::Persist { key } => self.put_list(PERSIST, &[key]),
+            Command::TimeToLive { key, unit_millis } => {
+                self.put_list(TIME_TO_LIVE, &[key, &unit_millis.get().to_le_bytes()]);
+            }
+            Command::Type { key } => self.put_list(TYPE, &[key]),
+            Command::CountKeys => self.put_list(COUNT_KEYS, &[]),
+            Command::Keys { pattern } => self.put_list(KEYS, &[pattern]),
+            Command::Scan {
+                cursor,
+                pattern,
+                count,
+            } => {
+                self.put_list(
+                    SCAN,
+                    &[&cursor.to_le_bytes(), pattern, &count.to_le_bytes()],
+                );
+            }
+            Command::Revision => self.put_list(REVISION, &[]),
+            Command::RequireUnchanged { key, since } => {
+                self.put_list(REQUIRE_UNCHANGED, &[key, &since.to_le_bytes()]);
+            }
+            Command::Eval {
+                script,
+                ref keys,
+                ref arguments,
+            } => {
+                let (kind, script) = match script {
+                    Script::Source(source) => (EVAL_SOURCE, source),
+                    Script::Digest(digest) => (EVAL_DIGEST, digest),
+                };
+                let count = (keys.len() as u64).to_le_bytes();
+                self.put_list(kind, &[&[script, &count], &keys[..], arguments].concat());
+            }
+            Command::LoadScript { source } => self.put_list(LOAD_SCRIPT, &[source]),
+            Command::HasScripts { ref digests } => self.put_list(HAS_SCRIPTS, digests),
+            Command::FlushScripts => self.put_list(FLUSH_SCRIPTS, &[]),
+            Command::SetQuota { bytes } => self.put_list(SET_QUOTA, &[&bytes.to_le_bytes()]),
+            Command::Tick(Tick {
+                after,
+                millis,
+                revision,
+            }) => {
+                let [after, millis, revision] = [after, millis, revision].map(u64::to_le_bytes);
+                self.put_list(TICK, &[&after, &millis, &revision]);
+            }
         }
-        self.writes_below = self.starts.len();
+        if command.effect() != Effect::Reads {
+            self.writes_below = self.starts.len();
+        }
     }
 
     /// Returns the number of commands.
@@ -124,6 +231,10 @@ impl Operation {
         self.writes_below = self.writes_below.saturating_sub(count);
     }
 
+    fn put_list(&mut self, kind: u8, fields: &[&[u8]]) {
+        self.put(kind, Some(fields.len()), fields);
+    }
+
     fn put(&mut self, kind: u8, count: Option<usize>, fields: &[&[u8]]) {
         self.bytes.push(kind);
         count
@@ -142,6 +253,10 @@ pub(super) struct Parsed<'a> {
 }
 
 impl<'a> Parsed<'a> {
+    pub(super) fn needs_version_3(&self) -> bool {
+        self.commands.iter().any(Command::needs_version_3)
+    }
+
     pub(super) fn decode(operation: &'a [u8]) -> Option<Self> {
         let (mode, mut rest) = match operation.split_first()? {
             (0, rest) => (Mode::Pipeline, rest),
@@ -157,15 +272,9 @@ impl<'a> Parsed<'a> {
 }
 
 fn take_command<'a>(kind: u8, rest: &mut &'a [u8]) -> Option<Command<'a>> {
-    if let EXISTS | DELETE = kind {
-        let keys = (0..take_number(rest)?)
-            .map(|_| take_field(rest))
-            .collect::<Option<_>>()?;
-        return Some(if kind == EXISTS {
-            Command::Exists { keys }
-        } else {
-            Command::Delete { keys }
-        });
+    if let EXISTS | DELETE | SET_WITH_LIFETIME.. = kind {
+        let fields = (0..take_number(rest)?).map(|_| take_field(rest));
+        return from_list(kind, fields.collect::<Option<_>>()?);
     }
     let key = take_field(rest)?;
     if kind == GET {
@@ -190,6 +299,89 @@ fn take_command<'a>(kind: u8, rest: &mut &'a [u8]) -> Option<Command<'a>> {
         key,
         value,
         condition,
+    })
+}
+
+fn from_list(kind: u8, fields: Vec<&[u8]>) -> Option<Command<'_>> {
+    let number = |field: &[u8]| field.try_into().ok().map(u64::from_le_bytes);
+    Some(match (kind, &fields[..]) {
+        (EXISTS, _) => Command::Exists { keys: fields },
+        (DELETE, _) => Command::Delete { keys: fields },
+        (SET_WITH_LIFETIME, &[key, value, &[condition, lifetime, returns_old], old, millis]) => {
+            Command::SetWithLifetime {
+                key,
+                value,
+                condition: match condition {
+                    SET => Condition::Always,
+                    SET_IF_ABSENT => Condition::Absent,
+                    SET_IF_PRESENT => Condition::Present,
+                    SET_IF_EQUAL => Condition::Equals(old),
+                    _ => return None,
+                },
+                lifetime: match lifetime {
+                    0 => Lifetime::Unlimited,
+                    1 => Lifetime::Unchanged,
+                    2 => Lifetime::Millis(number(millis)?),
+                    _ => return None,
+                },
+                returns_old: returns_old != 0,
+            }
+        }
+        (SET_IF_ABSENT_COUNTED, &[key, value]) => Command::SetIfAbsent { key, value },
+        (GET_MANY, _) => Command::GetMany { keys: fields },
+        (SET_MANY, fields) => match fields.as_chunks() {
+            (pairs, []) => Command::SetMany {
+                pairs: pairs.to_vec(),
+            },
+            _ => return None,
+        },
+        (DELETE_IF_EQUAL, &[key, value]) => Command::DeleteIfEqual { key, value },
+        (EXPIRE, &[key, millis, &[condition]]) => Command::Expire {
+            key,
+            millis: number(millis)?,
+            condition: ExpiryCondition(condition),
+        },
+        (PERSIST, &[key]) => Command::Persist { key },
+        (TIME_TO_LIVE, &[key, unit]) => Command::TimeToLive {
+            key,
+            unit_millis: number(unit)?.try_into().ok()?,
+        },
+        (TYPE, &[key]) => Command::Type { key },
+        (COUNT_KEYS, []) => Command::CountKeys,
+        (KEYS, &[pattern]) => Command::Keys { pattern },
+        (SCAN, &[cursor, pattern, count]) => Command::Scan {
+            cursor: number(cursor)?,
+            pattern,
+            count: number(count)?,
+        },
+        (REVISION, []) => Command::Revision,
+        (REQUIRE_UNCHANGED, &[key, since]) => Command::RequireUnchanged {
+            key,
+            since: number(since)?,
+        },
+        (EVAL_SOURCE | EVAL_DIGEST, &[script, count, ref rest @ ..]) => {
+            let (keys, arguments) = rest.split_at_checked(number(count)?.try_into().ok()?)?;
+            Command::Eval {
+                script: match kind {
+                    EVAL_SOURCE => Script::Source(script),
+                    _ => Script::Digest(script),
+                },
+                keys: keys.to_vec(),
+                arguments: arguments.to_vec(),
+            }
+        }
+        (LOAD_SCRIPT, &[source]) => Command::LoadScript { source },
+        (HAS_SCRIPTS, _) => Command::HasScripts { digests: fields },
+        (FLUSH_SCRIPTS, []) => Command::FlushScripts,
+        (SET_QUOTA, &[bytes]) => Command::SetQuota {
+            bytes: number(bytes)?,
+        },
+        (TICK, &[after, millis, revision]) => Command::Tick(Tick {
+            after: number(after)?,
+            millis: number(millis)?,
+            revision: number(revision)?,
+        }),
+        _ => return None,
     })
 }
 

@@ -4,9 +4,11 @@
 mod dev;
 mod directories;
 mod harness;
+mod locks;
 mod merging;
 mod operations;
 mod persistent_memory;
 mod pipelines;
 mod refusals;
 mod released;
+mod valkey;

@@ -1,0 +1,269 @@
+//! The keys and values, with their revisions, their expiry and their total size.
+
+use std::sync::Arc;
+
+use immutable_chunkmap::set::SetS;
+use synod_engine::key_value::{Entry, KeyValue};
+
+use super::clock::{ClockState, Tick};
+use super::command::Lifetime;
+use super::metadata::{Expiry, Metadata};
+
+/// The bytes that each key counts towards the size of the state, besides its own and its value's.
+const KEY_OVERHEAD_BYTES: u64 = 32;
+/// The same for the entry of a key in an [`ExpiryIndex`].
+const EXPIRY_OVERHEAD_BYTES: u64 = 64;
+/// The bytes of keys and values whose time to live one tick starts, and separately that it removes. A key
+/// counts as at least [`TICK_BYTES_PER_KEY`].
+const TICK_BYTES: usize = 4 << 20;
+const TICK_BYTES_PER_KEY: usize = 512;
+/// The number of groups of keys for which the last removal is recorded.
+pub(super) const REMOVAL_GROUPS: usize = 1024;
+
+/// Keys in the order of a number. A clone takes constant time.
+type ExpiryIndex = SetS<(u64, Arc<[u8]>)>;
+
+/// The part of a [`Keyspace`] that its entries do not determine.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct Counters {
+    /// The number of changes to keys.
+    pub revision: u64,
+    pub ticks: u64,
+    pub clock_millis: u64,
+    /// For each group of keys, the revision at which one of them was last removed.
+    pub removals: Box<[u64; REMOVAL_GROUPS]>,
+}
+
+impl Default for Counters {
+    fn default() -> Self {
+        Self {
+            revision: 0,
+            ticks: 0,
+            clock_millis: 0,
+            removals: Box::new([0; REMOVAL_GROUPS]),
+        }
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(super) struct Keyspace {
+    pub entries: KeyValue,
+    /// `None` until cluster version 3. Until then, no entry has metadata.
+    pub counters: Option<Counters>,
+    size_bytes: u64,
+    /// The keys with [`Expiry::Unstarted`], by its revision.
+    unstarted: ExpiryIndex,
+    /// The keys with [`Expiry::At`], by its deadline.
+    deadlines: ExpiryIndex,
+}
+
+/// A key's share of the size and of the indexes.
+#[derive(Clone, Copy)]
+struct Footprint {
+    value_bytes: usize,
+    expiry: Option<Expiry>,
+}
+
+impl Footprint {
+    fn of(entry: Entry<'_>) -> Self {
+        Self {
+            value_bytes: entry.value.len(),
+            expiry: Metadata::decode(entry.metadata).expiry,
+        }
+    }
+
+    fn size_bytes(self, key: &[u8]) -> u64 {
+        let indexed = self
+            .expiry
+            .map(|_| key.len() as u64 + EXPIRY_OVERHEAD_BYTES);
+        (key.len() + self.value_bytes) as u64 + KEY_OVERHEAD_BYTES + indexed.unwrap_or(0)
+    }
+}
+
+impl Keyspace {
+    /// Returns the size that counts towards the quota. Replicas must agree on it, so it is not measured.
+    pub(super) const fn size_bytes(&self) -> u64 {
+        self.size_bytes
+    }
+
+    /// Returns the bytes by which the size grows if `key` gets a value of `value_bytes`.
+    pub(super) fn growth(&self, key: &[u8], value_bytes: usize) -> u64 {
+        let before = self.entries.get(key).map(<[u8]>::len);
+        let size = |value_bytes| (key.len() + value_bytes) as u64 + KEY_OVERHEAD_BYTES;
+        size(value_bytes).saturating_sub(before.map_or(0, size))
+    }
+
+    pub(super) fn count_expiring(&self) -> usize {
+        self.unstarted.len() + self.deadlines.len()
+    }
+
+    pub(super) fn revision(&self) -> u64 {
+        self.counters.as_ref().map_or(0, |it| it.revision)
+    }
+
+    /// Whether `key` may have changed after the revision `since`. An absent key counts as changed if
+    /// any key of its group was removed.
+    pub(super) fn has_changed(&self, key: &[u8], since: u64) -> bool {
+        let removal = || self.counters.as_ref().map(|it| it.removals[group_of(key)]);
+        let change = (self.entries.entry(key)).map(|it| Metadata::decode(it.metadata).revision);
+        change.or_else(removal) > Some(since)
+    }
+
+    /// Returns the milliseconds that an entry has left as of the last tick, or `None` if it is permanent.
+    pub(super) fn time_to_live(&self, entry: Entry<'_>) -> Option<u64> {
+        let clock = self.counters.as_ref()?.clock_millis;
+        Some(match Metadata::decode(entry.metadata).expiry? {
+            Expiry::Unstarted { millis, .. } => millis,
+            Expiry::At(deadline) => deadline.saturating_sub(clock).saturating_sub(1),
+        })
+    }
+
+    pub(super) fn put(&mut self, key: &[u8], value: &[u8], lifetime: Lifetime) {
+        let old = self.entries.entry(key).map(Footprint::of);
+        let metadata = self.record_change(key, old, value.len(), lifetime);
+        (self.entries).put_with_metadata(key, value, metadata.encode(&mut Default::default()));
+    }
+
+    /// Appends to the value of `key`. With an empty suffix, this changes only the lifetime.
+    pub(super) fn append(&mut self, key: &[u8], suffix: &[u8], lifetime: Lifetime) {
+        let old = self.entries.entry(key).map(Footprint::of);
+        let length = old.map_or(0, |old| old.value_bytes) + suffix.len();
+        let metadata = self.record_change(key, old, length, lifetime);
+        (self.entries).append_with_metadata(key, suffix, metadata.encode(&mut Default::default()));
+    }
+
+    /// Removes `key`, and returns whether it was present.
+    pub(super) fn remove(&mut self, key: &[u8]) -> bool {
+        let Some(old) = self.entries.entry(key).map(Footprint::of) else {
+            return false;
+        };
+        self.account(key, Some(old), None);
+        if let Some(counters) = &mut self.counters {
+            counters.revision += 1;
+            counters.removals[group_of(key)] = counters.revision;
+        }
+        self.entries.delete(key)
+    }
+
+    /// Accounts for an entry that a snapshot has put into `entries`.
+    pub(super) fn account_loaded(&mut self, entry: Entry<'_>) {
+        self.account(entry.key, None, Some(Footprint::of(entry)));
+    }
+
+    pub(super) fn clock(&self) -> Option<ClockState> {
+        let counters = self.counters.as_ref()?;
+        Some(ClockState {
+            ticks: counters.ticks,
+            millis: counters.clock_millis,
+            revision: counters.revision,
+            has_unstarted: first(&self.unstarted).is_some(),
+            next_deadline: first(&self.deadlines).map(|(deadline, _)| *deadline),
+        })
+    }
+
+    /// Applies a tick. Returns whether it left work undone, or `None` if it is void.
+    pub(super) fn tick(&mut self, tick: Tick) -> Option<bool> {
+        let counters = self.counters.as_mut().filter(|it| it.ticks == tick.after)?;
+        counters.ticks += 1;
+        counters.clock_millis = counters.clock_millis.max(tick.millis);
+        let now = counters.clock_millis;
+        let (started, has_more_to_start) = self.batch(&self.unstarted, tick.revision);
+        for key in started {
+            self.start_time_to_live(&key, now);
+        }
+        let (expired, has_more_to_remove) = self.batch(&self.deadlines, now);
+        for key in expired {
+            self.remove(&key);
+        }
+        Some(has_more_to_start || has_more_to_remove)
+    }
+
+    /// Returns one tick's share of the keys whose number is at most `last`, and whether there are more.
+    fn batch(&self, index: &ExpiryIndex, last: u64) -> (Vec<Arc<[u8]>>, bool) {
+        let (mut keys, mut bytes) = (Vec::new(), 0);
+        for (_, key) in index.into_iter().take_while(|(number, _)| *number <= last) {
+            if bytes >= TICK_BYTES {
+                return (keys, true);
+            }
+            let size = key.len() + self.entries.get(key).map_or(0, <[u8]>::len);
+            bytes += size.max(TICK_BYTES_PER_KEY);
+            keys.push(key.clone());
+        }
+        (keys, false)
+    }
+
+    /// Gives a key its deadline. This is no change that a `WATCH` sees.
+    fn start_time_to_live(&mut self, key: &[u8], now: u64) {
+        let Some(entry) = self.entries.entry(key) else {
+            return;
+        };
+        let (old, mut metadata) = (Footprint::of(entry), Metadata::decode(entry.metadata));
+        if let Some(Expiry::Unstarted { millis, .. }) = old.expiry {
+            // The clock is rounded down, so it may advance by 1 ms in less than that.
+            metadata.expiry = Some(Expiry::At(now.saturating_add(millis).saturating_add(1)));
+            let expiry = metadata.expiry;
+            self.account(key, Some(old), Some(Footprint { expiry, ..old }));
+            (self.entries).append_with_metadata(key, &[], metadata.encode(&mut Default::default()));
+        }
+    }
+
+    /// Takes the next revision for a write to `key`, and returns the key's new metadata.
+    fn record_change(
+        &mut self,
+        key: &[u8],
+        old: Option<Footprint>,
+        value_bytes: usize,
+        lifetime: Lifetime,
+    ) -> Metadata {
+        if let Some(counters) = &mut self.counters {
+            counters.revision += 1;
+        }
+        let revision = self.revision();
+        let expiry = match lifetime {
+            Lifetime::Unlimited => None,
+            Lifetime::Unchanged => old.and_then(|old| old.expiry),
+            Lifetime::Millis(millis) => Some(Expiry::Unstarted { revision, millis }),
+        };
+        self.account(
+            key,
+            old,
+            Some(Footprint {
+                value_bytes,
+                expiry,
+            }),
+        );
+        Metadata { revision, expiry }
+    }
+
+    /// Updates the size and the indexes for a change of `key` from `old` to `new`.
+    fn account(&mut self, key: &[u8], old: Option<Footprint>, new: Option<Footprint>) {
+        let [old_size, new_size] = [old, new].map(|it| it.map_or(0, |it| it.size_bytes(key)));
+        self.size_bytes = self.size_bytes + new_size - old_size;
+        let [old, new] = [old, new].map(|it| it?.expiry);
+        if old == new {
+            return;
+        }
+        let key = Arc::<[u8]>::from(key);
+        if let Some((index, number)) = old.map(|expiry| self.index_of(expiry)) {
+            index.remove_cow(&(number, key.clone()));
+        }
+        if let Some((index, number)) = new.map(|expiry| self.index_of(expiry)) {
+            index.insert_cow((number, key));
+        }
+    }
+
+    const fn index_of(&mut self, expiry: Expiry) -> (&mut ExpiryIndex, u64) {
+        match expiry {
+            Expiry::Unstarted { revision, .. } => (&mut self.unstarted, revision),
+            Expiry::At(deadline) => (&mut self.deadlines, deadline),
+        }
+    }
+}
+
+fn first(index: &ExpiryIndex) -> Option<&(u64, Arc<[u8]>)> {
+    index.into_iter().next()
+}
+
+fn group_of(key: &[u8]) -> usize {
+    KeyValue::position_of(key) as usize % REMOVAL_GROUPS
+}

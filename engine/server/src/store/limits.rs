@@ -1,0 +1,48 @@
+//! The limits on the work and the growth of one operation. They are counts, so all replicas agree on them.
+
+use super::response::CommandError;
+
+/// The work that one operation may do. A unit is one step of matching a pattern, about 3 ns.
+const OPERATION_WORK: u64 = 18 << 20;
+/// The work after which a pipeline stops, so that each of its commands has most of [`OPERATION_WORK`].
+const PIPELINE_WORK: u64 = 2 << 20;
+/// The work of examining a key.
+pub(super) const KEY_WORK: u64 = 16;
+/// The work of a script. It is fixed, so that the end of a pipeline does not depend on Lua's internals.
+pub(super) const SCRIPT_WORK: u64 = 64 << 10;
+
+/// The bytes of responses after which a pipeline stops.
+const PIPELINE_RESULT_BYTES: usize = 256 << 10;
+/// The bytes of responses after which an operation returns no further values.
+pub(super) const RESULT_BYTES: usize = 8 << 20;
+
+/// The remaining allowance of the operation that is running.
+#[derive(Debug, Default)]
+pub(super) struct Allowance {
+    work: u64,
+    /// The size above which the state must not grow. It is set if the state had reached its quota when the
+    /// transaction or the pipeline's command started. Otherwise that runs whole, and may exceed the quota.
+    pub max_size_bytes: Option<u64>,
+}
+
+impl Allowance {
+    pub(super) const fn spend(&mut self, work: u64) -> Result<(), CommandError> {
+        self.work += work;
+        match self.work {
+            ..=OPERATION_WORK => Ok(()),
+            _ => Err(CommandError::TooMuchWork),
+        }
+    }
+
+    pub(super) const fn ends_pipeline(&self, result: &[u8]) -> bool {
+        self.work >= PIPELINE_WORK || result.len() >= PIPELINE_RESULT_BYTES
+    }
+}
+
+/// Fails if responses of `bytes` leave no room for a further value.
+pub(super) const fn check_room(bytes: usize) -> Result<(), CommandError> {
+    match bytes {
+        ..RESULT_BYTES => Ok(()),
+        _ => Err(CommandError::ReplyTooLarge),
+    }
+}

@@ -1,0 +1,61 @@
+//! Expiry, scripts and the quota, on real nodes.
+
+use std::time::{Duration, Instant};
+
+use crate::harness::{Server, eventually, format_cluster, http, resp, status_with_leader};
+
+#[test]
+fn a_lock_outlives_its_leader_and_expires_after_its_time() {
+    let root = format_cluster(3);
+    let mut nodes = Vec::from(["r1", "r2", "r3"].map(|it| Server::start(root.path(), it, "")));
+    let mut digest = String::new();
+    eventually("a script is loaded", || {
+        digest = resp(&nodes[0].report, "SCRIPT LOAD return(#KEYS)");
+        digest.starts_with("$40 ")
+    });
+    let asked = Instant::now();
+    assert_eq!(resp(&nodes[1].report, "SET lock mine NX PX 3000"), "+OK");
+    status_with_leader(root.path(), "--cluster cluster.toml");
+    nodes.retain(|node| !resp(&node.report, "INFO").contains("role:leader"));
+
+    let node = &nodes[1].report;
+    eventually("the lock expires", || {
+        resp(node, "SET lock yours NX") == "+OK"
+    });
+    assert!(
+        asked.elapsed() >= Duration::from_secs(3),
+        "{:?}",
+        asked.elapsed()
+    );
+    let commands = format!("EVALSHA {} 1 k;DELIFEQ lock mine;TTL lock", &digest[4..]);
+    assert_eq!(resp(node, &commands), ":1 :0 :-1");
+}
+
+#[test]
+fn the_quota_refuses_growth_until_keys_are_deleted_or_it_is_raised() {
+    let root = format_cluster(1);
+    let node = Server::start(root.path(), "r1", "--quota 1KiB");
+    let has_metric = |node: &Server, line: &str| {
+        http(&node.report, "/metrics").contains(&format!("\nsynod_{line}"))
+    };
+    eventually("the quota is set", || {
+        has_metric(&node, "quota_bytes 1024\n")
+    });
+    let value = "v".repeat(1000);
+    let replies = resp(
+        &node.report,
+        &format!("SET a {value};SET b 1;DEL a;SET b {value}"),
+    );
+    assert!(
+        replies.starts_with("+OK -OOM ") && replies.ends_with(" :1 +OK"),
+        "{replies}"
+    );
+    assert!(has_metric(&node, "keys 1\n") && has_metric(&node, "state_bytes 1033\n"));
+    assert!(!has_metric(&node, "resident_memory_bytes 0\n"));
+
+    drop(node);
+    let node = Server::start(root.path(), "r1", "--quota 2KiB");
+    eventually("the quota is raised", || {
+        resp(&node.report, "SET c 1") == "+OK"
+    });
+}
