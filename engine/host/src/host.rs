@@ -259,6 +259,12 @@ impl HostHandle {
         }
     }
 
+    /// Waits until the cluster has removed the node and no longer needs it. Returns `false` if the
+    /// node stops first, as it does unless [`HostBuilder::stops_when_removed`] is off.
+    pub async fn removed(&self) -> bool {
+        self.ask(Command::AwaitRemoval).await.is_some()
+    }
+
     /// Tells the node to stop at once.
     pub fn stop(&self) {
         let _ = self.commands.send(Command::Stop);
@@ -293,6 +299,10 @@ pub struct HostBuilder {
     pub password: Option<Secret>,
     /// The most connections of clients that do not know the cluster secret. Default 1,024.
     pub max_clients: usize,
+    /// Whether the node stops by itself once it is removed, which ends the pending calls of
+    /// [its client](HostHandle::client). Default `true`. To finish those first, turn this off, wait
+    /// for [`HostHandle::removed`], and then stop the node.
+    pub stops_when_removed: bool,
     hook: NotificationHook,
     manifest: Manifest,
     dir: DataDir,
@@ -322,6 +332,7 @@ impl HostBuilder {
             transport: Arc::new(Tcp::default()),
             password: None,
             max_clients: 1024,
+            stops_when_removed: true,
             hook: Box::new(|_| {}),
             manifest,
             dir,
@@ -470,6 +481,6 @@ impl HostBuilder {
         );
         tokio::spawn(inbound.accept(listener, handle.clone()));
         let _ = started.send(handle);
-        event_loop.run().await
+        event_loop.run(self.stops_when_removed).await
     }
 }

@@ -60,6 +60,6 @@ pub use error::HostError;
 pub use host::{Exit, Host, HostBuilder, HostHandle};
 pub use log_storage::{Flush, LogStorage};
 pub use names::{Address, ClusterName, MemberName, NodeName, ParseError};
-pub use status::{Counters, MemberStatus, NodeStatus};
+pub use status::{Counters, MemberStatus, NodeStatus, RemovedMember};
 pub use synod_engine::client::{Answer, Call, CallError, Cause, ClientOptions, Merger};
 pub use synod_engine::log::RingSize;

@@ -9,6 +9,7 @@ mod event_loop;
 mod inbound;
 mod operator;
 mod peers;
+mod readiness;
 mod session_guard;
 
 pub(crate) use event_loop::{Command, EventLoop, Inboxes, NotificationHook};

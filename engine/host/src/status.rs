@@ -1,13 +1,10 @@
 //! A node's status, in a form that can be sent and printed as JSON.
 
 use serde::{Deserialize, Serialize};
-use synod_engine::membership::{ClusterVersion, MemberId, Standing};
+use synod_engine::membership::{ClusterVersion, MemberId};
 use synod_engine::status::{PeerHealth, Role, Status};
 
 use crate::names::{Address, ClusterName, MemberName, NodeName};
-
-/// The most slots that a ready node may have left to apply.
-const READY_LAG: u64 = 1024;
 
 /// The state of a running node. Slot bounds are exclusive.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -23,9 +20,12 @@ pub struct NodeStatus {
     pub role: String,
     /// The leader that the node follows, or the node itself.
     pub leader: Option<NodeName>,
-    /// Whether the node is a member that knows a leader, has applied all but 1,024 of the committed
-    /// slots, and is not repairing its log or shutting down.
+    /// Whether the node is a member that has caught up with a leader, and nothing but being a
+    /// learner keeps it from voting.
     pub ready: bool,
+    /// The reason why the node is not ready, as text for people.
+    #[serde(default)]
+    pub not_ready_reason: Option<String>,
     /// The highest ballot that the node has promised.
     pub ballot: String,
     /// The number of membership changes that the node has applied.
@@ -51,6 +51,9 @@ pub struct NodeStatus {
     pub client_connections: u64,
     /// All members, including this node if it is one.
     pub members: Vec<MemberStatus>,
+    /// The last 64 members that were removed, oldest first.
+    #[serde(default)]
+    pub removed_members: Vec<RemovedMember>,
     /// The counters since the node's start.
     pub counters: Counters,
 }
@@ -74,6 +77,16 @@ pub struct MemberStatus {
     pub reachable: Option<bool>,
     /// The slots by which it is behind. Only the leader knows.
     pub lag: Option<u64>,
+}
+
+/// A former member.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RemovedMember {
+    /// The member.
+    pub member: MemberName,
+    /// The last address of its name, if the node remembers one.
+    pub address: Option<Address>,
 }
 
 /// The counters of one start of a node.
@@ -112,6 +125,7 @@ impl NodeStatus {
         cluster: ClusterName,
         status: &Status,
         counters: Counters,
+        not_ready_reason: Option<String>,
         address_of: impl Fn(NodeName) -> Option<Address>,
     ) -> Self {
         let is_leader = status.role == Role::Leader;
@@ -128,8 +142,10 @@ impl NodeStatus {
                     .filter(|_| is_leader),
             }
         };
-        let is_member = matches!(status.standing, Standing::Voter | Standing::Learner);
-        let is_current = status.commit_index.since(status.applied_index) <= READY_LAG;
+        let removed = |member: &MemberId| RemovedMember {
+            member: MemberName(*member),
+            address: address_of(NodeName(member.node)),
+        };
         Self {
             cluster,
             member: MemberName(status.member),
@@ -139,7 +155,8 @@ impl NodeStatus {
                 role => format!("{role:?}").to_lowercase(),
             },
             leader: status.leader.map(NodeName),
-            ready: is_member && is_current && status.leader.is_some() && status.repair.is_none(),
+            ready: not_ready_reason.is_none(),
+            not_ready_reason,
             ballot: status.promised.to_string(),
             epoch: status.membership.epoch,
             version: status.membership.version.0,
@@ -152,6 +169,7 @@ impl NodeStatus {
             pending_requests: (status.queues.awaiting_reply + status.queues.reads) as u64,
             client_connections: 0,
             members: status.membership.members().map(member_status).collect(),
+            removed_members: status.membership.retired.iter().map(removed).collect(),
             counters: Counters {
                 slots_applied: status.statistics.slots_applied,
                 campaigns: status.statistics.campaigns,
@@ -165,6 +183,14 @@ impl NodeStatus {
     #[must_use]
     pub fn is_leader(&self) -> bool {
         self.members.iter().any(|member| member.reachable.is_some())
+    }
+
+    /// Returns the latest removed member that had the name `node`.
+    #[must_use]
+    pub fn removed_at(&self, node: NodeName) -> Option<&RemovedMember> {
+        self.removed_members
+            .iter()
+            .rfind(|it| it.member.node() == node)
     }
 
     /// Returns the member that has the name `node`.

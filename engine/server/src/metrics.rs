@@ -58,8 +58,10 @@ async fn serve(incoming: Incoming, host: &HostHandle, resp: &RespServer) -> io::
             ("200 OK", OPEN_METRICS, render(&status, &usage, resp))
         }
         (Some(("GET" | "HEAD", "/ready")), Some(status)) if status.ready => text("200 OK", "ready"),
-        (Some(("GET" | "HEAD", "/ready" | "/metrics")), _) => {
-            text("503 Service Unavailable", "not ready")
+        (Some(("GET" | "HEAD", "/ready" | "/metrics")), status) => {
+            let reason = status.and_then(|it| it.not_ready_reason);
+            let reason = reason.as_deref().unwrap_or("stopped");
+            text("503 Service Unavailable", &format!("not ready: {reason}"))
         }
         (Some(("GET" | "HEAD", _)), _) => {
             text("404 Not Found", "the paths are /metrics and /ready")

@@ -13,7 +13,7 @@ pub enum MemberEdit {
     AddVoter(Address),
     /// Makes the node at this address a learner. It may be a new member or a voter.
     AddLearner(Address),
-    /// Removes a member.
+    /// Removes a member. It changes nothing if the member is among the last 64 that were removed.
     Remove(NodeName),
     /// Puts the new member at this address in the place of a member. The two may have one name.
     Replace(NodeName, Address),
@@ -56,7 +56,9 @@ impl Change {
                 address,
                 matches!(edit, MemberEdit::AddVoter(_)),
             ),
-            MemberEdit::Remove(node) if leader.member_at(*node).is_none() => {
+            MemberEdit::Remove(node)
+                if leader.member_at(*node).is_none() && leader.removed_at(*node).is_none() =>
+            {
                 refuse(format!("{node} is not a member"))
             }
             MemberEdit::Remove(node) => {
@@ -67,6 +69,10 @@ impl Change {
                 let (new, old) = (identify(address)?, leader.member_at(*node));
                 let is_member = leader.members.iter().any(|it| it.member == new);
                 let Some(old) = old else {
+                    // The edit is a repetition.
+                    if is_member && leader.removed_at(*node).is_some() {
+                        return Ok(());
+                    }
                     return refuse(format!("{node} is not a member"));
                 };
                 if new.0.generation == synod_engine::membership::Generation::FOUNDER {

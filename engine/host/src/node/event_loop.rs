@@ -59,6 +59,8 @@ pub(crate) enum Command {
     ReadState(StateReader),
     /// Gives up the leadership for good. The answer tells whether a transfer has started.
     Resign(oneshot::Sender<bool>),
+    /// Asks for an answer once the node has been removed.
+    AwaitRemoval(oneshot::Sender<()>),
     Stop,
 }
 
@@ -130,6 +132,7 @@ pub(crate) struct EventLoop<M: StreamingStateMachine, P: Probe> {
     hook: NotificationHook,
     /// The start of the current second, and the refusals in it.
     refusal_rate: (Instant, u32),
+    removal_waiters: Vec<oneshot::Sender<()>>,
 }
 
 impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> EventLoop<M, P> {
@@ -159,6 +162,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
             max_request_bytes,
             hook,
             refusal_rate,
+            removal_waiters: Vec::new(),
         }
     }
 
@@ -188,7 +192,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
     ///
     /// Each turn takes all inputs that have arrived, and only then reads the clock, as leases
     /// require. The requests of one turn share that reading, so they also share a batch.
-    pub(crate) async fn run(&mut self) -> Result<Exit, HostError> {
+    pub(crate) async fn run(&mut self, stops_when_removed: bool) -> Result<Exit, HostError> {
         let (mut disk, mut commands, mut peers, mut clients) = (vec![], vec![], vec![], vec![]);
         let (mut alarm, mut ticks) = (Alarm::new(), tokio::time::interval(TICK));
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -236,6 +240,9 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
             }
             if is_tick {
                 self.operator.tick(&mut self.node, now, &mut self.router);
+                if let Some(status) = self.node.status(now) {
+                    self.operator.assess(now, &status, &self.router);
+                }
             }
             self.on_notifications();
             self.check_halt()?;
@@ -245,7 +252,12 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
                     .operator
                     .has_left(self.node.standing() == Some(Standing::Removed))
             {
-                return Ok(Exit::Removed);
+                if stops_when_removed {
+                    return Ok(Exit::Removed);
+                }
+                for waiter in self.removal_waiters.drain(..) {
+                    let _ = waiter.send(());
+                }
             }
         }
     }
@@ -336,6 +348,13 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
             Command::Checkpoint(answer) => drop(answer.send(StateStream::of(node))),
             Command::ReadState(read) => read(node.applied_state()?.1),
             Command::Resign(answer) => drop(answer.send(self.operator.resign(node, now, router))),
+            Command::AwaitRemoval(answer) => {
+                self.removal_waiters.retain(|waiter| !waiter.is_closed());
+                self.removal_waiters.push(answer);
+            }
+            Command::Stop if node.standing() == Some(Standing::Removed) => {
+                return Some(Exit::Removed);
+            }
             Command::Stop => return Some(Exit::Stopped),
         }
         None

@@ -6,12 +6,13 @@ use synod_engine::leadership::{Policy, TransferError};
 use synod_engine::membership::{ChangeError, ChangeProgress, ClusterVersion, MembershipChange};
 use synod_engine::node::Node;
 use synod_engine::probe::Probe;
-use synod_engine::status::{PeerHealth, Role};
+use synod_engine::status::{PeerHealth, Role, Status};
 use synod_engine::streaming::StreamingStateMachine;
 use synod_engine::time::Now;
 
 use super::address_book;
 use super::event_loop::Router;
+use super::readiness::{Obstacle, Readiness};
 use crate::admin::protocol::{AdminReply, AdminRequest, Change};
 use crate::data_dir::Manifest;
 use crate::names::{ClusterName, NodeName};
@@ -51,6 +52,7 @@ pub(super) struct Operator {
     own_version: ClusterVersion,
     is_resigned: bool,
     was_removed: bool,
+    readiness: Readiness,
 }
 
 impl Operator {
@@ -61,6 +63,7 @@ impl Operator {
             own_version: ClusterVersion(manifest.version).min(ClusterVersion::LATEST),
             is_resigned: false,
             was_removed: false,
+            readiness: Readiness::default(),
         }
     }
 
@@ -85,6 +88,18 @@ impl Operator {
         }
     }
 
+    /// Samples the node's progress, and returns the reason why it is not ready.
+    pub(super) fn assess(&mut self, now: Now, status: &Status, out: &Router) -> Option<Obstacle> {
+        let reaches =
+            |leader| leader == status.member.node || out.peers.is_connected(NodeName(leader));
+        let obstacle = self
+            .readiness
+            .assess(now.mono, status, status.leader.is_some_and(reaches));
+        self.is_resigned
+            .then_some(Obstacle::ShuttingDown)
+            .or(obstacle)
+    }
+
     /// Whether the node was already removed at the previous call.
     pub(super) const fn has_left(&mut self, is_removed: bool) -> bool {
         std::mem::replace(&mut self.was_removed, is_removed) && is_removed
@@ -104,7 +119,7 @@ impl Operator {
     }
 
     pub(super) fn execute<M: StreamingStateMachine, P: Probe>(
-        &self,
+        &mut self,
         node: &mut Node<M, P>,
         now: Now,
         request: AdminRequest,
@@ -134,9 +149,9 @@ impl Operator {
             return AdminReply::Retry("the node is recovering".to_owned());
         };
         let address_of = |node| out.peers.book().get(node).cloned();
-        let mut status = NodeStatus::new(self.cluster, &status, out.counters, address_of);
+        let reason = self.assess(now, &status, out).map(|it| it.to_string());
+        let mut status = NodeStatus::new(self.cluster, &status, out.counters, reason, address_of);
         status.client_connections = out.clients.len() as u64;
-        status.ready &= !self.is_resigned;
         AdminReply::Status(Box::new(status))
     }
 }

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
 use tokio::io::AsyncReadExt;
@@ -28,6 +29,7 @@ const REFUSED_PAUSE: Duration = Duration::from_secs(1);
 struct Link {
     address: Address,
     outbox: Arc<Outbox>,
+    is_connected: Arc<AtomicBool>,
     task: AbortHandle,
 }
 
@@ -70,6 +72,12 @@ impl Peers {
             .retain(|node, link| self.book.get(*node) == Some(&link.address));
     }
 
+    pub(crate) fn is_connected(&self, to: NodeName) -> bool {
+        self.links
+            .get(&to)
+            .is_some_and(|link| link.is_connected.load(Relaxed))
+    }
+
     /// Queues a frame. Returns `false` if the frame was dropped.
     pub(crate) fn send(&mut self, to: NodeName, frame: &[u8]) -> bool {
         if !self.links.contains_key(&to)
@@ -97,12 +105,14 @@ impl Peers {
             to,
             address: address.clone(),
             outbox: Arc::default(),
+            is_connected: Arc::default(),
         };
-        let outbox = dialer.outbox.clone();
+        let (outbox, is_connected) = (dialer.outbox.clone(), dialer.is_connected.clone());
         let task = tokio::spawn(dialer.run().in_current_span()).abort_handle();
         Some(Link {
             address,
             outbox,
+            is_connected,
             task,
         })
     }
@@ -115,6 +125,7 @@ struct Dialer {
     to: NodeName,
     address: Address,
     outbox: Arc<Outbox>,
+    is_connected: Arc<AtomicBool>,
 }
 
 impl Dialer {
@@ -132,6 +143,7 @@ impl Dialer {
                 Ok((stream, welcome)) => {
                     tracing::info!("connected to {} at {}", welcome.member, self.address);
                     logged.clear();
+                    self.is_connected.store(true, Relaxed);
                     pause = MIN_PAUSE;
                     let (mut reader, mut writer) = tokio::io::split(stream);
                     // The peer sends nothing, so a read completes only when the connection ends.
@@ -139,6 +151,7 @@ impl Dialer {
                         written = self.outbox.write_to(&mut writer) => written.err(),
                         _ = reader.read_u8() => None,
                     };
+                    self.is_connected.store(false, Relaxed);
                     error.map_or_else(
                         || "the peer closed the connection".to_owned(),
                         |it| it.to_string(),

@@ -5,6 +5,7 @@ mod backups;
 mod failover;
 mod harness;
 mod membership;
+mod readiness;
 mod refusals;
 mod tls;
 mod versions;

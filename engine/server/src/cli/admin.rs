@@ -90,14 +90,16 @@ pub(super) fn status(target: &Target, output: Output) -> Result {
 }
 
 fn describe(status: &NodeStatus) -> [String; 5] {
+    let reason = status.not_ready_reason.as_deref();
+    let not_ready = reason.map_or_else(|| "not ready".to_owned(), |it| format!("not ready: {it}"));
     let notes = [
         (status.repairing, "repairing"),
         (status.low_on_space, "low on space"),
-        (!status.ready, "not ready"),
+        (!status.ready, not_ready.as_str()),
     ];
     let notes: Vec<_> = notes
         .into_iter()
-        .filter_map(|(applies, note)| applies.then_some(note))
+        .filter_map(|(applies, note)| (applies && Some(note) != reason).then_some(note))
         .collect();
     let snapshot = status
         .snapshot_index
@@ -192,10 +194,12 @@ impl Member {
                 node,
                 address: None,
                 ..
-            } => vec![MemberEdit::Replace(
-                node,
-                address_of(&admin.leader()?.1, node)?,
-            )],
+            } => {
+                let (_, leader) = admin.leader()?;
+                let former = leader.removed_at(node).and_then(|it| it.address.clone());
+                let address = address_of(&leader, node).or_else(|error| former.ok_or(error))?;
+                vec![MemberEdit::Replace(node, address)]
+            }
         };
         let leader = admin.change_members(&edits, force)?;
         let text = format!("epoch {}: {}", leader.epoch, members(&leader));

@@ -20,6 +20,7 @@ use synod_host::{
     Address, Exit, HostBuilder, HostError, HostHandle, MAX_CLOCK_DRIFT_PPM, Manifest, Secret,
     offline,
 };
+use tokio::sync::Notify;
 
 use super::Result;
 use super::output::Output;
@@ -30,8 +31,9 @@ use crate::{memory, metrics, upkeep};
 /// The descriptors that a node needs besides those of its clients: files, peers, handshakes, and
 /// connections that are being refused.
 const RESERVED_DESCRIPTORS: u64 = 512;
-/// How long a node that shuts down waits for the commands that it has read.
-const DRAIN: Duration = Duration::from_secs(2);
+/// How long a node that shuts down waits for the commands that it has read. Each of them
+/// ends within this time, also during an election.
+const DRAIN: Duration = Duration::from_secs(10);
 
 #[derive(clap::Args)]
 pub(super) struct Arguments {
@@ -157,6 +159,7 @@ impl Arguments {
             fit_descriptors(self.max_connections)?,
         );
         builder.max_clients = max_connections as usize;
+        builder.stops_when_removed = false;
 
         let host = builder.start_with(|config, options| {
             Node::with_options(config, options, Store::default(), probe)
@@ -185,7 +188,7 @@ impl Arguments {
                 .runtime()
                 .spawn(metrics::accept(listener, handle.clone(), resp.clone()));
         }
-        shut_down_on_signal(handle.clone(), resp)?;
+        shut_down_on_signal_or_removal(handle.clone(), resp)?;
 
         let (member, address, pid) = (handle.member(), handle.listens_on(), std::process::id());
         let http = http_address
@@ -329,17 +332,22 @@ fn listen(host: &HostHandle, transport: &Tcp, address: &Address) -> Result<Box<d
     Ok(listener.map_err(|error| format!("cannot listen on {address}: {error}"))?)
 }
 
-/// On SIGTERM or SIGINT, hands over the leadership, answers the commands in flight, and stops.
-fn shut_down_on_signal(host: HostHandle, resp: Arc<RespServer>) -> Result {
-    Ok(ctrlc::set_handler(move || {
-        let (host, resp) = (host.clone(), resp.clone());
-        host.runtime().clone().spawn(async move {
-            tracing::info!("shutting down");
-            host.hand_over().await;
-            let _ = tokio::time::timeout(DRAIN, resp.drain()).await;
-            host.stop();
-        });
-    })?)
+/// On SIGTERM, SIGINT or the node's removal, hands over the leadership, answers the commands in
+/// flight, and stops.
+fn shut_down_on_signal_or_removal(host: HostHandle, resp: Arc<RespServer>) -> Result {
+    let (on_signal, runtime) = (Arc::new(Notify::new()), host.runtime().clone());
+    let signalled = on_signal.clone();
+    runtime.spawn(async move {
+        tokio::select! {
+            () = signalled.notified() => {}
+            _ = host.removed() => {}
+        }
+        tracing::info!("shutting down");
+        host.hand_over().await;
+        let _ = tokio::time::timeout(DRAIN, resp.drain()).await;
+        host.stop();
+    });
+    Ok(ctrlc::set_handler(move || on_signal.notify_one())?)
 }
 
 /// Adds the operator's next step to a halt.

@@ -117,7 +117,8 @@ impl RespServer {
             )
             .await;
         }
-        drop(permit);
+        // A node that drains exits once all permits are back, which would reset the connection.
+        let _permit = permit.ok().filter(|_| *self.draining.borrow());
         let linger = async {
             stream.shutdown().await?;
             tokio::io::copy(&mut stream, &mut tokio::io::sink()).await

@@ -3,6 +3,7 @@
 
 mod dev;
 mod directories;
+mod draining;
 mod harness;
 mod locks;
 mod merging;

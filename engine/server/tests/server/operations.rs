@@ -39,6 +39,15 @@ fn a_cluster_is_repaired_changed_backed_up_and_restored() {
     assert_eq!(status_with_leader(dir, "--cluster r1")["epoch"], 1);
     run(dir, "member remove r1 --cluster cluster.toml");
     assert!(servers[0].process.wait().unwrap().success());
+    for repeated in ["remove r1", "replace r3", &format!("add {address}")] {
+        let now = run(dir, &format!("member {repeated} --cluster cluster.toml"));
+        assert_eq!(now["members"].as_array().unwrap().len(), 2, "{repeated}");
+    }
+    assert_fails(
+        dir,
+        "member remove r9 --cluster cluster.toml",
+        "r9 is not a member",
+    );
 
     run(dir, "snapshot --cluster cluster.toml");
     let backup = run(dir, "backup first.backup --cluster cluster.toml");
@@ -69,6 +78,26 @@ fn a_cluster_is_repaired_changed_backed_up_and_restored() {
         resp(&Server::start(dir, "new", "").report, "GET colour"),
         "$5 green"
     );
+}
+
+#[test]
+fn a_replacement_under_another_name_can_be_repeated() {
+    let root = format_cluster(3);
+    let dir = root.path();
+    let mut servers: Vec<_> = ["r1", "r2", "r3"]
+        .map(|node| Server::start(dir, node, ""))
+        .into();
+    let address = servers.pop().unwrap().report["address"].take();
+    let address = address.as_str().unwrap();
+    run(
+        dir,
+        &format!("format --cluster cluster.toml --node r4 --dir r4 --join-at {address}"),
+    );
+    let r4 = Server::start(dir, "r4", "");
+    for arguments in ["r3", "r3", &format!("r3 {address}")] {
+        let now = run(dir, &format!("member replace {arguments} --cluster r1"));
+        assert_eq!(now["members"][2]["member"], r4.report["member"]);
+    }
 }
 
 #[test]
