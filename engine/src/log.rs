@@ -274,6 +274,7 @@ pub(crate) mod store;
 mod writer;
 
 pub use medium::{LogMedium, RingSize, RingSizeError};
+pub use recovery::RedundancyLoss;
 
 #[cfg(test)]
 pub(crate) mod fake_disk;

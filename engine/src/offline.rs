@@ -21,6 +21,7 @@ use crate::command::Value;
 use crate::config::Config;
 use crate::ids::{Ballot, ClusterId, CommandPosition, NodeId, Slot};
 use crate::io::{Halt, Unsupported};
+use crate::log::RedundancyLoss;
 use crate::log::identity::Identity;
 use crate::membership::{MemberId, Membership};
 use crate::record::{Record, logged_commit_index};
@@ -141,6 +142,7 @@ pub struct StoredReplica<M> {
     promised: Ballot,
     damage: Option<Halt>,
     corrupt_copies: Vec<FileName>,
+    redundancy_losses: Vec<RedundancyLoss>,
     executor: Executor<M>,
     /// The values from the applied index on.
     values: BTreeMap<Slot, Value>,
@@ -157,7 +159,11 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
         source: impl FnMut(DiskOp) -> Result<DiskOk, DiskError>,
         machine: M,
     ) -> Result<Self, OfflineError> {
-        let (found, executor, corrupt_copies) = source::read(source, machine)?;
+        let (found, executor, redundancy_losses) = source::read(source, machine)?;
+        let corrupt_copies = redundancy_losses.iter().filter_map(|loss| match loss {
+            RedundancyLoss::Corrupt(file) => Some(*file),
+            RedundancyLoss::Missing(_) | RedundancyLoss::OnlySnapshot(_) => None,
+        });
         let start = executor.applied_below();
         let committed_below = logged_commit_index(&found.log.records).max(start);
         // Below the commit index, the latest record of a slot has the chosen value. From there on,
@@ -183,7 +189,8 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
             },
             promised: found.promise.promised,
             damage: found.lost,
-            corrupt_copies,
+            corrupt_copies: corrupt_copies.collect(),
+            redundancy_losses,
             executor,
             values: values.split_off(&start),
             committed_below,
@@ -213,6 +220,12 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
     #[must_use]
     pub fn corrupt_copies(&self) -> &[FileName] {
         &self.corrupt_copies
+    }
+
+    /// Returns the [corrupt copies](Self::corrupt_copies), and the missing ones.
+    #[must_use]
+    pub fn redundancy_losses(&self) -> &[RedundancyLoss] {
+        &self.redundancy_losses
     }
 
     /// Whether the replica is a voter or a learner as of the replayed state.

@@ -125,7 +125,7 @@ pub(crate) fn copy_name(which: CopyId, generation: u64) -> FileName {
 }
 
 /// Returns the file names of both copies.
-fn pair(generation: u64) -> [FileName; 2] {
+pub(crate) fn pair(generation: u64) -> [FileName; 2] {
     [CopyId::A, CopyId::B].map(|which| copy_name(which, generation))
 }
 

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 
+pub use self::redundancy::RedundancyLoss;
 use self::ring_reads::{RingFile, RingRange};
 use crate::bugs::Bug;
 use crate::config::SECTOR;
@@ -135,6 +136,8 @@ pub(crate) struct Recovery {
     newest_snapshot: u64,
     promises: Vec<FileName>,
     copies: Vec<PromiseCopy>,
+    /// The files of `copies`.
+    intact_promises: Vec<FileName>,
     /// The names of the promise files that recovery could not read.
     unreadable_promises: Vec<FileName>,
     part: Option<u64>,
@@ -197,6 +200,7 @@ impl Recovery {
             newest_snapshot: 0,
             promises: Vec::new(),
             copies: Vec::new(),
+            intact_promises: Vec::new(),
             unreadable_promises: Vec::new(),
             part: None,
             reserve: None,
@@ -413,11 +417,6 @@ impl Recovery {
         }
     }
 
-    /// The snapshot files that were read and are corrupt.
-    pub(crate) fn corrupt_snapshots(&self) -> &[FileName] {
-        &self.corrupt_snapshots
-    }
-
     fn on_read_failed(&mut self, now: Now, job: ReadJob) -> Result<(), Halt> {
         let attempts = job.attempts + 1;
         match job.target {
@@ -478,6 +477,7 @@ impl Recovery {
                     Some(Ok(copy)) => {
                         self.identity.check_matches(copy.identity)?;
                         self.copies.push(copy);
+                        self.intact_promises.push(file);
                         Ok(())
                     }
                     Some(Err(_)) => Err(Halt::Foreign),
@@ -595,4 +595,5 @@ const fn bytes_of(sectors: u32) -> u32 {
 mod evaluate;
 mod evaluate_ring;
 mod injected;
+mod redundancy;
 mod ring_reads;

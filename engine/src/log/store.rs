@@ -23,7 +23,7 @@ use crate::log::interface::{AnyLog, Log};
 use crate::log::medium::LogMedium;
 use crate::log::partial_snapshot::{self, PartialSnapshot};
 use crate::log::promise::{CopyId, PromiseCopy, SyncedEnd, copy_name};
-use crate::log::recovery::{RecoveredFiles, Recovery};
+use crate::log::recovery::{RecoveredFiles, Recovery, RedundancyLoss};
 use crate::log::ring::{self, RingLog};
 use crate::log::scrub::Scrubber;
 use crate::log::segment::{number_in, numbered_name, segment_sectors};
@@ -56,6 +56,8 @@ pub(crate) struct Store {
     phase: Phase,
     /// The undecodable record that stopped recovery, if any.
     unsupported: Option<Unsupported>,
+    /// The redundant copies that recovery had to do without.
+    redundancy_losses: Vec<RedundancyLoss>,
 }
 
 #[derive(Clone, Debug)]
@@ -187,6 +189,7 @@ impl Store {
             earlier_lease: Span(0),
             phase: Phase::Reading(Recovery::start(identity, sectors, disk)),
             unsupported: None,
+            redundancy_losses: Vec::new(),
         }
     }
 
@@ -269,6 +272,9 @@ impl Store {
                     }
                     // A snapshot that is unreadable now must be loaded if it becomes readable.
                     found.reread = found.reread.take().map(|_| Box::new(recovery.clone()));
+                }
+                if let Ok(found) = &result {
+                    self.redundancy_losses = recovery.redundancy_losses(found);
                 }
                 let needs_memory = result.as_ref().is_ok_and(|found| found.ring.is_some());
                 if needs_memory && !disk.supports_memory() {
@@ -501,6 +507,10 @@ impl Store {
         files.extend(open.snapshots.files().chain(open.partial_snapshot.file()));
         files.extend(&open.corrupt_files);
         Some(files)
+    }
+
+    pub(crate) fn redundancy_losses(&self) -> &[RedundancyLoss] {
+        &self.redundancy_losses
     }
 
     /// Returns the record that this version cannot decode, if one stopped recovery.

@@ -5,6 +5,7 @@ use crate::codec::request::decode_request;
 use crate::ids::{ClientAddr, NodeId, Slot};
 use crate::io::{Halt, Input, Sink};
 use crate::leadership::{Placement, Policy, PolicyError, TransferError};
+use crate::log::RedundancyLoss;
 use crate::probe::Probe;
 use crate::status::{HaltCause, Status};
 use crate::streaming::StreamingStateMachine;
@@ -15,6 +16,14 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     #[must_use]
     pub fn status(&self, now: Now) -> Option<Status> {
         self.replica.as_ref().map(|replica| replica.status(now))
+    }
+
+    /// Returns the redundant copies that this boot found missing or corrupt.
+    #[must_use]
+    pub fn redundancy_losses(&self) -> &[RedundancyLoss] {
+        self.store
+            .as_ref()
+            .map_or(&[], |store| store.redundancy_losses())
     }
 
     /// Returns the details of the node's halt, if [`Halt`] has no variant for them.

@@ -8,7 +8,7 @@ use crate::io::{Halt, Output, Outputs};
 use crate::log::disk::{Disk, DiskResult, DiskState};
 use crate::log::identity::Identity;
 use crate::log::promise::{PromiseCopy, generation_in};
-use crate::log::recovery::{RecoveredFiles, Recovery};
+use crate::log::recovery::{RecoveredFiles, Recovery, RedundancyLoss};
 use crate::log::ring;
 use crate::log::ring::layout::{OVERHEAD_BYTES, RingHeader, header_offsets};
 use crate::log::segment::{number_in, segment_sectors};
@@ -18,12 +18,12 @@ use crate::streaming::StreamingStateMachine;
 use crate::time::Now;
 
 /// Returns the result of recovery, and the state in its snapshot or else the empty `machine`. The
-/// last element lists the corrupt snapshots and copies of the promise.
+/// last element lists the redundant copies that are missing or corrupt.
 pub(super) fn read<M: StreamingStateMachine>(
     mut source: impl FnMut(DiskOp) -> DiskResult,
     machine: M,
-) -> Result<(RecoveredFiles, Executor<M>, Vec<FileName>), OfflineError> {
-    let (identity, mut corrupt) = read_promises(&mut source)?;
+) -> Result<(RecoveredFiles, Executor<M>, Vec<RedundancyLoss>), OfflineError> {
+    let (identity, corrupt) = read_promises(&mut source)?;
     let empty = Executor::new(machine, identity.sessions as usize, 0);
     let sectors = segment_sectors(&Config::new(
         identity.cluster,
@@ -60,18 +60,18 @@ pub(super) fn read<M: StreamingStateMachine>(
         let unsupported = recovery.unsupported().filter(|_| halt == Halt::Foreign);
         unsupported.map_or(OfflineError::Source(halt), OfflineError::Unsupported)
     })?;
-    corrupt.extend(recovery.corrupt_snapshots());
-    let ring = found
-        .ring
-        .as_ref()
-        .filter(|it| !it.is_usable && found.lost.is_none());
-    corrupt.extend(ring.map(|ring| ring.state.file()));
+    let mut losses: Vec<_> = corrupt.into_iter().map(RedundancyLoss::Corrupt).collect();
+    for loss in recovery.redundancy_losses(&found) {
+        if !losses.contains(&loss) {
+            losses.push(loss);
+        }
+    }
     if found.snapshots.is_empty() {
-        return Ok((found, empty, corrupt));
+        return Ok((found, empty, losses));
     }
     let loaded = loader.finish(&empty);
     let loaded = loaded.map_err(|_| OfflineError::Source(Halt::SnapshotForeign))?;
-    Ok((found, loaded, corrupt))
+    Ok((found, loaded, losses))
 }
 
 /// Returns the identity in the first intact copy of the promise, and the corrupt copies.

@@ -173,6 +173,9 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
         loop {
             self.check_halt()?;
             if let Some(member) = self.node.member_id().map(MemberName) {
+                for loss in self.node.redundancy_losses() {
+                    tracing::warn!("the node starts with less redundancy: {loss}");
+                }
                 let address = self.manifest.address.clone();
                 self.router.peers.me = Some(member);
                 self.router

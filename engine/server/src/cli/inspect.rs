@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 use synod_engine::ids::Slot;
+use synod_engine::log::RedundancyLoss;
 use synod_engine::offline::{Gaps, OfflineError};
 use synod_engine::state_machine::StateMachine;
 use synod_host::{ClusterName, Manifest, MemberName, offline};
@@ -44,15 +45,15 @@ impl Arguments {
         }
         let mut replica = offline::open(path, Store::default())?;
         let snapshot_index = replica.applied_below().0;
-        let corrupt = replica
-            .corrupt_copies()
-            .iter()
-            .map(|file| format!("the file {file} is corrupt"));
+        let losses = replica.redundancy_losses().iter();
+        let (warnings, faults): (Vec<&RedundancyLoss>, Vec<_>) =
+            losses.partition(|it| matches!(it, RedundancyLoss::OnlySnapshot(_)));
+        let warnings: Vec<_> = warnings.iter().map(ToString::to_string).collect();
         let mut problems: Vec<_> = replica
             .damage()
             .map(|it| it.to_string())
             .into_iter()
-            .chain(corrupt)
+            .chain(faults.iter().map(ToString::to_string))
             .collect();
         let manifest = Manifest::load(path).and_then(|it| it.check_matches(&replica.config()));
         problems.extend(manifest.err().map(|error| error.to_string()));
@@ -65,7 +66,7 @@ impl Arguments {
         }
         let membership = replica.membership();
         let names = |members: &[_]| members.iter().copied().map(MemberName).collect::<Vec<_>>();
-        let facts = json!({
+        let mut facts = json!({
             "cluster": ClusterName(replica.config().cluster),
             "member": MemberName(replica.member_id()),
             "promised": replica.promised().to_string(),
@@ -78,6 +79,9 @@ impl Arguments {
             "voters": names(&membership.voters),
             "learners": names(&membership.learners),
         });
+        if !warnings.is_empty() {
+            facts["warnings"] = json!(warnings);
+        }
         self.report(facts, replica.machine(), &problems, output)
     }
 

@@ -95,12 +95,11 @@ pub struct Server {
 
 impl Server {
     pub fn spawn(dir: &Path, arguments: &str) -> Self {
-        let mut command = command(dir, arguments);
-        let process = command
-            .env("RUST_LOG", "error")
-            .stdout(Stdio::piped())
-            .spawn()
-            .unwrap();
+        Self::spawn_command(command(dir, arguments).env("RUST_LOG", "error"))
+    }
+
+    fn spawn_command(command: &mut Command) -> Self {
+        let process = command.stdout(Stdio::piped()).spawn().unwrap();
         let mut server = Self {
             process,
             report: Value::Null,
@@ -110,7 +109,7 @@ impl Server {
             .read_line(&mut line)
             .unwrap();
         server.report = serde_json::from_str(&line).unwrap();
-        assert!(server.report["error"].is_null(), "{arguments}: {line}");
+        assert!(server.report["error"].is_null(), "{command:?}: {line}");
         server
     }
 
@@ -135,6 +134,16 @@ impl Drop for Server {
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
+}
+
+/// Starts and kills the node in the folder `node`, and returns the warnings that it logged.
+pub fn warnings_at_start(dir: &Path, node: &str, flags: &str) -> String {
+    let arguments = format!("start --dir {node} --resp 127.0.0.1:0 {flags}");
+    let mut command = command(dir, arguments.trim());
+    let mut server = Server::spawn_command(command.env("RUST_LOG", "warn").stderr(Stdio::piped()));
+    let log = server.process.stderr.take().unwrap();
+    drop(server);
+    std::io::read_to_string(log).unwrap()
 }
 
 /// Creates `cluster.toml`, and formats the founders in `r1`, `r2` and so on.

@@ -10,6 +10,7 @@ mod merging;
 mod operations;
 mod persistent_memory;
 mod pipelines;
+mod redundancy;
 mod refusals;
 mod released;
 mod valkey;

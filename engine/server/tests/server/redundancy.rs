@@ -1,0 +1,62 @@
+//! `inspect` and the boot log report a redundant copy that is missing or corrupt.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::harness::{Server, format_cluster, resp, run, try_run, warnings_at_start};
+
+/// Returns a stopped cluster of one node, which has two snapshots.
+fn stopped_node() -> tempfile::TempDir {
+    let root = format_cluster(1);
+    let server = Server::start(root.path(), "r1", "");
+    for _ in 0..2 {
+        resp(&server.report, "INCR n");
+        run(root.path(), "snapshot --cluster r1");
+    }
+    root
+}
+
+fn oldest(dir: &Path, prefix: &str) -> PathBuf {
+    let names = fs::read_dir(dir.join("r1"))
+        .unwrap()
+        .map(|it| it.unwrap().file_name());
+    let name = names
+        .filter(|it| it.to_str().unwrap().starts_with(prefix))
+        .min();
+    dir.join("r1").join(name.unwrap())
+}
+
+#[test]
+fn a_lost_copy_is_reported_and_a_boot_replaces_a_promise() {
+    for (prefix, content, finding) in [
+        ("promise-a", None, "is missing"),
+        ("promise-b", Some(&[][..]), "is corrupt"),
+        ("promise-b", Some(&[0; 512]), "is corrupt"),
+        ("promise-a", Some(&[7; 512]), "is corrupt"),
+        ("snap-", Some(&[7; 512]), "is corrupt"),
+        ("snap-", None, "is the only usable snapshot"),
+    ] {
+        let root = stopped_node();
+        let (dir, file) = (root.path(), oldest(root.path(), prefix));
+        content
+            .map_or_else(|| fs::remove_file(&file), |it| fs::write(&file, it))
+            .unwrap();
+        let (is_intact, report) = try_run(dir, "inspect r1");
+        assert_eq!(is_intact, finding.contains("only"), "{report}");
+        for text in [report.to_string(), warnings_at_start(dir, "r1", "")] {
+            assert!(text.contains(prefix) && text.contains(finding), "{text}");
+        }
+        if prefix != "snap-" {
+            run(dir, "inspect r1");
+        }
+    }
+}
+
+#[test]
+fn what_a_crash_during_a_boot_leaves_is_not_reported() {
+    let root = stopped_node();
+    let dir = root.path();
+    fs::write(dir.join("r1/promise-a-00000002"), "").unwrap();
+    assert!(run(dir, "inspect r1")["warnings"].is_null());
+    assert_eq!(warnings_at_start(dir, "r1", ""), "");
+}
