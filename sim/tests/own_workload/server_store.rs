@@ -1,11 +1,16 @@
-//! The store of `synod-kv`, with its transactions and pipelines, under the default suite.
+//! The store of `synod-kv`, with its transactions, pipelines and scripts, under the default suite.
 
-use synod_kv::{Command, Condition, Response, Store};
+use synod_engine::membership::ClusterVersion;
+use synod_engine::state_machine::StateMachine;
+use synod_kv::{Command, Condition, Lifetime, Response, Script, Store};
 use synod_sim::workload::{Operation, OperationSource, Workload};
 
 /// Few keys and values, so that conditions hold and increments meet text.
 const KEYS: [&[u8]; 4] = [b"a", b"b", b"c", b"d"];
 const VALUES: [&[u8]; 4] = [b"1", b"-7", b"9223372036854775807", b"text"];
+
+const SWAP: &[u8] = b"local old = redis.call('mget', KEYS[1], KEYS[2]) \
+    return redis.call('mset', KEYS[1], old[2], KEYS[2], old[1])";
 
 struct RedisCommands;
 
@@ -23,7 +28,7 @@ fn next_command(source: &mut OperationSource<'_>) -> Command<'static> {
         expected,
     ]);
     let keys = vec![key, other];
-    match source.range(0..9) {
+    match source.range(0..14) {
         0 => Command::Get { key },
         1 => Command::Exists { keys },
         2 => Command::Delete { keys },
@@ -31,6 +36,30 @@ fn next_command(source: &mut OperationSource<'_>) -> Command<'static> {
         4..6 => Command::Increment {
             key,
             by: *source.pick(&[1, -1, 40]),
+        },
+        6 => Command::SetWithLifetime {
+            key,
+            value,
+            condition,
+            lifetime: Lifetime::Millis(5),
+            returns_old: true,
+        },
+        7 => Command::RequireUnchanged {
+            key,
+            since: source.range(0..300),
+        },
+        8 => Command::SetQuota {
+            bytes: *source.pick(&[0, 0, 100]),
+        },
+        9 => Command::Eval {
+            script: Script::Source(SWAP),
+            keys,
+            arguments: Vec::new(),
+        },
+        10 => Command::Scan {
+            cursor: 0,
+            pattern: b"[a-c]",
+            count: 2,
         },
         _ => Command::Set {
             key,
@@ -45,7 +74,9 @@ impl Workload for RedisCommands {
     const NAME: &str = "synod-kv";
 
     fn machine(&self) -> Store {
-        Store::default()
+        let mut store = Store::default();
+        store.raise_version(ClusterVersion::THIRD);
+        store
     }
 
     fn next_write(&self, source: &mut OperationSource<'_>) -> Vec<u8> {
