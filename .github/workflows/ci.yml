@@ -30,6 +30,7 @@ jobs:
             ~/.cargo/registry
             target/debug
           key: ${{ matrix.os }}-${{ hashFiles('Cargo.lock') }}
+      - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run --full
       - name: Upload logs and failing runs
         if: failure()
