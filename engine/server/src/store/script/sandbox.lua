@@ -171,7 +171,9 @@ local environment = {
   },
   table = {
     concat = table.concat,
-    getn = table.getn,
+    getn = function(list)
+      return #list
+    end,
     insert = function(list, ...)
       if select("#", ...) > 1 then
         spend(0, (#list - check_position(...)) * STEP)

@@ -1,4 +1,4 @@
-//! Expiry, with timekeepers whose ticks are delayed and lost. `sim/tests/own_workload` has a whole cluster.
+//! Expiry, with timekeepers whose ticks are delayed and lost. `sim/tests/server_expiry` has a whole cluster.
 
 use std::time::Duration;
 

@@ -150,6 +150,37 @@ fn a_script_can_handle_a_thousand_keys_or_a_large_value() {
 }
 
 #[test]
+fn the_documented_lock_hands_out_rising_tokens_and_fences_a_former_holder() {
+    let mut blocks = include_str!("../../../../docs/locks.md")
+        .split("```lua")
+        .skip(1);
+    let [acquire, write] = [(); 2].map(|()| blocks.next().unwrap().split("```").next().unwrap());
+    let mut store = raised();
+    let mut call = |words: &[&str]| {
+        show(&apply(
+            &mut store,
+            operation_of(Operation::pipeline(), &[words]).as_bytes(),
+        ))
+    };
+    assert_eq!(call(&["EVAL", acquire, "2", "lock", "token", "10000"]), "1");
+    assert_eq!(
+        call(&["EVAL", acquire, "2", "lock", "token", "10000"]),
+        "Nil"
+    );
+    assert_eq!(call(&["DELIFEQ", "lock", "1"]), "1");
+    assert_eq!(call(&["EVAL", acquire, "2", "lock", "token", "10000"]), "2");
+    assert_eq!(
+        call(&["EVAL", write, "2", "lock", "config", "1", "stale"]),
+        "Nil"
+    );
+    assert_eq!(
+        call(&["EVAL", write, "2", "lock", "config", "2", "current"]),
+        "OK"
+    );
+    assert_eq!(call(&["MGET", "config", "lock"]), "[current 2]");
+}
+
+#[test]
 fn the_cache_keeps_the_scripts_that_are_in_use() {
     let mut store = raised();
     let [used, unused] =
