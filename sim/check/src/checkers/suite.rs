@@ -58,6 +58,9 @@ pub struct Suite {
     disk_readers: Vec<Box<dyn StorageReader>>,
     /// A bit for each replica whose engine may find other data on its disk than its reader has seen.
     corrupted_disks: u16,
+    /// A bit for each replica that has not booted since its disk was replaced. Its reader sees whole
+    /// files, and not the writes that led to them.
+    replaced_disks: u16,
     model: ReferenceModel,
     checkers: Checkers,
     /// The enabled checks, which may report a violation: one bit per entry of [`Self::NAMES`].
@@ -145,6 +148,7 @@ impl Suite {
             reader,
             disk_readers: media,
             corrupted_disks: 0,
+            replaced_disks: 0,
             model,
             checkers: Checkers::new(replicas),
             enabled: judging,
@@ -200,6 +204,7 @@ impl Suite {
             reader: None,
             disk_readers: Vec::new(),
             corrupted_disks: 0,
+            replaced_disks: 0,
             model: ReferenceModel::new(self.replicas, false),
             checkers: self.checkers.black_box_copy(self.replicas),
             enabled: self.listening & Checkers::client_visible(),
@@ -283,6 +288,7 @@ impl Suite {
         {
             *media = blank;
             self.corrupted_disks &= !(1 << node.0);
+            self.replaced_disks |= 1 << node.0;
         }
         self.model.logs.on_notice(notice);
         if self.uses_model {
@@ -308,7 +314,7 @@ impl Suite {
         decode(&mut **media, &mut found);
         if let Some(contradiction) = media.take_contradiction()
             && self.enabled & MODEL_BIT != 0
-            && self.corrupted_disks >> node.0 & 1 == 0
+            && (self.corrupted_disks | self.replaced_disks) >> node.0 & 1 == 0
         {
             let reason = contradictory_write(node, FailureReason::text(contradiction));
             return self.fail(reference_model::NAME, reason);
@@ -437,6 +443,7 @@ impl Observer for Suite {
             Event::Boot { node, .. } => {
                 if let Some(media) = self.disk_readers.get_mut(usize::from(node.0)) {
                     media.booted();
+                    self.replaced_disks &= !(1 << node.0);
                 }
                 Signal::Boot(node)
             }
