@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 
 use synod_port::files::Bytes;
 
+pub use crate::boots::{BootHistory, BootId};
 use crate::ids::{Ballot, Era, Incarnation, NodeSet, Slot};
 use crate::membership::{ClusterVersion, Generation};
 use crate::time::{Mono, Span};
@@ -66,6 +67,26 @@ pub enum Control {
     },
     /// The sender no longer uses the grants for this request or any earlier one.
     LeaseRelease(LeaseId),
+    /// The recent boots of the sender's disk, by which the receiver recognises an old copy of it.
+    /// This message and the next two are handled by the [`Node`](crate::node::Node).
+    Boots {
+        /// The boots.
+        history: BootHistory,
+        /// Whether the receiver should answer even if it finds nothing wrong.
+        wants_verdict: bool,
+    },
+    /// Answers [`Boots`](Self::Boots).
+    BootVerdict {
+        /// The boot that sent its history.
+        boot: BootId,
+        /// Whether that history lacks something that the sender knows of the disk.
+        is_copy: bool,
+    },
+    /// Answers a frame from an earlier boot than one that the sender has heard from.
+    LaterBoot {
+        /// The later boot. A receiver that runs an earlier boot of this disk is an old copy.
+        incarnation: Incarnation,
+    },
 }
 
 /// Identifies a replica's request for a read index, across all its boots.

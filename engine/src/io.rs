@@ -102,7 +102,8 @@ pub enum Output {
 pub enum Halt {
     /// Both copies of the promise are corrupt or missing. The node cannot know which ballots it has
     /// promised, so it can rejoin only as a [new member](crate::membership). This is also the halt
-    /// of a founder whose disk was formatted again, once a peer recognises that.
+    /// of a founder whose disk was formatted again, and of an old copy of any member's disk, once a
+    /// peer recognises that. [`Node::halt_cause`](crate::node::Node::halt_cause) tells the cases apart.
     #[error("both copies of the promise are corrupt or missing")]
     PromiseLost,
     /// A synced part of the log is corrupt or missing, so the node may have lost accepts.

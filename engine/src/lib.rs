@@ -117,6 +117,7 @@
 
 #![deny(clippy::float_arithmetic)]
 
+mod boots;
 pub mod bugs;
 pub mod client;
 pub mod codec;

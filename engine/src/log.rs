@@ -28,8 +28,10 @@
 //! | `part-N` | The bytes received so far of a peer's snapshot. |
 //! | `reserve-N` | Zeros that hold disk space for the next compaction. |
 //! | `halt-N` | Empty. The node found two different values chosen in slot `N`. |
+//! | `refused-N` | The peer with node id `N` found that these files are an old copy. |
 //!
-//! While a `halt-` file exists, every boot halts. Only an operator removes the file.
+//! While a `halt-` or `refused-` file exists, every boot halts.
+//! Only an operator removes the file.
 //!
 //! ## Identity
 //!
@@ -130,7 +132,9 @@
 //! | 50 | 0 in copy A, 1 in copy B; only earlier versions read it |
 //! | 56..72 | identity |
 //! | 72..80 | the segment that holds group `synced` (0: unknown) |
-//! | 128..380 | for each founder, 1 + the high half of its incarnation (u32; 0: never heard from) |
+//! | 96..128 | the start of the [boot ledger](#the-boot-ledger) |
+//! | 128..`F` | for each founder, 1 + the high half of its incarnation (u32; 0: never heard from) |
+//! | `F`..504 | the rest of the boot ledger |
 //! | 504..512 | the longest lease that the node may have granted, in nanoseconds (0: none) |
 //!
 //! A promise is durable once A has been written and synced, and then B.
@@ -142,6 +146,21 @@
 //!
 //! The copies are also rewritten, with the same ballot, when a segment gets its first synced group.
 //! From then on recovery detects the loss of that segment.
+//!
+//! ## The boot ledger
+//!
+//! The ledger lets peers recognise an old copy of the files. A *progress* is a promise (round u64,
+//! node u8) and one past the highest slot with a value (u48; 2^47 − 1 if the log was corrupt).
+//!
+//! | field | content |
+//! |---|---|
+//! | counts | the node's own boots (u8, at most 7; 0: no ledger) and the peers (u8, at most 8) |
+//! | this boot | its number (u32) and nonce (u32) |
+//! | each earlier boot, oldest first | its number, its nonce, and the progress that the next boot found |
+//! | each peer | its node id (u8), and its latest incarnation (u64), nonce and progress |
+//!
+//! The copies are rewritten when a peer has booted, and at most once in four maximum election
+//! timeouts while peers make progress. Recovery takes the ledger of the latest intact copy.
 //!
 //! # Snapshots
 //!
@@ -250,6 +269,7 @@
 //! failure, each further one makes a snapshot due.
 
 mod backoff;
+pub(crate) mod boot_ledger;
 pub(crate) mod disk;
 mod file_log;
 mod founder_disks;

@@ -25,6 +25,7 @@ use crate::roles::executor::snapshot_loader::SnapshotLoader;
 use crate::snapshot::SnapshotId;
 use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Now, earlier};
+use boot_exchange::BootExchange;
 use halting::PendingHalt;
 
 /// The number of frames that a node has dropped in this boot, by reason.
@@ -37,7 +38,8 @@ pub struct DropCounts {
     /// Frames of another cluster or class, or whose sender is not the peer that the host named.
     pub misdirected: u64,
     /// Frames from an earlier incarnation of a peer that has since restarted, or from a founder's
-    /// disk that was formatted again.
+    /// disk that was formatted again. Also those that arrive after a restart, before the two nodes
+    /// have checked that the disk is not an old copy.
     pub stale: u64,
     /// Well-formed messages that no correct peer can send, such as a prepare with another node's
     /// ballot.
@@ -88,6 +90,8 @@ pub struct Node<M: StreamingStateMachine, P: Probe> {
     incarnation: Incarnation,
     /// The latest incarnation received from each node in this boot.
     peer_incarnations: Vec<Option<Incarnation>>,
+    /// `None` until recovery has finished, and in a node that behaves like an earlier release.
+    boots: Option<Box<BootExchange>>,
     ops: DiskState,
     drops: DropCounts,
     /// Empty between steps, as is `buffer`.
@@ -141,6 +145,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             entropy: [0; 32],
             incarnation: Incarnation(0),
             peer_incarnations: Vec::new(),
+            boots: None,
             ops: DiskState::default(),
             drops: DropCounts::default(),
             effects: Effects::default(),
@@ -179,7 +184,10 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                 }
                 let store = store.with_lease(self.options.lease.unwrap_or_default());
                 let store = store.with_salt(u64::from_le_bytes(entropy.as_chunks().0[0]));
-                let tag = DiskTag::draw(TimeoutRng::new(entropy).word());
+                let mut rng = TimeoutRng::new(entropy);
+                let tag = DiskTag::draw(rng.word());
+                let nonce = (rng.word() >> 32) as u32;
+                let store = store.with_nonce(self.options.has_boot_histories().then_some(nonce));
                 let tag = self.options.has_controls().then_some(tag);
                 self.store = Some(store.with_tag(tag, self.options.tags_founder_disk));
             }
@@ -219,8 +227,9 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         if let Some(halting) = &self.halting {
             return Some(halting.until);
         }
+        let boots = self.boots.as_deref().and_then(BootExchange::deadline);
         earlier(
-            self.store_deadline(),
+            earlier(self.store_deadline(), boots),
             self.replica.as_ref().and_then(Replica::deadline),
         )
     }
@@ -333,7 +342,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             self.drops.misdirected += 1;
             return;
         }
-        if !self.admits_peer(from, incarnation) {
+        if !self.admits_peer(now.mono, from, incarnation) {
             return;
         }
         // Release 0.1.0 drops the control messages of a newer peer, and its later ballots.
@@ -357,6 +366,9 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             self.drops.malformed += 1;
             return;
         };
+        if !self.admits_boot(now.mono, (from, incarnation), &body) {
+            return;
+        }
         self.on_peer_frame(from, incarnation, out);
         let Some(replica) = &mut self.replica else {
             return;
@@ -412,6 +424,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                 None
             });
         }
+        self.report_boots(now.mono, out);
         if let Some(replica) = self
             .replica
             .as_mut()
@@ -483,6 +496,8 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             .expect("the store becomes ready only once");
         self.incarnation = recovered.incarnation;
         self.corruption = recovered.lost;
+        let boots = self.store.as_mut().and_then(Store::take_boots);
+        self.boots = boots.map(|it| Box::new(BootExchange::new(it, &self.config, now.mono)));
         out.push(Output::Ready);
         let settings = (self.config.clone(), self.options.clone());
         let replica = Replica::unrecovered(settings, self.entropy, &recovered, machine, probe, now);
@@ -542,6 +557,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             }
             if !self.effects.records.is_empty() {
                 let mut records = std::mem::take(&mut self.effects.records);
+                self.note_progress(&records);
                 self.with_store(out, |store, disk, probe| {
                     store.append(records.drain(..), disk, probe);
                     None
@@ -570,6 +586,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
                 }
                 None => match self.poll_store(out) {
                     None => {
+                        self.note_progress(&[]);
                         self.notify(out);
                         return self.check_invariants(now.mono);
                     }
@@ -704,6 +721,7 @@ fn values_fit_log(message: &Message) -> bool {
 }
 
 mod application;
+mod boot_exchange;
 mod halting;
 
 #[doc(hidden)]

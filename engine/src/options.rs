@@ -123,6 +123,11 @@ impl Options {
         self.max_version > ClusterVersion::FIRST
     }
 
+    /// Whether the node stores and exchanges boot histories. Builds without version 3 do not.
+    pub(crate) fn has_boot_histories(&self) -> bool {
+        self.max_version >= ClusterVersion::THIRD
+    }
+
     /// The true time for which a grant of this node lasts at least, if leases are on.
     #[inline]
     pub(crate) fn grant_length(&self) -> Option<Span> {

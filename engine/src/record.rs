@@ -42,6 +42,15 @@ pub enum Record {
     },
 }
 
+/// Returns one past the highest slot for which these records hold a value.
+pub(crate) fn logged_end(records: &[Record]) -> Slot {
+    let end = |record: &Record| match record {
+        Record::Vote { slot, .. } | Record::Learned { slot, .. } => Some(slot.next()),
+        Record::ChosenBelow { .. } | Record::Installed { .. } => None,
+    };
+    records.iter().filter_map(end).max().unwrap_or_default()
+}
+
 /// Returns the commit index according to these records.
 pub(crate) fn logged_commit_index(records: &[Record]) -> Slot {
     let chosen_below = |record: &Record| match record {

@@ -51,6 +51,7 @@ use leadership::profiles::Profiles;
 use membership::eras::Eras;
 use membership::greetings::Greetings;
 use membership::reconfiguration::Reconfiguration;
+pub(crate) use paxos::Core;
 use prelude::*;
 use reads::leader_reads::LeaderReads;
 use reads::lease_grantor::LeaseGrantor;
@@ -326,6 +327,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                     core.halt(Halt::PromiseLost, HaltCause::UnknownDisk(from), fx);
                 }
             }
+            Control::Boots { .. } | Control::BootVerdict { .. } | Control::LaterBoot { .. } => {}
         }
     }
 

@@ -208,6 +208,15 @@ pub enum HaltCause {
         "{0} has recorded a different disk for this founder; a disk that was formatted again must join as a new member"
     )]
     UnknownDisk(NodeId),
+    /// This peer knows a boot, a promise or an accept of the member that its disk lacks. The node
+    /// writes a `refused-` file, and halts with [`Halt::PromiseLost`](crate::io::Halt::PromiseLost)
+    /// at this boot and every later one.
+    #[error(
+        "{0} knows a later state of this member, so this data is an old copy or a clone, and may lack \
+         promises and acknowledged writes; unless its current data still exists, the member must be \
+         replaced by a new one"
+    )]
+    OldCopy(NodeId),
     /// A quorum of voters agrees on another state than this node's. The node halts with
     /// [`Halt::TwoValuesChosen`](crate::io::Halt::TwoValuesChosen). Replace it with a new member.
     #[error(

@@ -3,9 +3,12 @@
 
 use synod_port::files::Bytes;
 
+use crate::boots::{Boot, BootHistory, BootId, MAX_BOOTS, Progress};
 use crate::codec::Malformed;
 use crate::codec::frame::{self, Class, Frame, Header};
-use crate::codec::wire::{Reader, put_ballot, put_bytes, put_slot, put_u8, put_u32, put_u64};
+use crate::codec::wire::{
+    Reader, put_ballot, put_bytes, put_count, put_slot, put_u8, put_u32, put_u64,
+};
 use crate::control::{Control, Hello, LeaseId, Profile, ReadIndexId};
 use crate::ids::{ClusterId, Era, Incarnation, NodeId, NodeSet};
 use crate::leadership::MAX_POLICY_DATA_BYTES;
@@ -26,6 +29,9 @@ const TAKE_OVER: u8 = 22;
 const PROFILE: u8 = 23;
 const PROFILE_REPLY: u8 = 24;
 const DIGEST: u8 = 25;
+const BOOTS: u8 = 26;
+const BOOT_VERDICT: u8 = 27;
+const LATER_BOOT: u8 = 28;
 
 /// Returns the number that identifies the message's kind on the wire.
 #[must_use]
@@ -42,6 +48,9 @@ pub const fn kind(control: &Control) -> u8 {
         Control::LeaseRequest(_) => LEASE_REQUEST,
         Control::LeaseGrant { .. } => LEASE_GRANT,
         Control::LeaseRelease(_) => LEASE_RELEASE,
+        Control::Boots { .. } => BOOTS,
+        Control::BootVerdict { .. } => BOOT_VERDICT,
+        Control::LaterBoot { .. } => LATER_BOOT,
     }
 }
 
@@ -93,7 +102,20 @@ fn put(out: &mut Vec<u8>, control: &Control) {
             put_u8(out, u8::from(digest.is_some()));
             digest.iter().for_each(|digest| put_u64(out, *digest));
         }
-        Control::UnknownDisk { incarnation } => put_u64(out, incarnation.0),
+        Control::UnknownDisk { incarnation } | Control::LaterBoot { incarnation } => {
+            put_u64(out, incarnation.0);
+        }
+        Control::Boots {
+            history,
+            wants_verdict,
+        } => {
+            put_history(out, history);
+            put_u8(out, u8::from(*wants_verdict));
+        }
+        Control::BootVerdict { boot, is_copy } => {
+            put_boot_id(out, *boot);
+            put_u8(out, u8::from(*is_copy));
+        }
         Control::ReadIndex(request) => put_read_index_id(out, *request),
         Control::ReadIndexReply {
             request,
@@ -148,10 +170,58 @@ pub(crate) fn get(frame: &Frame<'_>) -> Result<Control, Malformed> {
             length: Span(from.u64()?),
         },
         LEASE_RELEASE => Control::LeaseRelease(get_lease_id(&mut from)?),
+        BOOTS => Control::Boots {
+            history: get_history(&mut from)?,
+            wants_verdict: from.flag()?,
+        },
+        BOOT_VERDICT => Control::BootVerdict {
+            boot: get_boot_id(&mut from)?,
+            is_copy: from.flag()?,
+        },
+        LATER_BOOT => Control::LaterBoot {
+            incarnation: Incarnation(from.counter("incarnation")?),
+        },
         _ => return Err(Malformed::Unknown("kind of message")),
     };
     from.end()?;
     Ok(control)
+}
+
+fn put_boot_id(out: &mut Vec<u8>, id: BootId) {
+    put_u64(out, id.incarnation.0);
+    put_u32(out, id.nonce);
+}
+
+fn get_boot_id(from: &mut Reader<'_>) -> Result<BootId, Malformed> {
+    Ok(BootId {
+        incarnation: Incarnation(from.counter("incarnation")?),
+        nonce: from.u32()?,
+    })
+}
+
+fn put_history(out: &mut Vec<u8>, history: &BootHistory) {
+    put_count(out, history.past.len());
+    for boot in history.past.iter().chain([&history.current]) {
+        put_boot_id(out, boot.id);
+        put_ballot(out, boot.progress.promised);
+        put_slot(out, boot.progress.end);
+    }
+}
+
+fn get_history(from: &mut Reader<'_>) -> Result<BootHistory, Malformed> {
+    let count = from.u32()? as usize;
+    if count >= MAX_BOOTS {
+        return Err(Malformed::Range("boots"));
+    }
+    let mut get_boot = || {
+        let (id, promised, end) = (get_boot_id(from)?, from.ballot()?, from.slot()?);
+        let progress = Progress { promised, end };
+        Ok(Boot { id, progress })
+    };
+    Ok(BootHistory {
+        past: (0..count).map(|_| get_boot()).collect::<Result<_, _>>()?,
+        current: get_boot()?,
+    })
 }
 
 fn put_read_index_id(out: &mut Vec<u8>, id: ReadIndexId) {
@@ -245,7 +315,7 @@ mod tests {
     use crate::ids::{Ballot, Slot};
 
     #[test]
-    fn read_and_lease_messages_round_trip_and_every_truncation_is_malformed() {
+    fn read_lease_and_boot_messages_round_trip_and_every_truncation_is_malformed() {
         let ballot = Ballot::ZERO.next_for(NodeId(2));
         let request = ReadIndexId {
             incarnation: Incarnation(3),
@@ -253,7 +323,19 @@ mod tests {
         };
         let (sent_at, length, below) = (Mono(u64::MAX), Span(6), Slot(7));
         let id = LeaseId { ballot, sent_at };
+        let (incarnation, nonce, promised) = (Incarnation(8), 9, ballot);
+        let (boot, end) = (BootId { incarnation, nonce }, Progress::UNKNOWN_END);
         for control in [
+            Control::Boots {
+                history: BootHistory::starting_with(boot)
+                    .followed_by(boot, Progress { promised, end }),
+                wants_verdict: true,
+            },
+            Control::BootVerdict {
+                boot,
+                is_copy: true,
+            },
+            Control::LaterBoot { incarnation },
             Control::ReadIndex(request),
             Control::ReadIndexReply {
                 request,

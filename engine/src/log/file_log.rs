@@ -9,6 +9,7 @@ use crate::config::Config;
 use crate::contract;
 use crate::effects::LogRewrite;
 use crate::ids::{Ballot, DiskTag, Lsn, NodeId, Slot};
+use crate::log::boot_ledger::BootLedger;
 use crate::log::disk::{Disk, DiskResult};
 use crate::log::identity::Identity;
 use crate::log::interface::{Log, LogEvent, Remedy};
@@ -159,6 +160,10 @@ impl Log for FileLog {
         probe: &mut impl Probe,
     ) {
         self.promises.remember_founder(node, tag, disk, probe);
+    }
+
+    fn save_boots(&mut self, boots: &BootLedger, disk: &mut Disk<'_>, probe: &mut impl Probe) {
+        self.promises.save_boots(boots, disk, probe);
     }
 
     fn set_lease(&mut self, lease: Span) {

@@ -17,6 +17,11 @@ impl FounderDisks {
     /// The byte offset of the table in a copy of the promise.
     const OFFSET: usize = 128;
 
+    /// Returns the offset after the table, in a cluster with so many `founders`.
+    pub(crate) fn end(founders: u8) -> usize {
+        Self::OFFSET + 4 * usize::from(founders.min(MAX_NODES))
+    }
+
     pub(crate) fn get(&self, node: NodeId) -> Option<DiskTag> {
         self.0[usize::from(node.0)].checked_sub(1).map(DiskTag)
     }
@@ -30,16 +35,18 @@ impl FounderDisks {
         Self(std::array::from_fn(|node| self.0[node].max(other.0[node])))
     }
 
-    pub(crate) fn put(&self, sector: &mut [u8]) {
-        let bytes = self.0.map(u32::to_le_bytes);
-        let bytes = bytes.as_flattened();
-        sector[Self::OFFSET..][..bytes.len()].copy_from_slice(bytes);
+    pub(crate) fn put(&self, sector: &mut [u8], founders: u8) {
+        let (bytes, table) = (
+            self.0.map(u32::to_le_bytes),
+            Self::OFFSET..Self::end(founders),
+        );
+        sector[table.clone()].copy_from_slice(&bytes.as_flattened()[..table.len()]);
     }
 
-    pub(crate) fn read(sector: &[u8]) -> Self {
-        let (entries, _) = sector[Self::OFFSET..].as_chunks();
+    pub(crate) fn read(sector: &[u8], founders: u8) -> Self {
+        let (entries, _) = sector[Self::OFFSET..Self::end(founders)].as_chunks();
         Self(std::array::from_fn(|node| {
-            u32::from_le_bytes(entries[node])
+            entries.get(node).copied().map_or(0, u32::from_le_bytes)
         }))
     }
 }

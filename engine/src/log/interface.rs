@@ -4,6 +4,7 @@ use synod_port::files::{FileName, OpId};
 
 use crate::effects::LogRewrite;
 use crate::ids::{Ballot, DiskTag, Lsn, NodeId, Slot};
+use crate::log::boot_ledger::BootLedger;
 use crate::log::disk::{Disk, DiskResult};
 use crate::log::file_log::FileLog;
 use crate::log::ring::RingLog;
@@ -86,6 +87,8 @@ log_interface! {
     fn founder_disk(self: &Self, node: NodeId) -> Option<DiskTag>;
     /// Stores the disk of a founder, unless one is known.
     fn remember_founder(self: &mut Self, node: NodeId, tag: DiskTag, disk: &mut Disk<'_>, probe: &mut impl Probe);
+    /// Replaces the boot ledger that is stored with the promise.
+    fn save_boots(self: &mut Self, boots: &BootLedger, disk: &mut Disk<'_>, probe: &mut impl Probe);
     /// Sets the lease length that is stored with the next promise.
     fn set_lease(self: &mut Self, lease: Span);
 

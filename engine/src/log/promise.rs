@@ -13,6 +13,7 @@ use crate::config::SECTOR;
 use crate::contract;
 use crate::ids::{Ballot, DiskTag, Incarnation, NodeId};
 use crate::log::backoff::Backoff;
+use crate::log::boot_ledger::BootLedger;
 use crate::log::disk::{Disk, DiskResult, Progress, Script};
 use crate::log::founder_disks::FounderDisks;
 use crate::log::identity::Identity;
@@ -47,6 +48,7 @@ pub(crate) struct PromiseCopy {
     /// The end of the synced log when the copy was written. A log that ends earlier is corrupt.
     pub synced: SyncedEnd,
     pub founders: FounderDisks,
+    pub boots: BootLedger,
     /// The longest lease that this node may have granted and that may not have ended.
     pub lease: Span,
 }
@@ -68,7 +70,8 @@ impl PromiseCopy {
         sector[8..16].copy_from_slice(&self.synced.group.to_le_bytes());
         sector[72..80].copy_from_slice(&self.synced.segment.to_le_bytes());
         self.identity.put(&mut sector);
-        self.founders.put(&mut sector);
+        self.founders.put(&mut sector, self.identity.nodes);
+        self.boots.put(&mut sector, self.identity.nodes);
         sector[504..].copy_from_slice(&self.lease.0.to_le_bytes());
         sector[16..24].copy_from_slice(&self.generation.to_le_bytes());
         sector[24..32].copy_from_slice(&self.incarnation.0.to_le_bytes());
@@ -100,9 +103,11 @@ impl PromiseCopy {
 
     /// Decodes the fields of a verified sector.
     pub(crate) fn fields_of(bytes: &[u8]) -> Self {
+        let identity = Identity::read(bytes);
         Self {
-            identity: Identity::read(bytes),
-            founders: FounderDisks::read(bytes),
+            identity,
+            founders: FounderDisks::read(bytes, identity.nodes),
+            boots: BootLedger::read(bytes, identity.nodes),
             lease: Span(u64_at(bytes, 504)),
             generation: u64_at(bytes, 16),
             incarnation: Incarnation(u64_at(bytes, 24)),
@@ -149,8 +154,8 @@ pub(crate) struct PromiseWriter {
     synced: SyncedEnd,
     /// The value of `synced` that is durable in every copy.
     recorded_end: SyncedEnd,
-    /// Whether `copy` has a founder's disk that no write has included yet.
-    has_new_founder: bool,
+    /// Whether `copy` has a founder's disk or a boot ledger that no write has included yet.
+    has_news_of_peers: bool,
     state: WriterState,
     /// The files that stay valid until a new pair is durable, and are then removed.
     old: Vec<FileName>,
@@ -196,7 +201,7 @@ impl PromiseWriter {
             requested: None,
             synced: copy.synced,
             recorded_end: SyncedEnd::default(),
-            has_new_founder: false,
+            has_news_of_peers: false,
             state: WriterState::Idle,
             old,
             leftovers: litter,
@@ -265,8 +270,22 @@ impl PromiseWriter {
             return;
         }
         self.copy.founders.insert(node, tag);
-        self.has_new_founder = true;
+        self.has_news_of_peers = true;
         if self.is_idle() && self.durable > Ballot::ZERO {
+            self.start_update(disk, probe);
+        }
+    }
+
+    /// Replaces the boot ledger in the copies.
+    pub(crate) fn save_boots<P: Probe>(
+        &mut self,
+        boots: &BootLedger,
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) {
+        self.copy.boots = *boots;
+        self.has_news_of_peers = true;
+        if self.is_idle() {
             self.start_update(disk, probe);
         }
     }
@@ -425,7 +444,7 @@ impl PromiseWriter {
         self.recorded_end = self.copy.synced;
         self.state = WriterState::Idle;
         self.requested = self.requested.filter(|ballot| *ballot > self.durable);
-        if self.requested.is_some() || self.copy.synced < self.synced || self.has_new_founder {
+        if self.requested.is_some() || self.copy.synced < self.synced || self.has_news_of_peers {
             self.start_update(disk, probe);
         }
         Some(DurablePromise(self.durable))
@@ -439,7 +458,7 @@ impl PromiseWriter {
             .unwrap_or(Ballot::ZERO)
             .max(self.copy.promised);
         self.copy.writes += 1;
-        self.has_new_founder = false;
+        self.has_news_of_peers = false;
         self.copy.synced = self.synced;
     }
 
@@ -525,6 +544,7 @@ mod tests {
 
     const COPY: PromiseCopy = PromiseCopy {
         founders: FounderDisks::NONE,
+        boots: BootLedger::EMPTY,
         lease: Span(0),
         identity: Identity::EXAMPLE,
         generation: 3,

@@ -14,7 +14,7 @@ use self::ring_reads::{RingFile, RingRange};
 use crate::bugs::Bug;
 use crate::config::SECTOR;
 use crate::contract;
-use crate::ids::Slot;
+use crate::ids::{NodeId, Slot};
 use crate::io::{Halt, Unsupported};
 use crate::log::backoff::Backoff;
 use crate::log::disk::{Disk, DiskResult, Progress, Script};
@@ -27,6 +27,7 @@ use crate::log::ring::{self, RecoveredRing};
 use crate::log::segment::{SegmentHeader, log_name, number_in, numbered_name};
 use crate::log::snapshot_file::{READ_BYTES, ScanError, SnapshotFile, SnapshotScan};
 use crate::log::snapshot_files;
+use crate::membership::MAX_NODES;
 use crate::probe::Probe;
 use crate::record::logged_commit_index;
 use crate::snapshot::StateBytes;
@@ -35,6 +36,8 @@ use crate::time::{Mono, Now};
 /// The prefix of the file that keeps a node halted after it found two values chosen in one slot.
 /// The slot's number follows the prefix.
 pub(crate) const HALT_PREFIX: &str = "halt-";
+/// The prefix of the file that keeps an old copy halted. The id of the peer that refused it follows.
+pub(crate) const REFUSED_PREFIX: &str = "refused-";
 /// The maximum number of concurrent reads.
 const MAX_CONCURRENT_READS: usize = 16;
 /// The number of attempts for each read. With backoff they span just over one second.
@@ -144,6 +147,8 @@ pub(crate) struct Recovery {
     reserve: Option<u64>,
     /// The slot in the name of a `halt-` file, if one exists.
     halted_at: Option<Slot>,
+    /// The peer in the name of a `refused-` file, if one exists. The files can still be read.
+    pub(super) refused_by: Option<NodeId>,
     number: u64,
     generation: u64,
 }
@@ -205,6 +210,7 @@ impl Recovery {
             part: None,
             reserve: None,
             halted_at: None,
+            refused_by: None,
             number: 1,
             generation: 0,
         };
@@ -559,6 +565,11 @@ impl Recovery {
             self.waiting.push_back(ReadTarget::RingLength(number).job());
         } else if let Some(slot) = number_in(file, HALT_PREFIX) {
             self.halted_at = Some(Slot(slot));
+        } else if let Some(peer) = number_in(file, REFUSED_PREFIX) {
+            self.refused_by = u8::try_from(peer)
+                .ok()
+                .filter(|it| *it < MAX_NODES)
+                .map(NodeId);
         } else if let Some(generation) = generation_in(file) {
             self.generation = self.generation.max(generation);
             self.promises.push(file);

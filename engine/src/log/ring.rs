@@ -110,6 +110,7 @@ use crate::config::Config;
 use crate::effects::LogRewrite;
 use crate::fact::Fact;
 use crate::ids::{Ballot, DiskTag, NodeId, Slot};
+use crate::log::boot_ledger::BootLedger;
 use crate::log::disk::{Disk, DiskResult};
 use crate::log::interface::{Log, LogEvent, Remedy};
 use crate::log::promise::PromiseCopy;
@@ -192,6 +193,11 @@ impl Log for RingLog {
             self.writer.edit_header().promise.founders.insert(node, tag);
             self.writer.advance(disk, probe);
         }
+    }
+
+    fn save_boots(&mut self, boots: &BootLedger, disk: &mut Disk<'_>, probe: &mut impl Probe) {
+        self.writer.edit_header().promise.boots = *boots;
+        self.writer.advance(disk, probe);
     }
 
     fn set_lease(&mut self, lease: Span) {

@@ -9,12 +9,14 @@ use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 
 use self::open::OpenStore;
 use self::repair::Repair;
+use crate::boots::{Boot, BootHistory, BootId, Progress};
 use crate::config::Config;
 use crate::contract;
 use crate::effects::LogRewrite;
 use crate::ids::{Ballot, DiskTag, Incarnation, Lsn, NodeId, Slot};
 use crate::io::{Halt, Unsupported};
 use crate::log::backoff::{Backoff, MAX_DELAY};
+use crate::log::boot_ledger::BootLedger;
 use crate::log::disk::{Disk, DiskResult};
 use crate::log::file_log::FileLog;
 use crate::log::founder_disks::FounderDisks;
@@ -30,7 +32,7 @@ use crate::log::segment::{number_in, numbered_name, segment_sectors};
 use crate::log::snapshot_files::SnapshotFiles;
 use crate::log::snapshot_reader::SnapshotReader;
 use crate::probe::Probe;
-use crate::record::Record;
+use crate::record::{Record, logged_end};
 use crate::recovered::Recovered;
 use crate::snapshot::{SnapshotChunk, SnapshotId, StateBytes};
 use crate::time::{Mono, Now, Span, earlier};
@@ -53,6 +55,12 @@ pub(crate) struct Store {
     lease: Span,
     /// The longest lease that an earlier boot may have granted.
     earlier_lease: Span,
+    /// The nonce of this boot. Without one, the store keeps no boot ledger, like earlier releases.
+    nonce: Option<u32>,
+    /// The history of this boot and the stored boots of the peers, until the node takes them.
+    boots: Option<(BootHistory, Vec<(NodeId, Boot)>)>,
+    /// The peer that refused these files in an earlier boot, if that stopped recovery.
+    refused_by: Option<NodeId>,
     phase: Phase,
     /// The undecodable record that stopped recovery, if any.
     unsupported: Option<Unsupported>,
@@ -160,6 +168,7 @@ pub(crate) fn format_as(
         generation: 0,
         incarnation,
         founders: FounderDisks::NONE,
+        boots: BootLedger::EMPTY,
         lease: Span(0),
         promised: Ballot::ZERO,
         writes: 1,
@@ -171,6 +180,22 @@ pub(crate) fn format_as(
             .to_vec(),
         LogMedium::PersistentMemory(size) => vec![ring::format(copy, size)],
     }
+}
+
+/// Returns the history of the boot `id`, and the stored boots of the peers.
+fn continue_ledger(found: &RecoveredFiles, id: BootId) -> (BootHistory, Vec<(NodeId, Boot)>) {
+    let Some((history, peers)) = found.promise.boots.decode(found.promise.incarnation) else {
+        return (BootHistory::starting_with(id), Vec::new());
+    };
+    let snapshot_end = found.snapshots.last().map_or(Slot(0), |it| it.id.below);
+    let progress = Progress {
+        promised: found.promise.promised,
+        end: match found.lost {
+            Some(_) => Progress::UNKNOWN_END,
+            None => logged_end(&found.log.records).max(snapshot_end),
+        },
+    };
+    (history.followed_by(id, progress), peers)
 }
 
 impl Store {
@@ -187,6 +212,9 @@ impl Store {
             salt: 0,
             lease: Span(0),
             earlier_lease: Span(0),
+            nonce: None,
+            boots: None,
+            refused_by: None,
             phase: Phase::Reading(Recovery::start(identity, sectors, disk)),
             unsupported: None,
             redundancy_losses: Vec::new(),
@@ -206,6 +234,33 @@ impl Store {
     /// Sets the random number that a new ring takes as its salt.
     pub(crate) fn with_salt(self, salt: u64) -> Self {
         Self { salt, ..self }
+    }
+
+    /// Sets the nonce that identifies this boot in the boot ledger.
+    pub(crate) fn with_nonce(self, nonce: Option<u32>) -> Self {
+        Self { nonce, ..self }
+    }
+
+    /// Returns the history of this boot and the stored boots of the peers, once.
+    pub(crate) const fn take_boots(&mut self) -> Option<(BootHistory, Vec<(NodeId, Boot)>)> {
+        self.boots.take()
+    }
+
+    /// Replaces the boot ledger. Ignored until recovery has finished.
+    pub(crate) fn save_boots<P: Probe>(
+        &mut self,
+        boots: &BootLedger,
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) {
+        if let Phase::Ready(open) = &mut self.phase {
+            open.log.save_boots(boots, disk, probe);
+        }
+    }
+
+    /// Returns the peer that refused these files in an earlier boot, if that stopped recovery.
+    pub(crate) const fn refused_by(&self) -> Option<NodeId> {
+        self.refused_by
     }
 
     /// Sets the length of the leases that this boot grants. It is durable before the node is ready, so
@@ -279,6 +334,10 @@ impl Store {
                 let needs_memory = result.as_ref().is_ok_and(|found| found.ring.is_some());
                 if needs_memory && !disk.supports_memory() {
                     result = Err(Halt::Foreign);
+                }
+                self.refused_by = recovery.refused_by.filter(|_| result.is_ok());
+                if self.refused_by.is_some() {
+                    result = Err(Halt::PromiseLost);
                 }
                 match result {
                     Ok(found) if !found.needs_durable_names() => {
@@ -566,7 +625,15 @@ impl Store {
         self.earlier_lease = copy.lease;
         let takes_tag = self.tags_founder || copy.incarnation == Incarnation::NEW_MEMBER;
         let incarnation = copy.incarnation.next_boot(self.tag.filter(|_| takes_tag));
+        let id = self.nonce.map(|nonce| BootId { incarnation, nonce });
+        self.boots = id.map(|id| continue_ledger(&found, id));
         let promise = PromiseCopy {
+            boots: self
+                .boots
+                .as_ref()
+                .map_or(BootLedger::EMPTY, |(history, peers)| {
+                    BootLedger::new(history, peers, config.nodes)
+                }),
             incarnation: injected::incarnation_not_kept(incarnation, &copy, probe),
             founders: self.tag.map_or(FounderDisks::NONE, |_| copy.founders),
             lease: copy.lease.max(self.lease),

@@ -32,7 +32,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         match (&self.replica, self.halted) {
             (Some(replica), _) => replica.halt_cause(),
             (None, Some(Halt::TwoValuesChosen(slot))) => Some(HaltCause::HaltedEarlier(slot)),
-            (None, _) => None,
+            (None, _) => self.store.as_ref()?.refused_by().map(HaltCause::OldCopy),
         }
     }
 

@@ -1,12 +1,12 @@
 //! Persistent halts. A halt whose cause the next boot could not detect is first recorded in a
-//! `halt-` file.
+//! `halt-` or `refused-` file.
 
 use synod_port::files::DiskOp;
 
 use crate::ids::Slot;
 use crate::io::{Halt, Input};
 use crate::log::disk::{Disk, Progress, Script};
-use crate::log::recovery::HALT_PREFIX;
+use crate::log::recovery::{HALT_PREFIX, REFUSED_PREFIX};
 use crate::log::segment::numbered_name;
 use crate::status::HaltCause;
 use crate::time::{Mono, Span};
@@ -32,10 +32,12 @@ impl PendingHalt {
         now: Mono,
         disk: &mut Disk<'_>,
     ) -> Option<Self> {
-        let Halt::TwoValuesChosen(Slot(slot)) = halt else {
-            return None;
+        let file = match (halt, cause) {
+            (Halt::TwoValuesChosen(Slot(slot)), _) => numbered_name(HALT_PREFIX, slot),
+            // The next boot might reach only peers that do not know the original.
+            (_, Some(HaltCause::OldCopy(peer))) => numbered_name(REFUSED_PREFIX, peer.0.into()),
+            _ => return None,
         };
-        let file = numbered_name(HALT_PREFIX, slot);
         // The name alone keeps the node halted, so it becomes durable first.
         let mut ops = vec![DiskOp::Create(file), DiskOp::SyncDir];
         if let Some(cause) = cause {

@@ -188,7 +188,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     }
 
     /// Sends a greeting that `peer` should answer.
-    pub(super) fn greet(&mut self, peer: NodeId) {
+    pub(crate) fn greet(&mut self, peer: NodeId) {
         self.send_hello(peer, true);
     }
 

@@ -9,6 +9,7 @@ mod interrupted_changes;
 mod large_state;
 mod membership;
 mod offline;
+mod old_copies;
 mod operations;
 mod persistent;
 mod released;

@@ -7,6 +7,7 @@ use crate::bugs::Bug;
 use crate::fact::Fact;
 use crate::ids::{Era, Slot};
 use crate::io::Halt;
+use crate::log::boot_ledger::BootLedger;
 use crate::log::founder_disks::FounderDisks;
 use crate::log::promise::PromiseCopy;
 use crate::log::replay::salvage::salvage;
@@ -375,7 +376,10 @@ impl Recovery {
         let synced = self.copies.iter().map(|copy| copy.synced).max();
         let founders = self.copies.iter().map(|copy| copy.founders);
         let lease = self.copies.iter().map(|copy| copy.lease).max();
+        let age = |copy: &&PromiseCopy| (copy.incarnation, copy.generation, copy.writes);
+        let latest = self.copies.iter().max_by_key(age);
         Ok(PromiseCopy {
+            boots: latest.map_or(BootLedger::EMPTY, |copy| copy.boots),
             founders: founders.fold(FounderDisks::NONE, FounderDisks::merge),
             lease: lease.unwrap_or_default(),
             identity,

@@ -7,6 +7,7 @@ use super::Recovery;
 use crate::bugs::Bug;
 use crate::config::SECTOR;
 use crate::ids::{Ballot, Incarnation};
+use crate::log::boot_ledger::BootLedger;
 use crate::log::founder_disks::FounderDisks;
 use crate::log::promise::{PromiseCopy, SyncedEnd};
 use crate::log::sector::Sector;
@@ -31,6 +32,7 @@ pub(super) fn start_without_promise<P: Probe>(
         promised: Ballot::ZERO,
         writes: 0,
         founders: FounderDisks::NONE,
+        boots: BootLedger::EMPTY,
         lease: Span(0),
         synced: SyncedEnd::default(),
     })

@@ -14,7 +14,7 @@ use crate::effects::LogRewrite;
 use crate::ids::Slot;
 use crate::log::medium::RingSize;
 use crate::log::promise::PromiseCopy;
-use crate::record::Record;
+use crate::record::{Record, logged_end};
 
 /// The distance between the positions of a corrupt log and those of its replacement.
 const REPAIR_POSITION_GAP: u64 = 1 << 40;
@@ -106,14 +106,10 @@ impl RingState {
 
     /// Appends a batch that takes `bytes` bytes.
     pub(super) fn push(&mut self, records: Arc<[Record]>, bytes: u64) {
-        let slots = records.iter().filter_map(|record| match record {
-            Record::Vote { slot, .. } | Record::Learned { slot, .. } => Some(slot.next()),
-            Record::ChosenBelow { .. } | Record::Installed { .. } => None,
-        });
         let earlier = self.batches.back().map(|batch| batch.needed_below);
         self.batches.push_back(Batch {
             positions: self.end..self.end + bytes,
-            needed_below: slots.chain(earlier).max().unwrap_or_default(),
+            needed_below: logged_end(&records).max(earlier.unwrap_or_default()),
             records,
         });
         self.end += bytes;

@@ -67,6 +67,7 @@ fn missing_stale_or_unreadable_promise_copy_is_corrupt() {
     let copy = |writes| {
         let copy = PromiseCopy {
             founders: crate::log::founder_disks::FounderDisks::NONE,
+            boots: crate::log::boot_ledger::BootLedger::EMPTY,
             identity: Identity::of(&config()),
             generation: 3,
             incarnation: Incarnation(1),

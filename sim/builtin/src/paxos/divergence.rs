@@ -46,6 +46,7 @@ pub(super) fn explain_halt<M: StreamingStateMachine, P: Probe>(
         && let Some(cause) = node.halt_cause()
     {
         *reason = cause.to_string();
-        *damaged = matches!(cause, HaltCause::HaltedEarlier(_)) || has_diverged(node);
+        *damaged = matches!(cause, HaltCause::HaltedEarlier(_) | HaltCause::OldCopy(_))
+            || has_diverged(node);
     }
 }

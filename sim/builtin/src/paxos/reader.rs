@@ -73,7 +73,7 @@ mod reply {
 }
 
 /// The names of the peer messages, indexed by tag minus 1.
-const NAMES: [&str; 25] = [
+const NAMES: [&str; 28] = [
     "canvass",
     "canvass-reply",
     "prepare",
@@ -99,6 +99,9 @@ const NAMES: [&str; 25] = [
     "profile",
     "profile-reply",
     "digest",
+    "boots",
+    "boot-verdict",
+    "later-boot",
 ];
 
 /// The size of an encoded ballot in bytes.
