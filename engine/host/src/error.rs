@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use synod_engine::io::Halt;
 use synod_engine::offline::OfflineError;
 
-use crate::names::{Address, NodeName};
+use crate::names::{Address, MemberName, NodeName};
 
 /// The reason why a node could not be formatted or started, or has stopped.
 #[derive(Debug, thiserror::Error)]
@@ -64,6 +64,17 @@ pub enum HostError {
     /// The cluster has no founder of this name.
     #[error("{0} is not a founder of the cluster; format it as a new member")]
     NotAFounder(NodeName),
+    /// The member of this data directory is running from another one.
+    #[error(
+        "{member} is already running at {address}, so this data directory is a clone; format an empty \
+         directory as a new member instead, or stop that node before you move its directory"
+    )]
+    AlreadyRunning {
+        /// The member.
+        member: MemberName,
+        /// The address at which it answered.
+        address: Address,
+    },
     /// A setting is invalid.
     #[error("invalid settings: {0}")]
     Settings(String),

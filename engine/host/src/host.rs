@@ -27,7 +27,7 @@ use crate::names::{Address, ClusterName, MemberName, NodeName};
 use crate::net::envelope::OVERHEAD_BYTES;
 use crate::net::handshake::Gate;
 use crate::net::{OutputBudget, Tcp, Transport};
-use crate::node::{Command, EventLoop, Inbound, Inboxes, LocalTransport, NotificationHook};
+use crate::node::{Command, EventLoop, Inbound, Inboxes, LocalTransport, NotificationHook, twin};
 use crate::status::NodeStatus;
 
 /// The chunks of frames that may wait for the event loop, from peers and separately from clients.
@@ -413,6 +413,11 @@ impl HostBuilder {
         P: Probe,
     {
         let (manifest, transport) = (self.manifest, self.transport);
+        // A node that listens on its own address, or on any free port, has no twin there.
+        let mut twin = (manifest.address.clone(), None);
+        if self.listen != manifest.address && !self.listen.has_any_port() {
+            twin.1 = twin::member_at(&*transport, &manifest, &twin.0).await;
+        }
         let listener = transport.listen(&self.listen).await;
         let listener = listener.map_err(|cause| HostError::Listen {
             address: self.listen,
@@ -457,6 +462,19 @@ impl HostBuilder {
             self.hook,
         );
         let member = event_loop.recover().await?;
+        if let Some(former) = event_loop
+            .former_address()
+            .filter(|_| twin.1 != Some(member))
+        {
+            twin = (
+                former.clone(),
+                twin::member_at(&*transport, &manifest, former).await,
+            );
+        }
+        if twin.1 == Some(member) {
+            let address = twin.0;
+            return Err(HostError::AlreadyRunning { member, address });
+        }
 
         let mut settings = ClientSettings::new(manifest.cluster.id, [manifest.address.clone()]);
         settings.name = manifest.node.to_string();

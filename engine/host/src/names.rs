@@ -57,13 +57,18 @@ impl Address {
         &self.0
     }
 
+    /// Whether the port is 0, which stands for any free port.
+    pub(crate) fn has_any_port(&self) -> bool {
+        self.0.ends_with(":0")
+    }
+
     /// Refuses the addresses on which a node can listen, but to which no peer can connect.
     pub(crate) fn check_reachable(&self) -> Result<(), ClusterError> {
         let is_wildcard = self
             .0
             .parse()
             .is_ok_and(|it: std::net::SocketAddr| it.ip().is_unspecified());
-        if is_wildcard || self.0.ends_with(":0") {
+        if is_wildcard || self.has_any_port() {
             return Err(ClusterError::Unreachable(self.clone()));
         }
         Ok(())

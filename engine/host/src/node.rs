@@ -11,6 +11,7 @@ mod operator;
 mod peers;
 mod readiness;
 mod session_guard;
+pub(crate) mod twin;
 
 pub(crate) use event_loop::{Command, EventLoop, Inboxes, NotificationHook};
 pub(crate) use inbound::{Inbound, LocalTransport};

@@ -45,6 +45,9 @@ pub fn open_backup<M: StreamingStateMachine>(
 /// `source` is a backup, or the data directory of a member of a cluster that has lost its quorum for
 /// good. The acknowledged writes that never reached that member are then lost.
 ///
+/// Never restore twice with one `cluster`. Both directories would be its only founder, and each
+/// would acknowledge writes by itself. This function cannot detect that.
+///
 /// # Errors
 /// If the source is unusable, `dir` has files, or `cluster` has the source's id or several founders.
 pub fn restore<M: StreamingStateMachine>(

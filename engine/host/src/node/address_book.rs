@@ -19,6 +19,8 @@ pub(crate) struct AddressBook {
     /// The founders' addresses, overwritten by those of each membership.
     configured: Addresses,
     announced: BTreeMap<NodeName, (MemberName, Address)>,
+    /// The announcements of the open connections from peers, oldest first.
+    connected: Vec<(MemberName, Address)>,
     proposed: Addresses,
     epoch: u64,
 }
@@ -28,6 +30,7 @@ impl AddressBook {
         Self {
             configured: founders,
             announced: BTreeMap::new(),
+            connected: Vec::new(),
             proposed: BTreeMap::new(),
             epoch: 0,
         }
@@ -43,6 +46,32 @@ impl AddressBook {
 
     pub(crate) fn announce(&mut self, member: MemberName, address: Address) {
         self.announced.insert(member.node(), (member, address));
+    }
+
+    /// Returns the address of `node` in the membership, or else in the manifest.
+    pub(crate) fn configured(&self, node: NodeName) -> Option<&Address> {
+        self.configured.get(&node)
+    }
+
+    /// Notes a new connection from `member`, and the address that it announces.
+    pub(crate) fn connect(&mut self, member: MemberName, address: Address) {
+        self.connected.push((member, address.clone()));
+        self.announce(member, address);
+    }
+
+    /// Notes the end of a connection. The address of the member's latest open connection then counts
+    /// again, so a clone that was refused does not leave the original unreachable.
+    pub(crate) fn disconnect(&mut self, member: MemberName, address: &Address) {
+        let is_closed = |open: &(_, _)| open.0 == member && open.1 == *address;
+        if let Some(at) = self.connected.iter().position(is_closed) {
+            self.connected.remove(at);
+        }
+        let latest = self.connected.iter().rfind(|open| open.0 == member);
+        if let Some((latest, announced)) = latest.zip(self.announced.get_mut(&member.node()))
+            && announced.0 == member
+        {
+            announced.clone_from(latest);
+        }
     }
 
     /// Sets the addresses of the members that a change would add.

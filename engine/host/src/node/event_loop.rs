@@ -29,7 +29,7 @@ use crate::data_dir::Manifest;
 use crate::disk::{Completion, DiskThreads};
 use crate::error::HostError;
 use crate::host::Exit;
-use crate::names::{MemberName, NodeName};
+use crate::names::{Address, MemberName, NodeName};
 use crate::net::envelope::Notice;
 use crate::net::frames::Chunk;
 use crate::net::handshake::{Caller, Role, Welcome};
@@ -50,6 +50,8 @@ pub(crate) enum Command {
         outbox: Arc<Outbox>,
         answer: oneshot::Sender<Result<(Option<ClientAddr>, Welcome), Refusal>>,
     },
+    /// A connection from this peer, which announced this address, has ended.
+    PeerLeft(MemberName, Address),
     /// Counts and logs a refused connection.
     Refused(String),
     Admin(AdminRequest, oneshot::Sender<AdminReply>),
@@ -189,6 +191,12 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
                 () = alarm.ring(self.node.deadline()) => self.step(clock::now(), Input::Deadline),
             }
         }
+    }
+
+    /// Returns the node's address in its membership, if that is not the one in its manifest.
+    pub(crate) fn former_address(&self) -> Option<&Address> {
+        let configured = self.router.peers.book().configured(self.manifest.node);
+        configured.filter(|it| **it != self.manifest.address)
     }
 
     /// Serves until the node stops.
@@ -344,6 +352,11 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
                     drop(answer.send(admitted));
                 }
             }
+            Command::PeerLeft(member, address) => {
+                router
+                    .peers
+                    .edit_book(|book| book.disconnect(member, &address));
+            }
             Command::Refused(text) => self.on_refused(&text),
             Command::Admin(request, answer) => {
                 drop(answer.send(self.operator.execute(node, now, request, router)));
@@ -380,7 +393,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
             Role::Peer {
                 member, address, ..
             } => {
-                peers.edit_book(|book| book.announce(member, address));
+                peers.edit_book(|book| book.connect(member, address));
                 Ok(None)
             }
             Role::Client => clients.admit(name, outbox, !caller.knows_secret).map(Some),

@@ -96,7 +96,15 @@ impl Inbound {
         // If this fails, the next read does too.
         let _ = frames::write(&mut stream, &[&frames::json(&Verdict::Ok(welcome))]).await;
         match (role, client, host) {
-            (Role::Peer { member, .. }, ..) => self.serve_peer(stream, member.0.node, &name).await,
+            (
+                Role::Peer {
+                    member, address, ..
+                },
+                ..,
+            ) => {
+                self.serve_peer(stream, member.0.node, &name).await;
+                let _ = self.commands.send(Command::PeerLeft(member, address));
+            }
             (Role::Client, Some(client), _) => self.serve_client(stream, client, &outbox).await,
             (Role::Admin, _, Some(host)) => drop(admin::serve(stream, &host).await),
             _ => {}
