@@ -6,6 +6,7 @@ mod dev;
 mod files;
 mod inspect;
 mod output;
+mod restore_mark;
 mod start;
 mod target;
 

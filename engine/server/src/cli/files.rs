@@ -8,6 +8,7 @@ use synod_host::{Address, Cluster, Flush, Host, LogStorage, NodeName, RingSize, 
 
 use super::Result;
 use super::output::Output;
+use super::restore_mark::restore_once;
 use super::target::load_cluster;
 use crate::store::Store;
 
@@ -133,7 +134,8 @@ pub(super) struct Restore {
     /// The data directory to create. It must be missing or empty
     #[arg(long, env = "SYNOD_KV_DIR")]
     dir: PathBuf,
-    /// A new cluster file from `init`, with one founder. Add the other members afterwards
+    /// A new cluster file from `init`, with one founder. It serves only one restore. Add the other
+    /// members afterwards
     #[arg(long, env = "SYNOD_KV_CLUSTER", value_name = "FILE")]
     cluster: PathBuf,
 }
@@ -141,7 +143,14 @@ pub(super) struct Restore {
 impl Restore {
     pub(super) fn run(self, output: Output) -> Result {
         let (cluster, _) = load_cluster(&self.cluster)?;
-        let source = offline::restore(&self.source, Store::default(), &self.dir, &cluster)?;
+        let source = restore_once(&self.cluster, || {
+            Ok(offline::restore(
+                &self.source,
+                Store::default(),
+                &self.dir,
+                &cluster,
+            )?)
+        })?;
         let text = format!(
             "restored cluster {} at applied index {} into {}, as r1 of cluster {}",
             source.cluster,

@@ -1,6 +1,7 @@
 //! The `synod-kv` program, as its users run it.
 #![expect(clippy::unwrap_used, reason = "a failed step fails the test")]
 
+mod copies;
 mod dev;
 mod directories;
 mod draining;
