@@ -4,6 +4,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
@@ -27,6 +28,8 @@ pub struct Tls {
     server: Option<Arc<ServerConfig>>,
     /// A node's own certificate, or the reason why its peers would reject it.
     own: Option<Result<CertificateDer<'static>, rustls::Error>>,
+    /// Whether callers would accept the own certificate as that of a server.
+    serves: bool,
 }
 
 impl Tls {
@@ -47,6 +50,7 @@ impl Tls {
             client: Arc::new(client),
             server: None,
             own: None,
+            serves: false,
         })
     }
 
@@ -68,6 +72,16 @@ impl Tls {
         let client = client_builder(roots.clone())
             .with_client_auth_cert(chain.clone(), private.clone_key())
             .map_err(mismatch)?;
+        let serves = ParsedCertificate::try_from(&chain[0]).and_then(|own| {
+            let algorithms = provider().signature_verification_algorithms.all;
+            verify_server_cert_signed_by_trust_anchor(
+                &own,
+                &roots,
+                &chain[1..],
+                UnixTime::now(),
+                algorithms,
+            )
+        });
         let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider())
             .allow_unauthenticated()
             .build()
@@ -85,11 +99,12 @@ impl Tls {
             client: Arc::new(client),
             server: Some(Arc::new(server)),
             own,
+            serves: serves.is_ok(),
         })
     }
 
     /// Checks that the own certificate is valid now, comes from a trusted authority, and has the
-    /// names of `node`.
+    /// names of `node`. Logs a warning if it does not allow server authentication.
     ///
     /// # Errors
     /// If peers or clients would reject it.
@@ -101,6 +116,12 @@ impl Tls {
             Some(own) => own.as_ref().map_err(|error| invalid(&describe(error)))?,
             None => return Err(invalid("there is no certificate")),
         };
+        if !self.serves {
+            tracing::warn!(
+                "the certificate of {node} does not allow server authentication, so peers and clients \
+                 cannot connect to it; its extendedKeyUsage needs serverAuth and clientAuth"
+            );
+        }
         let names = Self::names_of(cluster, node);
         if names.iter().all(|name| has_name(own, name)) {
             return Ok(());
@@ -157,11 +178,16 @@ pub(super) fn explain(error: io::Error) -> io::Error {
 }
 
 fn describe(error: &rustls::Error) -> String {
-    use rustls::CertificateError::{BadSignature, UnknownIssuer};
+    use rustls::CertificateError::{
+        BadSignature, InvalidPurpose, InvalidPurposeContext, UnknownIssuer,
+    };
     match error {
         rustls::Error::InvalidMessage(_) => "the other end does not use TLS".to_owned(),
         rustls::Error::InvalidCertificate(BadSignature | UnknownIssuer) => {
             "the certificate is not signed by a trusted authority".to_owned()
+        }
+        rustls::Error::InvalidCertificate(InvalidPurpose | InvalidPurposeContext { .. }) => {
+            "the certificate's extendedKeyUsage needs serverAuth and clientAuth".to_owned()
         }
         rustls::Error::AlertReceived(alert) => {
             format!("the other end rejected the certificate or the handshake ({alert:?})")

@@ -24,6 +24,7 @@ use tokio::sync::Notify;
 
 use super::Result;
 use super::output::Output;
+use super::target::warn_if_public;
 use crate::resp::RespServer;
 use crate::store::Store;
 use crate::{memory, metrics, upkeep};
@@ -150,6 +151,7 @@ impl Arguments {
         }
         let mut builder = HostBuilder::open(&self.dir)?;
         builder.listen = self.listen.clone().unwrap_or(builder.listen);
+        warn_if_public(&self.dir.join("host.toml"));
         self.tuning.apply(&mut builder);
         let transport = self
             .security
@@ -231,6 +233,9 @@ impl Security {
             metrics.filter(|it| !self.insecure && !self.insecure_metrics && !is_loopback(it))
         {
             return Err(format!("{address} is not a loopback address, and metrics have no TLS; pass --insecure-metrics").into());
+        }
+        for file in self.password_file.iter().chain(&self.tls_key) {
+            warn_if_public(file);
         }
         let mut tls = None;
         if let (Some(authority), Some(certificate), Some(key)) =

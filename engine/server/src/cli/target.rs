@@ -1,5 +1,6 @@
 //! The options with which a command reaches a running cluster.
 
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -53,9 +54,23 @@ impl Target {
     }
 }
 
+/// Warns if every user may read the file `path`, which holds a secret.
+pub(super) fn warn_if_public(path: &Path) {
+    if path
+        .metadata()
+        .is_ok_and(|it| it.is_file() && it.mode() & 0o004 != 0)
+    {
+        tracing::warn!(
+            "{0} holds a secret, but is world-readable; run `chmod o-r {0}`",
+            path.display()
+        );
+    }
+}
+
 /// Reads a cluster from its file or from a folder. A data directory also gives its node's address.
 pub(super) fn load_cluster(path: &Path) -> Result<(Cluster, Option<Address>)> {
     if !path.is_dir() {
+        warn_if_public(path);
         return Ok((Cluster::load(path)?, None));
     }
     if path
