@@ -1,6 +1,7 @@
 //! The description of a cluster that all of its nodes and operators share.
 
 use std::collections::BTreeMap;
+use std::ffi::OsStr;
 use std::fmt::{self, Debug, Formatter};
 use std::io::Write;
 use std::path::Path;
@@ -12,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use synod_engine::ids::{ClusterId, NodeId};
 use synod_engine::membership::MAX_NODES;
 
-use crate::directory::write_new_file;
+use crate::directory::{Directory, write_new_file};
 use crate::error::HostError;
 use crate::names::{Address, ClusterName, NodeName, ParseError};
 
@@ -31,6 +32,10 @@ impl Secret {
     #[must_use]
     pub fn new(text: impl Into<String>) -> Self {
         Self(text.into())
+    }
+
+    pub(crate) fn generate() -> Self {
+        Self(hex::encode(random::<32>()))
     }
 
     /// Whether `guess` is the secret. The time that this takes does not depend on how close it is.
@@ -65,6 +70,12 @@ pub struct Cluster {
     pub id: ClusterName,
     /// Peers and operators must know it. Clients do not need it.
     pub secret: Secret,
+    /// The secret that will replace `secret`. See [`RotationStep`](crate::RotationStep).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) next_secret: Option<Secret>,
+    /// The secret that `secret` has replaced, while nodes still accept it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) previous_secret: Option<Secret>,
     /// The number of client sessions that the cluster keeps. It can never change. Default 4,096.
     pub sessions: u32,
     /// The addresses of the founders, from r1 on. Their number can never change, even if the
@@ -84,7 +95,9 @@ impl Cluster {
         let founders = founders.collect::<Result<_, ParseError>>();
         let cluster = Self {
             id: ClusterName(ClusterId(u64::from_le_bytes(random()))),
-            secret: Secret(hex::encode(random::<32>())),
+            secret: Secret::generate(),
+            next_secret: None,
+            previous_secret: None,
             sessions: 4096,
             founders: founders.map_err(|error| HostError::Settings(error.to_string()))?,
         };
@@ -140,7 +153,11 @@ impl Cluster {
             return Err(ClusterError::SharedAddress(founders[index].clone()));
         }
         founders.iter().try_for_each(Address::check_reachable)?;
-        if self.secret.0.len() < MIN_SECRET_BYTES {
+        if self.next_secret.is_some() && self.previous_secret.is_some() {
+            return Err(ClusterError::ThreeSecrets);
+        }
+        let mut secrets = self.other_secret().into_iter().chain([&self.secret]);
+        if secrets.any(|secret| secret.0.len() < MIN_SECRET_BYTES) {
             return Err(ClusterError::ShortSecret);
         }
         if !(1..=1 << 24).contains(&self.sessions) {
@@ -161,6 +178,8 @@ pub(crate) enum ClusterError {
     Unreachable(Address),
     #[error("the secret needs at least {MIN_SECRET_BYTES} characters")]
     ShortSecret,
+    #[error("it cannot have both a `next_secret` and a `previous_secret`")]
+    ThreeSecrets,
     #[error("`sessions` must be 1 to 16,777,216")]
     SessionCount,
 }
@@ -202,4 +221,22 @@ pub(crate) fn to_toml(path: &Path, value: &impl Serialize) -> Result<String, Hos
     Ok(format!(
         "# This file holds the cluster's secret.\nformat = {FORMAT}\n{body}"
     ))
+}
+
+/// Replaces the values in a TOML file, and keeps its lines of comments.
+pub(crate) fn replace_toml(
+    dir: &Directory,
+    name: &OsStr,
+    value: &impl Serialize,
+) -> Result<(), HostError> {
+    let path = dir.path().join(name);
+    let new = to_toml(&path, value)?;
+    let with_comments = |old: &str| {
+        let is_lost = |line: &&str| line.starts_with('#') && !new.lines().any(|it| it == *line);
+        old.lines()
+            .filter(is_lost)
+            .fold(new.clone(), |text, line| text + line + "\n")
+    };
+    dir.rewrite(name, with_comments)
+        .map_err(HostError::file("write", &path))
 }

@@ -3,8 +3,9 @@
 
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Write};
 use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{AtFlags, Mode, OFlags, RenameFlags};
@@ -115,6 +116,23 @@ impl Directory {
         draft.publish(name).map_err(failed)?;
         self.sync()?;
         Ok(written)
+    }
+
+    /// Durably replaces the text of a file in one step, and keeps its owner and its permissions.
+    pub(crate) fn rewrite(
+        &self,
+        name: &OsStr,
+        edit: impl FnOnce(&str) -> String,
+    ) -> io::Result<()> {
+        let old = self.open_file(name, OFlags::RDONLY)?;
+        let (metadata, text) = (old.metadata()?, edit(&io::read_to_string(old)?));
+        let mut draft = Draft::named(self, name)?;
+        fchown(&draft.file, Some(metadata.uid()), Some(metadata.gid()))?;
+        draft.file.set_permissions(metadata.permissions())?;
+        draft.file.write_all(text.as_bytes())?;
+        draft.file.sync_all()?;
+        self.rename(draft.name.as_deref().unwrap_or(name), name)?;
+        self.handle.sync_all()
     }
 }
 

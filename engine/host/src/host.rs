@@ -435,6 +435,7 @@ impl HostBuilder {
                 node: manifest.node,
                 settings: ClusterName(self.config.peer_cluster()),
                 secret: manifest.cluster.secret.clone(),
+                other_secret: manifest.cluster.other_secret().cloned(),
                 password: self.password,
             },
             max_request_bytes,

@@ -48,6 +48,7 @@ mod names;
 pub mod net;
 mod node;
 pub mod offline;
+mod rotation;
 mod status;
 
 pub use admin::{Admin, AdminError, AdminSettings, MemberEdit};
@@ -60,6 +61,7 @@ pub use error::HostError;
 pub use host::{Exit, Host, HostBuilder, HostHandle};
 pub use log_storage::{Flush, LogStorage};
 pub use names::{Address, ClusterName, MemberName, NodeName, ParseError};
+pub use rotation::RotationStep;
 pub use status::{Counters, MemberStatus, NodeStatus, RemovedMember};
 pub use synod_engine::client::{Answer, Call, CallError, Cause, ClientOptions, Merger};
 pub use synod_engine::log::RingSize;

@@ -1,6 +1,6 @@
 //! Operations on the data directory of a stopped node, and on backups.
 //!
-//! Each function takes the empty state as `machine`, and refuses a directory that a node has locked.
+//! `machine` is always the empty state. Each function refuses a directory that a node has locked.
 
 use std::path::Path;
 
@@ -10,11 +10,11 @@ use synod_engine::streaming::StreamingStateMachine;
 use synod_port::files::{DiskError, DiskOp};
 
 use crate::backup::{self, BackupInfo};
-use crate::cluster::Cluster;
-use crate::data_dir::{DataDir, Manifest};
+use crate::cluster::{Cluster, replace_toml};
+use crate::data_dir::{DataDir, MANIFEST, Manifest};
 use crate::disk::{DiskResult, Files};
 use crate::error::HostError;
-use crate::names::{ClusterName, NodeName};
+use crate::names::{Address, ClusterName, NodeName};
 
 /// Reads and verifies the files in `dir` as a start would, without changing them.
 ///
@@ -97,6 +97,42 @@ pub fn adopt<M: StreamingStateMachine>(
     manifest.version = ClusterVersion::FIRST.0;
     manifest.check_matches(&stored)?;
     files.dir().write_manifest(&manifest)
+}
+
+/// Gives the node in `dir` another `address`, or the secrets of `secrets_from` after a
+/// [step](crate::RotationStep) of their rotation. Returns the new manifest.
+///
+/// A node announces its address to the peers that it connects to. To record it in the membership,
+/// [add](crate::MemberEdit) the node again at that address.
+///
+/// # Errors
+/// If the directory is in use, peers cannot reach `address`, or `secrets_from` is another cluster.
+pub fn reconfigure(
+    dir: &Path,
+    address: Option<Address>,
+    secrets_from: Option<&Cluster>,
+) -> Result<Manifest, HostError> {
+    let dir = DataDir::lock(dir)?;
+    let mut manifest = Manifest::read(&dir)?;
+    if let Some(address) = address {
+        address.check_reachable().map_err(HostError::settings)?;
+        manifest.address = address;
+    }
+    if let Some(source) = secrets_from {
+        let own = &mut manifest.cluster;
+        if source.id != own.id {
+            return Err(HostError::Settings(format!(
+                "the node belongs to cluster {}, and the secrets to {}",
+                own.id, source.id
+            )));
+        }
+        source.validate().map_err(HostError::settings)?;
+        own.secret = source.secret.clone();
+        own.next_secret = source.next_secret.clone();
+        own.previous_secret = source.previous_secret.clone();
+    }
+    replace_toml(&dir, MANIFEST.as_ref(), &manifest)?;
+    Ok(manifest)
 }
 
 /// Returns the state after the whole log of a member.

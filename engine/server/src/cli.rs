@@ -2,6 +2,7 @@
 
 mod admin;
 mod bench;
+mod configure;
 mod dev;
 mod files;
 mod inspect;
@@ -56,6 +57,10 @@ enum Command {
     Snapshot(admin::Snapshot),
     /// End a rolling upgrade. After this, no node can be rolled back
     RaiseVersion(target::Target),
+    /// Take one of the three steps that replace the secret in a cluster file
+    RotateSecret(configure::RotateSecret),
+    /// Give a stopped node another address, or the secrets of a cluster file
+    Configure(configure::Configure),
     /// Write all keys and values to a file
     Backup(admin::Backup),
     /// Create the first node of a new cluster from a backup, or from a surviving node
@@ -96,6 +101,8 @@ pub fn main_with_probe(probe: impl Probe + Send + 'static) -> ExitCode {
         Command::TransferLeader(arguments) => arguments.run(output),
         Command::Snapshot(arguments) => arguments.run(output),
         Command::RaiseVersion(target) => admin::raise_version(&target, output),
+        Command::RotateSecret(arguments) => arguments.run(output),
+        Command::Configure(arguments) => arguments.run(output),
         Command::Backup(arguments) => arguments.run(output),
         Command::Restore(arguments) => arguments.run(output),
         Command::Inspect(arguments) => arguments.run(output),

@@ -169,6 +169,11 @@ impl Driver {
                     }
                 }
                 Envelope::Notice(Notice::Members(members)) => self.learn(members),
+                Envelope::Notice(Notice::Token { session, token }) => {
+                    self.tokens
+                        .entry(SessionId(session))
+                        .and_modify(|known| *known = token);
+                }
                 Envelope::Notice(Notice::Refused(refusal)) => {
                     tracing::warn!("{node} closed the connection: {refusal}");
                 }

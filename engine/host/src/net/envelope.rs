@@ -25,6 +25,8 @@ pub(crate) enum Notice {
     Members(Members),
     /// The node closes the connection.
     Refused(Refusal),
+    /// The session has this token from now on, because the cluster's secret is being replaced.
+    Token { session: u64, token: Token },
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -228,6 +228,8 @@ pub(crate) struct Gate {
     pub node: NodeName,
     pub settings: ClusterName,
     pub secret: Secret,
+    /// The next or the previous secret, during a rotation.
+    pub other_secret: Option<Secret>,
     pub password: Option<Secret>,
 }
 
@@ -292,7 +294,7 @@ impl Gate {
         let signed = [challenge, bytes].concat();
         let proves =
             |secret: &Secret| hmac::verify(&secret.key(KEY_PURPOSE), &signed, proof).is_ok();
-        let knows_secret = proves(&self.secret);
+        let knows_secret = proves(&self.secret) || self.other_secret.as_ref().is_some_and(proves);
         let is_client =
             matches!(hello.role, Role::Client) && self.password.as_ref().is_none_or(proves);
         if !knows_secret && !is_client {
@@ -348,6 +350,7 @@ mod tests {
             node: "r1".parse().unwrap(),
             settings: CLUSTER,
             secret: Secret::new("secret"),
+            other_secret: None,
             password: Some(Secret::new("password")),
         }
     }

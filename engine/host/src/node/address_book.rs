@@ -79,12 +79,21 @@ impl AddressBook {
         self.proposed = addresses;
     }
 
-    pub(crate) fn adopt(&mut self, membership: &Membership) {
+    /// Takes the addresses in `membership`, at the node `own`.
+    pub(crate) fn adopt(&mut self, membership: &Membership, own: NodeName) {
         if std::mem::replace(&mut self.epoch, membership.epoch) != membership.epoch {
             self.proposed.clear();
         }
         let stored: Addresses = serde_json::from_slice(&membership.data).unwrap_or_default();
-        self.configured.extend(stored);
+        for (node, address) in stored {
+            let former = self.configured.insert(node, address.clone());
+            // A peer that has moved may have no reason to connect, and announce its new address.
+            let is_outdated =
+                |(_, it): &(_, Address)| Some(it) == former.as_ref() && *it != address;
+            if node != own && self.announced.get(&node).is_some_and(is_outdated) {
+                self.announced.remove(&node);
+            }
+        }
         self.announced
             .retain(|_, (member, _)| !is_replaced(membership, *member));
     }
@@ -107,4 +116,29 @@ pub(crate) fn encode(addresses: &Addresses) -> Bytes {
 /// Whether `member` was removed, and another member now has its name.
 pub(crate) fn is_replaced(membership: &Membership, member: MemberName) -> bool {
     membership.is_retired(member.0) && membership.nodes().contains(member.0.node)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_move_in_the_membership_overrides_a_peer_s_announcement_of_its_former_address() {
+        let members = ["r1", "r2", "r3"].map(|it| it.parse::<MemberName>().unwrap());
+        let at = |hosts: [&str; 3]| -> Addresses {
+            let addresses = hosts.map(|host| format!("{host}:1").parse().unwrap());
+            members.iter().map(|it| it.node()).zip(addresses).collect()
+        };
+        let mut book = AddressBook::new(at(["a", "b", "c"]));
+        for (member, address) in members.iter().zip(at(["a", "b", "newest"]).into_values()) {
+            book.announce(*member, address);
+        }
+        let mut membership = Membership::founding(3);
+        membership.data = encode(&at(["x", "y", "z"]));
+        book.adopt(&membership, members[0].node());
+        assert_eq!(
+            book.members(&membership).addresses,
+            at(["a", "y", "newest"])
+        );
+    }
 }

@@ -61,13 +61,14 @@ impl Clients {
         Ok(self.next)
     }
 
-    /// Returns the request in a frame, or `None` if the connection is closed.
+    /// Returns the request in a frame, unless the connection is closed or the request is answered.
     pub(crate) fn request<'a>(
         &mut self,
         from: ClientAddr,
         frame: &'a [u8],
     ) -> Option<Result<&'a [u8], Refusal>> {
-        Some(self.open.get_mut(&from)?.guard.open(frame))
+        let connection = self.open.get_mut(&from)?;
+        connection.guard.open(frame, &connection.outbox).transpose()
     }
 
     /// Queues a reply, or drops it if the client is behind with reading. The client then retries.

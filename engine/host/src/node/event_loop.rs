@@ -147,7 +147,10 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
     ) -> Self {
         let router = Router {
             peers: Peers::new(transport, manifest.clone()),
-            clients: Clients::new(max_clients, SessionGuard::new(&manifest.cluster)),
+            clients: Clients::new(
+                max_clients,
+                SessionGuard::new(&manifest.cluster, manifest.node),
+            ),
             counters: Counters::default(),
             disk,
             notifications: Vec::new(),
@@ -310,7 +313,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
             match self.router.clients.request(from, frame) {
                 Some(Ok(bytes)) => self.step(now, Input::Request { from, bytes }),
                 Some(Err(refusal)) => return self.close_client(from, Some(refusal)),
-                None => return,
+                None => continue,
             }
             self.router.counters.requests += 1;
         }
@@ -420,7 +423,9 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
 
     fn adopt_membership(&mut self) {
         if let Some(membership) = self.node.membership() {
-            self.router.peers.edit_book(|book| book.adopt(membership));
+            self.router
+                .peers
+                .edit_book(|book| book.adopt(membership, self.manifest.node));
             self.router.clients.announce(Notice::Members(
                 self.router.peers.book().members(membership),
             ));

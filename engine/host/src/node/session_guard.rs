@@ -3,17 +3,24 @@
 //! The reply that opens a session carries a token: an HMAC of the session's id under the cluster
 //! secret. Every write must carry it. Any node can verify a token, so the session survives a
 //! failover, and the cluster stores nothing.
+//!
+//! While the secret is rotated, a node takes the tokens of both secrets, and renews those of the one
+//! that it does not use. A session that was idle for the whole rotation counts as evicted.
 
 use std::collections::VecDeque;
 
 use ring::hmac;
 use subtle::ConstantTimeEq;
-use synod_engine::codec::request::{registered_session, requested_session};
-use synod_engine::ids::SessionId;
+use synod_engine::codec::request::{
+    decode_request, encode_reply, registered_session, requested_session,
+};
+use synod_engine::ids::{Incarnation, SessionId};
+use synod_engine::message::{Outcome, Reply, Request, RequestId};
 
-use crate::cluster::Cluster;
-use crate::net::Refusal;
-use crate::net::envelope::{Envelope, Token};
+use crate::cluster::{Cluster, Secret};
+use crate::names::NodeName;
+use crate::net::envelope::{Envelope, Notice, Token};
+use crate::net::{Outbox, Refusal};
 
 /// The number of tokens that a connection remembers, to save their computation.
 const CACHED_TOKENS: usize = 32;
@@ -21,67 +28,115 @@ const CACHED_TOKENS: usize = 32;
 /// The check of one connection.
 #[derive(Clone)]
 pub(crate) struct SessionGuard {
+    node: NodeName,
     key: hmac::Key,
+    other_key: Option<hmac::Key>,
+    /// The latest valid tokens that the client has shown.
     cache: VecDeque<(SessionId, Token)>,
 }
 
 impl SessionGuard {
-    pub(crate) fn new(cluster: &Cluster) -> Self {
-        let key = cluster.secret.key(&format!("sessions of {}", cluster.id));
+    pub(crate) fn new(cluster: &Cluster, node: NodeName) -> Self {
+        let key = |secret: &Secret| secret.key(&format!("sessions of {}", cluster.id));
         Self {
-            key,
+            node,
+            key: key(&cluster.secret),
+            other_key: cluster.other_secret().map(key),
             cache: VecDeque::new(),
         }
     }
 
-    /// Returns the engine's request in a client's frame.
-    pub(crate) fn open<'a>(&mut self, frame: &'a [u8]) -> Result<&'a [u8], Refusal> {
+    /// Returns the engine's request in a client's frame, or `None` if it has answered in `outbox`.
+    pub(crate) fn open<'a>(
+        &mut self,
+        frame: &'a [u8],
+        outbox: &Outbox,
+    ) -> Result<Option<&'a [u8]>, Refusal> {
         let Some(Envelope::Engine(token, request)) = Envelope::parse(frame) else {
             return Err(Refusal::Protocol("the frame is not a request".to_owned()));
         };
         let Some(session) = requested_session(request) else {
-            return Ok(request);
+            return Ok(Some(request));
         };
-        let expected = u128::from_ne_bytes(self.token(session));
-        let is_owner =
-            token.is_some_and(|token| u128::from_ne_bytes(token).ct_eq(&expected).into());
-        if is_owner {
-            Ok(request)
-        } else {
-            Err(Refusal::ForeignSession)
+        if self.verify(session, token.ok_or(Refusal::ForeignSession)?, outbox) {
+            return Ok(Some(request));
         }
+        // The token may be from a dropped secret. After a refusal, its client would never recover.
+        let Ok((header, Request::Apply { sequence, .. })) = decode_request(request) else {
+            return Err(Refusal::ForeignSession);
+        };
+        let reply = Reply {
+            to: RequestId::Numbered(session, sequence),
+            outcome: Outcome::SessionGone,
+        };
+        let reply = encode_reply(
+            &mut Vec::new(),
+            header.cluster,
+            self.node.0,
+            Incarnation(0),
+            &reply,
+        );
+        outbox.push(|out| Envelope::Engine(None, &reply).put(out));
+        Ok(None)
     }
 
     /// Wraps the engine's reply, with the token if it opens a session.
-    pub(crate) fn seal<'a>(&mut self, reply: &'a [u8]) -> Envelope<'a> {
+    pub(crate) fn seal<'a>(&self, reply: &'a [u8]) -> Envelope<'a> {
         Envelope::Engine(
-            registered_session(reply).map(|session| self.token(session)),
+            registered_session(reply).map(|session| token(&self.key, session)),
             reply,
         )
     }
 
-    fn token(&mut self, session: SessionId) -> Token {
-        if let Some((_, token)) = self.cache.iter().find(|(known, _)| *known == session) {
-            return *token;
+    fn verify(&mut self, session: SessionId, shown: Token, outbox: &Outbox) -> bool {
+        let matches = |valid: Token| -> bool {
+            u128::from_ne_bytes(valid)
+                .ct_eq(&u128::from_ne_bytes(shown))
+                .into()
+        };
+        if self
+            .cache
+            .iter()
+            .any(|(known, valid)| *known == session && matches(*valid))
+        {
+            return true;
         }
-        let tag = hmac::sign(&self.key, &session.0.to_le_bytes());
-        let token = *tag
-            .as_ref()
-            .first_chunk()
-            .expect("an HMAC-SHA256 has 32 bytes");
+        let current = token(&self.key, session);
+        if !matches(current) {
+            if !self
+                .other_key
+                .as_ref()
+                .is_some_and(|key| matches(token(key, session)))
+            {
+                return false;
+            }
+            let renewal = Notice::Token {
+                session: session.0,
+                token: current,
+            };
+            outbox.push(|out| Envelope::Notice(renewal).put(out));
+        }
         self.cache.truncate(CACHED_TOKENS - 1);
-        self.cache.push_front((session, token));
-        token
+        self.cache.push_front((session, shown));
+        true
     }
+}
+
+fn token(key: &hmac::Key, session: SessionId) -> Token {
+    let tag = hmac::sign(key, &session.0.to_le_bytes());
+    *tag.as_ref()
+        .first_chunk()
+        .expect("an HMAC-SHA256 has 32 bytes")
 }
 
 #[cfg(test)]
 mod tests {
-    use synod_engine::codec::request::{encode_reply, encode_request};
-    use synod_engine::ids::{Incarnation, NodeId, Sequence};
-    use synod_engine::message::{Outcome, Reply, Request, RequestId};
+    use synod_engine::codec::request::encode_request;
+    use synod_engine::ids::{NodeId, Sequence};
 
     use super::*;
+
+    const R1: NodeName = NodeName(NodeId(0));
 
     #[test]
     fn a_token_opens_its_own_session_at_any_node_and_no_other() {
@@ -97,7 +152,8 @@ mod tests {
             Incarnation(1),
             &reply,
         );
-        let Envelope::Engine(token @ Some(_), _) = SessionGuard::new(&cluster).seal(&reply) else {
+        let Envelope::Engine(token @ Some(_), _) = SessionGuard::new(&cluster, R1).seal(&reply)
+        else {
             panic!("the reply has no token");
         };
         let write = |cluster: &Cluster, session, token| {
@@ -114,14 +170,19 @@ mod tests {
                 &encode_request(&mut Vec::new(), cluster.id.0, &request),
             )
             .put(&mut frame);
-            SessionGuard::new(cluster).open(&frame[4..]).err()
+            let outbox = Outbox::default();
+            let opened = SessionGuard::new(cluster, R1).open(&frame[4..], &outbox);
+            opened.map(|request| (request.is_some(), !outbox.is_empty()))
         };
-        assert_eq!(write(&cluster, 7, token), None);
-        assert_eq!(write(&cluster, 8, token), Some(Refusal::ForeignSession));
-        assert_eq!(write(&cluster, 7, None), Some(Refusal::ForeignSession));
-        assert_eq!(
-            write(&Cluster::generate(["a:1"]).unwrap(), 7, token),
-            Some(Refusal::ForeignSession)
-        );
+        let (passed, renewed, gone) = (Ok((true, false)), Ok((true, true)), Ok((false, true)));
+        assert_eq!(write(&cluster, 7, token), passed);
+        assert_eq!(write(&cluster, 8, token), gone);
+        assert_eq!(write(&cluster, 7, None), Err(Refusal::ForeignSession));
+        let mut rotated = cluster.clone();
+        rotated.secret = Secret::generate();
+        assert_eq!(write(&rotated, 7, token), gone);
+        rotated.previous_secret = Some(cluster.secret);
+        assert_eq!(write(&rotated, 7, token), renewed);
+        assert_eq!(write(&rotated, 8, token), gone);
     }
 }

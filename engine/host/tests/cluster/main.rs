@@ -7,5 +7,6 @@ mod harness;
 mod membership;
 mod readiness;
 mod refusals;
+mod rotation;
 mod tls;
 mod versions;

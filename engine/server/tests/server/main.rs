@@ -14,4 +14,5 @@ mod pipelines;
 mod redundancy;
 mod refusals;
 mod released;
+mod rotation;
 mod valkey;
