@@ -241,6 +241,22 @@ impl<T> ClientCore<T> {
         }
     }
 
+    /// Handles the news that a node's `Busy` for `request` was
+    /// [for lack of disk space](crate::notification::Notification::RefusedForSpace). The write ends
+    /// with [`Cause::NoSpace`], unless another of its attempts may still take effect.
+    pub fn on_no_space(&mut self, now: Mono, from: NodeId, request: RequestId) {
+        let RequestId::Numbered(session, sequence) = request else {
+            return;
+        };
+        let is_refused = |id: &CallId| self.pending.get(*id).is_some_and(|it| it.unrefused == 0);
+        if let Some(id) = self.sessions.call(session, sequence).filter(is_refused) {
+            if from == self.routes[LEADER].target() {
+                self.routes[LEADER].on_progress(now);
+            }
+            self.fail(id, Cause::NoSpace);
+        }
+    }
+
     /// Ends all calls with [`Cause::Stopped`].
     pub fn stop(&mut self) {
         while let Some((id, _)) = self.pending.first() {

@@ -87,6 +87,19 @@ pub enum Control {
         /// The later boot. A receiver that runs an earlier boot of this disk is an old copy.
         incarnation: Incarnation,
     },
+    /// The sender is low on disk space. It says so in answer to each heartbeat.
+    LowSpace {
+        /// The sender's applied index.
+        applied_below: Slot,
+        /// Whether compaction cannot end the shortage.
+        is_exhausted: bool,
+    },
+    /// No quorum has disk space, so the leader admits only commands that free some. The receiver
+    /// should accept the slots that were proposed earlier, since those commands come after them.
+    AcceptBacklog {
+        /// The end of the leader's proposals.
+        below: Slot,
+    },
 }
 
 /// Identifies a replica's request for a read index, across all its boots.

@@ -364,6 +364,14 @@ impl StateMachine for KeyValue {
         self.digest
     }
 
+    fn frees_space(&self, operation: &[u8]) -> bool {
+        let operation = Operation::decode(operation);
+        matches!(
+            operation,
+            Some(Operation::Delete { .. } | Operation::Get { .. })
+        )
+    }
+
     /// Writes the entries, sorted by the key's hash and then by the key. A piece has at most 64
     /// entries, with at most 256 KiB unless it has only one.
     fn save(&self, piece: u64, out: &mut Vec<u8>) -> bool {

@@ -278,7 +278,8 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         self.corruption.filter(|_| replica.is_repairing())
     }
 
-    /// Whether the disk is so full that the node takes no new commands. This lasts until the node
+    /// Whether the disk is so full that the node takes only commands that
+    /// [free space](crate::state_machine::StateMachine::frees_space). This lasts until the node
     /// again holds room for its next snapshot, after it has compacted its log or an operator has
     /// freed space. A log on persistent memory reports a full ring in the same way.
     #[must_use]
@@ -470,6 +471,9 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             }
             (Some(StoreEvent::Space(level)), Some(replica)) => {
                 replica.on_space(now.mono, level, fx)
+            }
+            (Some(StoreEvent::Exhausted(is_exhausted)), Some(replica)) => {
+                replica.on_exhausted(is_exhausted)
             }
             (Some(StoreEvent::Compact), Some(replica)) => replica.on_compact(fx),
             (Some(StoreEvent::MeasureOpenSlots), Some(replica)) => {

@@ -51,6 +51,15 @@ pub enum Notification {
         /// The request.
         request: RequestId,
     },
+    /// The node has answered this write with `Busy` because no quorum has disk space, and compaction
+    /// cannot make any. A host passes this on to
+    /// [`ClientCore::on_no_space`](crate::client::ClientCore::on_no_space), after the reply.
+    RefusedForSpace {
+        /// The connection on which the request arrived.
+        client: ClientAddr,
+        /// The request.
+        request: RequestId,
+    },
     /// The node has applied another [membership](crate::node::Node::membership) or cluster version.
     MembershipChanged {
         /// The epoch of the new membership.

@@ -24,6 +24,7 @@ mod paxos;
 mod prelude;
 mod reads;
 mod replication;
+mod shortage;
 mod status;
 mod storage;
 #[cfg(test)]
@@ -61,6 +62,7 @@ use replication::commits::CommitTracker;
 use replication::followers::Followers;
 pub(crate) use storage::commit_record;
 use storage::log_state::LogState;
+use storage::peer_space::{PeerSpace, SpaceReport};
 pub(crate) use storage::persistence::Persistence;
 use storage::repair::Repair;
 
@@ -104,6 +106,7 @@ pub struct Replica<M, P, C = M> {
     pub(crate) snapshots: Snapshots<M, C>,
     downloads: Downloads<M>,
     log: LogState,
+    peer_space: PeerSpace,
     repair: Repair,
     /// The committed command that halted this replica.
     unsupported: Option<Unsupported>,
@@ -179,6 +182,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             snapshots: Snapshots::default(),
             downloads: Downloads::NONE,
             log: LogState::default(),
+            peer_space: PeerSpace::default(),
             repair: Repair::default(),
             unsupported: None,
             persistence: None,
@@ -311,6 +315,20 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                     self.consider_handover(now);
                 }
             }
+            Control::LowSpace {
+                applied_below,
+                is_exhausted,
+            } => {
+                self.on_space_report(
+                    from,
+                    SpaceReport {
+                        at: now,
+                        applied_below,
+                        is_exhausted,
+                    },
+                );
+            }
+            Control::AcceptBacklog { below } => self.log.set_backlog(below),
             Control::ProfileReply { sequence } => self.profiles.on_reply(from, sequence),
             Control::Digest {
                 below,
@@ -364,7 +382,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         // A leader with a hung disk still sends heartbeats, so no follower would start an election.
         let should_resign = self.core.leads().is_some() && self.should_resign_for_disk(now);
         if self.flip(Bug::HungDiskKeepsLeader, should_resign, false)
-            || self.log.leads_without_space(now, &self.core)
+            || self.should_resign_for_space(now)
         {
             self.resign(now, fx);
         }

@@ -77,7 +77,7 @@ pub trait StateMachine: Clone {
         let _ = version;
     }
 
-    /// Whether `operation` can only shrink the state, like a deletion. A cluster that is low on disk
+    /// Whether `operation` cannot grow the state, like a deletion. A cluster that is low on disk
     /// space refuses all other operations.
     ///
     /// The answer affects only admission, so it may differ between replicas.

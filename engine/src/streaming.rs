@@ -107,7 +107,7 @@ pub trait StreamingStateMachine: Sized {
         let _ = version;
     }
 
-    /// Whether `operation` can only shrink the state. See [`StateMachine::frees_space`].
+    /// Whether `operation` cannot grow the state. See [`StateMachine::frees_space`].
     fn frees_space(&self, operation: &[u8]) -> bool {
         let _ = operation;
         false

@@ -262,3 +262,14 @@ fn stopping_ends_every_call() {
     ];
     assert_eq!(driver.ended, [(0, Err(errors[0])), (1, Err(errors[1]))]);
 }
+
+#[test]
+fn full_disks_end_a_write_unless_an_attempt_may_still_take_effect() {
+    let (mut driver, id) = Driver::writing();
+    driver.client.on_no_space(driver.now, R1, id);
+    assert!(driver.sent().is_empty() && driver.ended.is_empty());
+    driver.reply(R1, id, Outcome::Busy);
+    driver.client.on_no_space(driver.now, R1, id);
+    assert!(driver.sent().is_empty());
+    assert_eq!(driver.ended, [(0, Err(CallError::Failed(Cause::NoSpace)))]);
+}

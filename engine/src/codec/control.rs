@@ -32,12 +32,16 @@ const DIGEST: u8 = 25;
 const BOOTS: u8 = 26;
 const BOOT_VERDICT: u8 = 27;
 const LATER_BOOT: u8 = 28;
+const LOW_SPACE: u8 = 29;
+const ACCEPT_BACKLOG: u8 = 30;
 
 /// Returns the number that identifies the message's kind on the wire.
 #[must_use]
 pub const fn kind(control: &Control) -> u8 {
     match control {
         Control::Hello(_) => HELLO,
+        Control::LowSpace { .. } => LOW_SPACE,
+        Control::AcceptBacklog { .. } => ACCEPT_BACKLOG,
         Control::TakeOver { .. } => TAKE_OVER,
         Control::Profile(_) => PROFILE,
         Control::ProfileReply { .. } => PROFILE_REPLY,
@@ -90,6 +94,14 @@ fn put(out: &mut Vec<u8>, control: &Control) {
             put_ballot(out, *ballot);
             put_slot(out, *chosen_below);
         }
+        Control::LowSpace {
+            applied_below,
+            is_exhausted,
+        } => {
+            put_slot(out, *applied_below);
+            put_u8(out, u8::from(*is_exhausted));
+        }
+        Control::AcceptBacklog { below } => put_slot(out, *below),
         Control::Profile(profile) => put_profile(out, profile),
         Control::ProfileReply { sequence } => put_u64(out, *sequence),
         Control::Digest {
@@ -145,6 +157,13 @@ pub(crate) fn get(frame: &Frame<'_>) -> Result<Control, Malformed> {
         TAKE_OVER => Control::TakeOver {
             ballot: from.ballot()?,
             chosen_below: from.slot()?,
+        },
+        LOW_SPACE => Control::LowSpace {
+            applied_below: from.slot()?,
+            is_exhausted: from.flag()?,
+        },
+        ACCEPT_BACKLOG => Control::AcceptBacklog {
+            below: from.slot()?,
         },
         PROFILE => Control::Profile(get_profile(&mut from)?),
         PROFILE_REPLY => Control::ProfileReply {
@@ -315,7 +334,7 @@ mod tests {
     use crate::ids::{Ballot, Slot};
 
     #[test]
-    fn read_lease_and_boot_messages_round_trip_and_every_truncation_is_malformed() {
+    fn messages_round_trip_and_every_truncation_is_malformed() {
         let ballot = Ballot::ZERO.next_for(NodeId(2));
         let request = ReadIndexId {
             incarnation: Incarnation(3),
@@ -345,6 +364,11 @@ mod tests {
             Control::LeaseRequest(id),
             Control::LeaseGrant { id, length },
             Control::LeaseRelease(id),
+            Control::LowSpace {
+                applied_below: below,
+                is_exhausted: true,
+            },
+            Control::AcceptBacklog { below },
         ] {
             let bytes = encode(
                 &mut Vec::new(),

@@ -180,9 +180,10 @@ impl Log for FileLog {
     ) -> Option<LogEvent> {
         // The reserve goes first. `on_no_space` removes its file, and would wait forever for an
         // operation that has just completed.
+        let is_reserve = self.space.reserve.is_running(op);
         self.space.reserve.on_disk(now.mono, op, result, disk);
         if *result == Err(DiskError::NoSpace) {
-            self.on_no_space(disk);
+            self.on_no_space(is_reserve, disk);
         }
         let event = self.complete(now, op, result, disk, probe)?;
         let Some(opening) = &mut self.opening else {

@@ -1,6 +1,7 @@
 //! The reserve: a file of zeros that holds disk space until the node needs it to compact its log.
 //!
-//! Its content is never read. It grows in the background, and any `NoSpace` error releases it.
+//! Its content is never read. It grows in the background, in smaller steps as the disk fills up, so
+//! that it can test a full disk for new space without writing much.
 
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 
@@ -28,6 +29,8 @@ pub(crate) struct Reserve {
     written_bytes: u64,
     /// The size that the file grows to.
     target_bytes: u64,
+    /// The length of the next write.
+    step_bytes: u64,
     /// The next operation, which is retried until it succeeds.
     step: Step,
     running: Option<OpId>,
@@ -54,6 +57,7 @@ impl Reserve {
             held_bytes: 0,
             written_bytes: 0,
             target_bytes: 0,
+            step_bytes: STEP_BYTES,
             step: found.map_or(Step::Create, |_| Step::Measure),
             running: None,
             backoff: Backoff::default(),
@@ -88,6 +92,12 @@ impl Reserve {
             disk.remove_after(self.running.take(), file);
         }
         (self.held_bytes, self.target_bytes, self.step) = (0, 0, Step::Create);
+        self.step_bytes = STEP_BYTES;
+    }
+
+    /// Whether `op` is the reserve's running operation.
+    pub(crate) fn is_running(&self, op: OpId) -> bool {
+        self.running == Some(op)
     }
 
     /// Handles a completion. Ignores the operations of other components.
@@ -112,7 +122,14 @@ impl Reserve {
             (Step::Write, Ok(_)) => self.step = Step::Sync,
             (Step::Sync, Ok(_)) => {
                 (self.held_bytes, self.step) = (self.written_bytes, Step::Write);
+                self.step_bytes = STEP_BYTES.min(2 * self.step_bytes);
                 self.backoff.reset();
+            }
+            (Step::Write | Step::Sync, Err(DiskError::NoSpace)) => {
+                let half = (self.written_bytes - self.held_bytes) / 2;
+                self.step_bytes = half.max(1).next_multiple_of(SECTOR as u64);
+                self.step = Step::Write;
+                self.backoff.start(now);
             }
             (_, Err(DiskError::NotFound)) => {
                 (self.file, self.held_bytes, self.step) = (None, 0, Step::Create);
@@ -147,7 +164,7 @@ impl Reserve {
             Step::Create => DiskOp::Create(file),
             Step::Measure => DiskOp::Length(file),
             Step::Write => {
-                let length = (self.target_bytes - self.held_bytes).min(STEP_BYTES);
+                let length = (self.target_bytes - self.held_bytes).min(self.step_bytes);
                 self.written_bytes = self.held_bytes + length;
                 DiskOp::Write {
                     file,

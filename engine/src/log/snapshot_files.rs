@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use synod_port::files::{DiskOp, FileName, OpId};
+use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 
 use crate::bugs::Bug;
 use crate::config::SECTOR;
@@ -109,8 +109,27 @@ struct PendingSnapshot {
     /// The number of groups that the current attempt has started to write. With the first, it takes
     /// a file number.
     groups: u32,
+    /// The length of the file with those groups.
+    bytes: u64,
     step: WriteStep,
+    /// Set while the last attempt has failed for lack of space.
+    lack: Option<Lack>,
 }
+
+/// A snapshot that did not fit.
+#[derive(Clone, Copy, Debug)]
+struct Lack {
+    /// The length that the file could not reach.
+    bytes: u64,
+    /// The number of backoffs that an exhausted disk still waits before the next attempt.
+    waits: u64,
+}
+
+/// An exhausted disk waits one backoff for each such part of a snapshot that did not fit, which
+/// limits the attempts to 2 MiB/s.
+const BYTES_PER_WAIT: u64 = 512 << 10;
+/// The limit on those backoffs, which is 30 s.
+const MAX_WAITS: u64 = 120;
 
 #[derive(Clone, Debug)]
 enum WriteStep {
@@ -129,7 +148,9 @@ impl PendingSnapshot {
         Self {
             below,
             groups: 0,
+            bytes: 0,
             step,
+            lack: None,
         }
     }
 
@@ -204,6 +225,7 @@ impl SnapshotFiles {
             None => (first_sector(group), Vec::new()),
         };
         put_group(number, group, state, &mut data);
+        work.bytes = u64::from(sector) * SECTOR as u64 + data.len() as u64;
         let mut ops = Vec::from_iter((group == 0).then_some(DiskOp::Create(new)));
         ops.push(write(new, sector, data));
         ops.extend(header.map(|header| write(new, 0, header)));
@@ -231,7 +253,11 @@ impl SnapshotFiles {
         match (script.on_disk(op, result, disk)?, &work.step) {
             (Progress::Step(_), _) => None,
             (Progress::Failed(_), _) => {
+                let (bytes, waits) = (work.bytes, MAX_WAITS.min(work.bytes / BYTES_PER_WAIT));
                 self.abandon(disk, probe);
+                if let (Some(work), Err(DiskError::NoSpace)) = (&mut self.pending, result) {
+                    work.lack = Some(Lack { bytes, waits });
+                }
                 self.backoff.start(now.mono);
                 injected::failed_snapshot_dropped(self, probe);
                 None
@@ -391,6 +417,37 @@ impl SnapshotFiles {
         self.pending.take_if(is_failed).is_some()
     }
 
+    /// Cancels a snapshot that ends before `slot` and did not fit. Returns whether there was one.
+    pub(crate) fn cancel_failed_below(&mut self, slot: Slot) -> bool {
+        let is_failed = |work: &mut PendingSnapshot| work.lack.is_some() && work.below < slot;
+        self.pending.take_if(is_failed).is_some()
+    }
+
+    /// Returns the bytes that the disk lacked for the snapshot that awaits a retry.
+    pub(crate) fn lacked_bytes(&self) -> Option<u64> {
+        Some(self.pending.as_ref()?.lack?.bytes)
+    }
+
+    /// Reports whether the disk has room for the [lacked bytes](Self::lacked_bytes) now. An
+    /// exhausted disk makes no attempt for as long as each step reports that it has none.
+    pub(crate) fn set_room(&mut self, has_room: bool) {
+        if let Some(work) = &mut self.pending {
+            let lack = work.lack.filter(|_| !has_room);
+            work.lack = lack.map(|lack| Lack { waits: 1, ..lack });
+        }
+    }
+
+    /// Starts an expired backoff again, if the snapshot should wait longer for space.
+    pub(crate) fn wait_for_room(&mut self, now: Now) {
+        if let Some(lack) = self.pending.as_mut().and_then(|work| work.lack.as_mut())
+            && lack.waits > 0
+            && self.backoff.take_expired(now.mono)
+        {
+            lack.waits -= 1;
+            self.backoff.start(now.mono);
+        }
+    }
+
     /// Removes all snapshots but the newest, and returns where replay starts after that one.
     pub(crate) fn keep_newest_only(&mut self, disk: &mut Disk<'_>) -> Option<LogPosition> {
         self.release_fetched(|_| true, disk);
@@ -424,7 +481,7 @@ impl SnapshotFiles {
         if self.backoff.take_expired(now.mono)
             && let Some(work) = &mut self.pending
         {
-            work.step = WriteStep::Waiting;
+            (work.step, work.lack) = (WriteStep::Waiting, None);
         }
     }
 

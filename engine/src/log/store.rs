@@ -111,6 +111,8 @@ pub(crate) struct Compaction {
     pub is_running: bool,
     /// Whether the replica can take a snapshot on request. It cannot during a repair.
     pub is_possible: bool,
+    /// Whether the store has reported [`StoreEvent::Exhausted`].
+    pub is_exhausted: bool,
 }
 
 /// An event that the store reports to the node.
@@ -142,6 +144,8 @@ pub(crate) enum StoreEvent {
     },
     /// The disk has run out of space, or has enough again.
     Space(SpaceLevel),
+    /// Whether the disk stays full although nothing is left to compact.
+    Exhausted(bool),
     /// Disk space is low, and a local snapshot would free some. No other snapshot is being written.
     Compact,
     /// Disk space is low. The node must pass the size of the replica's open slots to
@@ -430,8 +434,13 @@ impl Store {
         let Phase::Ready(open) = &mut self.phase else {
             return None;
         };
-        open.finish_repair()
-            .or_else(|| open.log.poll(&mut open.snapshots, compaction, disk, probe))
+        let event = (open.finish_repair())
+            .or_else(|| open.exhaustion.poll(&mut open.snapshots, compaction))
+            .or_else(|| open.log.poll(&mut open.snapshots, compaction, disk, probe));
+        if let Some(StoreEvent::Space(SpaceLevel::Enough)) = event {
+            open.exhaustion.on_progress();
+        }
+        event
     }
 
     /// Receives the size of the replica's open slots, in answer to [`StoreEvent::MeasureOpenSlots`].
@@ -448,6 +457,9 @@ impl Store {
             Phase::Reading(recovery) => recovery.on_deadline(now, disk),
             Phase::Opening { open, .. } | Phase::Ready(open) => {
                 open.log.on_deadline(now, disk, probe);
+                if open.exhaustion.is_exhausted() {
+                    open.snapshots.wait_for_room(now);
+                }
                 open.snapshots.on_deadline(now);
                 open.scrub(now.mono, disk);
                 if let Some(reread) = open.repair.as_mut().and_then(Repair::reread) {
@@ -665,6 +677,7 @@ impl Store {
                 snapshot_reader: SnapshotReader::new(config.message_bytes),
                 partial_snapshot: PartialSnapshot::new(identity, found.number),
                 scrubber: Scrubber::new(config.scrub_interval, config.scrub_bytes),
+                exhaustion: exhaustion::Exhaustion::default(),
                 unreported_corrupt: Vec::new(),
                 corrupt_files: found.corrupt_files,
                 repair: lost.map(|_| Repair::Provisional { reread }),
@@ -724,6 +737,7 @@ impl Store {
     }
 }
 
+mod exhaustion;
 mod injected;
 mod open;
 mod repair;

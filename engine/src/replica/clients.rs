@@ -62,7 +62,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if self.core.proposer.too_large(&command) {
             return fx.reply(from, id, Outcome::TooLarge);
         }
-        if self.core.is_backlog_full() || self.log.is_low_on_space() || self.handover.is_running() {
+        if self.refuses_for_space(now, &command, fx) {
+            return;
+        }
+        if self.core.is_backlog_full() || self.handover.is_running() {
             return fx.reply(from, id, Outcome::Busy);
         }
         let (executor, core) = (&mut self.executor, &mut self.core);

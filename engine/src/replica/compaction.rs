@@ -180,9 +180,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let chosen = self.core.chosen_below();
         // Ignore the chunk while another snapshot is in progress, if that snapshot is ahead of the
         // commit index, ends a repair (it must be the newest at that time), or has to free disk
-        // space first.
+        // space first. If that snapshot does not fit, a later one may, thanks to deletions.
         let takes_precedence = |awaited: Slot| {
-            self.repair.is_running() || self.log.is_low_on_space() || awaited > chosen
+            let is_outdated = self.log.is_exhausted() && chunk.of.below > awaited;
+            let is_needed = self.log.is_low_on_space() || awaited > chosen;
+            self.repair.is_running() || (is_needed && !is_outdated)
         };
         if self.snapshots.pending().is_some_and(takes_precedence) {
             return;

@@ -210,6 +210,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         // A peer greets unasked when it has booted, or has disk space again.
         if wants_reply && hello.is_healthy && self.core.members.peer_set().contains(from) {
             self.core.proposer.end_backoff(now);
+            self.peer_space.forget(from);
         }
         self.greetings.record(from, hello, now);
         // Within its own era, a member learns the commit index from the leader.

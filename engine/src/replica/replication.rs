@@ -112,8 +112,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             self.core.bug_accept_into_truncated_slot(slot);
             return self.core.send_chosen(from, slot, fx);
         }
+        let worthwhile = || self.is_worth_space(slot, &value);
         if self.repair.is_running()
-            || (from != self.core.config.node && !self.log.has_room_for(slot, &self.core))
+            || (from != self.core.config.node
+                && !self.log.has_room_for(slot, worthwhile, &self.core))
         {
             return;
         }
@@ -182,6 +184,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         };
         self.core.assert_leader_holds_promise(ballot);
         self.commands.assert_no_request_lost(ballot, &self.core);
+        self.settle_backlog(now, fx);
         let round = self.reads.start_round(now, &mut self.core);
         self.core.proposer.on_heartbeat(round);
         let chosen_below = self.core.chosen_below();
@@ -224,6 +227,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if !hangs && (!self.repair.is_running() || chosen_below >= reported_below) {
             self.core.reply_to_leader(now, ballot, round, fx);
         }
+        // The store has yet to see the slots that the commit index lets this replica apply.
+        self.report_space(from);
         self.on_leader_commit_index(now, from, ballot, chosen_below, fx);
         let (repair, core) = (&mut self.repair, &mut self.core);
         if repair.advance(ballot, reported_below, &mut self.ballots, core, fx) {

@@ -2,6 +2,7 @@
 
 pub(crate) mod commit_record;
 pub(super) mod log_state;
+pub(super) mod peer_space;
 pub(super) mod persistence;
 pub(super) mod repair;
 mod replay;
@@ -208,11 +209,17 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             applied_below: self.applied(),
             is_running: self.snapshots.is_writing(),
             is_possible: !self.repair.is_running(),
+            is_exhausted: self.log.is_exhausted(),
         }
     }
 
     pub(crate) const fn is_low_on_space(&self) -> bool {
         self.log.is_low_on_space()
+    }
+
+    /// See [`StoreEvent::Exhausted`](crate::log::store::StoreEvent::Exhausted).
+    pub(crate) const fn on_exhausted(&mut self, is_exhausted: bool) {
+        self.log.set_exhausted(is_exhausted);
     }
 
     /// The disk has run out of space, or has enough again.

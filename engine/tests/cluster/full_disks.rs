@@ -1,10 +1,11 @@
-//! A node compacts its log before its disk is full, and refuses writes that cannot fit.
+//! A node compacts its log before its disk is full, refuses writes that cannot fit, and still deletes.
 
 use synod_engine::config::Config;
 use synod_engine::ids::SessionId;
 use synod_engine::io::Input;
 use synod_engine::key_value::Operation;
-use synod_engine::message::Outcome;
+use synod_engine::message::{Outcome, Request};
+use synod_engine::notification::Notification;
 
 use crate::harness::{Cluster, config, write};
 
@@ -121,4 +122,173 @@ fn node_boots_on_a_full_disk() {
     }
     assert!(put(&mut cluster, session, 60, 4));
     assert_values(&mut cluster, 61, 4);
+}
+
+const PLENTY: usize = 100_000 * KIB;
+
+fn count(cluster: &Cluster, is_counted: fn(&Notification) -> bool) -> usize {
+    let all = cluster.machines.iter().flat_map(|it| &it.notifications);
+    all.filter(|it| is_counted(it)).count()
+}
+
+fn elections(cluster: &Cluster) -> usize {
+    count(cluster, |it| matches!(it, Notification::Leading(_)))
+}
+
+fn named_refusals(cluster: &Cluster) -> usize {
+    count(cluster, |it| {
+        matches!(it, Notification::RefusedForSpace { .. })
+    })
+}
+
+/// Fills disks of these sizes with new keys. Returns the number of keys that were acknowledged.
+fn filled(capacities: &[usize]) -> (Cluster, u64) {
+    let nodes = capacities.len() as u8;
+    let (mut cluster, session) = with_capacity(
+        |node| Config {
+            nodes,
+            ..config(node)
+        },
+        PLENTY,
+    );
+    for (machine, capacity) in cluster.machines.iter_mut().zip(capacities) {
+        machine.directory.capacity = Some(*capacity);
+    }
+    let refused = (0..1000).find(|sequence| !put(&mut cluster, session, *sequence, 1000));
+    (
+        cluster,
+        refused.expect("the state cannot grow beyond the disks"),
+    )
+}
+
+/// Checks that a new client can delete `keys` keys, and that it can then write at once.
+fn assert_deletions_make_room(cluster: &mut Cluster, keys: u64) {
+    let session = match cluster.send_with_retries(&Request::Register { nonce: 9 }) {
+        Some(Outcome::Registered(session)) => session,
+        other => panic!("the registration ended with {other:?}"),
+    };
+    for sequence in 0..keys {
+        let key = sequence.to_string();
+        let key = key.as_bytes();
+        let outcome =
+            cluster.send_with_retries(&write(session, sequence, Operation::Delete { key }));
+        assert!(matches!(outcome, Some(Outcome::Done { .. })), "{sequence}");
+    }
+    let refusals = named_refusals(cluster);
+    assert!(put(cluster, session, keys, 1000));
+    assert_eq!(named_refusals(cluster), refusals);
+    assert_eq!(cluster.get("0"), Some(Vec::new()));
+}
+
+/// Checks that an idle cluster writes less than a tenth of a disk of 256 KiB in a minute.
+fn assert_rests(cluster: &mut Cluster) {
+    let written = |it: &Cluster| it.machines.iter().map(|it| it.bytes_written).sum::<usize>();
+    let before = (written(cluster), elections(cluster));
+    cluster.run(60_000);
+    assert_eq!(elections(cluster), before.1);
+    let more = written(cluster) - before.0;
+    assert!(more < 25 * KIB, "{more} bytes");
+}
+
+#[test]
+fn full_cluster_names_the_cause_rests_and_takes_deletions() {
+    const SMALL: usize = 256 * KIB;
+    let layouts: [&[usize]; 4] = [&[SMALL], &[SMALL; 2], &[SMALL; 3], &[PLENTY, SMALL, SMALL]];
+    for capacities in layouts {
+        let (mut cluster, keys) = filled(capacities);
+        assert!(named_refusals(&cluster) > 0, "{capacities:?}");
+        assert_eq!(elections(&cluster), 1, "{capacities:?}");
+        assert_rests(&mut cluster);
+        assert_deletions_make_room(&mut cluster, keys / 2);
+    }
+}
+
+#[test]
+fn shortage_that_compaction_or_an_election_ends_is_not_named() {
+    for (capacities, keys) in [([128 * KIB; 3], 40), ([100 * KIB, PLENTY, PLENTY], 1000)] {
+        let (mut cluster, session) = with_capacity(config, PLENTY);
+        for (machine, capacity) in cluster.machines.iter_mut().zip(capacities) {
+            machine.directory.capacity = Some(capacity);
+        }
+        assert!((0..300).all(|sequence| put(&mut cluster, session, sequence, keys)));
+        assert!(count(&cluster, |it| *it == Notification::SpaceLow) > 0);
+        assert_eq!(named_refusals(&cluster), 0, "{capacities:?}");
+    }
+}
+
+#[test]
+fn snapshot_that_cannot_fit_waits_for_deletions_or_a_larger_disk() {
+    let (mut cluster, session) = with_capacity(config, PLENTY);
+    assert!((0..400).all(|sequence| put(&mut cluster, session, sequence, 1000)));
+    for node in 0..3 {
+        cluster.step(node, Input::Snapshot);
+        cluster.run(100);
+        // Without its reserve, the disk has room for three quarters of the state.
+        let directory = &mut cluster.machines[node].directory;
+        let reserve = directory.names("reserve-")[0];
+        directory.file(reserve).truncate(300 * KIB);
+        directory.capacity = Some(directory.used());
+    }
+    (400..1000)
+        .find(|sequence| !put(&mut cluster, session, *sequence, 1000))
+        .unwrap();
+    assert!(named_refusals(&cluster) > 0);
+    assert_rests(&mut cluster);
+
+    let mut enlarged = cluster.clone();
+    for machine in &mut enlarged.machines {
+        machine.directory.capacity = None;
+    }
+    enlarged.run(1000);
+    assert!((0..3).all(|node| !enlarged.node(node).is_low_on_space()));
+
+    assert_deletions_make_room(&mut cluster, 350);
+}
+
+#[test]
+fn follower_whose_snapshot_cannot_fit_fetches_a_smaller_one() {
+    let (mut cluster, session) = with_capacity(config, PLENTY);
+    cluster.machines[2].directory.capacity = Some(128 * KIB);
+    assert!((0..300).all(|sequence| put(&mut cluster, session, sequence, 1000)));
+    cluster.run(2000);
+    assert!(cluster.node(2).is_low_on_space());
+    cluster.drops = |_, to, _| to.0 == 2;
+    assert_deletions_make_room(&mut cluster, 290);
+    for sequence in 300..302 {
+        (0..2).for_each(|node| cluster.step(node, Input::Snapshot));
+        assert!(put(&mut cluster, session, sequence, 1000));
+    }
+    cluster.drops = |_, _, _| false;
+    cluster.run(5000);
+    assert!(!cluster.node(2).is_low_on_space());
+}
+
+#[test]
+fn deletion_gets_past_a_full_window_that_the_followers_ignore() {
+    let small_window = |node| Config {
+        window: 2,
+        batch_count: 1,
+        ..config(node)
+    };
+    let (mut cluster, session) = with_capacity(small_window, PLENTY);
+    assert!((0..100).all(|sequence| put(&mut cluster, session, sequence, 1000)));
+    for machine in &mut cluster.machines[1..] {
+        machine.directory.capacity = Some(machine.directory.used());
+    }
+    // These arrive together, before the leader hears of the shortage.
+    let requests = (100..300).map(|sequence| {
+        let key = sequence.to_string();
+        write(
+            session,
+            sequence,
+            Operation::Put {
+                key: key.as_bytes(),
+                value: &[0; KIB],
+            },
+        )
+    });
+    requests.for_each(|request| cluster.submit(0, &request));
+    cluster.run(5000);
+    assert!(named_refusals(&cluster) > 0, "the queue is refused");
+    assert_deletions_make_room(&mut cluster, 90);
 }

@@ -18,7 +18,7 @@ use synod_engine::options::Options;
 use synod_engine::probe::FullProbe;
 use synod_engine::status::HaltCause;
 use synod_engine::time::{Mono, Now, Span, Wall};
-use synod_port::files::Bytes;
+use synod_port::files::{Bytes, DiskOp};
 
 use crate::directory::Directory;
 
@@ -50,6 +50,8 @@ pub struct Machine {
     pub config: Config,
     pub options: Options,
     pub directory: Directory,
+    /// The bytes of all successful writes.
+    pub bytes_written: usize,
     /// The running process. `None` while the machine is down or after a halt.
     pub node: Option<Node<KeyValue, FullProbe>>,
     pub halt: Option<Halt>,
@@ -86,6 +88,7 @@ impl Cluster {
             config: config(node),
             options: Options::default(),
             directory: directory(node),
+            bytes_written: 0,
             node: None,
             halt: None,
             halt_detail: None,
@@ -274,6 +277,9 @@ impl Cluster {
             }
             Output::Disk { op, what } => {
                 let result = self.machines[index].directory.perform(&what);
+                if let (DiskOp::Write { data, .. }, Ok(_)) = (&what, &result) {
+                    self.machines[index].bytes_written += data.len();
+                }
                 self.step(index, Input::Disk { op, result });
             }
             Output::Ready => {}
@@ -309,9 +315,16 @@ impl Cluster {
 
     /// Sends a request to one node and returns the reply, if one comes within a millisecond.
     pub fn send(&mut self, index: usize, request: &Request) -> Option<Outcome> {
+        self.replies.clear();
+        self.submit(index, request);
+        self.run(1);
+        self.replies.pop()
+    }
+
+    /// Passes a request to one node. Its outputs are executed during the next [`Self::run`].
+    pub fn submit(&mut self, index: usize, request: &Request) {
         let cluster = self.machines[index].config.cluster;
         let bytes = encode_request(&mut Vec::new(), cluster, request);
-        self.replies.clear();
         let from = ClientAddr(1);
         self.step(
             index,
@@ -321,8 +334,6 @@ impl Cluster {
             },
         );
         self.frames.push(bytes);
-        self.run(1);
-        self.replies.pop()
     }
 
     /// Retries a request at each node in turn. Returns `None` after about ten virtual seconds.

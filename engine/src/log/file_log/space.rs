@@ -4,7 +4,7 @@
 //! snapshot can be, and
 //! learns from a `NoSpace` error that space is low. Until the reserve is full again:
 //!
-//! 1. The replica takes no new commands ([`StoreEvent::Space`]).
+//! 1. The replica takes only commands that free space ([`StoreEvent::Space`]).
 //! 2. The reserve, a partly fetched snapshot, the older snapshot and the log before the newest one
 //!    are removed.
 //! 3. A snapshot is taken whenever it would free a segment. The log waits while a snapshot is
@@ -12,6 +12,8 @@
 //! 4. If that is not enough, the open accepts are copied to an empty segment, so that a snapshot
 //!    frees all others.
 //! 5. New segments are small. Afterwards they double in size up to the configured one.
+//! 6. If the reserve or a snapshot still does not fit, the reserve keeps what it has until another
+//!    file needs it, and tests the disk with small writes.
 
 use std::ops::ControlFlow;
 
@@ -32,14 +34,18 @@ const SLACK_BLOCKS: u64 = 16;
 /// Room for new promise copies, a small segment and the sessions of a snapshot.
 const SLACK_BYTES: u64 = 16 << 10;
 
+/// The reserve exceeds the snapshot by this fraction of it. The commands that were admitted before
+/// the disk was found full then still fit in the next snapshot, and so do later deletions.
+const MARGIN_DIVISOR: u64 = 16;
+
+/// While deletions arrive, their log may grow to this fraction of the snapshot between snapshots.
+const DELETIONS_DIVISOR: u64 = 4 * MARGIN_DIVISOR;
+
 impl FileLog {
     /// Handles a `NoSpace` error: marks space as low, and removes the files that nothing depends
-    /// on.
-    pub(super) fn on_no_space(&mut self, disk: &mut Disk<'_>) {
-        if self.opening.is_none() {
-            // The next `poll` decides whether the log or a snapshot gets the released space.
-            self.writer.pause();
-        }
+    /// on. `is_reserve` tells whether the operation was the reserve's.
+    pub(super) fn on_no_space(&mut self, is_reserve: bool, disk: &mut Disk<'_>) {
+        let is_test = is_reserve && self.space.is_low();
         self.space.full_compaction = match self.space.full_compaction {
             FullCompaction::NotNeeded if self.space.is_low() => FullCompaction::Due,
             FullCompaction::Reserving { .. } => FullCompaction::Due,
@@ -47,6 +53,13 @@ impl FileLog {
         };
         self.space.level = SpaceLevel::Low;
         self.space.has_failed_since_compaction = true;
+        if is_test {
+            return;
+        }
+        if self.opening.is_none() {
+            // The next `poll` decides whether the log or a snapshot gets the released space.
+            self.writer.pause();
+        }
         // Cancel a due rewrite. While space is low, only a full compaction copies the open slots.
         self.writer.has_too_many_segments = false;
         self.space.reserve.release(disk);
@@ -85,7 +98,8 @@ impl FileLog {
     /// snapshot of unknown size, so it keeps half of its disk for that snapshot.
     fn needed_bytes(&self, snapshots: &SnapshotFiles, applied_below: Slot) -> u64 {
         let (snapshot, base) = snapshots.newest();
-        snapshot + self.writer.usage(base, applied_below).to_reserve + self.slack_bytes()
+        let log = self.writer.usage(base, applied_below).to_reserve;
+        snapshot + snapshot / MARGIN_DIVISOR + log + self.slack_bytes()
     }
 
     fn slack_bytes(&self) -> u64 {
@@ -139,11 +153,10 @@ impl FileLog {
             return Some(StoreEvent::Compact);
         }
         if compaction.is_running {
-            self.writer.pause();
-            self.space.reserve.release(disk);
+            self.make_room_for_snapshot(snapshots, compaction, disk, probe);
             return None;
         }
-        if can_free {
+        if can_free && self.is_snapshot_worthwhile(snapshots) {
             return Some(StoreEvent::Compact);
         }
         self.writer.resume(disk, probe);
@@ -165,6 +178,38 @@ impl FileLog {
         (self.space.level, self.space.reported) = (SpaceLevel::Enough, SpaceLevel::Enough);
         self.space.check_at = 0;
         Some(StoreEvent::Space(SpaceLevel::Enough))
+    }
+
+    /// Leaves the disk to the snapshot in progress, unless that cannot fit. The log then continues,
+    /// since only deletions can help, and the reserve finds out when the disk has grown.
+    fn make_room_for_snapshot<P: Probe>(
+        &mut self,
+        snapshots: &mut SnapshotFiles,
+        compaction: Compaction,
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) {
+        if let Some(bytes) = snapshots.lacked_bytes().filter(|_| compaction.is_exhausted) {
+            let has_room = self.space.reserve.held_bytes() >= bytes;
+            snapshots.set_room(has_room);
+            if !has_room {
+                self.writer.resume(disk, probe);
+                if self.writer.is_idle() && self.promises.is_idle() {
+                    self.space.reserve.grow(bytes, disk);
+                }
+                return;
+            }
+        }
+        self.writer.pause();
+        self.space.reserve.release(disk);
+    }
+
+    /// Whether to write the whole state again for the segments that this would free.
+    fn is_snapshot_worthwhile(&self, snapshots: &SnapshotFiles) -> bool {
+        let (snapshot, base) = snapshots.newest();
+        !matches!(self.space.full_compaction, FullCompaction::Done { .. })
+            || self.space.has_failed_since_compaction
+            || self.writer.usage(base, Slot(0)).on_disk >= snapshot / DELETIONS_DIVISOR
     }
 
     /// Advances a full compaction while the log is idle. Returns `Break` until the compaction is
@@ -196,7 +241,7 @@ impl FileLog {
                 ControlFlow::Continue(())
             }
             FullCompaction::Due | FullCompaction::Done { .. } => {
-                space.reserve.release(disk);
+                space.compacted_below = applied_below;
                 ControlFlow::Break(Some(StoreEvent::MeasureOpenSlots))
             }
             FullCompaction::Reserving { bytes } => {
@@ -213,7 +258,11 @@ impl FileLog {
                 ControlFlow::Break(Some(StoreEvent::RewriteDue))
             }
             FullCompaction::Rotating { .. } | FullCompaction::Ending => {
-                space.full_compaction = done;
+                // Slots that were applied meanwhile are not in the snapshot, and may be deletions.
+                space.full_compaction = FullCompaction::Done {
+                    logged_bytes: self.writer.logged_bytes(),
+                    applied_below: space.compacted_below,
+                };
                 space.has_failed_since_compaction = false;
                 ControlFlow::Continue(())
             }

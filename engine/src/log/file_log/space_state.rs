@@ -39,6 +39,8 @@ pub(super) struct Space {
     /// The number of bytes logged in this boot at which the reserve's size must be checked again.
     pub check_at: u64,
     pub full_compaction: FullCompaction,
+    /// The applied index when the last full compaction began.
+    pub compacted_below: Slot,
     /// Whether an operation has lacked space since the last full compaction ended.
     pub has_failed_since_compaction: bool,
 }
@@ -51,6 +53,7 @@ impl Space {
             reported: SpaceLevel::Enough,
             check_at: 0,
             full_compaction: FullCompaction::NotNeeded,
+            compacted_below: Slot(0),
             has_failed_since_compaction: false,
         }
     }

@@ -4,6 +4,7 @@
 use synod_port::files::{DiskError, FileName, OpId};
 
 use super::StoreEvent;
+use super::exhaustion::Exhaustion;
 use super::repair::Repair;
 use crate::contract;
 use crate::fact::Fact;
@@ -30,6 +31,7 @@ pub(super) struct OpenStore {
     pub(super) snapshot_reader: SnapshotReader,
     pub(super) partial_snapshot: PartialSnapshot,
     pub(super) scrubber: Scrubber,
+    pub(super) exhaustion: Exhaustion,
     /// Corrupt files for which the replica has not been asked for a snapshot yet.
     pub(super) unreported_corrupt: Vec<FileName>,
     /// Corrupt snapshots and the files of a corrupt log. They are removed once a new snapshot is
@@ -54,6 +56,7 @@ impl OpenStore {
             return Some(StoreEvent::PartialSnapshot(saved));
         }
         if *result == Err(DiskError::NoSpace) {
+            self.exhaustion.on_no_space(now.mono);
             self.on_no_space(disk);
         }
         if let Some(event) = self.log.on_disk(now, op, result, disk, probe) {
@@ -81,6 +84,7 @@ impl OpenStore {
         self.partial_snapshot
             .on_snapshot_durable(archived.below, disk);
         self.log.trim(archived.base, disk);
+        self.exhaustion.on_progress();
         let oldest = self.snapshots.oldest();
         contract!(
             probe,

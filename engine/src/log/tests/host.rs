@@ -191,6 +191,7 @@ impl<P: Probe> Host<P> {
         self.collect(out);
         self.on_event(event);
         let compaction = Compaction {
+            is_exhausted: false,
             applied_below: self.saving,
             is_running: self.store.is_saving_snapshot(),
             is_possible: false,
@@ -241,6 +242,7 @@ impl<P: Probe> Host<P> {
             | Some(
                 StoreEvent::Reread { .. }
                 | StoreEvent::Space(_)
+                | StoreEvent::Exhausted(_)
                 | StoreEvent::Compact
                 | StoreEvent::MeasureOpenSlots,
             ) => {}

@@ -216,6 +216,24 @@ impl PendingCommands {
         }
     }
 
+    /// Refuses the commands that were withdrawn from the queue because no quorum has disk space.
+    pub fn refuse_for_space(
+        &mut self,
+        withdrawn: Vec<QueuedCommand>,
+        core: &mut Core<impl Probe>,
+        fx: &mut Effects,
+    ) {
+        for QueuedCommand {
+            id: request, from, ..
+        } in withdrawn
+        {
+            if let Some(client) = self.remove(RequestKey::of(request, from)) {
+                fx.reply(client, request, Outcome::Busy);
+                core.notify(Notification::RefusedForSpace { client, request });
+            }
+        }
+    }
+
     /// Aborts the commands in flight of a leader that steps down, if the options ask for that.
     pub fn abort_all(&mut self, core: &mut Core<impl Probe>) {
         if core.options.aborts_requests {

@@ -91,9 +91,4 @@ impl Members {
     pub const fn is_member(&self) -> bool {
         matches!(self.standing, Standing::Voter | Standing::Learner)
     }
-
-    /// Whether no other replica can lead.
-    pub fn is_sole_voter(&self) -> bool {
-        self.current.voters == [self.me]
-    }
 }

@@ -4,7 +4,7 @@
 //!
 //! A leader answers writes with `Busy`, and resigns if the shortage lasts. A follower ignores
 //! accepts for new slots, and all accepts while it lags. It still catches up, but in memory only: a
-//! snapshot then makes those slots durable.
+//! snapshot then makes those slots durable. `shortage` has the exceptions for deletions.
 
 mod cleaning;
 mod superseded;
@@ -28,9 +28,12 @@ pub(crate) struct LogState {
     unlogged_below: Slot,
     /// The end of the accepts that were uncommitted at startup.
     startup_accepts_end: Slot,
-    /// While disk space is low: the time when the shortage began or when this replica became
-    /// leader, whichever is later.
+    /// While disk space is low: since when this replica leads although a quorum has room.
     low_space_since: Option<Mono>,
+    /// Whether compaction cannot make room on the disk.
+    is_exhausted: bool,
+    /// The end of the slots that the leader needs accepted despite the shortage.
+    backlog_below: Slot,
     superseded: SupersededAccepts,
 }
 
@@ -51,6 +54,23 @@ impl LogState {
 
     pub fn on_space(&mut self, now: Mono, level: SpaceLevel) {
         self.low_space_since = (level == SpaceLevel::Low).then_some(now);
+        self.backlog_below = Slot(0);
+    }
+
+    pub const fn set_exhausted(&mut self, is_exhausted: bool) {
+        self.is_exhausted = is_exhausted;
+    }
+
+    pub const fn is_exhausted(&self) -> bool {
+        self.is_exhausted
+    }
+
+    pub const fn set_backlog(&mut self, below: Slot) {
+        self.backlog_below = below;
+    }
+
+    pub fn is_in_backlog(&self, slot: Slot) -> bool {
+        slot < self.backlog_below
     }
 
     /// Whether the replica takes no new commands for lack of disk space.
@@ -66,10 +86,15 @@ impl LogState {
 
     /// Whether this acceptor takes a peer's accept for `slot` now. The leader retransmits an accept
     /// that is ignored. If space is scarce, it takes only those below the highest accepted slot,
-    /// since the log cannot be compacted before they are chosen.
-    pub fn has_room_for(&self, slot: Slot, core: &Core<impl Probe>) -> bool {
+    /// since the log cannot be compacted before they are chosen, and those that are `worthwhile`.
+    pub fn has_room_for(
+        &self,
+        slot: Slot,
+        worthwhile: impl FnOnce() -> bool,
+        core: &Core<impl Probe>,
+    ) -> bool {
         let is_near = slot.since(core.chosen_below()) <= MAX_SLOT_DISTANCE;
-        let has_space = !self.is_low_on_space() || slot < core.acceptor.end();
+        let has_space = !self.is_low_on_space() || slot < core.acceptor.end() || worthwhile();
         is_near && !core.is_backlog_full() && has_space
     }
 
@@ -85,13 +110,18 @@ impl LogState {
     }
 
     /// Whether this leader has been short of space for so long that another replica should lead.
-    pub fn leads_without_space(&mut self, now: Mono, core: &Core<impl Probe>) -> bool {
+    /// Only the time during which it `is_dispensable` counts.
+    pub fn leads_without_space(
+        &mut self,
+        now: Mono,
+        is_dispensable: bool,
+        core: &Core<impl Probe>,
+    ) -> bool {
         let limit = core.config.election_max.times(SLOW_DISK_TIMEOUTS);
         let Some(since) = &mut self.low_space_since else {
             return false;
         };
-        // Each new leader gets the full time, so that reads continue when every disk is full.
-        if core.leads().is_none() || core.members.is_sole_voter() {
+        if core.leads().is_none() || !is_dispensable {
             *since = now;
         }
         now - *since > limit

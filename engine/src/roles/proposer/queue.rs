@@ -27,6 +27,17 @@ impl Proposer {
         Ok(())
     }
 
+    /// Removes and returns the queued commands that are `unwanted`.
+    pub(crate) fn withdraw(
+        &mut self,
+        unwanted: impl Fn(&QueuedCommand) -> bool,
+    ) -> Vec<QueuedCommand> {
+        let (withdrawn, kept): (Vec<_>, Vec<_>) = self.queue.drain(..).partition(unwanted);
+        self.queue.extend(kept);
+        self.queued_bytes -= withdrawn.iter().map(QueuedCommand::size).sum::<usize>();
+        withdrawn
+    }
+
     /// The number of queued commands.
     #[must_use]
     pub fn queued(&self) -> usize {
