@@ -158,7 +158,14 @@ impl StateMachine for Store {
             .decode(operation)
             .into_iter()
             .flat_map(|it| it.commands);
-        commands.map(|it| it.effect()).max() == Some(Effect::Removes)
+        // Each write makes a full disk try another snapshot, so an idle tick must wait.
+        let effect = |command: Command<'_>| match command {
+            Command::Tick(tick) if !self.clock().is_some_and(|it| it.has_work(tick)) => {
+                Effect::Writes
+            }
+            _ => command.effect(),
+        };
+        commands.map(effect).max() == Some(Effect::Removes)
     }
 }
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use synod_engine::client::{Answer, Call, CallError, ClientAction, ClientCore, ClientFrame};
 use synod_engine::codec::request::decode_reply;
-use synod_engine::ids::{NodeSet, SessionId};
-use synod_engine::message::{Outcome, Reply};
+use synod_engine::ids::{NodeSet, Sequence, SessionId};
+use synod_engine::message::{Outcome, Reply, RequestId};
 use synod_engine::time::Mono;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
@@ -173,6 +173,10 @@ impl Driver {
                     self.tokens
                         .entry(SessionId(session))
                         .and_modify(|known| *known = token);
+                }
+                Envelope::Notice(Notice::NoSpace { session, sequence }) => {
+                    let request = RequestId::Numbered(SessionId(session), Sequence(sequence));
+                    self.core.on_no_space(now, node.0, request);
                 }
                 Envelope::Notice(Notice::Refused(refusal)) => {
                     tracing::warn!("{node} closed the connection: {refusal}");

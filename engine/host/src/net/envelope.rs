@@ -27,6 +27,8 @@ pub(crate) enum Notice {
     Refused(Refusal),
     /// The session has this token from now on, because the cluster's secret is being replaced.
     Token { session: u64, token: Token },
+    /// The node's `Busy` for this write was for lack of disk space.
+    NoSpace { session: u64, sequence: u64 },
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

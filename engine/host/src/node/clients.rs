@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use synod_engine::ids::ClientAddr;
+use synod_engine::message::RequestId;
 
 use super::session_guard::SessionGuard;
 use crate::net::envelope::{Envelope, Notice};
@@ -75,6 +76,16 @@ impl Clients {
     pub(crate) fn reply(&mut self, to: ClientAddr, reply: &[u8]) {
         if let Some(connection) = self.open.get_mut(&to).filter(|it| !it.outbox.is_full()) {
             let envelope = connection.guard.seal(reply);
+            connection.outbox.push(|out| envelope.put(out));
+        }
+    }
+
+    /// Tells a client that its write was refused for lack of disk space.
+    pub(crate) fn explain_refusal(&self, to: ClientAddr, request: RequestId) {
+        let connection = self.open.get(&to).filter(|it| !it.outbox.is_full());
+        if let (Some(connection), RequestId::Numbered(session, sequence)) = (connection, request) {
+            let (session, sequence) = (session.0, sequence.0);
+            let envelope = Envelope::Notice(Notice::NoSpace { session, sequence });
             connection.outbox.push(|out| envelope.put(out));
         }
     }

@@ -417,6 +417,9 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
             if matches!(notification, Notification::MembershipChanged { .. }) {
                 self.adopt_membership();
             }
+            if let Notification::RefusedForSpace { client, request } = notification {
+                self.router.clients.explain_refusal(client, request);
+            }
             (self.hook)(&notification);
         }
     }
@@ -462,7 +465,7 @@ fn log(notification: &Notification) {
             info!("saved a snapshot at applied index {below}")
         }
         Notification::SpaceLow => {
-            warn!("the disk or the ring is full, so the node takes no new commands")
+            warn!("the disk or the ring is full, so the node takes only commands that free space")
         }
         Notification::SpaceRestored => info!("the node has room for new commands again"),
         Notification::RepairStarted => {

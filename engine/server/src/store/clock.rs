@@ -39,6 +39,13 @@ pub struct ClockState {
     pub(super) next_deadline: Option<u64>,
 }
 
+impl ClockState {
+    /// Whether `tick` would expire a key or start a time to live.
+    pub(super) fn has_work(self, tick: Tick) -> bool {
+        self.has_unstarted || self.next_deadline.is_some_and(|it| it <= tick.millis)
+    }
+}
+
 /// Measures time with one node's monotonic clock, and creates the ticks that expire keys. It has no I/O.
 ///
 /// Every node polls its timekeeper, so that a new leader can count the time since the last tick. Only the
