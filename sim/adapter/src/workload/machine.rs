@@ -48,7 +48,7 @@ pub trait DynMachine: Any {
     /// Tells the machine the cluster version. It ignores a version that it has already reached.
     fn raise_version(&mut self, _version: u16) {}
 
-    /// Returns whether a write can only shrink the state.
+    /// Returns whether a write cannot grow the state.
     fn frees_space(&self, _operation: &[u8]) -> bool {
         false
     }
@@ -167,7 +167,7 @@ impl Machine {
         guard(self.workload, "read", operation, || self.inner.read(bytes))
     }
 
-    /// Returns whether a write can only shrink the state.
+    /// Returns whether a write cannot grow the state.
     #[must_use]
     pub fn frees_space(&self, bytes: &[u8]) -> bool {
         let operation = Some(Operation::new(OperationKind::Write, bytes));

@@ -157,7 +157,7 @@ impl SimulatedMachine {
         self.version = Some(version);
     }
 
-    /// Returns whether a write can only shrink the state.
+    /// Returns whether a write cannot grow the state.
     #[must_use]
     pub fn frees_space(&self, operation: &[u8]) -> bool {
         self.with_live(|machine| machine.frees_space(operation))
