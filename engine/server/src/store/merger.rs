@@ -75,6 +75,7 @@ mod tests {
 
     use proptest::prelude::*;
     use synod_engine::ids::CommandPosition;
+    use synod_engine::membership::ClusterVersion;
     use synod_engine::state_machine::StateMachine;
 
     use super::*;
@@ -112,6 +113,8 @@ mod tests {
         #[test]
         fn a_merged_operation_acts_like_its_parts(
             calls in prop::collection::vec((any::<bool>(), operation()), 200..400),
+            is_raised in any::<bool>(),
+            quota_bytes in 0u64..100,
         ) {
             let mut groups = BTreeMap::<_, Vec<_>>::new();
             for (is_write, operation) in &calls {
@@ -120,7 +123,11 @@ mod tests {
                     groups.entry((!is_write, group)).or_default().push(operation);
                 }
             }
-            let (mut together, mut alone) = (Store::default(), Store::default());
+            let mut alone = Store { quota_bytes, ..Store::default() };
+            if is_raised {
+                alone.raise_version(ClusterVersion::LATEST);
+            }
+            let mut together = alone.clone();
             for ((is_read, _), operations) in groups {
                 let mut merged = Vec::new();
                 operations.iter().for_each(|it| CommandMerger.append(&mut merged, it));
