@@ -56,7 +56,7 @@ enum Task {
     RealBugs(real_bugs::Arguments),
     /// Measure speed with the profile-guided build and compare it with the goals
     Bench(Forwarded),
-    /// Measure synod-kv: against etcd and Valkey, after a failover, or under a long load
+    /// Measure synod-kv, or check it under kills and upgrades
     BenchServer(Forwarded),
     /// Time each linearizability search on histories with many concurrent operations
     #[command(alias = "pending")]

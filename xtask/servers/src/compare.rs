@@ -1,19 +1,18 @@
 //! Durable writes on `synod-kv`, etcd and Valkey. Each round measures every row once, so that a
 //! change in the machine's speed affects all of them.
 
-use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
 use crate::Result;
 use crate::etcd::Etcd;
 use crate::process::{Daemon, output, retry};
-use crate::synod::{Cluster, NODES, resp_port};
+use crate::synod::{Cluster, NODES};
 
 pub const KEYS: usize = 100_000;
 pub const VALUE_BYTES: usize = 16;
-const SECONDS: u64 = 4;
-const VALKEY_PORT: u16 = 17_040;
+/// The writes in a transaction, in the rows that have transactions.
+const BATCH: usize = 16;
 
 pub struct Measurement {
     pub rate: f64,
@@ -25,37 +24,57 @@ pub struct Measurement {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum System {
-    Etcd,
+    EtcdPut,
+    EtcdTransaction,
     Valkey,
     Leader,
     Follower,
-    /// The native client, with this many commands in a call.
-    Native(usize),
+    NativeUnmerged,
+    NativeMerged,
+    NativeTransaction,
 }
 
-const ROWS: [(System, &[usize]); 6] = [
-    (System::Etcd, &[1, 1024]),
+/// Each system, and its numbers of writes in flight.
+const ROWS: [(System, &[usize]); 8] = [
+    (System::EtcdPut, &[1, 1024]),
+    (System::NativeUnmerged, &[1024]),
+    (System::NativeMerged, &[1, 1024, 4096]),
+    (System::EtcdTransaction, &[1024, 4096]),
+    (System::NativeTransaction, &[1024, 4096]),
     (System::Valkey, &[1, 1024, 4096]),
     (System::Leader, &[1, 1024, 4096]),
     (System::Follower, &[1, 1024]),
-    (System::Native(1), &[1, 1024, 4096]),
-    (System::Native(16), &[4096]),
+];
+
+/// The pairs of rows that do the same work for their callers, at these writes in flight.
+const RATIOS: [(System, System, usize); 9] = [
+    (System::NativeMerged, System::EtcdPut, 1),
+    (System::NativeUnmerged, System::EtcdPut, 1024),
+    (System::NativeMerged, System::EtcdPut, 1024),
+    (System::NativeTransaction, System::EtcdTransaction, 1024),
+    (System::NativeTransaction, System::EtcdTransaction, 4096),
+    (System::NativeMerged, System::NativeTransaction, 1024),
+    (System::NativeMerged, System::NativeTransaction, 4096),
+    (System::Leader, System::Valkey, 1024),
+    (System::Follower, System::Valkey, 1024),
 ];
 
 impl System {
     fn name(self) -> String {
         match self {
-            Self::Etcd => "etcd, gRPC at the leader".to_owned(),
+            Self::EtcdPut => "etcd, one `Put` per call".to_owned(),
+            Self::EtcdTransaction => format!("etcd, `Txn` of {BATCH}"),
             Self::Valkey => "Valkey, one node".to_owned(),
             Self::Leader => "synod-kv, RESP at the leader".to_owned(),
             Self::Follower => "synod-kv, RESP at a follower".to_owned(),
-            Self::Native(1) => "synod-kv, native".to_owned(),
-            Self::Native(batch) => format!("synod-kv, native, {batch} commands per call"),
+            Self::NativeUnmerged => "synod-kv, one `Set` per call, not merged".to_owned(),
+            Self::NativeMerged => "synod-kv, one `Set` per call, merged".to_owned(),
+            Self::NativeTransaction => format!("synod-kv, transaction of {BATCH}"),
         }
     }
 }
 
-pub fn run(cluster: &Cluster, folder: &Path, rounds: usize) -> Result {
+pub fn run(cluster: &Cluster, rounds: usize, seconds: u64) -> Result {
     for program in ["etcd", "valkey-server"] {
         println!(
             "{}",
@@ -65,17 +84,18 @@ pub fn run(cluster: &Cluster, folder: &Path, rounds: usize) -> Result {
                 .unwrap_or_default()
         );
     }
-    let etcd = Etcd::start(folder)?;
+    let (folder, valkey_port) = (&cluster.folder, cluster.first_port + 40);
+    let etcd = Etcd::start(folder, cluster.first_port + 20)?;
     let flags = format!(
-        "--bind 127.0.0.1 --port {VALKEY_PORT} --appendonly yes --appendfsync always --save"
+        "--bind 127.0.0.1 --port {valkey_port} --appendonly yes --appendfsync always --save"
     );
-    let _valkey = Daemon::spawn(
+    let _valkey = Daemon::spawn_quietly(
         Command::new("valkey-server")
             .current_dir(folder)
             .args(flags.split(' '))
             .arg(""),
     )?;
-    retry(|| Ok(std::net::TcpStream::connect(("127.0.0.1", VALKEY_PORT))?))?;
+    retry(|| Ok(std::net::TcpStream::connect(("127.0.0.1", valkey_port))?))?;
 
     let cells = ROWS
         .iter()
@@ -84,20 +104,29 @@ pub fn run(cluster: &Cluster, folder: &Path, rounds: usize) -> Result {
     for round in 1..=rounds {
         eprintln!("round {round} of {rounds}");
         for (system, in_flight, results) in &mut cells {
+            let (writes, duration) = (*in_flight, Duration::from_secs(seconds));
             results.push(match *system {
-                System::Etcd => etcd.load(*in_flight, Duration::from_secs(SECONDS))?,
-                System::Valkey => resp(VALKEY_PORT, *in_flight)?,
-                System::Leader => synod_resp(cluster, cluster.leader()?, *in_flight)?,
+                System::EtcdPut => etcd.load(writes, 1, duration)?,
+                System::EtcdTransaction => etcd.load(writes / BATCH, BATCH, duration)?,
+                System::Valkey => resp(valkey_port, writes, seconds)?,
+                System::Leader => synod_resp(cluster, cluster.leader()?, writes, seconds)?,
                 System::Follower => {
-                    synod_resp(cluster, (cluster.leader()? + 1) % NODES, *in_flight)?
+                    synod_resp(cluster, (cluster.leader()? + 1) % NODES, writes, seconds)?
                 }
-                System::Native(batch) => native(cluster, *in_flight / batch, batch)?,
+                System::NativeUnmerged => native(cluster, writes, "--no-merge", seconds)?,
+                System::NativeMerged => native(cluster, writes, "", seconds)?,
+                System::NativeTransaction => native(
+                    cluster,
+                    writes / BATCH,
+                    &format!("--batch {BATCH}"),
+                    seconds,
+                )?,
             });
         }
     }
 
     println!(
-        "\n| system | in flight | writes/s | p50 ms | p99 ms | fsyncs per write | bytes per write |\n|---|--:|--:|--:|--:|--:|--:|"
+        "\n| system | writes in flight | writes/s | p50 ms | p99 ms | fsyncs per write | bytes per write |\n|---|--:|--:|--:|--:|--:|--:|"
     );
     for (system, in_flight, results) in &cells {
         let [rate, p50, p99] = [
@@ -118,21 +147,14 @@ pub fn run(cluster: &Cluster, folder: &Path, rounds: usize) -> Result {
             system.name()
         );
     }
-    let of = |system, in_flight, figure: fn(&Measurement) -> f64| {
-        let cell = cells
-            .iter()
-            .find(|cell| (cell.0, cell.1) == (system, in_flight));
-        cell.map_or(f64::NAN, |cell| median(&cell.2, figure))
-    };
-    for system in [System::Leader, System::Follower] {
-        let [etcd, valkey] = [System::Etcd, System::Valkey]
-            .map(|other| of(system, 1024, |it| it.rate) / of(other, 1024, |it| it.rate));
-        let latency = of(system, 1, |it| it.p50_ms) / of(System::Etcd, 1, |it| it.p50_ms);
-        println!(
-            "\n{}, at 1,024 in flight: {etcd:.1} times etcd (goal 15), {valkey:.2} times Valkey (goal 0.5)",
-            system.name()
-        );
-        println!("  p50 at 1 in flight: {latency:.2} times etcd's (goal at most 1)");
+    println!();
+    for (system, other, in_flight) in RATIOS {
+        let [rate, other_rate] = [system, other].map(|system| {
+            let cell = cells.iter().find(|it| (it.0, it.1) == (system, in_flight));
+            cell.map_or(f64::NAN, |cell| median(&cell.2, |it| it.rate))
+        });
+        let (name, other, ratio) = (system.name(), other.name(), rate / other_rate);
+        println!("{in_flight:>4} in flight: {ratio:>5.2} = ({name}) / ({other})");
     }
     Ok(())
 }
@@ -143,12 +165,13 @@ fn median(results: &[Measurement], figure: impl Fn(&Measurement) -> f64) -> f64 
     values[values.len() / 2]
 }
 
-const fn resp_requests(in_flight: usize) -> usize {
-    if in_flight == 1 { 4000 } else { 700_000 }
+/// `valkey-benchmark` takes a number of requests, and no duration.
+const fn resp_requests(in_flight: usize, seconds: u64) -> u64 {
+    seconds * if in_flight == 1 { 1000 } else { 175_000 }
 }
 
-fn resp(port: u16, in_flight: usize) -> Result<Measurement> {
-    let (connections, requests) = (in_flight.min(64), resp_requests(in_flight));
+fn resp(port: u16, in_flight: usize, seconds: u64) -> Result<Measurement> {
+    let (connections, requests) = (in_flight.min(64), resp_requests(in_flight, seconds));
     let flags = format!(
         "-p {port} -t set -d {VALUE_BYTES} -r {KEYS} -c {connections} -P {} -n {requests} --csv",
         in_flight / connections
@@ -176,18 +199,25 @@ fn resp(port: u16, in_flight: usize) -> Result<Measurement> {
     })
 }
 
-fn synod_resp(cluster: &Cluster, node: usize, in_flight: usize) -> Result<Measurement> {
+fn synod_resp(
+    cluster: &Cluster,
+    node: usize,
+    in_flight: usize,
+    seconds: u64,
+) -> Result<Measurement> {
     let before = cluster.disk_totals()?;
-    let measured = resp(resp_port(node), in_flight)?;
+    let measured = resp(cluster.resp_port(node), in_flight, seconds)?;
     let after = cluster.disk_totals()?;
     Ok(Measurement {
-        disk: Some([0, 1].map(|at| (after[at] - before[at]) / resp_requests(in_flight) as f64)),
+        disk: Some(
+            [0, 1].map(|at| (after[at] - before[at]) / resp_requests(in_flight, seconds) as f64),
+        ),
         ..measured
     })
 }
 
-fn native(cluster: &Cluster, calls: usize, batch: usize) -> Result<Measurement> {
-    let result = cluster.run(&format!("bench --in-flight {calls} --batch {batch} --duration {SECONDS}s --keys {KEYS} --value-bytes {VALUE_BYTES}"))?;
+fn native(cluster: &Cluster, calls: usize, flags: &str, seconds: u64) -> Result<Measurement> {
+    let result = cluster.run(&format!("bench --in-flight {calls} {flags} --duration {seconds}s --keys {KEYS} --value-bytes {VALUE_BYTES}"))?;
     let field = |name: &str| {
         result[name]
             .as_f64()

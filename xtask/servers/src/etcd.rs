@@ -1,5 +1,6 @@
-//! A local cluster of three etcd processes, and a closed-loop load of gRPC puts.
+//! A local cluster of three etcd processes, and a closed-loop load of gRPC calls.
 
+use std::ops::Range;
 use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -13,23 +14,26 @@ use crate::Result;
 use crate::compare::{KEYS, Measurement, VALUE_BYTES};
 use crate::process::{Daemon, output, retry};
 
-/// The puts in flight on one connection.
+/// The calls in flight on one connection.
 const STREAMS_PER_CONNECTION: usize = 64;
 
-pub struct Etcd(#[expect(dead_code, reason = "dropping them stops the servers")] Vec<Daemon>);
-
-fn client_address(node: u16) -> String {
-    format!("127.0.0.1:{}", 17_020 + node)
+pub struct Etcd {
+    /// The client address of each node.
+    addresses: [String; 3],
+    #[expect(dead_code, reason = "dropping them stops the servers")]
+    nodes: Vec<Daemon>,
 }
 
 impl Etcd {
-    pub fn start(folder: &Path) -> Result<Self> {
-        let peer = |node: u16| format!("http://127.0.0.1:{}", 17_030 + node);
+    /// Starts the nodes on ports from `first_port` to `first_port + 12`.
+    pub fn start(folder: &Path, first_port: u16) -> Result<Self> {
+        let addresses = [0, 1, 2].map(|node| format!("127.0.0.1:{}", first_port + node));
+        let peer = |node: u16| format!("http://127.0.0.1:{}", first_port + 10 + node);
         let members = [0, 1, 2]
             .map(|node| format!("n{node}={}", peer(node)))
             .join(",");
         let start = |node: u16| {
-            let client = format!("http://{}", client_address(node));
+            let client = format!("http://{}", addresses[usize::from(node)]);
             let mut command = Command::new("etcd");
             command.current_dir(folder).args([
                 "--name",
@@ -43,19 +47,20 @@ impl Etcd {
                 "--initial-advertise-peer-urls",
                 &peer(node),
             ]);
-            Daemon::spawn(command.args([
+            Daemon::spawn_quietly(command.args([
                 "--listen-client-urls",
                 &client,
                 "--advertise-client-urls",
                 &client,
             ]))
         };
-        Ok(Self((0..3).map(start).collect::<Result<_>>()?))
+        let nodes = (0..3).map(start).collect::<Result<_>>()?;
+        Ok(Self { addresses, nodes })
     }
 
-    /// Keeps `in_flight` puts running at the leader for `duration`.
-    pub fn load(&self, in_flight: usize, duration: Duration) -> Result<Measurement> {
-        let leader = retry(leader)?;
+    /// Keeps `in_flight` calls running at the leader for `duration`. Each has `batch` puts.
+    pub fn load(&self, in_flight: usize, batch: usize, duration: Duration) -> Result<Measurement> {
+        let leader = retry(|| leader(&self.addresses.join(",")))?;
         tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()?
@@ -75,11 +80,8 @@ impl Etcd {
                         let mut latencies = Vec::new();
                         while started.elapsed() < duration {
                             let since = Instant::now();
-                            put(
-                                sender.clone(),
-                                (lane + latencies.len() * in_flight) * 7919 % KEYS,
-                            )
-                            .await?;
+                            let first = (lane + latencies.len() * in_flight) * batch;
+                            call(sender.clone(), request(first..first + batch)).await?;
                             latencies.push(u64::try_from(since.elapsed().as_micros())?);
                         }
                         Result::Ok(latencies)
@@ -89,7 +91,7 @@ impl Etcd {
                 for lane in lanes.join_all().await {
                     lane?
                         .into_iter()
-                        .try_for_each(|latency| latencies.record(latency))?;
+                        .try_for_each(|latency| latencies.record_n(latency, batch as u64))?;
                 }
                 let [p50_ms, p99_ms] =
                     [0.5, 0.99].map(|it| latencies.value_at_quantile(it) as f64 / 1000.0);
@@ -103,15 +105,14 @@ impl Etcd {
     }
 }
 
-fn leader() -> Result<String> {
-    let endpoints = [0, 1, 2].map(client_address).join(",");
+fn leader(endpoints: &str) -> Result<String> {
     let status = output(Command::new("etcdctl").args([
         "endpoint",
         "status",
         "-w",
         "json",
         "--endpoints",
-        &endpoints,
+        endpoints,
     ]))?;
     let nodes: Vec<serde_json::Value> = serde_json::from_str(&status)?;
     let leader = nodes
@@ -123,18 +124,36 @@ fn leader() -> Result<String> {
         .to_owned())
 }
 
-async fn put(sender: SendRequest<Bytes>, key: usize) -> Result {
-    // A `PutRequest` has the key in field 1 and the value in field 2. gRPC adds a flag and a length.
-    let key = format!("key:{key:012}");
-    let message = [
-        &[0x0a, key.len() as u8],
-        key.as_bytes(),
-        &[0x12, VALUE_BYTES as u8],
-        &[b'x'; VALUE_BYTES],
+/// Returns the method and the message that make the writes with these numbers: a `Put` for one,
+/// and otherwise a `Txn` without conditions.
+fn request(writes: Range<usize>) -> (&'static str, Vec<u8>) {
+    let put = |number: usize| {
+        // A transaction must not write a key twice. Consecutive numbers give distinct keys.
+        let key = format!("key:{:012}", number * 7919 % KEYS);
+        [field(1, key.as_bytes()), field(2, &[b'x'; VALUE_BYTES])].concat()
+    };
+    if writes.len() == 1 {
+        return ("Put", put(writes.start));
+    }
+    // `TxnRequest.success` and `RequestOp.request_put` are both field 2.
+    let operations = writes.flat_map(|number| field(2, &field(2, &put(number))));
+    ("Txn", operations.collect())
+}
+
+/// Encodes a protobuf field of fewer than 128 bytes.
+fn field(number: u8, bytes: &[u8]) -> Vec<u8> {
+    [&[number << 3 | 2, bytes.len() as u8], bytes].concat()
+}
+
+async fn call(sender: SendRequest<Bytes>, (method, message): (&str, Vec<u8>)) -> Result {
+    // gRPC adds a flag and a length.
+    let body = [
+        &[0][..],
+        &u32::try_from(message.len())?.to_be_bytes(),
+        &message,
     ]
     .concat();
-    let body = [&[0, 0, 0, 0, message.len() as u8], &message[..]].concat();
-    let request = http::Request::post("http://etcd/etcdserverpb.KV/Put")
+    let request = http::Request::post(format!("http://etcd/etcdserverpb.KV/{method}"))
         .header("content-type", "application/grpc");
     let (response, mut stream) = sender
         .ready()
@@ -148,6 +167,6 @@ async fn put(sender: SendRequest<Bytes>, key: usize) -> Result {
     let trailers = body.trailers().await?.unwrap_or(head.headers);
     match trailers.get("grpc-status") {
         Some(status) if status == "0" => Ok(()),
-        _ => Err(format!("etcd refused a put: {trailers:?}").into()),
+        _ => Err(format!("etcd refused a {method}: {trailers:?}").into()),
     }
 }

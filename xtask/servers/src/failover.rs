@@ -1,23 +1,22 @@
 //! The time from a SIGKILL of the leader until a write through another node is acknowledged.
 
-use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::time::Instant;
 
 use crate::Result;
-use crate::synod::{Cluster, NODES, resp_port};
+use crate::resp::Connection;
+use crate::synod::{Cluster, NODES};
 
 pub fn run(cluster: &mut Cluster, kills: usize) -> Result {
     let mut times = Vec::new();
     for _ in 0..kills {
         let leader = cluster.leader()?;
-        let mut follower = TcpStream::connect(("127.0.0.1", resp_port((leader + 1) % NODES)))?;
+        let mut follower = Connection::open(cluster.resp_port((leader + 1) % NODES))?;
         write(&mut follower)?;
         let killed = Instant::now();
-        drop(cluster.nodes.remove(leader));
+        cluster.kill(&[leader])?;
         write(&mut follower)?;
         times.push(killed.elapsed().as_millis());
-        cluster.nodes.insert(leader, cluster.spawn(leader)?);
+        cluster.start_node(leader)?;
     }
     times.sort_unstable();
     println!(
@@ -28,13 +27,9 @@ pub fn run(cluster: &mut Cluster, kills: usize) -> Result {
     Ok(())
 }
 
-fn write(stream: &mut TcpStream) -> Result {
-    let mut reply = [0; 5];
-    stream.write_all(b"SET key value\r\n")?;
-    stream.read_exact(&mut reply)?;
-    if &reply == b"+OK\r\n" {
-        Ok(())
-    } else {
-        Err("a write failed".into())
+fn write(connection: &mut Connection) -> Result {
+    match connection.call("SET key value")?.as_str() {
+        "+OK" => Ok(()),
+        reply => Err(format!("a write failed: {reply}").into()),
     }
 }

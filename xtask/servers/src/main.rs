@@ -1,21 +1,29 @@
-//! `cargo xtask bench-server`: measures `synod-kv` on this machine. The task builds it in release
-//! mode, and passes its path in `SYNOD_KV`.
+//! `cargo xtask bench-server`: measures `synod-kv` on this machine, and runs its long checks. The
+//! task builds it in release mode, and passes its path in `SYNOD_KV`.
 
 mod compare;
 mod etcd;
 mod failover;
+mod kills;
+mod ledger;
+mod load;
+mod lock;
 mod process;
+mod resp;
 mod soak;
 mod synod;
+mod upgrade;
 
-use std::path::PathBuf;
+use std::num::{NonZeroU64, NonZeroUsize};
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::{Parser, Subcommand, value_parser};
+use synod::{Cluster, FREQUENT_SNAPSHOTS};
 
 type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
-/// Measure synod-kv. All servers listen on loopback ports from 17,000 to 17,099
+/// Measure synod-kv, or check it under kills and upgrades. All servers listen on loopback
 #[derive(Parser)]
 #[command(bin_name = "cargo xtask bench-server")]
 struct Arguments {
@@ -27,6 +35,9 @@ struct Arguments {
     /// The folder below which the data goes. It must be on a real disk
     #[arg(long, default_value = "target", value_name = "DIR")]
     dir: PathBuf,
+    /// The first of the 100 ports that the servers may use
+    #[arg(long, default_value_t = 17_000, value_parser = value_parser!(u16).range(1..65_436))]
+    port: u16,
 }
 
 #[derive(Subcommand)]
@@ -35,13 +46,16 @@ enum Task {
     Compare {
         /// The number of times that each row is measured. The table has the medians
         #[arg(long, default_value = "3")]
-        rounds: std::num::NonZeroUsize,
+        rounds: NonZeroUsize,
+        /// The duration of one measurement. With RESP, it is approximate
+        #[arg(long, default_value = "4")]
+        seconds: NonZeroU64,
     },
     /// Kill the leader repeatedly, and time the next write through another node
     Failover {
         /// The number of kills
         #[arg(long, default_value = "20")]
-        kills: std::num::NonZeroUsize,
+        kills: NonZeroUsize,
     },
     /// Keep a load running, and print the peak memory and disk space of each minute
     Soak {
@@ -49,22 +63,59 @@ enum Task {
         #[arg(long, default_value_t = 10)]
         minutes: u64,
     },
+    /// Check that a rolling upgrade under load, with a rollback, loses and repeats no write
+    Upgrade {
+        /// The build that creates the cluster. It must have no expiry
+        #[arg(long, value_name = "PATH")]
+        old: PathBuf,
+    },
+    /// Check that SIGKILLs of the leader, a follower and all nodes lose and repeat no write
+    Kills {
+        /// The number of kills
+        #[arg(long, default_value = "200")]
+        cycles: NonZeroUsize,
+    },
+    /// Check that redis-py's Lock stays exclusive through leader kills. python3 needs redis-py
+    Lock {
+        /// The number of kills
+        #[arg(long, default_value = "50")]
+        kills: NonZeroUsize,
+    },
+}
+
+impl Arguments {
+    fn run(&self) -> Result {
+        let mut builder = tempfile::Builder::new();
+        let folder = builder.prefix("bench-server-").tempdir_in(&self.dir)?;
+        self.run_in(folder.path()).map_err(|error| {
+            format!(
+                "{error}\nThe logs and the data are in {}",
+                folder.keep().display()
+            )
+            .into()
+        })
+    }
+
+    fn run_in(&self, folder: &Path) -> Result {
+        let start = |program, flags| Cluster::start(program, folder, self.port, flags);
+        let server = &self.server;
+        match &self.task {
+            Task::Compare { rounds, seconds } => {
+                compare::run(&start(server, "")?, rounds.get(), seconds.get())
+            }
+            Task::Failover { kills } => failover::run(&mut start(server, "")?, kills.get()),
+            Task::Soak { minutes } => soak::run(&start(server, "")?, *minutes),
+            Task::Upgrade { old } => upgrade::run(&mut start(old, FREQUENT_SNAPSHOTS)?, server),
+            Task::Kills { cycles } => {
+                kills::run(&mut start(server, FREQUENT_SNAPSHOTS)?, cycles.get())
+            }
+            Task::Lock { kills } => lock::run(&mut start(server, FREQUENT_SNAPSHOTS)?, kills.get()),
+        }
+    }
 }
 
 fn main() -> ExitCode {
-    let Arguments { task, server, dir } = Arguments::parse();
-    let run = || -> Result {
-        let folder = tempfile::Builder::new()
-            .prefix("bench-server-")
-            .tempdir_in(dir)?;
-        let mut cluster = synod::Cluster::start(&server, folder.path())?;
-        match task {
-            Task::Compare { rounds } => compare::run(&cluster, folder.path(), rounds.get()),
-            Task::Failover { kills } => failover::run(&mut cluster, kills.get()),
-            Task::Soak { minutes } => soak::run(&cluster, minutes),
-        }
-    };
-    match run() {
+    match Arguments::parse().run() {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("error: {error}");

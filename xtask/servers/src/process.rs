@@ -3,17 +3,35 @@
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use rustix::process::{Pid, Signal, kill_process};
+
 use crate::Result;
 
-/// A server, which is killed when this is dropped.
+/// A process, which is killed when this is dropped.
 pub struct Daemon(pub Child);
 
 impl Daemon {
     pub fn spawn(command: &mut Command) -> Result<Self> {
-        let child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn();
+        let program = command.get_program().display().to_string();
+        let child = command.spawn();
         Ok(Self(child.map_err(|error| {
-            format!("cannot start {command:?}: {error}")
+            format!("cannot start {program}: {error}")
         })?))
+    }
+
+    /// Like [`spawn`](Self::spawn), but discards the output.
+    pub fn spawn_quietly(command: &mut Command) -> Result<Self> {
+        Self::spawn(command.stdout(Stdio::null()).stderr(Stdio::null()))
+    }
+
+    /// Sends SIGTERM, and waits for a successful exit.
+    pub fn terminate(mut self) -> Result {
+        kill_process(Pid::from_child(&self.0), Signal::TERM)?;
+        let status = retry(|| Ok(self.0.try_wait()?.ok_or("a server ignores SIGTERM")?))?;
+        if !status.success() {
+            return Err(format!("after SIGTERM, a server ended with {status}").into());
+        }
+        Ok(())
     }
 }
 
@@ -31,7 +49,8 @@ pub fn output(command: &mut Command) -> Result<String> {
         .map_err(|error| format!("cannot start {command:?}: {error}"))?;
     if !output.status.success() {
         return Err(format!(
-            "{command:?} failed: {}",
+            "{command:?} failed: {}{}",
+            String::from_utf8_lossy(&output.stdout),
             String::from_utf8_lossy(&output.stderr)
         )
         .into());

@@ -18,7 +18,7 @@ pub fn run(cluster: &Cluster, minutes: u64) -> Result {
             let (mut memory, mut disk) = (0, 0);
             while started.elapsed().as_secs() < minute * 60 && !load.is_finished() {
                 for node in 0..NODES {
-                    let pid = cluster.nodes[node].0.id().to_string();
+                    let pid = cluster.pid(node)?.to_string();
                     memory = memory.max(
                         output(Command::new("ps").args(["-o", "rss=", "-p", &pid]))?
                             .trim()

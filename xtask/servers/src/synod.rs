@@ -1,7 +1,9 @@
-//! A local cluster of three `synod-kv` processes with their default settings.
+//! A local cluster of three `synod-kv` processes.
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -9,39 +11,87 @@ use crate::Result;
 use crate::process::{Daemon, output, retry};
 
 pub const NODES: usize = 3;
+/// The flags with which a short run crosses many snapshots.
+pub const FREQUENT_SNAPSHOTS: &str = "--snapshot-slots 512";
 
 pub struct Cluster {
-    program: PathBuf,
-    folder: PathBuf,
-    pub nodes: Vec<Daemon>,
-}
-
-pub const fn resp_port(node: usize) -> u16 {
-    17_000 + node as u16
+    /// The build that runs commands, and that [`start_node`](Self::start_node) starts.
+    pub program: PathBuf,
+    pub folder: PathBuf,
+    /// The first of the 100 ports that a task may use.
+    pub first_port: u16,
+    /// The flags of `start`, besides the directory and the address.
+    flags: &'static str,
+    nodes: [Option<Daemon>; NODES],
 }
 
 impl Cluster {
-    pub fn start(program: &Path, folder: &Path) -> Result<Self> {
+    pub fn start(
+        program: &Path,
+        folder: &Path,
+        first_port: u16,
+        flags: &'static str,
+    ) -> Result<Self> {
         let mut cluster = Self {
-            program: program.canonicalize()?,
+            program: resolve(program)?,
             folder: folder.to_owned(),
-            nodes: Vec::new(),
+            first_port,
+            flags,
+            nodes: Default::default(),
         };
-        cluster.run("init 127.0.0.1:17010 127.0.0.1:17011 127.0.0.1:17012")?;
+        let addresses = [10, 11, 12].map(|offset| format!("127.0.0.1:{}", first_port + offset));
+        cluster.run(&format!("init {}", addresses.join(" ")))?;
         for node in 0..NODES {
             cluster.run(&format!("format --node r{0} --dir r{0}", node + 1))?;
-            cluster.nodes.push(cluster.spawn(node)?);
+            cluster.start_node(node)?;
         }
         cluster.leader()?;
         Ok(cluster)
     }
 
-    pub fn spawn(&self, node: usize) -> Result<Daemon> {
-        Daemon::spawn(&mut self.command(&format!(
-            "start --dir r{} --resp 127.0.0.1:{}",
-            node + 1,
-            resp_port(node)
-        )))
+    pub const fn resp_port(&self, node: usize) -> u16 {
+        self.first_port + node as u16
+    }
+
+    pub fn start_node(&mut self, node: usize) -> Result {
+        let (name, port) = (node + 1, self.resp_port(node));
+        let log = self.folder.join(format!("r{name}.log"));
+        let log = File::options().create(true).append(true).open(log)?;
+        let arguments = format!("start --dir r{name} --resp 127.0.0.1:{port} {}", self.flags);
+        self.nodes[node] = Some(Daemon::spawn(
+            self.command(&arguments)
+                .stdout(log.try_clone()?)
+                .stderr(log),
+        )?);
+        Ok(())
+    }
+
+    /// Sends SIGKILL to all these nodes, and then waits for them. Each must have been running.
+    pub fn kill(&mut self, nodes: &[usize]) -> Result {
+        let daemons = nodes.iter().map(|node| self.take(*node));
+        let mut daemons = daemons.collect::<Result<Vec<_>>>()?;
+        Ok(daemons.iter_mut().try_for_each(|daemon| daemon.0.kill())?)
+    }
+
+    /// Sends SIGTERM to the node, which must exit successfully.
+    pub fn terminate(&mut self, node: usize) -> Result {
+        self.take(node)?.terminate()
+    }
+
+    fn take(&mut self, node: usize) -> Result<Daemon> {
+        let mut daemon = self.nodes[node].take().ok_or("the node is stopped")?;
+        match daemon.0.try_wait()? {
+            None => Ok(daemon),
+            Some(status) => Err(format!("r{} has ended by itself: {status}", node + 1).into()),
+        }
+    }
+
+    pub fn pid(&self, node: usize) -> Result<u32> {
+        Ok(self.nodes[node]
+            .as_ref()
+            .ok_or("the node is stopped")?
+            .0
+            .id())
     }
 
     pub fn dir(&self, node: usize) -> PathBuf {
@@ -83,7 +133,42 @@ impl Cluster {
         ])
     }
 
-    fn statuses(&self) -> Result<Vec<Value>> {
+    /// Stops an idle cluster, and checks that the files of all nodes give the same state.
+    pub fn compare_digests(&mut self) -> Result {
+        let applied = retry(|| {
+            let statuses = self.statuses()?;
+            let applied = &statuses[0]["applied_index"];
+            let is_level = statuses.iter().all(|it| it["applied_index"] == *applied);
+            Ok(applied
+                .as_u64()
+                .filter(|_| is_level)
+                .ok_or("a node stays behind")?)
+        })?;
+        // A node may apply a slot before it has written it.
+        std::thread::sleep(Duration::from_secs(1));
+        self.kill(&[0, 1, 2])?;
+        let inspect = |flags: &str| -> Result<Vec<Value>> {
+            (1..=NODES)
+                .map(|name| self.run(&format!("inspect r{name} {flags}")))
+                .collect()
+        };
+        let snapshots = inspect("")?
+            .into_iter()
+            .filter_map(|it| it["snapshot_index"].as_u64());
+        let slot = snapshots.fold(applied, u64::max);
+        let reports = inspect(&format!("--up-to {slot}"))?;
+        let digests: Vec<_> = reports
+            .iter()
+            .filter_map(|it| it["digest"].as_str())
+            .collect();
+        if digests.len() < NODES || digests.iter().any(|digest| *digest != digests[0]) {
+            return Err(format!("the digests below slot {slot} differ: {digests:?}").into());
+        }
+        println!("all nodes have digest {} below slot {slot}", digests[0]);
+        Ok(())
+    }
+
+    pub fn statuses(&self) -> Result<Vec<Value>> {
         let status = self.run("status")?;
         Ok((0..NODES)
             .map(|node| status["nodes"][node]["status"].clone())
@@ -96,8 +181,14 @@ impl Cluster {
             .current_dir(&self.folder)
             .env("SYNOD_KV_CLUSTER", "cluster.toml");
         command
-            .args(arguments.split(' '))
+            .args(arguments.split_whitespace())
             .args(["--format", "json"]);
         command
     }
+}
+
+/// Returns the absolute path of a build, because the nodes run in the cluster's folder.
+pub fn resolve(program: &Path) -> Result<PathBuf> {
+    let resolved = program.canonicalize();
+    Ok(resolved.map_err(|error| format!("cannot find {}: {error}", program.display()))?)
 }

@@ -1,0 +1,118 @@
+//! A rolling upgrade under load, with a rollback, and then the raise of the cluster version.
+
+use std::path::Path;
+
+use crate::Result;
+use crate::load::Load;
+use crate::process::retry;
+use crate::resp::Connection;
+use crate::synod::{Cluster, NODES, resolve};
+
+/// Upgrades a cluster that an older build has created to the build `new`.
+pub fn run(cluster: &mut Cluster, new: &Path) -> Result {
+    let (old, new) = (cluster.program.clone(), resolve(new)?);
+    let (load, before) = (Load::start(cluster)?, version(cluster)?);
+    await_snapshots(cluster)?;
+    for node in 0..NODES {
+        restart(cluster, &load, node, &new)?;
+        expect_no_expiry(cluster)?;
+    }
+
+    restart(cluster, &load, 0, &old)?;
+    cluster.program.clone_from(&new);
+    // The leader decides, and only a new one knows of the higher version.
+    lead(cluster, 1)?;
+    if cluster.run("raise-version --timeout 5s").is_ok() {
+        return Err(
+            "raise-version succeeded with an old node; do the builds differ in their version?"
+                .into(),
+        );
+    }
+    restart(cluster, &load, 0, &new)?;
+    expect_no_expiry(cluster)?;
+    if version(cluster)? != before {
+        return Err("the version rose before all nodes were upgraded".into());
+    }
+
+    cluster.run("raise-version")?;
+    let after = retry(|| match version(cluster)? {
+        after if after > before => Ok(after),
+        _ => Err(format!("the version stays at {before}").into()),
+    })?;
+    println!("raised the version from {before} to {after}");
+    let mut connection = Connection::open(cluster.resp_port(0))?;
+    expect(&mut connection, "SET lasting value PX 3600000", "+OK")?;
+    expect(&mut connection, "SET brief value PX 500", "+OK")?;
+    retry(|| expect(&mut connection, "EXISTS brief", ":0"))?;
+    for node in 0..NODES {
+        restart(cluster, &load, node, &new)?;
+    }
+    let mut connection = Connection::open(cluster.resp_port(0))?;
+    expect(&mut connection, "GET lasting", "value")?;
+    expect(&mut connection, "PERSIST lasting", ":1")?;
+    load.check()?;
+    cluster.compare_digests()
+}
+
+/// Restarts a node with this build, and lets it lead until every node has taken a snapshot.
+fn restart(cluster: &mut Cluster, load: &Load, node: usize, program: &Path) -> Result {
+    cluster.terminate(node)?;
+    load.await_progress()?;
+    program.clone_into(&mut cluster.program);
+    cluster.start_node(node)?;
+    lead(cluster, node)?;
+    load.await_progress()?;
+    await_snapshots(cluster)?;
+    println!("r{} runs {}", node + 1, program.display());
+    Ok(())
+}
+
+fn lead(cluster: &Cluster, node: usize) -> Result {
+    cluster.leader()?;
+    retry(|| cluster.run(&format!("transfer-leader r{}", node + 1))).map(drop)
+}
+
+fn await_snapshots(cluster: &Cluster) -> Result {
+    let least = |name: &str| -> Result<Option<u64>> {
+        Ok(cluster
+            .statuses()?
+            .iter()
+            .map(|it| it[name].as_u64())
+            .min()
+            .flatten())
+    };
+    let applied = retry(|| least("applied_index"))?;
+    retry(|| {
+        let is_done = least("snapshot_index")? > applied;
+        Ok(is_done.then_some(()).ok_or("a node takes no snapshot")?)
+    })
+}
+
+/// Returns the cluster version, once all nodes have the same.
+fn version(cluster: &Cluster) -> Result<u64> {
+    retry(|| {
+        let statuses = cluster.statuses()?;
+        let version = &statuses[0]["version"];
+        let is_shared = statuses.iter().all(|it| it["version"] == *version);
+        Ok(version
+            .as_u64()
+            .filter(|_| is_shared)
+            .ok_or("the nodes differ in their version")?)
+    })
+}
+
+/// Checks that every node refuses an expiry with an error, writes nothing, and keeps serving.
+fn expect_no_expiry(cluster: &Cluster) -> Result {
+    (0..NODES).try_for_each(|node| {
+        let mut connection = Connection::open(cluster.resp_port(node))?;
+        expect(&mut connection, "SET early value PX 3600000", "-ERR")?;
+        expect(&mut connection, "EXISTS early", ":0")
+    })
+}
+
+fn expect(connection: &mut Connection, command: &str, prefix: &str) -> Result {
+    match connection.call(command)? {
+        reply if reply.starts_with(prefix) => Ok(()),
+        reply => Err(format!("{command} returned {reply}, and not {prefix}").into()),
+    }
+}
