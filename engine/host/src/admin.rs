@@ -154,6 +154,16 @@ impl Admin {
         edits: &[MemberEdit],
         force: bool,
     ) -> Result<NodeStatus, AdminError> {
+        // A member that has moved may be the only way to the cluster.
+        for edit in edits {
+            if let MemberEdit::AddVoter(address) | MemberEdit::AddLearner(address) = edit
+                && self
+                    .status_of(address)
+                    .is_ok_and(|it| it.member_at(it.member.node()).is_some())
+            {
+                self.settings.seeds.push(address.clone());
+            }
+        }
         let (_, leader) = self.leader()?;
         let mut change = Change::keeping(&leader, force);
         for edit in edits {

@@ -37,12 +37,14 @@ fn the_secret_is_replaced_without_a_failed_write() {
 #[test]
 fn all_nodes_move_to_other_addresses_without_a_failed_write() {
     let mut local = LocalCluster::running(3);
-    let (client, mut admin) = (local.client(), local.admin());
+    let client = local.client();
     under_load(&client, || {
         for node in local.cluster.founder_names() {
             let address = free_address();
             restart(&mut local, node, Some(address.clone()));
-            admin
+            // In the end, no founder is at its address in the cluster file.
+            local
+                .admin()
                 .change_members(&[MemberEdit::AddVoter(address)], false)
                 .unwrap();
         }
