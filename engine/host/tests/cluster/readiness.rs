@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use synod_host::Address;
 use synod_host::net::{BoxFuture, Listener, Stream, Target, Tcp, Transport};
+use tokio::sync::watch;
 
 use crate::harness::{LocalCluster, add, eventually, name};
 
@@ -26,42 +27,54 @@ fn a_restarted_node_is_ready_only_after_it_has_caught_up() {
     assert!(local.status(r3).applied_index >= missed);
 }
 
-/// Accepts connections, but opens none.
-struct InboundOnly(Tcp);
+/// Loses all outgoing connections once the sender of its channel is dropped.
+struct Cuttable(Tcp, watch::Receiver<()>);
 
-impl Transport for InboundOnly {
+impl Transport for Cuttable {
     fn listen<'a>(&'a self, address: &'a Address) -> BoxFuture<'a, io::Result<Box<dyn Listener>>> {
         self.0.listen(address)
     }
 
     fn connect<'a>(
         &'a self,
-        _: &'a Address,
-        _: Target,
+        address: &'a Address,
+        target: Target,
     ) -> BoxFuture<'a, io::Result<Box<dyn Stream>>> {
-        Box::pin(std::future::ready(Err(
-            io::ErrorKind::ConnectionRefused.into()
-        )))
+        Box::pin(async move {
+            let mut socket = self.0.connect(address, target).await?;
+            let ((near, mut far), mut cut) = (tokio::io::duplex(1 << 16), self.1.clone());
+            tokio::spawn(async move {
+                tokio::select! {
+                    biased;
+                    _ = cut.changed() => {}
+                    _ = tokio::io::copy_bidirectional(&mut socket, &mut far) => {}
+                }
+            });
+            Ok(Box::new(near) as Box<dyn Stream>)
+        })
     }
 }
 
 #[test]
 fn a_node_whose_votes_cannot_reach_the_leader_is_not_ready() {
-    let (mut local, r3) = (LocalCluster::running(3), name("r3"));
+    let (mut local, r3) = (LocalCluster::formatted(3), name("r3"));
+    let (link, cut) = watch::channel(());
+    local.start(name("r1"));
+    local.start(name("r2"));
+    local.start_with(r3, |it| {
+        it.transport = Arc::new(Cuttable(Tcp::default(), cut));
+        it.options.policy.may_lead = false;
+    });
     // Without catching up, r3 could not follow a leader of a later cluster version.
     eventually("r3 has the last version", || {
         let status = local.status(r3);
         status.version == status.max_version
     });
     add(&local.client());
-    local.admin().snapshot(&local.cluster.founders[2]).unwrap();
-    local.hosts.remove(&r3);
-    local.start_with(r3, |it| {
-        it.transport = Arc::new(InboundOnly(Tcp::default()))
-    });
-    eventually("r3 hears a leader", || {
+    eventually("r3 is ready", || local.status(r3).ready);
+    drop(link);
+    eventually("r3 notices", || {
         let status = local.status(r3);
-        assert!(!status.ready);
-        status.not_ready_reason.as_deref() == Some("no connection to the leader")
+        !status.ready && status.not_ready_reason.as_deref() == Some("no connection to the leader")
     });
 }

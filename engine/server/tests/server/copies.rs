@@ -7,7 +7,7 @@ use rustix::process::Signal;
 use serde_json::json;
 
 use crate::harness::{
-    Server, assert_fails, eventually, format_cluster, free_port, resp, run, signal,
+    Server, assert_fails, eventually, format_cluster, free_port, lead, resp, run, signal,
     status_with_leader,
 };
 
@@ -49,13 +49,6 @@ fn start_cluster(dir: &Path) -> [Server; 3] {
 }
 
 /// Makes `node` the leader, which takes votes in both directions.
-fn lead(dir: &Path, node: &str) {
-    run(
-        dir,
-        &format!("transfer-leader {node} --cluster cluster.toml"),
-    );
-}
-
 #[test]
 fn old_copy_halts_with_the_remedy_and_a_moved_directory_does_not() {
     let root = format_cluster(3);

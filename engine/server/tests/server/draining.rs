@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use rustix::process::Signal;
 use serde_json::Value;
 
-use crate::harness::{Server, connect, eventually, format_cluster, resp, run, signal};
+use crate::harness::{Server, connect, eventually, format_cluster, lead, resp, run, signal};
 
 /// Increments `key` until the connection closes, and returns the number of replies.
 fn count_up(node: &Value, key: &str) -> usize {
@@ -29,7 +29,7 @@ fn a_signal_and_a_removal_leave_no_applied_command_unanswered() {
     let _r2 = start("r2");
     for key in ["signal", "removal"] {
         let mut server = start("r3");
-        run(dir, "transfer-leader r3 --cluster r1");
+        lead(dir, "r3");
         let value = || resp(&survivor.report, &format!("INCRBY {key} 0"));
         let answered: usize = std::thread::scope(|scope| {
             let clients = [(); 16].map(|()| scope.spawn(|| count_up(&server.report, key)));

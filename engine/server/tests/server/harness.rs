@@ -70,6 +70,17 @@ pub fn status_with_leader(dir: &Path, arguments: &str) -> Value {
     status
 }
 
+/// Makes `node` the leader. A node that has just started may not have answered a heartbeat yet.
+pub fn lead(dir: &Path, node: &str) {
+    eventually("a transfer", || {
+        try_run(
+            dir,
+            &format!("transfer-leader {node} --cluster cluster.toml"),
+        )
+        .0
+    });
+}
+
 pub fn assert_fails(dir: &Path, arguments: &str, reason: &str) {
     let (succeeded, json) = try_run(dir, arguments);
     assert!(
