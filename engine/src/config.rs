@@ -131,6 +131,11 @@ impl Config {
         }
     }
 
+    /// Returns the bytes of values after which a step applies, or proposes, no further slot.
+    pub(crate) fn step_bytes(&self) -> usize {
+        (self.message_bytes as usize).saturating_mul(8).max(4 << 10)
+    }
+
     /// Returns the cluster id for frames between replicas. It mixes `cluster` with `nodes`,
     /// `sessions` and the version of the log's semantics, so replicas that disagree on any of them
     /// drop each other's frames.

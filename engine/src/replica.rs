@@ -108,6 +108,8 @@ pub struct Replica<M, P, C = M> {
     log: LogState,
     peer_space: PeerSpace,
     repair: Repair,
+    /// Whether a step has left slots to apply or to propose, which the next deadline continues.
+    has_deferred_work: bool,
     /// The committed command that halted this replica.
     unsupported: Option<Unsupported>,
     /// Set if the state machine persists itself.
@@ -184,6 +186,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             log: LogState::default(),
             peer_space: PeerSpace::default(),
             repair: Repair::default(),
+            has_deferred_work: false,
             unsupported: None,
             persistence: None,
         }
@@ -404,6 +407,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if self.core.upkeep_at.take_if(|at| *at <= now).is_some() {
             self.run_upkeep(now, fx);
         }
+        if std::mem::take(&mut self.has_deferred_work) {
+            self.apply_chosen(now, fx);
+        }
         self.fill_window(now, fx);
         self.request_catch_up(now, fx);
         self.continue_snapshot(fx);
@@ -450,7 +456,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// The time at which [`on_deadline`](Self::on_deadline) should be called next.
     #[must_use]
     pub fn deadline(&self) -> Option<Mono> {
-        if self.snapshots.has_bytes_to_serialise() {
+        if self.has_deferred_work || self.snapshots.has_bytes_to_serialise() {
             return Some(Mono(0));
         }
         let core = &self.core;

@@ -32,6 +32,9 @@ use crate::record::Record;
 use crate::safety_contract;
 use crate::time::{Mono, Now};
 
+/// A group takes no further record once it has this many bytes, because one step encodes it.
+const GROUP_TARGET_BYTES: usize = 4 << 20;
+
 /// The writer's initial state, from recovery.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct WriterStart {
@@ -431,7 +434,8 @@ impl LogWriter {
         let mut count = 0;
         self.payload.clear();
         while let Some(next) = self.queue.front() {
-            if self.payload.len() + record::encoded_len(next) > capacity {
+            let is_long = self.payload.len() >= GROUP_TARGET_BYTES;
+            if is_long || self.payload.len() + record::encoded_len(next) > capacity {
                 break;
             }
             record::put(&mut self.payload, next);

@@ -26,6 +26,13 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
             .map_or(&[], |store| store.redundancy_losses())
     }
 
+    /// Returns the bytes of the values that the node has applied in this boot. A small input can
+    /// commit a large value, so a host that shares its thread counts these as work.
+    #[must_use]
+    pub fn bytes_applied(&self) -> u64 {
+        (self.replica.as_ref()).map_or(0, |replica| replica.core.statistics.0.bytes_applied)
+    }
+
     /// Returns the details of the node's halt, if [`Halt`] has no variant for them.
     #[must_use]
     pub fn halt_cause(&self) -> Option<HaltCause> {

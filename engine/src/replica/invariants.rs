@@ -166,7 +166,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         contract!(
             self.core.probe,
             ChosenPrefixIsApplied,
-            self.core.learner.unreleased(below).is_none(),
+            self.core.learner.unreleased(below).is_none() || self.has_deferred_work,
             "slot {below} is chosen and next in order, but was not applied"
         );
         let first = self.core.acceptor.first_accepted_slot();

@@ -19,17 +19,25 @@ use crate::roles::acceptor::AcceptDecision;
 const NO_ROUND: u64 = 0;
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
-    /// Fills the window, first with the values recovered in phase 1 and then with new batches.
+    /// Fills the window, first with the values recovered in phase 1 and then with new batches, as
+    /// far as one step allows.
     pub(super) fn fill_window(&mut self, now: Mono, fx: &mut Effects) {
-        while let Some((slot, value)) = self.core.proposer.next_recovered() {
-            // Catch-up may have learned the slot without phase 1 reporting it as chosen.
-            if !self.core.learner.is_chosen(slot) {
-                self.propose(now, slot, value, fx);
-            }
-        }
-        while let Some((slot, value)) = self.core.proposer.batch(now, &mut self.core.probe) {
+        let mut bytes = 0;
+        while bytes < self.core.config.step_bytes() {
+            let (proposer, probe) = (&mut self.core.proposer, &mut self.core.probe);
+            let (slot, value) = match proposer.next_recovered() {
+                // Catch-up may have learned the slot without phase 1 reporting it as chosen.
+                Some((slot, _)) if self.core.learner.is_chosen(slot) => continue,
+                Some(recovered) => recovered,
+                None => match proposer.batch(now, probe) {
+                    Some(batch) => batch,
+                    None => return,
+                },
+            };
+            bytes += value.0.len();
             self.propose(now, slot, value, fx);
         }
+        self.has_deferred_work = true;
     }
 
     /// Proposes `value` in `slot` to all acceptors, including the leader's own.
@@ -325,12 +333,21 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         );
     }
 
-    /// Applies the chosen slots that are next in order, then resumes the proposals, snapshots,
-    /// repair and reads that waited for them.
+    /// Applies the chosen slots that are next in order, as far as one step allows. Then resumes the
+    /// proposals, snapshots, repair and reads that waited for them.
     pub(super) fn apply_chosen(&mut self, now: Mono, fx: &mut Effects) {
-        let before = self.core.chosen_below();
+        self.apply_chosen_up_to(now, self.core.config.step_bytes(), fx);
+    }
+
+    /// Like [`apply_chosen`](Self::apply_chosen), and stops after `max_bytes` of values. The slots
+    /// that are left wait like those that were chosen out of order.
+    pub(super) fn apply_chosen_up_to(&mut self, now: Mono, max_bytes: usize, fx: &mut Effects) {
+        let (before, mut bytes) = (self.core.chosen_below(), 0);
         self.follow_applied_era(now, fx);
-        while let Some((slot, value)) = self.core.learner.release(&mut self.core.probe) {
+        while bytes < max_bytes
+            && let Some((slot, value)) = self.core.learner.release(&mut self.core.probe)
+        {
+            bytes += value.0.len();
             self.core.bug_pad_skipped_slots(slot);
             self.apply(now, slot, &value, fx);
             let is_due = self.count_for_snapshot(&value);
@@ -352,6 +369,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             );
         }
         let below = self.core.chosen_below();
+        self.has_deferred_work |= bytes >= max_bytes;
         let ends = [self.applied(), self.core.chosen_log.end()];
         contract!(
             self.core.probe,
@@ -420,7 +438,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// flight.
     pub(super) fn request_catch_up(&mut self, now: Mono, fx: &mut Effects) {
         let from = self.core.chosen_below();
-        if from >= self.core.chosen_log.target() {
+        if from >= self.core.chosen_log.target() || self.core.learner.is_chosen(from) {
             return;
         }
         let peers = self.eras.catch_up_sources(&self.core).ascending();

@@ -123,7 +123,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if repairs {
             self.begin_repair(lost_is_chosen.then_some(hint), fx);
         }
-        self.apply_chosen(now, fx);
+        // The acceptor has no accepts for these slots, so a promise could not report them.
+        self.apply_chosen_up_to(now, usize::MAX, fx);
         self.request_catch_up(now, fx);
     }
 
@@ -160,7 +161,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 core.learner.choose(slot, value.clone(), &mut core.probe);
             }
         }
-        self.apply_chosen(now, fx);
+        self.apply_chosen_up_to(now, usize::MAX, fx);
         let mut acceptor = Acceptor::recover(self.core.promised(), content.accepts);
         acceptor.truncate_below(self.core.chosen_below(), &mut self.core.probe);
         self.core.acceptor = acceptor;

@@ -70,6 +70,8 @@ pub struct Cluster {
     pub drops: fn(NodeId, NodeId, &Message) -> bool,
     /// Every frame that a node or the client has sent.
     pub frames: Vec<Bytes>,
+    /// The most bytes of values that a node has applied in one step.
+    pub most_applied_in_a_step: u64,
     now: Mono,
     /// Outputs that are not executed yet, each with the index of its machine.
     pending: VecDeque<(usize, Output)>,
@@ -99,6 +101,7 @@ impl Cluster {
             machines: (0..config(0).nodes).map(machine).collect(),
             drops: |_, _, _| false,
             frames: Vec::new(),
+            most_applied_in_a_step: 0,
             now: Mono(0),
             pending: VecDeque::new(),
             replies: Vec::new(),
@@ -223,7 +226,10 @@ impl Cluster {
         let machine = &mut self.machines[index];
         if let Some(node) = &mut machine.node {
             let record = |notification| machine.notifications.push(notification);
+            let applied = node.bytes_applied();
             node.step(now, input, &mut Notifying::new(&mut outputs, record));
+            let applied = node.bytes_applied() - applied;
+            self.most_applied_in_a_step = self.most_applied_in_a_step.max(applied);
             node.probe_mut().drain().for_each(drop);
         }
         self.pending

@@ -1,5 +1,6 @@
 //! Tests of whole clusters that use only the public API.
 
+mod bounded_steps;
 mod client;
 mod directory;
 mod far_accepts;

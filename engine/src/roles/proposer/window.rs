@@ -10,6 +10,9 @@ use crate::probe::Probe;
 use crate::sorted::SortedDeque;
 use crate::time::Mono;
 
+/// The bytes of values after which a step retransmits no more. The other proposals stay due.
+const MAX_RESENT_BYTES: usize = 1 << 20;
+
 impl Proposer {
     /// Queues a value recovered in phase 1 until the window has room for it.
     pub fn propose_again(&mut self, slot: Slot, value: Value) {
@@ -206,8 +209,10 @@ impl Proposer {
         if now < lead.resend_at {
             return overdue;
         }
+        let mut bytes = 0;
         for (slot, proposal) in lead.in_flight.iter_mut() {
-            if proposal.resend_at <= now {
+            if proposal.resend_at <= now && bytes < MAX_RESENT_BYTES {
+                bytes += proposal.value.0.len();
                 let age = now - proposal.since;
                 proposal.resend_at = now + age.min(longest);
                 proposal.sent = now;
