@@ -82,6 +82,20 @@ impl Chunk {
             Some(frame)
         })
     }
+
+    /// Removes frames from the front and passes them to `handle`, until that returns `false`.
+    /// Returns whether frames are left.
+    pub(crate) fn consume(&mut self, mut handle: impl FnMut(&[u8]) -> bool) -> bool {
+        let mut consumed = 0;
+        for frame in self.frames() {
+            consumed += PREFIX + frame.len();
+            if !handle(frame) {
+                break;
+            }
+        }
+        self.0 = self.0.slice(consumed..);
+        !self.0.is_empty()
+    }
 }
 
 /// Reads as many frames at a time as have arrived.

@@ -1,6 +1,7 @@
 //! The task that owns the engine's node, and passes it every input.
 
 use std::any::Any;
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -38,6 +39,9 @@ use crate::status::Counters;
 
 /// The interval of the loop's own periodic work.
 const TICK: Duration = Duration::from_millis(100);
+/// The [work](EventLoop::work) after which a turn leaves the frames of peers, and those of clients,
+/// to the next turn. The connections, which share the thread, also run after this much work.
+const TURN_BYTES: u64 = 1 << 20;
 /// The most refusals that are logged per second.
 const LOGGED_REFUSALS: u32 = 10;
 
@@ -84,6 +88,8 @@ pub(super) struct Router {
     pub peers: Peers,
     pub clients: Clients,
     pub counters: Counters,
+    /// The bytes of the frames and the disk writes that the node has taken and produced.
+    bytes_moved: u64,
     disk: DiskThreads,
     notifications: Vec<Notification>,
     halt: Option<Halt>,
@@ -92,6 +98,15 @@ pub(super) struct Router {
 impl Sink for Router {
     #[inline]
     fn push(&mut self, output: Output) {
+        if let Output::Send { bytes, .. }
+        | Output::Reply { bytes, .. }
+        | Output::Disk {
+            what: DiskOp::Write { data: bytes, .. },
+            ..
+        } = &output
+        {
+            self.bytes_moved += bytes.len() as u64;
+        }
         match output {
             Output::Send { to, bytes } if self.peers.send(NodeName(to), &bytes) => {
                 self.counters.peer_bytes_sent += bytes.len() as u64;
@@ -152,6 +167,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
                 SessionGuard::new(&manifest.cluster, manifest.node),
             ),
             counters: Counters::default(),
+            bytes_moved: 0,
             disk,
             notifications: Vec::new(),
             halt: None,
@@ -205,40 +221,50 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
     /// Serves until the node stops.
     ///
     /// Each turn takes all inputs that have arrived, and only then reads the clock, as leases
-    /// require. The requests of one turn share that reading, so they also share a batch.
+    /// require. The requests of one turn share that reading, so they also share a batch. Frames
+    /// beyond [`TURN_BYTES`] wait for later turns, so that timers run on time.
     pub(crate) async fn run(&mut self, stops_when_removed: bool) -> Result<Exit, HostError> {
-        let (mut disk, mut commands, mut peers, mut clients) = (vec![], vec![], vec![], vec![]);
+        let (mut disk, mut commands, mut yield_at) = (vec![], vec![], TURN_BYTES);
+        let (mut peers, mut clients) = (VecDeque::new(), VecDeque::new());
         let (mut alarm, mut ticks) = (Alarm::new(), tokio::time::interval(TICK));
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             let inboxes = &mut self.inboxes;
             let mut is_tick = false;
+            // Taking no more than the waiting frames keeps the channels' backpressure.
+            let (takes_peers, takes_clients) = (peers.is_empty(), clients.is_empty());
             tokio::select! {
                 biased;
                 Some(input) = inboxes.disk.recv() => disk.push(input),
-                Some(input) = inboxes.peers.recv() => peers.push(input),
-                Some(input) = inboxes.clients.recv() => clients.push(input),
+                Some(input) = inboxes.peers.recv(), if takes_peers => peers.push_back(input),
+                Some(input) = inboxes.clients.recv(), if takes_clients => clients.push_back(input),
                 Some(input) = inboxes.commands.recv() => commands.push(input),
                 _ = ticks.tick() => is_tick = true,
+                () = std::future::ready(()), if !takes_peers || !takes_clients => {}
                 () = alarm.ring(self.node.deadline()) => {}
             }
             disk.extend(std::iter::from_fn(|| inboxes.disk.try_recv().ok()));
-            peers.extend(std::iter::from_fn(|| inboxes.peers.try_recv().ok()));
-            clients.extend(std::iter::from_fn(|| inboxes.clients.try_recv().ok()));
+            if takes_peers {
+                peers.extend(std::iter::from_fn(|| inboxes.peers.try_recv().ok()));
+            }
+            if takes_clients {
+                clients.extend(std::iter::from_fn(|| inboxes.clients.try_recv().ok()));
+            }
             commands.extend(std::iter::from_fn(|| inboxes.commands.try_recv().ok()));
 
             let now = clock::now();
             for completion in disk.drain(..) {
                 self.on_disk(now, completion)?;
             }
-            for (from, chunk) in peers.drain(..) {
-                chunk
-                    .frames()
-                    .for_each(|bytes| self.step(now, Input::Message { from, bytes }));
-            }
-            for (from, input) in clients.drain(..) {
-                self.on_client(now, from, input);
-            }
+            self.take_turn(&mut peers, |this, (from, chunk), limit| {
+                chunk.consume(|bytes| {
+                    this.step(now, Input::Message { from: *from, bytes });
+                    this.work() < limit
+                })
+            });
+            self.take_turn(&mut clients, |this, (from, input), limit| {
+                this.on_client(now, *from, input, limit)
+            });
             for command in commands.drain(..) {
                 if let Some(exit) = self.on_command(now, command) {
                     return Ok(exit);
@@ -260,6 +286,10 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
             }
             self.on_notifications();
             self.check_halt()?;
+            if self.work() >= yield_at {
+                yield_at = self.work() + TURN_BYTES;
+                tokio::task::yield_now().await;
+            }
             // Waiting for a tick lets the last replies and greetings leave.
             if is_tick
                 && self
@@ -276,8 +306,31 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
         }
     }
 
+    /// Returns a measure of the loop's work so far: the bytes that the node has moved and applied.
+    fn work(&self) -> u64 {
+        self.router.bytes_moved + self.node.bytes_applied()
+    }
+
+    /// Handles one turn's share of `queue`. `handle` gets the work at which it must stop, and returns
+    /// whether a part of the input is left.
+    fn take_turn<T>(
+        &mut self,
+        queue: &mut VecDeque<T>,
+        mut handle: impl FnMut(&mut Self, &mut T, u64) -> bool,
+    ) {
+        let limit = self.work() + TURN_BYTES;
+        while let Some(input) = queue.front_mut().filter(|_| self.work() < limit) {
+            if !handle(self, input, limit) {
+                queue.pop_front();
+            }
+        }
+    }
+
     #[inline(never)]
     fn step(&mut self, now: Now, input: Input<'_>) {
+        if let Input::Message { bytes, .. } | Input::Request { bytes, .. } = input {
+            self.router.bytes_moved += bytes.len() as u64;
+        }
         self.node.step(now, input, &mut self.router);
     }
 
@@ -303,24 +356,38 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
         Ok(())
     }
 
-    fn on_client(&mut self, now: Now, from: ClientAddr, input: ClientInput) {
+    /// Handles a client's input until the work reaches `limit`. Returns whether frames are left.
+    fn on_client(
+        &mut self,
+        now: Now,
+        from: ClientAddr,
+        input: &mut ClientInput,
+        limit: u64,
+    ) -> bool {
         let chunk = match input {
             ClientInput::Frames(chunk) => chunk,
-            ClientInput::Closed(refusal) => return self.close_client(from, refusal),
+            ClientInput::Closed(refusal) => {
+                self.close_client(from, refusal.take());
+                return false;
+            }
         };
         let drops = self.node.drops();
-        for frame in chunk.frames() {
+        let has_more = chunk.consume(|frame| {
             match self.router.clients.request(from, frame) {
-                Some(Ok(bytes)) => self.step(now, Input::Request { from, bytes }),
-                Some(Err(refusal)) => return self.close_client(from, Some(refusal)),
-                None => continue,
+                Some(Ok(bytes)) => {
+                    self.step(now, Input::Request { from, bytes });
+                    self.router.counters.requests += 1;
+                }
+                Some(Err(refusal)) => self.close_client(from, Some(refusal)),
+                None => {}
             }
-            self.router.counters.requests += 1;
-        }
+            self.work() < limit
+        });
         if self.node.drops() != drops {
             let reason = "a request is malformed, or belongs to another cluster".to_owned();
             self.close_client(from, Some(Refusal::Protocol(reason)));
         }
+        has_more
     }
 
     fn close_client(&mut self, client: ClientAddr, refusal: Option<Refusal>) {
