@@ -73,7 +73,7 @@ mod reply {
 }
 
 /// The names of the peer messages, indexed by tag minus 1.
-const NAMES: [&str; 28] = [
+const NAMES: [&str; 30] = [
     "canvass",
     "canvass-reply",
     "prepare",
@@ -102,6 +102,8 @@ const NAMES: [&str; 28] = [
     "boots",
     "boot-verdict",
     "later-boot",
+    "low-space",
+    "accept-backlog",
 ];
 
 /// The size of an encoded ballot in bytes.
