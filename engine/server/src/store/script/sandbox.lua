@@ -6,10 +6,12 @@
 local script, keys, arguments, call_store, spend, sha1 = ...
 local error, next, pcall, plain_tostring, type, unpack = error, next, pcall, tostring, type, unpack
 local find, gmatch, gsub, match, rep = string.find, string.gmatch, string.gsub, string.match, string.rep
-local insert, remove, sort = table.insert, table.remove, table.sort
+local concat, insert, remove, sort = table.concat, table.insert, table.remove, table.sort
 
 -- The work of one step of a loop in C, such as matching one byte.
 local STEP = 256
+-- The work of formatting a number, or of passing one word to a command.
+local ITEM = 4096
 
 local function is_plain(value)
   local kind = type(value)
@@ -134,6 +136,7 @@ local function execute(...)
   if select("#", ...) > 7000 then
     return { err = "ERR a command in a script exceeds the limit of 7,000 words" }
   end
+  spend(0, select("#", ...) * ITEM)
   return call_store(...)
 end
 
@@ -170,7 +173,11 @@ local environment = {
     min = math.min, modf = math.modf, pi = math.pi, pow = math.pow, sqrt = math.sqrt,
   },
   table = {
-    concat = table.concat,
+    concat = function(list, separator, first, last)
+      first, last = check_position(first or 1), check_position(last or #list)
+      spend(0, (last - first) * ITEM)
+      return concat(list, separator, first, last)
+    end,
     getn = function(list)
       return #list
     end,

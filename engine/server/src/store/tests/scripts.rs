@@ -111,6 +111,14 @@ fn every_runaway_script_ends_with_an_error() {
             &format!("{sparse} while true do table.remove(t, 1) end"),
             "steps",
         ),
+        (
+            "local t = {} for i = 1, 2000 do t[i] = 1.5 end for i = 1, 999 do table.concat(t) end",
+            "steps",
+        ),
+        (
+            "local t = {} for i = 1, 2000 do t[i] = '' end for i = 1, 999 do redis.call('del', unpack(t)) end",
+            "steps",
+        ),
         ("local t = {} t[1] = t return t", "16 levels"),
         (
             "local t = {} for i = 1, 12 do t = {t, t, t, t} end return t",
