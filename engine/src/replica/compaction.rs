@@ -182,7 +182,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         // commit index, ends a repair (it must be the newest at that time), or has to free disk
         // space first. If that snapshot does not fit, a later one may, thanks to deletions.
         let takes_precedence = |awaited: Slot| {
-            let is_outdated = self.log.is_exhausted() && chunk.of.below > awaited;
+            let is_outdated = self.log.is_exhausted()
+                && chunk.of.below > awaited.max(self.snapshots.cancelled_below());
             let is_needed = self.log.is_low_on_space() || awaited > chosen;
             self.repair.is_running() || (is_needed && !is_outdated)
         };

@@ -38,6 +38,8 @@ pub(crate) struct Snapshots<M, C> {
     applied_bytes: u64,
     /// The periodic snapshots that have been due since disk space became low.
     due_in_shortage: u64,
+    /// The end of the latest snapshot that was given up for lack of space.
+    cancelled_below: Slot,
 }
 
 impl<M, C> Default for Snapshots<M, C> {
@@ -50,6 +52,7 @@ impl<M, C> Default for Snapshots<M, C> {
             replacement_index: None,
             applied_bytes: 0,
             due_in_shortage: 0,
+            cancelled_below: Slot(0),
         }
     }
 }
@@ -155,7 +158,13 @@ impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
     }
 
     pub fn cancel_write(&mut self) {
-        self.write = None;
+        if let Some(write) = self.write.take() {
+            self.cancelled_below = self.cancelled_below.max(write.below());
+        }
+    }
+
+    pub const fn cancelled_below(&self) -> Slot {
+        self.cancelled_below
     }
 
     /// Ends the write of the snapshot at `below`. Returns it, with its state if that was loaded.
