@@ -32,11 +32,11 @@ fn not_upgraded(node: u8) -> ChangeError {
 }
 
 fn version(cluster: &Cluster) -> ClusterVersion {
-    cluster.node(0).membership().unwrap().version
+    cluster.node(0).membership().expect("r1 is ready").version
 }
 
 fn current_members(cluster: &Cluster) -> MembershipChange {
-    MembershipChange::of(cluster.node(0).membership().unwrap())
+    MembershipChange::of(cluster.node(0).membership().expect("r1 is ready"))
 }
 
 #[test]
