@@ -113,7 +113,8 @@ kinds! {
     /// Restarts initial voters with the software of the current cluster version. Instantaneous.
     ///
     /// Once the operator has asked for a membership change or a raise that can take the cluster to
-    /// a higher version, it undoes the rollbacks below that version and makes no more of them.
+    /// a higher version, it undoes the rollbacks below that version. It makes no more unless
+    /// `cluster.version` is at least that version.
     ///
     /// ```toml
     /// [[step]]

@@ -136,3 +136,13 @@ fn cancelled_change_ends_its_epoch_and_every_result_is_checked() {
     assert_eq!(record.faults.get("reconfigure"), Some(&1));
     assert!(record.checks[OPERATOR] >= 2, "{:?}", record.checks);
 }
+
+#[test]
+fn membership_change_does_not_end_a_later_upgrade() {
+    let steps = "at = '300ms'; upgrade = 'all'
+        reconfigure.remove = 'r3'
+        expect = { voters = ['r1', 'r2'], version = 2 }
+        rollback = 'r1'
+        expect.leader = 'any'";
+    assert_eq!(effects("version = 2", steps, ["rollback"]), [1]);
+}

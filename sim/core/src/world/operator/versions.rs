@@ -48,7 +48,12 @@ impl Upgrades {
         Self::install_software(cluster, node, version, Effect::Upgrade, fault);
     }
 
+    /// Does nothing once the software with which the upgrade began is no longer safe.
     pub fn roll_back(&mut self, cluster: &mut DynCluster<'_>, nodes: &[Node], fault: FaultNumber) {
+        let oldest = *cluster.config.subject.versions().start();
+        if self.oldest_safe > cluster.config.plan.cluster.version.unwrap_or(oldest) {
+            return;
+        }
         let version = cluster
             .membership
             .log
