@@ -300,6 +300,13 @@ impl KeyValue {
         }
     }
 
+    /// Speeds up later accesses to these keys, by loading their entries into the processor's cache
+    /// together. It changes nothing, and helps from a few keys to a few hundred.
+    pub fn prefetch<'a>(&self, keys: impl IntoIterator<Item = &'a [u8]>) {
+        let prefixes = keys.into_iter().map(|key| prefix_of(hash(key)));
+        self.entries.prefetch(prefixes);
+    }
+
     fn store(&mut self, stored: Stored<'_>) {
         let key = stored.entry().key;
         let hash = hash(key);

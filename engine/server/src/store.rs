@@ -91,6 +91,22 @@ impl Store {
         Parsed::decode(operation).filter(|it| is_raised || !it.needs_version_3())
     }
 
+    /// Overlaps the cache misses of an operation's commands, which otherwise dominate its cost.
+    fn prefetch(&self, parsed: Option<&Parsed<'_>>) {
+        let Some(Parsed { commands, .. }) = parsed.filter(|it| it.commands.len() >= 4) else {
+            return;
+        };
+        let keys = commands.iter().filter_map(|command| match *command {
+            Command::Get { key }
+            | Command::Set { key, .. }
+            | Command::SetWithLifetime { key, .. }
+            | Command::Increment { key, .. }
+            | Command::Append { key, .. } => Some(key),
+            _ => None,
+        });
+        self.entries().prefetch(keys.take(256));
+    }
+
     /// Returns the size above which the next transaction must not grow the state.
     fn max_size_bytes(&self) -> Option<u64> {
         Some(self.size_bytes()).filter(|size| (1..=*size).contains(&self.quota_bytes))
@@ -100,6 +116,7 @@ impl Store {
 impl StateMachine for Store {
     fn apply(&mut self, _: CommandPosition, operation: &[u8], result: &mut Vec<u8>) {
         let (parsed, max_size_at_start) = (self.decode(operation), self.max_size_bytes());
+        self.prefetch(parsed.as_ref());
         run(parsed, result, |mode, command, allowance, result| {
             allowance.max_size_bytes = match mode {
                 Mode::Pipeline => self.max_size_bytes(),

@@ -40,6 +40,17 @@ impl ChunkedMap {
         self.chunks[self.chunk_index(prefix)?].get(prefix, key)
     }
 
+    /// Loads the memory of these entries into the processor's cache. Each pass follows one pointer
+    /// for all of them, so that their cache misses overlap.
+    pub(super) fn prefetch(&self, prefixes: impl Iterator<Item = Prefix>) {
+        let pages: Vec<(Prefix, &Page)> = prefixes
+            .filter_map(|prefix| Some((prefix, &*self.chunks[self.chunk_index(prefix)?].base)))
+            .collect();
+        std::hint::black_box(pages.iter().map(|(_, page)| page.len()).sum::<usize>());
+        pages.iter().for_each(|(_, page)| page.prefetch_slots());
+        (pages.iter()).for_each(|(prefix, page)| page.prefetch_entry(*prefix));
+    }
+
     /// Inserts or replaces an entry. `old_size` is the size of the entry that it replaces.
     pub(super) fn put(&mut self, prefix: Prefix, stored: Stored<'_>, old_size: Option<usize>) {
         let index = self.chunk_index(prefix).unwrap_or_else(|| {
@@ -274,6 +285,7 @@ mod tests {
                         model.insert(id, value);
                     }
                 }
+                map.prefetch([0, prefix, Prefix::MAX].into_iter());
                 let found = map.get(prefix, &key).map(|found| found.entry().value);
                 prop_assert_eq!(found, model.get(&id).map(Vec::as_slice));
             }

@@ -1,5 +1,6 @@
 //! A sorted run of entries, packed into one buffer.
 
+use std::hint::black_box;
 use std::sync::Arc;
 
 use super::entry::{Entry, LargeEntry, hash};
@@ -70,6 +71,22 @@ impl Page {
     /// Returns the number of entries whose prefix is below `prefix`.
     pub(super) fn count_below(&self, prefix: Prefix) -> usize {
         self.slots.partition_point(|slot| slot.prefix < prefix)
+    }
+
+    /// Loads each cache line of up to 64 slots, without a branch on what it loads.
+    pub(super) fn prefetch_slots(&self) {
+        let last = self.slots.len().saturating_sub(1);
+        let slots = (0..=8).filter_map(|line| self.slots.get(last.min(line * 8)));
+        black_box(slots.fold(0, |all, slot| all ^ slot.end));
+    }
+
+    /// Loads the start and the end of the first entry with this prefix.
+    pub(super) fn prefetch_entry(&self, prefix: Prefix) {
+        let at = self.count_below(prefix);
+        if at < self.len() {
+            let ends = [self.start(at), self.start(at + 1).saturating_sub(1)];
+            black_box(ends.map(|end| self.bytes.get(end).copied()));
+        }
     }
 
     /// Returns the index of `key`, or as the error the index at which to insert it.
