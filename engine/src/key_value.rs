@@ -263,13 +263,31 @@ impl KeyValue {
     /// # Panics
     /// If the key is longer than [`KEY_MAX`], or the metadata is longer than 255 bytes.
     pub fn put_with_metadata(&mut self, key: &[u8], value: &[u8], metadata: &[u8]) {
+        self.put_with(key, value, |_| metadata);
+    }
+
+    /// Like [`put_with_metadata`](Self::put_with_metadata), with metadata that depends on the old entry.
+    /// This saves a lookup.
+    ///
+    /// # Panics
+    /// If the key is longer than [`KEY_MAX`], or the metadata is longer than 255 bytes.
+    #[inline]
+    pub fn put_with<'a>(
+        &mut self,
+        key: &'a [u8],
+        value: &'a [u8],
+        metadata: impl FnOnce(Option<Entry<'_>>) -> &'a [u8],
+    ) {
         assert!(key.len() <= KEY_MAX, "a key has {} bytes", key.len());
-        check_metadata(metadata);
-        self.store(Stored::Plain(Entry {
-            key,
-            value,
-            metadata,
-        }));
+        self.store(key, |old| {
+            let metadata = metadata(old);
+            check_metadata(metadata);
+            Stored::Plain(Entry {
+                key,
+                value,
+                metadata,
+            })
+        });
     }
 
     /// Appends to the value of `key`, and removes its metadata. An absent value counts as empty.
@@ -307,15 +325,18 @@ impl KeyValue {
         self.entries.prefetch(prefixes);
     }
 
-    fn store(&mut self, stored: Stored<'_>) {
-        let key = stored.entry().key;
+    #[inline]
+    fn store<'a>(&mut self, key: &[u8], replace: impl FnOnce(Option<Entry<'_>>) -> Stored<'a>) {
         let hash = hash(key);
-        let old = self.entries.get(prefix_of(hash), key);
-        let (old_digest, old_size) = old.map(|it| (it.digest(hash), it.entry().size())).unzip();
-        self.entries.put(prefix_of(hash), stored, old_size);
-        self.keys += usize::from(old_size.is_none());
-        let difference = stored.digest(hash).wrapping_sub(old_digest.unwrap_or(0));
-        self.digest = self.digest.wrapping_add(difference);
+        self.entries.put(prefix_of(hash), key, |old| {
+            let new = replace(old.map(Stored::entry));
+            let difference = new
+                .digest(hash)
+                .wrapping_sub(old.map_or(0, |it| it.digest(hash)));
+            self.digest = self.digest.wrapping_add(difference);
+            self.keys += usize::from(old.is_none());
+            new
+        });
     }
 
     /// Removes `key`, and returns whether it was present.
@@ -402,7 +423,7 @@ impl StateMachine for KeyValue {
         while let Some(entry) = Entry::take_saved(&mut rest) {
             let own = self.entries.get(prefix_of(hash(entry.key)), entry.key);
             let same = own.filter(|own| own.entry() == entry);
-            loaded.store(same.unwrap_or(Stored::Plain(entry)));
+            loaded.store(entry.key, |_| same.unwrap_or(Stored::Plain(entry)));
         }
         (!is_last || rest.is_empty()).then_some(bytes.len() - rest.len())
     }

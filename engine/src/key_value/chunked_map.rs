@@ -51,15 +51,27 @@ impl ChunkedMap {
         (pages.iter()).for_each(|(prefix, page)| page.prefetch_entry(*prefix));
     }
 
-    /// Inserts or replaces an entry. `old_size` is the size of the entry that it replaces.
-    pub(super) fn put(&mut self, prefix: Prefix, stored: Stored<'_>, old_size: Option<usize>) {
+    /// Inserts or replaces the entry of `key`. `replace` gets the old entry, and returns the new one.
+    #[inline]
+    pub(super) fn put<'a>(
+        &mut self,
+        prefix: Prefix,
+        key: &[u8],
+        replace: impl FnOnce(Option<Stored<'_>>) -> Stored<'a>,
+    ) {
         let index = self.chunk_index(prefix).unwrap_or_else(|| {
             self.bounds.push(0);
             self.chunks.push(Chunk::default());
             0
         });
         let chunk = &mut self.chunks[index];
-        chunk.page_to_write().put(prefix, stored);
+        let (page, overridden) = chunk.page_to_write();
+        let place = page.find(prefix, key);
+        let old = place.ok().map(|at| page.get(at));
+        let old =
+            old.or_else(|| overridden.and_then(|it| Some(it.get(it.find(prefix, key).ok()?))));
+        let (old_size, stored) = (old.map(|old| old.entry().size()), replace(old));
+        page.put(place, prefix, stored);
         chunk.len += usize::from(old_size.is_none());
         chunk.size = chunk.size + stored.entry().size() - old_size.unwrap_or(0);
         self.split(index);
@@ -176,12 +188,17 @@ impl Chunk {
         })
     }
 
-    fn page_to_write(&mut self) -> &mut Page {
+    /// Returns the page that takes a write, and the page that it overrides.
+    #[inline]
+    fn page_to_write(&mut self) -> (&mut Page, Option<&Page>) {
         let changes = self.changed.as_ref().map_or(0, |page| page.len());
         if Arc::strong_count(&self.base) > 1 && (changes + 1) * COPY_AT_ONE_IN < self.base.len() {
-            Arc::make_mut(self.changed.get_or_insert_default())
+            (
+                Arc::make_mut(self.changed.get_or_insert_default()),
+                Some(&self.base),
+            )
         } else {
-            self.merged()
+            (self.merged(), None)
         }
     }
 
@@ -189,7 +206,11 @@ impl Chunk {
     fn merged(&mut self) -> &mut Page {
         let base = Arc::make_mut(&mut self.base);
         if let Some(changed) = self.changed.take() {
-            (0..changed.len()).for_each(|at| base.put(changed.prefix(at), changed.get(at)));
+            for (prefix, stored) in
+                (0..changed.len()).map(|at| (changed.prefix(at), changed.get(at)))
+            {
+                base.put(base.find(prefix, stored.entry().key), prefix, stored);
+            }
         }
         base
     }
@@ -235,8 +256,7 @@ mod tests {
             value,
             metadata: &[],
         };
-        let old_size = map.get(prefix, key).map(|old| old.entry().size());
-        map.put(prefix, Stored::Plain(entry), old_size);
+        map.put(prefix, key, |_| Stored::Plain(entry));
     }
 
     fn assert_matches(map: &ChunkedMap, model: &Model) {

@@ -136,10 +136,11 @@ impl Page {
         Arc::get_mut(&mut self.large[index])
     }
 
-    /// Inserts an entry, or replaces the one that has its key.
-    pub(super) fn put(&mut self, prefix: Prefix, stored: Stored<'_>) {
+    /// Inserts an entry, or replaces the one that has its key. `place` comes from [`find`](Self::find).
+    #[inline]
+    pub(super) fn put(&mut self, place: Result<usize, usize>, prefix: Prefix, stored: Stored<'_>) {
         let entry = stored.entry();
-        let at = match self.find(prefix, entry.key) {
+        let at = match place {
             Ok(at) => {
                 self.remove_large(at);
                 at

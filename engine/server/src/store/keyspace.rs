@@ -119,16 +119,41 @@ impl Keyspace {
     }
 
     pub(super) fn put(&mut self, key: &[u8], value: &[u8], lifetime: Lifetime) {
-        let old = self.entries.entry(key).map(Footprint::of);
-        let metadata = self.record_change(key, old, value.len(), lifetime);
-        (self.entries).put_with_metadata(key, value, metadata.encode(&mut Default::default()));
+        let (revision, mut buffer) = (self.next_revision(), Default::default());
+        let (mut old, mut expiry) = (None, None);
+        self.entries.put_with(key, value, |entry| {
+            old = entry.map(Footprint::of);
+            expiry = new_expiry(old, lifetime, revision);
+            Metadata { revision, expiry }.encode(&mut buffer)
+        });
+        let value_bytes = value.len();
+        self.account(
+            key,
+            old,
+            Some(Footprint {
+                value_bytes,
+                expiry,
+            }),
+        );
     }
 
     /// Appends to the value of `key`. With an empty suffix, this changes only the lifetime.
     pub(super) fn append(&mut self, key: &[u8], suffix: &[u8], lifetime: Lifetime) {
-        let old = self.entries.entry(key).map(Footprint::of);
-        let length = old.map_or(0, |old| old.value_bytes) + suffix.len();
-        let metadata = self.record_change(key, old, length, lifetime);
+        let (revision, old) = (
+            self.next_revision(),
+            self.entries.entry(key).map(Footprint::of),
+        );
+        let value_bytes = old.map_or(0, |old| old.value_bytes) + suffix.len();
+        let expiry = new_expiry(old, lifetime, revision);
+        self.account(
+            key,
+            old,
+            Some(Footprint {
+                value_bytes,
+                expiry,
+            }),
+        );
+        let metadata = Metadata { revision, expiry };
         (self.entries).append_with_metadata(key, suffix, metadata.encode(&mut Default::default()));
     }
 
@@ -207,39 +232,17 @@ impl Keyspace {
         }
     }
 
-    /// Takes the next revision for a write to `key`, and returns the key's new metadata.
-    fn record_change(
-        &mut self,
-        key: &[u8],
-        old: Option<Footprint>,
-        value_bytes: usize,
-        lifetime: Lifetime,
-    ) -> Metadata {
-        if let Some(counters) = &mut self.counters {
-            counters.revision += 1;
-        }
-        let revision = self.revision();
-        let expiry = match lifetime {
-            Lifetime::Unlimited => None,
-            Lifetime::Unchanged => old.and_then(|old| old.expiry),
-            Lifetime::Millis(millis) => Some(Expiry::Unstarted { revision, millis }),
-        };
-        self.account(
-            key,
-            old,
-            Some(Footprint {
-                value_bytes,
-                expiry,
-            }),
-        );
-        Metadata { revision, expiry }
+    /// Takes the revision for a write. It is 0 until cluster version 3.
+    fn next_revision(&mut self) -> u64 {
+        self.counters.iter_mut().for_each(|it| it.revision += 1);
+        self.revision()
     }
 
     /// Updates the size and the indexes for a change of `key` from `old` to `new`.
     fn account(&mut self, key: &[u8], old: Option<Footprint>, new: Option<Footprint>) {
-        let [old_size, new_size] = [old, new].map(|it| it.map_or(0, |it| it.size_bytes(key)));
-        self.size_bytes = self.size_bytes + new_size - old_size;
-        let [old, new] = [old, new].map(|it| it?.expiry);
+        let size = |it: Option<Footprint>| it.map_or(0, |it| it.size_bytes(key));
+        self.size_bytes = self.size_bytes + size(new) - size(old);
+        let (old, new) = (old.and_then(|it| it.expiry), new.and_then(|it| it.expiry));
         if old == new {
             return;
         }
@@ -257,6 +260,15 @@ impl Keyspace {
             Expiry::Unstarted { revision, .. } => (&mut self.unstarted, revision),
             Expiry::At(deadline) => (&mut self.deadlines, deadline),
         }
+    }
+}
+
+/// Returns the expiry of a key after a write at `revision`.
+fn new_expiry(old: Option<Footprint>, lifetime: Lifetime, revision: u64) -> Option<Expiry> {
+    match lifetime {
+        Lifetime::Unlimited => None,
+        Lifetime::Unchanged => old?.expiry,
+        Lifetime::Millis(millis) => Some(Expiry::Unstarted { revision, millis }),
     }
 }
 
