@@ -34,7 +34,7 @@ use crate::time::Mono;
 #[non_exhaustive]
 pub enum OfflineError {
     /// The source has neither a promise file nor a ring.
-    #[error("the source is not the data directory of a replica: it has no promise file or ring")]
+    #[error("the folder is not the data directory of a replica: it has no promise file or ring")]
     NotADataDirectory,
     /// A node would halt or start a repair on these files, for this reason.
     #[error("the source cannot be used: {0}")]
@@ -364,4 +364,11 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
         target::write::<M>(target, &config, frozen)?;
         Ok(config)
     }
+}
+
+/// Whether a file of this name records that a peer has refused its directory as an
+/// [old copy](crate::status::HaltCause::OldCopy).
+#[must_use]
+pub fn marks_old_copy(file_name: &str) -> bool {
+    file_name.starts_with(crate::log::recovery::REFUSED_PREFIX)
 }

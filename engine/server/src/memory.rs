@@ -38,6 +38,15 @@ pub(crate) fn default_quota_bytes() -> u64 {
     limit_bytes().map_or(0, |bytes| bytes / 4)
 }
 
+/// Warns about a quota that does not protect the node.
+pub(crate) fn check_quota(quota_bytes: u64) {
+    if let Some(limit) = limit_bytes().filter(|limit| quota_bytes > limit / 2) {
+        tracing::warn!(
+            "--quota exceeds half of the {limit} bytes that the process may use, so the node may run out of memory"
+        );
+    }
+}
+
 /// A node holds the commands of two intervals between snapshots, and those that arrive during a snapshot.
 pub(crate) fn default_snapshot_bytes() -> u64 {
     limit_bytes()

@@ -107,20 +107,27 @@ impl Store {
         self.entries().prefetch(keys.take(256));
     }
 
-    /// Returns the size above which the next transaction must not grow the state.
-    fn max_size_bytes(&self) -> Option<u64> {
-        Some(self.size_bytes()).filter(|size| (1..=*size).contains(&self.quota_bytes))
+    /// Whether the state has reached its quota.
+    pub(crate) fn is_full(&self) -> bool {
+        (1..=self.size_bytes()).contains(&self.quota_bytes)
     }
 }
 
 impl StateMachine for Store {
     fn apply(&mut self, _: CommandPosition, operation: &[u8], result: &mut Vec<u8>) {
-        let (parsed, max_size_at_start) = (self.decode(operation), self.max_size_bytes());
+        let (parsed, was_full) = (self.decode(operation), self.is_full());
+        if let Some(refused) = parsed
+            .as_ref()
+            .filter(|it| was_full && it.may_fail_halfway())
+        {
+            let error = Response::Error(CommandError::QuotaReached);
+            return refused.commands.iter().for_each(|_| error.encode(result));
+        }
         self.prefetch(parsed.as_ref());
         run(parsed, result, |mode, command, allowance, result| {
-            allowance.max_size_bytes = match mode {
-                Mode::Pipeline => self.max_size_bytes(),
-                Mode::Transaction => max_size_at_start,
+            allowance.is_full = match mode {
+                Mode::Pipeline => self.is_full(),
+                Mode::Transaction => was_full,
             };
             updates::execute(self, command, allowance, result)
         });

@@ -92,9 +92,11 @@ pub(super) fn status(target: &Target, output: Output) -> Result {
 fn describe(status: &NodeStatus) -> [String; 5] {
     let reason = status.not_ready_reason.as_deref();
     let not_ready = reason.map_or_else(|| "not ready".to_owned(), |it| format!("not ready: {it}"));
+    let raisable = format!("supports version {}", status.max_version);
     let notes = [
         (status.repairing, "repairing"),
         (status.low_on_space, "low on space"),
+        (status.version < status.max_version, raisable.as_str()),
         (!status.ready, not_ready.as_str()),
     ];
     let notes: Vec<_> = notes

@@ -143,6 +143,9 @@ pub(super) struct Restore {
 impl Restore {
     pub(super) fn run(self, output: Output) -> Result {
         let (cluster, _) = load_cluster(&self.cluster)?;
+        if let Some(warning) = super::inspect::old_copy_warning(&self.source) {
+            tracing::warn!("{warning}; prefer another member's directory");
+        }
         let source = restore_once(&self.cluster, || {
             Ok(offline::restore(
                 &self.source,

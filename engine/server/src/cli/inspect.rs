@@ -1,11 +1,11 @@
 //! `inspect`: verifies a data directory or a backup, and changes neither.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 use synod_engine::ids::Slot;
 use synod_engine::log::RedundancyLoss;
-use synod_engine::offline::{Gaps, OfflineError};
+use synod_engine::offline::{Gaps, OfflineError, marks_old_copy};
 use synod_engine::state_machine::StateMachine;
 use synod_host::{ClusterName, Manifest, MemberName, offline};
 
@@ -57,6 +57,7 @@ impl Arguments {
             .collect();
         let manifest = Manifest::load(path).and_then(|it| it.check_matches(&replica.config()));
         problems.extend(manifest.err().map(|error| error.to_string()));
+        problems.extend(old_copy_warning(path));
         let committed = replica.committed_below();
         match replica.replay_to(self.up_to.map_or(replica.log_end(), Slot), Gaps::Refuse) {
             Err(error) if self.up_to.is_some() => return Err(error.into()),
@@ -124,6 +125,16 @@ impl Arguments {
             Err(Reported(problems.join("; ")).into())
         }
     }
+}
+
+/// Returns a warning if a peer has refused the directory as an old copy.
+pub(super) fn old_copy_warning(dir: &Path) -> Option<String> {
+    let mut files = std::fs::read_dir(dir).ok()?.flatten();
+    files.find(|file| marks_old_copy(&file.file_name().to_string_lossy()))?;
+    Some(format!(
+        "a peer has refused {} as an old copy, so it may lack acknowledged writes",
+        dir.display()
+    ))
 }
 
 fn plain(value: &Value) -> String {

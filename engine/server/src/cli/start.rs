@@ -182,6 +182,7 @@ impl Arguments {
         let quota = self
             .quota
             .map_or_else(memory::default_quota_bytes, |it| it.as_u64());
+        memory::check_quota(quota);
         handle
             .runtime()
             .spawn(upkeep::run(handle.clone(), resp.clone(), quota));
@@ -383,7 +384,9 @@ fn explain(error: HostError, dir: &Path) -> String {
             ..
         } => {
             format!(
-                "{error}. Empty the directory, `format` it with --join-at, start it, and run `member replace`"
+                "{error}. If the other members are a quorum, move the directory aside, `format` a new one with \
+                 --join-at, start it, and run `member replace`. Otherwise keep all directories, and `restore` \
+                 a new cluster from the newest"
             )
         }
         _ => error.to_string(),

@@ -179,7 +179,11 @@ impl Session {
     }
 
     fn complete_exec(&mut self, transaction: &Transaction, result: &[u8]) {
-        if let Some(error @ Response::Error(CommandError::Malformed)) = Response::first(result) {
+        // These errors refuse the whole transaction.
+        if let Some(error @ Response::Error(CommandError::Malformed | CommandError::QuotaReached)) =
+            Response::first(result)
+            && Response::all(result).all(|it| it == error)
+        {
             return self.replies.response(error);
         }
         let (mut responses, conditions) = (Response::all(result), transaction.conditions);

@@ -184,6 +184,20 @@ impl Command<'_> {
         )
     }
 
+    /// Whether the quota can refuse the command, or a part of it.
+    pub(super) const fn may_grow(&self) -> bool {
+        matches!(
+            self,
+            Self::Set { .. }
+                | Self::SetWithLifetime { .. }
+                | Self::SetIfAbsent { .. }
+                | Self::SetMany { .. }
+                | Self::Increment { .. }
+                | Self::Append { .. }
+                | Self::Eval { .. }
+        )
+    }
+
     pub(super) const fn effect(&self) -> Effect {
         match self {
             Self::Get { .. }

@@ -86,13 +86,6 @@ impl Keyspace {
         self.size_bytes
     }
 
-    /// Returns the bytes by which the size grows if `key` gets a value of `value_bytes`.
-    pub(super) fn growth(&self, key: &[u8], value_bytes: usize) -> u64 {
-        let before = self.entries.get(key).map(<[u8]>::len);
-        let size = |value_bytes| (key.len() + value_bytes) as u64 + KEY_OVERHEAD_BYTES;
-        size(value_bytes).saturating_sub(before.map_or(0, size))
-    }
-
     pub(super) fn count_expiring(&self) -> usize {
         self.unstarted.len() + self.deadlines.len()
     }

@@ -20,9 +20,9 @@ pub(super) const RESULT_BYTES: usize = 8 << 20;
 #[derive(Debug, Default)]
 pub(super) struct Allowance {
     work: u64,
-    /// The size above which the state must not grow. It is set if the state had reached its quota when the
-    /// transaction or the pipeline's command started. Otherwise that runs whole, and may exceed the quota.
-    pub max_size_bytes: Option<u64>,
+    /// Whether the state had reached its quota when the transaction or the pipeline's command started.
+    /// Otherwise that runs whole, and may exceed the quota.
+    pub is_full: bool,
 }
 
 impl Allowance {

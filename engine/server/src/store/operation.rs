@@ -253,6 +253,16 @@ pub(super) struct Parsed<'a> {
 }
 
 impl<'a> Parsed<'a> {
+    /// Whether this is a transaction of which the quota could refuse one write, and not another.
+    pub(super) fn may_fail_halfway(&self) -> bool {
+        let writes = || {
+            self.commands
+                .iter()
+                .filter(|it| it.effect() != Effect::Reads)
+        };
+        self.mode == Mode::Transaction && writes().count() > 1 && writes().any(Command::may_grow)
+    }
+
     pub(super) fn needs_version_3(&self) -> bool {
         self.commands.iter().any(Command::needs_version_3)
     }

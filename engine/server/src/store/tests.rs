@@ -177,17 +177,20 @@ fn a_state_at_its_quota_does_not_grow_and_can_shrink() {
         run(&mut store, "MGET a e;SET a 1;SETNX a 123;EXPIRE a 9"),
         "[9 Nil] Ok 0 1"
     );
+    // Neither a transaction nor a script stops halfway.
+    let mut transaction = |line| run_in(Operation::transaction(), &mut store, line);
+    assert_eq!(transaction("DECR b;INCR c"), "QuotaReached QuotaReached");
+    assert_eq!(transaction("DEL b;SET e 1"), "QuotaReached QuotaReached");
+    assert!(transaction("EVAL redis.call('decr','b')redis.call('incr','c') 0").starts_with("OOM "));
+    assert_eq!(transaction("MGET b c;DECR b"), "[9 9] 8");
     assert_eq!(
-        run_in(
-            Operation::transaction(),
-            &mut store,
-            "DEL b;SET e 1;SET f 1"
-        ),
-        "1 Ok QuotaReached"
+        transaction("EVAL redis.call('del','b')return(redis.call('incr','c')) 0"),
+        "10"
     );
+    assert_eq!(transaction("DEL a;DELIFEQ c 10"), "1 1");
     assert_eq!(
-        run(&mut store, "DEL a c;SET f 1;SET g 1"),
-        "2 Ok QuotaReached"
+        run(&mut store, "SET e 1;SET f 1;SET g 1"),
+        "Ok Ok QuotaReached"
     );
     run_command(&mut store, &Command::SetQuota { bytes: 0 });
     assert_eq!(run(&mut store, "SET g 1"), "Ok");

@@ -114,8 +114,15 @@ pub(super) fn execute(
             let source = source.to_vec();
             allowance.spend(SCRIPT_WORK)?;
             if let Some(script) = CompiledScript::new(&source, result) {
-                store.scripts.insert(&source, keyspace.revision());
+                let start = keyspace.revision();
+                store.scripts.insert(&source, start);
                 script.run(keys, arguments, result, |command, result| {
+                    // The quota stops a script only before its first change, so its first write must be
+                    // one that cannot grow the state.
+                    allowance.is_full &= store.keyspace.revision() == start;
+                    if allowance.is_full && command.may_grow() {
+                        return Err(CommandError::QuotaReached);
+                    }
                     execute(store, command, allowance, result)
                 });
             }
@@ -169,14 +176,16 @@ fn check_writes<'a>(
     writes: impl IntoIterator<Item = (&'a [u8], usize)>,
     allowance: &Allowance,
 ) -> Result<(), CommandError> {
-    let mut growth = 0;
     for (key, value_bytes) in writes {
         check_lengths(key, value_bytes)?;
-        if let Some(max_size) = allowance.max_size_bytes {
-            growth += keyspace.growth(key, value_bytes);
-            if growth > max_size.saturating_sub(keyspace.size_bytes()) {
-                return Err(CommandError::QuotaReached);
-            }
+        let grows = || {
+            keyspace
+                .entries
+                .get(key)
+                .is_none_or(|old| value_bytes > old.len())
+        };
+        if allowance.is_full && grows() {
+            return Err(CommandError::QuotaReached);
         }
     }
     Ok(())

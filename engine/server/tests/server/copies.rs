@@ -69,6 +69,7 @@ fn old_copy_halts_with_the_remedy_and_a_moved_directory_does_not() {
     for reason in ["an old copy", "member replace"] {
         assert_fails(dir, &format!("{START} old"), reason);
     }
+    assert_fails(dir, "inspect old", "as an old copy");
     change_address(dir, "r2");
     let _r2 = Server::start(dir, "r2", "");
     lead(dir, "r2");

@@ -51,6 +51,9 @@ fn the_quota_refuses_growth_until_keys_are_deleted_or_it_is_raised() {
         "{replies}"
     );
     assert!(has_metric(&node, "keys 1\n") && has_metric(&node, "state_bytes 1033\n"));
+    assert!(
+        resp(&node.report, "MULTI;DEL b;SET c 1;EXEC").starts_with("+OK +QUEUED +QUEUED -OOM ")
+    );
     assert!(!has_metric(&node, "resident_memory_bytes 0\n"));
 
     drop(node);
