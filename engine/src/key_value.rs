@@ -15,7 +15,7 @@ use std::hash::{Hash, Hasher};
 use chunked_map::ChunkedMap;
 pub use entry::Entry;
 use entry::hash;
-use page::{Stored, prefix_of};
+use page::{MAX_SMALL_BYTES, Stored, prefix_of};
 
 use crate::ids::CommandPosition;
 use crate::state_machine::StateMachine;
@@ -312,9 +312,15 @@ impl KeyValue {
         });
         if let Some(difference) = difference {
             self.digest = self.digest.wrapping_add(difference);
+            return;
+        }
+        let (old, mut buffer) = (self.get(key).unwrap_or_default(), [0; MAX_SMALL_BYTES]);
+        if let Some(value) = buffer.get_mut(..old.len() + suffix.len()) {
+            value[..old.len()].copy_from_slice(old);
+            value[old.len()..].copy_from_slice(suffix);
+            self.put_with_metadata(key, value, metadata);
         } else {
-            let value = [self.get(key).unwrap_or_default(), suffix].concat();
-            self.put_with_metadata(key, &value, metadata);
+            self.put_with_metadata(key, &[old, suffix].concat(), metadata);
         }
     }
 

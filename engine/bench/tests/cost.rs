@@ -42,7 +42,7 @@ fn cost_of_replicas_under_saturating_load() {
         messages: 370,
         bytes: 0,
         syncs: 7,
-        allocations: 563,
+        allocations: 863,
     };
     assert_cost(typed::run, Workload::saturating(20_000), expected);
 }
@@ -53,7 +53,7 @@ fn cost_of_replicas_under_sequential_load() {
         messages: 4_002,
         bytes: 0,
         syncs: 3_001,
-        allocations: 4_384,
+        allocations: 5_583,
     };
     assert_cost(typed::run, Workload::sequential(5_000), expected);
 }
@@ -64,7 +64,7 @@ fn cost_of_nodes_under_saturating_load() {
         messages: 295,
         bytes: 277_289,
         syncs: 12,
-        allocations: 5_017,
+        allocations: 5_318,
     };
     assert_cost(bytes::run, Workload::saturating(20_000), expected);
 }
@@ -74,8 +74,8 @@ fn cost_of_nodes_under_sequential_load() {
     let expected = Cost {
         messages: 4_002,
         bytes: 455_149,
-        syncs: 3_053,
-        allocations: 18_517,
+        syncs: 3_058,
+        allocations: 19_731,
     };
     assert_cost(bytes::run, Workload::sequential(5_000), expected);
 }

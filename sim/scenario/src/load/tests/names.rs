@@ -137,7 +137,7 @@ fn message_kinds_may_be_a_name_a_list_any_or_a_pick() {
     }
     assert_contains(
         &warnings(&body("\"al\"")),
-        &["known: accept, accepted, any,"],
+        &["known: accept, accept-backlog, accepted, any,"],
     );
     assert_contains(
         &warnings(&body("[\"any\"]")),
