@@ -282,7 +282,6 @@ fn scenarios_that_need_unsupported_features_are_skipped() {
         "storage/persistent-state-rots",
         "storage/reads-fail-at-boot",
         "storage/rot-behind-overruled-votes",
-        "storage/state-outgrows-the-disk",
         "storage/tight-disks",
         "storage/undersized-disks",
     ];
