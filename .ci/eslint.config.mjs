@@ -16,4 +16,5 @@ export default [
       "no-restricted-properties": ["error", { object: "Math", property: "random" }],
     },
   },
+  { files: ["reports/**/*.js"], languageOptions: { sourceType: "script" } },
 ];

@@ -18,6 +18,7 @@ from pathlib import Path
 import failure_view
 import interactions
 import markup
+import overview
 from playwright.sync_api import Browser, sync_playwright
 from report import CheckFailed, Report
 
@@ -67,6 +68,8 @@ def write_reports(synod: Path, out: Path) -> None:
     trace_first_failure("stalled", "no-accept-retransmit", "progress")
     trace({1}, "long", FOLDER / "long.toml", "--seed 0")
     trace({0}, "passing", "smoke/healthy-3", "--seed 0")
+    for name, scenario in overview.SCENARIOS.items():
+        trace({0}, name, scenario, "--seed 1")
     history = out / "markup.jsonl"
     history.write_text(markup.history(), encoding="utf-8")
     run({1}, "check-history", "--model", "kv", history, "--picture", out / "markup.html")
@@ -111,6 +114,7 @@ def main() -> None:
         "stalled": failure_view.stall,
         "passing": interactions.passing_run,
         "markup": markup.is_inert,
+        **overview.tests(),
     }
     with sync_playwright() as playwright:
         flags = ["--disable-gpu", "--disable-quic"]

@@ -9,6 +9,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use crate::escape::escape;
 use crate::page::focus::Focus;
+use crate::page::legend::Legend;
 use crate::page::model::Page;
 
 /// The exclusive upper bound on the size of a report, in bytes.
@@ -16,9 +17,11 @@ pub const BYTES_MAX: usize = 3_000_000;
 
 const MARKUP: &str = include_str!("app/page.html");
 const STYLE: &str = include_str!("app/page.css");
-const SCRIPT: [&str; 9] = [
+const SCRIPT: [&str; 11] = [
     include_str!("app/dom.js"),
     include_str!("app/data.js"),
+    include_str!("app/legend.js"),
+    include_str!("app/bands.js"),
     include_str!("app/view.js"),
     include_str!("app/causes.js"),
     include_str!("app/strip.js"),
@@ -32,8 +35,10 @@ const SCRIPT: [&str; 9] = [
 #[must_use]
 pub fn html(page: &Page) -> String {
     let script = format!("\"use strict\";\n(() => {{\n{}}})();\n", SCRIPT.concat());
+    let legend = serde_json::to_string(&Legend::of(page)).expect("a legend is plain data");
+    let legend = escape(&legend);
     // Escaping turns `<` and similar characters into six bytes, so retry with less data if needed.
-    let room = BYTES_MAX - MARKUP.len() - STYLE.len() - script.len() - 10_000;
+    let room = BYTES_MAX - MARKUP.len() - STYLE.len() - script.len() - legend.len() - 10_000;
     let mut within = room;
     let data = loop {
         let data = escape_json(&page.json_within(within));
@@ -57,6 +62,7 @@ pub fn html(page: &Page) -> String {
             match name {
                 "number" => out.push_str(&nonce),
                 "focus" => out.push_str(&escape(&focus)),
+                "legend" => out.push_str(&legend),
                 "title" => out.push_str(&escape(&title)),
                 "style" => out.push_str(STYLE),
                 "data" => out.push_str(&data),

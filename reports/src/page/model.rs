@@ -65,7 +65,7 @@ pub struct Page {
     /// progress (see [`Page::set_stall`]).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub violation: Option<EventPosition>,
-    /// The leaderships, downtimes and faults of the whole run.
+    /// The leaderships, downtimes, faults and [bands](Page::add_band) of the whole run.
     pub spans: Vec<Span>,
     /// The number of spans omitted to limit the report's size.
     pub spans_left_out: u64,
@@ -117,7 +117,7 @@ pub enum LaneKind {
 pub struct Span {
     /// The type of the span.
     pub sort: SpanKind,
-    /// The ballot, the fault's kind, or the cause of a downtime.
+    /// The ballot, the cause of a downtime, or the fault's description, which starts with its kind.
     pub name: String,
     /// The first event.
     pub from: EventPosition,

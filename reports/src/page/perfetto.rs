@@ -219,7 +219,10 @@ fn add_span<'a>(events: &mut Vec<Value>, id: u64, span: &Span, lane: &impl Fn(u1
             "campaigns",
             format!("{replicas} campaigns at {}", span.name),
         ),
-        SpanKind::Fault => (2, "fault", format!("{} {replicas}", span.name)),
+        SpanKind::Fault => match span.band() {
+            Some((subject, value)) => (4, "band", format!("{subject}: {value}")),
+            None => (2, "fault", span.name.clone()),
+        },
         SpanKind::Down => (3, "down", format!("{replicas}: {}", span.name)),
         SpanKind::Paused => (3, "paused", format!("{replicas} is paused")),
     };

@@ -6,6 +6,7 @@
 //! | [`HistoryRecorder`](history_recorder::HistoryRecorder) | the client history, as JSON lines |
 //! | [`SpacetimeRecorder`](spacetime::SpacetimeRecorder) | the data for the HTML report's diagram |
 
+pub mod bands;
 pub mod event;
 pub mod event_log;
 pub mod event_record;

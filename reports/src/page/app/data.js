@@ -44,25 +44,11 @@ const isDiagnosis = ([name]) => name.startsWith("diagnosis: ");
 const diagnosis = Object.fromEntries(
   page.figures.filter(isDiagnosis).map(([name, text]) => [name.split(" ")[1], text]));
 
-// Colours by kind, in the order in which kinds come; what comes again and again is grey.
 // Messages come first, then operations, then all else.
 const order = (point) => (point.sort === "happen" ? 2 : point.sort === "call" || point.sort === "return" ? 1 : 0);
 const kindsSeen = [...new Set([0, 1, 2].flatMap((rank) => (
   points.filter((point) => order(point) === rank).map((point) => kindOf(point)))))];
 const quiet = (kind) => kind.startsWith("heartbeat") || kind === "request" || kind === "reply";
-const hueOf = new Map();
-for (const kind of kindsSeen.filter((kind) => !quiet(kind))) hueOf.set(kind, hueOf.size % 7);
-const hue = (kind) => (hueOf.has(kind) ? hueOf.get(kind) : 7);
-
-// There are more kinds than colours, so messages also differ by dash pattern and events by shape.
-const DASHES = [[], [6, 3], [2, 2], [8, 2, 2, 2], [2, 5], [12, 4]];
-const markOf = new Map();
-for (const group of [kindsSeen.filter(quiet), [...hueOf.keys()]]) {
-  group.forEach((kind, index) => markOf.set(kind, {
-    dash: DASHES[(quiet(kind) ? index : Math.floor(index / 7)) % DASHES.length],
-    shape: index,
-  }));
-}
 
 function kindOf(point) {
   return point.sort === "call" || point.sort === "return" ? "operation" : point.of.kind;

@@ -208,27 +208,9 @@ function stroke(pen, fromX, fromY, toX, toY) {
 }
 
 function arrowStroke(pen, kind, ...ends) {
-  pen.setLineDash(markOf.get(kind).dash);
+  pen.setLineDash(dashOf(kind));
   stroke(pen, ...ends);
   pen.setLineDash([]);
-}
-
-// The outlines of event markers, as corners within a square from -1 to 1.
-const SHAPES = [
-  [[-1, 0], [0, -1.2], [1, 0], [0, 1.2]],
-  [[-0.8, -0.8], [0.8, -0.8], [0.8, 0.8], [-0.8, 0.8]],
-  [[-1.1, 0.9], [0, -1.1], [1.1, 0.9]],
-  [[-1.1, -0.9], [0, 1.1], [1.1, -0.9]],
-  [[-1, -1], [1, -1], [-1, 1], [1, 1]],
-  [[-0.9, -1.1], [1.1, 0], [-0.9, 1.1]],
-  [[0, -1.4], [0.35, -0.35], [1.4, 0], [0.35, 0.35], [0, 1.4], [-0.35, 0.35], [-1.4, 0], [-0.35, -0.35]],
-  [[0.9, -1.1], [-1.1, 0], [0.9, 1.1]],
-];
-
-function drawEventMarker(pen, kind, x, y, size) {
-  pen.beginPath();
-  for (const [dx, dy] of SHAPES[markOf.get(kind).shape % SHAPES.length]) pen.lineTo(x + dx * size, y + dy * size);
-  pen.fill();
 }
 
 // Draws each legend entry as it appears in the diagram: an arrow, a bar or a marker.

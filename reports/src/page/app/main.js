@@ -52,7 +52,7 @@ function filtered() {
   const asked = [
     filter.slot === null ? "" : `slot ${filter.slot}`, filter.key === null ? "" : `key ${filter.key}`,
     filter.node === null ? "" : laneName(filter.node), kinds].filter((text) => text !== "").join(", ");
-  tell(isFiltered() ? `${wanted.length} of ${points.length} events: ${asked}` : `${points.length} events`);
+  tell(isFiltered() ? `${wanted.length} of ${points.length} drawn events: ${asked}` : `${points.length} events are drawn`);
   document.body.dataset.wanted = wanted.length;
   for (const button of byId("kinds").querySelectorAll("button")) {
     button.setAttribute("aria-pressed", String(filter.kinds.has(button.dataset.kind)));
@@ -98,7 +98,6 @@ function fillFilters() {
   const option = (value, text) => element("option", { value }, text);
   byId("key").append(option("", "any"), ...[...slotsOfKey.keys()].map((key, at) => option(String(at), short(plain(key), 24))));
   byId("node").append(option("", "any"), ...page.lanes.map((lane, at) => option(String(at), plain(lane.name))));
-  const note = (text) => element("span", { className: "note" }, text);
   const buttons = (kinds) => kinds.map((kind) => {
     const button = element("button", { type: "button", className: "kind" },
       element("i", { className: isMessage.has(kind) ? "wide" : "" }, element("canvas", {})), said(kind));
@@ -110,9 +109,7 @@ function fillFilters() {
     return button;
   });
   const isMessage = new Set(messages.map((message) => message.kind));
-  byId("kinds").append(
-    note(hasReplicas ? "Messages" : ""), ...buttons(kindsSeen.filter((kind) => isMessage.has(kind))),
-    note("Events"), ...buttons(kindsSeen.filter((kind) => !isMessage.has(kind))));
+  byId("kinds").append(...legendGroups(kindsSeen, isMessage, buttons));
   byId("kinds").hidden = kindsSeen.length < 2;
 }
 
@@ -239,7 +236,7 @@ function copyCommand() {
   navigator.clipboard.writeText(page.reproduce).then(() => tell("copied"), () => tell("the command is selected: copy it with the keyboard"));
 }
 
-drawings.push(drawLegend, drawStrip, drawDiagram, drawHistory, drawBakeIn);
+drawings.push(drawLegend, drawStrip, drawBands, drawDiagram, drawHistory, drawBakeIn);
 readColours();
 fillHead();
 fillDiagnosis();

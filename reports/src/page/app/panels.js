@@ -46,7 +46,7 @@ function fillNotes() {
   byId("whole-note").textContent = "Thick bars: leaders and their ballots. Thin: candidates. Grey: down or "
     + `paused. Shaded: faults. Frame: the events in this report.${left}`;
   byId("window-note").textContent = (decisive.size > 0 ? "Bold: the decisive exchange. " : "")
-    + "Zoom in to label the arrows. " + (before + behind === 0 ? "The report has every event of the run."
+    + "Zoom in to label the arrows. " + (before + behind === 0 ? "The report covers the whole run."
     : `The report has the events from ${seconds(from[1])} s to ${seconds(to[1])} s. Omitted: `
       + `${before.toLocaleString("en")} earlier and ${behind.toLocaleString("en")} later events.`);
   const missing = page.operations_left_out;

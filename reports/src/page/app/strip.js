@@ -29,7 +29,7 @@ function spanLabel(span) {
   switch (span.sort) {
     case "leads": return `${who} is leader at ballot ${span.name}`;
     case "campaigns": return `${who} is candidate at ballot ${span.name}`;
-    case "fault": return `${span.name} ${who}`.trim();
+    case "fault": return span.name;
     case "down": return `${who} ${span.name}`;
     default: return `${who} is paused`;
   }
@@ -54,8 +54,9 @@ function drawStrip() {
     pen.globalAlpha = 1;
     pen.fillStyle = colours.ink;
     const label = plain(spanLabel(span));
+    const [kind] = label.split(" ");
     if (pen.measureText(label).width < to - from - 4) pen.fillText(label, from + 3, y + 6);
-    else if (pen.measureText(span.name).width < to - from - 4) pen.fillText(plain(span.name), from + 3, y + 6);
+    else if (pen.measureText(kind).width < to - from - 4) pen.fillText(kind, from + 3, y + 6);
   }
   pen.globalAlpha = 1;
   replicas.forEach((lane, row) => {
@@ -135,7 +136,7 @@ const stripTime = (event) => {
 strip.addEventListener("mousemove", (event) => {
   const time = stripTime(event);
   const here = page.spans.filter((span) => span.from[1] <= time && time <= span.to[1]);
-  tell(`${seconds(Math.max(0, time))} s: ${here.map(spanLabel).join(", ") || "no leader, downtime or fault"}`);
+  tell(`${seconds(Math.max(0, time))} s: ${here.map(spanLabel).join("; ") || "no leader, downtime or fault"}`);
 });
 
 // The event that is nearest to a place of the strip; the page has none outside its window.

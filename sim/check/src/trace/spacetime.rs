@@ -15,6 +15,7 @@ use synod_adapter::ids::{Client, Endpoint, Node};
 use synod_adapter::process::{Claim, Subject};
 use synod_port::files::DiskError;
 
+use crate::trace::bands::{Band, BandRecorder};
 use crate::trace::event::{Event, MessageFate, Stamp};
 use crate::trace::event_record::FaultIdentity;
 use crate::trace::notice::Notice;
@@ -123,6 +124,7 @@ pub struct SpacetimeRecorder {
     inferred_ballots: BTreeMap<(Node, bool), BallotPair>,
     /// The fault of each fault row, by event number.
     faults: BTreeMap<u64, Arc<FaultIdentity>>,
+    bands: BandRecorder,
     last: Stamp,
 }
 
@@ -151,6 +153,7 @@ impl SpacetimeRecorder {
             in_flight: BTreeSet::new(),
             inferred_ballots: BTreeMap::new(),
             faults: BTreeMap::new(),
+            bands: BandRecorder::new(replicas),
             last: Stamp::default(),
         }
     }
@@ -177,6 +180,12 @@ impl SpacetimeRecorder {
     #[must_use]
     pub fn fault(&self, row: &Row) -> Option<&FaultIdentity> {
         self.faults.get(&row.stamp.number).map(Arc::as_ref)
+    }
+
+    /// Returns the epochs, voters and leases of the whole run.
+    #[must_use]
+    pub fn bands(&self) -> &[Band] {
+        self.bands.bands()
     }
 
     /// Returns the number of discarded rows that the report would have drawn ([`RowKind::is_shown`]).
@@ -349,6 +358,7 @@ impl RowKind {
 impl Observer for SpacetimeRecorder {
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
         self.last = stamp;
+        self.bands.advance(stamp);
         let what = match event {
             Event::Sent { from, to, bytes } => {
                 self.sent(stamp, *from, *to, bytes);
@@ -435,10 +445,20 @@ impl Observer for SpacetimeRecorder {
     }
 
     fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
-        if let Notice::Engine { node, event } = notice {
+        self.bands.on_notice(stamp, notice);
+        if notice.is_logged() {
             self.last = stamp;
+        }
+        if let Notice::Engine { node, event } = notice {
             let text = Arc::from(event.to_string());
             self.push(stamp, RowKind::Effect(event.kind(), *node, Some(text)));
+        } else if let Notice::Lease { node, until, .. } = *notice {
+            let text = if until > stamp.time {
+                format!("held until {until}")
+            } else {
+                "ended".to_owned()
+            };
+            self.push(stamp, RowKind::Effect("lease", node, Some(Arc::from(text))));
         } else if let Notice::Fault(_, fault) = *notice {
             self.faults.insert(stamp.number, Arc::new(fault.clone()));
         }

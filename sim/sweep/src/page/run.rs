@@ -81,7 +81,7 @@ pub(crate) fn of_typed_run(
             .as_deref()
             .map(|it| CHECKS.shown(it).to_owned()),
         message: record.message.clone(),
-        figures: figures(record),
+        figures: figures(record, end),
         end,
         violation: failed.then(|| stuck.unwrap_or(end)),
         spans: spans_of(rows, &|row| seen.fault(row).cloned(), end),
@@ -89,6 +89,10 @@ pub(crate) fn of_typed_run(
         waits: waits(record, history.as_ref(), &operations),
         ..Page::default()
     };
+    for band in seen.bands() {
+        let (from, to) = (at(band.from), band.to.map_or(end, at));
+        page.add_band(&band.subject.to_string(), &band.value, from, to);
+    }
     if record.verdict == Verdict::Liveness && stuck.is_none() {
         let stall = if record.check.as_deref() == Some(RECOVERY_TIME) {
             stall::slowest_write(&operations)
@@ -339,13 +343,14 @@ fn note_non_linearizable(page: &mut Page, history: &RecordedHistory, why: &Expla
     }
 }
 
-fn figures(record: &RunRecord) -> Vec<(String, String)> {
+fn figures(record: &RunRecord, end: EventPosition) -> Vec<(String, String)> {
     let faults: u64 = record.faults.values().sum();
     [
         ("digest", record.digest.clone()),
         ("build", build::identity().to_owned()),
         ("simulated", duration(record.virtual_seconds)),
-        ("events", grouped(record.events)),
+        // `record.events` counts the simulator's steps, each of which can log several events.
+        ("events", format!("#0 to #{}", end.number)),
         ("messages delivered", grouped(record.messages_delivered)),
         ("client operations", grouped(record.client_operations)),
         ("faults that took effect", grouped(faults)),

@@ -29,6 +29,8 @@ struct Spans {
     all: Vec<Span>,
     /// The spans that have not ended, as an index into `all` and the affected lanes.
     open: Vec<(usize, Vec<u16>)>,
+    /// The fault of each open fault span, by its index in `all`.
+    faults: BTreeMap<usize, FaultIdentity>,
     /// The ballot of each replica's latest campaign.
     campaigns: BTreeMap<Node, BallotPair>,
 }
@@ -73,15 +75,19 @@ impl Spans {
             RowKind::Halted(node, _) => self.down("halted", at, lane(node)),
             RowKind::Paused(node) => self.begin(SpanKind::Paused, String::new(), at, lane(node)),
             RowKind::Resumed(node) => self.end(at, &lane(node), &[SpanKind::Paused]),
-            RowKind::FaultBegins(_) | RowKind::FaultHappens(_) | RowKind::FaultEnds(_) => {
+            RowKind::FaultBegins(text) | RowKind::FaultHappens(text) | RowKind::FaultEnds(text) => {
                 let Some(fault) = fault_of(row) else { return };
-                let lanes: Vec<u16> = fault.replicas().map(|node| node.0.into()).collect();
                 if let RowKind::FaultEnds(_) = row.what {
-                    return self.end_fault(at, fault.name(), &lanes);
+                    return self.end_fault(at, &fault);
                 }
-                self.begin(SpanKind::Fault, fault.name().to_owned(), at, lanes);
+                let lanes = fault.replicas().map(|node| node.0.into()).collect();
+                // The description is the subject of a sentence, and may end with a clause's comma.
+                let name = text.trim_end_matches(',').to_owned();
+                self.begin(SpanKind::Fault, name, at, lanes);
                 if let RowKind::FaultHappens(_) = row.what {
                     self.open.pop();
+                } else {
+                    self.faults.insert(self.all.len() - 1, fault);
                 }
             }
             _ => {}
@@ -128,15 +134,14 @@ impl Spans {
     }
 
     /// Ends the oldest matching fault.
-    fn end_fault(&mut self, at: EventPosition, kind: &str, lanes: &[u16]) {
-        let is_match =
-            |span: &Span| span.sort == SpanKind::Fault && span.name == kind && span.lanes == lanes;
+    fn end_fault(&mut self, at: EventPosition, fault: &FaultIdentity) {
         let found = self
             .open
             .iter()
-            .position(|(span, _)| is_match(&self.all[*span]));
+            .position(|(span, _)| self.faults.get(span) == Some(fault));
         if let Some(place) = found {
             let (span, _) = self.open.remove(place);
+            self.faults.remove(&span);
             self.all[span].to = at;
         }
     }
@@ -157,7 +162,13 @@ pub fn spans<'a>(rows: impl Iterator<Item = &'a Row>, end: EventPosition) -> Vec
         let (name, replicas) = (words.next()?, words.filter_map(node).map(Node));
         Some(FaultIdentity::new(name, FaultNumber::NONE, replicas))
     };
-    spans_of(rows, &described, end)
+    let mut spans = spans_of(rows, &described, end);
+    // This form names a fault by its kind alone.
+    for span in spans.iter_mut().filter(|it| it.sort == SpanKind::Fault) {
+        let kind = span.name.split_whitespace().next();
+        span.name = kind.unwrap_or_default().to_owned();
+    }
+    spans
 }
 
 #[cfg(test)]
