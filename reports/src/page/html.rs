@@ -17,10 +17,11 @@ pub const BYTES_MAX: usize = 3_000_000;
 
 const MARKUP: &str = include_str!("app/page.html");
 const STYLE: &str = include_str!("app/page.css");
-const SCRIPT: [&str; 11] = [
+const SCRIPT: [&str; 12] = [
     include_str!("app/dom.js"),
     include_str!("app/data.js"),
     include_str!("app/legend.js"),
+    include_str!("app/labels.js"),
     include_str!("app/bands.js"),
     include_str!("app/view.js"),
     include_str!("app/causes.js"),

@@ -2,6 +2,7 @@
 // and above the message diagram.
 
 /* global byId, colours, plain, prepared, page, position, seconds, stripX, tell, xOf, LEFT, RIGHT */
+/* global fittedLabel */
 /* exported drawBands */
 
 /** @typedef {{subject: string, value: string, from: Position, to: Position}} Band */
@@ -59,10 +60,8 @@ function drawBandRows(canvas, axis) {
       pen.fillRect(from, y, Math.max(1, to - from), BAND_ROW - 2);
       pen.globalAlpha = 1;
       pen.fillRect(from, y, 1, BAND_ROW - 2);
-      // A label without room loses its last clause: the version or the learners.
-      const label = [band.value, band.value.replace(/[,;].*/, "…")].map(plain)
-        .find((text) => pen.measureText(text).width < to - from - 4);
-      if (label === undefined) return;
+      const label = fittedLabel(pen, plain(band.value), to - from - 4);
+      if (label === "") return;
       pen.fillStyle = colours.ink;
       pen.fillText(label, from + 3, y + 7);
       labels.push(`${subject}: ${label}`);

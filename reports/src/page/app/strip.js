@@ -53,10 +53,7 @@ function drawStrip() {
     pen.fillRect(from, y, to - from, FAULT_ROW - 2);
     pen.globalAlpha = 1;
     pen.fillStyle = colours.ink;
-    const label = plain(spanLabel(span));
-    const [kind] = label.split(" ");
-    if (pen.measureText(label).width < to - from - 4) pen.fillText(label, from + 3, y + 6);
-    else if (pen.measureText(kind).width < to - from - 4) pen.fillText(kind, from + 3, y + 6);
+    pen.fillText(fittedLabel(pen, plain(spanLabel(span)), to - from - 4), from + 3, y + 6);
   }
   pen.globalAlpha = 1;
   replicas.forEach((lane, row) => {
