@@ -31,22 +31,27 @@ const GROUPS: [Group; 8] = [
     Group {
         title: "Elections",
         hue: 3,
-        messages: "prepare|request_vote|request-vote|vote,promise|response_vote|vote-reply,\
-            pre-vote,pre-vote-reply,reject,resign,take-over|timeout-now",
+        messages: "prepare|request_vote|request-vote|vote|MsgVote|MsgRequestVote,\
+            promise|response_vote|vote-reply|MsgVoteResp|MsgRequestVoteResponse,\
+            pre-vote|MsgPreVote|MsgRequestPreVote,\
+            pre-vote-reply|MsgPreVoteResp|MsgRequestPreVoteResponse,\
+            reject,resign,take-over|timeout-now|MsgTimeoutNow,MsgTransferLeader",
         events: "becomes leader,promises,campaigns,steps down,starts-handover,ends-handover,\
             campaign,transfer",
     },
     Group {
         title: "Replication",
         hue: 0,
-        messages: "accept|append|append_entries|append-entries,accepted|append_reply|append-reply,\
-            accept-backlog,digest,low-space",
+        messages: "accept|append|append_entries|append-entries|MsgApp|MsgAppend,\
+            accepted|append_reply|append-reply|MsgAppResp|MsgAppendResponse,\
+            accept-backlog,digest,low-space,MsgProp|MsgPropose",
         events: "accepts,commits,applies,executes,verifies-state,disputes-state",
     },
     Group {
         title: "Recovery",
         hue: 4,
-        messages: "catch-up,catch-up-reply,fetch-snapshot,snapshot-part|install_snapshot|snapshot,\
+        messages: "catch-up,catch-up-reply,fetch-snapshot,\
+            snapshot-part|install_snapshot|snapshot|MsgSnap|MsgSnapshot,\
             hello,unknown-disk,boots,boot-verdict,later-boot",
         events: "starts,recovers,is ready,installs snapshot,uses older snapshot,resumes transfer,\
             finds corruption,starts log repair,finishes log repair,resumes-state,snapshot",
@@ -61,13 +66,15 @@ const GROUPS: [Group; 8] = [
     Group {
         title: "Reads",
         hue: 1,
-        messages: "lease-request,lease-grant,lease-release,read-index,read-index-reply",
+        messages: "lease-request,lease-grant,lease-release,read-index|MsgReadIndex,\
+            read-index-reply|MsgReadIndexResp",
         events: "lease,reads-under-lease,holds-lease,gives-up-lease,withholds-promise",
     },
     Group {
         title: "Routine",
         hue: HUES,
-        messages: "request,reply,heartbeat,heartbeat-reply,message,sent before the window",
+        messages: "request,reply,heartbeat|MsgHeartbeat,\
+            heartbeat-reply|MsgHeartbeatResp|MsgHeartbeatResponse,message,sent before the window",
         events: "logs,link session established,link session closed,sent-in-no-session",
     },
     Group {
