@@ -4,6 +4,9 @@
 /// The count is 0 if the assertion never held.
 pub const SOMETIMES: &str = "sometimes:";
 
+/// The prefix of the count of one of the engine's `always` assertions. It is absent if that never held.
+pub const ALWAYS: &str = "always:";
+
 /// Returns the key that marks a setting which a run has drawn, such as `cluster.replicas=5`.
 #[must_use]
 pub fn setting_key(name: &str, value: impl std::fmt::Display) -> String {
@@ -14,5 +17,5 @@ pub fn setting_key(name: &str, value: impl std::fmt::Display) -> String {
 #[must_use]
 pub fn setting_name(key: &str) -> Option<&str> {
     let (name, _) = key.split_once('=')?;
-    (!key.starts_with(SOMETIMES)).then_some(name)
+    (!key.starts_with(SOMETIMES) && !key.starts_with(ALWAYS)).then_some(name)
 }

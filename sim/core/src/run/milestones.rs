@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use synod_check::verdict::TestOracle;
-use synod_reports::markers::SOMETIMES;
+use synod_reports::markers::{ALWAYS, SOMETIMES};
 use synod_scenario::fault::NonCoreFault;
 
 use super::state::Run;
@@ -30,10 +30,11 @@ impl<J: TestOracle> Run<J> {
             _ => self.world.milestones(milestone),
         };
         let reached = Milestone::ALL.iter().filter(|it| count(**it) > 0);
-        let assertions = self.world.sometimes().iter();
+        let sometimes = self.world.sometimes().iter().map(|it| (SOMETIMES, it));
+        let assertions = sometimes.chain(self.world.always().iter().map(|it| (ALWAYS, it)));
         reached
             .map(|it| (it.name().to_owned(), count(*it)))
-            .chain(assertions.map(|(name, held)| (format!("{SOMETIMES}{name}"), *held)))
+            .chain(assertions.map(|(kind, (name, held))| (format!("{kind}{name}"), *held)))
             .collect()
     }
 }

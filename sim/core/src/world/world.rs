@@ -339,6 +339,11 @@ impl<O: Observer> World<O> {
         &self.sim.cluster.trackers.sometimes.counts
     }
 
+    /// Returns how often each `always` assertion of the engine has held.
+    pub(crate) const fn always(&self) -> &BTreeMap<&'static str, u64> {
+        &self.sim.cluster.trackers.sometimes.always_counts
+    }
+
     /// Returns how often a process has halted itself.
     #[must_use]
     pub const fn halts(&self) -> u64 {

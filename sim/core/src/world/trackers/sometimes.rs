@@ -1,4 +1,4 @@
-//! Counts the engine's `sometimes` assertions, which can trigger faults.
+//! Counts the engine's assertions. A `sometimes` can trigger faults.
 
 use std::collections::BTreeMap;
 
@@ -7,8 +7,10 @@ use synod_adapter::ids::Node;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SometimesTracker {
-    /// How often each evaluated assertion has held.
+    /// How often each evaluated `sometimes` has held.
     pub counts: BTreeMap<&'static str, u64>,
+    /// How often each `always` has held.
+    pub always_counts: BTreeMap<&'static str, u64>,
     /// The assertions that have held at a replica since its last output.
     fresh: Vec<(Node, &'static str)>,
 }
@@ -16,6 +18,9 @@ pub(crate) struct SometimesTracker {
 impl SometimesTracker {
     /// Counts an evaluation. Returns whether it is a `sometimes` that holds for the first time.
     pub fn record(&mut self, node: Node, evaluation: &Evaluation) -> bool {
+        if evaluation.kind == Kind::Always && evaluation.held > 0 {
+            *self.always_counts.entry(evaluation.name).or_default() += evaluation.held;
+        }
         if evaluation.kind != Kind::Sometimes {
             return false;
         }
