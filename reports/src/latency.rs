@@ -42,6 +42,11 @@ impl LatencyHistogram {
         self.0 += &other.0;
     }
 
+    /// Returns the latency that this share of the samples does not exceed.
+    pub(crate) fn at_percent(&self, percent: u8) -> u64 {
+        self.0.value_at_percentile(percent.into())
+    }
+
     /// Returns the percentiles of the recorded latencies.
     #[must_use]
     pub fn percentiles(&self) -> LatencyPercentiles {

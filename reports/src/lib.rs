@@ -32,7 +32,7 @@
 //! |---|---|
 //! | one run | [`record`], [`line`](mod@line), and [`page`] for the HTML report |
 //! | aggregation | [`tally`], [`summary`], [`coverage`], [`latency`], [`typical_latency`] |
-//! | rendering a summary | [`text`], [`markdown`], [`junit`], [`github`] |
+//! | rendering a summary | [`overview`], [`text`], [`markdown`], [`junit`], [`github`] |
 //! | handling failures | [`fingerprint`](mod@fingerprint), [`known`], [`triage`], [`correlation`] |
 //! | detection of injected bugs | [`hunt`], [`ablation`], [`ablation_tables`] |
 //! | comparison and benchmarks | [`comparison`], [`track`], [`measurement`] |
@@ -61,6 +61,7 @@ pub mod markdown;
 mod markdown_escape;
 pub mod markers;
 pub mod measurement;
+pub mod overview;
 pub mod page;
 pub mod record;
 #[doc(hidden)]

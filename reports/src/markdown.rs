@@ -1,201 +1,137 @@
-//! Renders a summary as Markdown, for a pull request or a CI job's page.
+//! Renders a summary as one screen of Markdown, for a pull request or a CI job's page. The
+//! [`overview`](crate::overview) has the details.
 
-use crate::aliases::{CHECKS, SCENARIOS, run_name};
-use crate::fault_entry::FaultEntry;
-use crate::markdown_escape::{code_span, markdown_text, one_line, shortened};
-use crate::summary::{Summary, Vacuity, WithoutFailure};
-use crate::table::{self, bytes, count, duration, grouped, rounded};
-use crate::text::{coverage, vacuity, verdicts};
+use crate::aliases::{CHECKS, run_name};
+use crate::markdown_escape::{markdown_text, shortened};
+use crate::summary::{Failure, Summary, SweepOutcome};
+use crate::table::{self, count, duration, grouped, rounded};
+use crate::text::{idle_note, unavailable_notes, vacuity, verdicts};
 
-/// The most characters of a failure's message that the table shows.
-const MESSAGE_MAX: usize = 1_000;
+/// The most failures, and the most notes.
+const SHOWN_MAX: usize = 5;
+/// The most characters of a failure's message, and of a note.
+const MESSAGE_MAX: usize = 200;
 
 /// Renders the summary. `title` describes the sweep and is plain text.
 #[must_use]
 pub fn summary(summary: &Summary, title: &str) -> String {
-    let mut out = format!(
-        "# Synod: {}\n\n{} of {}: {}.\n",
-        summary.ending().word(),
-        count(summary.runs, "run"),
-        markdown_text(title),
-        verdicts(summary)
-    );
-    for (title, failures) in [
-        ("Failures", &summary.failures),
-        ("Inconclusive", &summary.undecided),
-    ] {
-        if failures.is_empty() {
-            continue;
-        }
-        out.push_str(&format!("\n## {title}\n\n"));
-        let rows: Vec<_> = failures
-            .iter()
-            .map(|failure| {
-                let repro = failure.repro.as_deref().map(code_span).unwrap_or_default();
-                vec![
-                    markdown_text(&failure.class),
-                    markdown_text(CHECKS.shown(&failure.check)),
-                    grouped(failure.count),
-                    markdown_text(&run_name(&failure.scenario, failure.seed)),
-                    markdown_text(&shortened(&failure.message, MESSAGE_MAX)),
-                    repro,
-                ]
-            })
-            .collect();
-        out.push_str(&table::markdown(
-            &[
-                "class",
-                "check",
-                "runs",
-                "first run",
-                "message",
-                "reproducer",
-            ],
+    let mut parts = vec![
+        format!("# Synod: {}\n", summary.ending().word()),
+        format!(
+            "{} of {}: {}.\n",
+            count(summary.runs, "run"),
+            markdown_text(title),
+            verdicts(summary)
+        ),
+    ];
+    let is_new = |failure: &&Failure| !failure.is_known(&summary.known, &failure.scenario);
+    let failures: Vec<_> = summary
+        .failures
+        .iter()
+        .filter(is_new)
+        .chain(&summary.undecided)
+        .collect();
+    if !failures.is_empty() {
+        let rows: Vec<_> = failures.iter().take(SHOWN_MAX).map(|it| row(it)).collect();
+        parts.push(table::markdown(
+            &["class", "check", "runs", "first run", "message"],
             &rows,
         ));
     }
-    if !summary.known.is_empty() {
-        out.push_str("\n## Known failures\n\n");
-        for known in &summary.known {
-            out.push_str(&format!("- {}\n", markdown_text(&known.describe())));
-        }
+    let notes = notes(summary);
+    if !notes.is_empty() {
+        // A note puts names between backticks. Escaping all of it also covers a scenario's name.
+        let item = |note: &String| format!("- {}\n", clipped(&note.replace('`', "'")));
+        parts.push(notes.iter().take(SHOWN_MAX).map(item).collect());
     }
-    let gaps = crate::gaps::notes(summary);
-    if !summary.vacuous.is_empty() || !gaps.is_empty() {
-        out.push_str("\n## Coverage gaps\n\n");
-        for found in &summary.vacuous {
-            // The sentence puts the name between single backticks.
-            let escaped = Vacuity {
-                what: markdown_text(&found.what),
-                name: one_line(&found.name).replace('`', "'"),
-                scenario: found.scenario.as_deref().map(markdown_text),
-                runs: found.runs,
-            };
-            out.push_str(&format!("- {}\n", vacuity(&escaped)));
-        }
-        // A note puts names between backticks. Escaping all of it also covers the scenario's name.
-        let escaped = gaps
-            .iter()
-            .map(|note| markdown_text(&note.replace('`', "'")));
-        out.extend(escaped.map(|note| format!("- {note}\n")));
-    }
-    out.push_str("\n## Scenarios\n\n");
-    let rows: Vec<_> = summary
-        .scenarios
-        .iter()
-        .map(|(name, totals)| {
-            let kinds = totals
-                .faults
-                .iter()
-                .filter(|(key, _)| !FaultEntry::is_key(key));
-            vec![
-                markdown_text(SCENARIOS.shown(name)),
-                grouped(totals.runs),
-                grouped(totals.failed),
-                grouped(kinds.map(|(_, times)| times).sum()),
-            ]
-        })
-        .collect();
-    out.push_str(&table::markdown(
-        &["scenario", "runs", "failed", "effective faults"],
-        &rows,
+    parts.push(totals(summary));
+    let omitted = [(failures.len(), "more failure"), (notes.len(), "more note")];
+    let omitted = omitted.into_iter().filter(|(all, _)| *all > SHOWN_MAX);
+    let omitted = omitted.map(|(all, noun)| count((all - SHOWN_MAX) as u64, noun) + ", ");
+    parts.push(format!(
+        "`index.html` in the results has {}the replay commands, each check, the coverage and any excused runs.\n",
+        String::from_iter(omitted)
     ));
-    out.push_str(&without_failure(&summary.without_failure));
-    let coverage = coverage(&summary.coverage, usize::MAX);
-    if !coverage.is_empty() {
-        out.push_str("\n## Coverage\n\n");
-        for line in coverage {
-            out.push_str(&format!("- {}\n", markdown_text(&line)));
-        }
-    }
-    out.push_str("\n## Totals\n\n");
-    let row = |name: &str, value: String| vec![name.to_owned(), value];
-    let rate = |rate: Option<f64>| rate.map_or_else(|| "-".to_owned(), rounded);
-    let rows = [
-        row("messages delivered", grouped(summary.messages_delivered)),
-        row(
-            "messages per CPU second",
-            rate(summary.messages_per_cpu_second()),
-        ),
-        row("seeds per CPU minute", rate(summary.seeds_per_cpu_minute())),
-        row("client operations", grouped(summary.client_operations)),
-        row("simulated", duration(summary.virtual_seconds)),
-        row("CPU", duration(summary.cpu_seconds)),
-        row("wall", duration(summary.wall_seconds)),
-        row(
-            "largest accounted memory of a run",
-            bytes(summary.accounted_bytes_max),
-        ),
-        row(
-            "determinism re-runs, mismatches",
-            format!(
-                "{}, {}",
-                grouped(summary.determinism.checked),
-                grouped(summary.determinism.mismatched)
-            ),
-        ),
-        row(
-            "failure rate per seed, upper 95 % bound",
-            format!("{} %", rounded(summary.residual_risk * 100.0)),
-        ),
-        row("digest", format!("`{}`", summary.digest)),
-    ];
-    out.push_str(&table::markdown(&["", ""], &rows));
-    out
+    parts.join("\n")
 }
 
-/// Renders the bounds on the failure rate of the scenarios and strategies that had no failure.
-fn without_failure(clean: &WithoutFailure) -> String {
-    let strategies = clean.strategies.iter();
-    let strategies =
-        strategies.map(|(name, clean)| (format!("strategy {}", code_span(name)), clean));
-    let scenarios = clean.scenarios.iter();
-    let scenarios = scenarios.map(|(name, clean)| (markdown_text(SCENARIOS.shown(name)), clean));
-    let rows: Vec<_> = strategies
-        .chain(scenarios)
-        .map(|(name, clean)| {
-            let seeds = format!("0 in {}", count(clean.runs, "seed"));
-            let rate = format!("below {} %", rounded(clean.residual_risk * 100.0));
-            vec![name, seeds, rate]
-        })
-        .collect();
-    if rows.is_empty() {
-        return String::new();
-    }
-    let heading = ["", "failures", "failure rate per seed (95 % confidence)"];
+fn row(failure: &Failure) -> Vec<String> {
+    vec![
+        clipped(&failure.class),
+        clipped(CHECKS.shown(&failure.check)),
+        grouped(failure.count),
+        clipped(&run_name(&failure.scenario, failure.seed)),
+        clipped(&failure.message),
+    ]
+}
+
+/// Returns what the sweep did not show, most serious first.
+fn notes(summary: &Summary) -> Vec<String> {
+    let vacuous = summary
+        .vacuous
+        .iter()
+        .map(|it| format!("vacuous: {}", vacuity(it)));
+    vacuous
+        .chain(unavailable_notes(summary))
+        .chain(summary.known.iter().map(|known| known.describe()))
+        .chain(idle_note(summary))
+        .chain(crate::gaps::notes(summary))
+        .collect()
+}
+
+fn totals(summary: &Summary) -> String {
+    let has_bound = summary.ending() == SweepOutcome::Passed && summary.residual_risk < 1.0;
+    let percent = rounded(summary.residual_risk * 100.0);
+    let bound = has_bound
+        .then(|| format!("The failure rate per seed is below {percent} % (95 % confidence). "));
     format!(
-        "\n## Scenarios and strategies without failures\n\n{}",
-        table::markdown(&heading, &rows)
+        "{}{} had input. The sweep simulated {} in {} of CPU time.\n",
+        bound.unwrap_or_default(),
+        count(
+            summary.checks.values().filter(|it| it.times > 0).count() as u64,
+            "check"
+        ),
+        duration(summary.virtual_seconds),
+        duration(summary.cpu_seconds),
     )
+}
+
+fn clipped(text: &str) -> String {
+    markdown_text(&shortened(text, MESSAGE_MAX))
 }
 
 #[cfg(test)]
 mod tests {
 
     #[test]
-    fn summary_lists_failures_scenarios_and_coverage() {
+    fn summary_lists_failures() {
         let summary = crate::text::tests::example();
         let text = super::summary(&summary, "the default suite, seeds 0..3");
         assert!(
             text.starts_with(
-                "# Synod: failed\n\n3 runs of the default suite, seeds 0..3: 2 pass, 1 safety.\n\n## \
-                 Failures\n"
+                "# Synod: failed\n\n3 runs of the default suite, seeds 0..3: 2 pass, 1 safety.\n\n| class |"
             ),
             "{text}"
         );
         assert!(
             text.contains(
                 "| safety | linearizability | 1 | safety/stale-read seed 1 | key \"x\": read &lt;2&gt; \
-                 &amp; found 1 | `failures/x/repro.toml` |"
+                 &amp; found 1 |"
             ),
             "{text}"
         );
+    }
+
+    #[test]
+    fn summary_fits_on_one_screen() {
+        let mut summary = crate::text::tests::example();
+        summary.failures = vec![summary.failures[0].clone(); 40];
+        let missing = (0..40).map(|number| (format!("check {number}"), format!("input {number}")));
+        summary.unjudged = missing.collect();
+        let text = super::summary(&summary, "x");
+        assert!(text.lines().count() <= 25, "{text}");
         assert!(
-            text.contains("| safety/stale-read | 2 | 1 | 4 |\n| smoke/one | 1 | 0 | 2 |\n"),
-            "{text}"
-        );
-        assert!(
-            text.contains("## Coverage\n\n- never delivered in the fault phase"),
+            text.contains("35 more failures") && text.contains("35 more notes"),
             "{text}"
         );
     }

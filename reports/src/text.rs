@@ -46,25 +46,12 @@ pub fn verdict(summary: &Summary, title: &str) -> String {
     for vacuity in &summary.vacuous {
         lines.push(format!("  vacuous: {}", self::vacuity(vacuity)));
     }
-    let mut by_input: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for (check, input) in &summary.unjudged {
-        let checks = by_input.entry(missing_input(input)).or_default();
-        checks.push(CHECKS.shown(check));
-    }
-    for (input, checks) in by_input {
-        lines.push(format!(
-            "  not checked without {input}: {}",
-            checks.join(", ")
-        ));
-    }
-    let idle = idle_faults(summary);
-    // A failing run ends before most of its faults are injected.
-    if !idle.is_empty() && summary.ending() == SweepOutcome::Passed {
-        lines.push(format!("  {} took effect in no run", idle.join(", ")));
-    }
+    let notes = unavailable_notes(summary)
+        .into_iter()
+        .chain(idle_note(summary));
     lines.extend(
-        crate::gaps::notes(summary)
-            .iter()
+        notes
+            .chain(crate::gaps::notes(summary))
             .map(|note| format!("  {note}")),
     );
     lines.push(format!(
@@ -86,8 +73,29 @@ pub fn verdict(summary: &Summary, title: &str) -> String {
     lines.join("\n") + "\n"
 }
 
+/// Returns a line for each missing input, with the checks that need it.
+pub(crate) fn unavailable_notes(summary: &Summary) -> Vec<String> {
+    let mut by_input: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (check, input) in &summary.unjudged {
+        let checks = by_input.entry(missing_input(input)).or_default();
+        checks.push(CHECKS.shown(check));
+    }
+    let note = |(input, checks): (_, Vec<_>)| {
+        format!("not checked without {input}: {}", checks.join(", "))
+    };
+    by_input.into_iter().map(note).collect()
+}
+
+/// Names the kinds of faults without effect. A failing run ends before most of its faults are injected, so
+/// only a sweep that passed has this note.
+pub(crate) fn idle_note(summary: &Summary) -> Option<String> {
+    let idle = idle_faults(summary);
+    (!idle.is_empty() && summary.ending() == SweepOutcome::Passed)
+        .then(|| format!("{} took effect in no run", idle.join(", ")))
+}
+
 /// Translates a value of [`Summary::unjudged`] into the name of the missing input.
-fn missing_input(input: &str) -> &str {
+pub(crate) fn missing_input(input: &str) -> &str {
     match input {
         "media" => "a disk reader",
         "facts" => "instrumentation events",
@@ -215,16 +223,7 @@ pub fn coverage(coverage: &Coverage, most: usize) -> Vec<String> {
             },
         ));
     }
-    for (phase, kinds) in &coverage.cells {
-        let undelivered = undelivered(kinds);
-        if !undelivered.is_empty() {
-            lines.push(format!(
-                "never delivered in {} (to a replica in this role): {}",
-                phase_name(phase),
-                undelivered.join(", ")
-            ));
-        }
-    }
+    lines.extend(undelivered_notes(coverage));
     let states = &coverage.states;
     if states.runs > 0 {
         lines.push(format!(
@@ -236,6 +235,22 @@ pub fn coverage(coverage: &Coverage, most: usize) -> Vec<String> {
             grouped(states.doubletons),
             grouped(states.chao1),
         ));
+    }
+    lines
+}
+
+/// Returns a line for each phase in which some role never received some type of message.
+pub(crate) fn undelivered_notes(coverage: &Coverage) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (phase, kinds) in &coverage.cells {
+        let undelivered = undelivered(kinds);
+        if !undelivered.is_empty() {
+            lines.push(format!(
+                "never delivered in {} (to a replica in this role): {}",
+                phase_name(phase),
+                undelivered.join(", ")
+            ));
+        }
     }
     lines
 }

@@ -1,7 +1,8 @@
-"""Tests the HTML report in headless Chromium. Run it with `cargo xtask browser`.
+"""Tests the HTML pages in headless Chromium. Run it with `cargo xtask browser`.
 
 It opens the reports of a short failing run, a very long one, a stalled run, a passing run, and a
-history that contains markup. Input is sent as real mouse and keyboard events.
+history that contains markup, and then the pages of four sweeps. Input is sent as real mouse and
+keyboard events.
 """
 
 import argparse
@@ -19,6 +20,7 @@ import failure_view
 import interactions
 import markup
 import overview
+import sweep_page
 from playwright.sync_api import Browser, sync_playwright
 from report import CheckFailed, Report
 
@@ -108,6 +110,9 @@ def main() -> None:
     program, out = find_browser(), arguments.out.resolve()
     out.mkdir(parents=True, exist_ok=True)
     write_reports(arguments.synod.resolve(), out)
+    sweeps = out / "sweeps"
+    sweeps.mkdir(exist_ok=True)
+    verdicts = sweep_page.write_sweeps(arguments.synod.resolve(), sweeps)
     tests: dict[str, Callable[[Report], None]] = {
         "short": lambda report: interactions.failing_run(report, replicas=3, is_refuted=True),
         "long": lambda report: interactions.failing_run(report, replicas=7, is_refuted=False),
@@ -121,6 +126,10 @@ def main() -> None:
         with playwright.chromium.launch(executable_path=program, args=flags) as browser:
             for name, test in tests.items():
                 test_report(browser, out / f"{name}.html", test)
+            for name, verdict in verdicts.items():
+                with browser.new_page() as page:
+                    sweep_page.check_page(page, sweeps / name, verdict)
+                print(f"the page of the {name} sweep: ok")
     print(f"screenshots are in {arguments.out}")
 
 

@@ -124,10 +124,10 @@ fn groups_with_enough_runs_and_no_failure_get_a_bound() {
         [found.scenarios, found.strategies].map(|clean| clean.into_keys().collect::<Vec<_>>())
     };
     assert_eq!(names(&|_| ()), [["enough"], ["random"]]);
-    let text = crate::markdown::summary(&summary(all(), &BTreeMap::new()), "x");
-    let rows = "| strategy `random` | 0 in 300 seeds | below 0.994 % |\n\
-                | enough | 0 in 300 seeds | below 0.994 % |\n";
-    assert!(text.contains(rows), "{text}");
+    let (found, series) = (summary(all(), &BTreeMap::new()), Default::default());
+    let page = crate::overview::Overview::new(&found, &series, "x").html();
+    assert!(page.contains("random</td><td>below 0.994 %, from 300 seeds"));
+    assert!(page.contains("<td>below 0.994 %</td>"));
 
     let none: [Vec<String>; 2] = Default::default();
     for verdict in [Verdict::Safety, Verdict::Nondeterministic] {

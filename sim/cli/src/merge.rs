@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 use synod_reports::junit::SweepPart;
 use synod_sweep::merge::{Error, ShardSet};
-use synod_sweep::result_folder::JUNIT_FILE;
+use synod_sweep::overview::write_overview;
+use synod_sweep::result_folder::{JUNIT_FILE, OVERVIEW_FILE};
 
 use crate::exit;
 use crate::options::{Format, GlobalOptions};
@@ -13,7 +14,7 @@ use crate::summary::{
     check_step_summary, print_excuses, print_reproduce_commands, print_summary, replay_commands,
     report_to_github, write_partial_junit,
 };
-use crate::terminal::{fail, print, warn};
+use crate::terminal::{CommandError, fail, print, warn};
 
 /// Arguments of `merge`.
 #[derive(Args, Clone, Debug)]
@@ -62,6 +63,10 @@ pub fn run(arguments: &MergeArgs, global: &GlobalOptions) -> u8 {
         Format::Human => {
             print_summary(&summary, &title, global);
             print_excuses(&summary, &info, &arguments.out, global);
+            print(&format!(
+                "  overview: {}\n",
+                arguments.out.join(OVERVIEW_FILE).display()
+            ));
         }
         Format::Json | Format::Jsonl => print(&summary.to_json()),
     }
@@ -85,6 +90,8 @@ pub fn run(arguments: &MergeArgs, global: &GlobalOptions) -> u8 {
             &again,
             SweepPart::Without(&shards.missing),
         ),
+        write_overview(&arguments.out, &info, &summary, &title, &again)
+            .map_err(CommandError::harness),
         report_to_github(&summary, &title, |name| std::env::var(name).ok()),
     ];
     for error in written.into_iter().filter_map(Result::err) {

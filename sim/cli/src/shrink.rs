@@ -69,6 +69,9 @@ pub struct ShrinkArgs {
     run: RunOptions,
 }
 
+/// The shortest time between two lines of progress in piped output.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
+
 /// Runs the command.
 #[must_use]
 pub fn run(arguments: &ShrinkArgs, global: &GlobalOptions) -> u8 {
@@ -106,7 +109,20 @@ fn try_run(arguments: &ShrinkArgs, global: &GlobalOptions) -> Result<u8, Command
     let case = trial_runner_for(spec, &origin, goal, jobs(arguments.jobs), budget, &halt);
     write_file(&out, &case.scribe.minimal_file(&plan).text())
         .map_err(CommandError::unwritten(&out))?;
+    let mut printed_at = Instant::now();
+    terminal::progress_line(global, &format!("shrinking {}", size_of_plan(&plan)));
     let shrunk = shrink(case, &plan, &mut |best, case| {
+        if printed_at.elapsed() >= PROGRESS_INTERVAL {
+            printed_at = Instant::now();
+            terminal::progress_line(
+                global,
+                &format!(
+                    "down to {} after {}",
+                    size_of_plan(best),
+                    count(case.spent.runs, "run")
+                ),
+            );
+        }
         bar.set_position(case.spent.runs);
         bar.set_message(size_of_plan(best));
         // Save every improvement, so that it survives a crash or a kill.

@@ -16,7 +16,9 @@ use synod_reports::{github, markdown, text};
 use synod_scenario::library::split_cell;
 use synod_sweep::atomic_file::write_atomically;
 use synod_sweep::outputs::OutputGuard;
-use synod_sweep::result_folder::{HTML_REPORT_FILE, RunInfo, SHRUNK_FILE, failure_folder};
+use synod_sweep::result_folder::{
+    HTML_REPORT_FILE, RunInfo, SHRUNK_FILE, SHRUNK_REPORT_FILE, failure_folder,
+};
 use synod_sweep::results::results;
 use synod_sweep::shrink_failures::ShrinkOutcome;
 
@@ -26,7 +28,7 @@ use crate::terminal::{
     CommandError, invocation, print, print_stderr, shell_quote, workflow_command,
 };
 
-/// The number of never-combined fault pairs that `-v` lists. `summary.md` lists all of them.
+/// The number of never-combined fault pairs that `-v` lists. `index.html` shows all of them.
 const PAIRS_SHOWN: usize = 12;
 
 /// The number of excused runs that are listed without `-v`.
@@ -167,8 +169,8 @@ pub fn print_reproduce_commands(
             )),
             None => {}
         }
-        let page = failure_folder.join(HTML_REPORT_FILE);
-        if page.is_file() {
+        let pages = [SHRUNK_REPORT_FILE, HTML_REPORT_FILE].map(|name| failure_folder.join(name));
+        if let Some(page) = pages.iter().find(|page| page.is_file()) {
             print_stderr(&format!("View: {}", page.display()));
         }
         let is_smallest = match shrunk {
@@ -241,7 +243,7 @@ pub(super) fn report_to_github(
 }
 
 /// Counts the entries in the text of a reproducer, as in `2 steps and 1 override`.
-fn describe_entries(file: &str) -> String {
+pub(super) fn describe_entries(file: &str) -> String {
     let headers = file.lines().filter(|line| line.starts_with("[["));
     let noun_of = |header: &str| {
         let mut nouns = ["step", "override"].into_iter();

@@ -18,26 +18,28 @@ use synod_reports::aliases::{CHECKS, KEYS, run_name};
 use synod_reports::junit::SweepPart;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Failure, ResourceUsage, Summary};
+use synod_reports::table::count;
 use synod_sweep::build;
 use synod_sweep::coordinator::{self, ExecutionOptions, ProgressListener, SweepResult};
 use synod_sweep::known_failures;
 use synod_sweep::outputs::{OutputGuard, resolve};
+use synod_sweep::overview::write_overview;
 use synod_sweep::pool::WorkerPool;
-use synod_sweep::result_folder::{self, JUNIT_FILE, ResultFolder, RunInfo};
+use synod_sweep::result_folder::{self, JUNIT_FILE, OVERVIEW_FILE, ResultFolder, RunInfo};
 use synod_sweep::results::results;
 use synod_sweep::retention;
 use synod_sweep::run_index::RunIndex;
 use synod_sweep::scenario_source::SelectedScenarios;
 use synod_sweep::seeds::{Seeds, SeedsArgument, Shard};
-use synod_sweep::shrink_failures::shrink_failures;
+use synod_sweep::shrink_failures::{ShrinkProgress, shrink_failures_with_progress};
 use synod_sweep::shrink_job::event_budget;
 
 use crate::options::{Format, GlobalOptions, RunOptions, WorkerOptions};
 use crate::profile::Profile;
 use crate::scenario_warnings::load_and_warn;
 use crate::summary::{
-    check_step_summary, print_excuses, print_reproduce_commands, print_summary, replay_commands,
-    report_sweep_to_github, write_partial_junit,
+    check_step_summary, describe_entries, print_excuses, print_reproduce_commands, print_summary,
+    replay_commands, report_sweep_to_github, write_partial_junit,
 };
 use crate::terminal::{
     self, CommandError, fail, invocation, print, print_stderr, shell_quote, warn,
@@ -446,10 +448,23 @@ fn sweep(
         broken.extend(written.err().map(|error| error.message));
     }
     let shrunk = if written && info.shrink > 0 && !interrupted.load(Ordering::Relaxed) {
-        let failures = &summary.failures;
-        if !failures.is_empty() {
-            audience.bar.set_message("(shrinking failures)");
-        }
+        let mut on_progress = |progress: ShrinkProgress<'_>| {
+            let line = match progress {
+                ShrinkProgress::Started(failures) => {
+                    format!("shrinking {}", count(failures as u64, "failure"))
+                }
+                ShrinkProgress::Finished(failure, Ok(shrunk)) => {
+                    format!(
+                        "shrank {} to {}",
+                        failure.fingerprint,
+                        describe_entries(&shrunk.file)
+                    )
+                }
+                _ => return,
+            };
+            terminal::progress_line(global, &line);
+            audience.bar.set_message(format!("({line})"));
+        };
         let pool = WorkerPool {
             settings: &info.settings,
             jobs: arguments.work.jobs(),
@@ -457,7 +472,14 @@ fn sweep(
             until: None,
             halt: &interrupted,
         };
-        shrink_failures(&info, failures, &pool, &mut place, &folder)
+        shrink_failures_with_progress(
+            &info,
+            &summary.failures,
+            &pool,
+            &mut place,
+            &folder,
+            &mut on_progress,
+        )
     } else {
         Ok(Vec::new())
     };
@@ -467,6 +489,9 @@ fn sweep(
         Vec::new()
     });
 
+    if written {
+        broken.extend(write_overview(&path, &info, &summary, &info.title(), &again).err());
+    }
     broken.extend(unwritten.map(|message| format!("the result folder is incomplete: {message}")));
     let written = written.then_some(path.as_path());
     show(&summary, &info, written, arguments.format, global);
@@ -547,6 +572,10 @@ fn show(
             if let Some(path) = path {
                 print_excuses(summary, info, path, global);
                 print(&format!("  results in {}\n", path.display()));
+                print(&format!(
+                    "  overview: {}\n",
+                    path.join(OVERVIEW_FILE).display()
+                ));
                 if summary.interrupted {
                     let (program, folder) = (invocation(), shell_quote(&path.to_string_lossy()));
                     print(&format!("Resume with: {program} sweep --resume {folder}\n"));

@@ -219,6 +219,13 @@ pub fn progress(global: &GlobalOptions, length: Option<u64>) -> ProgressBar {
     bar
 }
 
+/// Prints a line of progress if it is wanted and no progress bar can show it, as in a CI log.
+pub(crate) fn progress_line(global: &GlobalOptions, line: &str) {
+    if !global.no_progress && !global.quiet && !std::io::stderr().is_terminal() {
+        print_stderr(line);
+    }
+}
+
 /// Returns the shell command that starts this program, for printing commands that can be pasted.
 ///
 /// The command is `cargo run` in the workspace that built the program, `synod` if that name

@@ -219,6 +219,9 @@ pub fn execute_in_detail(
             let shrunk = TargetFailure::of(&report.line.record)
                 .ok_or_else(|| "the failure did not recur".to_owned())
                 .and_then(|goal| shrink_run(&spec, &metadata(), goal, budget));
+            let file = shrunk.as_ref().ok().map(|it| &it.file);
+            report.page =
+                file.and_then(|file| page_of_reproducer(source, file, &report.line.record));
             report.shrunk = Some(shrunk);
         }
     }
@@ -231,6 +234,27 @@ pub fn execute_in_detail(
     };
     let trace = details.trace;
     Ok(DetailedReport { report, trace })
+}
+
+/// Runs a reproducer of the run `original`, and returns the data of its HTML report.
+fn page_of_reproducer(
+    source: &mut dyn PlanSource,
+    text: &str,
+    original: &RunRecord,
+) -> Option<Page> {
+    let mut spec = crate::rerecord::spec_of_reproducer(text, original)?;
+    spec.record = Recording::Everything;
+    let mut details = RunDetails::default();
+    let outcome = source.run_in_detail(&spec, &mut details);
+    let (record, seen) = (&outcome.record, outcome.spacetime.as_deref()?);
+    let (involved, history) = (details.trace.involved(record), outcome.history.as_deref());
+    Some(page::of_typed_run(
+        record,
+        &involved,
+        history,
+        seen,
+        page::REPORT_ROWS_MAX,
+    ))
 }
 
 /// Returns the inputs of a run and its check scope. `settings` override the scenario file.

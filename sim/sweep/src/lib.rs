@@ -81,6 +81,7 @@ mod measured_cost;
 pub mod memory_limit;
 pub mod merge;
 pub mod outputs;
+pub mod overview;
 pub mod page;
 pub mod pool;
 #[doc(hidden)]

@@ -3,7 +3,8 @@
 use synod_check::trace::event_log::Line;
 use synod_check::trace::event_record::TypedTrace;
 use synod_core::known_names::names;
-use synod_core::run::{Recording, RunDetails, run_in_detail};
+use synod_core::run::{Recording, RunDetails, RunSpec, run_in_detail};
+use synod_reports::record::RunRecord;
 use synod_scenario::load::parse;
 
 use crate::job::{JobReport, run_spec};
@@ -31,12 +32,17 @@ pub fn typed_trace(report: &JobReport) -> TypedTrace {
     trace
 }
 
+/// Returns the inputs of the run that a reproducer of `record` describes.
+pub(crate) fn spec_of_reproducer(text: &str, record: &RunRecord) -> Option<RunSpec> {
+    let scenario = parse("reproducer", text, &[], &names()).ok()?;
+    let plan = loaded_plan(&scenario, record.scenario.clone(), record.seed).ok()?;
+    Some(run_spec(&Settings::default(), plan).0)
+}
+
 fn repeat(report: &JobReport) -> Option<(Vec<Line>, TypedTrace)> {
     let text = report.repro.as_ref().filter(|_| !report.tale.is_empty())?;
     let record = &report.line.record;
-    let scenario = parse("reproducer", text, &[], &names()).ok()?;
-    let plan = loaded_plan(&scenario, record.scenario.clone(), record.seed).ok()?;
-    let (mut spec, _) = run_spec(&Settings::default(), plan);
+    let mut spec = spec_of_reproducer(text, record)?;
     spec.record = Recording::Story;
     let mut details = RunDetails::default();
     let outcome = run_in_detail(&spec, &mut details);

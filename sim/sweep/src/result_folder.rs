@@ -1,7 +1,7 @@
 //! Reads and writes a sweep's result folder.
 //!
 //! The folder holds `run.json`, `results.jsonl` (one line per run, flushed continuously),
-//! `summary.json`, `summary.md`, `junit.xml` and `failures/`.
+//! `summary.json`, `summary.md`, `index.html`, `junit.xml` and `failures/`.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
@@ -242,6 +242,10 @@ pub const SHRUNK_FILE: &str = "shrunk.toml";
 
 /// The file name of a failure's HTML report.
 pub const HTML_REPORT_FILE: &str = "report.html";
+/// The file name of the HTML report of a failure's shrunk run.
+pub const SHRUNK_REPORT_FILE: &str = "shrunk.html";
+/// The page that describes the whole sweep.
+pub const OVERVIEW_FILE: &str = "index.html";
 /// The event log of a failure, and a copy under the name that programs may rely on.
 pub const EVENT_LOG_FILES: [&str; 2] = ["events.txt", "tale.txt"];
 
@@ -420,9 +424,7 @@ impl ResultFolder {
         if let Some(history) = &report.history {
             write_atomically(&place.join("history.jsonl"), history)?;
         }
-        // Use a relative path, because the folder may be moved before the report is read.
-        let again = format!("synod replay {REPRO_FILE}  # run in the folder of this report");
-        if let Some(page) = report.html(&again) {
+        if let Some(page) = report.html(&replay_beside_report(REPRO_FILE)) {
             write_atomically(&place.join(HTML_REPORT_FILE), page)?;
         }
         if !report.tale.is_empty() {
@@ -448,6 +450,11 @@ impl ResultFolder {
             synod_reports::markdown::summary(summary, title),
         )
     }
+}
+
+/// Returns the command that a report shows. The path is relative, because the folder may be moved.
+pub(crate) fn replay_beside_report(file: &str) -> String {
+    format!("synod replay {file}  # run in the folder of this report")
 }
 
 /// Locks a folder exclusively until the returned file is dropped or the process ends. Returns
@@ -490,7 +497,7 @@ pub fn repro_path(fingerprint: &str) -> String {
     format!("failures/{fingerprint}/{REPRO_FILE}")
 }
 
-const SUMMARIES: [&str; 3] = ["summary.json", "summary.md", JUNIT_FILE];
+const SUMMARIES: [&str; 4] = ["summary.json", "summary.md", JUNIT_FILE, OVERVIEW_FILE];
 
 /// Returns the names of the files that a new sweep overwrites.
 fn overwritten_files() -> impl Iterator<Item = &'static str> {

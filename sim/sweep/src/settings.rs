@@ -178,7 +178,7 @@ pub enum Artifacts {
     /// Only a reproducer that names this check. The plan is not run, because the run would hang or
     /// kill its worker.
     Plan(String),
-    /// A shrunk reproducer. The value is the shrinker's budget in simulator events.
+    /// A shrunk reproducer and its HTML report. The value is the shrinker's budget in simulator events.
     Shrunk(u64),
 }
 

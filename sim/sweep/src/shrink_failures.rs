@@ -12,7 +12,9 @@ use synod_reports::summary::Failure;
 use crate::atomic_file::write_atomically;
 use crate::job::JobReport;
 use crate::pool::{Executor, HarnessError, WorkerPool};
-use crate::result_folder::{ResultFolder, RunInfo, SHRUNK_FILE, ignore_not_found};
+use crate::result_folder::{
+    ResultFolder, RunInfo, SHRUNK_FILE, SHRUNK_REPORT_FILE, ignore_not_found, replay_beside_report,
+};
 use crate::run_index::RunIndex;
 use crate::settings::{Artifacts, Job};
 use crate::shrink_job::ShrinkResult;
@@ -41,6 +43,31 @@ pub fn shrink_failures(
     place: &mut Executor<'_>,
     folder: &ResultFolder,
 ) -> Result<Vec<Option<ShrinkOutcome>>, String> {
+    shrink_failures_with_progress(info, failures, pool, place, folder, &mut |_| ())
+}
+
+/// The progress of [`shrink_failures_with_progress`].
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum ShrinkProgress<'a> {
+    /// Shrinking starts, for this many failures. There is at least one.
+    Started(usize),
+    /// One failure is done.
+    Finished(&'a Failure, &'a ShrinkOutcome),
+}
+
+/// Like [`shrink_failures`], and reports to `on_progress`.
+///
+/// # Errors
+/// Fails as [`shrink_failures`] does.
+pub fn shrink_failures_with_progress(
+    info: &RunInfo,
+    failures: &[Failure],
+    pool: &WorkerPool<'_>,
+    place: &mut Executor<'_>,
+    folder: &ResultFolder,
+    on_progress: &mut dyn FnMut(ShrinkProgress<'_>),
+) -> Result<Vec<Option<ShrinkOutcome>>, String> {
     let failed = |error| format!("{}: {error}", folder.path().display());
     remove_surplus_shrunk_files(info, failures, folder).map_err(failed)?;
     let roster = RunIndex::of(info);
@@ -55,20 +82,24 @@ pub fn shrink_failures(
             target: roster.rerun_target(&failure.scenario, failure.seed),
             keep: Artifacts::Shrunk(info.shrink),
         });
+    if let count @ 1.. = items.clone().count() {
+        on_progress(ShrinkProgress::Started(count));
+    }
     let mut outcomes: Vec<Option<ShrinkOutcome>> = failures.iter().map(|_| None).collect();
     let mut unwritten = None;
     let worked = pool.work(place, &mut || items.next(), &mut |report| {
         let number =
             usize::try_from(report.number).expect("the number is an index into the failures");
-        let smaller = outcome_of(report);
-        if let Ok(smaller) = &smaller {
-            let file = folder
-                .failure_folder(&failures[number].fingerprint)
-                .join(SHRUNK_FILE);
-            if let Err(error) = write_atomically(&file, &smaller.file) {
+        let page = report.html(&replay_beside_report(SHRUNK_FILE));
+        let (failure, smaller) = (&failures[number], outcome_of(report));
+        let file = smaller.as_ref().ok().map(|it| &it.file);
+        for (name, content) in [(SHRUNK_FILE, file), (SHRUNK_REPORT_FILE, page.as_ref())] {
+            let path = folder.failure_folder(&failure.fingerprint).join(name);
+            if let Some(Err(error)) = content.map(|content| write_atomically(&path, content)) {
                 unwritten.get_or_insert(failed(error));
             }
         }
+        on_progress(ShrinkProgress::Finished(failure, &smaller));
         outcomes[number] = Some(smaller);
         ControlFlow::Continue(())
     });
@@ -90,11 +121,11 @@ pub fn remove_surplus_shrunk_files(
 ) -> io::Result<()> {
     let counting = failures.iter().filter(|failure| !info.is_known(failure));
     for failure in counting.skip(SHRUNK_FAILURES_MAX) {
-        ignore_not_found(fs::remove_file(
-            folder
-                .failure_folder(&failure.fingerprint)
-                .join(SHRUNK_FILE),
-        ))?;
+        for name in [SHRUNK_FILE, SHRUNK_REPORT_FILE] {
+            ignore_not_found(fs::remove_file(
+                folder.failure_folder(&failure.fingerprint).join(name),
+            ))?;
+        }
     }
     Ok(())
 }

@@ -98,6 +98,24 @@ impl Suite {
             .chain(events.filter_map(|(name, kinds)| Some((*name, missing_event(subject, kinds)?))))
     }
 
+    /// Whether `check` needs a disk reader or instrumentation events that `subject` lacks.
+    #[must_use]
+    pub fn lacks_instrumentation(subject: &dyn Subject, check: &str) -> bool {
+        let available = SignalMask::available_for(subject);
+        let mut needs = Checkers::NEEDS.iter().filter(|(name, _)| *name == check);
+        needs.any(|(_, needs)| needs.missing_in(available).is_some())
+    }
+
+    /// Whether `check` needs a log event that `subject` does not report.
+    #[must_use]
+    pub fn lacks_log_events(subject: &dyn Subject, check: &str) -> bool {
+        let needs = Checkers::LOG_EVENTS
+            .iter()
+            .filter(|(name, _)| *name == check);
+        let mut kinds = needs.flat_map(|(_, kinds)| *kinds);
+        kinds.any(|kind| !subject.log_events().contains(kind))
+    }
+
     /// Creates a suite for a new run.
     #[must_use]
     pub fn new(config: SuiteConfig) -> Self {

@@ -3,7 +3,7 @@
 use std::fs::File;
 
 use clap::Parser as _;
-use synod_sweep::result_folder::{HTML_REPORT_FILE, SHRUNK_FILE};
+use synod_sweep::result_folder::{HTML_REPORT_FILE, SHRUNK_FILE, SHRUNK_REPORT_FILE};
 use synod_sweep::settings::CheckScope;
 
 use super::*;
@@ -210,6 +210,9 @@ fn sweep_shrinks_failures_unless_disabled() {
     let page = std::fs::read_to_string(shrunk().with_file_name(HTML_REPORT_FILE))
         .expect("the HTML report exists");
     assert!(page.contains("synod replay repro.toml  # run in the folder of this report"));
+    let small = std::fs::read_to_string(shrunk().with_file_name(SHRUNK_REPORT_FILE))
+        .expect("the shrunk run has a report");
+    assert!(small.contains("synod replay shrunk.toml") && small.len() < page.len());
     let file = shrunk().display().to_string();
     let lines = std::fs::read_to_string(&file).expect("the file exists");
     assert!(lines.lines().count() < 40, "{lines}");

@@ -1,0 +1,132 @@
+//! The sections about runs that did not pass.
+
+use super::Overview;
+use super::markup::{Limits, block, collapsed, text};
+use crate::aliases::{CHECKS, SCENARIOS, run_name};
+use crate::fingerprint::untagged;
+use crate::summary::Failure;
+use crate::table::{count, grouped, rounded};
+
+/// The most scenarios that a failure lists.
+const SCENARIOS_SHOWN: usize = 5;
+
+/// The commands and files of one failure. Paths are relative to the page, and need no escaping in a URL.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct FailureFiles {
+    /// The command that replays the smallest run with this failure.
+    pub replay: String,
+    /// The text of the shrunk reproducer.
+    pub shrunk: Option<String>,
+    /// The label and the path of each file.
+    pub links: Vec<(&'static str, String)>,
+}
+
+pub(super) fn failures(overview: &Overview<'_>, limits: Limits) -> String {
+    let summary = overview.summary;
+    let is_known = |failure: &Failure| failure.is_known(&summary.known, &failure.scenario);
+    let mut failures: Vec<_> = summary.failures.iter().chain(&summary.undecided).collect();
+    failures.sort_by_key(|failure| is_known(failure));
+    let cards = failures
+        .iter()
+        .map(|failure| card(overview, failure, is_known(failure)));
+    let (cards, note) = limits.join(cards, failures.len());
+    cards
+        + &note
+        + &limits.list(&Vec::from_iter(
+            summary.known.iter().map(|it| it.describe()),
+        ))
+}
+
+fn card(overview: &Overview<'_>, failure: &Failure, is_known: bool) -> String {
+    let (summary, none) = (overview.summary, FailureFiles::default());
+    let files = overview.files.get(&failure.fingerprint).unwrap_or(&none);
+    let mut out = format!(
+        "<article class=\"failure{}\" data-fingerprint=\"{fingerprint}\">\n\
+         <h3><code>{}</code> <span class=\"tag\">{}{}</span> <span class=\"note\">{fingerprint}</span></h3>\n\
+         <p class=\"rate\">{} of {} ({} %), first {}.{}</p>\n{}",
+        if is_known { " known" } else { "" },
+        text(CHECKS.shown(&failure.check)),
+        text(&failure.class),
+        if is_known { ", known" } else { "" },
+        grouped(failure.count),
+        count(summary.runs, "run"),
+        rounded(failure.count as f64 * 100.0 / summary.runs.max(1) as f64),
+        text(&run_name(&failure.scenario, failure.seed)),
+        text(&scenarios(overview, failure)),
+        block("message", &untagged(&failure.message)),
+        fingerprint = text(&failure.fingerprint),
+    );
+    if let Some(file) = &files.shrunk {
+        out += &shrunk_steps(file);
+    }
+    if !files.replay.is_empty() {
+        out += &block("command", &files.replay);
+    }
+    let links = files
+        .links
+        .iter()
+        .map(|(label, path)| format!("<a href=\"./{}\">{label}</a>", text(path)));
+    out + &format!(
+        "<p class=\"links\">{}</p></article>\n",
+        String::from_iter(links)
+    )
+}
+
+/// Names the scenarios in which a failure is most frequent, unless the sweep has only one.
+fn scenarios(overview: &Overview<'_>, failure: &Failure) -> String {
+    let all = &overview.summary.scenarios;
+    let rates = all.iter().filter_map(|(name, totals)| {
+        Some((
+            *totals.failures.get(&failure.fingerprint)?,
+            totals.runs,
+            SCENARIOS.shown(name),
+        ))
+    });
+    let mut rates: Vec<_> = rates.collect();
+    rates.sort_by_key(|(failed, ..)| std::cmp::Reverse(*failed));
+    let rates = rates.iter().take(SCENARIOS_SHOWN);
+    let rates: Vec<_> = rates
+        .map(|(failed, runs, name)| format!("{failed} of {runs} in {name}"))
+        .collect();
+    match all.len() {
+        ..=1 => String::new(),
+        _ => format!(" Most often: {}.", rates.join(", ")),
+    }
+}
+
+/// Shows a reproducer's faults and steps, and its whole text on request.
+fn shrunk_steps(file: &str) -> String {
+    let mut is_step = false;
+    let steps = file.lines().filter(|line| {
+        is_step = line.starts_with("[[") || (is_step && !line.starts_with('['));
+        is_step && !line.is_empty()
+    });
+    let steps = match Vec::from_iter(steps).join("\n") {
+        steps if steps.is_empty() => {
+            "<p>The shrunk run needs no fault, only its settings.</p>\n".to_owned()
+        }
+        steps => format!("<p>The shrunk run:</p>\n{}", block("steps", &steps)),
+    };
+    steps
+        + &collapsed(
+            "The whole reproducer, with its settings",
+            &block("file", file),
+        )
+}
+
+pub(super) fn excused(overview: &Overview<'_>, limits: Limits) -> String {
+    let total = usize::try_from(overview.summary.verdicts.excused).unwrap_or(usize::MAX);
+    let runs = overview.series.excused.iter().take(total);
+    let rows: Vec<_> = runs
+        .map(|run| vec![run_name(&run.scenario, run.seed), run.reason.clone()])
+        .collect();
+    match total {
+        0 => String::new(),
+        _ => {
+            "<p>These runs halted or stalled, and injected data loss forces that. They are no evidence of progress.</p>\n"
+                .to_owned()
+                + &limits.table_of("excused-runs", &["run", "reason"], &rows, total)
+        }
+    }
+}

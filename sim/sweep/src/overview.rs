@@ -1,0 +1,101 @@
+//! Writes `index.html`, the page that describes a whole sweep.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+
+use synod_adapter::catalog::{self, default_subject};
+use synod_adapter::process::FactLevel;
+use synod_check::checkers::filter::CONTRACT;
+use synod_check::checkers::suite::Suite;
+use synod_core::run::{checks, is_check_enabled};
+use synod_reports::junit::ReplayCommand;
+use synod_reports::overview::{Availability, FailureFiles, Overview, RunSeries};
+use synod_reports::summary::{Failure, Summary};
+
+use crate::atomic_file::write_atomically;
+use crate::result_folder::{
+    EVENT_LOG_FILES, HTML_REPORT_FILE, OVERVIEW_FILE, REPRO_FILE, RunInfo, SHRUNK_FILE,
+    SHRUNK_REPORT_FILE, failure_folder,
+};
+use crate::results::results;
+
+/// Writes the page into the finished result folder `path`, after its failures were shrunk.
+///
+/// # Errors
+/// Fails if the results cannot be read or the page cannot be written.
+pub fn write_overview(
+    path: &Path,
+    info: &RunInfo,
+    summary: &Summary,
+    title: &str,
+    again: &ReplayCommand,
+) -> Result<(), String> {
+    let mut series = RunSeries::default();
+    for line in results(path, info)? {
+        series.add(&line?.1.record);
+    }
+    let mut overview = Overview::new(summary, &series, title);
+    let files = |failure: &Failure| (failure.fingerprint.clone(), files_of(path, failure, again));
+    overview.files = summary
+        .failures
+        .iter()
+        .chain(&summary.undecided)
+        .map(files)
+        .collect();
+    overview.checks = availability(info);
+    let file = path.join(OVERVIEW_FILE);
+    write_atomically(&file, overview.html()).map_err(|error| format!("{}: {error}", file.display()))
+}
+
+fn files_of(path: &Path, failure: &Failure, again: &ReplayCommand) -> FailureFiles {
+    let folder = failure_folder(path, &failure.fingerprint);
+    let relative = |name: &str| {
+        let exists = folder.join(name).is_file();
+        exists.then(|| format!("failures/{}/{name}", failure.fingerprint))
+    };
+    let mut files = FailureFiles::default();
+    files.shrunk = fs::read_to_string(folder.join(SHRUNK_FILE)).ok();
+    let smallest = relative(SHRUNK_FILE).or_else(|| relative(REPRO_FILE));
+    let run = smallest.map_or_else(
+        || again.run(failure),
+        |file| format!("{}/{file}", again.folder),
+    );
+    files.replay = format!("{} replay {run}", again.program);
+    let links = [
+        ("Report of the shrunk run", SHRUNK_REPORT_FILE),
+        ("Report of the first run", HTML_REPORT_FILE),
+        ("Its event log", EVENT_LOG_FILES[0]),
+        ("Its reproducer", REPRO_FILE),
+    ];
+    files.links = (links.into_iter())
+        .filter_map(|(label, name)| Some((label, relative(name)?)))
+        .collect();
+    files
+}
+
+/// Returns every check, and whether the sweep's options and engine let it run. The summary lists the checks
+/// that the engine's adapter could enable.
+fn availability(info: &RunInfo) -> BTreeMap<String, Availability> {
+    let settings = &info.settings;
+    let subject = catalog::find(settings.subject.as_deref().unwrap_or(default_subject()));
+    let is_instrumented = subject.is_some_and(|it| it.tells_facts() == FactLevel::All);
+    let scope = settings.judges.unwrap_or_default().checks();
+    let of = |check| match check {
+        _ if !is_check_enabled(check, scope, &settings.only) => {
+            Availability::Unavailable("--only or --checks turned it off")
+        }
+        CONTRACT if is_instrumented => Availability::Uncounted,
+        CONTRACT => Availability::Unavailable("it is for the assertions of the built-in engine"),
+        _ if subject.is_some_and(|it| Suite::lacks_instrumentation(it, check)) => {
+            Availability::Unavailable("it needs an instrumented adapter in Rust")
+        }
+        _ if subject.is_some_and(|it| Suite::lacks_log_events(it, check)) => {
+            Availability::Unavailable("it is for engines with log events")
+        }
+        _ => Availability::Counted,
+    };
+    checks()
+        .map(|check| (check.to_owned(), of(check)))
+        .collect()
+}
