@@ -257,6 +257,11 @@ pub trait Process {
         None
     }
 
+    /// Returns why the last command was [refused](CommandResult::Refused), for the event log.
+    fn refusal_reason(&self) -> Option<String> {
+        None
+    }
+
     /// Returns an estimate of the process's memory use in bytes.
     ///
     /// The simulator calls this periodically to enforce the run's memory limit.

@@ -322,7 +322,7 @@ struct EngineProcess<P: FactSource> {
     /// The stores and flushes that the simulator has not collected yet.
     memory: Vec<MemoryOp>,
     /// The answer to the operator's last command.
-    command_result: Option<CommandResult>,
+    command_result: Option<operator::Answer>,
 }
 
 fn new_process<P: FactSource>(
@@ -475,7 +475,11 @@ impl<P: FactSource> Process for EngineProcess<P> {
     }
 
     fn command_result(&self) -> Option<CommandResult> {
-        self.command_result
+        self.command_result.map(operator::result)
+    }
+
+    fn refusal_reason(&self) -> Option<String> {
+        Some(self.command_result?.err()?.to_string())
     }
 
     fn accounted_bytes(&self) -> u64 {

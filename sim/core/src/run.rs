@@ -533,6 +533,9 @@ impl<J: TestOracle> Run<J> {
         let (tale, mut replicas) = teller
             .map(|log| log.finish(&mut trace.events))
             .unwrap_or_default();
+        for (line, version) in replicas.iter_mut().zip(self.world.software_versions()) {
+            line.push_str(&format!(", software version {version}"));
+        }
         if self.world.is_healed() {
             let condition = match self.plan.heal.others {
                 NonCoreFault::Gone => "kept down",

@@ -13,13 +13,16 @@ use synod_engine::probe::Probe;
 use synod_engine::streaming::StreamingStateMachine;
 use synod_engine::time::Now;
 
+/// The engine's answer to a membership change or a version raise.
+pub(super) type Answer = Result<ChangeProgress, engine::ChangeError>;
+
 /// Passes `command` to `node`. Returns the result of a membership change or a version raise.
 pub(super) fn execute<M: StreamingStateMachine, P: Probe>(
     node: &mut EngineNode<M, P>,
     now: Now,
     command: &OperatorCommand,
     out: &mut impl Sink,
-) -> Option<CommandResult> {
+) -> Option<Answer> {
     let progress = match command {
         OperatorCommand::Reconfigure(request) => {
             let mut change =
@@ -38,11 +41,15 @@ pub(super) fn execute<M: StreamingStateMachine, P: Probe>(
         }
         _ => return None,
     };
-    Some(match progress {
+    Some(progress)
+}
+
+pub(super) const fn result(answer: Answer) -> CommandResult {
+    match answer {
         Ok(ChangeProgress::Complete) => CommandResult::Complete,
         Ok(_) => CommandResult::InProgress,
         Err(_) => CommandResult::Refused,
-    })
+    }
 }
 
 pub(super) fn status<M: StreamingStateMachine, P: Probe>(

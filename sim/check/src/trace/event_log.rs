@@ -103,6 +103,8 @@ pub struct EventLogRecorder {
     next_fault: EventKind,
     /// The files of the next [`Event::Effect`], from the notices that precede it.
     next_files: Vec<String>,
+    /// The number of the send of the next [`Event::Delivered`].
+    next_sent: Option<u64>,
     /// The latest operation of each process, and its request.
     calls: BTreeMap<u32, (Call, (u64, u64))>,
     summaries: ReplicaSummaries,
@@ -128,6 +130,7 @@ impl EventLogRecorder {
             hashes: Vec::new(),
             next_fault: EventKind::Other,
             next_files: Vec::new(),
+            next_sent: None,
             calls: BTreeMap::new(),
             summaries: ReplicaSummaries::default(),
             logged_states: BTreeMap::new(),
@@ -339,6 +342,7 @@ impl EventLogRecorder {
                 (Wire, format!("{from} sends to {to}: {message}"))
             }
             Event::Delivered { from, to, bytes } => {
+                record.sent = self.next_sent.take();
                 let message = self.names.decode(from, to, bytes, record);
                 (Wire, format!("{to} receives from {from}: {message}"))
             }
@@ -412,6 +416,10 @@ impl fmt::Debug for EventLogRecorder {
 }
 
 impl Observer for EventLogRecorder {
+    fn before_delivery(&mut self, sent: u64) {
+        self.next_sent = Some(sent);
+    }
+
     fn on_notice(&mut self, stamp: Stamp, notice: &Notice<'_>) -> ControlFlow<()> {
         if let Notice::Engine { node, event } = notice
             && let EngineEvent::ConfigurationAdopted { configuration, .. } = event
@@ -429,8 +437,10 @@ impl Observer for EventLogRecorder {
         }
         if let Some(line) = NoticeLine::of(stamp, notice, &self.names) {
             let mut record = EventRecord::default();
-            if let Notice::LogLine { event, .. } = notice {
-                record.kind = EventKind::Log(event.term());
+            match notice {
+                Notice::LogLine { event, .. } => record.kind = EventKind::Log(event.term()),
+                Notice::CommandRefused { .. } => record.kind = EventKind::Refusal,
+                _ => {}
             }
             self.push(stamp, line.tags, (line.depth, line.text), record);
         }

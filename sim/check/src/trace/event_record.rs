@@ -55,6 +55,9 @@ pub struct EventRecord {
     /// The content of a message, if it can be decoded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<MessageContent>,
+    /// For a delivery, the event number of the message's send.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sent: Option<u64>,
     /// The new state of the replica, if the event changed it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub state: Option<Box<ReplicaSummary>>,
@@ -113,6 +116,8 @@ pub enum EventKind {
     DirectorySync,
     /// A log event of a replica, with the term that it names. The line's tags have its kind and index.
     Log(Option<u64>),
+    /// A replica refused a command of the operator.
+    Refusal,
     /// Any other event.
     #[default]
     Other,

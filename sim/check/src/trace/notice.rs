@@ -5,6 +5,7 @@ use synod_adapter::event::Event as EngineEvent;
 use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::Node;
 use synod_adapter::log_event::{LogEvent, LogEventKind, Voters};
+use synod_adapter::membership::OperatorCommand;
 use synod_adapter::time::Instant;
 use synod_adapter::workload::{DynWorkload, MachineEvent};
 use synod_port::files::FileName;
@@ -59,6 +60,15 @@ pub enum Notice<'a> {
         /// Whether the disk claims the identity of the machine's founder. Otherwise it holds a new
         /// member.
         is_founder: bool,
+    },
+    /// A replica refused a command of the operator. This has a line, but uses up no event number.
+    CommandRefused {
+        /// The replica.
+        node: Node,
+        /// The command.
+        command: &'a OperatorCommand,
+        /// The engine's reason, if it gives one.
+        reason: Option<&'a str>,
     },
     /// A replica has reported all instrumentation events of one step. Only a run that can change
     /// its membership has this notice.
@@ -145,7 +155,10 @@ impl Notice<'_> {
             }
             Self::LogReporting { .. } | Self::LogStep { .. } => SignalMask::LOGS,
             Self::Assertion { .. } => SignalMask::ASSERTIONS,
-            Self::Fault(..) | Self::FileAffected(_) | Self::LogLine { .. } => SignalMask::NOTHING,
+            Self::Fault(..)
+            | Self::FileAffected(_)
+            | Self::LogLine { .. }
+            | Self::CommandRefused { .. } => SignalMask::NOTHING,
             _ => SignalMask::NOTICES,
         }
     }

@@ -65,6 +65,15 @@ impl NoticeLine {
                 line.tags.key = key_text(&read.key);
                 Some(line)
             }
+            Notice::CommandRefused {
+                node,
+                command,
+                reason,
+            } => {
+                let reason = reason.map(|it| format!(": {it}")).unwrap_or_default();
+                let text = format!("{node} refuses to {command}{reason}");
+                Some(Self::new(LogDepth::Story, node, "refuses", text))
+            }
             Notice::LogLine {
                 node,
                 origin,

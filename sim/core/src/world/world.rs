@@ -259,6 +259,18 @@ impl<O: Observer> World<O> {
         &self.sim.cluster.membership.results
     }
 
+    /// Returns the software version of each replica, or nothing if the run has only ever had the
+    /// newest.
+    pub(crate) fn software_versions(&self) -> Vec<u32> {
+        let cluster = self.cluster();
+        let config = &cluster.config;
+        let version = |node| cluster.machines[node].version;
+        let is_old =
+            |node| version(node).min(config.initial_version(node)) < config.newest_version();
+        let has_old = config.replicas().any(is_old);
+        config.replicas().filter(|_| has_old).map(version).collect()
+    }
+
     /// Returns whether the fault phase is over.
     #[must_use]
     pub const fn is_healed(&self) -> bool {

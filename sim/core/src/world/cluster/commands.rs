@@ -4,7 +4,7 @@
 //! command is dropped if the replica is down, if its process dies first, or at the heal.
 
 use synod_adapter::ids::{FaultNumber, Node};
-use synod_adapter::membership::OperatorCommand;
+use synod_adapter::membership::{CommandResult, OperatorCommand};
 use synod_adapter::process::Input;
 
 use super::DynCluster;
@@ -88,6 +88,11 @@ impl DynCluster<'_> {
         self.step(node, Input::Operator(&command));
         let process = self.machines[node].process.as_ref();
         if let Some(result) = process.and_then(|process| process.command_result()) {
+            if result == CommandResult::Refused {
+                let reason = process.and_then(|process| process.refusal_reason());
+                self.membership
+                    .on_refusal(&mut self.ctx, node, &command, reason);
+            }
             let chosen = self.membership.log.configurations();
             self.membership
                 .results

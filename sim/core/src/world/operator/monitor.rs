@@ -5,6 +5,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::membership::{Configuration, Member, MemberStatus, OperatorCommand};
 use synod_adapter::process::{MISUSE_PREFIX, Process};
 use synod_adapter::time::{Instant, Span};
+use synod_check::trace::notice::Notice;
 
 use super::log::{DiskIdentity, MembershipLog};
 use super::result_checker::ResultChecker;
@@ -74,6 +75,8 @@ pub(in crate::world) struct MembershipMonitor {
     pub commands: Vec<OperatorCommand>,
     /// The last command that the event log shows, with its receiver.
     pub last_traced: Option<(usize, Node)>,
+    /// The replica and the reason of the refusal that the event log shows for that command.
+    last_refusal: Option<(Node, Option<String>)>,
     pub next_poll: Option<Instant>,
     /// The leader that has proposed to end the latest epoch.
     proposer: Option<Node>,
@@ -90,6 +93,7 @@ impl MembershipMonitor {
             replicas: config.replicas().map(|_| ReplicaView::default()).collect(),
             commands: Vec::new(),
             last_traced: None,
+            last_refusal: None,
             next_poll: None,
             proposer: None,
             transfer: None,
@@ -168,6 +172,7 @@ impl MembershipMonitor {
         ctx.mix_digest(DigestTag::Operator, node.0.into(), index as u64);
         if self.last_traced.replace((index, node)) != Some((index, node)) {
             ctx.trace(node, "operator", format_args!("asks it to {command}"));
+            self.last_refusal = None;
         }
         match command {
             OperatorCommand::Reconfigure(change) if change.epoch < self.log.latest().epoch => {
@@ -181,6 +186,26 @@ impl MembershipMonitor {
             _ => {}
         }
         self.results.on_command(command, self.log.latest().epoch)
+    }
+
+    /// Logs that `node` refused `command`, unless that repeats its previous answer.
+    pub fn on_refusal(
+        &mut self,
+        ctx: &mut Context<'_>,
+        node: Node,
+        command: &OperatorCommand,
+        reason: Option<String>,
+    ) {
+        let refusal = (node, reason);
+        if self.last_refusal.as_ref() != Some(&refusal) {
+            let reason = refusal.1.as_deref();
+            ctx.notify(&Notice::CommandRefused {
+                node,
+                command,
+                reason,
+            });
+            self.last_refusal = Some(refusal);
+        }
     }
 
     /// Reads the status of `node` after a step, before the outputs are executed.
