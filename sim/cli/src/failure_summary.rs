@@ -12,6 +12,8 @@
 
 mod causes;
 mod counterexample;
+mod faults;
+mod features;
 mod io_faults;
 mod lines;
 mod log_events;
@@ -20,6 +22,7 @@ mod operation;
 mod rows;
 mod scenario;
 mod stall;
+mod steps;
 mod suspects;
 #[cfg(test)]
 mod tests;

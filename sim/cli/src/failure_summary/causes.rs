@@ -9,18 +9,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use synod_adapter::fact::BallotPair;
 use synod_adapter::time::Span;
 use synod_check::trace::event::MessageFate;
+use synod_check::trace::event_record::EventKind;
 use synod_check::trace::event_record::EventKind::{
     Apply, Delivery, DirectorySync, DiskError, Election, Execution, FileSync, Install, Promise,
     StepDown,
 };
-use synod_check::trace::event_record::{EventKind, FaultIdentity, FaultStage};
 use synod_check::trace::replica_summary::ReplicaStatus;
 
 use super::lines::{Entry, last, positions};
-use super::log_events;
 use super::operation::Operation;
 use super::rows::trim;
 use super::suspects::Suspects;
+use super::{faults, features, log_events, steps};
 
 /// The row limit for the accepts and commits of all slots together.
 const SLOT_STEP_ROWS: usize = 10;
@@ -38,12 +38,10 @@ const MINOR_ROWS: usize = 4;
 /// The time after a send within which a corruption on its link is attributed to that message.
 const IN_FLIGHT_MAX: Span = Span::from_millis(100);
 
-/// Faults that the replicas' own lines already show, such as `r1 is killed`.
-const SELF_EVIDENT_FAULTS: [&str; 3] = ["kill", "power-loss", "pause"];
-
 /// Returns the positions in `log` of the events that bear on `suspects`.
 pub(super) fn select(log: &[Entry], suspects: &Suspects) -> BTreeSet<usize> {
     let replica = suspects.replica.as_deref().unwrap_or_default();
+    let has_log_events = log_events::has_leaders(log);
     let mut selected = BTreeSet::new();
 
     // The events that involve a suspect directly. The first of them starts the period of interest.
@@ -66,7 +64,7 @@ pub(super) fn select(log: &[Entry], suspects: &Suspects) -> BTreeSet<usize> {
     } else {
         selected.extend(last_progress(log, replica));
     }
-    if suspects.has_trigger && slots == 0 && !suspects.is_about_result {
+    if suspects.has_trigger && slots == 0 && !suspects.is_about_result && !has_log_events {
         selected.extend(recent_activity(log, replica));
     }
     // Without a trigger or a slot, the cause can be anywhere in the run.
@@ -76,6 +74,12 @@ pub(super) fn select(log: &[Entry], suspects: &Suspects) -> BTreeSet<usize> {
     let start = first.copied().unwrap_or_default();
 
     // The circumstances of those events.
+    selected.extend(features::select(log, suspects));
+    if suspects.has_trigger {
+        selected.extend(quorums(log, suspects));
+        selected.extend(other_states(log, suspects));
+        selected.extend(state_before_crash(log, replica));
+    }
     selected.extend(corruptions(log, &selected));
     selected.extend(duplications(log, &selected));
     if let Some(session) = suspects.mentions.session {
@@ -90,16 +94,17 @@ pub(super) fn select(log: &[Entry], suspects: &Suspects) -> BTreeSet<usize> {
     let ballots = ballots(log, suspects, &selected);
     let fsyncs = fsyncs_after_accepts(log, suspects, &selected);
     selected.extend(trim(log, fsyncs, FSYNC_ROWS));
-    selected.extend(trim(log, elections(log, &ballots, replica), BALLOT_ROWS));
+    if !has_log_events {
+        selected.extend(trim(log, elections(log, &ballots, replica), BALLOT_ROWS));
+    }
     selected.extend(disruptions(log, start, replica));
-    selected.extend(faults(log, start, &selected));
     selected.extend(disk_activity(log, suspects, replica));
-    if suspects.is_about_result {
-        let reply = suspects.operations.first().and_then(Operation::reply);
-        let before_reply = &log[..reply.unwrap_or(log.len())];
+    if suspects.is_about_result || suspects.mentions.is_about_lease {
+        let before_reply = &log[..suspects.reply().unwrap_or(log.len())];
         selected.extend(last_contacts(before_reply, replica));
         selected.extend(last_progress(before_reply, replica));
     }
+    selected.extend(faults::select(log, start, &selected));
     selected
 }
 
@@ -141,6 +146,57 @@ fn slot_messages(log: &[Entry], slot: u64, replica: &str) -> Vec<usize> {
         }
     };
     positions(log, 0, of_slot).filter(is_informative).collect()
+}
+
+/// Returns the acknowledgements behind the first commit of the suspect slot, and the promises
+/// behind the latest election.
+fn quorums(log: &[Entry], suspects: &Suspects) -> Vec<usize> {
+    let mut selected = Vec::new();
+    if suspects.is_about_result {
+        return selected;
+    }
+    let mut add = |start: usize, end: usize, counts: &dyn Fn(&Entry) -> bool| {
+        let received = steps::received(log, start, end, usize::MAX).into_iter();
+        selected.extend(last(MINOR_ROWS, received.filter(|at| counts(&log[*at]))));
+    };
+    if let Some(slot) = suspects.slot() {
+        let commits =
+            |line: &Entry| matches!(line.kind(), EventKind::Commit(_)) && line.covers(slot);
+        let acknowledges = |line: &Entry| line.is_accepted_message() && line.covers(slot);
+        if let Some(commit) = log.iter().position(commits) {
+            add(0, commit, &acknowledges);
+        }
+    }
+    if let Some(election) = log.iter().rposition(|line| line.is(Election))
+        && let Some(campaign) = steps::previous(log, election, |line| line.has_tag(&["campaigns"]))
+    {
+        add(campaign, election, &Entry::is_promise_message);
+    }
+    selected
+}
+
+/// Returns how the second replica that the failure names applied the suspect slot, and its last
+/// snapshot. If two states differ, either can be the wrong one.
+fn other_states(log: &[Entry], suspects: &Suspects) -> Vec<usize> {
+    let (Some(other), Some(slot)) = (suspects.mentions.replicas.get(1), suspects.slot()) else {
+        return Vec::new();
+    };
+    let applies = |line: &Entry| line.is_step_of(other, &[Execution, Apply]) && line.covers(slot);
+    let mut selected = last(MINOR_ROWS / 2, positions(log, 0, applies));
+    let installs = |&apply: &usize| steps::previous(log, apply, |line| line.is(Install));
+    selected.extend(selected.last().and_then(installs));
+    selected
+}
+
+/// Returns the last promise, accept and fsync of `replica` before its last crash, which show what
+/// its recovery should have found.
+fn state_before_crash(log: &[Entry], replica: &str) -> Vec<usize> {
+    let Some(crash) = log.iter().rposition(|line| line.is_stop_of(replica)) else {
+        return Vec::new();
+    };
+    let before = |kind: EventKind| steps::previous(log, crash, |line| line.kind() == &kind);
+    let kinds = [Promise, EventKind::Accept, FileSync];
+    kinds.into_iter().filter_map(before).collect()
 }
 
 /// Returns the last event at which `replica` advanced its applied index.
@@ -291,8 +347,7 @@ fn fsyncs_after_accepts(
 /// period is extended back to its last crash, since its state stems from that recovery.
 fn disruptions(log: &[Entry], start: usize, replica: &str) -> Vec<usize> {
     let own = |line: &Entry| line.involves(replica);
-    let has_stopped = |line: &Entry| line.new_status().is_some_and(ReplicaStatus::has_stopped);
-    let last_crash = log.iter().rposition(|line| own(line) && has_stopped(line));
+    let last_crash = log.iter().rposition(|line| line.is_stop_of(replica));
     let own_start = last_crash.map_or(start, |crash| crash.min(start));
     let of_replica = positions(log, own_start, |line| own(line) && line.is_disruption());
     let is_of_peer = |line: &Entry| !own(line) && !line.is(Install);
@@ -305,56 +360,6 @@ fn disruptions(log: &[Entry], start: usize, replica: &str) -> Vec<usize> {
     selected.extend(trim(log, of_peers.collect(), DISRUPTION_ROWS));
     selected.extend(last(MINOR_ROWS / 2, old_losses));
     selected
-}
-
-/// Returns the start and end of the faults that were active from position `start` on. A fault that
-/// affected one of the `selected` messages takes precedence, and then the most recent.
-fn faults(log: &[Entry], start: usize, selected: &BTreeSet<usize>) -> Vec<usize> {
-    let mut faults = fault_spans(log);
-    faults.retain(|span| span.end.is_none_or(|end| end >= start));
-    faults.retain(|span| !SELF_EVIDENT_FAULTS.contains(&span.fault.name()));
-    faults.sort_by_key(|span| {
-        let mut during = selected.range(span.start..span.end.unwrap_or(log.len()));
-        let is_cause = during.any(|&at| log[at].about.kind.as_deref() == Some(span.fault.name()));
-        (is_cause, span.end.is_none(), span.start)
-    });
-    let kept = faults.iter().rev().take(MINOR_ROWS);
-    kept.flat_map(|span| [Some(span.start), span.end])
-        .flatten()
-        .collect()
-}
-
-/// The period in which a fault was active, as positions in the event log.
-struct FaultSpan<'a> {
-    fault: &'a FaultIdentity,
-    start: usize,
-    /// `None` if the fault was still active at the failure. An instantaneous fault ends at `start`.
-    end: Option<usize>,
-}
-
-/// Pairs the start of each fault with its end.
-fn fault_spans(log: &[Entry]) -> Vec<FaultSpan<'_>> {
-    let mut spans: Vec<FaultSpan<'_>> = Vec::new();
-    for (position, line) in log.iter().enumerate() {
-        let EventKind::Fault(stage, fault) = line.kind() else {
-            continue;
-        };
-        match stage {
-            FaultStage::Begins | FaultStage::Injected => spans.push(FaultSpan {
-                fault,
-                start: position,
-                end: (*stage == FaultStage::Injected).then_some(position),
-            }),
-            FaultStage::Ends => {
-                let mut open = spans.iter_mut().filter(|span| span.end.is_none());
-                if let Some(span) = open.find(|span| *span.fault == **fault) {
-                    span.end = Some(position);
-                }
-            }
-            _ => {}
-        }
-    }
-    spans
 }
 
 /// Returns the last fsyncs and disk errors of `replica` if the failure is about durability, and the

@@ -165,18 +165,15 @@ fn route_and_kind(line: &Entry) -> String {
 
 #[cfg(test)]
 mod tests {
-    use crate::failure_summary::tests::{first_failure, rows_of, summarize};
+    use crate::failure_summary::tests::{first_failure, rows_of, summarize, summary_of_script};
 
     /// Returns the summary of a script whose last step fails, seconds after `steps`.
     fn summary_of(steps: &str) -> String {
-        let folder = tempfile::tempdir().expect("a temporary folder can be created");
-        let file = folder.path().join("x.toml");
-        let text = format!(
-            "format = 1;title = 't';why = 'w';workload.rate = '40/s';heal.at = '9s';{steps};\
+        let lines = format!(
+            "workload.rate = '40/s';heal.at = '9s';{steps};\
              [[step]];at = '8s';expect = {{ halted = 'r1', within = '100ms' }}"
         );
-        std::fs::write(&file, text.replace(';', "\n")).expect("the folder is writable");
-        summarize(&first_failure(&file.to_string_lossy(), None))
+        summary_of_script(&lines, None)
     }
 
     #[test]

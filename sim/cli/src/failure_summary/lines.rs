@@ -61,6 +61,19 @@ impl Entry {
         self.event.kind == kind
     }
 
+    /// Returns whether the line's `kind` tag is one of `tags`.
+    pub(super) fn has_tag(&self, tags: &[&str]) -> bool {
+        self.about
+            .kind
+            .as_deref()
+            .is_some_and(|tag| tags.contains(&tag))
+    }
+
+    /// Returns whether the event is a crash or a halt of `node`.
+    pub(super) fn is_stop_of(&self, node: &str) -> bool {
+        self.involves(node) && self.new_status().is_some_and(ReplicaStatus::has_stopped)
+    }
+
     /// Returns whether the event occurred at `node` and has one of `kinds`.
     pub(super) fn is_step_of(&self, node: &str, kinds: &[EventKind]) -> bool {
         kinds.contains(self.kind()) && self.involves(node)
@@ -95,6 +108,11 @@ impl Entry {
     /// Returns whether the event concerns a phase 1b message.
     pub(super) fn is_promise_message(&self) -> bool {
         self.event.message == Some(MessageContent::Promise)
+    }
+
+    /// Returns whether the event concerns a phase 2b message.
+    pub(super) const fn is_accepted_message(&self) -> bool {
+        matches!(self.event.message, Some(MessageContent::Accepted(_)))
     }
 
     /// Returns whether the event concerns a replica's refusal of a request.

@@ -12,13 +12,18 @@ use synod_reports::table::grouped;
 use super::lines::{Entry, is_replica};
 
 /// The number of characters after which the text of an event is cut.
-const TEXT_MAX: usize = 180;
+const TEXT_MAX: usize = 210;
 
-/// Cuts `text` to at most [`TEXT_MAX`] characters by dropping its middle.
+/// Cuts `text` to at most [`TEXT_MAX`] characters by dropping its quotes, of which a JSON message has
+/// many, and then its middle.
 pub(super) fn shortened(text: &str) -> String {
+    if text.chars().count() <= TEXT_MAX {
+        return text.to_owned();
+    }
+    let text = text.replace('"', "");
     let length = text.chars().count();
     if length <= TEXT_MAX {
-        return text.to_owned();
+        return text;
     }
     let head: String = text.chars().take(TEXT_MAX * 2 / 3).collect();
     let tail: String = text.chars().skip(length - TEXT_MAX / 3 + 1).collect();

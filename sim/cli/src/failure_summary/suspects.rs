@@ -41,6 +41,8 @@ const DISK_KINDS: [&str; 13] = [
     "reported_unchosen_value",
     "restart_with_unchosen_slot",
 ];
+/// The kinds of failure that are about a lease.
+const LEASE_KINDS: [&str; 2] = ["chosen_during_lease", "overlapping_leases"];
 
 /// The names and numbers in a failure, each list with the most relevant first.
 #[derive(Default, PartialEq, Eq, Debug)]
@@ -65,6 +67,8 @@ pub(super) struct Mentions {
     pub(super) is_about_disk: bool,
     /// Whether the failure is about what one replica has made durable.
     pub(super) is_about_durability: bool,
+    /// Whether the failure is about a lease.
+    pub(super) is_about_lease: bool,
 }
 
 impl Mentions {
@@ -80,6 +84,7 @@ impl Mentions {
             request: failure.request,
             is_about_disk: has_kind(&DURABILITY_KINDS) || has_kind(&DISK_KINDS),
             is_about_durability: has_kind(&DURABILITY_KINDS),
+            is_about_lease: has_kind(&LEASE_KINDS),
             ..Self::default()
         };
         failure.texts.iter().for_each(|text| found.scan(text));
@@ -121,6 +126,7 @@ impl Mentions {
             add_new(&mut self.files, is_file.then(|| word.to_owned()));
             self.is_about_disk |= ["durable", "disk"].contains(&word);
             self.is_about_durability |= word == "durable";
+            self.is_about_lease |= word == "lease";
         }
     }
 
@@ -270,6 +276,12 @@ impl Suspects {
             is_about_result: false,
             has_trigger: false,
         }
+    }
+
+    /// Returns the position of the reply with the wrong result, if the failure is one.
+    pub(super) fn reply(&self) -> Option<usize> {
+        let failed = self.operations.first().filter(|_| self.is_about_result);
+        failed.and_then(Operation::reply)
     }
 
     /// Returns the most relevant slot.

@@ -1,12 +1,13 @@
 //! Tests that the failure summaries of real runs contain the events that explain them.
 
 use synod_adapter::ids::{Client, Endpoint, FaultNumber, Node};
+use synod_adapter::log_event::LogEvent;
 use synod_adapter::time::Instant;
 use synod_check::trace::event::{Event, Outcome, Stamp};
 use synod_check::trace::event_log::EventLogRecorder;
 use synod_check::trace::event_record::{FaultIdentity, FaultStage};
 use synod_check::trace::history_recorder::HistoryRecorder;
-use synod_check::trace::notice::Notice;
+use synod_check::trace::notice::{LogOrigin, Notice};
 use synod_check::trace::observer::Observer;
 use synod_linearizability::history::operation::{Action, Call, Return};
 use synod_reports::line::ResultLine;
@@ -69,15 +70,30 @@ fn assert_explains(scenario: &str, bug: &str, expected: &[&str]) -> String {
 
 fn assert_explains_from(first_seed: u64, scenario: &str, bug: &str, expected: &[&str]) -> String {
     let summary = summarize(&first_failure_from(first_seed, scenario, Some(bug)));
-    let events = rows_of(&summary, "Events that led to the failure");
+    assert_lists(&summary, expected);
+    assert!(!summary.contains(bug), "{summary}");
+    summary
+}
+
+/// Asserts that `summary` is short and lists events that contain `expected`, in order.
+#[track_caller]
+pub(super) fn assert_lists(summary: &str, expected: &[&str]) {
+    let events = rows_of(summary, "Events that led to the failure");
     let mut remaining = events.iter();
     for part in expected {
         let is_found = remaining.any(|row| row.contains(part));
         assert!(is_found, "`{part}` is missing or out of order:\n{summary}");
     }
     assert!(events.len() <= 60, "{summary}");
-    assert!(!summary.contains(bug), "{summary}");
-    summary
+}
+
+/// Returns the summary of a scenario with these lines, which `;` separates.
+pub(super) fn summary_of_script(lines: &str, bug: Option<&str>) -> String {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    let file = folder.path().join("x.toml");
+    let text = format!("format = 1;title = 't';why = 'w';{lines}");
+    std::fs::write(&file, text.replace(';', "\n")).expect("the folder is writable");
+    summarize(&first_failure(&file.to_string_lossy(), bug))
 }
 
 #[test]
@@ -255,15 +271,15 @@ fn report_without_an_event_log_has_no_summary() {
 }
 
 /// Records events that are 1 ms apart, with numbers from 1.
-struct TestLog((EventLogRecorder, HistoryRecorder), Stamp);
+pub(super) struct TestLog((EventLogRecorder, HistoryRecorder), Stamp);
 
 impl TestLog {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         let recorders = (EventLogRecorder::new(None), HistoryRecorder::default());
         Self(recorders, Stamp::default())
     }
 
-    fn add(&mut self, event: &Event<'_>) {
+    pub(super) fn add(&mut self, event: &Event<'_>) {
         self.1.number += 1;
         self.1.time = Instant(self.1.number * 1_000_000);
         let _ = self.0.on(self.1, event);
@@ -276,7 +292,29 @@ impl TestLog {
         self.add(&Event::Fault { kind, detail });
     }
 
-    fn entries(self) -> Vec<Entry> {
+    /// Adds a log event of `node` to the current step.
+    pub(super) fn report(&mut self, node: Node, event: LogEvent) {
+        self.1.number += 1;
+        let origin = LogOrigin::Step;
+        let _ = self.0.on_notice(
+            self.1,
+            &Notice::LogLine {
+                node,
+                origin,
+                event,
+            },
+        );
+    }
+
+    /// Adds the send and the delivery of a message of `length` bytes.
+    pub(super) fn message(&mut self, from: Node, to: Node, length: usize) {
+        let (from, to, bytes) = (Endpoint::Node(from), Endpoint::Node(to), &vec![0; length]);
+        self.add(&Event::Sent { from, to, bytes });
+        self.0.before_delivery(self.1.number);
+        self.add(&Event::Delivered { from, to, bytes });
+    }
+
+    pub(super) fn entries(self) -> Vec<Entry> {
         let mut events = Vec::new();
         let entries = self.0.0.finish(&mut events).0.into_iter().zip(events);
         entries.map(|(line, event)| Entry { line, event }).collect()

@@ -1,0 +1,137 @@
+//! Selects the leases, membership changes and refused commands that bear on a failure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use synod_check::trace::event_record::EventKind::{self, Election};
+
+use super::lines::{Entry, last, positions};
+use super::rows::trim;
+use super::steps;
+use super::suspects::Suspects;
+
+/// The number of replicas whose last lease is shown.
+const LEASE_HOLDERS: usize = 2;
+/// The row limit for the changes of the members and of the leader on request.
+const CHANGE_ROWS: usize = 6;
+/// The number of different refusals that are shown, besides the leader's.
+const REFUSALS: usize = 2;
+
+const LEASE: &str = "lease";
+const LEASE_READ: &str = "reads-under-lease";
+const PROPOSAL: &str = "proposes-configuration";
+const ADOPTION: &str = "adopts-configuration";
+const OTHER_CHANGES: [&str; 6] = [
+    "recovers-stop",
+    "voids-stop",
+    "is-removed",
+    "starts-handover",
+    "ends-handover",
+    "disputes-state",
+];
+
+/// Returns the positions in `log` of the events that bear on `suspects`.
+pub(super) fn select(log: &[Entry], suspects: &Suspects) -> Vec<usize> {
+    let mut selected = changes(log);
+    let reply = suspects.reply();
+    let lease_read = reply.and_then(|reply| {
+        let read = steps::previous(log, reply, |line| line.has_tag(&[LEASE_READ]))?;
+        (log[read].time == log[reply].time).then_some(read)
+    });
+    if lease_read.is_some() || suspects.mentions.is_about_lease {
+        selected.extend(lease_read);
+        selected.extend(leases(&log[..lease_read.unwrap_or(log.len())]));
+    }
+    let is_about_log = !suspects.slots.is_empty() || !suspects.mentions.ballots.is_empty();
+    if !suspects.has_trigger || !is_about_log {
+        selected.extend(refusals(log));
+    }
+    selected
+}
+
+/// Returns the last change to the lease of the latest holders with the grant behind it, and the
+/// promises that let the latest leader take over.
+fn leases(log: &[Entry]) -> Vec<usize> {
+    let latest: BTreeMap<_, _> = positions(log, 0, |line| line.has_tag(&[LEASE]))
+        .map(|position| (log[position].actor(), position))
+        .collect();
+    let latest = BTreeSet::from_iter(latest.into_values());
+    let mut selected = Vec::new();
+    for lease in last(LEASE_HOLDERS, latest.into_iter()) {
+        selected.extend(steps::chain(log, lease));
+        selected.push(lease);
+    }
+    if let Some(election) = log.iter().rfind(|line| line.is(Election)) {
+        let promises = |line: &Entry| {
+            line.is(EventKind::Promise) && line.about.ballot == election.about.ballot
+        };
+        selected.extend(positions(log, 0, promises));
+    }
+    selected
+}
+
+/// Returns the last steps of membership changes and handovers.
+fn changes(log: &[Entry]) -> Vec<usize> {
+    // Replicas adopt the founding configuration at every boot.
+    let first_proposal = log.iter().position(|line| line.has_tag(&[PROPOSAL]));
+    let is_change = |position: &usize| {
+        let line = &log[*position];
+        line.has_tag(&OTHER_CHANGES)
+            || line.has_tag(&[PROPOSAL, ADOPTION])
+                && first_proposal.is_some_and(|it| it <= *position)
+    };
+    trim(log, (0..log.len()).filter(is_change).collect(), CHANGE_ROWS)
+}
+
+/// Returns the last different refusals of the operator's commands, and the latest leader's last.
+fn refusals(log: &[Entry]) -> Vec<usize> {
+    let all = || positions(log, 0, |line| line.is(EventKind::Refusal)).rev();
+    let mut seen = BTreeSet::new();
+    let different = all().filter(|position| seen.insert(&log[*position].text));
+    let leader = log.iter().rfind(|line| line.is(Election));
+    let of_leader = all().find(|position| log[*position].actor() == leader.and_then(Entry::actor));
+    different.take(REFUSALS).chain(of_leader).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::failure_summary::tests::{assert_lists, rows_of, summary_of_script};
+
+    #[test]
+    fn stale_read_shows_the_lease_that_served_it() {
+        let summary = summary_of_script(
+            "engine.reads = 'lease';heal.at = '5s';\
+             [[step]];invoke = { client = 'c1', op = 'put', key = 'k', value = 'a', expect = 'ok' };\
+             [[step]];after = '200ms';partition = { groups = [['leader', 'c1'], ['others', 'c2']] };\
+             [[step]];pause = 'leader';\
+             [[step]];invoke = { client = 'c2', op = 'put', key = 'k', value = 'b', expect = 'ok' };\
+             [[step]];invoke = { client = 'c1', op = 'get', key = 'k', background = true };\
+             [[step]];after = '5ms';resume = 'all'",
+            Some("lease-never-expires"),
+        );
+        let expected = [
+            ": lease-grant",
+            "holds its lease",
+            "becomes leader",
+            "lease at ballot 2.",
+            "serves a read under its lease",
+            "get(k) returns a",
+        ];
+        assert_lists(&summary, &expected);
+    }
+
+    #[test]
+    fn refused_change_shows_the_reason_and_the_software_versions() {
+        let summary = summary_of_script(
+            "cluster = { replicas = 4, voters = ['r1', 'r2', 'r3'], version = 1 };heal.at = '3s';\
+             workload.operations = 4;\
+             [[step]];at = '1s';reconfigure = { add = 'r4' };\
+             [[step]];expect = { voters = ['r1', 'r2', 'r3', 'r4'], within = '1s' }",
+            None,
+        );
+        assert_lists(&summary, &["reconfigure", "a build that is too old"]);
+        let is_old = |row: &&str| row.ends_with(", software version 1");
+        let replicas = rows_of(&summary, "Replicas at the failure");
+        let old: Vec<bool> = replicas.iter().map(is_old).collect();
+        assert_eq!(old, [true, true, true, false], "{summary}");
+    }
+}
