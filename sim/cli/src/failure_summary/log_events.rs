@@ -128,7 +128,10 @@ fn campaign(log: &[Entry], leader: usize) -> Vec<usize> {
     let Some(own_vote) = steps::previous(log, leader, is_vote) else {
         return Vec::new();
     };
-    let mut selected = steps::received(log, own_vote, leader, REPLY_ROWS);
+    // A vote is reported after its fsync. The replies that arrived during the fsync may have counted too.
+    let is_earlier = |line: &Entry| line.is_log_event() && line.time < log[own_vote].time;
+    let start = steps::previous(log, own_vote, is_earlier).unwrap_or_default();
+    let mut selected = steps::received(log, start, leader, REPLY_ROWS + 2);
     let votes: Vec<usize> = positions(&log[..leader], own_vote, is_vote).collect();
     selected.extend(votes.iter().skip(1).find_map(|at| steps::input(log, *at)));
     for vote in votes {
@@ -294,6 +297,26 @@ mod tests {
             "r2 truncates its log from entry 2",
         ];
         assert_eq!(selection(log, "r2 lost index 2"), expected);
+    }
+
+    #[test]
+    fn election_shows_a_reply_that_arrived_before_the_candidacy_was_durable() {
+        let mut log = TestLog::new();
+        log.message(R2, R1, 7);
+        log.report(
+            R1,
+            LogEvent::Vote {
+                term: 2,
+                candidate: R1,
+            },
+        );
+        (1..=5).for_each(|bytes| log.message(R2, R1, bytes));
+        log.report(R1, LogEvent::Leader(2));
+        let selected = selection(log, "r1 must not lead");
+        assert!(
+            selected.contains(&"r1 receives from r2: 7 bytes".to_owned()),
+            "{selected:?}"
+        );
     }
 
     #[test]
