@@ -34,7 +34,14 @@ pub fn summary(summary: &Summary, title: &str) -> String {
     if !failures.is_empty() {
         let rows: Vec<_> = failures.iter().take(SHOWN_MAX).map(|it| row(it)).collect();
         parts.push(table::markdown(
-            &["class", "check", "runs", "first run", "message"],
+            &[
+                "class",
+                "check",
+                "runs",
+                "first run",
+                "message",
+                "fingerprint",
+            ],
             &rows,
         ));
     }
@@ -49,7 +56,7 @@ pub fn summary(summary: &Summary, title: &str) -> String {
     let omitted = omitted.into_iter().filter(|(all, _)| *all > SHOWN_MAX);
     let omitted = omitted.map(|(all, noun)| count((all - SHOWN_MAX) as u64, noun) + ", ");
     parts.push(format!(
-        "`index.html` in the results has {}the replay commands, each check, the coverage and any excused runs.\n",
+        "`index.html` in the results has {}each check, the coverage, and any replay commands and excused runs.\n",
         String::from_iter(omitted)
     ));
     parts.join("\n")
@@ -62,6 +69,7 @@ fn row(failure: &Failure) -> Vec<String> {
         grouped(failure.count),
         clipped(&run_name(&failure.scenario, failure.seed)),
         clipped(&failure.message),
+        clipped(&failure.fingerprint),
     ]
 }
 
@@ -85,7 +93,7 @@ fn totals(summary: &Summary) -> String {
     let bound = has_bound
         .then(|| format!("The failure rate per seed is below {percent} % (95 % confidence). "));
     format!(
-        "{}{} had input. The sweep simulated {} in {} of CPU time.\n",
+        "{}{} made comparisons. The sweep simulated {} in {} of CPU time.\n",
         bound.unwrap_or_default(),
         count(
             summary.checks.values().filter(|it| it.times > 0).count() as u64,

@@ -83,7 +83,7 @@ impl<'a> Overview<'a> {
             ("latency", "Latency and recovery", latency::section(self)),
             (
                 "pairs",
-                "Faults and features that met",
+                "Coverage of fault and feature pairs",
                 coverage::heat_map(&self.summary.coverage, limits),
             ),
             ("excused", "Excused runs", failures::excused(self, limits)),
@@ -118,9 +118,12 @@ impl<'a> Overview<'a> {
 /// Says what the verdict does and does not show.
 fn meaning(summary: &Summary) -> String {
     let sentence = match summary.ending() {
+        SweepOutcome::Passed if summary.known_runs() > 0 => {
+            "Every failure is a known one, which does not fail the sweep."
+        }
         SweepOutcome::Passed if summary.residual_risk < 1.0 => {
             return format!(
-                "With 95 % confidence, less than {} % of such seeds fail the checks that ran.",
+                "With 95 % confidence, fewer than {} % of such seeds fail the checks that ran.",
                 rounded(summary.residual_risk * 100.0)
             );
         }

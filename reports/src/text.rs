@@ -105,7 +105,7 @@ pub(crate) fn missing_input(input: &str) -> &str {
 }
 
 /// Returns the kinds of faults that were planned but never took effect.
-fn idle_faults(summary: &Summary) -> Vec<&str> {
+pub(crate) fn idle_faults(summary: &Summary) -> Vec<&str> {
     let planned = summary
         .scenarios
         .values()

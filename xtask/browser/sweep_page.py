@@ -59,7 +59,9 @@ def check_failures(page: Page, summary: dict[str, Any], folder: Path) -> None:
         require(message, failure["message"].startswith(message) and message != "", True)
         shrunk = folder / "failures" / failure["fingerprint"] / "shrunk.toml"
         if shrunk.exists():
-            require("the reproducer", card.locator(".file").text_content(), shrunk.read_text())
+            steps, lines = card.locator(".steps").inner_text(), shrunk.read_text().splitlines()
+            needed = [line for line in lines if line.startswith(("title", "[[")) or "# " in line]
+            require("the shrunk run", [it for it in steps.splitlines() if it in needed], needed)
         command = shlex.split(card.locator(".command").inner_text())
         require(str(command), command[-1].endswith("shrunk.toml"), shrunk.exists())
         require("a file to replay", Path(command[-1]).is_file(), True)

@@ -113,6 +113,10 @@ fn checks(overview: &Overview<'_>) -> Vec<Row> {
             overview.checks.get(name),
         ) {
             _ if failed > 0 => (State::Failed, format!("in {}", count(failed, "run"))),
+            (Some(activity), ..) if activity.compared == 0 => (
+                State::Held,
+                format!("{}, in no passing run", count(activity.times, "comparison")),
+            ),
             (Some(activity), ..) => {
                 let (times, runs) = (
                     count(activity.times, "comparison"),
@@ -122,18 +126,15 @@ fn checks(overview: &Overview<'_>) -> Vec<Row> {
             }
             (_, Some(input), _) => (
                 State::Unavailable,
-                format!("it needs {}", missing_input(input)),
+                format!("needs {}", missing_input(input)),
             ),
             (.., Some(Availability::Unavailable(reason))) => {
                 (State::Unavailable, (*reason).to_owned())
             }
             (.., Some(Availability::Uncounted)) if summary.runs > 0 => {
-                (State::Held, "its evaluations are not counted".to_owned())
+                (State::Held, "evaluations are not counted".to_owned())
             }
-            _ => (
-                State::NeverExercised,
-                "no run gave it anything to compare".to_owned(),
-            ),
+            _ => (State::NeverExercised, "no input in any run".to_owned()),
         };
         (state, CHECKS.shown(name).to_owned(), evidence)
     };

@@ -46,7 +46,7 @@ pub(super) fn growth(overview: &Overview<'_>) -> String {
         figure(id, title, axes, &[(unit, points.collect())], &caption)
     };
     let estimate = format!(
-        " An estimated {} or more exist (Chao1).",
+        " An estimated {} or more exist, judging by how many only one run reached.",
         grouped(states.chao1)
     );
     let figures = plot(
@@ -64,9 +64,11 @@ pub(super) fn growth(overview: &Overview<'_>) -> String {
     );
     let answer = match is_growing {
         _ if figures.is_empty() => return figures,
-        true => "Yes. The later runs still reached situations that the earlier ones did not.",
-        false if last.runs < LEVEL_RUNS_MIN => "There are too few runs to tell.",
-        false => {
+        true if last.runs > 1 => {
+            "Yes. The later runs still reached situations that the earlier ones did not."
+        }
+        _ if last.runs < LEVEL_RUNS_MIN => "There are too few runs to tell.",
+        _ => {
             "Little, by these measures. More seeds can still find a rare timing; other scenarios reach other situations."
         }
     };
@@ -131,7 +133,7 @@ pub(super) fn heat_map(coverage: &Coverage, limits: Limits) -> String {
         coverage.fault_pairs.len(),
     );
     format!(
-        "<p id=\"pair-count\">{} of {} pairs took effect in the same run. The diagonal counts the runs of each fault or feature.</p>\n\
+        "<p id=\"pair-count\">{} of {} pairs took effect in the same run. Faults that never took effect are left out. The diagonal counts the runs of each fault or feature.</p>\n\
          <p class=\"note\">{}</p>\n<div class=\"scroll\"><table id=\"heat-map\"><tbody>\n{rows}</tbody>\
          <tfoot><tr><td></td>{columns}</tr></tfoot></table></div>\n{note}",
         grouped((coverage.pairs() - coverage.uncovered_fault_pairs().count()) as u64),

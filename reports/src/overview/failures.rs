@@ -1,7 +1,7 @@
 //! The sections about runs that did not pass.
 
 use super::Overview;
-use super::markup::{Limits, block, collapsed, text};
+use super::markup::{Limits, block, text};
 use crate::aliases::{CHECKS, SCENARIOS, run_name};
 use crate::fingerprint::untagged;
 use crate::summary::Failure;
@@ -44,7 +44,7 @@ fn card(overview: &Overview<'_>, failure: &Failure, is_known: bool) -> String {
     let mut out = format!(
         "<article class=\"failure{}\" data-fingerprint=\"{fingerprint}\">\n\
          <h3><code>{}</code> <span class=\"tag\">{}{}</span> <span class=\"note\">{fingerprint}</span></h3>\n\
-         <p class=\"rate\">{} of {} ({} %), first {}.{}</p>\n{}",
+         <p class=\"rate\">{} of {} ({} %).{} The first is {}:</p>\n{}",
         if is_known { " known" } else { "" },
         text(CHECKS.shown(&failure.check)),
         text(&failure.class),
@@ -52,15 +52,16 @@ fn card(overview: &Overview<'_>, failure: &Failure, is_known: bool) -> String {
         grouped(failure.count),
         count(summary.runs, "run"),
         rounded(failure.count as f64 * 100.0 / summary.runs.max(1) as f64),
-        text(&run_name(&failure.scenario, failure.seed)),
         text(&scenarios(overview, failure)),
+        text(&run_name(&failure.scenario, failure.seed)),
         block("message", &untagged(&failure.message)),
         fingerprint = text(&failure.fingerprint),
     );
     if let Some(file) = &files.shrunk {
-        out += &shrunk_steps(file);
+        out += &shrunk_run(file);
     }
     if !files.replay.is_empty() {
+        out += "<p>To replay it, in the sweep's working directory:</p>\n";
         out += &block("command", &files.replay);
     }
     let links = files
@@ -95,24 +96,17 @@ fn scenarios(overview: &Overview<'_>, failure: &Failure) -> String {
     }
 }
 
-/// Shows a reproducer's faults and steps, and its whole text on request.
-fn shrunk_steps(file: &str) -> String {
-    let mut is_step = false;
-    let steps = file.lines().filter(|line| {
-        is_step = line.starts_with("[[") || (is_step && !line.starts_with('['));
-        is_step && !line.is_empty()
+/// Shows a reproducer without the section that says where it came from. Its title has its own message.
+fn shrunk_run(file: &str) -> String {
+    let mut is_origin = false;
+    let lines = file.lines().filter(|line| {
+        is_origin = *line == "[repro]" || (is_origin && !line.starts_with('['));
+        !is_origin && !line.is_empty() && !line.starts_with("format =")
     });
-    let steps = match Vec::from_iter(steps).join("\n") {
-        steps if steps.is_empty() => {
-            "<p>The shrunk run needs no fault, only its settings.</p>\n".to_owned()
-        }
-        steps => format!("<p>The shrunk run:</p>\n{}", block("steps", &steps)),
-    };
-    steps
-        + &collapsed(
-            "The whole reproducer, with its settings",
-            &block("file", file),
-        )
+    format!(
+        "<p>The shrunk run:</p>\n{}",
+        block("steps", &Vec::from_iter(lines).join("\n"))
+    )
 }
 
 pub(super) fn excused(overview: &Overview<'_>, limits: Limits) -> String {

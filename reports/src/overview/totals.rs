@@ -5,16 +5,26 @@ use crate::aliases::SCENARIOS;
 use crate::fault_entry::FaultEntry;
 use crate::summary::{FailureRateBound, Summary};
 use crate::table::{bytes, count, duration, grouped, rounded};
-use crate::text::{idle_note, undelivered_notes, vacuity};
+use crate::text::{idle_faults, undelivered_notes, vacuity};
 
 pub(super) fn gaps(summary: &Summary, limits: Limits) -> String {
     let vacuous = summary
         .vacuous
         .iter()
         .map(|it| format!("Vacuous: {}", vacuity(it)));
-    let notes = idle_note(summary)
-        .into_iter()
-        .chain(crate::gaps::notes(summary));
+    let idle = idle_faults(summary);
+    let caveat = if summary.verdicts.failed() > 0 {
+        ". A failing run ends before its later faults."
+    } else {
+        ""
+    };
+    let idle = (!idle.is_empty()).then(|| {
+        format!(
+            "Planned faults without effect in any run: {}{caveat}",
+            idle.join(", ")
+        )
+    });
+    let notes = idle.into_iter().chain(crate::gaps::notes(summary));
     limits.list(&Vec::from_iter(vacuous.chain(notes)))
 }
 
@@ -82,7 +92,7 @@ pub(super) fn section(summary: &Summary, limits: Limits) -> String {
     );
     let undelivered = limits.list(&undelivered_notes(&summary.coverage));
     if !undelivered.is_empty() {
-        out += &collapsed("Messages that some role never received", &undelivered);
+        out += &collapsed("Message coverage by role", &undelivered);
     }
     out + &limits.table("sums", &["total", "value"], &rows)
 }

@@ -65,8 +65,8 @@ fn files_of(path: &Path, failure: &Failure, again: &ReplayCommand) -> FailureFil
     let links = [
         ("Report of the shrunk run", SHRUNK_REPORT_FILE),
         ("Report of the first run", HTML_REPORT_FILE),
-        ("Its event log", EVENT_LOG_FILES[0]),
-        ("Its reproducer", REPRO_FILE),
+        ("Event log of the first run", EVENT_LOG_FILES[0]),
+        ("Reproducer of the first run", REPRO_FILE),
     ];
     files.links = (links.into_iter())
         .filter_map(|(label, name)| Some((label, relative(name)?)))
@@ -82,17 +82,20 @@ fn availability(info: &RunInfo) -> BTreeMap<String, Availability> {
     let is_instrumented = subject.is_some_and(|it| it.tells_facts() == FactLevel::All);
     let scope = settings.judges.unwrap_or_default().checks();
     let of = |check| match check {
-        _ if !is_check_enabled(check, scope, &settings.only) => {
-            Availability::Unavailable("--only or --checks turned it off")
-        }
-        CONTRACT if is_instrumented => Availability::Uncounted,
-        CONTRACT => Availability::Unavailable("it is for the assertions of the built-in engine"),
+        CONTRACT if !is_instrumented => Availability::Unavailable("only for the built-in engine"),
         _ if subject.is_some_and(|it| Suite::lacks_instrumentation(it, check)) => {
-            Availability::Unavailable("it needs an instrumented adapter in Rust")
+            Availability::Unavailable("needs an instrumented adapter in Rust")
         }
         _ if subject.is_some_and(|it| Suite::lacks_log_events(it, check)) => {
-            Availability::Unavailable("it is for engines with log events")
+            Availability::Unavailable("only for engines with log events")
         }
+        _ if !settings.only.is_enabled(check) => {
+            Availability::Unavailable("turned off by `--only`")
+        }
+        _ if !is_check_enabled(check, scope, &settings.only) => {
+            Availability::Unavailable("turned off by `--checks client`")
+        }
+        CONTRACT => Availability::Uncounted,
         _ => Availability::Counted,
     };
     checks()
