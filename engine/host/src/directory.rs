@@ -110,7 +110,7 @@ impl Directory {
         if rustix::fs::statat(&self.handle, name, AtFlags::SYMLINK_NOFOLLOW).is_ok() {
             return Err(failed(io::Error::new(ErrorKind::AlreadyExists, "the file exists")).into());
         }
-        let draft = Draft::unnamed(self).map_or_else(|| Draft::named(self, name), Ok);
+        let draft = PartialFile::unnamed(self).map_or_else(|| PartialFile::named(self, name), Ok);
         let mut draft = draft.map_err(failed)?;
         let written = write(&mut draft.file)?;
         draft.publish(name).map_err(failed)?;
@@ -126,7 +126,7 @@ impl Directory {
     ) -> io::Result<()> {
         let old = self.open_file(name, OFlags::RDONLY)?;
         let (metadata, text) = (old.metadata()?, edit(&io::read_to_string(old)?));
-        let mut draft = Draft::named(self, name)?;
+        let mut draft = PartialFile::named(self, name)?;
         fchown(&draft.file, Some(metadata.uid()), Some(metadata.gid()))?;
         draft.file.set_permissions(metadata.permissions())?;
         draft.file.write_all(text.as_bytes())?;
@@ -146,7 +146,7 @@ pub(crate) fn write_new_file<T, E: From<HostError>>(
 }
 
 /// An incomplete file, which is removed when this is dropped.
-struct Draft<'a> {
+struct PartialFile<'a> {
     dir: &'a Directory,
     file: File,
     name: Option<OsString>,
@@ -155,7 +155,7 @@ struct Draft<'a> {
 /// The links through which an unprivileged process can name an unnamed file.
 const DESCRIPTORS: &str = "/proc/self/fd";
 
-impl<'a> Draft<'a> {
+impl<'a> PartialFile<'a> {
     #[cfg(target_os = "linux")]
     fn unnamed(dir: &'a Directory) -> Option<Self> {
         let file = dir.open_file(".", OFlags::RDWR | OFlags::TMPFILE).ok()?;
@@ -197,7 +197,7 @@ impl<'a> Draft<'a> {
     }
 }
 
-impl Drop for Draft<'_> {
+impl Drop for PartialFile<'_> {
     fn drop(&mut self) {
         if let Some(name) = &self.name {
             let _ = self.dir.remove(name);
@@ -223,7 +223,7 @@ mod tests {
     fn a_named_draft_is_visible_replaces_nothing_and_does_not_stay() {
         let root = tempfile::tempdir().unwrap();
         let (dir, target) = (Directory::open(root.path()).unwrap(), OsStr::new("backup"));
-        let [first, second] = [(); 2].map(|()| Draft::named(&dir, target).unwrap());
+        let [first, second] = [(); 2].map(|()| PartialFile::named(&dir, target).unwrap());
         assert!(
             dir.names()
                 .unwrap()

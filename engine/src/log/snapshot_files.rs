@@ -113,12 +113,12 @@ struct PendingSnapshot {
     bytes: u64,
     step: WriteStep,
     /// Set while the last attempt has failed for lack of space.
-    lack: Option<Lack>,
+    lack: Option<SnapshotShortfall>,
 }
 
 /// A snapshot that did not fit.
 #[derive(Clone, Copy, Debug)]
-struct Lack {
+struct SnapshotShortfall {
     /// The length that the file could not reach.
     bytes: u64,
     /// The number of backoffs that an exhausted disk still waits before the next attempt.
@@ -256,7 +256,7 @@ impl SnapshotFiles {
                 let (bytes, waits) = (work.bytes, MAX_WAITS.min(work.bytes / BYTES_PER_WAIT));
                 self.abandon(disk, probe);
                 if let (Some(work), Err(DiskError::NoSpace)) = (&mut self.pending, result) {
-                    work.lack = Some(Lack { bytes, waits });
+                    work.lack = Some(SnapshotShortfall { bytes, waits });
                 }
                 self.backoff.start(now.mono);
                 injected::failed_snapshot_dropped(self, probe);
@@ -433,7 +433,7 @@ impl SnapshotFiles {
     pub(crate) fn set_room(&mut self, has_room: bool) {
         if let Some(work) = &mut self.pending {
             let lack = work.lack.filter(|_| !has_room);
-            work.lack = lack.map(|lack| Lack { waits: 1, ..lack });
+            work.lack = lack.map(|lack| SnapshotShortfall { waits: 1, ..lack });
         }
     }
 

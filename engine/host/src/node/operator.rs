@@ -12,7 +12,7 @@ use synod_engine::time::Now;
 
 use super::address_book;
 use super::event_loop::Router;
-use super::readiness::{Obstacle, Readiness};
+use super::readiness::{NotReadyReason, Readiness};
 use crate::admin::protocol::{AdminReply, AdminRequest, Change};
 use crate::data_dir::Manifest;
 use crate::names::{ClusterName, NodeName};
@@ -89,14 +89,19 @@ impl Operator {
     }
 
     /// Samples the node's progress, and returns the reason why it is not ready.
-    pub(super) fn assess(&mut self, now: Now, status: &Status, out: &Router) -> Option<Obstacle> {
+    pub(super) fn assess(
+        &mut self,
+        now: Now,
+        status: &Status,
+        out: &Router,
+    ) -> Option<NotReadyReason> {
         let reaches =
             |leader| leader == status.member.node || out.peers.is_connected(NodeName(leader));
         let obstacle = self
             .readiness
             .assess(now.mono, status, status.leader.is_some_and(reaches));
         self.is_resigned
-            .then_some(Obstacle::ShuttingDown)
+            .then_some(NotReadyReason::ShuttingDown)
             .or(obstacle)
     }
 

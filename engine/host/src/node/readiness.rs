@@ -15,7 +15,7 @@ const MAX_SYNC_LAG: Span = Span::from_millis(5000);
 
 /// The reason why a node is not ready.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-pub(super) enum Obstacle {
+pub(super) enum NotReadyReason {
     #[error("shutting down")]
     ShuttingDown,
     #[error("not a member")]
@@ -39,8 +39,8 @@ pub(super) enum Obstacle {
 /// The recent progress of a node.
 #[derive(Debug, Default)]
 pub(super) struct Readiness {
-    applied: Pursuit,
-    synced: Pursuit,
+    applied: LagTracker,
+    synced: LagTracker,
 }
 
 impl Readiness {
@@ -50,7 +50,7 @@ impl Readiness {
         now: Mono,
         status: &Status,
         reaches_leader: bool,
-    ) -> Option<Obstacle> {
+    ) -> Option<NotReadyReason> {
         let (applied, committed) = (status.applied_index, status.commit_index);
         // Without a leader, the commit index may be far too low.
         if status.leader.is_some() {
@@ -66,17 +66,17 @@ impl Readiness {
             && committed.since(applied) <= MAX_UNAPPLIED_SLOTS;
         let is_member = matches!(status.standing, Standing::Voter | Standing::Learner);
         let obstacles = [
-            (!is_member, Obstacle::NotAMember),
-            (status.repair.is_some(), Obstacle::Repairing),
-            (status.is_low_on_space, Obstacle::LowOnSpace),
+            (!is_member, NotReadyReason::NotAMember),
+            (status.repair.is_some(), NotReadyReason::Repairing),
+            (status.is_low_on_space, NotReadyReason::LowOnSpace),
             (
                 !self.synced.is_within(now, MAX_SYNC_LAG),
-                Obstacle::DiskStalled,
+                NotReadyReason::DiskStalled,
             ),
-            (status.disputed_index.is_some(), Obstacle::Disputed),
-            (status.leader.is_none(), Obstacle::NoLeader),
-            (!reaches_leader, Obstacle::Disconnected),
-            (!is_current, Obstacle::CatchingUp),
+            (status.disputed_index.is_some(), NotReadyReason::Disputed),
+            (status.leader.is_none(), NotReadyReason::NoLeader),
+            (!reaches_leader, NotReadyReason::Disconnected),
+            (!is_current, NotReadyReason::CatchingUp),
         ];
         obstacles
             .into_iter()
@@ -86,14 +86,14 @@ impl Readiness {
 
 /// Measures how far in time a position trails a goal that keeps moving.
 #[derive(Debug, Default)]
-struct Pursuit {
+struct LagTracker {
     /// A sample of the goal that the position has not reached, and its time.
     pending: Option<(u64, Mono)>,
     /// The time of the latest sample that it has reached.
     reached: Option<Mono>,
 }
 
-impl Pursuit {
+impl LagTracker {
     fn sample(&mut self, now: Mono, position: u64, goal: u64) {
         if let Some((_, at)) = self.pending.take_if(|(pending, _)| position >= *pending) {
             self.reached = Some(at);
@@ -116,7 +116,7 @@ mod tests {
 
     /// Returns whether the position is within a second of the goal, at samples 400 ms apart.
     fn verdicts<const N: usize>(samples: [(u64, u64); N]) -> [bool; N] {
-        let (mut pursuit, mut now) = (Pursuit::default(), Mono(0));
+        let (mut pursuit, mut now) = (LagTracker::default(), Mono(0));
         samples.map(|(position, goal)| {
             now = now + Span::from_millis(400);
             pursuit.sample(now, position, goal);

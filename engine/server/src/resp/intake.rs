@@ -29,7 +29,7 @@ const SHED_REPLY: &[u8] =
     b"-ERR too many unread replies; this command and all later ones were not executed\r\n";
 
 /// The input of one connection.
-pub(super) struct Intake<'a, R> {
+pub(super) struct ConnectionReader<'a, R> {
     /// The bytes that the session has not taken yet.
     pub bytes: BytesMut,
     reader: R,
@@ -48,7 +48,7 @@ struct ShedCommands {
     incomplete: BytesMut,
 }
 
-impl<'a, R: AsyncRead + Unpin> Intake<'a, R> {
+impl<'a, R: AsyncRead + Unpin> ConnectionReader<'a, R> {
     pub(super) fn new(reader: R, outbox: &'a Outbox, received: &'a AtomicU64) -> Self {
         Self {
             bytes: BytesMut::new(),

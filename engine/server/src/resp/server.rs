@@ -12,7 +12,7 @@ use tokio::io::{AsyncRead, AsyncWriteExt};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::intake::{Intake, READ_BYTES};
+use super::intake::{ConnectionReader, READ_BYTES};
 use super::session::{Session, Step};
 use crate::memory::Usage;
 use crate::store::needs_version_3;
@@ -132,7 +132,7 @@ impl RespServer {
         let outbox = Outbox::new(self.budget.clone());
         let (received, is_refused) = (AtomicU64::new(0), AtomicBool::new(false));
         let answer = async {
-            let mut input = Intake::new(&mut reader, &outbox, &received);
+            let mut input = ConnectionReader::new(&mut reader, &outbox, &received);
             if let Some(reason) = self.answer(&mut input, &outbox).await {
                 is_refused.store(true, Relaxed);
                 self.report(remote, &reason);
@@ -165,7 +165,7 @@ impl RespServer {
     /// Reads commands and queues their replies. Returns the reason if it refuses the client.
     async fn answer(
         &self,
-        input: &mut Intake<'_, impl AsyncRead + Unpin>,
+        input: &mut ConnectionReader<'_, impl AsyncRead + Unpin>,
         outbox: &Outbox,
     ) -> Option<String> {
         let id = self.counters.connections.fetch_add(1, Relaxed) + 1;
