@@ -1,6 +1,6 @@
 //! The state machine: string keys and values, with the semantics of the Redis commands.
 //!
-//! All replicas must compute the same results. A change to what a command does, including its limits and its
+//! All replicas must compute the same results. A change to a command's behaviour, including its limits and its
 //! syntax in a script, therefore needs a new cluster version.
 
 mod clock;

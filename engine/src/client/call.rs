@@ -53,7 +53,7 @@ impl Call {
         }
     }
 
-    /// Returns what a replica must ensure before it serves this call, if any replica may.
+    /// Returns the conditions under which a replica may serve this call, unless only the leader may.
     pub(super) const fn replica_guarantees(&self) -> Option<(Freshness, Slot)> {
         match *self {
             Self::Write(_) | Self::Read(_) => None,

@@ -73,7 +73,7 @@ impl Page {
         self.slots.partition_point(|slot| slot.prefix < prefix)
     }
 
-    /// Loads each cache line of up to 64 slots, without a branch on what it loads.
+    /// Loads each cache line of up to 64 slots, without a branch on the loaded values.
     pub(super) fn prefetch_slots(&self) {
         let last = self.slots.len().saturating_sub(1);
         let slots = (0..=8).filter_map(|line| self.slots.get(last.min(line * 8)));

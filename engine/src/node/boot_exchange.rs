@@ -34,7 +34,7 @@ use crate::time::{Mono, Span, earlier};
 /// write takes two fsyncs. A new boot is stored at once.
 const SAVE_TIMEOUTS: u64 = 4;
 
-/// This node's history, and what it knows of its peers' boots.
+/// This node's history, and the latest known boot of each peer.
 #[derive(Clone, Debug)]
 pub(super) struct BootExchange {
     history: BootHistory,
@@ -65,6 +65,7 @@ struct Link {
     quiet_until: Mono,
 }
 
+/// Whether a peer's software exchanges boot histories.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Build {
     WithoutHistories,
@@ -101,7 +102,7 @@ impl Throttle {
     }
 }
 
-/// What the node must do with a frame.
+/// The decision whether a frame reaches the replica.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Screening {
     pub is_admitted: bool,

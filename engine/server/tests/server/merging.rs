@@ -21,7 +21,7 @@ const JOURNAL: &[u8] = b"journal";
 /// A key with a value that stops a pipeline.
 const LARGE: &[u8] = b"large";
 
-/// What the result of a call must be.
+/// The expected result of a call.
 enum Expected {
     /// The length of the journal, just after the call's entry.
     Entry,

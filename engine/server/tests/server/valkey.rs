@@ -236,7 +236,7 @@ impl Connection {
     }
 }
 
-/// Removes what may differ from a reply: the order of keys, elapsed time, and facts about the server.
+/// Removes the parts of a reply that may differ: the order of keys, elapsed time, and facts about the server.
 fn normalize(words: &[String], reply: &mut Value) {
     let sort = |keys: &mut Value| keys.as_array_mut().unwrap().sort_by_key(Value::to_string);
     let round = |left: i64, unit: i64| {

@@ -12,7 +12,7 @@
 //! 4. If that is not enough, the open accepts are copied to an empty segment, so that a snapshot
 //!    frees all others.
 //! 5. New segments are small. Afterwards they double in size up to the configured one.
-//! 6. If the reserve or a snapshot still does not fit, the reserve keeps what it has until another
+//! 6. If the reserve or a snapshot still does not fit, the reserve keeps its space until another
 //!    file needs it, and tests the disk with small writes.
 
 use std::ops::ControlFlow;

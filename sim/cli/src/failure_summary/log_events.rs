@@ -121,7 +121,7 @@ fn state_before(log: &[Entry], position: usize, kinds: &[&[LogEventKind]]) -> Ve
     kinds.iter().filter_map(latest).collect()
 }
 
-/// Returns what led to the election at `leader`: a request for a vote, the end of each voter's log,
+/// Returns the events behind the election at `leader`: a request for a vote, the end of each voter's log,
 /// the replies that the candidate received, and the voters that it counted.
 fn campaign(log: &[Entry], leader: usize) -> Vec<usize> {
     let is_vote = |line: &Entry| line.reports(&[Vote]) && line.term() == log[leader].term();
@@ -157,7 +157,7 @@ fn commit_quorum(log: &[Entry], commit: usize, index: u64) -> Vec<usize> {
     selected
 }
 
-/// Returns the term, vote and log end that `replica` had at its last crash, and what it recovered.
+/// Returns the term, vote and log end that `replica` had at its last crash, and its recovered state.
 fn last_recovery(log: &[Entry], replica: &str) -> Vec<usize> {
     let Some(crash) = log.iter().rposition(|line| line.is_stop_of(replica)) else {
         return Vec::new();
