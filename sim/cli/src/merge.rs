@@ -6,7 +6,7 @@ use clap::Args;
 use synod_reports::junit::SweepPart;
 use synod_sweep::merge::{Error, ShardSet};
 use synod_sweep::overview::write_overview;
-use synod_sweep::result_folder::{JUNIT_FILE, OVERVIEW_FILE};
+use synod_sweep::result_folder::{JUNIT_FILE, overview_file};
 
 use crate::exit;
 use crate::options::{Format, GlobalOptions};
@@ -65,7 +65,7 @@ pub fn run(arguments: &MergeArgs, global: &GlobalOptions) -> u8 {
             print_excuses(&summary, &info, &arguments.out, global);
             print(&format!(
                 "  overview: {}\n",
-                arguments.out.join(OVERVIEW_FILE).display()
+                overview_file(&arguments.out).display()
             ));
         }
         Format::Json | Format::Jsonl => print(&summary.to_json()),

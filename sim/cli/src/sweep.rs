@@ -25,7 +25,7 @@ use synod_sweep::known_failures;
 use synod_sweep::outputs::{OutputGuard, resolve};
 use synod_sweep::overview::write_overview;
 use synod_sweep::pool::WorkerPool;
-use synod_sweep::result_folder::{self, JUNIT_FILE, OVERVIEW_FILE, ResultFolder, RunInfo};
+use synod_sweep::result_folder::{self, JUNIT_FILE, ResultFolder, RunInfo, overview_file};
 use synod_sweep::results::results;
 use synod_sweep::retention;
 use synod_sweep::run_index::RunIndex;
@@ -572,10 +572,7 @@ fn show(
             if let Some(path) = path {
                 print_excuses(summary, info, path, global);
                 print(&format!("  results in {}\n", path.display()));
-                print(&format!(
-                    "  overview: {}\n",
-                    path.join(OVERVIEW_FILE).display()
-                ));
+                print(&format!("  overview: {}\n", overview_file(path).display()));
                 if summary.interrupted {
                     let (program, folder) = (invocation(), shell_quote(&path.to_string_lossy()));
                     print(&format!("Resume with: {program} sweep --resume {folder}\n"));

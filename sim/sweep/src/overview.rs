@@ -15,8 +15,8 @@ use synod_reports::summary::{Failure, Summary};
 
 use crate::atomic_file::write_atomically;
 use crate::result_folder::{
-    EVENT_LOG_FILES, HTML_REPORT_FILE, OVERVIEW_FILE, REPRO_FILE, RunInfo, SHRUNK_FILE,
-    SHRUNK_REPORT_FILE, failure_folder,
+    EVENT_LOG_FILES, HTML_REPORT_FILE, REPRO_FILE, RunInfo, SHRUNK_FILE, SHRUNK_REPORT_FILE,
+    failure_folder, overview_file,
 };
 use crate::results::results;
 
@@ -44,7 +44,7 @@ pub fn write_overview(
         .map(files)
         .collect();
     overview.checks = availability(info);
-    let file = path.join(OVERVIEW_FILE);
+    let file = overview_file(path);
     write_atomically(&file, overview.html()).map_err(|error| format!("{}: {error}", file.display()))
 }
 

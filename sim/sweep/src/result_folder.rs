@@ -244,8 +244,6 @@ pub const SHRUNK_FILE: &str = "shrunk.toml";
 pub const HTML_REPORT_FILE: &str = "report.html";
 /// The file name of the HTML report of a failure's shrunk run.
 pub const SHRUNK_REPORT_FILE: &str = "shrunk.html";
-/// The page that describes the whole sweep.
-pub const OVERVIEW_FILE: &str = "index.html";
 /// The event log of a failure, and a copy under the name that programs may rely on.
 pub const EVENT_LOG_FILES: [&str; 2] = ["events.txt", "tale.txt"];
 
@@ -497,7 +495,7 @@ pub fn repro_path(fingerprint: &str) -> String {
     format!("failures/{fingerprint}/{REPRO_FILE}")
 }
 
-const SUMMARIES: [&str; 4] = ["summary.json", "summary.md", JUNIT_FILE, OVERVIEW_FILE];
+const SUMMARIES: [&str; 3] = ["summary.json", "summary.md", JUNIT_FILE];
 
 /// Returns the names of the files that a new sweep overwrites.
 fn overwritten_files() -> impl Iterator<Item = &'static str> {
@@ -524,7 +522,20 @@ pub fn check_output(
     guard.replaced_folder(option, &path.join("failures"))
 }
 
+/// Returns the file for the page that describes the sweep in the folder `path`. That is `index.html`,
+/// unless the folder has an `index.html` that no sweep wrote.
+#[must_use]
+pub fn overview_file(path: &Path) -> PathBuf {
+    let index = path.join("index.html");
+    let is_own = fs::read_to_string(&index).is_ok_and(|text| text.contains("<title>Synod: "));
+    if is_own || !index.exists() {
+        return index;
+    }
+    path.join("synod-index.html")
+}
+
 fn remove_summaries(path: &Path) -> io::Result<()> {
+    ignore_not_found(fs::remove_file(overview_file(path)))?;
     SUMMARIES
         .into_iter()
         .try_for_each(|stale| ignore_not_found(fs::remove_file(path.join(stale))))

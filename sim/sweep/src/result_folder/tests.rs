@@ -152,3 +152,18 @@ fn resumed_sweep_survives_a_crash_at_any_point() {
         text(&all)
     );
 }
+
+#[test]
+fn a_users_own_index_page_is_kept_and_does_not_stop_a_sweep() {
+    let place = tempfile::tempdir().expect("a temporary folder is available");
+    let (path, index) = (place.path(), place.path().join("index.html"));
+    let info = info(&["a"], Seeds { start: 0, end: 1 }, None, None);
+    fs::write(&index, "mine").expect("the write succeeds");
+    for _ in 0..2 {
+        ResultFolder::create(path, &info).expect("the folder is accepted");
+    }
+    assert_eq!(fs::read(&index).expect("the page is kept"), b"mine");
+    assert_eq!(overview_file(path), path.join("synod-index.html"));
+    fs::write(&index, "<title>Synod: passed").expect("the write succeeds");
+    assert_eq!(overview_file(path), index);
+}
