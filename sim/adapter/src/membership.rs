@@ -204,13 +204,24 @@ pub struct Deployment {
     /// The version of the replica's software, one of
     /// [`Subject::versions`](crate::Subject::versions).
     pub version: u32,
+    /// The version of the software with which the founders started.
+    #[doc(hidden)]
+    pub first_version: u32,
+    /// Set for a new member of an unmodified server.
+    #[doc(hidden)]
+    pub joining: Option<crate::server::Joining>,
 }
 
 impl Deployment {
     /// Creates a deployment.
     #[must_use]
     pub const fn new(founders: Vec<Node>, version: u32) -> Self {
-        Self { founders, version }
+        Self {
+            founders,
+            version,
+            first_version: version,
+            joining: None,
+        }
     }
 }
 

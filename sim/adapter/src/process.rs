@@ -24,7 +24,7 @@ use crate::membership::{
     CommandResult, Deployment, MemberStatus, OperatorCommand, VersionedFeature,
 };
 use crate::reads::ReadMode;
-use crate::server::NativeServer;
+use crate::server::{NativeServer, Task, TaskOutcome};
 use crate::settings::EngineSettings;
 use crate::settings::SubjectOption;
 use crate::workload::DynWorkload;
@@ -105,6 +105,9 @@ pub enum Input<'a> {
     /// An operator asks this replica to change the cluster's members, version or leader. Delivered
     /// only while the replica is ready, and only if the [`Subject`] declares that it takes the command.
     Operator(&'a OperatorCommand),
+    /// Work for the machine of an unmodified server.
+    #[doc(hidden)]
+    Task(&'a Task),
     /// The monotonic clock has reached [`Process::deadline`].
     Deadline,
     /// A disk operation that was submitted in this boot has completed.
@@ -262,6 +265,10 @@ pub trait Process {
     fn refusal_reason(&self) -> Option<String> {
         None
     }
+
+    /// Moves the tasks of an unmodified server that the last step has finished to `into`.
+    #[doc(hidden)]
+    fn finished_tasks(&mut self, _into: &mut Vec<(Task, TaskOutcome)>) {}
 
     /// Returns an estimate of the process's memory use in bytes.
     ///

@@ -1,7 +1,9 @@
 //! What the simulator needs to know about an unmodified server, beyond its [`Subject`].
 
+use crate::ids::FaultNumber;
 use crate::process::Subject;
-use crate::{FileName, catalog};
+use crate::time::Instant;
+use crate::{FileName, Node, Span, catalog};
 
 /// A program that runs on an emulated kernel, as a server file describes it.
 ///
@@ -9,6 +11,9 @@ use crate::{FileName, catalog};
 pub trait NativeServer: Sync {
     /// Returns the keys that a reproducer records: `server`, `binary` and `cpu`.
     fn provenance(&self) -> [(&'static str, &str); 3];
+
+    /// Returns what the server file declares beyond the methods of [`Subject`].
+    fn features(&self) -> Features;
 
     /// Returns a hash of the server file, the binary and the CPU model.
     fn identity(&self) -> u64;
@@ -28,6 +33,107 @@ pub trait NativeServer: Sync {
 
     /// Calls `run` twice, and describes the first system call that differs, if there is one.
     fn first_differing_call(&self, run: &mut dyn FnMut()) -> Option<String>;
+}
+
+/// The optional parts of a server file.
+#[derive(Clone, Copy, Debug)]
+pub struct Features {
+    /// Whether one command replaces a member. Otherwise the operator removes it, and adds it again.
+    pub replaces: bool,
+    /// Whether the server takes [`Task::Lock`].
+    pub has_locks: bool,
+    /// Whether an old copy of a disk gets no vote from peers that have run with a later boot.
+    pub refuses_old_copies: bool,
+}
+
+/// Work on a replica's machine whose [outcome](crate::Process::finished_tasks) the simulator awaits.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Task {
+    /// Runs a command, and kills it after this time.
+    Admin(AdminCommand, Span),
+    /// Sends a request to the machine's server.
+    Lock(LockRequest),
+}
+
+/// The result of a [`Task`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum TaskOutcome {
+    /// The task has taken effect.
+    Done,
+    /// The task has no effect.
+    Refused,
+    /// The task may take effect at any time.
+    Unknown,
+}
+
+/// A command of the server file's `[operator]` table, with the replica that it concerns.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[expect(missing_docs, reason = "the server file's schema documents each key")]
+pub enum AdminCommand {
+    Add(Node),
+    Remove(Node),
+    Replace(Node),
+    Transfer(Node),
+    Snapshot,
+    RaiseVersion,
+}
+
+impl AdminCommand {
+    /// Returns the replica that the command names.
+    #[must_use]
+    pub const fn target(self) -> Option<Node> {
+        match self {
+            Self::Add(it) | Self::Remove(it) | Self::Replace(it) | Self::Transfer(it) => Some(it),
+            Self::Snapshot | Self::RaiseVersion => None,
+        }
+    }
+}
+
+/// A request of the server file's `[client.lock]` table.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[expect(missing_docs, reason = "the server file's schema documents each key")]
+pub enum LockAction {
+    Acquire,
+    Renew,
+    Release,
+}
+
+/// A client's request for a lock.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct LockRequest {
+    /// The fault to which the lock belongs.
+    pub lock: FaultNumber,
+    /// What the client asks for.
+    pub action: LockAction,
+    /// Identifies one acquisition of the lock.
+    pub owner: u16,
+    /// The time to live.
+    pub ttl: Span,
+    /// The true time of the request.
+    pub sent: Instant,
+}
+
+impl LockRequest {
+    /// Returns the lock's name.
+    #[must_use]
+    pub fn key(&self) -> String {
+        format!("lock{}", self.lock.0)
+    }
+
+    /// Returns the owner's name.
+    #[must_use]
+    pub fn value(&self) -> String {
+        format!("owner{}", self.owner)
+    }
+}
+
+/// The setup of a machine for a member that joins a running cluster.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Joining {
+    /// Counts such setups in the run, from 1.
+    pub number: u32,
+    /// The members, including the new one.
+    pub members: Vec<Node>,
 }
 
 /// The result of [`NativeServer::observe_trial`].

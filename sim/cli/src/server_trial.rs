@@ -1,8 +1,8 @@
 //! Runs an unmodified server without faults before its default sweep, so that a mistake in its server
 //! file is not reported as a bug.
 
-use synod_adapter::catalog;
-use synod_check::checkers::filter::{CheckFilter, UNEXPLAINED_HALT};
+use synod_adapter::{Subject, catalog};
+use synod_check::checkers::filter::{CheckFilter, EXPECTATION, UNEXPLAINED_HALT};
 use synod_core::known_names::names;
 use synod_core::run::{RunSpec, run};
 use synod_reports::fingerprint::untagged;
@@ -13,6 +13,32 @@ use synod_sweep::applicability::fit;
 
 use crate::failure_summary::section;
 use crate::terminal::{CommandError, invocation, warn};
+
+/// Returns a script that uses each command of the server's operator in a cluster of three, if it has any.
+fn operator_steps(subject: &dyn Subject) -> Option<String> {
+    let changes = [
+        "reconfigure = { remove = 'r3' }",
+        "expect = { voters = ['r1', 'r2'], within = '30s' }",
+        "reconfigure = { add = 'r3' }",
+        "expect = { voters = 'all', within = '30s' }",
+        "replace = 'r2'",
+        "expect = { voters = 'all', within = '30s' }",
+    ];
+    let parts: [(bool, &[&str]); 3] = [
+        (
+            subject.snapshots_when_asked(),
+            &["at = '2s'\nsnapshot = 'r1'"],
+        ),
+        (
+            subject.transfers_leadership(),
+            &["at = '2s'\ntransfer = 'follower'"],
+        ),
+        (subject.reconfigures(), &changes),
+    ];
+    let steps = parts.iter().filter(|it| it.0).flat_map(|it| it.1);
+    let script = String::from_iter(steps.map(|it| format!("[[step]]\n{it}\n")));
+    (!script.is_empty() && subject.replicas().contains(&3)).then_some(script)
+}
 
 /// Fails if the default engine is a server that does not work even without faults.
 pub(crate) fn check() -> Result<(), CommandError> {
@@ -25,21 +51,35 @@ pub(crate) fn check() -> Result<(), CommandError> {
     let (Some((subject, server)), Some((name, text))) = (subject, file) else {
         return Ok(());
     };
-    let mut scenario = load::parse(name, text, &[], &names()).map_err(CommandError::harness)?;
-    fit(&mut scenario, subject);
-    let jury = CheckFilter::only(["linearizability", "progress", UNEXPLAINED_HALT]);
-    let (spec, mut failure) = (
-        RunSpec {
-            jury,
-            ..RunSpec::new(draw(&scenario, 0))
-        },
-        None,
-    );
-    let trial = server.observe_trial(&mut || failure = run(&spec).record.message);
-    server
-        .take_error()
-        .map_or(Ok(()), |error| Err(CommandError::usage(error)))?;
+    let observe = |text: &str| {
+        let mut scenario = load::parse(name, text, &[], &names()).map_err(CommandError::harness)?;
+        fit(&mut scenario, subject);
+        let jury =
+            CheckFilter::only(["linearizability", "progress", UNEXPLAINED_HALT, EXPECTATION]);
+        let (spec, mut failure) = (
+            RunSpec {
+                jury,
+                ..RunSpec::new(draw(&scenario, 0))
+            },
+            None,
+        );
+        let trial = server.observe_trial(&mut || failure = run(&spec).record.message);
+        server.take_error().map_or(Ok((trial, failure)), |error| {
+            Err(CommandError::usage(error))
+        })
+    };
+    let (mut trial, failure) = observe(text)?;
     let Some(failure) = failure else {
+        if let Some(steps) = operator_steps(subject) {
+            let failure;
+            (trial, failure) = observe(&format!("{text}{steps}"))?;
+            trial.warnings.extend(failure.map(|it| {
+                format!(
+                    "a run with the operator's commands and no faults fails: {}",
+                    untagged(&it)
+                )
+            }));
+        }
         trial.warnings.iter().for_each(|it| warn(it));
         return Ok(());
     };

@@ -21,7 +21,7 @@ use synod_check::checkers::checker::Checker;
 use synod_check::checkers::convergence::ConvergenceChecker;
 use synod_check::checkers::filter::{
     CLOSING_AUDIT, CONTRACT, CheckFilter, EXPECTATION, FENCING_AUDIT, FILE_LEAK, LAST_QUORUM_AUDIT,
-    OPERATOR, RECOVERY_TIME, RUN_LEVEL_CHECKS, UNEXPLAINED_HALT,
+    MUTUAL_EXCLUSION, OPERATOR, RECOVERY_TIME, RUN_LEVEL_CHECKS, UNEXPLAINED_HALT,
 };
 use synod_check::checkers::prefix::PrefixChecker;
 use synod_check::checkers::proposals::ProposalChecker;
@@ -212,7 +212,7 @@ pub struct RunDetails {
 pub fn checks() -> impl Iterator<Item = &'static str> {
     RunChecker::names()
         .chain(RUN_LEVEL_CHECKS)
-        .chain([OPERATOR])
+        .chain([OPERATOR, MUTUAL_EXCLUSION])
 }
 
 /// Whether `check` is a black-box check, and so runs under [`Checks::Client`].
@@ -430,6 +430,7 @@ impl<J: TestOracle> Run<J> {
     fn comparison_counts(&self) -> BTreeMap<String, u64> {
         let expectations = self.world.expectations_checked();
         let results = self.world.command_results().checked();
+        let contested = self.world.lock_checker().checked;
         let driver_checks = [
             (
                 CLOSING_AUDIT,
@@ -449,6 +450,7 @@ impl<J: TestOracle> Run<J> {
                 self.latencies.first.len() as u64,
                 !self.is_core_impaired(),
             ),
+            (MUTUAL_EXCLUSION, contested, contested > 0),
             (OPERATOR, results, results > 0),
             (UNEXPLAINED_HALT, self.world.halts(), self.world.halts() > 0),
         ];

@@ -73,6 +73,7 @@ mod instrumentation;
 pub mod io_windows;
 pub(crate) mod leaked_files;
 mod lifecycle;
+mod locks;
 mod lost_data;
 mod machine;
 mod nemesis;

@@ -46,7 +46,7 @@ use crate::error::RunnerError;
 pub(crate) enum Effect {
     Disk(OpId, DiskOp),
     Send(Node, Segment),
-    /// A write to standard output or standard error.
+    /// A write to standard output or standard error, by a [started](Kernel::start) process or a descendant.
     Log(ProcessId, Vec<u8>),
 }
 

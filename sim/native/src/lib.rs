@@ -19,6 +19,7 @@
 //! | `server_file` | Parses and validates a server file. |
 //! | `server`, `replica` | Implement the adapter traits. |
 //! | `setup` | Runs programs outside a simulation: the setup commands, and a trial start. |
+//! | `admin` | Runs the operator's commands. |
 //! | `clients` | Turn the simulator's operations into RESP, HTTP or JSON lines. |
 //! | `frames`, `server_log` | Carry segments between replicas, with the role that the sender has logged. |
 //! | `kernel` | The emulated kernel, as plain data. |
@@ -26,6 +27,7 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod admin;
 mod clients;
 mod error;
 mod frames;

@@ -1,7 +1,10 @@
 //! One boot of a replica: passes the simulator's inputs to a kernel, and its effects back.
 
+use synod_adapter::membership::{Deployment, OperatorCommand};
+use synod_adapter::server::{AdminCommand, Task, TaskOutcome};
 use synod_adapter::{DiskOp, Input, Node, Now, Output, Process, Setup};
 
+use crate::admin::AdminCommands;
 use crate::clients::frontend::Frontend;
 use crate::error::RunnerError;
 use crate::frames;
@@ -11,6 +14,7 @@ use crate::kernel::platform::Program;
 use crate::kernel::tasks::ProcessId;
 use crate::kernel::{Effect, Kernel, scheduler};
 use crate::server::Definition;
+use crate::server_file::placeholders::Placeholders;
 use crate::server_log::{Role, ServerLog};
 use crate::{setup, trial};
 
@@ -29,17 +33,17 @@ const START_DELAY_MAX: u64 = 20 * MILLISECOND;
 
 pub(crate) struct Replica {
     server: &'static Definition,
-    setup: Setup,
+    installed: (Setup, Deployment),
     node: Node,
     /// `None` before the boot, and after an error of the runner.
     machine: Option<Machine>,
 }
 
 impl Replica {
-    pub fn new(server: &'static Definition, setup: &Setup, node: Node) -> Self {
+    pub fn new(server: &'static Definition, installed: (Setup, Deployment), node: Node) -> Self {
         Self {
             server,
-            setup: setup.clone(),
+            installed,
             node,
             machine: None,
         }
@@ -51,12 +55,13 @@ impl Replica {
         input: Input<'_>,
         out: &mut Vec<Output>,
     ) -> Result<(), RunnerError> {
+        let replica = self.server.placeholders(&self.installed, self.node);
         if let Input::Boot { entropy } = input {
-            self.machine = Some(Machine::new(self.server, &self.setup, self.node, entropy)?);
+            self.machine = Some(Machine::new(self.server, replica, entropy)?);
         }
         self.machine
             .as_mut()
-            .map_or(Ok(()), |machine| machine.step(now, input, out))
+            .map_or(Ok(()), |machine| machine.step(replica, now, input, out))
     }
 }
 
@@ -70,7 +75,21 @@ impl Process for Replica {
 
     fn deadline(&self) -> Option<u64> {
         let machine = self.machine.as_ref()?;
-        Some((machine.deadline? - UPTIME).div_ceil(machine.clock_speed))
+        let deadline = machine
+            .deadline
+            .into_iter()
+            .chain(machine.commands.deadline())
+            .min()?;
+        Some((deadline - UPTIME).div_ceil(machine.clock_speed))
+    }
+
+    fn finished_tasks(&mut self, into: &mut Vec<(Task, TaskOutcome)>) {
+        if let Some(machine) = &mut self.machine {
+            into.append(&mut machine.commands.finished);
+            if let Frontend::Connections(connections) = &mut machine.clients {
+                into.append(&mut connections.finished);
+            }
+        }
     }
 
     fn fork(&self) -> Option<Box<dyn Process>> {
@@ -86,6 +105,7 @@ struct Machine {
     /// `None` until the disk is mounted.
     process: Option<ProcessId>,
     clients: Frontend,
+    commands: AdminCommands,
     log: ServerLog,
     client_log: ServerLog,
     role: Role,
@@ -98,11 +118,9 @@ struct Machine {
 impl Machine {
     fn new(
         server: &'static Definition,
-        setup: &Setup,
-        node: Node,
+        placeholders: Placeholders<'_>,
         entropy: [u8; 32],
     ) -> Result<Self, RunnerError> {
-        let placeholders = server.placeholders(setup, node);
         let tree = setup::prepare(server, &placeholders)?.in_memory.clone();
         let mut kernel = setup::new_kernel(server, &placeholders, tree, entropy)?;
         Ok(Self {
@@ -112,6 +130,7 @@ impl Machine {
             program: placeholders.program(&server.file.command)?,
             process: None,
             clients: Frontend::new(&server.file.client, &placeholders)?,
+            commands: AdminCommands::default(),
             log: ServerLog::default(),
             client_log: ServerLog::default(),
             role: Role::Follower,
@@ -123,6 +142,7 @@ impl Machine {
 
     fn step(
         &mut self,
+        replica: Placeholders<'_>,
         now: Now,
         input: Input<'_>,
         out: &mut Vec<Output>,
@@ -142,6 +162,23 @@ impl Machine {
             Input::Connected { peer, .. } => kernel.net.on_session_opened(peer),
             Input::Disconnected { peer, .. } => kernel.net.on_session_closed(peer),
             Input::Disk { op, result } => kernel.fs.disk.complete(op, result),
+            Input::Snapshot => {
+                self.commands
+                    .start(kernel, replica, (AdminCommand::Snapshot, None), out)?
+            }
+            Input::Operator(OperatorCommand::TransferLeadership(to)) => {
+                self.commands
+                    .start(kernel, replica, (AdminCommand::Transfer(*to), None), out)?
+            }
+            Input::Task(Task::Admin(command, timeout)) => {
+                self.commands
+                    .start(kernel, replica, (*command, Some(*timeout)), out)?
+            }
+            Input::Task(Task::Lock(request)) => {
+                if let Frontend::Connections(connections) = &mut self.clients {
+                    connections.on_lock_request(&mut kernel.net, request, self.clock_speed, out);
+                }
+            }
             _ => {}
         }
         if self.process.is_none() && monotonic < self.starts_at {
@@ -154,7 +191,8 @@ impl Machine {
         loop {
             self.deadline = scheduler::run(&mut self.kernel, monotonic)?;
             self.pass_on_effects(now, out);
-            if !self.clients.collect(&mut self.kernel, self.role, out) {
+            let has_ended = self.commands.collect(&mut self.kernel, out)?;
+            if !self.clients.collect(&mut self.kernel, self.role, out) && !has_ended {
                 break;
             }
         }
@@ -195,6 +233,7 @@ impl Machine {
                             .map(|it| Output::Note(format!("(client) {it}"))),
                     );
                 }
+                Effect::Log(process, bytes) if self.commands.on_output(process, &bytes, out) => {}
                 Effect::Log(_, bytes) => {
                     for line in self.log.push(&bytes) {
                         let (patterns, time) = (

@@ -8,8 +8,9 @@ use std::{fs, io};
 
 use synod_adapter::assumptions::majorities;
 use synod_adapter::ids::REPLICAS_MAX;
+use synod_adapter::membership::Deployment;
 use synod_adapter::process::MISUSE_PREFIX;
-use synod_adapter::server::{NativeServer, TrialReport};
+use synod_adapter::server::{Features, NativeServer, TrialReport};
 use synod_adapter::workload::DynWorkload;
 use synod_adapter::{
     ClientCodec, Disks, FileName, Links, Node, Process, Reader, Setup, Subject, SubjectOption,
@@ -22,9 +23,8 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 use crate::error::RunnerError;
 use crate::frames::{FrameReader, role_of_sender};
 use crate::kernel::fs::mount;
-use crate::kernel::platform::Program;
 use crate::replica::Replica;
-use crate::server_file::placeholders::Placeholders;
+use crate::server_file::placeholders::{NEW_VERSION, OLD_VERSION, Placeholders};
 use crate::server_file::{self, FaultClass, ServerFile, WireProtocol};
 use crate::server_log::Role;
 use crate::{clients, setup, transcript, trial};
@@ -63,6 +63,8 @@ pub(crate) struct Definition {
     options: Vec<SubjectOption>,
     /// The program in `client.model`.
     model: Option<Engine>,
+    /// A program of the old version that is not installed.
+    missing_old_program: Option<String>,
     binary_hash: String,
     cpu_model: String,
     identity: u64,
@@ -75,6 +77,10 @@ fn unrunnable(file: &ServerFile, reason: impl ToString) -> ServerError {
         name: file.name.to_string(),
         reason: reason.to_string(),
     }
+}
+
+fn founded_by_all(setup: &Setup) -> Deployment {
+    Deployment::new((0..setup.replicas).map(Node).collect(), NEW_VERSION)
 }
 
 fn cpu_model() -> String {
@@ -94,7 +100,10 @@ fn cpu_model() -> String {
 }
 
 /// Hashes the server's program, the further `programs`, and the files among its arguments, such as a script.
-fn hash_programs(replica: &Placeholders<'_>, program: &Program) -> Result<String, ServerError> {
+fn hash_programs(replica: &Placeholders<'_>) -> Result<String, ServerError> {
+    let program = replica
+        .program(&replica.file.command)
+        .map_err(|error| unrunnable(replica.file, error))?;
     let arguments = program
         .arguments
         .iter()
@@ -130,13 +139,12 @@ fn start_model(
 }
 
 impl Definition {
-    pub fn placeholders<'a>(&'a self, setup: &'a Setup, node: Node) -> Placeholders<'a> {
-        Placeholders {
-            file: self.file,
-            folder: &self.folder,
-            setup,
-            node,
-        }
+    pub fn placeholders<'a>(
+        &'a self,
+        installed: &'a (Setup, Deployment),
+        node: Node,
+    ) -> Placeholders<'a> {
+        Placeholders::new(self.file, &self.folder, installed, node)
     }
 
     /// Ends the run, and records that its verdict must not count.
@@ -170,18 +178,28 @@ impl Server {
         })?;
         let file: &'static ServerFile = Box::leak(Box::new(file));
 
-        let replica = Placeholders {
-            file,
-            folder: &folder,
-            setup: &setup::trial_setup(file),
-            node: Node(0),
+        let trial = setup::trial_setup(file);
+        let replica = Placeholders::new(file, &folder, &trial, Node(0));
+        let binary_hash = hash_programs(&replica)?;
+        let deployment = &Deployment::new(trial.1.founders.clone(), OLD_VERSION);
+        let old = Placeholders {
+            deployment,
+            ..replica
         };
-        let program = replica
-            .program(&file.command)
-            .map_err(|error| unrunnable(file, error))?;
-        let binary_hash = hash_programs(&replica, &program)?;
+        let missing = file.commands().find(|it| old.program(it).is_err());
+        let missing_old_program =
+            missing.map(|it| old.fill(it).split_whitespace().take(1).collect());
+        let old_hash = (missing.is_none() && !file.upgrade.is_empty())
+            .then(|| hash_programs(&old))
+            .transpose()?;
         let cpu_model = cpu_model();
-        let inputs = [text, &binary_hash, &cpu_model].concat();
+        let inputs = [
+            text,
+            &binary_hash,
+            &old_hash.unwrap_or_default(),
+            &cpu_model,
+        ]
+        .concat();
         let options = file.options.iter().map(|(name, values)| SubjectOption {
             name,
             values: Vec::leak(values.iter().map(String::as_str).collect()),
@@ -200,6 +218,7 @@ impl Server {
                 .as_ref()
                 .map(|it| start_model(&replica, it, spin_limit))
                 .transpose()?,
+            missing_old_program,
             binary_hash,
             cpu_model,
             identity: xxh3_64(inputs.as_bytes()),
@@ -212,7 +231,9 @@ impl Server {
     /// # Errors
     /// Fails if a setup command fails, or if the server ends or does not listen for clients.
     pub fn check_start(&self) -> Result<(), ServerError> {
-        setup::check_start(self.0).map_err(|error| unrunnable(self.0.file, error))
+        self.versions()
+            .try_for_each(|it| setup::check_start(self.0, it))
+            .map_err(|error| unrunnable(self.0.file, error))
     }
 
     /// Makes this the default engine of the process.
@@ -235,6 +256,14 @@ impl NativeServer for Definition {
         ]
     }
 
+    fn features(&self) -> Features {
+        Features {
+            replaces: self.file.operator.replace.is_some(),
+            has_locks: self.file.client.lock.is_some(),
+            refuses_old_copies: self.file.refuses_old_copies,
+        }
+    }
+
     fn identity(&self) -> u64 {
         self.identity
     }
@@ -255,7 +284,12 @@ impl NativeServer for Definition {
     }
 
     fn observe_trial(&self, run: &mut dyn FnMut()) -> TrialReport {
-        trial::observe(self.file, run)
+        let mut report = trial::observe(self.file, run);
+        let missing = self.missing_old_program.iter();
+        report.warnings.extend(missing.map(|it| {
+            format!("cannot find the old version's program `{it}`, so no run has an upgrade")
+        }));
+        report
     }
 
     fn first_differing_call(&self, run: &mut dyn FnMut()) -> Option<String> {
@@ -277,13 +311,70 @@ impl Subject for Server {
     }
 
     fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
+        self.format_founder(setup, node, &founded_by_all(setup))
+    }
+
+    fn format_founder(
+        &self,
+        setup: &Setup,
+        node: Node,
+        deployment: &Deployment,
+    ) -> Vec<(FileName, Vec<u8>)> {
         // The first boot repeats a failed setup, and reports its error.
-        setup::prepare(self.0, &self.0.placeholders(setup, node))
-            .map_or_else(|_| Vec::new(), |it| it.on_disk.clone())
+        setup::prepare(
+            self.0,
+            &self
+                .0
+                .placeholders(&(setup.clone(), deployment.clone()), node),
+        )
+        .map_or_else(|_| Vec::new(), |it| it.on_disk.clone())
+    }
+
+    fn format_new_member(
+        &self,
+        setup: &Setup,
+        node: Node,
+        deployment: &Deployment,
+    ) -> Vec<(FileName, Vec<u8>)> {
+        // A spare is set up only when the operator adds it.
+        deployment
+            .joining
+            .as_ref()
+            .map_or_else(Vec::new, |_| self.format_founder(setup, node, deployment))
     }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
-        Box::new(Replica::new(self.0, setup, node))
+        self.make_deployed(setup, node, &founded_by_all(setup))
+    }
+
+    fn make_deployed(
+        &self,
+        setup: &Setup,
+        node: Node,
+        deployment: &Deployment,
+    ) -> Box<dyn Process> {
+        Box::new(Replica::new(
+            self.0,
+            (setup.clone(), deployment.clone()),
+            node,
+        ))
+    }
+
+    fn reconfigures(&self) -> bool {
+        self.0.file.operator.add.is_some()
+    }
+
+    fn transfers_leadership(&self) -> bool {
+        self.0.file.operator.transfer.is_some()
+    }
+
+    fn snapshots_when_asked(&self) -> bool {
+        self.0.file.operator.snapshot.is_some()
+    }
+
+    fn versions(&self) -> RangeInclusive<u32> {
+        let has_old = !self.0.file.upgrade.is_empty() && self.0.missing_old_program.is_none();
+        (if has_old { OLD_VERSION } else { NEW_VERSION })..=NEW_VERSION
     }
 
     fn settings(&self) -> &'static [SubjectOption] {

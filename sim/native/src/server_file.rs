@@ -1,5 +1,6 @@
 //! The keys of a server file. Their doc comments become the descriptions in the schema.
 
+mod operator;
 pub mod placeholders;
 #[cfg(test)]
 mod tests;
@@ -11,9 +12,11 @@ use std::ops::Range;
 use regex_lite::Regex;
 use serde::{Deserialize, Deserializer, de};
 use synod_adapter::Action;
+use synod_adapter::server::LockAction;
 use synod_scenario::units::{self, Time};
 use toml::Spanned;
 
+use self::operator::OperatorCommands;
 pub(crate) use self::validate::parse;
 
 /// A value with its place in the file.
@@ -102,6 +105,14 @@ pub(crate) struct ServerFile {
     /// Further placeholders, each with its values. The first is the default, and the default suite draws all.
     #[serde(default)]
     pub options: BTreeMap<String, Placed<Vec<String>>>,
+    /// Further placeholders, each with its value for a founder and for a member that joins later. The values
+    /// may have built-in placeholders.
+    #[serde(default)]
+    pub join: BTreeMap<String, [Template; 2]>,
+    /// Further placeholders, each with its value in the old and in the new version of the server. Only
+    /// scenarios with upgrades use the old one. They are skipped, with a warning, if its program is missing.
+    #[serde(default)]
+    pub upgrade: BTreeMap<String, [Template; 2]>,
     /// One replica's entry in `{peers}` and `{others}`. By default, its address.
     pub peer: Option<Template>,
     /// The text between those entries. By default, a comma.
@@ -118,6 +129,13 @@ pub(crate) struct ServerFile {
     /// Whether the server may assume that names become durable in order, and with an fsync of their file,
     /// as on ext4 and XFS. That is the default. Otherwise only an fsync of its directory makes a name durable.
     pub journaled: Option<bool>,
+    /// Whether a replica that starts from an old copy of its disk gets no vote from peers that have run with
+    /// a later boot of it. If so, the default suite restores such copies.
+    #[serde(default)]
+    pub refuses_old_copies: bool,
+    /// The server's admin commands.
+    #[serde(default)]
+    pub operator: OperatorCommands,
     /// How the log shows a replica's role. Without this, the replica that replied last counts as the leader.
     pub leader: Option<LeaderPatterns>,
     /// How clients perform operations.
@@ -133,6 +151,7 @@ impl ServerFile {
             .chain(&self.init)
             .chain(&self.setup)
             .chain(of_clients)
+            .chain(self.operator.all())
     }
 }
 
@@ -163,6 +182,8 @@ pub(crate) enum FaultClass {
     StaleDisk,
     /// Writes of a killed process that land after its restart.
     LateWrites,
+    /// A return to the old version during an upgrade.
+    Rollback,
 }
 
 impl FaultClass {
@@ -181,6 +202,7 @@ impl FaultClass {
             "disk-loss" => Self::DiskLoss,
             "stale-disk" => Self::StaleDisk,
             "late-writes" => Self::LateWrites,
+            "rollback" => Self::Rollback,
             _ => return None,
         })
     }
@@ -239,6 +261,32 @@ pub(crate) struct ClientRules {
     pub create: Option<OperationRules>,
     /// Removes `{key}`, which need not exist.
     pub delete: Option<OperationRules>,
+    /// With `resp` and `http`, a lock that expires.
+    pub lock: Option<LockRules>,
+}
+
+/// The requests for the lock `{key}` of the owner `{value}`. A reply that matches `ok` is a success, and
+/// otherwise one that matches `mismatch` is a refusal.
+#[derive(Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub(crate) struct LockRules {
+    /// Takes the lock for at least `{ttl-ms}`, if it is free.
+    pub acquire: OperationRules,
+    /// Keeps the lock for at least `{ttl-ms}`. It must not shorten the lock of another owner.
+    pub renew: Option<OperationRules>,
+    /// Frees the lock, if it has this owner.
+    pub release: Option<OperationRules>,
+}
+
+impl LockRules {
+    pub const fn of(&self, action: LockAction) -> Option<&OperationRules> {
+        match action {
+            LockAction::Acquire => Some(&self.acquire),
+            LockAction::Renew => self.renew.as_ref(),
+            LockAction::Release => self.release.as_ref(),
+        }
+    }
 }
 
 impl ClientRules {
@@ -319,8 +367,12 @@ pub(crate) enum Encoding {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct OperationRules {
-    /// The words of a RESP command, or an HTTP method and a path.
+    /// The words of a RESP command, or an HTTP method and a path. The word `;` separates the RESP commands of a
+    /// pipeline. Its reply is that of the last command, or the last element of that, as after `EXEC`.
     pub request: Template,
+    /// Other forms of `request` with the same meaning and replies, such as a script. Clients use them in turn.
+    #[serde(default)]
+    pub alternatives: Vec<Template>,
     /// The body of an HTTP request.
     pub body: Option<Template>,
     /// Replies that report success. By default, a status from 200 to 299, or a RESP string or integer.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use synod_adapter::membership::Deployment;
 use synod_adapter::process::{CLUSTER_ID, ProbeLevel};
 use synod_adapter::{EngineSettings, FileName, Node, Setup, Span};
 
@@ -17,7 +18,7 @@ use crate::kernel::tasks::{Exit, ProcessId};
 use crate::kernel::{Effect, Kernel, scheduler};
 use crate::replica::{EPOCH, UPTIME};
 use crate::server::Definition;
-use crate::server_file::placeholders::Placeholders;
+use crate::server_file::placeholders::{NEW_VERSION, Placeholders};
 use crate::server_file::{ServerFile, Template};
 use crate::server_log::{Role, ServerLog};
 use crate::trace::TracedPlatform;
@@ -38,6 +39,8 @@ pub(crate) struct InitialFiles {
 pub(crate) struct Recipe {
     node: Node,
     replicas: u8,
+    /// 0 for a founder. Each new member gets other random bytes.
+    joining: u32,
     init: Vec<Program>,
     files: Vec<[String; 2]>,
     setup: Vec<Program>,
@@ -46,20 +49,24 @@ pub(crate) struct Recipe {
 pub(crate) type Cache = Mutex<BTreeMap<Recipe, Arc<InitialFiles>>>;
 
 /// Returns the settings of the smallest cluster, with the timeouts of the default suite.
-pub(crate) fn trial_setup(file: &ServerFile) -> Setup {
+pub(crate) fn trial_setup(file: &ServerFile) -> (Setup, Deployment) {
     let knobs = EngineSettings {
         election_timeout: (Span::from_millis(300), Span::from_millis(600)),
         heartbeat: Span::from_millis(60),
         ..EngineSettings::default()
     };
     let replicas = file.replicas.as_ref().map_or(1, |range| range[0]);
-    Setup {
+    let setup = Setup {
         cluster: CLUSTER_ID,
         replicas,
         knobs,
         bug: None,
         probe: ProbeLevel::Nothing,
-    }
+    };
+    (
+        setup,
+        Deployment::new((0..replicas).map(Node).collect(), NEW_VERSION),
+    )
 }
 
 pub(crate) fn new_kernel(
@@ -106,22 +113,40 @@ pub(crate) fn prepare(
 impl Recipe {
     fn of(replica: &Placeholders<'_>) -> Result<Self, RunnerError> {
         let file = replica.file;
-        let programs = |node, commands: &[Template]| {
+        let Deployment {
+            founders,
+            first_version,
+            joining,
+            ..
+        } = replica.deployment;
+        // An upgrade does not repeat the setup.
+        let founder = Deployment::new(founders.clone(), *first_version);
+        let at_setup = joining.as_ref().map_or(&founder, |_| replica.deployment);
+        let programs = |node, deployment, commands: &[Template]| {
             commands
                 .iter()
-                .map(|it| Placeholders { node, ..*replica }.program(it))
+                .map(|it| {
+                    Placeholders {
+                        node,
+                        local: node,
+                        deployment,
+                        ..*replica
+                    }
+                    .program(it)
+                })
                 .collect::<Result<_, _>>()
         };
         Ok(Self {
             node: replica.node,
             replicas: replica.setup.replicas,
-            init: programs(Node(0), &file.init)?,
+            joining: joining.as_ref().map_or(0, |it| it.number),
+            init: programs(Node(0), &founder, &file.init)?,
             files: file
                 .files
                 .iter()
                 .map(|(path, text)| [replica.fill(path), replica.fill(text)])
                 .collect(),
-            setup: programs(replica.node, &file.setup)?,
+            setup: programs(replica.node, at_setup, &file.setup)?,
         })
     }
 
@@ -138,10 +163,9 @@ impl Recipe {
         for [path, text] in &self.files {
             tree.put(path, Inode::file(text.clone().into_bytes()));
         }
-        run_all(
-            new_kernel(server, replica, tree, [self.node.0 + 1; 32])?,
-            &self.setup,
-        )
+        let mut entropy = [self.node.0 + 1; 32];
+        entropy[0] ^= self.joining as u8;
+        run_all(new_kernel(server, replica, tree, entropy)?, &self.setup)
     }
 }
 
@@ -163,9 +187,10 @@ fn run_all(mut kernel: Kernel, programs: &[Program]) -> Result<Tree, RunnerError
 }
 
 /// Checks that the first replica of the smallest cluster starts, and listens for clients.
-pub(crate) fn check_start(server: &Definition) -> Result<(), RunnerError> {
-    let (setup, port) = (trial_setup(server.file), server.file.client.port());
-    let replica = server.placeholders(&setup, Node(0));
+pub(crate) fn check_start(server: &Definition, version: u32) -> Result<(), RunnerError> {
+    let (mut trial, port) = (trial_setup(server.file), server.file.client.port());
+    (trial.1.version, trial.1.first_version) = (version, version);
+    let (replica, setup) = (server.placeholders(&trial, Node(0)), &trial.0);
     let mut kernel = new_kernel(
         server,
         &replica,

@@ -1,6 +1,7 @@
 //! Observes a run without faults for signs of a mistake in the server file.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 
 use synod_adapter::server::TrialReport;
 
@@ -20,11 +21,23 @@ pub(crate) struct Observations {
     exchanges: Vec<String>,
     pub has_written: bool,
     pub has_led: bool,
+    /// For each key of `[operator]` that has run: whether it has succeeded, or else its most detailed failure.
+    pub commands: BTreeMap<&'static str, Result<(), String>>,
 }
 
 /// Calls `update` if a trial is running.
 pub(crate) fn note(update: impl FnOnce(&mut Observations)) {
     CURRENT.with_borrow_mut(|current| current.as_mut().map(update));
+}
+
+pub(crate) fn note_failed_command(key: &'static str, failure: String) {
+    note(|it| {
+        if let Err(earlier) = it.commands.entry(key).or_insert(Err(String::new()))
+            && earlier.len() < failure.len()
+        {
+            *earlier = failure;
+        }
+    });
 }
 
 /// Records a request or a reply.
@@ -65,6 +78,11 @@ pub(crate) fn observe(file: &ServerFile, run: &mut dyn FnMut()) -> TrialReport {
         report
             .warnings
             .push("no log line matched `leader.leads`, so faults may miss the leader".to_owned());
+    }
+    for (key, result) in seen.commands {
+        report.warnings.extend(result.err().map(|it| {
+            format!("`operator.{key}` never succeeded in a run without faults. It {it}")
+        }));
     }
     report
 }

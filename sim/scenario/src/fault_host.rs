@@ -93,6 +93,8 @@ pub enum Operation {
     /// Notes that the fault has copied the disks. Its later [`WriteDisk`](Self::WriteDisk) is skipped
     /// unless the replica's peers can tell that the copy is old.
     TrackCopy,
+    /// Starts a contest for a lock with this time to live.
+    Lock(Span),
 }
 
 /// A lasting change to a disk's operations. Probabilities are in parts per million.

@@ -66,6 +66,7 @@ register! {
     stale_disk,
     clocks,
     burst,
+    lock,
     invoke_at,
     initial_learners,
     initial_version,

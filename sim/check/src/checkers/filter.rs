@@ -35,6 +35,9 @@ pub const FILE_LEAK: &str = "file-leak";
 /// After a power loss on all replicas, each minimal quorum alone can serve every acknowledged
 /// write. Sampled acknowledgements are tested in forks of the run.
 pub const LAST_QUORUM_AUDIT: &str = "last-quorum-audit";
+/// No client acquires a lock that another one holds, so no lock expires early. Like [`OPERATOR`], the run
+/// loop performs this check.
+pub const MUTUAL_EXCLUSION: &str = "mutual-exclusion";
 /// The results of the operator's commands agree with the configurations that are chosen. The run
 /// loop performs this check too, but the length of [`RUN_LEVEL_CHECKS`] is part of its type.
 pub const OPERATOR: &str = "operator";

@@ -31,6 +31,9 @@ synod_check::reasons! {
     ) =
         "after {outage} on all replicas, the quorum {members} on its own did not answer \
          {requests} within {within}: {symptoms}";
+    old_copy_voted(node: Replica, members: Detail) =
+        "{node} started from an old copy of its disk and was not refused: the quorum {members} on its own \
+         answered every read";
     one_outage() = "a power loss";
     two_outages() = "two power losses";
     all_reads() = "every read";
@@ -84,6 +87,9 @@ impl<J: TestOracle> Run<J> {
         if self.world.take_audit() {
             self.last_quorum_audit()?;
         }
+        if let Some((copy, quorum)) = self.world.take_old_copy_audit() {
+            self.old_copy_audit(copy, &quorum)?;
+        }
         if let Some(core) = self.world.take_recovery_audit() {
             self.recovery_audit(&core)?;
         }
@@ -93,6 +99,36 @@ impl<J: TestOracle> Run<J> {
         }
     }
 
+    fn audit_timeout(&self) -> Span {
+        let (_, election) = self.plan.cluster.knobs.election_timeout;
+        let elections = AUDIT_TIMEOUT_ELECTIONS.saturating_mul(self.timeout_multiplier);
+        Span(election.0.saturating_mul(elections))
+    }
+
+    /// Checks that `quorum`, which needs the vote of the old copy in `copy`, serves no reads on its own.
+    fn old_copy_audit(&mut self, copy: Node, quorum: &[Node]) -> StepResult {
+        if !self.check_filter.is_enabled(LAST_QUORUM_AUDIT) {
+            return Ok(());
+        }
+        self.quorum_audits += 1;
+        let (within, mut fork) = (
+            self.audit_timeout(),
+            self.world.fork_with_outage(quorum, ()),
+        );
+        let answered = self.in_fork(&mut fork, (0, 0), &describe_survivors(quorum), |fork| {
+            fork.run_recoveries();
+            fork.read_all_keys(within)
+        })?;
+        if answered != QuorumReadResult::All {
+            return Ok(());
+        }
+        self.record_quorum_audit(quorum, within, Outage::First);
+        Err(RunFailure::safety(
+            LAST_QUORUM_AUDIT,
+            old_copy_voted(copy, format_nodes(quorum)),
+        ))
+    }
+
     /// Checks that after a power loss on all replicas, each minimal quorum on its own serves all
     /// acknowledged writes. A quorum with detectable corruption may refuse to answer.
     pub(super) fn last_quorum_audit(&mut self) -> StepResult {
@@ -100,9 +136,7 @@ impl<J: TestOracle> Run<J> {
             return Ok(());
         }
         self.world.refresh_injected_faults();
-        let (_, election) = self.plan.cluster.knobs.election_timeout;
-        let elections = AUDIT_TIMEOUT_ELECTIONS.saturating_mul(self.timeout_multiplier);
-        let within = Span(election.0.saturating_mul(elections));
+        let within = self.audit_timeout();
         let mut quorums = self.world.quorums();
         let recovered = if self.world.subject().native_server().is_some() {
             // Real processes are slow to boot, so the audits take turns with the quorums.

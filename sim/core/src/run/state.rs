@@ -11,7 +11,7 @@ use synod_adapter::ids::Node;
 use synod_adapter::time::Instant;
 use synod_check::checkers::checker::Checker;
 use synod_check::checkers::filter::{
-    CheckFilter, EXPECTATION, OPERATOR, STATE_MACHINE, UNEXPLAINED_HALT,
+    CheckFilter, EXPECTATION, MUTUAL_EXCLUSION, OPERATOR, STATE_MACHINE, UNEXPLAINED_HALT,
 };
 use synod_check::checkers::progress::ProgressChecker;
 use synod_check::panics::{CaughtPanic, catch_panic};
@@ -478,6 +478,11 @@ impl<J: TestOracle> Run<J> {
     /// Fails if a replica halted without cause, an expectation failed or a checker stopped the run.
     pub(super) fn check_for_failure(&self) -> StepResult {
         self.check_halts()?;
+        if let Some(reason) = &self.world.lock_checker().violation
+            && self.check_filter.is_enabled(MUTUAL_EXCLUSION)
+        {
+            return Err(RunFailure::safety(MUTUAL_EXCLUSION, reason.clone()));
+        }
         if !self.world.has_ended() {
             return self.check_command_results();
         }

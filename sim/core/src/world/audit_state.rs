@@ -77,6 +77,8 @@ pub(super) struct AuditState {
     pub sampling: AuditSampling,
     /// Whether an acknowledgement was picked for the last-quorum audit.
     pub quorum_audit_due: bool,
+    /// A server that has just got an old copy of its disk, and a quorum that needs its vote.
+    pub old_copy_due: Option<(Node, Vec<Node>)>,
     /// Whether the end of a fault was picked for the recovery audit.
     pub recovery_audit_due: bool,
     /// The message that was picked for the fencing audit.
@@ -90,6 +92,7 @@ impl AuditState {
     pub const fn fork(&self) -> Self {
         Self {
             fencing_sample: None,
+            old_copy_due: None,
             ..*self
         }
     }

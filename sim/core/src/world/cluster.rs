@@ -29,6 +29,7 @@ use super::instrumentation::Instrumentation;
 use super::lend;
 use super::lifecycle::Lifecycle;
 use super::lifecycle::losses::count_lost_data;
+use super::locks::LockClients;
 use super::machine::Machines;
 use super::nemesis::{Nemesis, RunPhase};
 use super::network::Network;
@@ -45,6 +46,7 @@ pub(super) struct Cluster<O: ?Sized> {
     pub machines: Machines,
     pub network: Network,
     pub clients: Clients,
+    pub locks: LockClients,
     pub nemesis: Nemesis,
     pub membership: MembershipMonitor,
     pub trackers: Trackers,
@@ -71,6 +73,7 @@ impl Cluster<()> {
             machines,
             network: Network::new(&config, clients.into()),
             clients: Clients::new(&config, keys, clients),
+            locks: LockClients::new(&config),
             nemesis: Nemesis::default(),
             membership: MembershipMonitor::new(&config),
             trackers: Trackers::new(&config),
@@ -89,6 +92,7 @@ impl Cluster<()> {
             machines: self.machines,
             network: self.network,
             clients: self.clients,
+            locks: self.locks,
             nemesis: self.nemesis,
             membership: self.membership,
             trackers: self.trackers,
@@ -162,6 +166,7 @@ impl<'o> DynCluster<'o> {
             machines: self.machines.fork()?,
             network: self.network.clone(),
             clients: self.clients.clone(),
+            locks: self.locks.clone(),
             nemesis: self.nemesis.clone(),
             membership: self.membership.clone(),
             trackers: self.trackers.clone(),

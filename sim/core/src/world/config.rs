@@ -6,6 +6,7 @@ use synod_adapter::fault_model::FaultModel;
 use synod_adapter::ids::Node;
 use synod_adapter::membership::Deployment;
 use synod_adapter::process::{ProbeLevel, Setup, Subject};
+use synod_adapter::server::Features;
 use synod_adapter::time::Span;
 use synod_adapter::workload::DynWorkload;
 use synod_check::trace::notice::Notice;
@@ -24,6 +25,8 @@ pub(super) struct RunConfig {
     pub subject: &'static dyn Subject,
     /// [`Subject::workload`], which every step needs.
     pub workload: Option<&'static dyn DynWorkload>,
+    /// Set for an unmodified server.
+    pub server: Option<Features>,
     pub setup: Arc<Setup>,
     /// [`Plan::follows_membership`] of the original run, also in its forks.
     pub follows_membership: bool,
@@ -49,6 +52,7 @@ impl RunConfig {
             plan,
             subject,
             workload: subject.workload(),
+            server: subject.native_server().map(|it| it.features()),
             restart_setup: setup.after_restart().map(Arc::new),
             setup: Arc::new(setup),
         }
@@ -72,6 +76,7 @@ impl RunConfig {
             audit_plan: self.audit_plan.clone(),
             subject: self.subject,
             workload: self.workload,
+            server: self.server,
             follows_membership: self.follows_membership,
             needs_every_voter: self.needs_every_voter,
             boot_announcement: None,
@@ -101,7 +106,16 @@ impl RunConfig {
 
     /// Returns the deployment of a replica whose software has `version`.
     pub fn deployment(&self, version: u32) -> Deployment {
-        Deployment::new(self.plan.cluster.founders(), version)
+        let mut deployment = Deployment::new(self.plan.cluster.founders(), version);
+        if self.server.is_some() {
+            deployment.first_version = self.initial_version(deployment.founders[0]);
+        }
+        deployment
+    }
+
+    /// Returns whether `node` is a spare of an unmodified server, which is off until it is added.
+    pub fn starts_off(&self, node: Node) -> bool {
+        self.server.is_some() && !self.is_founder(node)
     }
 
     pub fn is_founder(&self, node: Node) -> bool {

@@ -176,6 +176,7 @@ impl<'o> Environment<'_, 'o> {
     /// Traces the end of a fault that is no longer in the list, and restores its links and disks.
     pub fn end(&mut self, ended: &ActiveFault) {
         let number = ended.number;
+        self.nemesis.on_end(ended, self.ctx.now);
         self.ctx.fault_counts.close(number);
         self.ctx.mix_digest(DigestTag::Healed, number.0.into(), 0);
         let is_still_armed = |node: &Node| {

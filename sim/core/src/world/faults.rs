@@ -15,6 +15,7 @@ use synod_scenario::kinds::Operation;
 use super::cluster::DynCluster;
 use super::counters::Effect;
 use super::disk::{CorruptionKind, CorruptionRequest};
+use super::locks;
 use super::machine::{Command, CrashMode, State};
 use super::nemesis::ActiveFault;
 use super::operator::Operator;
@@ -107,6 +108,7 @@ impl FaultInjector<'_, '_> {
                 | Operation::RaiseToInstalledVersion
                 | Operation::Transfer
                 | Operation::Burst(_)
+                | Operation::Lock(_)
                 | Operation::Route(..) => return true,
                 Operation::WriteDisk(node, ..) => vec![*node],
                 _ => fault.nodes.clone(),
@@ -128,6 +130,7 @@ impl FaultInjector<'_, '_> {
                 Operation::Burst(burst) => {
                     clients.start_burst(ctx, &mut cluster.network, number, burst)
                 }
+                Operation::Lock(ttl) => locks::start(cluster, number, ttl),
                 Operation::Route(node, mode) => clients.route = Some((node, mode)),
                 request => self.operator.start_fault(cluster, number, &request, nodes),
             }
@@ -217,6 +220,7 @@ impl FaultInjector<'_, '_> {
             }
             Operation::DriftClocks(ppm) => {
                 fault.drift = Some(*ppm);
+                cluster.locks.checker.allow_for_drift(*ppm);
                 cluster.lifecycle().set_clock_drift(node, *ppm);
             }
             Operation::WriteDisk(_, files, detail) => {
@@ -224,6 +228,10 @@ impl FaultInjector<'_, '_> {
                 cluster.lifecycle().erase_keeping_identity(node);
                 cluster.disk_io().install_files(node, files);
                 cluster.membership.view_mut(node).has_known_copy = fault.copies.contains_key(&node);
+                if cluster.config.server.is_some() && fault.copies.contains_key(&node) {
+                    cluster.audits.old_copy_due =
+                        old_copies::quorum_that_needs(cluster, node).map(|it| (node, it));
+                }
                 fault.count(&mut cluster.ctx, node, format_args!("{detail}"));
             }
             other => unreachable!("the world does not implement {other:?}"),

@@ -86,7 +86,7 @@ impl<'o> Lifecycle<'_, 'o> {
         machine.downed_by.clear();
         machine.clock.boot(self.ctx.now);
         let setup = self.config.setup_for_boot(machine.boot);
-        let deployment = self.config.deployment(machine.version);
+        let deployment = machine.deployment(self.config);
         let watchdog = watchdog::begin_step(node.0, self.ctx.next_trace_number);
         machine.process = Some(self.config.subject.make_deployed(setup, node, &deployment));
         drop(watchdog);
@@ -105,7 +105,19 @@ impl<'o> Lifecycle<'_, 'o> {
 
     /// Handles a process that stops itself. `damaged` means that it blames corruption of its disk.
     pub fn halt(&mut self, node: Node, reason: &str, damaged: bool) {
-        self.check_halt(node, reason, damaged);
+        match (self.config.server, self.membership.log.disk(node)) {
+            // A server may exit until it has joined, as etcd does, and once it is being removed.
+            (Some(_), DiskIdentity::Pending) => {
+                let boot = ScheduledEvent::Boot {
+                    node,
+                    fault: HEAL_RESTART,
+                };
+                self.ctx
+                    .schedule_after(self.config.min_election_timeout(), boot);
+            }
+            (Some(_), DiskIdentity::Void) => {}
+            _ => self.check_halt(node, reason, damaged),
+        }
         let restarts = self.machines[node].comes_back
             && !damaged
             && self.storage_checks.injected.excuses_halt(node);
@@ -305,7 +317,7 @@ impl<'o> Lifecycle<'_, 'o> {
         self.erase_disk(node);
         let (subject, setup) = (self.config.subject, &self.config.setup);
         let machine = &mut self.machines[node];
-        let deployment = self.config.deployment(machine.version);
+        let deployment = machine.deployment(self.config);
         machine.disk.format(&match role {
             DiskRole::Founder => subject.format_founder(setup, node, &deployment),
             DiskRole::NewMember => subject.format_new_member(setup, node, &deployment),

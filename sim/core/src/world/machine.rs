@@ -9,7 +9,9 @@ mod scheduling;
 use std::collections::VecDeque;
 
 use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::membership::Deployment;
 use synod_adapter::process::{Now, Process, Subject};
+use synod_adapter::server::Joining;
 use synod_adapter::time::{Instant, Span};
 
 pub(super) use self::cluster::Machines;
@@ -21,6 +23,7 @@ pub(super) use self::input::{
     Command, INBOX_MAX, QueuedInput, SessionChange, SessionNotice, SlowStep,
 };
 use super::clock::Clock;
+use super::config::RunConfig;
 use super::context::Context;
 use super::counters::Effect;
 use super::disk::Disk;
@@ -67,6 +70,8 @@ pub(crate) struct Machine {
     pub boot: u32,
     /// The version of the installed software.
     pub version: u32,
+    /// Set once the operator has formatted the disk for a new member of an unmodified server.
+    pub joining: Option<Joining>,
     /// Whether the process has finished its recovery.
     pub ready: bool,
     pub disk: Disk,
@@ -120,6 +125,7 @@ impl Machine {
             state: State::Down,
             boot: 0,
             version,
+            joining: None,
             ready: false,
             disk,
             io: DiskFaultState::default(),
@@ -149,6 +155,7 @@ impl Machine {
         };
         Some(Self {
             process,
+            joining: self.joining.clone(),
             disk: self.disk.clone(),
             io: self.io.clone(),
             pending_crashes: self.pending_crashes.clone(),
@@ -158,6 +165,12 @@ impl Machine {
             paused_by: self.paused_by.clone(),
             ..*self
         })
+    }
+
+    pub fn deployment(&self, config: &RunConfig) -> Deployment {
+        let mut deployment = config.deployment(self.version);
+        deployment.joining.clone_from(&self.joining);
+        deployment
     }
 
     /// Returns whether a process exists, paused or not.

@@ -7,7 +7,7 @@ mod active;
 mod description;
 
 use synod_adapter::ids::{FaultNumber, Node};
-use synod_adapter::time::Span;
+use synod_adapter::time::{Instant, Span};
 use synod_scenario::fault::{Fault, LinkFault};
 use synod_scenario::kinds::{DiskImpairment, Trait};
 use synod_scenario::plan::HealScope;
@@ -44,11 +44,33 @@ pub(super) struct Nemesis {
     pub phase: RunPhase,
     /// In order of their start. Includes the faults that wait for a trigger.
     pub active: Vec<ActiveFault>,
+    /// The end of the last fault that [`disturbs`].
+    disturbed_until: Instant,
+}
+
+/// Returns whether the cluster can notice that `active` lasts.
+fn disturbs(active: &ActiveFault) -> bool {
+    !matches!(active.fault, Fault::Before(..)) && !active.fault.definition().has(Trait::ActsAtEnd)
 }
 
 impl Nemesis {
     pub const fn is_healed(&self) -> bool {
         matches!(self.phase, RunPhase::Healed)
+    }
+
+    /// Returns the last time at which a lasting fault has acted.
+    pub fn last_disturbance(&self, now: Instant) -> Instant {
+        if self.active.iter().any(disturbs) {
+            now
+        } else {
+            self.disturbed_until
+        }
+    }
+
+    pub fn on_end(&mut self, ended: &ActiveFault, now: Instant) {
+        if disturbs(ended) {
+            self.disturbed_until = now;
+        }
     }
 
     /// Removes and returns the fault `number`, if it is active.

@@ -4,12 +4,14 @@
 //! the replicas report, and polls the leader until the two agree. It reaches every running replica
 //! regardless of network faults, and stops at the heal.
 
+mod admin;
 mod commands;
 pub(super) mod goal;
 pub mod log;
 mod membership;
 pub(super) mod monitor;
 pub(super) mod result_checker;
+mod settling;
 pub(super) mod transfer;
 mod versions;
 
@@ -17,6 +19,7 @@ use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::time::Span;
 use synod_scenario::kinds::Operation;
 
+use self::admin::AdminOperator;
 use self::commands::CommandSender;
 use self::membership::MemberChanges;
 use self::versions::Upgrades;
@@ -28,6 +31,8 @@ use super::config::RunConfig;
 pub(super) struct Operator {
     pub members: MemberChanges,
     pub upgrades: Upgrades,
+    /// Pursues those goals for an unmodified server.
+    pub admin: Option<AdminOperator>,
 }
 
 impl Operator {
@@ -35,6 +40,7 @@ impl Operator {
         Self {
             members: MemberChanges::default(),
             upgrades: Upgrades::new(config),
+            admin: config.server.map(AdminOperator::new),
         }
     }
 
@@ -87,6 +93,9 @@ impl Operator {
         let (next_poll, now) = (&mut cluster.membership.next_poll, cluster.ctx.now);
         if next_poll.take_if(|due| *due == now).is_none() || cluster.nemesis.is_healed() {
             return;
+        }
+        if let Some(admin) = &mut self.admin {
+            return admin.on_poll(cluster, &mut self.members, &mut self.upgrades);
         }
         if let Some(goal) = &self.members.goal
             && cluster.membership.results.checked() > 0

@@ -168,6 +168,8 @@ pub(super) enum ScheduledEvent {
     Operator,
     /// The operator repeats the request of this `transfer` step.
     TransferRetry(FaultNumber),
+    /// The next request for the lock of this fault is due.
+    Lock(FaultNumber),
     /// A client's timer fires.
     Client(u16),
     /// The fault at this index of `Plan::nemesis` starts.

@@ -6,6 +6,7 @@
 //! each trace event.
 
 use synod_adapter::ids::FaultNumber;
+use synod_adapter::server::Task;
 use synod_adapter::time::{Instant, Span};
 use synod_check::trace::notice::Notice;
 use synod_scenario::choices::DecisionSource;
@@ -17,6 +18,7 @@ use super::cluster::Cluster;
 use super::config::RunConfig;
 use super::context::DynObserver;
 use super::faults::FaultInjector;
+use super::locks;
 use super::machine::Machines;
 use super::operator::{Operator, transfer};
 use super::scheduled_event::ScheduledEvent;
@@ -100,6 +102,9 @@ impl<'o> DynSimulation<'o> {
             cluster.ctx.queue.push(timed.at, start);
         }
         cluster.ctx.queue.push(Instant(0), ScheduledEvent::Script);
+        if cluster.config.server.is_some() && cluster.membership.is_active {
+            cluster.schedule_poll(Span(0));
+        }
         cluster.clients.unlisted = cluster.membership.unlisted();
         if let Some(notice) = cluster.config.read_features() {
             cluster.ctx.notify(&notice);
@@ -155,6 +160,7 @@ impl<'o> DynSimulation<'o> {
             ScheduledEvent::Commands(node) => cluster.deliver_commands(node),
             ScheduledEvent::Operator => self.operator.on_poll(cluster),
             ScheduledEvent::TransferRetry(fault) => transfer::retry(cluster, fault),
+            ScheduledEvent::Lock(lock) => locks::send_next(cluster, lock),
             ScheduledEvent::Client(client) => {
                 cluster
                     .clients
@@ -171,6 +177,9 @@ impl<'o> DynSimulation<'o> {
                 self.cluster.audits.on_fault_end(&self.cluster.config, time);
             }
             ScheduledEvent::Script => self.script.tick = true,
+        }
+        if !self.cluster.machines.finished_tasks.is_empty() {
+            self.route_finished_tasks();
         }
         if !self.cluster.clients.finished.is_empty() {
             self.route_finished_requests();
@@ -221,6 +230,17 @@ impl<'o> DynSimulation<'o> {
 
     pub fn has_events_left(&self) -> bool {
         self.cluster.ctx.counters.events < self.cluster.config.plan.end.events
+    }
+
+    fn route_finished_tasks(&mut self) {
+        let cluster = &mut self.cluster;
+        for (task, outcome) in std::mem::take(&mut cluster.machines.finished_tasks) {
+            match (task, &mut self.operator.admin) {
+                (Task::Lock(request), _) => locks::on_outcome(cluster, &request, outcome),
+                (Task::Admin(..), Some(admin)) => admin.on_outcome(cluster, outcome),
+                (Task::Admin(..), None) => {}
+            }
+        }
     }
 
     /// Hands each finished request to the script or to the checks, depending on its origin.

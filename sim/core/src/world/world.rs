@@ -31,6 +31,7 @@ use super::fencing_audit::{FencingFault, FencingSample};
 use super::injected_faults::{InjectedFaultLog, RequiredAvailability};
 use super::io_windows::IoWindowTracker;
 use super::leaked_files::LeakedFiles;
+use super::locks::LockChecker;
 use super::nemesis::FENCING_FAULT;
 use super::operator::log::MembershipLog;
 use super::operator::result_checker::ResultChecker;
@@ -267,6 +268,10 @@ impl<O: Observer> World<O> {
 
     pub(crate) const fn command_results(&self) -> &ResultChecker {
         &self.sim.cluster.membership.results
+    }
+
+    pub(crate) const fn lock_checker(&self) -> &LockChecker {
+        &self.sim.cluster.locks.checker
     }
 
     /// Returns the software version of each replica, or nothing if the run has only ever had the
@@ -649,6 +654,10 @@ impl<O: Observer> World<O> {
     /// Returns whether an acknowledgement was picked for an audit since the last call.
     pub const fn take_audit(&mut self) -> bool {
         std::mem::replace(&mut self.sim.cluster.audits.quorum_audit_due, false)
+    }
+
+    pub(crate) const fn take_old_copy_audit(&mut self) -> Option<(Node, Vec<Node>)> {
+        self.sim.cluster.audits.old_copy_due.take()
     }
 
     /// Returns the minimal quorums that the system under test declares. If the membership can

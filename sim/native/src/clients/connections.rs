@@ -3,6 +3,7 @@
 
 use nix::errno::Errno::EAGAIN;
 use synod_adapter::kit::client_codec::{self, Request};
+use synod_adapter::server::{LockAction, LockRequest, Task, TaskOutcome};
 use synod_adapter::{Action, Client, ClientReply, Output, Refusal, Session};
 
 use super::meaning::{self, Meaning};
@@ -18,11 +19,26 @@ use crate::trial;
 const ATTEMPTS_MAX: usize = 3;
 const REPLY_MAX: usize = 16 << 20;
 
+/// The sender of a request.
+enum Origin {
+    Client(Client, u64, Action),
+    Lock(LockRequest),
+}
+
+impl Origin {
+    /// Returns the client and the sequence number.
+    const fn client(&self) -> Option<(Client, u64)> {
+        match self {
+            Self::Client(client, sequence, _) => Some((*client, *sequence)),
+            Self::Lock(_) => None,
+        }
+    }
+}
+
 /// A request that waits for its reply.
 struct Exchange {
-    client: Client,
-    sequence: u64,
-    action: Action,
+    origin: Origin,
+    commands: usize,
     socket: SocketId,
     received: Vec<u8>,
 }
@@ -30,9 +46,11 @@ struct Exchange {
 /// The client connections to one boot of a server.
 pub(crate) struct Connections {
     rules: &'static ClientRules,
-    idle: Vec<(Client, SocketId)>,
+    /// Requests for locks share the connections that have no client.
+    idle: Vec<(Option<Client>, SocketId)>,
     /// Oldest first.
     waiting: Vec<Exchange>,
+    pub finished: Vec<(Task, TaskOutcome)>,
 }
 
 impl Connections {
@@ -41,6 +59,7 @@ impl Connections {
             rules,
             idle: Vec::new(),
             waiting: Vec::new(),
+            finished: Vec::new(),
         }
     }
 
@@ -58,36 +77,78 @@ impl Connections {
         let mut attempts = self
             .waiting
             .iter()
-            .filter(|it| (it.client, it.sequence) == (client, sequence));
+            .filter(|it| it.origin.client() == Some((client, sequence)));
         let surplus = attempts.nth_back(ATTEMPTS_MAX - 1).map(|it| it.socket);
         let is_abandoned = |it: &mut Exchange| {
-            it.client == client && it.sequence < answered_below || Some(it.socket) == surplus
+            it.origin
+                .client()
+                .is_some_and(|it| it.0 == client && it.1 < answered_below)
+                || Some(it.socket) == surplus
         };
         for exchange in self.waiting.extract_if(.., is_abandoned) {
             net.close(exchange.socket);
         }
-        let Some(bytes) = request::encode(self.rules, address_of(net.node), &call) else {
-            return;
-        };
-        let Some(socket) = self.connect(net, client, bytes.len()) else {
-            return out.push(client_codec::reply(
+        if let Some(request) = request::of_call(
+            self.rules,
+            address_of(net.node),
+            &call,
+            sequence + u64::from(client.0),
+        ) && !self.send(net, Origin::Client(client, sequence, call.action), request)
+        {
+            out.push(client_codec::reply(
                 client,
                 &ClientReply::refused(Session(0), sequence, Refusal::Retry(None)),
             ));
+        }
+    }
+
+    pub fn on_lock_request(
+        &mut self,
+        net: &mut Network,
+        lock: &LockRequest,
+        clock_speed: u64,
+        out: &mut Vec<Output>,
+    ) {
+        let request = request::of_lock(self.rules, address_of(net.node), lock, clock_speed);
+        if !request.is_some_and(|it| self.send(net, Origin::Lock(*lock), it)) {
+            return self
+                .finished
+                .push((Task::Lock(*lock), TaskOutcome::Refused));
+        }
+        out.push(lock_note(
+            lock,
+            &match lock.action {
+                LockAction::Acquire => format!("asks for the lock for {}", lock.ttl),
+                LockAction::Renew => format!("renews the lock for {}", lock.ttl),
+                LockAction::Release => "releases the lock".to_owned(),
+            },
+        ));
+    }
+
+    /// Sends `request`, or returns `false` if the server does not listen.
+    fn send(&mut self, net: &mut Network, origin: Origin, request: request::Request) -> bool {
+        let Some(socket) = self.connect(net, origin.client().map(|it| it.0), request.bytes.len())
+        else {
+            return false;
         };
-        trial::note_exchange("> ", &bytes);
-        net.write(socket, bytes);
+        trial::note_exchange("> ", &request.bytes);
+        net.write(socket, request.bytes);
         self.waiting.push(Exchange {
-            client,
-            sequence,
-            action: call.action,
+            origin,
+            commands: request.commands,
             socket,
             received: Vec::new(),
         });
+        true
     }
 
     /// Returns a connection that takes `length` bytes, unless the server does not listen.
-    fn connect(&mut self, net: &mut Network, client: Client, length: usize) -> Option<SocketId> {
+    fn connect(
+        &mut self,
+        net: &mut Network,
+        client: Option<Client>,
+        length: usize,
+    ) -> Option<SocketId> {
         loop {
             let idle = self.idle.iter().position(|it| it.0 == client);
             let id = match idle {
@@ -124,34 +185,56 @@ impl Connections {
             has_news = true;
             let has_ended =
                 net[exchange.socket].is_read_shut || exchange.received.len() > REPLY_MAX;
-            let reply = reply::decode(*self.rules.protocol, &exchange.received, has_ended);
+            let reply = reply::decode(
+                *self.rules.protocol,
+                &exchange.received,
+                exchange.commands,
+                has_ended,
+            );
             match &reply {
                 None if !has_ended => return true,
-                Some(reply) if reply.keeps_connection && !has_ended => {
-                    self.idle.push((exchange.client, exchange.socket))
-                }
+                Some(reply) if reply.keeps_connection && !has_ended => self
+                    .idle
+                    .push((exchange.origin.client().map(|it| it.0), exchange.socket)),
                 _ => net.close(exchange.socket),
             }
-            answer(self.rules, exchange, reply.as_ref(), out);
+            match (&exchange.origin, reply.as_ref()) {
+                (Origin::Client(client, sequence, action), reply) => {
+                    answer(self.rules, (client, sequence, action), reply, out)
+                }
+                (Origin::Lock(lock), Some(reply)) => {
+                    out.push(lock_note(
+                        lock,
+                        &format!("gets {}", printable(reply.text().as_bytes())),
+                    ));
+                    match meaning::of_lock(self.rules, lock.action, reply) {
+                        Some(outcome) => self.finished.push((Task::Lock(*lock), outcome)),
+                        None => unrecognised::record(&reply.status, &reply.body),
+                    }
+                }
+                (Origin::Lock(_), None) => {}
+            }
             false
         });
         has_news
     }
 }
 
+fn lock_note(lock: &LockRequest, text: &str) -> Output {
+    Output::Note(format!(
+        "({}) {} {text:.SHOWN_CHARACTERS$}",
+        lock.key(),
+        lock.value()
+    ))
+}
+
 /// Tells the client what `reply` means. A write with an unknown outcome gets no answer, and times out.
 fn answer(
     rules: &ClientRules,
-    exchange: &Exchange,
+    (client, sequence, action): (&Client, &u64, &Action),
     reply: Option<&reply::Reply>,
     out: &mut Vec<Output>,
 ) {
-    let Exchange {
-        client,
-        sequence,
-        action,
-        ..
-    } = exchange;
     if let Some(reply) = reply {
         trial::note_exchange(&format!("< {}", reply.status), &reply.body);
     }

@@ -3,10 +3,14 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
+use synod_adapter::server::{LockAction, TaskOutcome};
 use synod_adapter::{Action, Refusal, Return};
 
 use super::reply::Reply;
 use crate::server_file::{ClientRules, Encoding, OperationName, Pattern};
+
+/// The first character of a reply that reports success by default.
+const SUCCESS: [char; 4] = ['2', '+', ':', '$'];
 
 #[derive(PartialEq, Eq, Debug)]
 pub(super) enum Meaning {
@@ -44,17 +48,32 @@ pub(super) fn of(rules: &ClientRules, action: &Action, reply: &Reply) -> Meaning
                 None => Meaning::Refused(Refusal::Never),
             }
         }
-        _ if !matches(
-            operation.ok.as_ref(),
-            text.starts_with(['2', '+', ':', '$']),
-        ) =>
-        {
-            Meaning::Unrecognised
-        }
+        _ if !matches(operation.ok.as_ref(), text.starts_with(SUCCESS)) => Meaning::Unrecognised,
         Action::Get => value().map_or(Meaning::NoValue, |it| {
             Meaning::Done(Return::Value(Some(it.into())))
         }),
         _ => Meaning::Done(Return::Done),
+    }
+}
+
+/// Returns the outcome of a request for a lock, or `None` if no rule fits.
+pub(super) fn of_lock(
+    rules: &ClientRules,
+    action: LockAction,
+    reply: &Reply,
+) -> Option<TaskOutcome> {
+    let (operation, text) = (rules.lock.as_ref()?.of(action)?, reply.text());
+    let matches = |pattern: Option<&Pattern>| pattern.map(|it| it.0.is_match(&text));
+    let is_mismatch =
+        matches(operation.mismatch.as_deref()).unwrap_or(text == "nil" || text == ":0");
+    if matches(rules.unknown.as_ref()) == Some(true) {
+        Some(TaskOutcome::Unknown)
+    } else if matches(rules.retry.as_ref()) == Some(true) {
+        Some(TaskOutcome::Refused)
+    } else if matches(operation.ok.as_ref()).unwrap_or(!is_mismatch && text.starts_with(SUCCESS)) {
+        Some(TaskOutcome::Done)
+    } else {
+        is_mismatch.then_some(TaskOutcome::Refused)
     }
 }
 

@@ -31,10 +31,15 @@ enum Undecoded {
     Malformed,
 }
 
-/// Returns the reply in `bytes`, unless it is incomplete. `has_ended` says that no more will arrive.
-pub(super) fn decode(protocol: WireProtocol, bytes: &[u8], has_ended: bool) -> Option<Reply> {
+/// Returns the reply to the last of `commands`, unless it is incomplete. `has_ended` says that no more will arrive.
+pub(super) fn decode(
+    protocol: WireProtocol,
+    bytes: &[u8],
+    commands: usize,
+    has_ended: bool,
+) -> Option<Reply> {
     let decoded = match protocol {
-        WireProtocol::Resp => resp(bytes),
+        WireProtocol::Resp => resp(bytes, commands),
         _ => http(bytes, has_ended),
     };
     match decoded {
@@ -48,10 +53,21 @@ pub(super) fn decode(protocol: WireProtocol, bytes: &[u8], has_ended: bool) -> O
     }
 }
 
-fn resp(bytes: &[u8]) -> Result<Reply, Undecoded> {
-    let (frame, length) = decode_resp(bytes)
-        .map_err(|_| Undecoded::Malformed)?
-        .ok_or(Undecoded::Incomplete)?;
+fn resp(mut bytes: &[u8], commands: usize) -> Result<Reply, Undecoded> {
+    let next = |bytes| {
+        decode_resp(bytes)
+            .map_err(|_| Undecoded::Malformed)?
+            .ok_or(Undecoded::Incomplete)
+    };
+    for _ in 1..commands {
+        bytes = &bytes[next(bytes)?.1..];
+    }
+    let (mut frame, length) = next(bytes)?;
+    if let OwnedFrame::Array(elements) = &mut frame
+        && let Some(last) = elements.pop_if(|_| commands > 1)
+    {
+        frame = last;
+    }
     let (status, body) = match frame {
         OwnedFrame::SimpleString(text) => ("+", text),
         OwnedFrame::Error(text) => ("-", text.into_bytes()),

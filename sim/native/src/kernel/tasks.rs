@@ -86,6 +86,8 @@ impl Thread {
 
 pub(crate) struct Process {
     pub parent: Option<ProcessId>,
+    /// The ancestor that has no parent.
+    pub origin: Option<ProcessId>,
     pub memory: Memory,
     pub descriptors: Descriptors,
     pub working_directory: String,
@@ -102,6 +104,7 @@ impl Process {
     pub fn new(memory: Memory, descriptors: Descriptors, working_directory: String) -> Self {
         Self {
             parent: None,
+            origin: None,
             memory,
             descriptors,
             working_directory,
@@ -161,6 +164,19 @@ impl Tasks {
         let mut found: Vec<&Blocked> = blocked.filter(|it| selects(it)).collect();
         found.sort_by_key(|it| it.since);
         found.iter().map(|it| it.call.thread).collect()
+    }
+
+    pub fn origin_of(&self, process: ProcessId) -> ProcessId {
+        self[process].origin.unwrap_or(process)
+    }
+
+    /// Kills `origin` and its descendants.
+    pub fn kill_family(&mut self, origin: ProcessId) {
+        for (id, process) in &mut self.processes {
+            if process.origin.unwrap_or(*id) == origin {
+                process.exit.get_or_insert(Exit::Signal(libc::SIGKILL));
+            }
+        }
     }
 
     pub fn exit_of(&self, process: ProcessId) -> Option<Exit> {

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use regex_lite::{Captures, Regex};
+use synod_adapter::membership::Deployment;
 use synod_adapter::{Node, Setup, Span};
 
 use super::ServerFile;
@@ -29,6 +30,11 @@ pub(super) const OF_CLUSTER: &[&str] = &[
 /// Those that identify one replica.
 pub(super) const OF_PEER: &[&str] = &["name", "id", "address"];
 pub(super) const OTHERS: &str = "others";
+pub(super) const LOCAL: &str = "local";
+
+/// The software version with the first value of each placeholder in `upgrade`.
+pub(crate) const OLD_VERSION: u32 = 1;
+pub(crate) const NEW_VERSION: u32 = 2;
 
 /// Matches `{{literal}}`, a shell's `${variable}`, or `{placeholder}`.
 static BRACES: LazyLock<Regex> = LazyLock::new(|| {
@@ -71,10 +77,37 @@ pub(crate) struct Placeholders<'a> {
     /// The absolute path of the file's folder.
     pub folder: &'a Path,
     pub setup: &'a Setup,
+    pub deployment: &'a Deployment,
     pub node: Node,
+    /// The machine on which a command runs. Only a command of the operator can be about another `node`.
+    pub local: Node,
 }
 
-impl Placeholders<'_> {
+impl<'a> Placeholders<'a> {
+    pub const fn new(
+        file: &'a ServerFile,
+        folder: &'a Path,
+        (setup, deployment): &'a (Setup, Deployment),
+        node: Node,
+    ) -> Self {
+        Self {
+            file,
+            folder,
+            setup,
+            deployment,
+            node,
+            local: node,
+        }
+    }
+
+    /// Returns the members at the time when this machine was set up.
+    fn members(&self) -> &[Node] {
+        self.deployment
+            .joining
+            .as_ref()
+            .map_or(&self.deployment.founders, |it| &it.members)
+    }
+
     /// Returns how many times faster than the simulator's clocks those of the server run.
     pub fn clock_speed(&self) -> u64 {
         let (asked, _) = self.setup.knobs.election_timeout;
@@ -97,7 +130,8 @@ impl Placeholders<'_> {
             "address" => address_of(self.node).to_string(),
             "peers" => self.peers_except(None),
             OTHERS => self.peers_except(Some(self.node)),
-            "replicas" => self.setup.replicas.to_string(),
+            LOCAL => address_of(self.local).to_string(),
+            "replicas" => self.members().len().to_string(),
             "data" => DATA.to_owned(),
             "config" => CONFIG.to_owned(),
             "folder" => self.folder.display().to_string(),
@@ -108,6 +142,12 @@ impl Placeholders<'_> {
                 settings
                     .heartbeat
                     .min(Span(settings.election_timeout.0.0 / 5)),
+            ),
+            name if self.file.join.contains_key(name) => {
+                self.fill(&self.file.join[name][usize::from(self.deployment.joining.is_some())])
+            }
+            name if self.file.upgrade.contains_key(name) => self.fill(
+                &self.file.upgrade[name][usize::from(self.deployment.version != OLD_VERSION)],
             ),
             option => settings
                 .own
@@ -124,8 +164,10 @@ impl Placeholders<'_> {
             .peer
             .as_deref()
             .map_or("{address}", String::as_str);
-        let nodes = (0..self.setup.replicas)
-            .map(Node)
+        let nodes = self
+            .members()
+            .iter()
+            .copied()
             .filter(|node| Some(*node) != omitted);
         let entries = Vec::from_iter(nodes.map(|node| Self { node, ..*self }.fill(template)));
         entries.join(self.file.peer_separator.as_deref().unwrap_or(","))
@@ -171,12 +213,16 @@ impl Placeholders<'_> {
             ("PATH".to_owned(), search_path),
             ("HOME".to_owned(), TEMPORARY.to_owned()),
         ]);
-        environment.extend(
-            self.file
-                .env
-                .iter()
-                .map(|(name, value)| (name.clone(), self.fill(value))),
-        );
+        environment.extend(self.file.env.iter().map(|(name, value)| {
+            (
+                name.clone(),
+                Self {
+                    node: self.local,
+                    ..*self
+                }
+                .fill(value),
+            )
+        }));
         Ok(Program {
             path: arguments[0].clone(),
             arguments,

@@ -1,6 +1,6 @@
 //! Tests of the errors in a server file, its placeholders and its schema.
 
-use synod_adapter::{Node, Setup};
+use synod_adapter::Node;
 
 use super::placeholders::Placeholders;
 use super::*;
@@ -32,16 +32,9 @@ fn valid() -> ServerFile {
 #[test]
 fn placeholders_are_filled_in() {
     let file = valid();
-    let setup = Setup {
-        replicas: 3,
-        ..trial_setup(&file)
-    };
-    let replica = Placeholders {
-        file: &file,
-        folder: "/it's here".as_ref(),
-        setup: &setup,
-        node: Node(1),
-    };
+    let mut trial = trial_setup(&file);
+    trial.1.founders = vec![Node(0), Node(1), Node(2)];
+    let replica = Placeholders::new(&file, "/it's here".as_ref(), &trial, Node(1));
     assert_eq!(
         replica.program(&file.command).unwrap().arguments[1..],
         [
@@ -108,6 +101,42 @@ fn each_error_points_at_its_cause() {
             "port = 80\ncommand = 'sh'",
             "\"http",
             "does not apply",
+        ),
+        (
+            "[client]",
+            "operator.add = 'true'\n[client]",
+            "'true",
+            "both `add` and `remove`",
+        ),
+        (
+            "[client]",
+            "operator.transfer = 'true {to}'\n[client]",
+            "{to}",
+            "not a known placeholder",
+        ),
+        (
+            "[client]",
+            "operator.raise-version = 'true'\n[client]",
+            "'true",
+            "only one version",
+        ),
+        (
+            "[client]",
+            "join.size = ['a', 'b']\n[client]",
+            "'a'",
+            "exists already",
+        ),
+        (
+            "[client]",
+            "join.x = ['', '{x}']\n[client]",
+            "{x}",
+            "not a known placeholder",
+        ),
+        (
+            "port = 80",
+            "port = 80\nlock.acquire = { request = 'PUT /l/{key}', mismatch = '409' }",
+            "'PUT",
+            "does not send its {ttl-ms}",
         ),
         ("GET /", "/", "\"/{key}", "invalid HTTP request"),
     ] {

@@ -7,8 +7,8 @@ use synod_adapter::Node;
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_scenario::problem::Problem;
 
-use super::placeholders::{OF_CLUSTER, OF_PEER, OTHERS, Placeholders, fill, find_program};
-use super::{OperationName, OperationRules, ServerFile, Template, WireProtocol};
+use super::placeholders::{LOCAL, OF_CLUSTER, OF_PEER, OTHERS, Placeholders, fill, find_program};
+use super::{LockRules, OperationName, OperationRules, ServerFile, Template, WireProtocol};
 use crate::kernel::memory::{MILLISECOND, SECOND};
 use crate::setup::trial_setup;
 
@@ -27,6 +27,7 @@ pub(crate) fn parse(text: &str, folder: &Path) -> Result<ServerFile, Vec<Problem
         validator.check_programs(folder);
     }
     validator.check_client();
+    validator.check_operator();
     let mut problems = validator.problems;
     problems.sort_by_key(|it| it.place.as_ref().map(|place| place.start));
     if problems.is_empty() {
@@ -139,22 +140,33 @@ impl Validator<'_> {
                 "write a number from 1 to 1000",
             );
         }
-        for (name, values) in &file.options {
-            let is_taken = [OF_CLUSTER, OF_PEER, &[OTHERS]]
-                .concat()
-                .contains(&name.as_str());
+        let mut taken = [OF_CLUSTER, OF_PEER, &[OTHERS, LOCAL]].concat();
+        let pairs = file
+            .join
+            .iter()
+            .chain(&file.upgrade)
+            .map(|(name, it)| (name, it[0].place()));
+        for (name, place) in file
+            .options
+            .iter()
+            .map(|(name, it)| (name, it.place()))
+            .chain(pairs)
+        {
             self.require(
                 is_identifier(name),
-                values.place(),
-                &format!("invalid option name `{name}`"),
+                place.clone(),
+                &format!("invalid placeholder name `{name}`"),
                 spelling,
             );
             self.require(
-                !is_taken,
-                values.place(),
-                &format!("`{name}` is a built-in placeholder"),
-                "rename the option",
+                !taken.contains(&name.as_str()),
+                place,
+                &format!("the placeholder `{name}` exists already"),
+                "choose another name",
             );
+            taken.push(name);
+        }
+        for values in file.options.values() {
             self.require(
                 !values.is_empty(),
                 values.place(),
@@ -206,8 +218,17 @@ impl Validator<'_> {
     fn check_templates(&mut self) {
         let file = self.file;
         let options = Vec::from_iter(file.options.keys().map(String::as_str));
-        let all = [OF_PEER, &[OTHERS], OF_CLUSTER, &options].concat();
+        let [join, upgrade] =
+            [&file.join, &file.upgrade].map(|it| Vec::from_iter(it.keys().map(String::as_str)));
+        let plain = [OF_PEER, &[OTHERS, LOCAL], OF_CLUSTER, &options].concat();
+        let all = [&plain[..], &join, &upgrade].concat();
         let mut used = Vec::new();
+        for it in file.join.values().chain(file.upgrade.values()).flatten() {
+            used.extend(self.check_placeholders(it, it.place(), &plain));
+        }
+        for it in file.operator.all() {
+            self.check_placeholders(it, it.place(), &[&plain[..], &upgrade].concat());
+        }
         for it in [&file.command]
             .into_iter()
             .chain(&file.setup)
@@ -231,10 +252,10 @@ impl Validator<'_> {
             self.check_placeholders(path, content.place(), &all);
         }
         for it in &file.init {
-            self.check_placeholders(it, it.place(), &[OF_CLUSTER, &options].concat());
+            self.check_placeholders(it, it.place(), &[OF_CLUSTER, &options, &upgrade].concat());
         }
         for it in file.client.model.iter().chain(&file.programs) {
-            self.check_placeholders(it, it.place(), &["folder"]);
+            self.check_placeholders(it, it.place(), &[&["folder"], &upgrade[..]].concat());
         }
         if let Some(it) = &file.peer {
             self.check_placeholders(it, it.place(), &[OF_PEER, &options].concat());
@@ -243,12 +264,8 @@ impl Validator<'_> {
 
     fn check_programs(&mut self, folder: &Path) {
         let file = self.file;
-        let placeholders = Placeholders {
-            file,
-            folder,
-            setup: &trial_setup(file),
-            node: Node(0),
-        };
+        let trial = trial_setup(file);
+        let placeholders = Placeholders::new(file, folder, &trial, Node(0));
         for command in file.commands() {
             let Some(words) = placeholders.words(command) else {
                 self.require(
@@ -280,6 +297,45 @@ impl Validator<'_> {
         }
     }
 
+    fn check_operator(&mut self) {
+        let operator = &self.file.operator;
+        if let Some(it) = [&operator.add, &operator.remove, &operator.replace]
+            .into_iter()
+            .flatten()
+            .next()
+        {
+            let has_both = operator.add.is_some() && operator.remove.is_some();
+            self.require(
+                has_both,
+                it.place(),
+                "membership changes need both `add` and `remove`",
+                "add the missing command",
+            );
+        }
+        if let Some(it) = &operator.raise_version {
+            let help = "name both versions, as in upgrade.program = [\"old/server\", \"server\"]";
+            self.require(
+                !self.file.upgrade.is_empty(),
+                it.place(),
+                "the server has only one version",
+                help,
+            );
+        }
+    }
+
+    fn check_lock(&mut self, lock: &LockRules) {
+        for (name, rules, required) in [
+            ("acquire", Some(&lock.acquire), &["key", "ttl-ms"]),
+            ("renew", lock.renew.as_ref(), &["key", "ttl-ms"]),
+            ("release", lock.release.as_ref(), &["key", "value"]),
+        ] {
+            if let Some(rules) = rules {
+                self.check_requests(name, rules, &["key", "value", "ttl-ms"], required);
+                self.check_replies(name, rules);
+            }
+        }
+    }
+
     fn check_client(&mut self) {
         let client = &self.file.client;
         let (uses_lines, has_program) = (
@@ -296,6 +352,7 @@ impl Validator<'_> {
             ("command", client.command.is_some(), has_program),
             ("model", client.model.is_some(), has_program),
             ("operations", client.operations.is_some(), uses_lines),
+            ("lock", client.lock.is_some(), !uses_lines),
             ("retry", client.retry.is_some(), !uses_lines),
             ("unknown", client.unknown.is_some(), !uses_lines),
             (
@@ -316,6 +373,7 @@ impl Validator<'_> {
                 "add them",
             );
         }
+        client.lock.iter().for_each(|it| self.check_lock(it));
         let arguments = ["key", "value", "expected"];
         for (name, rules, count) in [
             ("get", client.get.as_ref(), 1),
@@ -332,7 +390,7 @@ impl Validator<'_> {
                 matches!(name, "get" | "put"),
             );
             if let Some(rules) = rules {
-                self.check_request(name, rules, &arguments[..count]);
+                self.check_requests(name, rules, &arguments[..count], &arguments[..count]);
                 self.check_replies(name, rules);
             }
         }
@@ -358,15 +416,30 @@ impl Validator<'_> {
         }
     }
 
-    fn check_request(&mut self, name: &str, rules: &OperationRules, arguments: &[&str]) {
-        let (request, parts) = (
-            &rules.request,
-            [&rules.request].into_iter().chain(&rules.body),
-        );
+    fn check_requests(
+        &mut self,
+        name: &str,
+        rules: &OperationRules,
+        known: &[&str],
+        required: &[&str],
+    ) {
+        for request in [&rules.request].into_iter().chain(&rules.alternatives) {
+            self.check_request(name, (request, rules.body.as_ref()), known, required);
+        }
+    }
+
+    fn check_request(
+        &mut self,
+        name: &str,
+        (request, body): (&Template, Option<&Template>),
+        known: &[&str],
+        required: &[&str],
+    ) {
+        let parts = [request].into_iter().chain(body);
         let used = Vec::from_iter(
-            parts.flat_map(|it: &Template| self.check_placeholders(it, it.place(), arguments)),
+            parts.flat_map(|it: &Template| self.check_placeholders(it, it.place(), known)),
         );
-        for argument in arguments {
+        for argument in required {
             let title = format!("`{name}` does not send its {{{argument}}}");
             self.require(
                 used.iter().any(|it| it == argument),
@@ -385,13 +458,14 @@ impl Validator<'_> {
             );
         } else {
             self.require(
-                shlex::split(request).is_some(),
+                shlex::split(request)
+                    .is_some_and(|words| words.split(|it| it == ";").all(|it| !it.is_empty())),
                 request.place(),
-                "the command has an open quote",
-                "close the quote",
+                "a command is empty or has an open quote",
+                "write words such as \"MULTI ; GET {key} ; EXEC\"",
             );
             self.require(
-                rules.body.is_none(),
+                body.is_none(),
                 request.place(),
                 "a RESP command has no body",
                 "remove `body`",
@@ -403,7 +477,11 @@ impl Validator<'_> {
         let is_conditional = matches!(name, "cas" | "create");
         for (key, pattern, applies) in [
             ("absent", &rules.absent, name == "get"),
-            ("mismatch", &rules.mismatch, is_conditional),
+            (
+                "mismatch",
+                &rules.mismatch,
+                is_conditional || matches!(name, "acquire" | "renew" | "release"),
+            ),
         ] {
             if let Some(pattern) = pattern {
                 self.require(

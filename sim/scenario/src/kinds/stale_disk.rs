@@ -47,7 +47,8 @@ static TABLE: Table = Table::new(
             /// Whether to restore the copy only if the engine must refuse it: the cluster is at its
             /// newest version (see `cluster.raise-version`), the replica has restarted
             /// since the copy was taken, and every other
-            /// voter has stored that boot. The engine must declare `Reader::boot_announcement`.
+            /// voter has stored that boot. The engine must declare `Reader::boot_announcement`,
+            /// or its server file `refuses-old-copies`.
             ///
             /// Default: the copy is always restored
             "detectable": ValueKind::Flag;
@@ -71,7 +72,8 @@ fn check(fault: &FaultTemplate, place: &Range<usize>, steps: &mut StepConverter<
 
 fn lacks(fault: &FaultTemplate, subject: &dyn Subject) -> Option<&'static str> {
     let announcement = subject.reader().and_then(|it| it.boot_announcement());
-    (fault.may_be("detectable", &true) && announcement.is_none())
+    let server = subject.native_server().filter(|it| it.features().refuses_old_copies);
+    (fault.may_be("detectable", &true) && announcement.is_none() && server.is_none())
         .then_some("the detection of old copies of a disk")
 }
 

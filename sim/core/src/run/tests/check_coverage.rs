@@ -215,6 +215,7 @@ fn every_check_makes_comparisons_in_a_run_with_faults() {
             CONTRACT,
             EXPECTATION,
             OPERATOR,
+            MUTUAL_EXCLUSION,
             UNEXPLAINED_HALT,
             FENCING_AUDIT,
         ]

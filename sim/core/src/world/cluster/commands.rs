@@ -39,6 +39,7 @@ impl DynCluster<'_> {
         let (input, effect, fault) = match command {
             Command::Campaign(fault) => (Input::Campaign, Effect::Campaign, fault),
             Command::Snapshot(fault) => (Input::Snapshot, Effect::Snapshot, fault),
+            Command::Task(task) => return self.step(node, Input::Task(&task)),
             Command::Operator(index, fault) => {
                 return self.step_tracked_request(node, index, fault);
             }

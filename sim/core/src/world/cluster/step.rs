@@ -41,6 +41,9 @@ impl DynCluster<'_> {
         }
         let mut outputs = std::mem::take(&mut self.machines.output_buffer);
         self.call_process(node, input, &mut outputs);
+        if self.config.server.is_some() {
+            self.machines.collect_tasks(node);
+        }
         if self.storage_checks.injected.has_divergence() {
             divergence::follow(self, node);
         }

@@ -8,6 +8,7 @@ use synod_adapter::time::Instant;
 
 use crate::world::cluster::DynCluster;
 use crate::world::machine::Machine;
+use crate::world::operator::goal::nodes_of;
 use crate::world::operator::log::DiskIdentity;
 
 /// A member, and the number of boots of its machine at some time.
@@ -24,6 +25,10 @@ pub(in crate::world) struct KnownBoots {
 impl KnownBoots {
     pub fn on_announcement(&mut self, (member, boot): MemberBoot) {
         self.heard.insert(member, boot);
+    }
+
+    pub fn store(&mut self, boots: &[MemberBoot]) {
+        self.stored.extend(boots.iter().copied());
     }
 
     /// Counts the announcements as stored once `machine` has no work left.
@@ -82,4 +87,28 @@ pub(super) fn why_undetectable(
     let mut voters = earlier.map(|it| &it.voters[..]).chain(log.possible());
     let is_known = voters.all(|voters| voters != [member] && voters.iter().all(is_witness));
     (!is_known).then_some("not every other voter has stored a later boot of its member")
+}
+
+/// Returns a quorum of the latest voters that is no quorum of any possible voters without `copy`, if
+/// quorums are audited.
+pub(super) fn quorum_that_needs(cluster: &DynCluster<'_>, copy: Node) -> Option<Vec<Node>> {
+    let (budget, log) = (cluster.budget(), &cluster.membership.log);
+    cluster
+        .config
+        .subject
+        .quorums(&cluster.config.setup)
+        .first()?;
+    let possible = Vec::from_iter(log.possible().flat_map(|it| budget.quorums_of(it)));
+    let needs_copy = |nodes: &Vec<Node>| {
+        possible.iter().all(|quorum| {
+            quorum
+                .iter()
+                .any(|it| it.node == copy || !nodes.contains(&it.node))
+        })
+    };
+    budget
+        .quorums_of(&log.latest().voters)
+        .iter()
+        .map(|it| nodes_of(it))
+        .find(needs_copy)
 }

@@ -5,6 +5,7 @@ use std::ops::{Index, IndexMut};
 use synod_adapter::assumptions::Clocks;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Output, Process};
+use synod_adapter::server::{Task, TaskOutcome};
 use synod_adapter::time::Instant;
 use synod_check::panics::catch_panic;
 use synod_port::memory::MemoryOp;
@@ -43,6 +44,8 @@ pub(crate) struct Machines {
     pub output_buffer: Vec<Output>,
     /// The same for the stores and flushes of every step.
     pub memory_buffer: Vec<MemoryOp>,
+    /// The tasks that the current event has finished.
+    pub finished_tasks: Vec<(Task, TaskOutcome)>,
 }
 
 impl Index<Node> for Machines {
@@ -68,6 +71,7 @@ impl Machines {
             past_bug_counts: BugCounts::default(),
             output_buffer: Vec::new(),
             memory_buffer: Vec::new(),
+            finished_tasks: Vec::new(),
         }
     }
 
@@ -78,6 +82,13 @@ impl Machines {
             &mut self.machines[usize::from(node.0)],
             &mut self.memory_buffer,
         )
+    }
+
+    /// Collects the tasks that the last step of `node` has finished.
+    pub fn collect_tasks(&mut self, node: Node) {
+        if let Some(process) = &mut self.machines[usize::from(node.0)].process {
+            process.finished_tasks(&mut self.finished_tasks);
+        }
     }
 
     /// Creates machines with freshly formatted disks.
@@ -100,7 +111,9 @@ impl Machines {
             disk.set_guarantees(assumptions.disks);
             let clock = plan.clocks.get(usize::from(node.0)).copied();
             let clock = Clock::new(clock.unwrap_or_default(), assumptions.clocks);
-            Machine::with_disk(disk, clock, deployment.version)
+            let mut machine = Machine::with_disk(disk, clock, deployment.version);
+            machine.banished = config.starts_off(node);
+            machine
         };
         Self::new(config.replicas().map(machine).collect())
     }
@@ -134,6 +147,7 @@ impl Machines {
             let clock = Clock::new(plan::Clock::default(), Clocks::ANY);
             let mut machine = Machine::with_disk(disk, clock, original.version);
             machine.boot = original.boot;
+            machine.joining.clone_from(&original.joining);
             machine.banished = !survives;
             machine
         });

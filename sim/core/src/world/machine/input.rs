@@ -2,6 +2,7 @@
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::Now;
+use synod_adapter::server::Task;
 use synod_adapter::time::Span;
 use synod_port::files::{DiskError, DiskOk, OpId};
 
@@ -41,6 +42,7 @@ pub(crate) enum Command {
     Snapshot(FaultNumber),
     /// The command at this index of `Operator::commands`.
     Operator(usize, FaultNumber),
+    Task(Task),
 }
 
 /// A step that has begun and has not finished.

@@ -34,7 +34,7 @@ impl<'a, 'o> CommandSender<'a, 'o> {
         ctx.draw_for(self.fault, Node(0), Topic::Operator, bound)
     }
 
-    fn draw_index(&mut self, length: usize) -> usize {
+    pub fn draw_index(&mut self, length: usize) -> usize {
         let index = self.draw(length as u64);
         usize::try_from(index).expect("the index is below a `usize`")
     }

@@ -38,7 +38,10 @@ impl MembershipLog {
     pub(in crate::world) fn new(config: &RunConfig) -> Self {
         let founders = config.plan.cluster.founders();
         let voters = founders.iter().copied().map(Member::founder).collect();
-        let version = *config.subject.versions().start();
+        let version = match config.server {
+            Some(_) => config.initial_version(founders[0]),
+            None => *config.subject.versions().start(),
+        };
         let disk = |node| {
             if founders.contains(&node) {
                 DiskIdentity::Of(Member::founder(node))
@@ -51,7 +54,10 @@ impl MembershipLog {
             configurations: vec![Configuration::new(0, version, voters, Vec::new())],
             complete: 0,
             disks: config.replicas().map(disk).collect(),
-            shut_down: 0,
+            shut_down: config
+                .replicas()
+                .map(|it| u16::from(config.starts_off(it)) << it.0)
+                .sum(),
             founders,
         }
     }

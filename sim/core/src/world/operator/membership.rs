@@ -22,7 +22,7 @@ use crate::world::machine::State;
 pub(in crate::world) struct MemberChanges {
     pub(super) goal: Option<Goal>,
     /// The machines that are to be wiped, each with the fault that asked for it.
-    replacements: Vec<(Node, FaultNumber)>,
+    pub(super) replacements: Vec<(Node, FaultNumber)>,
 }
 
 impl MemberChanges {
@@ -152,7 +152,7 @@ impl MemberChanges {
     }
 
     /// Formats the disk of `node` for a new member, and starts the newest software on it.
-    fn replace_disk(
+    pub(super) fn replace_disk(
         &mut self,
         cluster: &mut DynCluster<'_>,
         upgrades: &mut Upgrades,
@@ -251,7 +251,7 @@ fn may_wipe(budget: &Budget<'_>, node: Node) -> bool {
 }
 
 /// Returns whether a majority of `voters`, not counting `lost`, has an intact disk.
-fn has_intact_majority(budget: &Budget<'_>, voters: &[Member], lost: Node) -> bool {
+pub(super) fn has_intact_majority(budget: &Budget<'_>, voters: &[Member], lost: Node) -> bool {
     let is_intact = |voter: &&Member| voter.node != lost && budget.is_intact(**voter);
     voters.iter().filter(is_intact).count() > voters.len() / 2
 }
@@ -264,10 +264,14 @@ fn shut_down_if_unneeded(cluster: &mut DynCluster<'_>, node: Node, goal: &Goal) 
         && !log.is_needed(member)
         && !log.is_shut_down(node)
     {
-        let action = format_args!("powers off the removed machine");
-        cluster.ctx.trace(node, "operator", action);
-        cluster.lifecycle().stop_process(node, goal.fault);
-        cluster.machines[node].banished = true;
-        cluster.membership.log.set_shut_down(node, true);
+        power_off(cluster, node, goal.fault);
     }
+}
+
+pub(super) fn power_off(cluster: &mut DynCluster<'_>, node: Node, fault: FaultNumber) {
+    let action = format_args!("powers off the removed machine");
+    cluster.ctx.trace(node, "operator", action);
+    cluster.lifecycle().stop_process(node, fault);
+    cluster.machines[node].banished = true;
+    cluster.membership.log.set_shut_down(node, true);
 }

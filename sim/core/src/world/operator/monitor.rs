@@ -94,7 +94,9 @@ pub(in crate::world) struct MembershipMonitor {
 impl MembershipMonitor {
     pub fn new(config: &RunConfig) -> Self {
         Self {
-            is_active: config.plan.uses_operator() || config.boot_announcement.is_some(),
+            is_active: config.plan.uses_operator()
+                || config.boot_announcement.is_some()
+                || config.server.is_some_and(|it| it.refuses_old_copies),
             log: MembershipLog::new(config),
             results: ResultChecker::default(),
             replicas: config.replicas().map(|_| ReplicaView::default()).collect(),
@@ -271,7 +273,7 @@ impl MembershipMonitor {
     }
 
     /// Adds the news in `status` to the log. Returns whether an epoch has begun or completed.
-    fn record_configuration(
+    pub(super) fn record_configuration(
         &mut self,
         ctx: &mut Context<'_>,
         trackers: &mut Trackers,

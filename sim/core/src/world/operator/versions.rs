@@ -18,7 +18,7 @@ use crate::world::counters::Effect;
 #[derive(Clone, Debug)]
 pub(in crate::world) struct Upgrades {
     /// The cluster version to reach, with the fault that asked for it.
-    version_goal: Option<(u32, FaultNumber)>,
+    pub(super) version_goal: Option<(u32, FaultNumber)>,
     /// The oldest software that a rollback may install.
     pub oldest_safe: u32,
     /// For each machine, the newest software that it has ever had.

@@ -83,6 +83,7 @@ fn copy_process(kernel: &mut Kernel, id: ProcessId, memory: Memory) -> ProcessId
     }
     kernel.tasks.add_process(Process {
         parent: Some(id),
+        origin: parent.origin.or(Some(id)),
         umask: parent.umask,
         actions: parent.actions.clone(),
         ..Process::new(

@@ -136,7 +136,7 @@ pub(super) fn write(
             return or_wait(add(counter, u64::from_le_bytes(bytes)), blocks).map(|()| 8);
         }
         Object::Log => kernel.effects.push(Effect::Log(
-            call.process,
+            kernel.tasks.origin_of(call.process),
             call.memory.gather(buffers, 0, length)?,
         )),
         Object::Host(_) | Object::Epoll(_) => return Err(EINVAL.into()),

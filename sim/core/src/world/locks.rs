@@ -1,0 +1,131 @@
+//! Clients that compete for the locks of an unmodified server. Each `lock` fault has a lock of its own.
+//!
+//! The clients know when the holder's time to live ends. They aim requests at the moments just before,
+//! and draw renewals that add little to it.
+
+mod checker;
+
+use std::collections::BTreeMap;
+
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::server::{LockAction, LockRequest, Task, TaskOutcome};
+use synod_adapter::time::Span;
+use synod_scenario::choices::Topic;
+
+pub(crate) use self::checker::LockChecker;
+use super::cluster::DynCluster;
+use super::config::RunConfig;
+use super::machine::Command;
+use super::scheduled_event::ScheduledEvent;
+
+/// The number of requests for one lock.
+const REQUESTS: u16 = 16;
+
+#[derive(Clone, Copy, Debug)]
+struct Contest {
+    ttl: Span,
+    sent: u16,
+    /// The owner whose renewal is unanswered. That renewal could undo a later one, so there is none.
+    renewing: Option<u16>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct LockClients {
+    contests: BTreeMap<FaultNumber, Contest>,
+    pub checker: LockChecker,
+}
+
+impl LockClients {
+    pub fn new(config: &RunConfig) -> Self {
+        let mut checker = LockChecker::default();
+        config
+            .plan
+            .clocks
+            .iter()
+            .for_each(|it| checker.allow_for_drift(it.drift));
+        Self {
+            contests: BTreeMap::new(),
+            checker,
+        }
+    }
+}
+
+pub(super) fn start(cluster: &mut DynCluster<'_>, lock: FaultNumber, ttl: Span) {
+    if cluster.config.server.is_some_and(|it| it.has_locks) {
+        cluster.locks.contests.entry(lock).or_insert(Contest {
+            ttl,
+            sent: 0,
+            renewing: None,
+        });
+        send_next(cluster, lock);
+    }
+}
+
+/// Sends one request for `lock` to a random member, and schedules the next.
+pub(super) fn send_next(cluster: &mut DynCluster<'_>, lock: FaultNumber) {
+    let (now, LockClients { contests, checker }) = (cluster.ctx.now, &mut cluster.locks);
+    let Some(contest) = contests
+        .get_mut(&lock)
+        .filter(|it| it.sent < REQUESTS && !cluster.nemesis.is_healed())
+    else {
+        return;
+    };
+    contest.sent += 1;
+    let mut draw = |bound: u64| {
+        cluster
+            .ctx
+            .draw_for(lock, Node(0), Topic::Operator, bound.max(1))
+    };
+    let holder = checker.holder(lock, now);
+    let (action, owner, ttl) = match (holder, draw(8)) {
+        (Some((owner, _)), 0) => (LockAction::Release, owner, Span(0)),
+        (Some((owner, left)), 1..=3) if contest.renewing != Some(owner) => {
+            contest.renewing = Some(owner);
+            (
+                LockAction::Renew,
+                owner,
+                left + Span(draw(contest.ttl.0) >> draw(4)),
+            )
+        }
+        _ => (LockAction::Acquire, contest.sent, contest.ttl),
+    };
+    let pause = match (holder, draw(2)) {
+        (Some((_, left)), 0) => left.0 - (draw(left.0) >> draw(6)),
+        _ => draw(contest.ttl.0 / 2) >> draw(6),
+    };
+    let voters = &cluster.membership.log.latest().voters;
+    let node = voters[draw(voters.len() as u64) as usize].node;
+    let request = LockRequest {
+        lock,
+        action,
+        owner,
+        ttl,
+        sent: now,
+    };
+    checker.on_request(&request);
+    cluster
+        .ctx
+        .schedule_after(Span(pause), ScheduledEvent::Lock(lock));
+    cluster.send_command(node, Command::Task(Task::Lock(request)));
+}
+
+pub(super) fn on_outcome(
+    cluster: &mut DynCluster<'_>,
+    request: &LockRequest,
+    outcome: TaskOutcome,
+) {
+    if let Some(contest) = cluster.locks.contests.get_mut(&request.lock)
+        && request.action == LockAction::Renew
+        && outcome != TaskOutcome::Unknown
+    {
+        contest.renewing.take_if(|it| *it == request.owner);
+    }
+    if outcome == TaskOutcome::Done {
+        cluster.ctx.fault_counts.credit(request.lock);
+        *cluster.ctx.counters.named.entry("lock").or_default() += 1;
+    }
+    cluster
+        .locks
+        .checker
+        .on_outcome(request, outcome, cluster.ctx.now);
+}

@@ -1,0 +1,129 @@
+//! Runs the operator's commands as further processes on a replica's machine.
+
+use synod_adapter::server::{AdminCommand, Task, TaskOutcome};
+use synod_adapter::{Output, Span};
+
+use crate::error::RunnerError;
+use crate::kernel::tasks::{Exit, ProcessId};
+use crate::kernel::{Kernel, fs};
+use crate::server_file::placeholders::Placeholders;
+use crate::server_log::ServerLog;
+use crate::trial;
+
+/// The time for a command whose outcome nothing awaits, in maximum election timeouts.
+const TIMEOUT_ELECTIONS: u64 = 8;
+/// Beyond this many running commands, such a command is dropped.
+const RUNNING_MAX: usize = 4;
+
+struct RunningCommand {
+    key: &'static str,
+    process: ProcessId,
+    /// On the kernel's clock.
+    deadline: u64,
+    task: Option<Task>,
+    log: ServerLog,
+}
+
+/// The commands that run in one boot of a machine.
+#[derive(Default)]
+pub(crate) struct AdminCommands {
+    running: Vec<RunningCommand>,
+    pub finished: Vec<(Task, TaskOutcome)>,
+}
+
+fn note(text: impl std::fmt::Display) -> Output {
+    Output::Note(format!("(operator) {text}"))
+}
+
+impl AdminCommands {
+    /// Starts `command` on the machine of `local`. With a `timeout`, it is a [`Task`].
+    pub fn start(
+        &mut self,
+        kernel: &mut Kernel,
+        local: Placeholders<'_>,
+        (command, timeout): (AdminCommand, Option<Span>),
+        out: &mut Vec<Output>,
+    ) -> Result<(), RunnerError> {
+        let task = timeout.map(|it| Task::Admin(command, it));
+        let (key, Some(template)) = local.file.operator.of(command) else {
+            // A server without `raise-version` raises its version by itself.
+            self.finished.extend(task.map(|it| (it, TaskOutcome::Done)));
+            return Ok(());
+        };
+        if task.is_none() && self.running.len() >= RUNNING_MAX {
+            return Ok(());
+        }
+        let target = Placeholders {
+            node: command.target().unwrap_or(local.node),
+            ..local
+        };
+        let process = kernel.start(&target.program(template)?)?;
+        fs::TEMPORARY.clone_into(&mut kernel.tasks[process].working_directory);
+        out.push(match command.target() {
+            Some(node) => note(format_args!("runs `{key}` for {node}")),
+            None => note(format_args!("runs `{key}`")),
+        });
+        let timeout = timeout.map_or(
+            local.setup.knobs.election_timeout.1.0 * TIMEOUT_ELECTIONS,
+            |it| it.0,
+        );
+        let deadline = kernel.now() + timeout * local.clock_speed();
+        self.running.push(RunningCommand {
+            key,
+            process,
+            deadline,
+            task,
+            log: ServerLog::default(),
+        });
+        Ok(())
+    }
+
+    /// Logs the output of `process`. Returns `false` if that is no command.
+    pub fn on_output(&mut self, process: ProcessId, bytes: &[u8], out: &mut Vec<Output>) -> bool {
+        let command = self.running.iter_mut().find(|it| it.process == process);
+        command
+            .map(|it| out.extend(it.log.push(bytes).iter().map(note)))
+            .is_some()
+    }
+
+    /// Ends the commands that have exited or are overdue. Returns whether there was one.
+    pub fn collect(
+        &mut self,
+        kernel: &mut Kernel,
+        out: &mut Vec<Output>,
+    ) -> Result<bool, RunnerError> {
+        let is_over = |it: &mut RunningCommand| {
+            kernel.tasks.exit_of(it.process).is_some() || kernel.now() >= it.deadline
+        };
+        let over = Vec::from_iter(self.running.extract_if(.., is_over));
+        let has_news = !over.is_empty();
+        for RunningCommand {
+            key,
+            process,
+            task,
+            mut log,
+            ..
+        } in over
+        {
+            let exit = kernel.tasks.exit_of(process);
+            kernel.tasks.kill_family(process);
+            out.extend(log.push(b"\n").iter().map(note));
+            let end = exit.map_or("was interrupted".to_owned(), |it| it.to_string());
+            out.push(note(format_args!("`{key}` {end}")));
+            let outcome = if exit == Some(Exit::Status(0)) {
+                trial::note(|it| drop(it.commands.insert(key, Ok(()))));
+                TaskOutcome::Done
+            } else {
+                log.check_refusals(kernel)?;
+                trial::note_failed_command(key, format!("{end}:\n{}", log.excerpt()));
+                TaskOutcome::Unknown
+            };
+            self.finished.extend(task.map(|it| (it, outcome)));
+        }
+        Ok(has_news)
+    }
+
+    pub fn deadline(&self) -> Option<u64> {
+        self.running.iter().map(|it| it.deadline).min()
+    }
+}
