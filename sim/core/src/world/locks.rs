@@ -20,11 +20,15 @@ use super::scheduled_event::ScheduledEvent;
 
 /// The number of requests for one lock.
 const REQUESTS: u16 = 16;
+/// The shortest time between two attempts to take a lock that is about to expire.
+const PAUSE_MIN: Span = Span::from_millis(20);
 
 #[derive(Clone, Copy, Debug)]
 struct Contest {
     ttl: Span,
     sent: u16,
+    /// Whether the clients let the current time to live run out, and only try to take the lock.
+    awaits_expiry: bool,
     /// The owner whose renewal is unanswered. That renewal could undo a later one, so there is none.
     renewing: Option<u16>,
 }
@@ -55,6 +59,7 @@ pub(super) fn start(cluster: &mut DynCluster<'_>, lock: FaultNumber, ttl: Span) 
         cluster.locks.contests.entry(lock).or_insert(Contest {
             ttl,
             sent: 0,
+            awaits_expiry: false,
             renewing: None,
         });
         send_next(cluster, lock);
@@ -77,21 +82,28 @@ pub(super) fn send_next(cluster: &mut DynCluster<'_>, lock: FaultNumber) {
             .draw_for(lock, Node(0), Topic::Operator, bound.max(1))
     };
     let holder = checker.holder(lock, now);
-    let (action, owner, ttl) = match (holder, draw(8)) {
+    let (action, owner, ttl) = match (holder.filter(|_| !contest.awaits_expiry), draw(8)) {
         (Some((owner, _)), 0) => (LockAction::Release, owner, Span(0)),
-        (Some((owner, left)), 1..=3) if contest.renewing != Some(owner) => {
+        (Some((owner, left)), 1..=6) if contest.renewing != Some(owner) => {
             contest.renewing = Some(owner);
             (
                 LockAction::Renew,
                 owner,
-                left + Span(draw(contest.ttl.0) >> draw(4)),
+                left + Span(draw(contest.ttl.0) >> draw(3)),
             )
         }
         _ => (LockAction::Acquire, contest.sent, contest.ttl),
     };
-    let pause = match (holder, draw(2)) {
-        (Some((_, left)), 0) => left.0 - (draw(left.0) >> draw(6)),
-        _ => draw(contest.ttl.0 / 2) >> draw(6),
+    contest.awaits_expiry = holder.is_some() && (contest.awaits_expiry || draw(3) != 0);
+    let pause = match holder {
+        // A renewal that the server has ignored shows just after the old time to live.
+        Some((_, left)) if contest.awaits_expiry && action == LockAction::Renew => {
+            left.0.midpoint(ttl.0)
+        }
+        Some((_, left)) if contest.awaits_expiry => (left.0 - left.0 / 4).max(PAUSE_MIN.0),
+        Some((_, left)) => draw(left.0),
+        None if draw(4) == 0 => 0,
+        None => draw(contest.ttl.0),
     };
     let voters = &cluster.membership.log.latest().voters;
     let node = voters[draw(voters.len() as u64) as usize].node;
