@@ -91,10 +91,13 @@ impl ServerLog {
                 .position(|it| it.starts_with("thread '") && it.contains(" panicked at "))
         };
         let of_java = || {
-            self.recent
+            let is_frame = |it: &String| it.starts_with(" at ");
+            let end = self
+                .recent
                 .iter()
-                .rposition(|it| it.starts_with("Caused by: "))
-                .filter(|at| last - at <= TAIL_LINES)
+                .rposition(is_frame)
+                .filter(|at| last - at <= TAIL_LINES)?;
+            self.recent.iter().take(end).rposition(|it| !is_frame(it))
         };
         of_go
             .or_else(of_java)
@@ -163,4 +166,30 @@ pub(crate) fn printable(bytes: &[u8]) -> String {
     String::from_iter(first.chain(rest))
         .trim_end()
         .replace(char::is_control, " ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_cause_of_an_exit_precedes_its_stack_trace() {
+        let frames = "\tat a.B.c(B.java:1)\n".repeat(30);
+        for (output, cause) in [
+            (format!("a.Error: x\n{frames}exiting\n"), "a.Error: x"),
+            (
+                format!("a.Error\n{frames}Caused by: y\n{frames}\t... 4 more\n"),
+                "Caused by: y",
+            ),
+            (
+                format!("a.Error\n{frames}{}last\n", "line\n".repeat(20)),
+                "last",
+            ),
+            ("panic: z\ngoroutine 1\n".to_owned(), "panic: z"),
+        ] {
+            let mut log = ServerLog::default();
+            log.push(output.as_bytes());
+            assert_eq!(log.cause(), cause);
+        }
+    }
 }

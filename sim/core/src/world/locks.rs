@@ -20,7 +20,9 @@ use super::scheduled_event::ScheduledEvent;
 
 /// The number of requests for one lock.
 const REQUESTS: u16 = 16;
-/// The shortest time between two attempts to take a lock that is about to expire.
+/// The first attempt to take a lock that is left to expire precedes its end by at most this time.
+const LEAD_MAX: Span = Span::from_millis(80);
+/// The shortest time between two such attempts.
 const PAUSE_MIN: Span = Span::from_millis(20);
 
 #[derive(Clone, Copy, Debug)]
@@ -89,18 +91,21 @@ pub(super) fn send_next(cluster: &mut DynCluster<'_>, lock: FaultNumber) {
             (
                 LockAction::Renew,
                 owner,
-                left + Span(draw(contest.ttl.0) >> draw(3)),
+                left + Span(draw(contest.ttl.0) >> draw(4)),
             )
         }
         _ => (LockAction::Acquire, contest.sent, contest.ttl),
     };
     contest.awaits_expiry = holder.is_some() && (contest.awaits_expiry || draw(3) != 0);
     let pause = match holder {
-        // A renewal that the server has ignored shows just after the old time to live.
-        Some((_, left)) if contest.awaits_expiry && action == LockAction::Renew => {
-            left.0.midpoint(ttl.0)
+        Some((_, left)) if contest.awaits_expiry => {
+            let left = if action == LockAction::Renew {
+                ttl
+            } else {
+                left
+            };
+            (left.0 - (left.0 / 3).min(LEAD_MAX.0)).max(PAUSE_MIN.0)
         }
-        Some((_, left)) if contest.awaits_expiry => (left.0 - left.0 / 4).max(PAUSE_MIN.0),
         Some((_, left)) => draw(left.0),
         None if draw(4) == 0 => 0,
         None => draw(contest.ttl.0),
