@@ -24,6 +24,7 @@ mod run_binary;
 mod scenario_warnings;
 mod schemas;
 mod script_steps;
+mod server_operator;
 mod servers;
 mod stdout_errors;
 mod test_macro;

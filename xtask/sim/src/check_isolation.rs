@@ -122,7 +122,9 @@ mod tests {
             "terms",
             "votes",
         ];
-        for check in synod_core::run::checks().filter(|it| !of_other_engines.contains(it)) {
+        // Only unmodified servers have locks.
+        let is_own = |it: &&str| !of_other_engines.contains(it) && *it != "mutual-exclusion";
+        for check in synod_core::run::checks().filter(is_own) {
             let rows = ROWS.iter().filter(|row| row.0 == check).count();
             assert_eq!(
                 rows, 1,

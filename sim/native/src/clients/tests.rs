@@ -228,3 +228,18 @@ fn a_maelstrom_node_gets_init_first_and_then_integers() {
     exchange(r#"{"dest":"lin-kv","body":{}}"#);
     assert_eq!(unrecognised::take(), [r#"{"dest":"lin-kv","body":{}}"#]);
 }
+
+#[test]
+fn the_last_reply_of_a_pipeline_counts() {
+    let rules = RESP.replace("GET {key}", "MULTI ; GET {key} ; EXEC");
+    let (request, reply) = exchange(&rules, Action::Get, "+OK\r\n+QUEUED\r\n*1\r\n$1\r\nx\r\n");
+    assert!(
+        request.starts_with("*1\r\n$5\r\nMULTI\r\n*2\r\n") && request.ends_with("EXEC\r\n"),
+        "{request}"
+    );
+    assert_eq!(reply, done(Return::Value(Some(b"x"[..].into()))));
+    assert_eq!(
+        exchange(&rules, Action::Get, "+OK\r\n+QUEUED\r\n").1,
+        refused(Refusal::Retry(None))
+    );
+}
