@@ -169,6 +169,13 @@ fn blocking_calls_give_the_results_of_linux() {
 }
 
 #[test]
+fn a_null_path_is_a_bad_address() {
+    assert_same_as_linux(&shell(
+        r#"perl -e '$b = " " x 256; print "> ", syscall(262, 0, 0, $b, 0), " $!\n"'"#,
+    ));
+}
+
+#[test]
 fn processes_and_signals_behave_as_on_linux() {
     assert_same_as_linux(&shell(
         r#"trap 'echo "> caught"' USR1; kill -USR1 $$

@@ -4,7 +4,7 @@ use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use nix::errno::Errno::{EACCES, EINVAL, ENOENT, ENOTDIR, EROFS};
+use nix::errno::Errno::{EACCES, EFAULT, EINVAL, ENOENT, ENOTDIR, EROFS};
 
 use super::paths::{self, PathAt};
 use super::system;
@@ -119,6 +119,10 @@ impl Status {
 }
 
 pub(super) fn stat(kernel: &Kernel, call: &Call, path: PathAt, buffer: u64, flags: i32) -> Outcome {
+    // Rust's standard library probes for `statx` with a null path, which glibc passes on to this call.
+    if path.1 == 0 && flags & libc::AT_EMPTY_PATH == 0 {
+        return Err(EFAULT.into());
+    }
     let it = Status::of(kernel, call, path, flags)?;
     let record = Record::new()
         .words(&[it.device as u64, it.inode, it.links.into()])
