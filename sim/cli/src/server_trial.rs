@@ -72,7 +72,7 @@ pub(crate) fn check() -> Result<(), CommandError> {
     let Some(failure) = failure else {
         if let Some(steps) = operator_steps(subject) {
             let failure;
-            (trial, failure) = observe(&format!("{text}{steps}"))?;
+            (trial, failure) = observe(&format!("{text}[end]\ntime = '120s'\n{steps}"))?;
             trial.warnings.extend(failure.map(|it| {
                 format!(
                     "a run with the operator's commands and no faults fails: {}",

@@ -1,5 +1,6 @@
 //! One boot of a replica: passes the simulator's inputs to a kernel, and its effects back.
 
+use synod_adapter::log_event::LogEvent;
 use synod_adapter::membership::{Deployment, OperatorCommand};
 use synod_adapter::server::{AdminCommand, Task, TaskOutcome};
 use synod_adapter::{DiskOp, Input, Node, Now, Output, Process, Setup};
@@ -83,6 +84,11 @@ impl Process for Replica {
         Some((deadline - UPTIME).div_ceil(machine.clock_speed))
     }
 
+    fn log_events(&mut self, into: &mut Vec<LogEvent>) {
+        let term = self.machine.as_mut().and_then(|it| it.new_term.take());
+        into.extend(term.map(LogEvent::Leader));
+    }
+
     fn finished_tasks(&mut self, into: &mut Vec<(Task, TaskOutcome)>) {
         if let Some(machine) = &mut self.machine {
             into.append(&mut machine.commands.finished);
@@ -109,6 +115,8 @@ struct Machine {
     log: ServerLog,
     client_log: ServerLog,
     role: Role,
+    /// The term in which the replica has started to lead, until that is reported.
+    new_term: Option<u64>,
     clock_speed: u64,
     /// On the kernel's clock.
     deadline: Option<u64>,
@@ -134,6 +142,7 @@ impl Machine {
             log: ServerLog::default(),
             client_log: ServerLog::default(),
             role: Role::Follower,
+            new_term: None,
             clock_speed: placeholders.clock_speed(),
             deadline: None,
             is_ready: false,
@@ -240,9 +249,11 @@ impl Machine {
                             self.server.file.leader.as_ref(),
                             now.wall.saturating_sub(EPOCH) / MILLISECOND,
                         );
-                        self.role = patterns
-                            .and_then(|it| Role::announced_by(&line, it, time))
-                            .unwrap_or(self.role);
+                        let announced = patterns.and_then(|it| Role::announced_by(&line, it, time));
+                        self.role = announced.unwrap_or(self.role);
+                        if let Some(Role::Leader(term)) = announced {
+                            self.new_term = Some(term);
+                        }
                         trial::note(|it| it.has_led |= matches!(self.role, Role::Leader(_)));
                         out.push(Output::Note(line));
                     }

@@ -8,6 +8,7 @@ use std::{fs, io};
 
 use synod_adapter::assumptions::majorities;
 use synod_adapter::ids::REPLICAS_MAX;
+use synod_adapter::log_event::LogEventKind;
 use synod_adapter::membership::Deployment;
 use synod_adapter::process::MISUSE_PREFIX;
 use synod_adapter::server::{Features, NativeServer, TrialReport};
@@ -447,6 +448,14 @@ impl Subject for Server {
 
     fn tolerates(&self, fault: &str) -> bool {
         FaultClass::of(fault).is_none_or(|class| self.0.file.tolerates.contains(&class))
+    }
+
+    fn log_events(&self) -> &'static [LogEventKind] {
+        if self.0.file.has_one_leader_per_term() {
+            &[LogEventKind::Leader]
+        } else {
+            &[]
+        }
     }
 
     fn reader(&self) -> Option<&'static dyn Reader> {

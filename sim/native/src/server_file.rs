@@ -143,6 +143,13 @@ pub(crate) struct ServerFile {
 }
 
 impl ServerFile {
+    pub fn has_one_leader_per_term(&self) -> bool {
+        self.leader
+            .as_ref()
+            .and_then(|it| it.one_per_term.as_deref())
+            == Some(&true)
+    }
+
     pub fn commands(&self) -> impl Iterator<Item = &Template> {
         let of_clients = self.client.command.iter().chain(&self.client.model);
         [&self.command]
@@ -208,7 +215,7 @@ impl FaultClass {
     }
 }
 
-/// Patterns for lines of standard output and standard error. They only aim faults, and no check relies on them.
+/// Patterns for lines of standard output and standard error. They aim faults.
 #[derive(Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
@@ -219,6 +226,9 @@ pub(crate) struct LeaderPatterns {
     pub follows: Option<Pattern>,
     /// The replica has started an election. Groups are as in `leads`.
     pub campaigns: Option<Pattern>,
+    /// Whether the `one-leader` check fails a run in which two replicas log `leads` with the same term.
+    #[serde(rename = "one-per-term")]
+    pub one_per_term: Option<Placed<bool>>,
 }
 
 /// Patterns see an HTTP reply as its status code, a space and its body. They see a RESP reply as `+OK`,

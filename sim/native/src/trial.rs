@@ -21,8 +21,8 @@ pub(crate) struct Observations {
     exchanges: Vec<String>,
     pub has_written: bool,
     pub has_led: bool,
-    /// For each key of `[operator]` that has run: whether it has succeeded, or else its most detailed failure.
-    pub commands: BTreeMap<&'static str, Result<(), String>>,
+    /// For each key of `[operator]` that has failed since its last success, the most detailed failure.
+    pub failed_commands: BTreeMap<&'static str, String>,
 }
 
 /// Calls `update` if a trial is running.
@@ -32,9 +32,8 @@ pub(crate) fn note(update: impl FnOnce(&mut Observations)) {
 
 pub(crate) fn note_failed_command(key: &'static str, failure: String) {
     note(|it| {
-        if let Err(earlier) = it.commands.entry(key).or_insert(Err(String::new()))
-            && earlier.len() < failure.len()
-        {
+        let earlier = it.failed_commands.entry(key).or_default();
+        if earlier.len() < failure.len() {
             *earlier = failure;
         }
     });
@@ -79,10 +78,10 @@ pub(crate) fn observe(file: &ServerFile, run: &mut dyn FnMut()) -> TrialReport {
             .warnings
             .push("no log line matched `leader.leads`, so faults may miss the leader".to_owned());
     }
-    for (key, result) in seen.commands {
-        report.warnings.extend(result.err().map(|it| {
-            format!("`operator.{key}` never succeeded in a run without faults. It {it}")
-        }));
+    for (key, failure) in seen.failed_commands {
+        report.warnings.push(format!(
+            "`operator.{key}` fails without faults, at once or when it is repeated. It {failure}"
+        ));
     }
     report
 }

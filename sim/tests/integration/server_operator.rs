@@ -26,6 +26,7 @@ join.state = ["founder", "joining-as-{id}"]
 upgrade.version = ["old", "new"]
 tolerates = ["kill", "power-loss", "rollback"]
 refuses-old-copies = true
+leader = { leads = 'started new founder r(\d)', one-per-term = true }
 [operator]
 add = "sh {folder}/admin.sh add {name}"
 remove = "sh {folder}/admin.sh remove {address}"
@@ -154,4 +155,10 @@ fn an_old_copy_must_not_vote_once_the_cluster_has_settled_with_a_later_boot() {
         0,
         &["does not restore the copy"],
     );
+}
+
+#[test]
+fn two_replicas_must_not_log_that_they_lead_in_one_term() {
+    replay("", "one-leader", 1, &["leads in term 1, in which"]);
+    replay("cluster.replicas = 1", "one-leader", 0, &[]);
 }

@@ -138,6 +138,12 @@ fn each_error_points_at_its_cause() {
             "'PUT",
             "does not send its {ttl-ms}",
         ),
+        (
+            r"(\d+)',",
+            "', one-per-term = true,",
+            "true",
+            "captures no term",
+        ),
         ("GET /", "/", "\"/{key}", "invalid HTTP request"),
     ] {
         let text = VALID.replace(old, new);

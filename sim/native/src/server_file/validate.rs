@@ -140,6 +140,17 @@ impl Validator<'_> {
                 "write a number from 1 to 1000",
             );
         }
+        if let Some(leader) = &file.leader
+            && let Some(flag) = leader.one_per_term.as_ref().filter(|it| ***it)
+        {
+            let has_group = leader.leads.0.captures_len() > 1;
+            self.require(
+                has_group,
+                flag.place(),
+                "`leads` captures no term",
+                r"add a group, as in 'leader in term (\d+)'",
+            );
+        }
         let mut taken = [OF_CLUSTER, OF_PEER, &[OTHERS, LOCAL]].concat();
         let pairs = file
             .join
