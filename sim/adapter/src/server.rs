@@ -144,6 +144,8 @@ pub struct TrialReport {
     pub exchanges: Vec<String>,
     /// The parts of the server file that had no effect.
     pub warnings: Vec<String>,
+    /// Whether an admin command has failed at every attempt. A warning has its output.
+    pub has_broken_command: bool,
 }
 
 /// Returns the server that this process tests, if there is one.

@@ -14,8 +14,10 @@ use synod_sweep::applicability::fit;
 use crate::failure_summary::section;
 use crate::terminal::{CommandError, invocation, warn};
 
-/// Returns a script that uses each command of the server's operator in a cluster of three, if it has any.
-fn operator_steps(subject: &dyn Subject) -> Option<String> {
+/// Returns a script that uses the server's admin commands and its lock, if it has any.
+fn further_steps(subject: &dyn Subject) -> Option<String> {
+    let has_three = subject.replicas().contains(&3);
+    let has_locks = subject.native_server()?.features().has_locks;
     let changes = [
         "reconfigure = { remove = 'r3' }",
         "expect = { voters = ['r1', 'r2'], within = '30s' }",
@@ -24,20 +26,21 @@ fn operator_steps(subject: &dyn Subject) -> Option<String> {
         "replace = 'r2'",
         "expect = { voters = 'all', within = '30s' }",
     ];
-    let parts: [(bool, &[&str]); 3] = [
+    let parts: [(bool, &[&str]); 4] = [
+        (has_locks, &["at = '1s'\nlock.ttl = '100ms'"; 4]),
         (
             subject.snapshots_when_asked(),
             &["at = '2s'\nsnapshot = 'r1'"],
         ),
         (
-            subject.transfers_leadership(),
+            subject.transfers_leadership() && has_three,
             &["at = '2s'\ntransfer = 'follower'"],
         ),
-        (subject.reconfigures(), &changes),
+        (subject.reconfigures() && has_three, &changes),
     ];
     let steps = parts.iter().filter(|it| it.0).flat_map(|it| it.1);
     let script = String::from_iter(steps.map(|it| format!("[[step]]\n{it}\n")));
-    (!script.is_empty() && subject.replicas().contains(&3)).then_some(script)
+    (!script.is_empty()).then_some(script)
 }
 
 /// Fails if the default engine is a server that does not work even without faults.
@@ -70,17 +73,21 @@ pub(crate) fn check() -> Result<(), CommandError> {
     };
     let (mut trial, failure) = observe(text)?;
     let Some(failure) = failure else {
-        if let Some(steps) = operator_steps(subject) {
-            let failure;
+        let mut failure = None;
+        if let Some(steps) = further_steps(subject) {
             (trial, failure) = observe(&format!("{text}[end]\ntime = '120s'\n{steps}"))?;
-            trial.warnings.extend(failure.map(|it| {
-                format!(
-                    "a run with the operator's commands and no faults fails: {}",
-                    untagged(&it)
-                )
-            }));
         }
         trial.warnings.iter().for_each(|it| warn(it));
+        if let Some(failure) = failure {
+            let message = format!(
+                "Synod's trial of the admin commands fails without faults: {}",
+                untagged(&failure)
+            );
+            if trial.has_broken_command {
+                return Err(CommandError::usage(message));
+            }
+            warn(&message);
+        }
         return Ok(());
     };
     Err(CommandError::usage(format!(

@@ -111,7 +111,10 @@ impl AdminCommands {
             let end = exit.map_or("was interrupted".to_owned(), |it| it.to_string());
             out.push(note(format_args!("`{key}` {end}")));
             let outcome = if exit == Some(Exit::Status(0)) {
-                trial::note(|it| drop(it.failed_commands.remove(key)));
+                trial::note(|it| {
+                    it.failed_commands.remove(key);
+                    it.successful_commands.insert(key);
+                });
                 TaskOutcome::Done
             } else {
                 log.check_refusals(kernel)?;

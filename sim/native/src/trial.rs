@@ -1,7 +1,7 @@
 //! Observes a run without faults for signs of a mistake in the server file.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use synod_adapter::server::TrialReport;
 
@@ -23,6 +23,9 @@ pub(crate) struct Observations {
     pub has_led: bool,
     /// For each key of `[operator]` that has failed since its last success, the most detailed failure.
     pub failed_commands: BTreeMap<&'static str, String>,
+    pub successful_commands: BTreeSet<&'static str>,
+    /// Whether a lock was granted, once a request for one has been answered.
+    pub has_locked: Option<bool>,
 }
 
 /// Calls `update` if a trial is running.
@@ -78,7 +81,11 @@ pub(crate) fn observe(file: &ServerFile, run: &mut dyn FnMut()) -> TrialReport {
             .warnings
             .push("no log line matched `leader.leads`, so faults may miss the leader".to_owned());
     }
+    if seen.has_locked == Some(false) {
+        report.warnings.push("`client.lock.acquire` never succeeded without faults, so `mutual-exclusion` may check nothing".to_owned());
+    }
     for (key, failure) in seen.failed_commands {
+        report.has_broken_command |= !seen.successful_commands.contains(key);
         report.warnings.push(format!(
             "`operator.{key}` fails without faults, at once or when it is repeated. It {failure}"
         ));

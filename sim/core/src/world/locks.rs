@@ -1,7 +1,7 @@
 //! Clients that compete for the locks of an unmodified server. Each `lock` fault has a lock of its own.
 //!
 //! The clients know when the holder's time to live ends. They aim requests at the moments just before,
-//! and draw renewals that add little to it.
+//! and draw renewals that add little to it. A holder prefers to act during a fault.
 
 mod checker;
 
@@ -77,13 +77,24 @@ pub(super) fn send_next(cluster: &mut DynCluster<'_>, lock: FaultNumber) {
     else {
         return;
     };
-    contest.sent += 1;
     let mut draw = |bound: u64| {
         cluster
             .ctx
             .draw_for(lock, Node(0), Topic::Operator, bound.max(1))
     };
     let holder = checker.holder(lock, now);
+    if let Some((_, left)) = holder
+        && !contest.awaits_expiry
+        && left > LEAD_MAX
+        && cluster.nemesis.last_disturbance(now) < now
+        && draw(6) != 0
+    {
+        let pause = Span(draw(left.0 / 3));
+        return cluster
+            .ctx
+            .schedule_after(pause, ScheduledEvent::Lock(lock));
+    }
+    contest.sent += 1;
     let (action, owner, ttl) = match (holder.filter(|_| !contest.awaits_expiry), draw(8)) {
         (Some((owner, _)), 0) => (LockAction::Release, owner, Span(0)),
         (Some((owner, left)), 1..=6) if contest.renewing != Some(owner) => {

@@ -4,11 +4,12 @@
 use nix::errno::Errno::EAGAIN;
 use synod_adapter::kit::client_codec::{self, Request};
 use synod_adapter::server::{LockAction, LockRequest, Task, TaskOutcome};
-use synod_adapter::{Action, Client, ClientReply, Output, Refusal, Session};
+use synod_adapter::{Action, Client, ClientReply, Output, Refusal, Session, Span};
 
 use super::meaning::{self, Meaning};
 use super::unrecognised::{self, SHOWN_CHARACTERS};
 use super::{reply, request};
+use crate::kernel::memory::MILLISECOND;
 use crate::kernel::net::socket::{Protocol, Socket, State};
 use crate::kernel::net::{Network, SocketId, address_of};
 use crate::server_file::ClientRules;
@@ -115,11 +116,12 @@ impl Connections {
                 .finished
                 .push((Task::Lock(*lock), TaskOutcome::Refused));
         }
+        let ttl = Span::from_millis(lock.ttl.0.div_ceil(MILLISECOND));
         out.push(lock_note(
             lock,
             &match lock.action {
-                LockAction::Acquire => format!("asks for the lock for {}", lock.ttl),
-                LockAction::Renew => format!("renews the lock for {}", lock.ttl),
+                LockAction::Acquire => format!("asks for the lock for {ttl}"),
+                LockAction::Renew => format!("renews the lock for {ttl}"),
                 LockAction::Release => "releases the lock".to_owned(),
             },
         ));
@@ -207,7 +209,11 @@ impl Connections {
                         lock,
                         &format!("gets {}", printable(reply.text().as_bytes())),
                     ));
-                    match meaning::of_lock(self.rules, lock.action, reply) {
+                    let outcome = meaning::of_lock(self.rules, lock.action, reply);
+                    trial::note(|it| {
+                        it.has_locked = it.has_locked.max(Some(outcome == Some(TaskOutcome::Done)))
+                    });
+                    match outcome {
                         Some(outcome) => self.finished.push((Task::Lock(*lock), outcome)),
                         None => unrecognised::record(&reply.status, &reply.body),
                     }

@@ -128,7 +128,7 @@ fn each_error_points_at_its_cause() {
         ),
         (
             "[client]",
-            "join.x = ['', '{x}']\n[client]",
+            "join.x = ['', '{x}']\nenv.X = '{x}'\n[client]",
             "{x}",
             "not a known placeholder",
         ),
@@ -143,6 +143,18 @@ fn each_error_points_at_its_cause() {
             "', one-per-term = true,",
             "true",
             "captures no term",
+        ),
+        (
+            "[client]",
+            "upgrade.x = ['a', 'b']\n[client]",
+            "'a'",
+            "nothing uses",
+        ),
+        (
+            "[client]",
+            "upgrade.x = ['a']\n[client]",
+            "['a']",
+            "two values",
         ),
         ("GET /", "/", "\"/{key}", "invalid HTTP request"),
     ] {

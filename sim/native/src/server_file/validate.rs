@@ -47,6 +47,12 @@ fn problem_of(error: &toml::de::Error) -> Problem {
         error.span(),
     ) {
         (Some((_, noun)), [name, known @ ..], Some(place)) => unknown(place, noun, name, known),
+        (_, _, Some(place)) if message.ends_with("an array of length 2") => Problem::at(
+            place,
+            "this key takes a list of two values",
+            "invalid here",
+            "write [first, second]",
+        ),
         _ => Problem::from_toml(error),
     }
 }
@@ -248,6 +254,20 @@ impl Validator<'_> {
             .chain(file.env.values())
         {
             used.extend(self.check_placeholders(it, it.place(), &all));
+        }
+        for (name, [first, _]) in file.join.iter().chain(&file.upgrade) {
+            let placeholder = format!("{{{name}}}");
+            let mut templates = file
+                .commands()
+                .chain(file.files.values())
+                .chain(file.env.values());
+            let title = format!("nothing uses the placeholder {placeholder}");
+            self.require(
+                templates.any(|it| it.contains(&placeholder)),
+                first.place(),
+                &title,
+                "put it into a command, a file or `env`",
+            );
         }
         let forms_cluster = used.iter().any(|it| it == "peers" || it == OTHERS)
             || !file.init.is_empty()

@@ -252,7 +252,10 @@ pub(super) fn lacks_for_change(
 
 fn lacks_versions(_: &FaultTemplate, subject: &dyn Subject) -> Option<&'static str> {
     let (oldest, newest) = subject.versions().into_inner();
-    (oldest >= newest).then_some("several software versions")
+    (oldest >= newest).then_some(match subject.native_server() {
+        Some(_) => "an old version (`upgrade` in the server file, with programs that exist)",
+        None => "several software versions",
+    })
 }
 
 fn has_selector(fault: &FaultSpec) -> bool {

@@ -24,7 +24,10 @@ pub fn fit(scenario: &mut Scenario, subject: &dyn Subject) {
         return;
     }
     fit_options(scenario, subject);
-    if let Some(sizes) = scenario.cluster.replicas.as_mut().map(|it| it.get_mut()) {
+    // Another size could lack the named voters, or the spares.
+    if let Some(sizes) = scenario.cluster.replicas.as_mut().map(|it| it.get_mut())
+        && (scenario.cluster.voters.is_none() || subject.native_server().is_none())
+    {
         let (fewest, most) = subject.replicas().into_inner();
         *sizes = sizes.within(fewest.into(), most.into());
     }

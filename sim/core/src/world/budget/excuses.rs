@@ -49,7 +49,13 @@ impl Excuses<'_> {
     fn why_unable_to_vote(&self, voter: Member, epoch: u64) -> Option<LostData> {
         let node = voter.node;
         if !self.budget.membership.log.holds(voter) {
-            return Some(LostData::irreparable(node, "its disk", None));
+            let is_changing = self.budget.config.server.is_some() && !self.budget.is_victim(node);
+            let what = if is_changing {
+                "its vote in an unfinished membership change"
+            } else {
+                "its disk"
+            };
+            return Some(LostData::irreparable(node, what, None));
         }
         let reports_repairs = self.instrumentation.is_checked()
             && self.budget.config.subject.tells_facts() == FactLevel::All;

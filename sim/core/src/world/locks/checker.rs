@@ -82,7 +82,7 @@ impl LockChecker {
                     request.value(),
                     request.key(),
                     first.value(),
-                    left.to_string(),
+                    Span::from_millis(left.0 / MILLION).to_string(),
                     cause,
                 ));
             }
