@@ -7,21 +7,44 @@ import threading
 import nats
 from client_lines import MISMATCH, RETRY, Body, error, serve
 from nats.js.api import KeyValueConfig
-from nats.js.errors import KeyNotFoundError, KeyWrongLastSequenceError
+from nats.js.errors import (
+    BucketNotFoundError,
+    KeyNotFoundError,
+    KeyWrongLastSequenceError,
+    NotFoundError,
+)
 from nats.js.kv import KeyValue
 
 # Without direct gets, the stream's leader serves every read.
 CONFIG = KeyValueConfig(bucket="synod", replicas=int(sys.argv[1]), direct=False)
+NO_MESSAGE_FOUND = 10037
 
 
 async def open_bucket() -> KeyValue:
     connection = await nats.connect("127.0.0.1", max_reconnect_attempts=-1)
+    jetstream = connection.jetstream(timeout=2)
     while True:
         try:
-            return await connection.jetstream(timeout=2).create_key_value(CONFIG)
+            try:
+                return await jetstream.key_value(CONFIG.bucket)
+            except BucketNotFoundError:
+                return await jetstream.create_key_value(CONFIG)
         except nats.errors.Error as cause:
             print("cannot open the bucket:", cause, file=sys.stderr)
             await asyncio.sleep(1)
+
+
+async def read(bucket: KeyValue, key: str) -> tuple[str | None, int | None]:
+    """Returns the key's value and revision."""
+    try:
+        entry = await bucket.get(key)
+    except KeyNotFoundError as cause:
+        # The library raises this for a missing stream too, which says nothing about the key.
+        reply = cause.__context__
+        if isinstance(reply, NotFoundError) and reply.err_code == NO_MESSAGE_FOUND:
+            return None, 0
+        raise
+    return (entry.value or b"").decode(), entry.revision
 
 
 async def perform(request: Body) -> Body:
@@ -31,11 +54,7 @@ async def perform(request: Body) -> Body:
     if request["type"] == "write":
         await bucket.put(key, request["value"].encode())
         return {}
-    try:
-        entry = await bucket.get(key)
-        found, revision = (entry.value or b"").decode(), entry.revision
-    except KeyNotFoundError:
-        found, revision = None, 0
+    found, revision = await read(bucket, key)
     if request["type"] == "read":
         return {"value": found}
     if found != request["from"]:
@@ -43,7 +62,8 @@ async def perform(request: Body) -> Body:
     try:
         await bucket.update(key, request["to"].encode(), revision)
     except KeyWrongLastSequenceError:
-        return error(MISMATCH)
+        # A newer revision can hold the expected value, so this is not yet a mismatch.
+        return error(RETRY)
     return {}
 
 
