@@ -44,6 +44,8 @@ pub struct Features {
     pub has_locks: bool,
     /// Whether an old copy of a disk gets no vote from peers that have run with a later boot.
     pub refuses_old_copies: bool,
+    /// Whether random faults wait for the first successful operation.
+    pub needs_warm_up: bool,
 }
 
 /// Work on a replica's machine whose [outcome](crate::Process::finished_tasks) the simulator awaits.

@@ -260,6 +260,7 @@ impl NativeServer for Definition {
     fn features(&self) -> Features {
         Features {
             replaces: self.file.operator.replace.is_some(),
+            needs_warm_up: self.file.warm_up,
             has_locks: self.file.client.lock.is_some(),
             refuses_old_copies: self.file.refuses_old_copies,
         }

@@ -133,6 +133,10 @@ pub(crate) struct ServerFile {
     /// a later boot of it. If so, the default suite restores such copies.
     #[serde(default)]
     pub refuses_old_copies: bool,
+    /// Whether random faults wait for the first successful operation. Set it only if a new cluster needs all
+    /// its replicas, because it hides the bugs of a first start.
+    #[serde(default)]
+    pub warm_up: bool,
     /// The server's admin commands.
     #[serde(default)]
     pub operator: OperatorCommands,

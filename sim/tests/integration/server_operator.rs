@@ -26,6 +26,7 @@ join.state = ["founder", "joining-as-{id}"]
 upgrade.version = ["old", "new"]
 tolerates = ["kill", "power-loss", "rollback"]
 refuses-old-copies = true
+warm-up = true
 leader = { leads = 'started new founder r(\d)', one-per-term = true }
 [operator]
 add = "sh {folder}/admin.sh add {name}"
@@ -161,4 +162,15 @@ fn an_old_copy_must_not_vote_once_the_cluster_has_settled_with_a_later_boot() {
 fn two_replicas_must_not_log_that_they_lead_in_one_term() {
     replay("", "one-leader", 1, &["leads in term 1, in which"]);
     replay("cluster.replicas = 1", "one-leader", 0, &[]);
+}
+
+#[test]
+fn random_faults_wait_for_the_first_reply() {
+    let scenario = "nemesis = { every = '5ms', fault = [{ kill = 'all', hold = '2s' }] }";
+    replay(
+        scenario,
+        "unexplained-halt",
+        0,
+        &[") returns ", "kill r1 r2 r3 begins"],
+    );
 }

@@ -142,6 +142,13 @@ impl<'o> DynCluster<'o> {
         self.membership.current_leader(&self.trackers)
     }
 
+    /// Returns whether random faults must wait, because a server has not formed its cluster yet.
+    pub fn is_warming_up(&self) -> bool {
+        self.config.server.is_some_and(|it| it.needs_warm_up)
+            && self.clients.acknowledged == 0
+            && !self.nemesis.is_healed()
+    }
+
     pub fn is_active_leader(&self, node: Node) -> bool {
         self.trackers
             .is_active_leader(&self.machines, self.ctx.now, node)

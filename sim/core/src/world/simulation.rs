@@ -166,7 +166,9 @@ impl<'o> DynSimulation<'o> {
                     .clients
                     .on_wake(&mut cluster.ctx, &mut cluster.network, client)
             }
-            ScheduledEvent::Nemesis(_) if self.script.is_preparing(&cluster.config.plan) => {
+            ScheduledEvent::Nemesis(_)
+                if self.script.is_preparing(&cluster.config.plan) || cluster.is_warming_up() =>
+            {
                 let heartbeat = cluster.config.plan.cluster.knobs.heartbeat;
                 cluster.ctx.schedule_after(heartbeat, event);
             }

@@ -173,6 +173,10 @@ impl AdminOperator {
         goal: &Goal,
     ) -> Option<AdminCommand> {
         let (budget, log) = (cluster.budget(), &cluster.membership.log);
+        // Otherwise a peer could still take a new member for the removed one with its address.
+        if !log.is_complete() {
+            return None;
+        }
         let voters = &log.latest().voters;
         let broken = voters
             .iter()
@@ -184,15 +188,10 @@ impl AdminOperator {
             .copied()
             .find(|it| log.latest().member_at(*it).is_none());
         if let (None, Some(node)) = (broken, missing) {
-            let is_safe = log
-                .possible()
-                .all(|it| has_intact_majority(&budget, it, node));
-            return is_safe.then_some(AdminCommand::Add(node));
+            return Some(AdminCommand::Add(node));
         }
         let is_unwanted = |it: &Node| members.awaits_replacement(*it) || !goal.contains(*it);
-        let node = broken
-            .or_else(|| nodes_of(voters).into_iter().find(is_unwanted))
-            .filter(|_| log.is_complete())?;
+        let node = broken.or_else(|| nodes_of(voters).into_iter().find(is_unwanted))?;
         if self.features.replaces
             && goal.contains(node)
             && has_intact_majority(&budget, voters, node)
