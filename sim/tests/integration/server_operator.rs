@@ -136,7 +136,8 @@ fn a_lock_with_two_holders_fails() {
 fn an_old_copy_must_not_vote_once_the_cluster_has_settled_with_a_later_boot() {
     let restarted_at = |time| {
         format!(
-            "step = [
+            "workload.mix.get = 1
+        step = [
             {{ at = '100ms', hold = '2s', stale-disk = {{ replicas = 'r2', detectable = true }} }},
             {{ at = '{time}', reboot = 'r2' }},
             {{ at = '3s', snapshot = 'r1' }},
