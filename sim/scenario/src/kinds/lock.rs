@@ -35,5 +35,7 @@ static TABLE: Table = Table::new(
 );
 
 fn has_locks(subject: &dyn Subject) -> bool {
-    subject.native_server().is_some_and(|it| it.features().has_locks)
+    subject
+        .native_server()
+        .is_some_and(|it| it.features().has_locks)
 }

@@ -72,7 +72,9 @@ fn check(fault: &FaultTemplate, place: &Range<usize>, steps: &mut StepConverter<
 
 fn lacks(fault: &FaultTemplate, subject: &dyn Subject) -> Option<&'static str> {
     let announcement = subject.reader().and_then(|it| it.boot_announcement());
-    let server = subject.native_server().filter(|it| it.features().refuses_old_copies);
+    let server = subject
+        .native_server()
+        .filter(|it| it.features().refuses_old_copies);
     (fault.may_be("detectable", &true) && announcement.is_none() && server.is_none())
         .then_some("the detection of old copies of a disk")
 }
