@@ -20,9 +20,9 @@ use super::scheduled_event::ScheduledEvent;
 
 /// The number of requests for one lock.
 const REQUESTS: u16 = 16;
-/// The first attempt to take a lock that is left to expire precedes its end by at most this time.
+/// Other clients start to ask for an expiring lock at most this long before it expires.
 const LEAD_MAX: Span = Span::from_millis(80);
-/// The shortest time between two such attempts.
+/// The shortest time between two such requests.
 const PAUSE_MIN: Span = Span::from_millis(20);
 
 #[derive(Clone, Copy, Debug)]
@@ -31,7 +31,7 @@ struct Contest {
     sent: u16,
     /// Whether the clients let the current time to live run out, and only try to take the lock.
     awaits_expiry: bool,
-    /// The owner whose renewal is unanswered. That renewal could undo a later one, so there is none.
+    /// The owner whose renewal is unanswered. It sends no second renewal, which the first could shorten.
     renewing: Option<u16>,
 }
 

@@ -48,7 +48,7 @@ pub(super) struct Nemesis {
     disturbed_until: Instant,
 }
 
-/// Returns whether the cluster can notice that `active` lasts.
+/// Returns whether `active` affects the cluster now, instead of waiting for its trigger or its end.
 fn disturbs(active: &ActiveFault) -> bool {
     !matches!(active.fault, Fault::Before(..)) && !active.fault.definition().has(Trait::ActsAtEnd)
 }

@@ -89,8 +89,8 @@ pub(super) fn why_undetectable(
     (!is_known).then_some("not every other voter has stored a later boot of its member")
 }
 
-/// Returns a quorum of the latest voters that is no quorum of any possible voters without `copy`, if
-/// quorums are audited.
+/// Returns a quorum of the latest voters that needs the vote of `copy` in every configuration that may be
+/// in effect. Returns `None` if there is no such quorum, or if the server has no quorum audits.
 pub(super) fn quorum_that_needs(cluster: &DynCluster<'_>, copy: Node) -> Option<Vec<Node>> {
     let (budget, log) = (cluster.budget(), &cluster.membership.log);
     cluster

@@ -173,7 +173,7 @@ impl AdminOperator {
         goal: &Goal,
     ) -> Option<AdminCommand> {
         let (budget, log) = (cluster.budget(), &cluster.membership.log);
-        // Otherwise a peer could still take a new member for the removed one with its address.
+        // Until the last change has settled, a peer can mistake a new member for the one removed from its address.
         if !log.is_complete() {
             return None;
         }
@@ -216,7 +216,7 @@ impl AdminOperator {
             number: self.formatted,
             members: nodes_of(&change.result.voters),
         });
-        // Older software need not read the new disk.
+        // This ends rollbacks, because the old version may be unable to read the new disk.
         upgrades.oldest_safe = cluster.config.newest_version();
         let fault = members
             .replacements

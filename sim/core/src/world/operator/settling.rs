@@ -21,7 +21,7 @@ impl Settling {
         self.since = now;
     }
 
-    /// Returns whether the period is long enough. If so, each member knows the boots of the others.
+    /// Returns whether the period is long enough. If so, records that each member knows the others' boots.
     pub fn is_settled(&mut self, cluster: &mut DynCluster<'_>) -> bool {
         let members = cluster.membership.log.latest().members();
         let intact = Vec::from_iter(
