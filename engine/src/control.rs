@@ -7,7 +7,7 @@ use synod_port::files::Bytes;
 
 pub use crate::boots::{BootHistory, BootId};
 use crate::ids::{Ballot, Era, Incarnation, NodeSet, Slot};
-use crate::membership::{ClusterVersion, Generation};
+use crate::membership::{ClusterVersion, Generation, MachineVersion};
 use crate::time::{Mono, Span};
 
 /// A message between replicas, in addition to those of [`Message`](crate::message::Message).
@@ -110,6 +110,12 @@ pub enum Control {
         /// Whether that history lacks something that the sender knows of the disk.
         is_copy: bool,
     },
+    /// The highest machine version of the sender's build. It precedes each [`Hello`] unless it is
+    /// the first version. Release 0.1.2 drops this message.
+    MaxMachineVersion(MachineVersion),
+    /// The sender is in a long step, and leads or follows at this ballot. The message only restarts
+    /// timers. See [`Keepalive`](crate::node::Keepalive). Release 0.1.2 drops it.
+    Keepalive(Ballot),
 }
 
 /// Identifies a replica's request for a read index, across all its boots.

@@ -7,11 +7,14 @@
 //!
 //! The crate `synod-host` is a host for real files and TCP.
 
+use std::ops::RangeInclusive;
+
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, OpId};
 use synod_port::memory::MemoryOp;
 
 use crate::codec::Malformed;
 use crate::ids::{ClientAddr, NodeId, Slot};
+use crate::membership::MachineVersion;
 use crate::notification::Notification;
 
 /// An event that the host passes to [`Node::step`](crate::node::Node::step).
@@ -151,7 +154,8 @@ pub enum Halt {
     /// the disk works.
     ///
     /// A node with a [`stuck_timeout`](crate::options::Options::stuck_timeout) also halts this way
-    /// when it is stuck. [`Node::halt_cause`](crate::node::Node::halt_cause) tells the cases apart.
+    /// when it is stuck, and so does one whose state machine reports an I/O error.
+    /// [`Node::halt_cause`](crate::node::Node::halt_cause) tells the cases apart.
     #[error("disk reads kept failing during recovery")]
     Unreadable,
     /// A peer reported another value for a slot that this node has committed. Agreement is
@@ -195,6 +199,42 @@ pub enum Unsupported {
         /// The decoding error.
         cause: Malformed,
     },
+    /// A raise to, or a state of, a machine version that is newer than this build.
+    #[error(
+        "the data has machine version {found}, but this build supports only up to {newest}; start \
+         this node with a build that supports version {found}"
+    )]
+    NewerMachine {
+        /// The version of the data.
+        found: MachineVersion,
+        /// The highest version of the build.
+        newest: MachineVersion,
+    },
+    /// Commands or a state of a machine version that this build has dropped.
+    #[error(
+        "the data has machine version {found}, but this build supports only {oldest} and later; with \
+         a build that supports both, raise the version and then take two snapshots on every node"
+    )]
+    OlderMachine {
+        /// The version of the data.
+        found: MachineVersion,
+        /// The lowest version of the build.
+        oldest: MachineVersion,
+    },
+}
+
+impl Unsupported {
+    /// Returns why a build with the `supported` machine versions cannot use data of version `found`.
+    #[inline]
+    #[must_use]
+    pub fn of_machine_version(
+        found: MachineVersion,
+        supported: RangeInclusive<MachineVersion>,
+    ) -> Option<Self> {
+        let (oldest, newest) = supported.into_inner();
+        let newer = (found > newest).then_some(Self::NewerMachine { found, newest });
+        newer.or((found < oldest).then_some(Self::OlderMachine { found, oldest }))
+    }
 }
 
 /// Receives the outputs of a step. A host can use [`Outputs`], or implement this trait to route the

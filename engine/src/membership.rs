@@ -29,11 +29,21 @@ impl ClusterVersion {
     pub const FIRST: Self = Self(1);
     /// The version that adds membership changes.
     pub const SECOND: Self = Self(2);
-    /// The version from which a state machine may use new operations and snapshot formats. See
-    /// [`StateMachine::raise_version`](crate::state_machine::StateMachine::raise_version).
+    /// The version that adds the refusal of old copies of a disk, and that a raise of the
+    /// [`MachineVersion`] needs.
     pub const THIRD: Self = Self(3);
     /// The highest version that this build supports.
     pub const LATEST: Self = Self::THIRD;
+}
+
+/// The version of the rules by which the application's state machine executes commands. See
+/// [`StateMachine::machine_versions`](crate::state_machine::StateMachine::machine_versions).
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct MachineVersion(pub u16);
+
+impl MachineVersion {
+    /// The version at which every log starts.
+    pub const FIRST: Self = Self(1);
 }
 
 /// Distinguishes the members that have used one [`NodeId`].
@@ -91,6 +101,8 @@ pub struct Membership {
     pub epoch: u64,
     /// The cluster version.
     pub version: ClusterVersion,
+    /// The version of the state machine's rules.
+    pub machine_version: MachineVersion,
     /// The first slot after the command that installed this membership.
     pub first_slot: Slot,
     /// The members that count towards quorums, in ascending order.
@@ -112,6 +124,7 @@ impl Membership {
         Self {
             epoch: 0,
             version: ClusterVersion::FIRST,
+            machine_version: MachineVersion::FIRST,
             first_slot: Slot(0),
             voters: (0..nodes).map(NodeId).map(MemberId::founder).collect(),
             learners: Vec::new(),
@@ -124,7 +137,9 @@ impl Membership {
     /// Returns the number of membership changes and version raises so far.
     #[must_use]
     pub const fn era(&self) -> Era {
-        Era(self.epoch + (self.version.0 - ClusterVersion::FIRST.0) as u64)
+        let cluster_raises = self.version.0 - ClusterVersion::FIRST.0;
+        let machine_raises = self.machine_version.0 - MachineVersion::FIRST.0;
+        Era(self.epoch + cluster_raises as u64 + machine_raises as u64)
     }
 
     /// Returns the voters and then the learners.
@@ -166,6 +181,15 @@ impl Membership {
         }
     }
 
+    /// Returns the membership after a stop in `slot` has raised the machine version by one.
+    pub(crate) fn with_next_machine_version(&self, slot: Slot) -> Self {
+        Self {
+            machine_version: MachineVersion(self.machine_version.0 + 1),
+            first_slot: slot.next(),
+            ..self.clone()
+        }
+    }
+
     /// Returns the membership after a stop in `slot` has made `change`.
     pub(crate) fn changed(&self, change: &MembershipChange, slot: Slot) -> Self {
         let removed = self.members().filter(|member| !change.contains(*member));
@@ -174,6 +198,7 @@ impl Membership {
         Self {
             epoch: self.epoch + 1,
             version: self.version,
+            machine_version: self.machine_version,
             first_slot: slot.next(),
             voters: sorted(&change.voters),
             learners: sorted(&change.learners),
@@ -208,6 +233,12 @@ impl Display for MemberId {
 }
 
 impl Display for ClusterVersion {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+impl Display for MachineVersion {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
     }

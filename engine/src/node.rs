@@ -14,7 +14,7 @@ use crate::io::{Halt, Input, Output, Sink, Unsupported};
 use crate::log::disk::{Disk, DiskState};
 use crate::log::segment::VALUE_MAX;
 use crate::log::store::{self, Store, StoreEvent};
-use crate::membership::MAX_NODES;
+use crate::membership::{MAX_NODES, MachineVersion};
 use crate::message::Message;
 use crate::options::Options;
 use crate::probe::Probe;
@@ -27,6 +27,7 @@ use crate::streaming::StreamingStateMachine;
 use crate::time::{Mono, Now, earlier};
 use boot_exchange::BootExchange;
 use halting::PendingHalt;
+pub use keepalive::{CommandCounter, Keepalive};
 
 /// The number of frames that a node has dropped in this boot, by reason.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -128,6 +129,10 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     ) -> Result<Self, &'static str> {
         config.validate_for_any_member()?;
         options.validate()?;
+        let (oldest, newest) = machine.machine_versions().into_inner();
+        if oldest < MachineVersion::FIRST || newest < oldest {
+            return Err("`machine_versions` must not be empty, and versions count from 1");
+        }
         Ok(Self::unvalidated(config, options, machine, probe))
     }
 
@@ -287,7 +292,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         self.replica.as_ref().is_some_and(Replica::is_low_on_space)
     }
 
-    /// Returns the log record or committed command that this version cannot decode, if one caused
+    /// Returns the log record, command or machine version that this build lacks, if one caused
     /// [`Halt::Foreign`].
     #[must_use]
     pub fn unsupported(&self) -> Option<Unsupported> {
@@ -533,6 +538,9 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         // A promise that is already durable is reported at once. That can produce more effects, but
         // no further promise, so the loop ends.
         loop {
+            if let Some(replica) = &mut self.replica {
+                replica.check_machine(&mut self.effects);
+            }
             if let Some(halt) = self.effects.halt.take() {
                 self.effects = Effects::default();
                 let cause = self.halt_cause();
@@ -731,6 +739,7 @@ mod halting;
 #[doc(hidden)]
 pub use crate::released::in_node::*;
 mod injected;
+mod keepalive;
 mod operator;
 mod peer_identity;
 mod persistent;

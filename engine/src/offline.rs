@@ -15,15 +15,14 @@ use std::sync::Arc;
 
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
 
-use crate::codec::command::{self, commands};
-use crate::codec::membership::decode_change;
+use crate::codec::command::commands;
 use crate::command::Value;
 use crate::config::Config;
 use crate::ids::{Ballot, ClusterId, CommandPosition, NodeId, Slot};
 use crate::io::{Halt, Unsupported};
 use crate::log::RedundancyLoss;
 use crate::log::identity::Identity;
-use crate::membership::{MemberId, Membership};
+use crate::membership::{ClusterVersion, MachineVersion, MemberId, Membership};
 use crate::record::{Record, logged_commit_index};
 use crate::roles::executor::Executor;
 use crate::streaming::StreamingStateMachine;
@@ -68,6 +67,9 @@ pub enum OfflineError {
     /// An operation on the target failed. Empty the target before the next attempt.
     #[error("a disk operation on the target failed ({0:?}); empty the target and try again")]
     Target(DiskError),
+    /// The state machine has reported an I/O error.
+    #[error("the state machine has reported an I/O error")]
+    MachineFailed,
 }
 
 /// How a replay handles a slot for which the replica has no value.
@@ -122,6 +124,32 @@ pub fn restore_cluster<M: StreamingStateMachine>(
     sessions: u32,
     target: impl FnMut(DiskOp) -> Result<DiskOk, DiskError>,
 ) -> Result<Config, OfflineError> {
+    restore_cluster_at(
+        MachineVersion::FIRST,
+        machine,
+        applied_below,
+        cluster,
+        sessions,
+        target,
+    )
+}
+
+/// Like [`restore_cluster`], for a state that has been raised to the machine version `version`.
+///
+/// # Errors
+/// If this build lacks `version`, or the target is not empty or cannot be written.
+pub fn restore_cluster_at<M: StreamingStateMachine>(
+    version: MachineVersion,
+    machine: M,
+    applied_below: Slot,
+    cluster: ClusterId,
+    sessions: u32,
+    target: impl FnMut(DiskOp) -> Result<DiskOk, DiskError>,
+) -> Result<Config, OfflineError> {
+    if let Some(unsupported) = Unsupported::of_machine_version(version, machine.machine_versions())
+    {
+        return Err(OfflineError::Unsupported(unsupported));
+    }
     let config = Config {
         sessions,
         ..Config::new(cluster, NodeId(0), 1)
@@ -129,7 +157,7 @@ pub fn restore_cluster<M: StreamingStateMachine>(
     let executor = Executor::new(machine, sessions as usize, 0);
     let frozen = executor
         .starting_at(applied_below.max(Slot(1)))
-        .freeze_as_founder();
+        .freeze_as_founder(version);
     target::write::<M>(target, &config, frozen)?;
     Ok(config)
 }
@@ -316,15 +344,9 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
     }
 
     fn apply(&mut self, slot: Slot, value: &Value) -> Result<(), OfflineError> {
-        let (executor, change) = (&mut self.executor, decode_change(value));
-        if change.is_none()
-            && let Err(cause) = command::validate(value)
-        {
-            return Err(OfflineError::Unsupported(Unsupported::Command {
-                slot,
-                cause,
-            }));
-        }
+        let executor = &mut self.executor;
+        let change = executor.admit(slot, value, ClusterVersion::LATEST);
+        let change = change.map_err(OfflineError::Unsupported)?;
         executor.begin_slot(slot, Mono(0), &mut ());
         match change {
             Some(next) if next.era() == executor.era().next() => {
@@ -334,10 +356,11 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
             None => {
                 for (index, command) in (0..=u16::MAX).zip(commands(value)) {
                     executor.apply(CommandPosition { slot, index }, command, &mut ());
+                    check_machine(executor)?;
                 }
             }
         }
-        Ok(())
+        check_machine(executor)
     }
 
     /// Writes the applied state and the sessions to the empty directory `target`, as the only
@@ -360,10 +383,17 @@ impl<M: StreamingStateMachine> StoredReplica<M> {
             sessions: self.identity.sessions,
             ..Config::new(cluster, NodeId(0), 1)
         };
-        let frozen = self.executor.freeze_as_founder();
+        let frozen = self
+            .executor
+            .freeze_as_founder(self.executor.machine_version());
         target::write::<M>(target, &config, frozen)?;
         Ok(config)
     }
+}
+
+fn check_machine(executor: &Executor<impl StreamingStateMachine>) -> Result<(), OfflineError> {
+    let error = executor.machine().io_error();
+    error.map_or(Ok(()), |_| Err(OfflineError::MachineFailed))
 }
 
 /// Whether a file of this name records that a peer has refused its directory as an

@@ -161,6 +161,13 @@ impl Outbox {
         now - stall.since
     }
 
+    /// Shortens the current disk stall by `pause`, a time up to `now` in which no completion could arrive.
+    pub(crate) fn skip(&mut self, pause: Span, now: Mono) {
+        if let Some(stall) = &mut self.stall.0 {
+            stall.since = (stall.since + pause).min(now);
+        }
+    }
+
     /// The slots of the unsynced accepts that were made after the current disk stall was first
     /// observed.
     pub fn accepted_during_stall(&self) -> impl Iterator<Item = Slot> {

@@ -26,7 +26,8 @@ pub trait PersistentStateMachine: StreamingStateMachine {
     fn recovered_record(&self) -> Option<Bytes>;
 
     /// Starts to store `checkpoint` and `record`, so that a crash leaves both or neither. The work
-    /// should continue in the background, since the node calls this from within a step.
+    /// should continue in the background, since the node calls this from within a step. To halt
+    /// the node after a failed commit, report it through [`io_error`](StreamingStateMachine::io_error).
     fn commit(&mut self, checkpoint: Self::Checkpoint, record: Bytes);
 
     /// Whether the last commit is still in progress. The node starts no other meanwhile.

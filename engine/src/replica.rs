@@ -112,7 +112,7 @@ pub struct Replica<M, P, C = M> {
     repair: Repair,
     /// Whether a step has left slots to apply or to propose, which the next deadline continues.
     has_deferred_work: bool,
-    /// The committed command that halted this replica.
+    /// The committed command or the snapshot that halted this replica.
     unsupported: Option<Unsupported>,
     /// Set if the state machine persists itself.
     persistence: Option<Box<Persistence<M, C>>>,
@@ -290,6 +290,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let (now, core) = (now.mono, &mut self.core);
         match control {
             Control::Hello(hello) => self.on_hello(now, from, hello, fx),
+            Control::MaxMachineVersion(version) => self.greetings.record_machine(from, version),
+            Control::Keepalive(ballot) => self.on_keepalive(now, from, ballot),
             Control::ReadIndex(request) => self.on_read_index_request(now, from, request, fx),
             Control::ReadIndexReply {
                 request,

@@ -1,14 +1,18 @@
 //! The trait that an application implements to be replicated.
 
+use std::ops::RangeInclusive;
+
 use crate::ids::CommandPosition;
-use crate::membership::ClusterVersion;
+use crate::membership::{ClusterVersion, MachineVersion};
 
 /// A deterministic state machine that the engine replicates.
 /// [`KeyValue`](crate::key_value::KeyValue) is an example.
 ///
 /// Every replica applies the same operations in the same order and must reach the same state. No
 /// method may depend on a clock, randomness or hash iteration order. The node calls all methods
-/// from within [`Node::step`](crate::node::Node::step), so a slow method delays heartbeats.
+/// from within [`Node::step`](crate::node::Node::step), so a slow method delays all requests, and
+/// the host must send [keepalives](crate::node::Keepalive) meanwhile. Every `result` and `out` is
+/// empty when a method gets it.
 ///
 /// To take a snapshot, the node clones the state machine and [saves](Self::save) the clone over
 /// several steps, while the original keeps applying operations. Cloning and saving one piece should
@@ -29,7 +33,8 @@ pub trait StateMachine: Clone {
     /// Answers a read-only operation from the current state, and appends its result to `result`.
     ///
     /// The leader calls this for a [`Request::Read`](crate::message::Request::Read), once it has
-    /// confirmed its leadership and applied all slots that the read must see.
+    /// confirmed its leadership and applied all slots that the read must see. A read must not
+    /// change the state. The operation may be invalid, and that of a backup is empty.
     fn read(&self, operation: &[u8], result: &mut Vec<u8>);
 
     /// Returns a digest of the state. Equal states must have equal digests on every machine.
@@ -66,8 +71,36 @@ pub trait StateMachine: Clone {
         Some(bytes.len())
     }
 
-    /// Notes that the cluster version has been raised to `version`. From here on, the state machine
-    /// may execute operations and write snapshots that builds without that version cannot read.
+    /// Returns the versions of its rules that this build can execute. The answer must not depend on
+    /// the state.
+    ///
+    /// A change to the result or the effect of any operation, to the digest, or to the snapshot format
+    /// needs a new version. Until [`raise_machine_version`](Self::raise_machine_version), the build
+    /// must behave exactly as its predecessor. A node halts on data of a version outside this range.
+    fn machine_versions(&self) -> RangeInclusive<MachineVersion> {
+        MachineVersion::FIRST..=MachineVersion::FIRST
+    }
+
+    /// Migrates the state from the previous machine version to `version`, whose rules hold from here on.
+    ///
+    /// A raise is a log entry. Every replica applies it once, at the same position, and loading a
+    /// snapshot does not repeat it. The state must therefore record which rules hold.
+    fn raise_machine_version(&mut self, version: MachineVersion) {
+        let _ = version;
+    }
+
+    /// Returns the description of an I/O error that a method or a background commit has met.
+    ///
+    /// The failed method records the error and returns; its result is discarded. The node asks after
+    /// every operation, piece and step. It halts before it sends or stores anything that depends on
+    /// the failed call, and its next boot repeats the work. An error that every replica would meet,
+    /// such as an invalid operation, belongs in the result instead.
+    fn io_error(&self) -> Option<String> {
+        None
+    }
+
+    /// Notes that the engine's cluster version has been raised to `version`. To change the rules of
+    /// an application, use [`machine_versions`](Self::machine_versions) instead.
     ///
     /// Every replica calls this in log order, when it applies the raise. Loading a snapshot does not
     /// repeat the call, so a state machine that depends on the version must save it. It must ignore a

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use synod_port::files::Bytes;
 
 use crate::ids::{Ballot, NodeId, NodeSet, Slot};
-use crate::membership::{ClusterVersion, MemberId, Membership, Standing};
+use crate::membership::{ClusterVersion, MachineVersion, MemberId, Membership, Standing};
 use crate::time::Span;
 
 /// The state of a running node. Slot bounds are exclusive. `Display` gives a report of a few lines.
@@ -91,6 +91,8 @@ pub struct PeerStatus {
     pub payload: u64,
     /// The highest cluster version of the peer's build, if the peer has greeted this node.
     pub max_version: Option<ClusterVersion>,
+    /// The highest machine version that the peer has advertised in its current boot.
+    pub max_machine_version: MachineVersion,
 }
 
 /// A peer's health, as the leader sees it.
@@ -262,6 +264,10 @@ pub enum HaltCause {
     /// [`Halt::Unreadable`](crate::io::Halt::Unreadable), and may boot again.
     #[error("the node is stuck: it leads, but cannot commit slot {0}")]
     CommitStuck(Slot),
+    /// The state machine has reported [`Node::machine_error`](crate::node::Node::machine_error). The
+    /// node halts with [`Halt::Unreadable`](crate::io::Halt::Unreadable), and may boot again.
+    #[error("the state machine has reported an I/O error")]
+    MachineFailed,
 }
 
 impl Display for Status {
@@ -270,6 +276,9 @@ impl Display for Status {
         write!(f, "{member}: {standing:?}, {role:?}")?;
         write!(f, ", epoch {}", self.membership.epoch)?;
         write!(f, ", version {}", self.membership.version)?;
+        if self.membership.machine_version > MachineVersion::FIRST {
+            write!(f, ", machine version {}", self.membership.machine_version)?;
+        }
         write!(f, ", promised {}", self.promised)?;
         if let Some(leader) = self.leader.filter(|leader| *leader != member.node) {
             write!(f, ", follows {leader}")?;

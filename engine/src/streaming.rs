@@ -1,7 +1,9 @@
 //! The trait for state machines that are too large to copy, or to hold as bytes in memory.
 
+use std::ops::RangeInclusive;
+
 use crate::ids::CommandPosition;
-use crate::membership::ClusterVersion;
+use crate::membership::{ClusterVersion, MachineVersion};
 use crate::state_machine::StateMachine;
 
 /// A deterministic state machine that is saved and loaded piece by piece, and need not be `Clone`.
@@ -102,6 +104,28 @@ pub trait StreamingStateMachine: Sized {
     /// end, so no sequence of bytes may cause a panic.
     fn load(&self, partial: &mut Option<Self>, bytes: &[u8], is_last: bool) -> Option<usize>;
 
+    /// Returns the versions that this build can execute. See [`StateMachine::machine_versions`].
+    fn machine_versions(&self) -> RangeInclusive<MachineVersion> {
+        MachineVersion::FIRST..=MachineVersion::FIRST
+    }
+
+    /// Migrates the state to the next version. See [`StateMachine::raise_machine_version`].
+    fn raise_machine_version(&mut self, version: MachineVersion) {
+        let _ = version;
+    }
+
+    /// Returns an error that halts this node. See [`StateMachine::io_error`].
+    fn io_error(&self) -> Option<String> {
+        None
+    }
+
+    /// Like [`io_error`](Self::io_error), for an error that [`save`](Self::save) has recorded in
+    /// `checkpoint`.
+    fn save_error(checkpoint: &Self::Checkpoint) -> Option<String> {
+        let _ = checkpoint;
+        None
+    }
+
     /// Notes a raise of the cluster version. See [`StateMachine::raise_version`].
     fn raise_version(&mut self, version: ClusterVersion) {
         let _ = version;
@@ -142,6 +166,24 @@ impl<M: StateMachine> StreamingStateMachine for M {
 
     fn load(&self, partial: &mut Option<Self>, bytes: &[u8], is_last: bool) -> Option<usize> {
         self.load_piece(partial, bytes, is_last)
+    }
+
+    #[inline]
+    fn machine_versions(&self) -> RangeInclusive<MachineVersion> {
+        StateMachine::machine_versions(self)
+    }
+
+    fn raise_machine_version(&mut self, version: MachineVersion) {
+        StateMachine::raise_machine_version(self, version);
+    }
+
+    #[inline]
+    fn io_error(&self) -> Option<String> {
+        StateMachine::io_error(self)
+    }
+
+    fn save_error(checkpoint: &Self) -> Option<String> {
+        StateMachine::io_error(checkpoint)
     }
 
     fn raise_version(&mut self, version: ClusterVersion) {

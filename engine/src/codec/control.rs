@@ -12,7 +12,7 @@ use crate::codec::wire::{
 use crate::control::{Control, Hello, LeaseId, Profile, ReadIndexId};
 use crate::ids::{ClusterId, Era, Incarnation, NodeId, NodeSet};
 use crate::leadership::MAX_POLICY_DATA_BYTES;
-use crate::membership::{ClusterVersion, Generation};
+use crate::membership::{ClusterVersion, Generation, MachineVersion};
 use crate::time::{Mono, Span};
 
 /// The lowest wire kind of a control message.
@@ -36,6 +36,8 @@ const LOW_SPACE: u8 = 29;
 const ACCEPT_BACKLOG: u8 = 30;
 const BOOT_INQUIRY: u8 = 31;
 const BOOT_INQUIRY_REPLY: u8 = 32;
+const MAX_MACHINE_VERSION: u8 = 33;
+const KEEPALIVE: u8 = 34;
 
 /// Returns the number that identifies the message's kind on the wire.
 #[must_use]
@@ -59,6 +61,8 @@ pub const fn kind(control: &Control) -> u8 {
         Control::LaterBoot { .. } => LATER_BOOT,
         Control::BootInquiry(_) => BOOT_INQUIRY,
         Control::BootInquiryReply { .. } => BOOT_INQUIRY_REPLY,
+        Control::MaxMachineVersion(_) => MAX_MACHINE_VERSION,
+        Control::Keepalive(_) => KEEPALIVE,
     }
 }
 
@@ -91,6 +95,8 @@ pub fn decode(bytes: &[u8]) -> Result<(Header, Control), Malformed> {
 fn put(out: &mut Vec<u8>, control: &Control) {
     match control {
         Control::Hello(hello) => put_hello(out, hello),
+        Control::MaxMachineVersion(version) => out.extend_from_slice(&version.0.to_le_bytes()),
+        Control::Keepalive(ballot) => put_ballot(out, *ballot),
         Control::TakeOver {
             ballot,
             chosen_below,
@@ -159,6 +165,8 @@ pub(crate) fn get(frame: &Frame<'_>) -> Result<Control, Malformed> {
     let mut from = Reader::new(frame.body);
     let control = match frame.kind {
         HELLO => Control::Hello(get_hello(&mut from)?),
+        MAX_MACHINE_VERSION => Control::MaxMachineVersion(MachineVersion(from.u16()?)),
+        KEEPALIVE => Control::Keepalive(from.ballot()?),
         TAKE_OVER => Control::TakeOver {
             ballot: from.ballot()?,
             chosen_below: from.slot()?,
@@ -384,6 +392,8 @@ mod tests {
                 is_exhausted: true,
             },
             Control::AcceptBacklog { below },
+            Control::MaxMachineVersion(MachineVersion(300)),
+            Control::Keepalive(ballot),
         ] {
             let bytes = encode(
                 &mut Vec::new(),

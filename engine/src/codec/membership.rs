@@ -3,13 +3,14 @@
 //! | bytes | content |
 //! |---|---|
 //! | 8 | epoch |
-//! | 2 | cluster version, at least 2 |
+//! | 2 | cluster version, at least 2; the top bit announces the last field |
 //! | 8 | first slot |
 //! | 8 | the previous epoch's nodes, one bit each |
 //! | 1 + 5 each | the number of voters, and each voter's node (u8) and generation (u32) |
 //! | 1 + 5 each | the learners, likewise |
 //! | 1 + 5 each | the retired members, likewise |
 //! | 4 + length | the application's data |
+//! | 2, or none | the machine version, if it is above 1 |
 //!
 //! The command is the byte 3 followed by this encoding. It is the only command in its slot.
 
@@ -17,10 +18,14 @@ use crate::codec::Malformed;
 use crate::codec::wire::{Reader, put_bytes, put_slot, put_u8, put_u32, put_u64};
 use crate::command::Value;
 use crate::ids::{Era, NodeSet};
-use crate::membership::{ClusterVersion, Generation, MAX_NODES, MemberId, Membership};
+use crate::membership::{
+    ClusterVersion, Generation, MAX_NODES, MachineVersion, MemberId, Membership,
+};
 
 /// The command's kind, which follows those of [`command`](crate::codec::command).
 const CHANGE: u8 = 3;
+/// A build without machine versions takes this bit for an unknown cluster version, and halts.
+const HAS_MACHINE_VERSION: u16 = 1 << 15;
 
 /// Returns the value of a slot that installs `membership`.
 #[must_use]
@@ -42,7 +47,9 @@ pub fn decode_change(value: &Value) -> Option<Membership> {
 /// Appends the encoded membership to `out`.
 pub(crate) fn put(out: &mut Vec<u8>, membership: &Membership) {
     put_u64(out, membership.epoch);
-    out.extend_from_slice(&membership.version.0.to_le_bytes());
+    let is_raised = membership.machine_version > MachineVersion::FIRST;
+    let flag = if is_raised { HAS_MACHINE_VERSION } else { 0 };
+    out.extend_from_slice(&(membership.version.0 | flag).to_le_bytes());
     put_slot(out, membership.first_slot);
     put_u64(out, membership.previous.0);
     for members in [
@@ -58,19 +65,29 @@ pub(crate) fn put(out: &mut Vec<u8>, membership: &Membership) {
         }
     }
     put_bytes(out, &membership.data);
+    if is_raised {
+        out.extend_from_slice(&membership.machine_version.0.to_le_bytes());
+    }
 }
 
 /// Reads a membership.
 pub(crate) fn get(from: &mut Reader<'_>) -> Result<Membership, Malformed> {
+    let (epoch, version) = (from.counter("epoch")?, from.u16()?);
     let membership = Membership {
-        epoch: from.counter("epoch")?,
-        version: ClusterVersion(from.u16()?),
+        epoch,
+        version: ClusterVersion(version & !HAS_MACHINE_VERSION),
         first_slot: from.slot()?,
         previous: NodeSet(from.u64()?),
         voters: members(from)?,
         learners: members(from)?,
         retired: members(from)?,
         data: from.owned_bytes()?,
+        machine_version: match version & HAS_MACHINE_VERSION {
+            0 => MachineVersion::FIRST,
+            _ => Some(MachineVersion(from.u16()?))
+                .filter(|it| *it > MachineVersion::FIRST)
+                .ok_or(Malformed::Range("machine version"))?,
+        },
     };
     if membership.version <= ClusterVersion::FIRST || membership.version > ClusterVersion::LATEST {
         return Err(Malformed::Unknown("cluster version"));

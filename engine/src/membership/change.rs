@@ -2,7 +2,7 @@
 
 use synod_port::files::Bytes;
 
-use super::{MAX_DATA_BYTES, MAX_NODES, MemberId, Membership};
+use super::{MAX_DATA_BYTES, MAX_NODES, MachineVersion, MemberId, Membership};
 use crate::ids::{NodeId, NodeSet};
 
 /// The argument of [`Node::reconfigure`](crate::node::Node::reconfigure): the complete set of
@@ -170,4 +170,10 @@ pub enum ChangeError {
          them, or leave them out of the cluster"
     )]
     NotUpgraded(NodeSet),
+    /// These members have not advertised the machine version that the request needs.
+    #[error(
+        "{0:?} are down or run a build without machine version {1}; start or upgrade them, or \
+         leave them out of the cluster"
+    )]
+    MachineNotUpgraded(NodeSet, MachineVersion),
 }

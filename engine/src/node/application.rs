@@ -43,6 +43,12 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         }
     }
 
+    /// Returns the state machine's I/O error, after a halt with [`HaltCause::MachineFailed`].
+    #[must_use]
+    pub fn machine_error(&self) -> Option<&str> {
+        self.replica.as_ref()?.core.machine_error.as_deref()
+    }
+
     /// Returns the applied index and the state machine at that index, or `None` unless the node
     /// serves clients.
     ///

@@ -9,7 +9,8 @@ use crate::ids::Incarnation;
 use crate::io::Sink;
 use crate::log::{LogMedium, store};
 use crate::membership::{
-    ChangeError, ChangeProgress, ClusterVersion, MemberId, Membership, MembershipChange, Standing,
+    ChangeError, ChangeProgress, ClusterVersion, MachineVersion, MemberId, Membership,
+    MembershipChange, Standing,
 };
 use crate::probe::Probe;
 use crate::replica::Replica;
@@ -120,6 +121,27 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
     ) -> Result<ChangeProgress, ChangeError> {
         self.operate(now, out, |replica, fx| {
             replica.raise_version_to(now, version, fx)
+        })
+        .unwrap_or(Err(ChangeError::NotReady))
+    }
+
+    /// Raises the machine version to `version`, one version at a time, and appends the resulting outputs
+    /// to `out`. The cluster version first rises to 3. After that, no member can be rolled back to a
+    /// build without `version`.
+    ///
+    /// The call is idempotent. Repeat it at the leader until it returns
+    /// [`ChangeProgress::Complete`].
+    ///
+    /// # Errors
+    /// If a member is down or runs a build without `version`, or if this node is not the leader.
+    pub fn raise_machine_version(
+        &mut self,
+        now: Now,
+        version: MachineVersion,
+        out: &mut impl Sink,
+    ) -> Result<ChangeProgress, ChangeError> {
+        self.operate(now, out, |replica, fx| {
+            replica.raise_machine_version(now, version, fx)
         })
         .unwrap_or(Err(ChangeError::NotReady))
     }

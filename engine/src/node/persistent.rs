@@ -59,7 +59,9 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         let record = (persistence.recovered_record)(machine)?;
         let head = commit_record::decode(self.config.peer_cluster(), &record, probe)?;
         // Rebuilding the state halts the node with the right reason.
-        if (head.membership()).is_some_and(|it| it.version > self.options.max_version) {
+        if (head.membership()).is_some_and(|it| it.version > self.options.max_version)
+            || head.unsupported_by(machine).is_some()
+        {
             return None;
         }
         Some(persistence.recovered.insert(head).applied_below())

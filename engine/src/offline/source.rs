@@ -13,7 +13,7 @@ use crate::log::ring;
 use crate::log::ring::layout::{OVERHEAD_BYTES, RingHeader, header_offsets};
 use crate::log::segment::{number_in, segment_sectors};
 use crate::roles::executor::Executor;
-use crate::roles::executor::snapshot_loader::SnapshotLoader;
+use crate::roles::executor::snapshot_loader::{LoadError, SnapshotLoader};
 use crate::streaming::StreamingStateMachine;
 use crate::time::Now;
 
@@ -70,7 +70,11 @@ pub(super) fn read<M: StreamingStateMachine>(
         return Ok((found, empty, losses));
     }
     let loaded = loader.finish(&empty);
-    let loaded = loaded.map_err(|_| OfflineError::Source(Halt::SnapshotForeign))?;
+    let loaded = loaded.map_err(|error| match error {
+        LoadError::Invalid => OfflineError::Source(Halt::SnapshotForeign),
+        LoadError::Unsupported(unsupported) => OfflineError::Unsupported(unsupported),
+        LoadError::Io(_) => OfflineError::MachineFailed,
+    })?;
     Ok((found, loaded, losses))
 }
 

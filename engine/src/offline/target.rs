@@ -72,6 +72,9 @@ fn write_snapshot<M: StreamingStateMachine>(
         if let Some(missing) = GROUP_BYTES.checked_sub(frozen.buffered().len()) {
             frozen.write_more::<M>(missing);
         }
+        if frozen.error.is_some() {
+            return Err(OfflineError::MachineFailed);
+        }
         if frozen.buffered().is_empty() {
             break;
         }

@@ -11,11 +11,17 @@ use crate::roles::proposer::QueuedCommand;
 use commands::RequestKey;
 
 impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
+    /// Whether the state is disputed, or the cluster has yet to reach a machine version of this build.
+    #[inline]
+    pub(super) fn refuses_clients(&self) -> bool {
+        self.digests.is_disputed() || self.executor.unsupported_version().is_some()
+    }
+
     /// Handles a request from a client: answers it from the reply cache, refuses it, or queues it.
     pub fn on_request(&mut self, now: Now, from: ClientAddr, request: Request, fx: &mut Effects) {
         self.lease.bug_wall_clock(now, &mut self.core);
         let now = now.mono;
-        if self.digests.is_disputed() {
+        if self.refuses_clients() {
             return fx.reply(from, request.id(), Outcome::Busy);
         }
         let (id, operation) = match request {

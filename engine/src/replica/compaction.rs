@@ -9,8 +9,7 @@ pub(super) mod snapshots;
 
 use super::Replica;
 use super::prelude::*;
-use crate::codec::Malformed;
-use crate::roles::executor::snapshot_loader::SnapshotLoader;
+use crate::roles::executor::snapshot_loader::{LoadError, SnapshotLoader};
 use crate::snapshot::{Snapshot, SnapshotChunk, SnapshotId};
 use downloads::ChunkAction;
 
@@ -157,15 +156,28 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.request_catch_up(now, fx);
     }
 
-    /// Returns the state in a snapshot, all of whose bytes `loader` has received.
-    pub(super) fn load_state(&self, loader: SnapshotLoader<M>) -> Result<Executor<M>, Malformed> {
-        let loaded = loader.finish(&self.executor)?;
-        match loaded.membership() {
-            Some(it) if it.version > self.core.options.max_version => {
-                Err(Malformed::Unknown("cluster version"))
+    /// Returns the state in an intact snapshot, all of whose bytes `loader` has received, or halts.
+    pub(super) fn load_state(
+        &mut self,
+        loader: SnapshotLoader<M>,
+        fx: &mut Effects,
+    ) -> Option<Executor<M>> {
+        let max_version = self.core.options.max_version;
+        match loader.finish(&self.executor) {
+            Ok(loaded)
+                if loaded
+                    .membership()
+                    .is_none_or(|it| it.version <= max_version) =>
+            {
+                return Some(loaded);
             }
-            _ => Ok(loaded),
+            Ok(_) | Err(LoadError::Invalid) => fx.halt = Some(Halt::SnapshotForeign),
+            Err(LoadError::Unsupported(unsupported)) => {
+                (fx.halt, self.unsupported) = (Some(Halt::Foreign), Some(unsupported));
+            }
+            Err(LoadError::Io(error)) => self.core.halt_for_machine(error, fx),
         }
+        None
     }
 
     /// Handles a chunk from a peer: decides whether it belongs to the snapshot download, and if so
@@ -216,9 +228,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         loader: SnapshotLoader<M>,
         fx: &mut Effects,
     ) {
-        let Ok(loaded) = self.load_state(loader) else {
-            // The checksum matches, so a newer state machine may have written the snapshot.
-            fx.halt = Some(Halt::SnapshotForeign);
+        let Some(loaded) = self.load_state(loader, fx) else {
             return;
         };
         self.core.bug_crash_mid_install(name.below, fx);

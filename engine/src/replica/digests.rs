@@ -140,6 +140,9 @@ impl Digests {
             "the digest for applied index {below} is taken at applied index {applied}"
         );
         let own = executor.digest();
+        if let Some(error) = executor.machine().io_error() {
+            return core.halt_for_machine(error, fx);
+        }
         let round = self.rounds.entry(below).or_default();
         round.insert(me, own);
         let differing = round.iter().filter(|(_, digest)| **digest != own);

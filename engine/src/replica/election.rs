@@ -286,6 +286,22 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         }
     }
 
+    /// Restarts the timer that waits for `from`, which is in a long step at `ballot`.
+    pub(super) fn on_keepalive(&mut self, now: Mono, from: NodeId, ballot: Ballot) {
+        let core = &mut self.core;
+        if core.leads() == Some(ballot) {
+            core.elector.on_peer_reply(from, now);
+        } else if ballot.node == from && core.elector.followed() == Some(ballot) {
+            core.elector.on_leader(ballot, now, &mut core.probe);
+        } else if ballot.node == from
+            && ballot == core.promised()
+            && core.elector.followed().is_none()
+            && !core.options.policy.refuses.contains(from)
+        {
+            core.elector.on_promise(ballot, now, &mut core.probe);
+        }
+    }
+
     /// Steps down. A leader first tells its followers, so that they need not wait for a timeout.
     pub(super) fn resign(&mut self, now: Mono, fx: &mut Effects) {
         if let Some(ballot) = self.core.leads() {

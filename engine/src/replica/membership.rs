@@ -10,7 +10,9 @@ use std::sync::Arc;
 use super::Replica;
 use super::prelude::*;
 use crate::control::Hello;
-use crate::membership::{ChangeError, ChangeProgress, ClusterVersion, MembershipChange};
+use crate::membership::{
+    ChangeError, ChangeProgress, ClusterVersion, MachineVersion, MembershipChange,
+};
 use eras::EraAction;
 use members::Members;
 use reconfiguration::Goal;
@@ -198,6 +200,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         let hello = self
             .greetings
             .hello_for(peer, is_healthy, wants_reply, eras, core);
+        let newest = *self.executor.machine().machine_versions().end();
+        if newest > MachineVersion::FIRST {
+            core.send_control(Destination::One(peer), Control::MaxMachineVersion(newest));
+        }
         core.send_control(Destination::One(peer), Control::Hello(hello));
     }
 
@@ -278,7 +284,30 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             return Ok(self.eras.change_progress(&self.core));
         }
         require_leader(&self.core)?;
-        let (goal, change) = self.changes.goal_of_raise(version, &self.core);
+        let (goal, change) = self
+            .changes
+            .goal_of_raise(Goal::Version(version), &self.core);
+        self.request_change(now.mono, goal, &change, fx)
+    }
+
+    /// See [`Node::raise_machine_version`](crate::node::Node::raise_machine_version).
+    pub(crate) fn raise_machine_version(
+        &mut self,
+        now: Now,
+        version: MachineVersion,
+        fx: &mut Effects,
+    ) -> Result<ChangeProgress, ChangeError> {
+        if self.core.members.current().machine_version >= version {
+            return Ok(self.eras.change_progress(&self.core));
+        }
+        require_leader(&self.core)?;
+        if *self.machine().machine_versions().end() < version {
+            let me = NodeSet::from_iter([self.core.config.node]);
+            return Err(ChangeError::MachineNotUpgraded(me, version));
+        }
+        let (goal, change) = self
+            .changes
+            .goal_of_raise(Goal::MachineVersion(version), &self.core);
         self.request_change(now.mono, goal, &change, fx)
     }
 

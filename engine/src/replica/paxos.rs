@@ -13,6 +13,7 @@ use std::sync::Arc;
 use super::membership::members::Members;
 use super::prelude::*;
 use crate::ids::Incarnation;
+use crate::node::CommandCounter;
 use crate::options::Options;
 use crate::outbox::Outbox;
 use crate::recovered::Recovered;
@@ -33,9 +34,9 @@ const MAX_BACKLOG_BYTES: usize = 1 << 28;
 /// The length, kind, slot and ballot of an accept in the log.
 const RECORD_HEADER_BYTES: u64 = 22;
 
-/// The counters of this boot.
+/// The counters of this boot, and the one that another thread may watch.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Counters(pub Statistics);
+pub(crate) struct Counters(pub Statistics, pub Option<CommandCounter>);
 
 /// Excluded from the replica's hash, because no decision depends on a counter.
 impl Hash for Counters {
@@ -62,6 +63,8 @@ pub(crate) struct Core<P> {
     pub controls: Vec<(Destination, Control)>,
     /// The reason for a halt, if [`Halt`] has no variant for it.
     pub halt_cause: Option<HaltCause>,
+    /// The first I/O error that the state machine has reported.
+    pub machine_error: Option<String>,
     /// When to check for due transfers, profiles and digest retransmissions, and for being stuck.
     pub upkeep_at: Option<Mono>,
 }
@@ -92,6 +95,7 @@ impl<P: Probe> Core<P> {
             statistics: Counters::default(),
             controls: Vec::new(),
             halt_cause: None,
+            machine_error: None,
             upkeep_at: None,
             config,
         }
@@ -204,5 +208,14 @@ impl<P: Probe> Core<P> {
 
     pub fn halt(&mut self, halt: Halt, cause: HaltCause, fx: &mut Effects) {
         (fx.halt, self.halt_cause) = (Some(halt), Some(cause));
+    }
+
+    /// Halts for an I/O error of the state machine, unless a halt that leaves a file is pending.
+    #[cold]
+    pub fn halt_for_machine(&mut self, error: String, fx: &mut Effects) {
+        self.machine_error.get_or_insert(error);
+        if !matches!(fx.halt, Some(Halt::TwoValuesChosen(_) | Halt::PromiseLost)) {
+            self.halt(Halt::Unreadable, HaltCause::MachineFailed, fx);
+        }
     }
 }

@@ -120,7 +120,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         if read.operation.len() > self.core.config.batch_bytes as usize {
             return fx.reply(from, id, Outcome::TooLarge);
         }
-        if self.digests.is_disputed() {
+        if self.refuses_clients() {
             return fx.reply(from, id, Outcome::Busy);
         }
         let (standing, reads) = (self.standing(), &mut self.replica_reads);

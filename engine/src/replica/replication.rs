@@ -10,9 +10,7 @@ pub(super) mod freshness;
 use super::membership::apply_change;
 use super::prelude::*;
 use super::{HUNG_DISK_TIMEOUTS, Replica};
-use crate::codec::command::{self, commands};
-use crate::codec::membership::decode_change;
-use crate::io::Unsupported;
+use crate::codec::command::commands;
 use crate::outbox::{Ack, AfterPromise};
 use crate::roles::acceptor::AcceptDecision;
 
@@ -422,28 +420,37 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.executor.begin_slot(slot, now, &mut self.core.probe);
         self.core.statistics.0.slots_applied += 1;
         self.core.statistics.0.bytes_applied += value.0.len() as u64;
-        let change =
-            decode_change(value).filter(|next| next.version <= self.core.options.max_version);
-        if change.is_none()
-            && let Err(cause) = command::validate(value)
-        {
-            let unsupported = Unsupported::Command { slot, cause };
-            self.unsupported.get_or_insert(unsupported);
-        }
-        // Later slots in this step are not executed either, and the halt discards the step's
-        // effects.
-        if self.unsupported.is_some() {
-            fx.halt = Some(Halt::Foreign);
+        // After a halt, the later slots of the step are not executed, and its effects are discarded.
+        if self.core.machine_error.is_some() {
             return;
         }
+        let admitted = self
+            .executor
+            .admit(slot, value, self.core.options.max_version);
+        let change = match self.unsupported.map_or(admitted, Err) {
+            Ok(change) => change,
+            Err(unsupported) => {
+                (fx.halt, self.unsupported) = (Some(Halt::Foreign), Some(unsupported));
+                return;
+            }
+        };
         let (pending, executor, core) = (&mut self.commands, &mut self.executor, &mut self.core);
         if let Some(next) = change {
             apply_change(slot, next, executor, &core.probe);
+            if let Some(error) = executor.machine().io_error() {
+                return core.halt_for_machine(error, fx);
+            }
         }
         pending.bug_noop_consumes_reply(slot, value, &mut core.probe, fx);
         if !pending.bug_hash_order_leaks(slot, value, executor, core, fx) {
             for (index, command) in (0..=u16::MAX).zip(commands(value)) {
                 pending.execute(CommandPosition { slot, index }, command, executor, core, fx);
+                if let Some(counter) = &core.statistics.1 {
+                    counter.increment();
+                }
+                if let Some(error) = executor.machine().io_error() {
+                    return core.halt_for_machine(error, fx);
+                }
             }
         }
         core.probe.fact(|| Fact::Applied {

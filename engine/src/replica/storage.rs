@@ -146,8 +146,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.core.probe.fact(|| Fact::Repairs { is_chosen: true });
         let start = snapshot.as_ref().map_or(Slot(0), |it| it.id.below);
         if let Some(snapshot) = snapshot.filter(|_| start > self.core.chosen_below()) {
-            let Some(Ok(executor)) = snapshot.loader.map(|loader| self.load_state(loader)) else {
-                fx.halt = Some(Halt::SnapshotForeign);
+            let Some(executor) = snapshot.loader.and_then(|it| self.load_state(it, fx)) else {
+                fx.halt.get_or_insert(Halt::SnapshotForeign);
                 return;
             };
             self.install_snapshot(now, start, executor, fx);
@@ -173,11 +173,8 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     /// Loads this replica's own snapshot. Returns the first slot after it.
     fn load_local_snapshot(&mut self, snapshot: LoadedSnapshot<M>, fx: &mut Effects) -> Slot {
         let below = snapshot.id.below;
-        if let Some(loader) = snapshot.loader {
-            match self.load_state(loader) {
-                Ok(executor) => self.executor = executor,
-                Err(_) => fx.halt = Some(Halt::SnapshotForeign),
-            }
+        if let Some(executor) = snapshot.loader.and_then(|it| self.load_state(it, fx)) {
+            self.executor = executor;
         }
         self.core.chosen_log.restart(below);
         self.snapshots.retain(snapshot.id, snapshot.content);
@@ -289,12 +286,22 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         self.persistence = Some(persistence);
     }
 
+    /// Halts if the state machine has met an I/O error. The node calls this before it performs the
+    /// effects of a step.
+    #[inline]
+    pub(crate) fn check_machine(&mut self, fx: &mut Effects) {
+        if let Some(error) = self.executor.machine().io_error() {
+            self.core.halt_for_machine(error, fx);
+        }
+    }
+
     /// Executes the staged commit once the log covers it, or stages a commit if one is due. The
     /// node calls this after each step.
     #[inline]
     pub(crate) fn advance_commit(&mut self, fx: &mut Effects) {
         if let Some(persistence) = &mut self.persistence
             && !persistence.is_committing(self.executor.machine())
+            && self.executor.machine().io_error().is_none()
         {
             // The log of a repair is provisional, and that of a full disk may lack applied values.
             let is_complete = !self.log.is_low_on_space() && !self.log.has_unlogged_values();

@@ -313,6 +313,15 @@ impl Elector {
         self.restart_timer(now, probe);
     }
 
+    /// Moves all timers by `pause`, a time up to `now` in which this replica could hear no peer.
+    pub(crate) fn skip(&mut self, pause: Span, now: Mono) {
+        let longest = Span(self.timeout.1.0 << MAX_BACKOFF_DOUBLINGS);
+        self.wake_at = (self.wake_at + pause).min(now + longest);
+        for at in self.answered_at.iter_mut().chain([&mut self.heard_at]) {
+            *at = (*at + pause).min(now);
+        }
+    }
+
     /// Makes room to record the replies of `nodes`.
     pub(crate) fn track(&mut self, nodes: NodeSet) {
         let end = nodes

@@ -14,6 +14,7 @@ pub mod snapshot_format;
 pub(crate) mod snapshot_loader;
 #[cfg(test)]
 mod tests;
+mod versions;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,7 +27,7 @@ use crate::contract;
 use crate::fact::Fact;
 use crate::hash::Table;
 use crate::ids::{CommandPosition, Era, Origin, Sequence, SessionId, Slot};
-use crate::membership::{ClusterVersion, Membership};
+use crate::membership::Membership;
 use crate::message::Outcome;
 use crate::probe::Probe;
 use crate::safety_contract;
@@ -237,15 +238,6 @@ impl<M: StreamingStateMachine> Executor<M> {
         self.membership
             .as_ref()
             .map_or(Era::FOUNDING, |it| it.era())
-    }
-
-    /// Applies a change of the membership or a raise of the cluster version.
-    pub(crate) fn set_membership(&mut self, membership: Arc<Membership>) {
-        let version = (self.membership.as_ref()).map_or(ClusterVersion::FIRST, |it| it.version);
-        if membership.version > version {
-            self.machine.raise_version(membership.version);
-        }
-        self.injected.previous_membership = self.membership.replace(membership);
     }
 
     /// Starts to apply `slot`, which must be the applied index.

@@ -274,7 +274,8 @@ impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
         self.bug_unfrozen_snapshot(executor, &mut core.probe);
         let storage = self.storage;
         let write = self.write.as_mut();
-        let Some(write) = write.filter(|write| write.can_serialise(storage)) else {
+        let Some(write) = write.filter(|write| write.can_serialise(storage) && fx.halt.is_none())
+        else {
             return false;
         };
         let max_bytes = match storage {
@@ -282,6 +283,9 @@ impl<M: StreamingStateMachine> Snapshots<M, M::Checkpoint> {
             _ => core.config.message_bytes as usize,
         };
         write.serialise(max_bytes, executor.machine());
+        if let Some(error) = &write.frozen.error {
+            core.halt_for_machine(error.clone(), fx);
+        }
         if !write.frozen.is_complete() {
             return false;
         }

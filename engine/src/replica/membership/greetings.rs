@@ -9,7 +9,7 @@ use std::hash::{Hash, Hasher};
 
 use super::eras::Eras;
 use crate::control::Hello;
-use crate::membership::ClusterVersion;
+use crate::membership::{ClusterVersion, MachineVersion};
 use crate::replica::invariants::MAX_DEADLINE_FACTOR;
 use crate::replica::prelude::*;
 
@@ -17,6 +17,8 @@ use crate::replica::prelude::*;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Greetings {
     latest: BTreeMap<NodeId, ReceivedHello>,
+    /// The highest machine version of each peer that has advertised one in its current boot.
+    machine_versions: BTreeMap<NodeId, MachineVersion>,
     /// When to greet the peers that have not answered.
     due: Option<Mono>,
     /// The number of times that the timer has expired in this era.
@@ -34,6 +36,7 @@ pub(crate) struct ReceivedHello {
 impl Hash for Greetings {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         self.latest.hash(hasher);
+        self.machine_versions.iter().for_each(|it| it.hash(hasher));
     }
 }
 
@@ -49,6 +52,18 @@ impl Greetings {
 
     pub fn forget(&mut self, peer: NodeId) {
         self.latest.remove(&peer);
+        self.machine_versions.remove(&peer);
+    }
+
+    pub fn record_machine(&mut self, peer: NodeId, newest: MachineVersion) {
+        self.machine_versions.insert(peer, newest);
+    }
+
+    pub fn max_machine_version(&self, peer: NodeId) -> MachineVersion {
+        *self
+            .machine_versions
+            .get(&peer)
+            .unwrap_or(&MachineVersion::FIRST)
     }
 
     pub const fn due(&self) -> Option<Mono> {

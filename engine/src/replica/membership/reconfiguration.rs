@@ -1,4 +1,4 @@
-//! Operator commands that change the membership or raise the cluster version.
+//! Operator commands that change the membership or raise a version.
 //!
 //! The leader first surveys the members by greeting them once per heartbeat interval, which also makes new
 //! members fetch the state. It proposes the change once the cluster can continue after it. The
@@ -13,7 +13,9 @@ use std::sync::Arc;
 
 use super::greetings::{Greetings, ReceivedHello};
 use crate::control::Hello;
-use crate::membership::{ChangeError, ChangeProgress, ClusterVersion, MembershipChange};
+use crate::membership::{
+    ChangeError, ChangeProgress, ClusterVersion, MachineVersion, MembershipChange,
+};
 use crate::quorum::Quorum;
 use crate::replica::injected::bug_raise_ignores_old_members;
 use crate::replica::prelude::*;
@@ -36,6 +38,8 @@ pub(crate) enum Goal {
     /// A cluster version, which is reached one version at a time.
     Version(ClusterVersion),
     NextEpoch,
+    /// A machine version, which is also reached one version at a time.
+    MachineVersion(MachineVersion),
 }
 
 impl Goal {
@@ -45,6 +49,14 @@ impl Goal {
         match self {
             Self::Version(version) => version,
             Self::NextEpoch => ClusterVersion::SECOND,
+            Self::MachineVersion(_) => ClusterVersion::THIRD,
+        }
+    }
+
+    const fn machine_version(self) -> MachineVersion {
+        match self {
+            Self::MachineVersion(version) => version,
+            Self::Version(_) | Self::NextEpoch => MachineVersion::FIRST,
         }
     }
 }
@@ -80,17 +92,23 @@ struct Obstacles {
     /// Needed members that have not advertised the version to which the cluster must be raised, and
     /// new members that lack its current version.
     not_upgraded: NodeSet,
+    /// The same for this machine version, if there are such members.
+    old_machines: Option<(NodeSet, MachineVersion)>,
 }
 
 impl Obstacles {
-    const fn all(&self) -> NodeSet {
+    fn all(&self) -> NodeSet {
         let silent = self.unreachable.union(self.missing_for_quorum);
-        silent.union(self.lagging).union(self.not_upgraded)
+        let others = silent.union(self.lagging).union(self.not_upgraded);
+        self.old_machines
+            .map_or(others, |(old, _)| others.union(old))
     }
 
     /// The reason to give up, if there is an obstacle that waiting does not remove.
     const fn refusal(&self) -> Option<ChangeError> {
-        if !self.not_upgraded.is_empty() {
+        if let Some((nodes, version)) = self.old_machines {
+            Some(ChangeError::MachineNotUpgraded(nodes, version))
+        } else if !self.not_upgraded.is_empty() {
             Some(ChangeError::NotUpgraded(self.not_upgraded))
         } else if !self.missing_for_quorum.is_empty() {
             Some(ChangeError::WouldLoseQuorum(self.missing_for_quorum))
@@ -111,19 +129,15 @@ impl Reconfiguration {
         })
     }
 
-    /// The request that raises the cluster version to `version`. A pending membership change goes
+    /// The request that pursues the goal `raise`. A pending membership change goes
     /// first, because it must not be cancelled.
-    pub fn goal_of_raise(
-        &self,
-        version: ClusterVersion,
-        core: &Core<impl Probe>,
-    ) -> (Goal, MembershipChange) {
+    pub fn goal_of_raise(&self, raise: Goal, core: &Core<impl Probe>) -> (Goal, MembershipChange) {
         let current = core.members.current();
         match &self.pending {
             Some(it) if !it.is_refused && it.goal == Goal::NextEpoch => {
                 (it.goal, it.change.clone())
             }
-            _ => (Goal::Version(version), MembershipChange::of(current)),
+            _ => (raise, MembershipChange::of(current)),
         }
     }
 
@@ -138,7 +152,8 @@ impl Reconfiguration {
     ) -> Result<bool, ChangeError> {
         self.drop_outdated(now, core);
         // A refusal says nothing about a goal that needs another version.
-        let applies = |it: &PendingChange| !it.is_refused || it.goal.version() == goal.version();
+        let versions = |goal: Goal| (goal.version(), goal.machine_version());
+        let applies = |it: &PendingChange| !it.is_refused || versions(it.goal) == versions(goal);
         let same = self.pending.take().filter(|it| it.change == *change);
         match same.filter(applies) {
             Some(refused) if refused.is_refused => {
@@ -222,6 +237,9 @@ impl Reconfiguration {
         } else if current.version < pending.goal.version() {
             self.pending = Some(pending);
             return Some(current.with_next_version(core.proposer.next()?));
+        } else if current.machine_version < pending.goal.machine_version() {
+            self.pending = Some(pending);
+            return Some(current.with_next_machine_version(core.proposer.next()?));
         } else if pending.goal == Goal::NextEpoch {
             return Some(current.changed(&pending.change, core.proposer.next()?));
         }
@@ -274,6 +292,22 @@ fn obstacles(
         let old = current.members().filter(is_old);
         found.not_upgraded = old.map(|member| member.node).collect();
     }
+    let needed = current.machine_version.max(pending.goal.machine_version());
+    let lacks_machine = |member: &MemberId| {
+        let is_old = greetings.max_machine_version(member.node) < needed;
+        if needed > current.machine_version {
+            return *member != me && (is_old || answer(*member).is_none());
+        }
+        let greeted_as = greetings.of(member.node).map(|it| it.hello.generation);
+        is_old && !current.contains(*member) && greeted_as == Some(member.generation)
+    };
+    let old: NodeSet = pending
+        .change
+        .members()
+        .filter(lacks_machine)
+        .map(|it| it.node)
+        .collect();
+    found.old_machines = (!old.is_empty()).then_some((old, needed));
     // Such a member halts while it catches up, so its last greeting counts whatever its age.
     for member in pending.change.members().filter(|it| !current.contains(*it)) {
         if greetings

@@ -31,6 +31,7 @@ use crate::codec::wire::{Reader, put_bytes, put_count, put_slot, put_u8, put_u64
 use crate::codec::{Malformed, membership};
 use crate::hash::Table;
 use crate::ids::{ClientAddr, CommandPosition, Incarnation, Origin, Sequence, SessionId, Slot};
+use crate::membership::{ClusterVersion, MachineVersion, Membership};
 use crate::probe::Probe;
 use crate::snapshot::{Snapshot, SnapshotId};
 use crate::sorted::SortedDeque;
@@ -60,6 +61,8 @@ pub struct FrozenState<C> {
     /// The index of the next piece of `checkpoint` to serialise.
     piece: u64,
     is_complete: bool,
+    /// The I/O error that has ended the serialisation. The snapshot then never completes.
+    pub(crate) error: Option<String>,
     applied_below: Slot,
     pub(super) machine_digest: u64,
     /// The wrapping sum of the sessions' digests.
@@ -85,8 +88,12 @@ impl<C> FrozenState<C> {
         self.dropped = self.taken;
         Arc::make_mut(&mut self.snapshot.state).drain(..start);
         self.snapshot.write(|state| {
-            while !self.is_complete && state.len() - before < bytes.max(1) {
-                self.is_complete = !M::save(&mut self.checkpoint, self.piece, state);
+            let mut piece = Vec::new();
+            while !self.is_complete && self.error.is_none() && state.len() - before < bytes.max(1) {
+                let has_more = M::save(&mut self.checkpoint, self.piece, &mut piece);
+                self.error = M::save_error(&self.checkpoint);
+                self.is_complete = !has_more && self.error.is_none();
+                state.append(&mut piece);
                 self.piece += 1;
             }
         });
@@ -172,15 +179,26 @@ impl<M: StreamingStateMachine> Executor<M> {
             checkpoint: self.machine.checkpoint(),
             piece: 0,
             is_complete: false,
+            error: None,
             applied_below: self.applied_below,
             machine_digest: self.machine.digest(),
             session_digest_sum: self.session_digest_sum,
         }
     }
 
-    /// Like [`freeze`](Self::freeze), for a new cluster, which starts with its founders.
-    pub(crate) fn freeze_as_founder(&mut self) -> FrozenState<M::Checkpoint> {
-        let membership = self.membership.take();
+    /// Like [`freeze`](Self::freeze), for a new cluster, which starts with one founder. The state
+    /// has `machine_version`, and the new cluster must not repeat the raises to it.
+    pub(crate) fn freeze_as_founder(
+        &mut self,
+        machine_version: MachineVersion,
+    ) -> FrozenState<M::Checkpoint> {
+        let raised = (machine_version > MachineVersion::FIRST).then(|| Membership {
+            version: ClusterVersion::THIRD,
+            machine_version,
+            first_slot: self.applied_below,
+            ..Membership::founding(1)
+        });
+        let membership = std::mem::replace(&mut self.membership, raised.map(Arc::new));
         let frozen = self.freeze(&mut ());
         self.membership = membership;
         frozen

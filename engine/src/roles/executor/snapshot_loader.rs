@@ -3,10 +3,19 @@
 use super::Executor;
 use crate::codec::Malformed;
 use crate::codec::wire::Reader;
+use crate::io::Unsupported;
 use crate::snapshot::StateBytes;
 use crate::streaming::StreamingStateMachine;
 
-const INVALID_STATE: Malformed = Malformed::Unknown("state");
+/// The reason why an intact snapshot was not loaded.
+#[derive(Clone, Hash, Debug)]
+pub(crate) enum LoadError {
+    /// The engine or the state machine cannot decode the bytes.
+    Invalid,
+    Unsupported(Unsupported),
+    /// The new state machine has reported this I/O error.
+    Io(String),
+}
 
 /// A snapshot that is partly decoded.
 ///
@@ -22,7 +31,7 @@ pub(crate) struct SnapshotLoader<M> {
     /// linear.
     retry_head_at: usize,
     machine: Option<M>,
-    error: Option<Malformed>,
+    error: Option<LoadError>,
 }
 
 impl<M> Default for SnapshotLoader<M> {
@@ -58,13 +67,13 @@ impl<M: StreamingStateMachine> SnapshotLoader<M> {
     }
 
     /// Ends the snapshot, and returns its state with the settings of the `current` executor.
-    pub(crate) fn finish(mut self, current: &Executor<M>) -> Result<Executor<M>, Malformed> {
-        self.error.map_or(Ok(()), Err)?;
+    pub(crate) fn finish(mut self, current: &Executor<M>) -> Result<Executor<M>, LoadError> {
+        self.error.take().map_or(Ok(()), Err)?;
         self.decode(&current.machine, true)?;
         let loaded = self.head.zip(self.machine);
         let (head, machine) = loaded
             .filter(|_| self.pending.is_empty())
-            .ok_or(INVALID_STATE)?;
+            .ok_or(LoadError::Invalid)?;
         let mut loaded = Executor::new(machine, current.sessions_max, current.salt());
         loaded.set_head(head);
         Ok(loaded)
@@ -75,7 +84,7 @@ impl<M: StreamingStateMachine> SnapshotLoader<M> {
         self.pending.len() as u64
     }
 
-    fn decode(&mut self, current: &M, is_last: bool) -> Result<(), Malformed> {
+    fn decode(&mut self, current: &M, is_last: bool) -> Result<(), LoadError> {
         let mut rest = &self.pending[..];
         if self.head.is_none() {
             if !is_last && rest.len() < self.retry_head_at {
@@ -87,13 +96,20 @@ impl<M: StreamingStateMachine> SnapshotLoader<M> {
                     self.retry_head_at = 2 * rest.len();
                     return Ok(());
                 }
-                head => self.head = Some(head?),
+                Err(_) => return Err(LoadError::Invalid),
+                Ok(head) => match head.unsupported_by(current) {
+                    Some(unsupported) => return Err(LoadError::Unsupported(unsupported)),
+                    None => self.head = Some(head),
+                },
             }
             rest = from.rest();
         }
         let consumed = current.load(&mut self.machine, rest, is_last);
+        if let Some(error) = self.machine.as_ref().and_then(M::io_error) {
+            return Err(LoadError::Io(error));
+        }
         let left = consumed.and_then(|consumed| rest.len().checked_sub(consumed));
-        let done = self.pending.len() - left.ok_or(INVALID_STATE)?;
+        let done = self.pending.len() - left.ok_or(LoadError::Invalid)?;
         self.pending.drain(..done);
         Ok(())
     }
