@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 pub use edit::MemberEdit;
 use protocol::{AdminReply, AdminRequest, BACKUP_FRAME_BYTES, Change, MAX_FRAME_BYTES};
 pub(crate) use server::serve;
-use synod_engine::membership::ClusterVersion;
+use synod_engine::membership::{ClusterVersion, MachineVersion};
 use tokio::task::JoinSet;
 
 use crate::backup::{BackupInfo, BackupWriter};
@@ -188,6 +188,26 @@ impl Admin {
         // A leader with an older build reports its own latest version as complete.
         let leader = self.complete(&AdminRequest::RaiseVersion)?;
         require_version(&leader, ClusterVersion::LATEST.0).map(|()| leader)
+    }
+
+    /// Raises the machine version to `version`, which ends a rolling upgrade of the application. After
+    /// that, no member can be rolled back to a build without it. A version is never lowered.
+    ///
+    /// # Errors
+    /// If a member is down or runs a build without `version`.
+    pub fn raise_machine_version(
+        &mut self,
+        version: MachineVersion,
+    ) -> Result<NodeStatus, AdminError> {
+        // A leader of release 0.1.2 would answer only that it does not know the request.
+        let (_, leader) = self.leader()?;
+        if leader.max_machine_version < version.0 {
+            return Err(AdminError::Refused(format!(
+                "{} runs a build without machine version {version}; upgrade it first",
+                leader.member
+            )));
+        }
+        self.complete(&AdminRequest::RaiseMachineVersion(version.0))
     }
 
     /// Moves the leadership to `target`, or to the best other voter. Returns the new leader's status.

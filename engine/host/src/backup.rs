@@ -3,7 +3,7 @@
 //! | content | form |
 //! |---|---|
 //! | the magic | `SYNODBAK` |
-//! | the format, 1 | u32, little-endian |
+//! | the format: 1, or 2 if the machine version is above 1 | u32, little-endian |
 //! | a [`BackupInfo`] | one frame of JSON: a length (u32) and that many bytes |
 //! | the state | frames of the state machine's saved bytes, and then an empty frame |
 //! | a checksum | the SHA-256 of all earlier bytes |
@@ -15,6 +15,8 @@ use std::path::Path;
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 use synod_engine::ids::Slot;
+use synod_engine::io::Unsupported;
+use synod_engine::membership::MachineVersion;
 use synod_engine::streaming::StreamingStateMachine;
 
 use crate::admin::protocol::BACKUP_FRAME_BYTES;
@@ -23,7 +25,8 @@ use crate::names::ClusterName;
 use crate::net::frames;
 
 const MAGIC: &[u8; 8] = b"SYNODBAK";
-const FORMAT: u32 = 1;
+/// The newest format. It differs from format 1 only in that a build without machine versions refuses it.
+const FORMAT: u32 = 2;
 
 /// The description of a backup.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -35,11 +38,27 @@ pub struct BackupInfo {
     pub applied_index: u64,
     /// The state machine's digest, in hexadecimal.
     pub digest: String,
+    /// The machine version of the state.
+    #[serde(
+        default = "crate::status::first_machine_version",
+        skip_serializing_if = "is_first"
+    )]
+    pub machine_version: u16,
+}
+
+const fn is_first(version: &u16) -> bool {
+    *version == MachineVersion::FIRST.0
 }
 
 impl BackupInfo {
-    pub(crate) fn new(cluster: ClusterName, applied: Slot, digest: u64) -> Self {
+    pub(crate) fn new(
+        cluster: ClusterName,
+        applied: Slot,
+        digest: u64,
+        version: MachineVersion,
+    ) -> Self {
         Self {
+            machine_version: version.0,
             cluster,
             applied_index: applied.0,
             digest: format!("{digest:016x}"),
@@ -58,7 +77,12 @@ impl<W: Write> BackupWriter<W> {
             file,
             checksum: Context::new(&SHA256),
         };
-        writer.write(&[&MAGIC[..], &FORMAT.to_le_bytes()].concat())?;
+        let format = if is_first(&info.machine_version) {
+            1
+        } else {
+            FORMAT
+        };
+        writer.write(&[&MAGIC[..], &format.to_le_bytes()].concat())?;
         writer.append(&frames::json(info))?;
         Ok(writer)
     }
@@ -105,14 +129,19 @@ fn read<M: StreamingStateMachine>(file: impl Read, empty: &M) -> io::Result<(Bac
         return Err(invalid("it is not a backup"));
     }
     let format = reader.number()?;
-    if format != FORMAT {
+    if !(1..=FORMAT).contains(&format) {
         return Err(invalid(&format!(
-            "it has format {format}, and this build reads format {FORMAT}"
+            "it has format {format}, and this build reads up to format {FORMAT}"
         )));
     }
-    let info =
+    let info: BackupInfo =
         serde_json::from_slice(&reader.frame()?).map_err(|_| invalid("its header is corrupt"))?;
-    let (mut machine, mut unloaded, mut is_last, mut is_loadable) = (None, Vec::new(), false, true);
+    let unsupported = Unsupported::of_machine_version(
+        MachineVersion(info.machine_version),
+        empty.machine_versions(),
+    );
+    let (mut machine, mut unloaded) = (None, Vec::new());
+    let (mut is_last, mut is_loadable) = (false, unsupported.is_none());
     while !is_last {
         let frame = reader.frame()?;
         is_last = frame.is_empty();
@@ -130,7 +159,13 @@ fn read<M: StreamingStateMachine>(file: impl Read, empty: &M) -> io::Result<(Bac
     {
         return Err(invalid("its checksum does not match"));
     }
-    let machine = machine.filter(|_| is_loadable);
+    if let Some(unsupported) = unsupported {
+        return Err(invalid(&unsupported.to_string()));
+    }
+    if let Some(error) = machine.iter().chain([empty]).find_map(M::io_error) {
+        return Err(io::Error::other(error));
+    }
+    let machine = machine.filter(|_| is_loadable && unloaded.is_empty());
     Ok((
         info,
         machine.ok_or_else(|| invalid("this state machine cannot load its state"))?,
@@ -179,7 +214,12 @@ mod tests {
         let (mut state, mut saved, mut file) = (KeyValue::new(), Vec::new(), Vec::new());
         state.put(b"colour", b"green");
         KeyValue::save(&mut state.clone(), 0, &mut saved);
-        let info = BackupInfo::new(ClusterName(ClusterId(1)), Slot(9), state.digest());
+        let info = BackupInfo::new(
+            ClusterName(ClusterId(1)),
+            Slot(9),
+            state.digest(),
+            MachineVersion(1),
+        );
         let mut writer = BackupWriter::new(&mut file, &info).unwrap();
         saved
             .chunks(5)

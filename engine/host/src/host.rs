@@ -27,12 +27,16 @@ use crate::names::{Address, ClusterName, MemberName, NodeName};
 use crate::net::envelope::OVERHEAD_BYTES;
 use crate::net::handshake::Gate;
 use crate::net::{OutputBudget, Tcp, Transport};
-use crate::node::{Command, EventLoop, Inbound, Inboxes, LocalTransport, NotificationHook, twin};
+use crate::node::{
+    Command, EventLoop, Inbound, Inboxes, LocalTransport, NotificationHook, WatchdogTimes, twin,
+};
 use crate::status::NodeStatus;
 
 /// The chunks of frames that may wait for the event loop, from peers and separately from clients.
 /// Beyond that, the node stops reading and TCP slows the senders down.
 const QUEUED_CHUNKS: usize = 128;
+/// The stack of the state machine's thread: the usual size for a main thread, on which a sweep runs it.
+const STACK_BYTES: usize = 8 << 20;
 /// How long a leader that shuts down waits for its successor.
 const HANDOVER: Duration = Duration::from_secs(2);
 
@@ -303,6 +307,9 @@ pub struct HostBuilder {
     /// [its client](HostHandle::client). Default `true`. To finish those first, turn this off, wait
     /// for [`HostHandle::removed`], and then stop the node.
     pub stops_when_removed: bool,
+    /// How long one call of the state machine may take before the peers treat this node as down.
+    /// Until then, a leader keeps its leadership. Default 5 s.
+    pub machine_timeout: Duration,
     hook: NotificationHook,
     manifest: Manifest,
     dir: DataDir,
@@ -333,6 +340,7 @@ impl HostBuilder {
             password: None,
             max_clients: 1024,
             stops_when_removed: true,
+            machine_timeout: Duration::from_secs(5),
             hook: Box::new(|_| {}),
             manifest,
             dir,
@@ -388,6 +396,7 @@ impl HostBuilder {
         };
         let thread = thread::Builder::new()
             .name(format!("synod-{name}"))
+            .stack_size(STACK_BYTES)
             .spawn(work);
         let thread = thread.map_err(HostError::Runtime)?;
         match handle.recv() {
@@ -500,6 +509,10 @@ impl HostBuilder {
         );
         tokio::spawn(inbound.accept(listener, handle.clone()));
         let _ = started.send(handle);
-        event_loop.run(self.stops_when_removed).await
+        let times = WatchdogTimes {
+            interval: Span(self.config.heartbeat.0.div_ceil(2)),
+            limit: Span(crate::clock::nanos(self.machine_timeout)),
+        };
+        event_loop.run(self.stops_when_removed, times).await
     }
 }

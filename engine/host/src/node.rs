@@ -12,7 +12,9 @@ mod peers;
 mod readiness;
 mod session_guard;
 pub(crate) mod twin;
+mod watchdog;
 
 pub(crate) use event_loop::{Command, EventLoop, Inboxes, NotificationHook};
 pub(crate) use inbound::{Inbound, LocalTransport};
 pub(crate) use operator::StateStream;
+pub(crate) use watchdog::WatchdogTimes;

@@ -2,13 +2,16 @@
 //!
 //! `machine` is always the empty state. Each function refuses a directory that a node has locked.
 
+mod rescue;
+
 use std::path::Path;
 
-use synod_engine::membership::ClusterVersion;
-use synod_engine::offline::{Gaps, OfflineError, StoredReplica, restore_cluster};
+use synod_engine::membership::{ClusterVersion, MachineVersion};
+use synod_engine::offline::{Gaps, OfflineError, StoredReplica, restore_cluster_at};
 use synod_engine::streaming::StreamingStateMachine;
 use synod_port::files::{DiskError, DiskOp};
 
+pub use self::rescue::{clear_halt, discard_snapshots};
 use crate::backup::{self, BackupInfo};
 use crate::cluster::{Cluster, replace_toml};
 use crate::data_dir::{DataDir, MANIFEST, Manifest};
@@ -74,7 +77,14 @@ pub fn restore<M: StreamingStateMachine>(
     let files = Files::new(DataDir::create(dir)?);
     let applied = synod_engine::ids::Slot(info.applied_index);
     with_files(&files, |perform| {
-        restore_cluster(state, applied, cluster.id.0, cluster.sessions, perform)
+        restore_cluster_at(
+            MachineVersion(info.machine_version),
+            state,
+            applied,
+            cluster.id.0,
+            cluster.sessions,
+            perform,
+        )
     })?;
     files.dir().write_manifest(&manifest)?;
     Ok(info)
@@ -146,7 +156,12 @@ fn replay<M: StreamingStateMachine>(dir: &Path, machine: M) -> Result<(BackupInf
         return Err(OfflineError::NotAMember(replica.member_id()).into());
     }
     let cluster = ClusterName(replica.config().cluster);
-    let info = BackupInfo::new(cluster, replica.applied_below(), replica.machine().digest());
+    let info = BackupInfo::new(
+        cluster,
+        replica.applied_below(),
+        replica.machine().digest(),
+        replica.membership().machine_version,
+    );
     Ok((info, replica.into_machine()))
 }
 

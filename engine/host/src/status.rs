@@ -1,7 +1,7 @@
 //! A node's status, in a form that can be sent and printed as JSON.
 
 use serde::{Deserialize, Serialize};
-use synod_engine::membership::{ClusterVersion, MemberId};
+use synod_engine::membership::{ClusterVersion, MachineVersion, MemberId};
 use synod_engine::status::{PeerHealth, Role, Status};
 
 use crate::names::{Address, ClusterName, MemberName, NodeName};
@@ -35,6 +35,12 @@ pub struct NodeStatus {
     /// The highest cluster version of the node's build.
     #[serde(default = "unreported_max_version")]
     pub max_version: u16,
+    /// The version of the state machine's rules.
+    #[serde(default = "first_machine_version")]
+    pub machine_version: u16,
+    /// The highest machine version of the node's build.
+    #[serde(default = "first_machine_version")]
+    pub max_machine_version: u16,
     /// The highest commit index that the node knows of.
     pub commit_index: u64,
     /// The first slot that the node has not applied.
@@ -61,6 +67,10 @@ pub struct NodeStatus {
 /// The highest cluster version of the builds that do not report it.
 const fn unreported_max_version() -> u16 {
     ClusterVersion::SECOND.0
+}
+
+pub(crate) const fn first_machine_version() -> u16 {
+    MachineVersion::FIRST.0
 }
 
 /// A node's knowledge of one member.
@@ -161,6 +171,8 @@ impl NodeStatus {
             epoch: status.membership.epoch,
             version: status.membership.version.0,
             max_version: ClusterVersion::LATEST.0,
+            machine_version: status.membership.machine_version.0,
+            max_machine_version: status.membership.machine_version.0,
             commit_index: status.commit_index.0,
             applied_index: status.applied_index.0,
             snapshot_index: status.snapshots.newest.map(|slot| slot.0),

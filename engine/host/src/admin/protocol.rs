@@ -21,6 +21,7 @@ pub(crate) enum AdminRequest {
     Campaign,
     Transfer(Option<NodeName>),
     RaiseVersion,
+    RaiseMachineVersion(u16),
     Reconfigure(Change),
     Backup,
 }

@@ -64,12 +64,19 @@ async fn send_backup(
     host: &HostHandle,
     mut state: StateStream,
 ) -> io::Result<()> {
-    let info = BackupInfo::new(host.cluster(), state.applied_index, state.digest);
+    let info = BackupInfo::new(
+        host.cluster(),
+        state.applied_index,
+        state.digest,
+        state.machine_version,
+    );
     send(&mut stream, &frames::json(&AdminReply::Backup(info))).await?;
     let (mut bytes, mut has_more) = (Vec::new(), true);
     while has_more {
         while has_more && bytes.len() < BACKUP_FRAME_BYTES / 2 {
-            has_more = (state.save)(&mut bytes);
+            has_more = (state.save)(&mut bytes).inspect_err(|error| {
+                tracing::warn!("the state machine cannot save a backup: {error}")
+            })?;
         }
         for frame in bytes.chunks(BACKUP_FRAME_BYTES) {
             send(&mut stream, frame).await?;

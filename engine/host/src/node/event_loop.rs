@@ -12,7 +12,7 @@ use synod_engine::node::Node;
 use synod_engine::notification::Notification;
 use synod_engine::probe::Probe;
 use synod_engine::streaming::StreamingStateMachine;
-use synod_engine::time::Now;
+use synod_engine::time::{Now, Span};
 use synod_port::files::{DiskError, DiskOp};
 use synod_port::memory::MemoryOp;
 use tokio::sync::{mpsc, oneshot};
@@ -23,6 +23,7 @@ use super::inbound::ClientInput;
 use super::operator::{Operator, StateStream};
 use super::peers::Peers;
 use super::session_guard::SessionGuard;
+use super::watchdog::{Watchdog, WatchdogTimes};
 use crate::admin::protocol::{AdminReply, AdminRequest};
 use crate::clock::{self, Alarm};
 use crate::cluster::random;
@@ -203,6 +204,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
                     .peers
                     .edit_book(|book| book.announce(member, address));
                 self.adopt_membership();
+                self.operator.on_recovered(&self.node);
                 return Ok(member);
             }
             tokio::select! {
@@ -223,7 +225,13 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
     /// Each turn takes all inputs that have arrived, and only then reads the clock, as leases
     /// require. The requests of one turn share that reading, so they also share a batch. Frames
     /// beyond [`TURN_BYTES`] wait for later turns, so that timers run on time.
-    pub(crate) async fn run(&mut self, stops_when_removed: bool) -> Result<Exit, HostError> {
+    pub(crate) async fn run(
+        &mut self,
+        stops_when_removed: bool,
+        times: WatchdogTimes,
+    ) -> Result<Exit, HostError> {
+        let counter = self.node.count_commands().unwrap_or_default();
+        let mut watchdog = Watchdog::start(times, self.router.peers.duplicate(), counter)?;
         let (mut disk, mut commands, mut yield_at) = (vec![], vec![], TURN_BYTES);
         let (mut peers, mut clients) = (VecDeque::new(), VecDeque::new());
         let (mut alarm, mut ticks) = (Alarm::new(), tokio::time::interval(TICK));
@@ -232,7 +240,9 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
             let inboxes = &mut self.inboxes;
             let mut is_tick = false;
             // Taking no more than the waiting frames keeps the channels' backpressure.
-            let (takes_peers, takes_clients) = (peers.is_empty(), clients.is_empty());
+            let has_frames = !peers.is_empty() || !clients.is_empty();
+            let takes_peers = peers.is_empty();
+            let takes_clients = clients.is_empty() && !self.operator.delays_clients();
             tokio::select! {
                 biased;
                 Some(input) = inboxes.disk.recv() => disk.push(input),
@@ -240,7 +250,7 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
                 Some(input) = inboxes.clients.recv(), if takes_clients => clients.push_back(input),
                 Some(input) = inboxes.commands.recv() => commands.push(input),
                 _ = ticks.tick() => is_tick = true,
-                () = std::future::ready(()), if !takes_peers || !takes_clients => {}
+                () = std::future::ready(()), if has_frames => {}
                 () = alarm.ring(self.node.deadline()) => {}
             }
             disk.extend(std::iter::from_fn(|| inboxes.disk.try_recv().ok()));
@@ -253,6 +263,8 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
             commands.extend(std::iter::from_fn(|| inboxes.commands.try_recv().ok()));
 
             let now = clock::now();
+            let started = now.mono;
+            watchdog.begin_turn(started, self.node.keepalive(), &self.router.peers);
             for completion in disk.drain(..) {
                 self.on_disk(now, completion)?;
             }
@@ -272,15 +284,17 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
                     return Ok(exit);
                 }
             }
-            let now = clock::now();
+            let mut now = self.read_clock_after(now, times.interval);
             if self
                 .node
                 .deadline()
                 .is_some_and(|deadline| deadline <= now.mono)
             {
                 self.step(now, Input::Deadline);
+                now = self.read_clock_after(now, times.interval);
             }
             if is_tick {
+                watchdog.update_addresses(&self.router.peers);
                 self.operator.tick(&mut self.node, now, &mut self.router);
                 if let Some(status) = self.node.status(now) {
                     self.operator.assess(now, &status, &self.router);
@@ -288,7 +302,8 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
             }
             self.on_notifications();
             self.check_halt()?;
-            if self.work() >= yield_at {
+            watchdog.end_turn();
+            if self.work() >= yield_at || now.mono - started >= times.interval {
                 yield_at = self.work() + TURN_BYTES;
                 tokio::task::yield_now().await;
             }
@@ -306,6 +321,15 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
                 }
             }
         }
+    }
+
+    /// Reads the clock after steps that began at `before`, and tells the node if they took `long` or more.
+    fn read_clock_after(&mut self, before: Now, long: Span) -> Now {
+        let now = clock::now();
+        if now.mono - before.mono >= long {
+            self.node.resume_after(now.mono - before.mono, now);
+        }
+        now
     }
 
     /// Returns a measure of the loop's work so far: the bytes that the node has moved and applied.
@@ -510,10 +534,13 @@ impl<M: StreamingStateMachine<Checkpoint: Send + 'static> + 'static, P: Probe> E
         };
         let cause = self.node.halt_cause().map(|cause| cause.to_string());
         let cause = cause.or_else(|| self.node.unsupported().map(|it| it.to_string()));
-        Err(HostError::Halted {
-            halt,
-            detail: cause.unwrap_or_else(|| halt.to_string()),
-        })
+        let mut detail = cause.unwrap_or_else(|| halt.to_string());
+        if let Some(error) = self.node.machine_error() {
+            detail += &format!(": {error}; start the node again once the cause is gone");
+        } else if matches!(halt, Halt::TwoValuesChosen(_) | Halt::SnapshotForeign) {
+            detail += "; if the state machine has a bug, see \"Recovering from a bug\" in Synod's engine/docs/embedding.md";
+        }
+        Err(HostError::Halted { halt, detail })
     }
 }
 

@@ -1,14 +1,18 @@
 //! Runs an operator's requests on the engine's node.
 
+use std::io;
+
 use synod_engine::ids::Slot;
 use synod_engine::io::Input;
 use synod_engine::leadership::{Policy, TransferError};
-use synod_engine::membership::{ChangeError, ChangeProgress, ClusterVersion, MembershipChange};
+use synod_engine::membership::{
+    ChangeError, ChangeProgress, ClusterVersion, Generation, MachineVersion, MembershipChange,
+};
 use synod_engine::node::Node;
 use synod_engine::probe::Probe;
 use synod_engine::status::{PeerHealth, Role, Status};
 use synod_engine::streaming::StreamingStateMachine;
-use synod_engine::time::Now;
+use synod_engine::time::{Mono, Now, Span};
 
 use super::address_book;
 use super::event_loop::Router;
@@ -18,13 +22,17 @@ use crate::data_dir::Manifest;
 use crate::names::{ClusterName, NodeName};
 use crate::status::NodeStatus;
 
+/// How long after its first election a new cluster keeps clients waiting for its machine version.
+const FOUNDING_DELAY: Span = Span::from_millis(2000);
+
 /// Appends the next piece of a state, and returns whether another follows.
-type SavePiece = Box<dyn FnMut(&mut Vec<u8>) -> bool + Send>;
+type SavePiece = Box<dyn FnMut(&mut Vec<u8>) -> io::Result<bool> + Send>;
 
 /// A checkpoint of the state machine, which another task can serialise.
 pub(crate) struct StateStream {
     pub applied_index: Slot,
     pub digest: u64,
+    pub machine_version: MachineVersion,
     pub save: SavePiece,
 }
 
@@ -34,13 +42,19 @@ impl StateStream {
     ) -> Option<Self> {
         let (applied_index, machine) = node.applied_state()?;
         let (mut checkpoint, mut pieces) = (machine.checkpoint(), 0..);
-        let save =
-            move |out: &mut Vec<u8>| M::save(&mut checkpoint, pieces.next().unwrap_or(0), out);
+        let save = move |out: &mut Vec<u8>| {
+            let mut piece = Vec::new();
+            let has_more = M::save(&mut checkpoint, pieces.next().unwrap_or(0), &mut piece);
+            out.append(&mut piece);
+            M::save_error(&checkpoint).map_or(Ok(has_more), |error| Err(io::Error::other(error)))
+        };
         Some(Self {
             applied_index,
             digest: machine.digest(),
+            machine_version: node.membership()?.machine_version,
             save: Box::new(save),
         })
+        .filter(|_| machine.io_error().is_none())
     }
 }
 
@@ -50,6 +64,10 @@ pub(super) struct Operator {
     policy: Policy,
     /// See [`Manifest::version`].
     own_version: ClusterVersion,
+    /// The machine version to which this node raises the cluster by itself.
+    own_machine_version: MachineVersion,
+    /// Set while clients wait for that raise. The wait gets an end once a leader is known.
+    client_delay: Option<Mono>,
     is_resigned: bool,
     was_removed: bool,
     readiness: Readiness,
@@ -61,31 +79,69 @@ impl Operator {
             cluster: manifest.cluster.id,
             policy,
             own_version: ClusterVersion(manifest.version).min(ClusterVersion::LATEST),
+            own_machine_version: MachineVersion::FIRST,
+            client_delay: None,
             is_resigned: false,
             was_removed: false,
             readiness: Readiness::default(),
         }
     }
 
-    /// Raises the version of a new cluster, once all founders answer.
+    /// Chooses the newest machine version for a new cluster, and else the oldest that this build can serve.
+    pub(super) fn on_recovered<M: StreamingStateMachine, P: Probe>(&mut self, node: &Node<M, P>) {
+        let (oldest, newest) = node.machine().machine_versions().into_inner();
+        let is_new = self.own_version == ClusterVersion::LATEST
+            && node
+                .member_id()
+                .is_some_and(|it| it.generation == Generation::FOUNDER)
+            && node
+                .applied_state()
+                .is_some_and(|(applied, _)| applied == Slot(0));
+        self.own_machine_version = if is_new { newest } else { oldest };
+        self.client_delay = (is_new && newest > MachineVersion::FIRST).then_some(Mono(u64::MAX));
+    }
+
+    /// Whether requests must wait, so that the first ones do not run under older rules.
+    pub(super) const fn delays_clients(&self) -> bool {
+        self.client_delay.is_some()
+    }
+
+    /// Raises the versions of a new cluster, once all founders answer.
     pub(super) fn tick<M: StreamingStateMachine, P: Probe>(
-        &self,
+        &mut self,
         node: &mut Node<M, P>,
         now: Now,
         out: &mut Router,
     ) {
-        let is_due = (node.membership()).is_some_and(|it| it.version < self.own_version);
-        let status = is_due.then(|| node.status(now)).flatten();
-        if let Some(status) = status.filter(|status| status.role == Role::Leader)
-            && status
-                .peers
-                .iter()
-                .all(|it| it.health == PeerHealth::Healthy)
+        let is_due = node.membership().is_some_and(|it| {
+            it.version < self.own_version || it.machine_version < self.own_machine_version
+        });
+        self.client_delay.take_if(|end| !is_due || *end <= now.mono);
+        let Some(status) = is_due.then(|| node.status(now)).flatten() else {
+            return;
+        };
+        if let Some(end) = self
+            .client_delay
+            .as_mut()
+            .filter(|_| status.leader.is_some())
         {
-            // A raise that keeps being refused would hide the refusal of an operator's change.
-            let supported = status.peers.iter().filter_map(|peer| peer.max_version);
-            let _ = node.raise_version_to(now, supported.fold(self.own_version, Ord::min), out);
+            *end = (now.mono + FOUNDING_DELAY).min(*end);
         }
+        let peers = || status.peers.iter();
+        if status.role != Role::Leader || peers().any(|it| it.health != PeerHealth::Healthy) {
+            return;
+        }
+        // A raise that keeps being refused would hide the refusal of an operator's change.
+        let version = peers()
+            .filter_map(|it| it.max_version)
+            .fold(self.own_version, Ord::min);
+        let supported = peers()
+            .map(|it| it.max_machine_version)
+            .fold(self.own_machine_version, Ord::min);
+        let _ = match supported > status.membership.machine_version {
+            true => node.raise_machine_version(now, supported, out),
+            false => node.raise_version_to(now, version, out),
+        };
     }
 
     /// Samples the node's progress, and returns the reason why it is not ready.
@@ -135,6 +191,9 @@ impl Operator {
             AdminRequest::Snapshot => node.step(now, Input::Snapshot, out),
             AdminRequest::Campaign => node.step(now, Input::Campaign, out),
             AdminRequest::RaiseVersion => return change_reply(node.raise_version(now, out)),
+            AdminRequest::RaiseMachineVersion(version) => {
+                return change_reply(node.raise_machine_version(now, MachineVersion(version), out));
+            }
             AdminRequest::Transfer(target) => {
                 return match node.transfer_leadership(now, target.map(|it| it.0), out) {
                     Ok(target) => AdminReply::Transferring(NodeName(target)),
@@ -156,6 +215,7 @@ impl Operator {
         let address_of = |node| out.peers.book().get(node).cloned();
         let reason = self.assess(now, &status, out).map(|it| it.to_string());
         let mut status = NodeStatus::new(self.cluster, &status, out.counters, reason, address_of);
+        status.max_machine_version = node.machine().machine_versions().end().0;
         status.client_connections = out.clients.len() as u64;
         AdminReply::Status(Box::new(status))
     }

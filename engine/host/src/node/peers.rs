@@ -67,6 +67,22 @@ impl Peers {
         }
     }
 
+    /// Returns a second set of links for the same node.
+    pub(crate) fn duplicate(&self) -> Self {
+        Self {
+            me: self.me,
+            ..Self::new(self.transport.clone(), self.manifest.clone())
+        }
+    }
+
+    /// Queues a frame for each of `routes`, which replace the address book.
+    pub(crate) fn send_only_to(&mut self, routes: &[(NodeName, Address)], frame: &[u8]) {
+        self.edit_book(|book| *book = AddressBook::new(routes.iter().cloned().collect()));
+        for (to, _) in routes {
+            self.send(*to, frame);
+        }
+    }
+
     pub(crate) const fn book(&self) -> &AddressBook {
         &self.book
     }

@@ -4,6 +4,9 @@
 mod backups;
 mod failover;
 mod harness;
+mod machine;
+mod machine_faults;
+mod machine_versions;
 mod membership;
 mod readiness;
 mod refusals;
