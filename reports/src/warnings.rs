@@ -8,6 +8,9 @@ use crate::table::count;
 /// The key that counts the next indexes which were not above their match index.
 pub const LOW_NEXT_INDEX: &str = "warning:low-next-index";
 
+/// The key that counts the operations of a user's workload which the engine will never execute.
+pub const ALWAYS_REFUSED: &str = "warning:always-refused";
+
 /// The prefix of a key that marks a run in which a server gave this reply, for which its server file
 /// has no rule.
 pub const UNRECOGNISED_REPLY: &str = "warning:unrecognised-reply:";
@@ -30,7 +33,14 @@ pub fn lines(milestones: &BTreeMap<String, u64>, unit: &str) -> impl Iterator<It
             count(runs, "run")
         )
     });
-    replies.chain(times.map(move |times| {
+    let refused = milestones.get(ALWAYS_REFUSED).map(|times| {
+        format!(
+            "warning: in {}, the engine refused an operation of the workload permanently, so that \
+             operation is untested; it may be too large",
+            count(*times, unit)
+        )
+    });
+    replies.chain(refused).chain(times.map(move |times| {
         format!(
             "warning: in {}, a leader's next index was not above its match index; this is safe, but \
              retransmits acknowledged entries",

@@ -80,6 +80,8 @@ macro_rules! test {
         #[test]
         fn $name() {
             let settings = $crate::test!(@settings $(, $($options)*)?);
+            let path = ::std::concat!(::std::module_path!(), "::", ::std::stringify!($name));
+            $crate::testing::allow_fresh_process(path, &settings);
             $crate::testing::suite_passes(env!("CARGO_MANIFEST_DIR"), $seeds, settings);
         }
     };
@@ -87,6 +89,8 @@ macro_rules! test {
         #[test]
         fn $name() {
             let settings = $crate::test!(@settings $(, $($options)*)?);
+            let path = ::std::concat!(::std::module_path!(), "::", ::std::stringify!($name));
+            $crate::testing::allow_fresh_process(path, &settings);
             $crate::testing::passes(env!("CARGO_MANIFEST_DIR"), $scenario, $seeds, settings);
         }
     };

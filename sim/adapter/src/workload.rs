@@ -8,14 +8,18 @@
 //! | [`OpaqueCall`] | carries an operation inside the closed type [`Call`](crate::Call) |
 //! | [`Machine`] | one live instance of the user's machine |
 //! | [`SimulatedMachine`] | the copyable machine of a replica, which reports to the checkers |
+//! | `Payloads` | keeps large operations, results and states out of the simulated network and disks |
 //! | [`ModelChecker`] | checks a history against a sequential model |
 
+mod description;
 mod machine;
 mod model;
 mod operation;
+mod payloads;
 mod simulated_machine;
 mod source;
 mod storage;
+mod versions;
 
 use std::fmt::{self, Debug, Formatter};
 use std::panic::RefUnwindSafe;
@@ -28,9 +32,11 @@ pub use self::simulated_machine::{
 };
 pub use self::source::OperationSource;
 pub use self::storage::Storage;
-
-/// The number of characters after which the description of an operation or a result is cut off.
-const DESCRIPTION_MAX: usize = 120;
+#[doc(hidden)]
+pub use self::{
+    payloads::Payloads,
+    versions::{MachineVersions, Raise, Release},
+};
 
 /// A type-erased workload. `synod_sim::workload::Workload` documents the methods.
 pub trait DynWorkload: Sync + RefUnwindSafe {
@@ -57,6 +63,21 @@ pub trait DynWorkload: Sync + RefUnwindSafe {
         None
     }
 
+    /// Returns an empty machine of the previous release, if the workload names one.
+    fn previous_machine(&self) -> Option<Box<dyn DynMachine>> {
+        None
+    }
+
+    /// Returns the number of writes in the soak test.
+    fn soak_writes(&self) -> u32 {
+        0
+    }
+
+    /// Returns the length of the longest operation that a real node takes.
+    fn max_operation_bytes(&self) -> usize {
+        usize::MAX
+    }
+
     /// Opens a machine in the last commit in `storage`, or returns `None` if it is not persistent.
     fn open(&self, _storage: &Storage) -> Option<Box<dyn DynMachine>> {
         None
@@ -76,33 +97,8 @@ pub trait DynWorkload: Sync + RefUnwindSafe {
     }
 }
 
-impl dyn DynWorkload + '_ {
-    /// Returns the description of `operation` as one bounded line.
-    #[must_use]
-    pub fn show(&self, operation: Operation<'_>) -> String {
-        one_line(&self.describe(operation))
-    }
-
-    /// Returns the description of `result` as one bounded line.
-    #[must_use]
-    pub fn show_result(&self, operation: Operation<'_>, result: &[u8]) -> String {
-        one_line(&self.describe_result(operation, result))
-    }
-}
-
 impl Debug for dyn DynWorkload + '_ {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         f.write_str("DynWorkload")
     }
-}
-
-fn one_line(text: &str) -> String {
-    let printable = |it: char| if it.is_control() { ' ' } else { it };
-    let mut line: String = text.chars().map(printable).take(DESCRIPTION_MAX).collect();
-    if text.is_empty() {
-        line.push_str("nothing");
-    } else if text.chars().nth(DESCRIPTION_MAX).is_some() {
-        line.push_str("..");
-    }
-    line
 }

@@ -11,6 +11,7 @@ mod policies;
 mod probe;
 pub mod reader;
 mod state_file;
+pub(crate) mod versions;
 
 use std::ops::RangeInclusive;
 
@@ -107,9 +108,15 @@ impl Subject for Synod {
         // Each probe type instantiates the engine again, so only two types are used.
         match (setup.probe, bug) {
             (ProbeLevel::Nothing, _) | (ProbeLevel::BugsOnly, None) => {
-                new_process(setup, config, options, ())
+                new_process(setup, deployment, config, options, ())
             }
-            (level, bug) => new_process(setup, config, options, SimProbe::new(level, bug)),
+            (level, bug) => new_process(
+                setup,
+                deployment,
+                config,
+                options,
+                SimProbe::new(level, bug),
+            ),
         }
     }
 
@@ -251,8 +258,9 @@ fn options(setup: &Setup, deployment: &Deployment) -> Options {
         return Options::first_version();
     }
     let mut options = Options::default();
-    options.max_version =
-        u16::try_from(deployment.version).map_or(options.max_version, ClusterVersion);
+    if let Ok(version) = u16::try_from(deployment.version) {
+        options.max_version = options.max_version.min(ClusterVersion(version));
+    }
     let reads = setup.knobs.reads;
     options.max_drift = reads.max_drift.and_then(DriftBound::from_ppm);
     options.lease = reads.lease.map(|lease| Span(lease.0));
@@ -327,16 +335,20 @@ struct EngineProcess<P: FactSource> {
 
 fn new_process<P: FactSource>(
     setup: &Setup,
+    deployment: &Deployment,
     config: Config,
     options: Options,
     probe: P,
 ) -> Box<dyn Process> {
     let is_persistent = setup.option(STATE.name) == Some("persistent");
+    let machine = SimMachine::new(
+        versions::release_of(deployment.version),
+        is_persistent.then_some(config.node.0),
+    );
     let node = if is_persistent {
-        let machine = SimMachine::padded(config.node.0);
         EngineNode::persistent(config, options, machine, probe)
     } else {
-        EngineNode::with_options(config, options, SimMachine::default(), probe)
+        EngineNode::with_options(config, options, machine, probe)
     };
     Box::new(EngineProcess {
         state_file: is_persistent.then(StateFile::new),

@@ -58,11 +58,12 @@ pub use synod_adapter::workload::{
     ModelChecker, Operation, OperationKind, OperationSource, Storage,
 };
 pub use synod_engine::ids::CommandPosition;
+pub use synod_engine::membership::MachineVersion;
 pub use synod_engine::persistent::PersistentStateMachine;
 pub use synod_engine::state_machine::StateMachine;
 pub use synod_engine::streaming::StreamingStateMachine;
 
-pub use self::erased::Persistence;
+pub use self::erased::{Persistence, PreviousRelease};
 pub use self::simulated::Simulated;
 
 /// A state machine, and the operations that simulated clients send to it.
@@ -128,5 +129,23 @@ pub trait Workload: Sync + 'static {
     /// Tells how to open a [`PersistentStateMachine`], so that its commits are checked too.
     fn persistence(&self) -> Option<Persistence<Self::Machine>> {
         None
+    }
+
+    /// Returns the machine of the release that runs in production. The suite then mixes it with this
+    /// one in rolling upgrades and rollbacks, and requires both to behave alike until the raise.
+    fn previous_release(&self) -> Option<PreviousRelease> {
+        None
+    }
+
+    /// Returns the number of writes in the soak test, which each process runs once without a cluster.
+    /// The test ends earlier once its operations and results add up to 64 MiB.
+    fn soak_writes(&self) -> u32 {
+        20_000
+    }
+
+    /// Returns the length of the longest operation that your nodes take: 29 bytes less than their
+    /// `batch_bytes`. A longer one fails the run. The default is that of `synod-host`.
+    fn max_operation_bytes(&self) -> usize {
+        (2 << 20) - synod_engine::codec::command::apply_bytes(0)
     }
 }

@@ -62,3 +62,6 @@ mod workload;
 /// panics.
 #[doc(hidden)]
 pub const ROOT_FILE: &str = file!();
+
+#[doc(hidden)]
+pub use workload::fresh_process::allow_fresh_process;

@@ -9,8 +9,13 @@
 mod applied_log;
 mod determinism;
 mod diagnosis;
+mod drawn_log;
+pub(crate) mod fresh_process;
 pub(crate) mod log_replay;
 mod minimise;
 pub(crate) mod model_history;
 mod reference;
+mod releases;
+mod rules;
+mod soak;
 pub(crate) mod state_machine;

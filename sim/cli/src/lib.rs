@@ -197,6 +197,9 @@ pub fn main_with(engines: &[&'static dyn Subject]) -> ExitCode {
     if let Err(message) = catalog::register(engines) {
         return ExitCode::from(terminal::fail(exit::USAGE, &message));
     }
+    for engine in engines {
+        synod_check::allow_fresh_process(*engine, std::env::args_os().skip(1).collect());
+    }
     // Compute the build's identity now, before a rebuild can replace the executable.
     let _ = build::identity();
     ExitCode::from(main(std::env::args_os()))

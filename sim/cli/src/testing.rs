@@ -45,6 +45,16 @@ impl<S: Subject> Tested for &'static S {
     }
 }
 
+/// Lets the checks start the test at `path` in a second process. Only `test!` calls this, because a test
+/// with other code might not be safe to repeat.
+#[doc(hidden)]
+pub fn allow_fresh_process(path: &str, settings: &Settings) {
+    let (_crate, name) = path.split_once("::").unwrap_or_default();
+    if let Some(subject) = settings.subject.as_deref().and_then(catalog::find) {
+        synod_check::allow_fresh_process(subject, vec!["--exact".into(), name.into()]);
+    }
+}
+
 /// Asserts that `scenario` passes with each of `seeds`.
 ///
 /// `scenario` is a name in the library, or a path that ends in `.toml` and is relative to `folder`.

@@ -283,6 +283,10 @@ macro_rules! workload {
                 next_write(source)
             }
 
+            fn soak_writes(&self) -> u32 {
+                500
+            }
+
             fn audit_reads(&self) -> Vec<Vec<u8>> {
                 vec![b"accounts".to_vec()]
             }

@@ -25,6 +25,10 @@ impl<const ENGINE: usize> Workload for OnEngine<ENGINE> {
         Customers::<{ Bug::NONE }>.next_write(source)
     }
 
+    fn soak_writes(&self) -> u32 {
+        500
+    }
+
     fn audit_reads(&self) -> Vec<Vec<u8>> {
         Customers::<{ Bug::NONE }>.audit_reads()
     }

@@ -6,7 +6,9 @@
 
 mod bank;
 mod engines;
+mod registers;
 mod server_store;
+mod upgrades;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

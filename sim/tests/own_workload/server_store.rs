@@ -90,6 +90,10 @@ impl Workload for RedisCommands {
         operation.as_bytes().to_vec()
     }
 
+    fn soak_writes(&self) -> u32 {
+        500
+    }
+
     fn audit_reads(&self) -> Vec<Vec<u8>> {
         let mut all = synod_kv::Operation::transaction();
         KEYS.iter().for_each(|key| all.push(&Command::Get { key }));

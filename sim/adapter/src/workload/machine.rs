@@ -1,6 +1,7 @@
 //! One live instance of a user's state machine.
 
 use std::any::Any;
+use std::ops::RangeInclusive;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::rc::Rc;
 
@@ -8,7 +9,7 @@ use synod_linearizability::history::operation::Text;
 use synod_port::files::Bytes;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::{DynWorkload, Operation, OperationKind, Storage};
+use super::{DynWorkload, Operation, OperationKind, Raise, Storage};
 
 /// A view of a machine's state that later writes must not change.
 pub type Checkpoint = Box<dyn Any>;
@@ -52,6 +53,30 @@ pub trait DynMachine: Any {
     fn frees_space(&self, _operation: &[u8]) -> bool {
         false
     }
+
+    /// Returns the machine versions that this build supports.
+    fn machine_versions(&self) -> RangeInclusive<u16> {
+        1..=1
+    }
+
+    /// Migrates the state to the next machine version.
+    fn raise_machine_version(&mut self, _version: u16) {}
+
+    /// Like [`save`](Self::save), after a first attempt that has saved up to `pieces` pieces.
+    fn save_again(&self, checkpoint: Checkpoint, _pieces: u64) -> Vec<u8> {
+        self.save(checkpoint)
+    }
+
+    /// Like [`load`](Self::load), with one call for the bytes up to each of `ends` before the last call.
+    /// This machine is passed to `meanwhile` after each of those.
+    fn load_in_parts(
+        &mut self,
+        bytes: &[u8],
+        _ends: &[usize],
+        _meanwhile: &mut dyn FnMut(&mut dyn DynMachine),
+    ) -> Option<Box<dyn DynMachine>> {
+        self.load(bytes)
+    }
 }
 
 /// A write in the log.
@@ -66,6 +91,9 @@ pub struct Write {
     pub bytes: Text,
     /// The cluster version to which the engine has raised the machine before this write, if any.
     pub version: Option<u16>,
+    /// Set if this entry raises a version. It then has no client, no bytes and no position.
+    #[doc(hidden)]
+    pub raise: Option<Raise>,
 }
 
 impl Write {
@@ -78,7 +106,41 @@ impl Write {
             position,
             bytes,
             version: None,
+            raise: None,
         }
+    }
+
+    /// Returns the entry of `raise`. Its id is above those of all requests.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_raise(raise: Raise) -> Self {
+        let number = match raise {
+            Raise::Cluster(version) => u32::from(version),
+            Raise::Machine(version) => u32::from(version) + (1 << 16),
+        };
+        Self {
+            raise: Some(raise),
+            ..Self::new(u32::MAX - number, (0, 0), &[])
+        }
+    }
+
+    /// Returns the hash of a sequence of writes that ends with this one, given that of the others.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn extend_history(&self, history: u64) -> u64 {
+        let words = [self.id.into(), self.position.0, self.position.1.into()].map(u64::to_le_bytes);
+        xxh3_64_with_seed(
+            &self.bytes,
+            xxh3_64_with_seed(words.as_flattened(), history),
+        )
+    }
+
+    /// Describes the entry.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn show(&self, workload: &dyn DynWorkload) -> String {
+        self.raise
+            .map_or_else(|| workload.show(self.operation()), |it| it.to_string())
     }
 
     /// Returns the write as an operation.
@@ -123,21 +185,67 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// Returns an empty machine.
+    /// Returns an empty machine, at the oldest version that it supports.
     ///
     /// # Panics
     /// Panics if the machine of `workload` is inside a child process.
     #[must_use]
     pub fn new(workload: &'static dyn DynWorkload) -> Self {
         let inner = guard(workload, "machine", None, || workload.machine());
-        Self::of(workload, inner.expect("the workload has a machine"))
+        let mut machine = Self::of(workload, inner.expect("the workload has a machine"));
+        machine.raise_empty(*machine.versions().start());
+        machine
+    }
+
+    /// Like [`new`](Self::new), for the previous release, if the workload names one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn previous(workload: &'static dyn DynWorkload) -> Option<Self> {
+        let inner = guard(workload, "previous_release", None, || {
+            workload.previous_machine()
+        })?;
+        let mut machine = Self::of(workload, inner);
+        let first = *Self::new(workload).versions().start();
+        machine.raise_empty(first.min(*machine.versions().end()));
+        Some(machine)
+    }
+
+    /// Takes an empty machine to `version`, as a new cluster does before it serves a client.
+    fn raise_empty(&mut self, version: u16) {
+        (2..=version).for_each(|it| self.raise(Raise::Machine(it)));
+    }
+
+    fn raise(&mut self, raise: Raise) {
+        let (workload, inner) = (self.workload, &mut self.inner);
+        match raise {
+            Raise::Cluster(it) => {
+                guard(workload, "raise_version", None, || inner.raise_version(it))
+            }
+            Raise::Machine(it) => guard(workload, "raise_machine_version", None, || {
+                inner.raise_machine_version(it)
+            }),
+        }
+    }
+
+    /// Returns the machine versions that this machine's build supports.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn versions(&self) -> RangeInclusive<u16> {
+        guard(self.workload, "machine_versions", None, || {
+            self.inner.machine_versions()
+        })
     }
 
     /// Opens a machine in the last commit in `storage`, or returns `None` if it is not persistent.
     #[must_use]
     pub fn open(workload: &'static dyn DynWorkload, storage: &Storage) -> Option<Self> {
         let inner = guard(workload, "open", None, || workload.open(storage))?;
-        Some(Self::of(workload, inner))
+        let mut machine = Self::of(workload, inner);
+        let first = *machine.versions().start();
+        if first > 1 && machine.recovered_record().is_none() {
+            machine.raise_empty(first);
+        }
+        Some(machine)
     }
 
     fn of(workload: &'static dyn DynWorkload, inner: Box<dyn DynMachine>) -> Self {
@@ -151,9 +259,11 @@ impl Machine {
     /// Applies `write`, and returns its result.
     pub fn apply(&mut self, write: &Write) -> Vec<u8> {
         if let Some(version) = write.version {
-            guard(self.workload, "raise_version", None, || {
-                self.inner.raise_version(version)
-            });
+            self.raise(Raise::Cluster(version));
+        }
+        if let Some(raise) = write.raise {
+            self.raise(raise);
+            return Vec::new();
         }
         guard(self.workload, "apply", Some(write.operation()), || {
             self.inner.apply(write.position, &write.bytes)
@@ -165,6 +275,19 @@ impl Machine {
     pub fn read(&self, bytes: &[u8]) -> Vec<u8> {
         let operation = Some(Operation::new(OperationKind::Read, bytes));
         guard(self.workload, "read", operation, || self.inner.read(bytes))
+    }
+
+    /// Passes an operation that the workload has not drawn, and so may be unable to describe, to each
+    /// method that takes one. `slot` must be above those of all earlier writes.
+    #[doc(hidden)]
+    pub fn try_operation(&mut self, slot: u64, bytes: &[u8]) {
+        guard(self.workload, "read", None, || self.inner.read(bytes));
+        guard(self.workload, "frees_space", None, || {
+            self.inner.frees_space(bytes)
+        });
+        guard(self.workload, "apply", None, || {
+            self.inner.apply((slot, 0), bytes)
+        });
     }
 
     /// Returns whether a write cannot grow the state.
@@ -235,6 +358,42 @@ impl Machine {
         })
     }
 
+    /// Like [`load`](Self::load), for bytes that the machine must accept.
+    pub(super) fn load_intact(&self, bytes: &[u8]) -> Self {
+        let loaded = self.load(bytes);
+        guard(self.workload, "load", None, || {
+            loaded.expect("it has rejected the bytes that `save` has written")
+        })
+    }
+
+    /// See [`DynMachine::save_again`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn save_again(&self, checkpoint: Checkpoint, pieces: u64) -> Vec<u8> {
+        guard(self.workload, "save", None, || {
+            self.inner.save_again(checkpoint, pieces)
+        })
+    }
+
+    /// See [`DynMachine::load_in_parts`]. This machine applies `write` after the first part.
+    #[doc(hidden)]
+    pub fn load_in_parts(
+        &mut self,
+        bytes: &[u8],
+        ends: &[usize],
+        mut write: Option<&Write>,
+    ) -> Option<Self> {
+        let mut meanwhile = |machine: &mut dyn DynMachine| {
+            if let Some(write) = write.take() {
+                machine.apply(write.position, &write.bytes);
+            }
+        };
+        let inner = guard(self.workload, "load", None, || {
+            self.inner.load_in_parts(bytes, ends, &mut meanwhile)
+        });
+        Some(Self::of(self.workload, inner?))
+    }
+
     /// Returns whether equal states must have equal snapshots.
     #[must_use]
     pub fn has_canonical_snapshots(&self) -> bool {
@@ -259,6 +418,7 @@ impl Machine {
     /// Returns the machine to the empty state.
     pub fn reset(&mut self) {
         guard(self.workload, "reset", None, || self.inner.reset());
+        self.raise_empty(*self.versions().start());
     }
 }
 

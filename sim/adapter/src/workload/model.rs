@@ -2,7 +2,7 @@
 
 use synod_linearizability::{Budget, CheckResult, History, Model, check_with_budget};
 
-use super::Operation;
+use super::{Operation, Payloads};
 
 /// An operation of a history that may have taken effect. Times are event numbers.
 #[derive(Clone, Copy, Debug)]
@@ -47,10 +47,11 @@ impl ModelChecker {
         Self(Box::new(move |entries, budget| {
             let mut history = History::new();
             for entry in entries {
-                let (operation, invoked) = (entry.operation, entry.invoked);
+                let (bytes, invoked) = (Payloads::expand(entry.operation.bytes), entry.invoked);
+                let operation = Operation::new(entry.operation.kind, &bytes);
                 let added = match entry.completion {
                     Some((result, returned)) => {
-                        let result = output(operation, result);
+                        let result = output(operation, &Payloads::expand(result));
                         history.add_completed(input(operation), result, invoked, returned)
                     }
                     None => history.add_indeterminate(input(operation), invoked),

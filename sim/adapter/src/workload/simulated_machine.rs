@@ -11,24 +11,28 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use synod_linearizability::history::operation::Text;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use super::operation::RESERVED;
-use super::{DynWorkload, Machine, Write};
+use super::{DynWorkload, Machine, MachineVersions, Payloads, Raise, Release, Write};
 use crate::kit::frame::{Packed, pack, unpack};
 use crate::process::MISUSE_PREFIX;
 
 /// The key under which a key-value store can carry a [`SimulatedMachine::snapshot`] in its own.
 pub const SNAPSHOT_KEY: &[u8] = &[RESERVED];
 
+/// The longest state that a snapshot holds itself. See [`Payloads`].
+const INLINE_STATE_BYTES_MAX: usize = 16 << 10;
+
 /// The last cache key that was given out.
 static LAST_CACHE_KEY: AtomicU64 = AtomicU64::new(0);
 
 thread_local! {
     static WORKLOAD: Cell<Option<&'static dyn DynWorkload>> = const { Cell::new(None) };
+    static PAYLOADS: RefCell<Option<Payloads>> = const { RefCell::new(None) };
     static EVENTS: RefCell<Vec<MachineEvent>> = const { RefCell::new(Vec::new()) };
     static LIVE: RefCell<BTreeMap<u64, Machine>> = const { RefCell::new(BTreeMap::new()) };
 }
@@ -40,11 +44,19 @@ pub fn begin_step(workload: &'static dyn DynWorkload) {
     EVENTS.with_borrow_mut(Vec::clear);
 }
 
+impl Payloads {
+    /// Makes this the store of the step that begins on this thread.
+    pub fn enter(&self) {
+        PAYLOADS.set(Some(self.clone()));
+    }
+}
+
 /// Returns the events of the step that has ended on this thread.
 #[doc(hidden)]
 #[must_use]
 pub fn end_step() -> Vec<MachineEvent> {
     WORKLOAD.set(None);
+    PAYLOADS.set(None);
     EVENTS.take()
 }
 
@@ -80,6 +92,20 @@ pub enum MachineEvent {
         /// The last snapshot that the machine has loaded.
         restore: Option<Restore>,
     },
+    /// The machine has answered a read.
+    #[non_exhaustive]
+    Read {
+        /// The number of writes in its state.
+        count: usize,
+        /// [`SimulatedMachine::digest`].
+        history: u64,
+        /// The read.
+        operation: Text,
+        /// Its result.
+        result: Text,
+        /// The machine's build.
+        release: Release,
+    },
     /// A machine outside this process says that it has applied a write.
     Reported {
         /// [`Write::id`].
@@ -103,6 +129,15 @@ pub enum MachineEvent {
     },
 }
 
+/// A state that a snapshot names by its key.
+#[derive(Clone, Debug)]
+pub(super) enum SavedState {
+    /// Bytes that may differ between two runs of a seed, and so must stay out of the run.
+    Bytes(Text),
+    /// A large state, which is saved and loaded only if a replica uses the snapshot.
+    Deferred(SimulatedMachine),
+}
+
 /// The state machine of the run's workload, as a part of a replica's state. The default is empty.
 ///
 /// An engine that [runs workloads](crate::Subject::runs_workloads) passes it every
@@ -112,7 +147,12 @@ pub struct SimulatedMachine {
     /// The user's bytes in the last snapshot that was loaded.
     origin: Option<(Restore, Text)>,
     since: Vec<Arc<Write>>,
-    /// A hash of the ids of all writes, or 0 if there are none.
+    /// The last load of a [`SavedState::Deferred`], if that came after `origin`.
+    reload: Option<Restore>,
+    /// Whether a snapshot has exceeded [`INLINE_STATE_BYTES_MAX`].
+    is_large: AtomicBool,
+    release: Release,
+    /// A hash of all writes, or 0 if there are none.
     history: u64,
     version: Option<u16>,
     /// The key of the live machine in `LIVE`, or 0 before the first use.
@@ -120,12 +160,46 @@ pub struct SimulatedMachine {
 }
 
 impl SimulatedMachine {
+    /// Returns an empty machine of this build.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_release(release: Release) -> Self {
+        let mut machine = Self::default();
+        machine.release = release;
+        machine
+    }
+
+    /// Returns the machine's build.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn release(&self) -> Release {
+        self.release
+    }
+
+    /// Applies the raises that `select` returns. Does nothing in a run without a workload.
+    #[doc(hidden)]
+    pub fn apply_raises(&mut self, select: impl FnOnce(MachineVersions) -> Vec<Raise>) {
+        for raise in WORKLOAD
+            .get()
+            .map(MachineVersions::of)
+            .map(select)
+            .unwrap_or_default()
+        {
+            self.apply_entry(Write::of_raise(raise));
+        }
+    }
+
     /// Applies the write `id` at a log position, and returns its result.
     pub fn apply(&mut self, id: u32, position: (u64, u16), operation: &[u8]) -> Text {
-        let write = Arc::new(Write {
+        shorten(self.apply_entry(Write {
             version: self.version,
-            ..Write::new(id, position, operation)
-        });
+            bytes: Payloads::expand(operation),
+            ..Write::new(id, position, &[])
+        }))
+    }
+
+    fn apply_entry(&mut self, write: Write) -> Text {
+        let write = Arc::new(write);
         let apply = |machine: &mut Machine| (Text::from(machine.apply(&write)), machine.digest());
         let applied = catch_unwind(AssertUnwindSafe(|| self.with_live(apply)));
         let (result, digest) = applied.unwrap_or_else(|panic| {
@@ -138,9 +212,9 @@ impl SimulatedMachine {
             write: write.clone(),
             result: result.clone(),
             digest,
-            restore: self.origin.as_ref().map(|(restore, _)| *restore),
+            restore: self.last_restore(),
         });
-        self.history = xxh3_64_with_seed(&id.to_le_bytes(), self.history);
+        self.history = write.extend_history(self.history);
         self.since.push(write);
         result
     }
@@ -148,7 +222,21 @@ impl SimulatedMachine {
     /// Returns the result of a read.
     #[must_use]
     pub fn read(&self, operation: &[u8]) -> Text {
-        self.with_live(|machine| machine.read(operation)).into()
+        let operation = Payloads::expand(operation);
+        let result = Text::from(self.with_live(|machine| machine.read(&operation)));
+        report(MachineEvent::Read {
+            count: self.count(),
+            history: self.history,
+            operation,
+            result: result.clone(),
+            release: self.release,
+        });
+        shorten(result)
+    }
+
+    fn last_restore(&self) -> Option<Restore> {
+        self.reload
+            .or(self.origin.as_ref().map(|(restore, _)| *restore))
     }
 
     /// Notes a raise of the cluster version, which the user's machine learns before its next write.
@@ -160,7 +248,7 @@ impl SimulatedMachine {
     /// Returns whether a write cannot grow the state.
     #[must_use]
     pub fn frees_space(&self, operation: &[u8]) -> bool {
-        self.with_live(|machine| machine.frees_space(operation))
+        self.with_live(|machine| machine.frees_space(&Payloads::expand(operation)))
     }
 
     /// Returns the number of writes in the state.
@@ -184,13 +272,34 @@ impl SimulatedMachine {
     #[must_use]
     pub fn snapshot(&self) -> Option<Vec<u8>> {
         (self.count() > 0).then(|| {
-            let state = self.with_live(|machine| machine.snapshot());
+            let (key, state) = self.save();
             let (count, mut bytes) = (self.count() as u64, Vec::new());
-            let checksum = checksum(count, self.history, &state);
-            pack(&[count, self.history, checksum], &[], &mut bytes);
+            let checksum = checksum(count, self.history ^ key, &state);
+            pack(&[count, self.history, key, checksum], &[], &mut bytes);
             bytes.extend(state);
             bytes
         })
+    }
+
+    /// Returns 0 and the user's bytes, or else the key of a [`SavedState`] and no bytes.
+    fn save(&self) -> (u64, Vec<u8>) {
+        let Some(payloads) = PAYLOADS.with_borrow(Clone::clone) else {
+            return (0, self.with_live(|it| it.snapshot()));
+        };
+        let saved = (!self.is_large.load(Ordering::Relaxed))
+            .then(|| self.with_live(|it| (it.snapshot(), it.has_canonical_snapshots())));
+        let saved = saved.filter(|(state, _)| state.len() <= INLINE_STATE_BYTES_MAX);
+        self.is_large.store(saved.is_none(), Ordering::Relaxed);
+        let restored_at = self.last_restore().map_or(0, |it| it.at as u64);
+        let source =
+            [self.release as u64, restored_at, saved.is_none().into()].map(u64::to_le_bytes);
+        let key = xxh3_64_with_seed(source.as_flattened(), self.history) | 1;
+        match saved {
+            Some((state, true)) => return (0, state),
+            Some((state, false)) => payloads.keep_state(key, SavedState::Bytes(state.into())),
+            None => payloads.keep_state(key, SavedState::Deferred(self.clone())),
+        }
+        (key, Vec::new())
     }
 
     /// Returns the machine that replaces this one when it loads a [`snapshot`](Self::snapshot), or
@@ -198,23 +307,32 @@ impl SimulatedMachine {
     #[must_use]
     pub fn load(&self, snapshot: &[u8]) -> Option<Self> {
         let Packed {
-            words: [count, history, expected],
+            words: [count, history, key, expected],
             rest: state,
             ..
-        } = unpack::<3, 0>(snapshot)?;
-        // An engine that passes corrupt bytes here would pass them to the user's machine in production.
-        let live = self.with_live(|machine| machine.load(state));
-        if checksum(count, history, state) != expected {
+        } = unpack::<4, 0>(snapshot)?;
+        if checksum(count, history ^ key, state) != expected {
             return None;
         }
         let (at, into) = (usize::try_from(count).ok()?, self.count());
         let restore = Restore { at, into };
+        let state = match key {
+            0 => state.into(),
+            _ => match PAYLOADS.with_borrow(|it| it.as_ref()?.state(key))? {
+                SavedState::Bytes(state) => state,
+                SavedState::Deferred(mut machine) => {
+                    (machine.reload, machine.release) = (Some(restore), self.release);
+                    return Some(machine);
+                }
+            },
+        };
+        let live = self.with_live(|machine| machine.load(&state));
         report(MachineEvent::Restored {
             restore,
             state: live.as_ref().map(Machine::observed_state),
         });
-        let mut loaded = Self::default();
-        (loaded.origin, loaded.history) = (Some((restore, state.into())), history);
+        let mut loaded = Self::of_release(self.release);
+        (loaded.origin, loaded.history) = (Some((restore, state)), history);
         loaded.cache(live?);
         Some(loaded)
     }
@@ -245,12 +363,21 @@ impl SimulatedMachine {
         let Some(workload) = WORKLOAD.get() else {
             panic!("{MISUSE_PREFIX}a workload's state machine was used outside `Process::step`");
         };
-        let mut machine = Machine::new(workload);
+        let empty = || {
+            let previous = (self.release == Release::Previous).then(|| Machine::previous(workload));
+            previous.flatten().unwrap_or_else(|| Machine::new(workload))
+        };
+        let mut machine = empty();
         if let Some((_, state)) = &self.origin {
-            let loaded = machine.load(state);
-            machine = loaded.expect("the state machine has loaded this snapshot before");
+            machine = machine.load_intact(state);
         }
-        self.since.iter().for_each(|it| drop(machine.apply(it)));
+        let later = self.reload.map_or(0, |it| self.count() - it.at);
+        let (before, after) = self.since.split_at(self.since.len() - later);
+        before.iter().for_each(|it| drop(machine.apply(it)));
+        if self.reload.is_some() {
+            machine = empty().load_intact(&machine.snapshot());
+        }
+        after.iter().for_each(|it| drop(machine.apply(it)));
         machine
     }
 }
@@ -260,6 +387,9 @@ impl Clone for SimulatedMachine {
         Self {
             origin: self.origin.clone(),
             since: self.since.clone(),
+            reload: self.reload,
+            is_large: self.is_large.load(Ordering::Relaxed).into(),
+            release: self.release,
             history: self.history,
             version: self.version,
             cache_key: AtomicU64::new(0),
@@ -286,6 +416,13 @@ impl Drop for SimulatedMachine {
 
 fn checksum(count: u64, history: u64, state: &[u8]) -> u64 {
     xxh3_64_with_seed(&count.to_le_bytes(), xxh3_64(state) ^ history)
+}
+
+fn shorten(result: Text) -> Text {
+    PAYLOADS.with_borrow(|payloads| match payloads {
+        Some(payloads) => payloads.shorten(result),
+        None => result,
+    })
 }
 
 fn report(event: MachineEvent) {

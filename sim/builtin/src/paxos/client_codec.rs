@@ -8,6 +8,7 @@
 use synod_adapter::ids::Node;
 use synod_adapter::process::{CLUSTER_ID, ClientCodec, ClientReply, Refusal, Session};
 use synod_adapter::reads::ReadMode;
+use synod_adapter::workload::OpaqueCall;
 use synod_engine::codec::read::{decode_read, encode_read};
 use synod_engine::codec::request::{decode_reply, decode_request, encode_request};
 use synod_engine::ids::{ClusterId, Sequence, SessionId, Slot};
@@ -44,7 +45,10 @@ impl ClientCodec for KeyValueCodec {
     }
 
     fn request(&self, session: Session, sequence: u64, answered_below: u64, call: &Call) -> Bytes {
-        if call.action == Action::Get && !sequence.is_multiple_of(LOGGED_READ_EVERY) {
+        // A real node never answers a workload's read from the log, and two releases may answer it differently.
+        let is_logged =
+            sequence.is_multiple_of(LOGGED_READ_EVERY) && OpaqueCall::of(call).is_none();
+        if call.action == Action::Get && !is_logged {
             return confirmed_read(session, sequence, &call.key);
         }
         let mut operation = Vec::with_capacity(64);

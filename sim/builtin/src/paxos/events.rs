@@ -42,7 +42,7 @@ fn configuration(membership: &Membership) -> Configuration {
     let member = |id: &MemberId| Member::new(Node(id.node.0), id.generation.0.into());
     Configuration::new(
         membership.epoch,
-        membership.version.0.into(),
+        super::versions::of_membership(membership),
         membership.voters.iter().map(member).collect(),
         membership.learners.iter().map(member).collect(),
     )

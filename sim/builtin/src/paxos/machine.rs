@@ -2,13 +2,17 @@
 //! persistent, and the machine of a user's workload. A checkpoint is the store, with a snapshot of the
 //! user's machine under one more key.
 
-use synod_adapter::workload::{OpaqueCall, SNAPSHOT_KEY, SimulatedMachine};
+use std::ops::RangeInclusive;
+
+use synod_adapter::workload::{OpaqueCall, Raise, Release, SNAPSHOT_KEY, SimulatedMachine};
 use synod_engine::ids::CommandPosition;
 use synod_engine::key_value::{KeyValue, Operation, OperationResult};
-use synod_engine::membership::ClusterVersion;
+use synod_engine::membership::{ClusterVersion, MachineVersion};
 use synod_engine::persistent::PersistentStateMachine;
 use synod_engine::streaming::StreamingStateMachine;
 use synod_port::files::Bytes;
+
+use super::versions::UPGRADED_MACHINE;
 
 /// The number of slots between two commits. It is small, so that crashes often hit a commit.
 const COMMIT_SLOTS: u64 = 3;
@@ -34,16 +38,17 @@ pub(super) struct SimMachine {
 }
 
 impl SimMachine {
-    /// Returns an empty store whose checkpoints have this much padding.
-    pub fn padded(padding: u8) -> Self {
+    /// Returns an empty store.
+    pub fn new(release: Release, padding: Option<u8>) -> Self {
         Self {
-            padding: Some(padding),
+            machine: SimulatedMachine::of_release(release),
+            padding,
             ..Self::default()
         }
     }
 
     fn empty(&self) -> Self {
-        self.padding.map_or_else(Self::default, Self::padded)
+        Self::new(self.machine.release(), self.padding)
     }
 
     /// Takes the state of the store of a checkpoint. `previous` loads the user's part of it.
@@ -52,17 +57,13 @@ impl SimMachine {
             self.machine = previous.load(snapshot)?;
             store.delete(SNAPSHOT_KEY);
         }
-        if let Some(version) = store.get(VERSION_KEY) {
-            self.machine
-                .raise_version(u16::from_le_bytes(version.try_into().ok()?));
-        }
         self.store = store;
         Some(())
     }
 
     /// Opens the empty machine in a commit. It stays empty if the user's machine rejects its part.
     pub fn open(&mut self, store: KeyValue, record: Bytes) {
-        let adopted = self.adopt(store, &SimulatedMachine::default());
+        let adopted = self.adopt(store, &self.empty().machine);
         self.recovered = adopted.map(|()| record);
     }
 }
@@ -146,8 +147,27 @@ impl StreamingStateMachine for SimMachine {
         self.store.raise_version(version);
         if version >= ClusterVersion::THIRD {
             self.store.put(VERSION_KEY, &version.0.to_le_bytes());
-            self.machine.raise_version(version.0);
+            self.machine.apply_raises(|it| {
+                let of_machine = (it.first + 1..=it.shared).map(Raise::Machine);
+                [Raise::Cluster(version.0)]
+                    .into_iter()
+                    .chain(of_machine)
+                    .collect()
+            });
         }
+    }
+
+    #[inline]
+    fn machine_versions(&self) -> RangeInclusive<MachineVersion> {
+        match self.machine.release() {
+            Release::Current => MachineVersion::FIRST..=UPGRADED_MACHINE,
+            _ => MachineVersion::FIRST..=MachineVersion::FIRST,
+        }
+    }
+
+    fn raise_machine_version(&mut self, _: MachineVersion) {
+        self.machine
+            .apply_raises(|it| (it.shared + 1..=it.newest).map(Raise::Machine).collect());
     }
 
     fn frees_space(&self, operation: &[u8]) -> bool {

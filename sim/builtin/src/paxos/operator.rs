@@ -14,6 +14,8 @@ use synod_engine::probe::Probe;
 use synod_engine::streaming::StreamingStateMachine;
 use synod_engine::time::Now;
 
+use super::versions;
+
 /// The engine's answer to a command.
 pub(super) type Answer = Result<ChangeProgress, Refusal>;
 
@@ -48,6 +50,9 @@ pub(super) fn execute<M: StreamingStateMachine, P: Probe>(
             change.force = request.force;
             node.reconfigure(now, &change, out)
         }
+        OperatorCommand::RaiseVersion(versions::UPGRADED) => {
+            node.raise_machine_version(now, versions::UPGRADED_MACHINE, out)
+        }
         OperatorCommand::RaiseVersion(version) => {
             let version = engine::ClusterVersion(u16::try_from(*version).ok()?);
             node.raise_version_to(now, version, out)
@@ -76,7 +81,7 @@ pub(super) fn status<M: StreamingStateMachine, P: Probe>(
     let members = |ids: &[MemberId]| ids.iter().copied().map(member).collect();
     let configuration = Configuration::new(
         membership.epoch,
-        membership.version.0.into(),
+        versions::of_membership(membership),
         members(&membership.voters),
         members(&membership.learners),
     );

@@ -1,16 +1,14 @@
 //! Erases the type of a user's machine. This is all the code that is compiled for each machine.
 
 use std::any::TypeId;
+use std::ops::RangeInclusive;
 
 use synod_adapter::workload::{Checkpoint, DynMachine, Storage};
 use synod_engine::ids::{CommandPosition, Slot};
-use synod_engine::membership::ClusterVersion;
+use synod_engine::membership::{ClusterVersion, MachineVersion};
 use synod_engine::persistent::PersistentStateMachine;
 use synod_engine::streaming::StreamingStateMachine;
 use synod_port::files::Bytes;
-
-/// The number of parts in which a machine receives a snapshot.
-const LOAD_CALLS: usize = 3;
 
 /// The most pieces of a snapshot, so that a `save` that never returns `false` cannot hang the run.
 const PIECES_MAX: u64 = 1 << 20;
@@ -46,6 +44,58 @@ impl<M: StreamingStateMachine> Clone for Persistence<M> {
 
 impl<M: StreamingStateMachine> Copy for Persistence<M> {}
 
+/// An empty machine of any type, for [`Workload::previous_release`](super::Workload::previous_release).
+pub struct PreviousRelease(pub(super) Box<dyn DynMachine>);
+
+impl PreviousRelease {
+    /// Wraps `machine`, which must be empty and share nothing with any other.
+    pub fn new(machine: impl StreamingStateMachine<Checkpoint: 'static> + 'static) -> Self {
+        Self(Box::new(Erased {
+            machine,
+            persistence: None,
+        }))
+    }
+}
+
+/// A snapshot that is partly loaded.
+struct Loading<'a, M> {
+    bytes: &'a [u8],
+    consumed: usize,
+    partial: Option<M>,
+}
+
+impl<'a, M: StreamingStateMachine<Checkpoint: 'static> + 'static> Loading<'a, M> {
+    const fn of(bytes: &'a [u8]) -> Self {
+        Self {
+            bytes,
+            consumed: 0,
+            partial: None,
+        }
+    }
+
+    fn offer(&mut self, current: &M, end: usize, is_last: bool) -> Option<()> {
+        let offered = &self.bytes[self.consumed..end];
+        let consumed = current.load(&mut self.partial, offered, is_last);
+        self.consumed += consumed.filter(|it| *it <= offered.len())?;
+        Some(())
+    }
+
+    fn finish(mut self, current: &Erased<M>) -> Option<Box<dyn DynMachine>> {
+        self.offer(&current.machine, self.bytes.len(), true)?;
+        Some(Box::new(Erased {
+            machine: self.partial.filter(|_| self.consumed == self.bytes.len())?,
+            persistence: current.persistence,
+        }))
+    }
+}
+
+/// No fault is injected into a machine's own I/O, so an error would halt every real node alike.
+fn expect_no_error(error: Option<String>) {
+    if let Some(error) = error {
+        panic!("it has reported an I/O error without a fault: {error}");
+    }
+}
+
 /// A user's machine as a [`DynMachine`].
 pub(super) struct Erased<M: StreamingStateMachine> {
     pub machine: M,
@@ -68,12 +118,14 @@ impl<M: StreamingStateMachine<Checkpoint: 'static> + 'static> DynMachine for Era
         let (slot, mut result) = (Slot(slot), Vec::new());
         let position = CommandPosition { slot, index };
         self.machine.apply(position, operation, &mut result);
+        expect_no_error(self.machine.io_error());
         result
     }
 
     fn read(&self, operation: &[u8]) -> Vec<u8> {
         let mut result = Vec::new();
         self.machine.read(operation, &mut result);
+        expect_no_error(self.machine.io_error());
         result
     }
 
@@ -86,8 +138,20 @@ impl<M: StreamingStateMachine<Checkpoint: 'static> + 'static> DynMachine for Era
     }
 
     fn save(&self, checkpoint: Checkpoint) -> Vec<u8> {
+        self.save_again(checkpoint, 0)
+    }
+
+    fn save_again(&self, checkpoint: Checkpoint, pieces: u64) -> Vec<u8> {
         let (mut checkpoint, mut bytes) = (Self::typed(checkpoint), Vec::new());
-        let has_ended = (0..PIECES_MAX).any(|piece| !M::save(&mut checkpoint, piece, &mut bytes));
+        _ = (0..pieces.min(PIECES_MAX))
+            .all(|piece| M::save(&mut checkpoint, piece, &mut Vec::new()));
+        let mut out = Vec::new();
+        let has_ended = (0..PIECES_MAX).any(|piece| {
+            let has_more = M::save(&mut checkpoint, piece, &mut out);
+            expect_no_error(M::save_error(&checkpoint));
+            bytes.append(&mut out);
+            !has_more
+        });
         assert!(
             has_ended,
             "`save` has not returned `false` after {PIECES_MAX} pieces"
@@ -96,17 +160,25 @@ impl<M: StreamingStateMachine<Checkpoint: 'static> + 'static> DynMachine for Era
     }
 
     fn load(&self, bytes: &[u8]) -> Option<Box<dyn DynMachine>> {
-        let (mut partial, mut consumed) = (None, 0);
-        for call in 1..=LOAD_CALLS {
-            let offered = bytes.get(consumed..bytes.len() * call / LOAD_CALLS)?;
-            consumed += self
-                .machine
-                .load(&mut partial, offered, call == LOAD_CALLS)?;
+        let mut loading = Loading::of(bytes);
+        for third in 1..3 {
+            loading.offer(&self.machine, bytes.len() * third / 3, false)?;
         }
-        Some(Box::new(Self {
-            machine: partial.filter(|_| consumed == bytes.len())?,
-            persistence: self.persistence,
-        }))
+        loading.finish(self)
+    }
+
+    fn load_in_parts(
+        &mut self,
+        bytes: &[u8],
+        ends: &[usize],
+        meanwhile: &mut dyn FnMut(&mut dyn DynMachine),
+    ) -> Option<Box<dyn DynMachine>> {
+        let mut loading = Loading::of(bytes);
+        for end in ends {
+            loading.offer(&self.machine, *end, false)?;
+            meanwhile(self);
+        }
+        loading.finish(self)
     }
 
     /// A `StateMachine`, whose checkpoint is a clone, promises this. A streaming machine does not.
@@ -133,6 +205,15 @@ impl<M: StreamingStateMachine<Checkpoint: 'static> + 'static> DynMachine for Era
 
     fn raise_version(&mut self, version: u16) {
         self.machine.raise_version(ClusterVersion(version));
+    }
+
+    fn machine_versions(&self) -> RangeInclusive<u16> {
+        let (oldest, newest) = self.machine.machine_versions().into_inner();
+        oldest.0..=newest.0
+    }
+
+    fn raise_machine_version(&mut self, version: u16) {
+        self.machine.raise_machine_version(MachineVersion(version));
     }
 
     fn frees_space(&self, operation: &[u8]) -> bool {

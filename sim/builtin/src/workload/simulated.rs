@@ -2,7 +2,7 @@
 
 use std::any::Any;
 use std::ops::RangeInclusive;
-use std::panic::RefUnwindSafe;
+use std::panic::{RefUnwindSafe, catch_unwind};
 
 use synod_adapter::membership::{Deployment, VersionedFeature};
 use synod_adapter::workload::{
@@ -13,9 +13,9 @@ use synod_adapter::{
     Node, Process, ProtocolFamily, Reader, Setup, Subject, SubjectOption,
 };
 
-use super::Workload;
 use super::erased::Erased;
-use crate::paxos::Synod;
+use super::{StreamingStateMachine, Workload};
+use crate::paxos::{Synod, versions};
 
 /// The [`Subject`] in which an engine replicates the machine of the workload `W`.
 pub struct Simulated<W> {
@@ -33,6 +33,11 @@ impl<W: Workload> Simulated<W> {
     /// [`LogSubject`](synod_adapter::LogSubject) does.
     pub const fn on(engine: &'static dyn Subject, workload: W) -> Self {
         Self { workload, engine }
+    }
+
+    fn has_upgrade(&self) -> bool {
+        let versions = self.workload.machine().machine_versions();
+        versions.start() < versions.end() || self.workload.previous_release().is_some()
     }
 
     fn erase(&self, machine: W::Machine) -> Box<dyn DynMachine> {
@@ -75,6 +80,18 @@ impl<W: Workload> DynWorkload for Simulated<W> {
         Some(self.erase(self.workload.machine()))
     }
 
+    fn previous_machine(&self) -> Option<Box<dyn DynMachine>> {
+        self.workload.previous_release().map(|it| it.0)
+    }
+
+    fn soak_writes(&self) -> u32 {
+        self.workload.soak_writes()
+    }
+
+    fn max_operation_bytes(&self) -> usize {
+        self.workload.max_operation_bytes()
+    }
+
     fn open(&self, storage: &Storage) -> Option<Box<dyn DynMachine>> {
         let open = self.workload.persistence()?.open;
         Some(self.erase(open(storage.clone())))
@@ -113,6 +130,16 @@ impl<W: Workload> Subject for Simulated<W> {
         Some(self)
     }
 
+    fn versions(&self) -> RangeInclusive<u32> {
+        // The runs report a panic.
+        match self.engine.name() == Synod.name()
+            && catch_unwind(|| self.has_upgrade()).unwrap_or(false)
+        {
+            true => *Synod.versions().start()..=versions::UPGRADED,
+            false => self.engine.versions(),
+        }
+    }
+
     from_engine! {
         format(setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)>;
         files() -> &'static [&'static str];
@@ -147,7 +174,6 @@ impl<W: Workload> Subject for Simulated<W> {
         detects_divergence() -> bool;
         refuses_reformatted_disks() -> bool;
         tolerates(fault: &str) -> bool;
-        versions() -> RangeInclusive<u32>;
         first_version_with(feature: VersionedFeature) -> u32;
         check_founders(founders: &[Node]) -> Result<(), String>;
         format_founder(setup: &Setup, node: Node, deployment: &Deployment) -> Vec<(FileName, Vec<u8>)>;

@@ -1,22 +1,17 @@
-//! Tests whether machines that apply the same writes give the same results.
+//! Tests whether machines that apply the same writes give the same results: side by side, a second
+//! later, and in another process.
 //!
-//! A machine that is not deterministic makes runs irreproducible, and a clock of seconds changes in few
-//! runs. So each process tests a workload once before its first run, with fixed operations and across
-//! a change of the second. If that fails, every run fails at its start with the same message. No message
-//! contains a result, because results would differ between processes.
+//! No message contains a result, because results would differ between processes.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::ops::Range;
 use std::time::{Duration, UNIX_EPOCH};
 
+use serde::{Deserialize, Serialize};
 use synod_adapter::fact::value_hash;
-use synod_adapter::ids::Client;
-use synod_adapter::workload::{
-    DynWorkload, Machine, Operation, OperationKind, OperationSource, Write,
-};
+use synod_adapter::workload::{DynWorkload, Machine, Operation, OperationKind};
 
-use super::applied_log::AppliedLog;
-use super::minimise;
-use crate::panics::catch_panic;
+use super::applied_log::{AppliedLog, Finding, OBSERVATION_INTERVAL, next_restore};
+use super::{drawn_log, fresh_process};
 use crate::reason::FailureReason;
 
 crate::reasons! {
@@ -26,70 +21,218 @@ crate::reasons! {
     machine_depends_on_time(aspect: Context, writes: Context) =
         "the state machine is not deterministic: after the same writes, {aspect} changes over time, \
          as with a read of the clock, random numbers or global state; writes: {writes}";
+    machine_depends_on_process(aspect: Context, writes: Context) =
+        "the state machine is not deterministic: after the same writes, {aspect} differs in another \
+         process, as with a hasher that is seeded once per process, an address or the process id; \
+         writes: {writes}";
+    machine_snapshot_varies(writes: Context) =
+        "the state machine's `save` writes different bytes for equal states, as with iteration over \
+         a `HashMap` or `HashSet`; sort the entries, or implement `StreamingStateMachine` with a \
+         checkpoint type of its own, whose bytes may differ; writes: {writes}";
 }
 
 /// The number of machines that are compared. They all iterate over two keys of a hash map in the same
 /// order with a probability of 2^-23.
 const MACHINES: usize = 24;
-/// The number of writes, and of clients, in the test before the first run.
-const WRITES: u32 = 200;
-const CLIENTS: u32 = 4;
-/// Snapshots are compared after each of this many writes, and then after every such number.
-const SNAPSHOT_INTERVAL: usize = 16;
 
-/// The result for each workload that this process has tested.
-static TESTED: Mutex<Vec<(&dyn DynWorkload, Option<FailureReason>)>> = Mutex::new(Vec::new());
+/// The hashes of what a machine shows after a write: the result, and if the state is observed also the
+/// reads, the digest and at times the snapshot.
+type Observation = Vec<u64>;
 
-/// Returns the result of the test before the first run.
-pub(super) fn of_workload(workload: &'static dyn DynWorkload) -> Option<FailureReason> {
-    let mut tested = TESTED.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some((_, result)) = tested.iter().find(|it| std::ptr::eq(it.0, workload)) {
-        return result.clone();
-    }
-    let result = test(workload);
-    tested.push((workload, result.clone()));
-    result
+/// Observes one machine after each of its writes.
+#[derive(Default)]
+struct Observer {
+    next_snapshot: usize,
 }
 
-fn test(workload: &'static dyn DynWorkload) -> Option<FailureReason> {
-    let (mut log, mut reads, mut earlier) = (AppliedLog::new(workload), Vec::new(), Vec::new());
-    // The runs report a panic, with a reproducer.
-    let _ = catch_panic(|| {
-        let mut machine = Machine::new(workload);
-        let mut last_writes = vec![None::<(Vec<u8>, Vec<u8>)>; CLIENTS as usize];
-        for (number, client) in (0..WRITES).zip((0..).take(CLIENTS as usize).cycle()) {
-            let last_write = &mut last_writes[usize::from(client)];
-            let last = last_write.as_ref().map(|it| (&it.0[..], &it.1[..]));
-            let mut source = OperationSource::new(number.into(), number, Client(client), last);
-            let bytes = workload.next(OperationKind::Write, &mut source);
-            let read = workload.next(OperationKind::Read, &mut source);
-            let write = Write::new(number, (number.into(), 0), &bytes);
-            let result = machine.apply(&write);
-            let count = log.writes.len();
-            earlier.push(observe(
-                &machine,
-                count,
-                &result,
-                std::slice::from_ref(&read),
-            ));
-            *last_write = Some((bytes, result));
-            log.writes.push(Arc::new(write));
-            reads.push(read);
+impl Observer {
+    /// `reads` is `None` if the state after the write at `index` is not to be observed.
+    fn observe(
+        &mut self,
+        machine: &Machine,
+        index: usize,
+        result: &[u8],
+        reads: Option<&[Vec<u8>]>,
+    ) -> Observation {
+        let mut aspects = vec![value_hash(result)];
+        let Some(reads) = reads else {
+            return aspects;
+        };
+        let reads = machine.audit_reads().iter().chain(reads);
+        aspects.extend(reads.map(|read| value_hash(&machine.read(read))));
+        aspects.push(machine.digest());
+        if index >= self.next_snapshot && machine.has_canonical_snapshots() {
+            let snapshot = machine.snapshot();
+            self.next_snapshot = next_restore(index, &snapshot) + index / 8;
+            aspects.push(value_hash(&snapshot));
         }
-    });
-    wait_for_the_next_second();
-    let read_after = |count: usize| &reads[count..=count];
-    let found = catch_panic(|| compare(&log, log.writes.len(), &read_after, &earlier));
-    let (count, reason) = found.ok()??;
-    log.writes.truncate(count);
-    let repeat = |log: &AppliedLog| {
-        catch_panic(|| compare(log, log.writes.len(), &|_| read_after(count - 1), &[])).ok()?
-    };
-    // A difference that needs the earlier second cannot be repeated quickly.
-    Some(match repeat(&log) {
-        Some(_) => minimise::reduce(log, reason, repeat).1,
-        None => reason,
+        aspects
+    }
+}
+
+/// Returns the `reason` for a difference in an `aspect` of the observation of the write at `index`.
+fn explain(
+    log: &AppliedLog,
+    (index, aspect): (usize, usize),
+    reads: &[Vec<u8>],
+    reason: fn(String, String) -> FailureReason,
+) -> FailureReason {
+    let show = |read: &Vec<u8>| log.workload.show(Operation::new(OperationKind::Read, read));
+    let (audit_reads, writes) = (log.workload.audit_reads(), log.list(index + 1, None));
+    let operations = [log.show(index)]
+        .into_iter()
+        .chain(audit_reads.iter().chain(reads).map(show));
+    let results = operations.map(|it| format!("the result of `{it}`"));
+    match results.chain(["its digest".to_owned()]).nth(aspect) {
+        Some(name) => reason(name, writes),
+        None => machine_snapshot_varies(writes),
+    }
+}
+
+/// Applies `log` to many machines side by side.
+pub(super) fn compare(log: &AppliedLog) -> Option<Finding> {
+    let mut machines: Vec<_> = (0..MACHINES)
+        .map(|_| (log.replay(0), Observer::default()))
+        .collect();
+    log.find(|index, write| {
+        // The reads take turns, and all of them follow the last write.
+        let reads = match log.reads.len() {
+            count if count == 0 || index + 1 == log.writes.len() => &log.reads[..],
+            count => &log.reads[index % count..][..1],
+        };
+        let observed = machines.iter_mut().map(|(machine, observer)| {
+            let result = machine.apply(write);
+            observer.observe(
+                machine,
+                index,
+                &result,
+                log.is_observed(index).then_some(reads),
+            )
+        });
+        let all: Vec<Observation> = observed.collect();
+        let differs = |aspect: &usize| all.iter().any(|it| it[*aspect] != all[0][*aspect]);
+        let Some(aspect) = (0..all[0].len()).find(differs) else {
+            return Ok(());
+        };
+        let mut values: Vec<u64> = all.iter().map(|it| it[aspect]).collect();
+        values.dedup();
+        let recurs = (1..values.len()).any(|index| values[..index].contains(&values[index]));
+        let reason = match recurs {
+            true => machine_depends_on_order,
+            false => machine_depends_on_time,
+        };
+        Err(explain(log, (index, aspect), reads, reason))
     })
+}
+
+/// Asks for a [`Trace`].
+#[derive(Serialize, Deserialize)]
+pub(super) struct TraceRequest {
+    /// The writes that are observed although the log is sparse.
+    dense: Range<usize>,
+}
+
+/// What one machine has shown during the soak test.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Trace {
+    observations: Vec<Observation>,
+    /// The snapshot after the first [`OBSERVATION_INTERVAL`] writes.
+    snapshot: Option<Vec<u8>>,
+}
+
+impl Trace {
+    pub fn record(
+        workload: &'static dyn DynWorkload,
+        request: &TraceRequest,
+    ) -> (AppliedLog, Self) {
+        let mut sparse = drawn_log::draw(workload, OBSERVATION_INTERVAL as u32, |_, _, _| ());
+        sparse.is_sparse = true;
+        let (mut trace, mut observer) = (Self::default(), Observer::default());
+        let writes = workload.soak_writes().max(super::soak::SHORT_WRITES);
+        let log = drawn_log::draw(workload, writes, |index, machine, result| {
+            let is_observed = sparse.is_observed(index) || request.dense.contains(&index);
+            let reads = is_observed.then_some(&sparse.reads[..]);
+            trace
+                .observations
+                .push(observer.observe(machine, index, result, reads));
+            if index + 1 == OBSERVATION_INTERVAL {
+                trace.snapshot = Some(machine.snapshot());
+            }
+        });
+        (
+            AppliedLog {
+                writes: log.writes,
+                ..sparse
+            },
+            trace,
+        )
+    }
+
+    /// Returns the first write whose observations differ, and the aspect.
+    fn difference(&self, other: &Self) -> Option<(usize, usize)> {
+        let mut pairs = self
+            .observations
+            .iter()
+            .zip(&other.observations)
+            .enumerate();
+        pairs.find_map(|(index, (own, other))| {
+            Some((index, own.iter().zip(other).position(|(a, b)| a != b)?))
+        })
+    }
+
+    /// Returns the state that a machine of this process loads from the snapshot.
+    fn restored(&self, log: &AppliedLog) -> Option<u64> {
+        Some(
+            log.replay(0)
+                .load(self.snapshot.as_ref()?)?
+                .observed_state(),
+        )
+    }
+}
+
+/// Draws the long log, and repeats it in the next second, in a fresh process if there is a way to start one.
+pub(super) fn draw_and_repeat(
+    workload: &'static dyn DynWorkload,
+) -> Result<AppliedLog, FailureReason> {
+    let request = TraceRequest { dense: 0..0 };
+    let (log, own) = Trace::record(workload, &request);
+    wait_for_the_next_second();
+    let fresh = fresh_process::trace(workload, &request);
+    if let Some(fresh) = fresh.as_ref().filter(|it| own.difference(it).is_none()) {
+        if own.restored(&log) == fresh.restored(&log) {
+            return Ok(log);
+        }
+        let aspect = "the state that its snapshot restores".to_owned();
+        return Err(machine_depends_on_process(
+            aspect,
+            log.list(OBSERVATION_INTERVAL, None),
+        ));
+    }
+    let in_time = own.difference(&Trace::record(workload, &request).1);
+    let Some(rough) = in_time.or_else(|| own.difference(&fresh?)) else {
+        return Ok(log);
+    };
+    // The cause is among the writes since the last observation.
+    let request = TraceRequest {
+        dense: rough.0.saturating_sub(OBSERVATION_INTERVAL)..rough.0,
+    };
+    let (_, own) = Trace::record(workload, &request);
+    let (other, reason): (_, fn(_, _) -> _) = if in_time.is_some() {
+        wait_for_the_next_second();
+        (
+            Some(Trace::record(workload, &request).1),
+            machine_depends_on_time,
+        )
+    } else {
+        (
+            fresh_process::trace(workload, &request),
+            machine_depends_on_process,
+        )
+    };
+    let exact = other
+        .and_then(|it| own.difference(&it))
+        .map_or(rough, |it| it.min(rough));
+    Err(explain(&log, exact, &log.reads, reason))
 }
 
 #[expect(
@@ -100,68 +243,4 @@ fn wait_for_the_next_second() {
     let now = UNIX_EPOCH.elapsed().unwrap_or_default();
     let elapsed = Duration::from_nanos(now.subsec_nanos().into());
     std::thread::sleep(Duration::from_millis(1005).saturating_sub(elapsed));
-}
-
-/// Tests the first `count` writes of a run. The machines also answer `reads` after each.
-pub(super) fn of_log(log: &AppliedLog, count: usize, reads: &[Vec<u8>]) -> Option<FailureReason> {
-    compare(log, count, &|_| reads, &[]).map(|(_, reason)| reason)
-}
-
-/// Applies the first `count` writes to many machines. `earlier` has the observations of one more.
-/// Returns the number of writes up to the first difference, and its description.
-fn compare<'r>(
-    log: &AppliedLog,
-    count: usize,
-    reads: &dyn Fn(usize) -> &'r [Vec<u8>],
-    earlier: &[Vec<u64>],
-) -> Option<(usize, FailureReason)> {
-    let mut machines: Vec<Machine> = (0..MACHINES).map(|_| log.replay(0)).collect();
-    (0..count).find_map(|at| {
-        let observed = machines.iter_mut().map(|machine| {
-            let result = machine.apply(&log.writes[at]);
-            observe(machine, at, &result, reads(at))
-        });
-        let all: Vec<Vec<u64>> = earlier
-            .get(at)
-            .cloned()
-            .into_iter()
-            .chain(observed)
-            .collect();
-        let differs = |aspect: &usize| all.iter().any(|it| it[*aspect] != all[0][*aspect]);
-        let aspect = (0..all[0].len()).find(differs)?;
-        let mut values: Vec<u64> = all.iter().map(|it| it[aspect]).collect();
-        values.dedup();
-        let recurs = (1..values.len()).any(|index| values[..index].contains(&values[index]));
-        let reason = match recurs {
-            true => machine_depends_on_order,
-            false => machine_depends_on_time,
-        };
-        let aspect = name_of(log, at, aspect, reads(at));
-        Some((at + 1, reason(aspect, log.list(at + 1, None))))
-    })
-}
-
-/// Returns a hash of each aspect of `machine`, which has given `result` for the write after `count`
-/// others.
-fn observe(machine: &Machine, count: usize, result: &[u8], reads: &[Vec<u8>]) -> Vec<u64> {
-    let reads = machine.audit_reads().iter().chain(reads);
-    let mut aspects = vec![value_hash(result)];
-    aspects.extend(reads.map(|read| value_hash(&machine.read(read))));
-    aspects.push(machine.digest());
-    let is_due = count < SNAPSHOT_INTERVAL || count.is_multiple_of(SNAPSHOT_INTERVAL);
-    if is_due && machine.has_canonical_snapshots() {
-        aspects.push(value_hash(&machine.snapshot()));
-    }
-    aspects
-}
-
-/// Names an element of the result of [`observe`].
-fn name_of(log: &AppliedLog, count: usize, aspect: usize, reads: &[Vec<u8>]) -> String {
-    let show = |read: &Vec<u8>| log.workload.show(Operation::new(OperationKind::Read, read));
-    let audit_reads = log.workload.audit_reads();
-    let operations = [log.show(count)].into_iter();
-    let operations = operations.chain(audit_reads.iter().chain(reads).map(show));
-    let results = operations.map(|it| format!("the result of `{it}`"));
-    let mut names = results.chain(["its digest", "its snapshot"].map(str::to_owned));
-    names.nth(aspect).unwrap_or_default()
 }

@@ -6,7 +6,7 @@
 use synod_adapter::workload::{Machine, Operation, OperationKind, Restore};
 
 use super::applied_log::AppliedLog;
-use super::determinism;
+use super::{determinism, releases, rules};
 use crate::reason::FailureReason;
 
 crate::reasons! {
@@ -23,7 +23,8 @@ crate::reasons! {
          that: after a restore, {difference}; writes: {writes}";
     machines_differ(writes: Context) =
         "the state machine is not deterministic: two instances differed after the same writes, but \
-         not when those were repeated; look for a clock, random numbers or global state; \
+         not when those were repeated; look for a clock, random numbers, global state or a read \
+         that changes the state; \
          writes: {writes}";
 }
 
@@ -31,7 +32,7 @@ crate::reasons! {
 const RESTORES_TRIED: usize = 64;
 
 /// An observation in which a machine differs from the reference.
-pub(super) struct Difference(String);
+pub(super) struct Difference(pub String);
 
 impl Difference {
     /// Compares two results of `operation`.
@@ -42,8 +43,7 @@ impl Difference {
         found: &[u8],
     ) -> Option<Self> {
         (expected != found).then(|| {
-            let [expected, found] =
-                [expected, found].map(|it| log.workload.show_result(operation, it));
+            let [expected, found] = log.workload.show_difference(operation, [expected, found]);
             let operation = log.workload.show(operation);
             Self(format!(
                 "`{operation}` returns `{found}` instead of `{expected}`"
@@ -65,6 +65,17 @@ impl Difference {
         });
         let of_digests = || (expected.digest() != found.digest()).then_some("its digest differs");
         of_reads.or_else(|| of_digests().map(|it| Self(it.to_owned())))
+    }
+
+    /// Returns the machine that a snapshot of `expected` has given, if it is in that state.
+    pub fn of_loaded(
+        log: &AppliedLog,
+        expected: &Machine,
+        loaded: Option<Machine>,
+        reads: &[Vec<u8>],
+    ) -> Result<Machine, Self> {
+        let loaded = loaded.ok_or_else(|| Self("`load` rejects the snapshot".to_owned()))?;
+        Self::of_states(log, expected, &loaded, reads).map_or(Ok(loaded), Err)
     }
 
     /// Returns the description of a difference, which a machine that is not deterministic may not repeat.
@@ -91,18 +102,32 @@ pub(super) fn of_difference(
     count: usize,
     restore: Option<Restore>,
 ) -> FailureReason {
-    determinism::of_log(log, count, &[])
+    determinism::compare(&log.prefix(count))
+        .map(|(_, reason)| reason)
         .or_else(|| of_restore(log, count, restore?, &[]))
+        .or_else(|| of_rules(&log.prefix(count)))
         .unwrap_or_else(|| machines_differ(log.list(count, None)))
 }
 
-/// Returns the bug of the machine, if any, by which `read` can have another result than the reference's
-/// after `count` writes.
-pub(super) fn of_read(log: &AppliedLog, count: usize, read: &[u8]) -> Option<FailureReason> {
-    let reads = [read.to_vec()];
+/// Explains why `read` has had another result than the reference's after `count` writes.
+pub(super) fn of_read(log: &AppliedLog, count: usize, read: &[u8]) -> FailureReason {
+    let mut log = log.prefix(count);
+    log.reads = [read.to_vec()].into();
     let mut restores = (0..=count).rev().take(RESTORES_TRIED);
-    let restore = |at| of_restore(log, count, Restore { at, into: at / 2 }, &reads);
-    determinism::of_log(log, count, &reads).or_else(|| restores.find_map(restore))
+    let restore = |at| of_restore(&log, count, Restore { at, into: at / 2 }, &log.reads);
+    (determinism::compare(&log).or_else(|| rules::of_reads(&log)))
+        .map(|(_, reason)| reason)
+        .or_else(|| restores.find_map(restore))
+        .or_else(|| of_rules(&log))
+        .unwrap_or_else(|| machines_differ(log.list(count, None)))
+}
+
+fn of_rules(log: &AppliedLog) -> Option<FailureReason> {
+    let tests = [rules::of_reads, rules::of_snapshots, releases::compare];
+    tests
+        .iter()
+        .find_map(|test| test(log))
+        .map(|(_, reason)| reason)
 }
 
 fn of_restore(

@@ -6,6 +6,7 @@
 //!   has the result that it has there.
 //! - A read returns the result of a state between its invocation and its return, and not of an earlier
 //!   state than a read that completed before. A weak read returns that of the prefix that it names.
+//!   Whatever a replica's machine has answered in that state counts, because `state-machine` judges that.
 //!
 //! **Needs:** a workload with a machine (black-box: the events come from the simulator's own wrapper).
 //!
@@ -14,12 +15,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use synod_adapter::fact::value_hash;
 use synod_adapter::ids::Node;
-use synod_adapter::workload::{MachineEvent, OpaqueCall, Operation, OperationKind};
+use synod_adapter::workload::{MachineEvent, OpaqueCall, Operation, OperationKind, Payloads};
 use synod_linearizability::history::operation::{Call, Return, Text};
 
 use super::applied_log::{AppliedLog, Placement};
-use super::diagnosis;
 use crate::checkers::checker::Checker;
 use crate::checkers::reference_model::ReferenceModel;
 use crate::checkers::signal::{CheckResult, Signal, SignalMask};
@@ -79,6 +80,8 @@ pub struct LogReplayChecker {
     completed: usize,
     pending: BTreeMap<u32, Pending>,
     reads: Vec<Read>,
+    /// The hashes of the writes before, the operation and the result of each read that a machine has answered.
+    served: BTreeSet<[u64; 3]>,
     /// The number of client events so far.
     time: u64,
     checked: u64,
@@ -131,13 +134,22 @@ impl Checker for LogReplayChecker {
             }
             (Notice::Machine { node, event }, _) => return self.on_event(node, event),
             (Notice::WeakRead(read), Some(log)) => {
-                let count = log.writes.partition_point(|it| it.position.0 < read.below);
+                // A raise has no position, so the prefix may end on either side of it.
+                let writes = || {
+                    log.writes
+                        .iter()
+                        .map(|it| it.raise.is_none().then_some(it.position.0 < read.below))
+                };
+                let from = writes()
+                    .rposition(|it| it == Some(true))
+                    .map_or(0, |last| last + 1);
+                let to = from + writes().skip(from).take_while(Option::is_none).count();
                 if let Some(OpaqueCall::Read(operation)) = OpaqueCall::decode(&read.key, &[]) {
                     self.reads.push(Read {
-                        operation: operation.into(),
+                        operation: Payloads::expand(operation),
                         result: bytes_of(&read.result),
-                        from: count,
-                        to: count,
+                        from,
+                        to,
                         interval: None,
                     });
                 }
@@ -156,14 +168,24 @@ impl Checker for LogReplayChecker {
         self.checked += reads.len() as u64;
         reads.sort_by_key(|read| (read.from, read.interval));
         let (mut reads, mut waiting) = (reads.into_iter().peekable(), Vec::new());
-        let mut machine = log.replay(0);
+        let (mut machine, mut history) = (log.replay(0), 0);
         for count in 0..=log.writes.len() {
             waiting.extend(std::iter::from_fn(|| reads.next_if(|it| it.from <= count)));
             // The earliest return of a read that needs a later state. Reads invoked after it do too.
             let mut barrier = u64::MAX;
             for read in std::mem::take(&mut waiting) {
                 let (invoked, returned) = read.interval.unwrap_or((0, u64::MAX));
-                if invoked < barrier && *machine.read(&read.operation) == *read.result {
+                let served = || {
+                    [
+                        history,
+                        value_hash(&read.operation),
+                        value_hash(&read.result),
+                    ]
+                };
+                if invoked < barrier
+                    && (self.served.contains(&served())
+                        || *machine.read(&read.operation) == *read.result)
+                {
                     continue;
                 }
                 if count >= read.to.min(log.writes.len()) {
@@ -174,6 +196,7 @@ impl Checker for LogReplayChecker {
             }
             if let Some(write) = log.writes.get(count) {
                 machine.apply(write);
+                history = write.extend_history(history);
             }
         }
         Ok(())
@@ -194,6 +217,16 @@ impl Checker for LogReplayChecker {
 
 impl LogReplayChecker {
     fn on_event(&mut self, node: Node, event: &MachineEvent) -> CheckResult {
+        if let MachineEvent::Read {
+            history,
+            operation,
+            result,
+            ..
+        } = event
+        {
+            self.served
+                .insert([*history, value_hash(operation), value_hash(result)]);
+        }
         let (
             Some(log),
             MachineEvent::Applied {
@@ -206,7 +239,7 @@ impl LogReplayChecker {
         else {
             return Ok(());
         };
-        let shown = || log.workload.show(write.operation());
+        let shown = || write.show(log.workload);
         match log.place(*count, write) {
             Placement::Known => return Ok(()),
             Placement::Next => {}
@@ -247,8 +280,9 @@ impl LogReplayChecker {
                 }
                 let results = [bytes_of(result), self.results[index].clone()];
                 if results[0] != results[1] {
-                    let [found, expected] =
-                        results.map(|it| log.workload.show_result(call.operation(), &it));
+                    let [found, expected] = log
+                        .workload
+                        .show_difference(call.operation(), [&results[0], &results[1]]);
                     return Err(write_result_differs(shown(), found, expected));
                 }
                 self.completed = self.completed.max(index + 1);
@@ -258,7 +292,7 @@ impl LogReplayChecker {
             }
             (OpaqueCall::Write(id, _), _) => _ = self.failed.insert(id),
             (_, Outcome::Ok { result, .. }) => self.reads.push(Read {
-                operation: call.operation().bytes.into(),
+                operation: Payloads::expand(call.operation().bytes),
                 result: bytes_of(result),
                 from: pending.completed,
                 to: log.writes.len(),
@@ -271,22 +305,18 @@ impl LogReplayChecker {
 }
 
 impl Read {
-    /// Blames the machine if it can give another result than `expected` after `count` writes.
     fn failure(&self, log: &AppliedLog, count: usize, expected: &[u8]) -> FailureReason {
-        diagnosis::of_read(log, count, &self.operation).unwrap_or_else(|| {
-            let read = Operation::new(OperationKind::Read, &self.operation);
-            let [found, expected] =
-                [&self.result, expected].map(|it| log.workload.show_result(read, it));
-            let (from, to) = (self.from as u64, count as u64);
-            read_fits_no_state(log.workload.show(read), found, expected, from, to)
-        })
+        let read = Operation::new(OperationKind::Read, &self.operation);
+        let [found, expected] = log.workload.show_difference(read, [&self.result, expected]);
+        let (from, to) = (self.from as u64, count as u64);
+        read_fits_no_state(log.workload.show(read), found, expected, from, to)
     }
 }
 
 /// Returns the bytes of the result of an opaque operation.
 pub(crate) fn bytes_of(result: &Return) -> Text {
     match result {
-        Return::Value(Some(bytes)) => bytes.clone(),
+        Return::Value(Some(bytes)) => Payloads::expand(bytes),
         _ => Text::default(),
     }
 }

@@ -5,11 +5,14 @@
 
 use std::mem::discriminant;
 
+use synod_adapter::workload::Raise;
+
 use super::applied_log::AppliedLog;
 use super::reference::{Reference, Symptom};
 use crate::reason::FailureReason;
 
-/// The number of writes after which the search ends with its best result so far.
+/// The number of writes after which the search ends with its best result so far, beyond those that
+/// halving the log needs.
 const WRITES_TRIED_MAX: usize = 10_000;
 
 /// Returns the reason for the `symptom` that the reference shows with `log`, in terms of a short log.
@@ -31,15 +34,22 @@ pub(super) fn reduce<T>(
     test: impl Fn(&AppliedLog) -> Option<(usize, T)>,
 ) -> (AppliedLog, T) {
     let (mut length, mut tried) = (log.writes.len().div_ceil(2), 0);
-    while length > 0 && tried < WRITES_TRIED_MAX {
+    let budget = WRITES_TRIED_MAX + 4 * log.writes.len();
+    while length > 0 && tried < budget {
         let (before, mut start) = (log.writes.len(), 0);
-        while start < log.writes.len() && tried < WRITES_TRIED_MAX {
+        while start < log.writes.len() && tried < budget {
             let mut trial = log.clone();
-            trial
-                .writes
-                .drain(start..log.writes.len().min(start + length));
+            let removed = start..log.writes.len().min(start + length);
+            // A machine must not skip a version.
+            let raises = log.writes[removed.clone()]
+                .iter()
+                .filter(|it| matches!(it.raise, Some(Raise::Machine(_))));
+            trial.writes.splice(removed, raises.cloned());
             tried += trial.writes.len() + 1;
-            match test(&trial) {
+            match (trial.writes.len() < log.writes.len())
+                .then(|| test(&trial))
+                .flatten()
+            {
                 Some((count, found)) => {
                     trial.writes.truncate(count);
                     (log, failure) = (trial, found);

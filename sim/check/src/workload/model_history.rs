@@ -47,7 +47,8 @@ struct Applied {
     id: u32,
     /// The number of the next event.
     event: u64,
-    result: Text,
+    /// `None` for a raise, which is not part of the history.
+    result: Option<Text>,
 }
 
 /// The time in which a write may take effect. It begins at the write's first application.
@@ -134,8 +135,8 @@ impl ModelHistory {
                 write,
                 result,
                 ..
-            } => (write.id, result, *count),
-            MachineEvent::Reported { id, result } => (*id, result, usize::MAX),
+            } => (write.id, write.raise.is_none().then_some(result), *count),
+            MachineEvent::Reported { id, result } => (*id, Some(result), usize::MAX),
             _ => return,
         };
         if self.applied_ids.insert(id) {
@@ -143,7 +144,7 @@ impl ModelHistory {
             for undone in self.applied.drain(count.min(self.applied.len())..) {
                 self.applied_ids.remove(&undone.id);
             }
-            let (event, result) = (stamp.number, result.clone());
+            let (event, result) = (stamp.number, result.cloned());
             self.applied.push(Applied { id, event, result });
         }
     }
@@ -213,8 +214,11 @@ impl ModelHistory {
         }
         let mut deadline = i64::MAX.unsigned_abs();
         for (rank, applied) in self.applied.iter().enumerate().rev() {
+            let Some(result) = &applied.result else {
+                continue;
+            };
             let write = writes.remove(&applied.id)?;
-            let (result, returned) = write.completion.unwrap_or((&applied.result, deadline));
+            let (result, returned) = write.completion.unwrap_or((result, deadline));
             deadline = deadline.min(returned);
             let start = applied.event * scale + rank as u64;
             (write.invoked..=deadline).contains(&start).then_some(())?;

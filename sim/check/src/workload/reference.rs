@@ -9,10 +9,12 @@
 //!   omits.
 //! - A persistent machine crashes during its commits, and is opened again.
 
+use std::collections::BTreeMap;
+
 use synod_adapter::fact::value_hash;
 use synod_adapter::workload::{Machine, Restore, Storage};
 
-use super::applied_log::AppliedLog;
+use super::applied_log::{AppliedLog, next_restore};
 use super::diagnosis::{self, Difference};
 use super::state_machine::StateMachineChecker;
 use crate::panics::{CaughtPanic, catch_panic};
@@ -25,6 +27,10 @@ crate::reasons! {
         "the state machine was opened in another state than that of its recovered commit: \
          {difference}; `commit` must store the whole checkpoint and the record atomically, and \
          nothing else may change the storage; writes: {writes}";
+    machine_operation_too_large(operation: Context, bytes: Number, most: Number) =
+        "the workload draws `{operation}` with {bytes} bytes, but a node refuses every operation \
+         above {most}, so the state machine would never see it; split it, or raise `batch_bytes` on \
+         your nodes and `Workload::max_operation_bytes`";
     machine_record_unknown() =
         "the state machine recovered a record that was never committed; `commit` must store the \
          record atomically";
@@ -32,8 +38,6 @@ crate::reasons! {
         "the state machine is not empty after `reset`: {difference}";
 }
 
-/// A machine is restored after each of this many writes, and then at intervals that grow with the log.
-const RESTORE_BACKOFF: usize = 32;
 /// A commit crashes after fewer than this many changes to its storage, or else when it is complete.
 const CRASH_POINTS: u64 = 12;
 
@@ -42,9 +46,8 @@ const CRASH_POINTS: u64 = 12;
 pub(super) struct Outcome {
     /// The hash of the result.
     pub result: u64,
-    pub digest: u64,
-    /// [`Machine::observed_state`] after the write.
-    pub state: u64,
+    /// The digest afterwards, if that state [is observed](AppliedLog::is_observed).
+    pub digest: Option<u64>,
 }
 
 /// The way in which a machine has failed at the last write of a log.
@@ -53,6 +56,7 @@ pub(super) enum Symptom {
     /// A machine differs from the reference. It holds the last snapshot that the machine has loaded.
     Differs(Option<Restore>),
     Commit(FailureReason),
+    TooLarge,
     Panic(CaughtPanic),
 }
 
@@ -63,10 +67,14 @@ impl Symptom {
             Self::Invariant(problem) => machine_invariant_broken(problem, log.list(count, None)),
             Self::Differs(restore) => diagnosis::of_difference(log, count, restore),
             Self::Commit(reason) => reason,
-            Self::Panic(panic) => {
-                StateMachineChecker::of_panic(&panic, Some(&log.list(count, None)))
-                    .unwrap_or_else(|| std::panic::resume_unwind(Box::new(panic.to_string())))
+            Self::TooLarge => {
+                let [bytes, most] = [
+                    log.writes[count - 1].bytes.len(),
+                    log.workload.max_operation_bytes(),
+                ];
+                machine_operation_too_large(log.show(count - 1), bytes as u64, most as u64)
             }
+            Self::Panic(panic) => StateMachineChecker::of_panic_in(&panic, log, count),
         }
     }
 }
@@ -82,7 +90,8 @@ pub(super) struct Reference {
     persistent: Option<(Machine, Storage)>,
     next_restore: usize,
     restores: u64,
-    empty_state: u64,
+    /// [`Machine::observed_state`] by the number of writes.
+    states: BTreeMap<usize, u64>,
     /// The number of writes that are applied, including one that has failed.
     pub begun: usize,
     pub outcomes: Vec<Outcome>,
@@ -92,7 +101,7 @@ impl Reference {
     pub fn new(log: &AppliedLog) -> Self {
         let (original, storage) = (log.replay(0), Storage::default());
         Self {
-            empty_state: original.observed_state(),
+            states: [(0, original.observed_state())].into(),
             original,
             restored: log.replay(0),
             restore: None,
@@ -105,10 +114,15 @@ impl Reference {
         }
     }
 
-    /// Returns [`Machine::observed_state`] of the reference after `count` writes.
+    /// Returns [`Machine::observed_state`] of the reference after `count` writes. A sparse log has it
+    /// only where it is observed or restored.
     pub fn state_after(&self, count: usize) -> u64 {
-        let last = count.checked_sub(1);
-        last.map_or(self.empty_state, |last| self.outcomes[last].state)
+        self.states[&count]
+    }
+
+    /// Returns the machine that never restarts.
+    pub const fn machine(&self) -> &Machine {
+        &self.original
     }
 
     /// Applies and checks the writes of `log` that the machines lack.
@@ -121,13 +135,21 @@ impl Reference {
     fn apply(&mut self, log: &AppliedLog, count: usize) -> Result<(), Symptom> {
         self.begun += 1;
         let write = &log.writes[count];
+        if write.bytes.len() > log.workload.max_operation_bytes() {
+            return Err(Symptom::TooLarge);
+        }
         let checkpoint = (count >= self.next_restore).then(|| self.original.checkpoint());
         let result = self.original.apply(write);
-        self.original.invariant().map_err(Symptom::Invariant)?;
+        let mut digest = None;
+        if log.is_observed(count) || count + 1 >= self.next_restore {
+            self.original.invariant().map_err(Symptom::Invariant)?;
+            digest = Some(self.original.digest());
+            self.states
+                .insert(count + 1, self.original.observed_state());
+        }
         self.outcomes.push(Outcome {
             result: value_hash(&result),
-            digest: self.original.digest(),
-            state: self.original.observed_state(),
+            digest,
         });
         let is_restoring = checkpoint.is_some();
         if let Some(checkpoint) = checkpoint {
@@ -136,8 +158,8 @@ impl Reference {
             self.crash_persistent(log, count, &snapshot)?;
         }
         let differs = self.restored.apply(write) != result
-            || self.restored.digest() != self.outcomes[count].digest
-            || (is_restoring && self.restored.observed_state() != self.outcomes[count].state);
+            || digest.is_some_and(|it| it != self.restored.digest())
+            || (is_restoring && self.restored.observed_state() != self.state_after(count + 1));
         if differs {
             return Err(Symptom::Differs(self.restore));
         }
@@ -154,7 +176,7 @@ impl Reference {
     fn restore_from(&mut self, count: usize, snapshot: &[u8]) -> Result<(), Symptom> {
         let into = self.restore.map_or(0, |last| last.at);
         self.restore = Some(Restore { at: count, into });
-        self.next_restore = count + 1 + count / RESTORE_BACKOFF;
+        self.next_restore = next_restore(count, snapshot);
         self.restores += 1;
         let loaded = self.stale.load(snapshot);
         let loaded = loaded.filter(|it| it.observed_state() == self.state_after(count));
@@ -199,6 +221,7 @@ impl Reference {
         let mut recovered = match machine.recovered_record() {
             None => 0,
             Some(record) => decode_record(&record, count)
+                .filter(|it| self.states.contains_key(it))
                 .ok_or_else(|| Symptom::Commit(machine_record_unknown()))?,
         };
         if machine.observed_state() != self.state_after(recovered) {
@@ -212,7 +235,7 @@ impl Reference {
         if self.restores % 16 == 6 {
             machine.reset();
             recovered = 0;
-            if machine.observed_state() != self.empty_state {
+            if machine.observed_state() != self.state_after(0) {
                 let difference = Difference::of_states(log, &log.replay(0), &machine, &[]);
                 return Err(Symptom::Commit(machine_reset_incomplete(Difference::text(
                     difference,

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use synod_check::verdict::TestOracle;
 use synod_reports::markers::{ALWAYS, SOMETIMES};
-use synod_reports::warnings::LOW_NEXT_INDEX;
+use synod_reports::warnings::{ALWAYS_REFUSED, LOW_NEXT_INDEX};
 use synod_scenario::fault::NonCoreFault;
 
 use super::state::Run;
@@ -33,11 +33,15 @@ impl<J: TestOracle> Run<J> {
         let reached = Milestone::ALL.iter().filter(|it| count(**it) > 0);
         let sometimes = self.world.sometimes().iter().map(|it| (SOMETIMES, it));
         let assertions = sometimes.chain(self.world.always().iter().map(|it| (ALWAYS, it)));
-        let warnings = Some(self.world.low_next_indexes()).filter(|times| *times > 0);
+        let warnings = [
+            (LOW_NEXT_INDEX, self.world.low_next_indexes()),
+            (ALWAYS_REFUSED, self.world.permanent_refusals()),
+        ];
+        let warnings = warnings.into_iter().filter(|(_, times)| *times > 0);
         reached
             .map(|it| (it.name().to_owned(), count(*it)))
             .chain(assertions.map(|(kind, (name, held))| (format!("{kind}{name}"), *held)))
-            .chain(warnings.map(|times| (LOW_NEXT_INDEX.to_owned(), times)))
+            .chain(warnings.map(|(key, times)| (key.to_owned(), times)))
             .collect()
     }
 }

@@ -102,7 +102,9 @@ impl Clients {
             each: (0..count).map(client).collect(),
             keys,
             variations: ValueVariations::of(&config.plan),
-            own: config.workload.map(OwnOperations::new),
+            own: config
+                .workload
+                .map(|it| OwnOperations::new(it, config.payloads.clone())),
             working: false,
             retry_order: RetryOrder::Random,
             unlisted: 0,
@@ -250,6 +252,11 @@ impl Clients {
             state.wake = Some(due);
             ctx.queue.push(due, ScheduledEvent::Client(client));
         }
+    }
+
+    /// Returns how often the engine has said that it will never execute an operation of a user's workload.
+    pub fn permanent_refusals(&self) -> u64 {
+        self.own.as_ref().map_or(0, |it| it.permanent_refusals)
     }
 
     /// Returns the keys of the gets that observe the whole state.

@@ -8,7 +8,7 @@ use synod_adapter::membership::Deployment;
 use synod_adapter::process::{ProbeLevel, Setup, Subject};
 use synod_adapter::server::Features;
 use synod_adapter::time::Span;
-use synod_adapter::workload::DynWorkload;
+use synod_adapter::workload::{DynWorkload, Payloads};
 use synod_check::trace::notice::Notice;
 use synod_scenario::fault::{Fault, Partition};
 use synod_scenario::kinds::Trait;
@@ -25,6 +25,9 @@ pub(super) struct RunConfig {
     pub subject: &'static dyn Subject,
     /// [`Subject::workload`], which every step needs.
     pub workload: Option<&'static dyn DynWorkload>,
+    /// The large values of the workload, unless its machine is inside a child process.
+    pub payloads: Option<Payloads>,
+    newest_version: u32,
     /// Set for an unmodified server.
     pub server: Option<Features>,
     pub setup: Arc<Setup>,
@@ -52,6 +55,9 @@ impl RunConfig {
             plan,
             subject,
             workload: subject.workload(),
+            payloads: (subject.workload().is_some() && subject.command().is_none())
+                .then(Payloads::default),
+            newest_version: *subject.versions().end(),
             server: subject.native_server().map(|it| it.features()),
             restart_setup: setup.after_restart().map(Arc::new),
             setup: Arc::new(setup),
@@ -76,6 +82,8 @@ impl RunConfig {
             audit_plan: self.audit_plan.clone(),
             subject: self.subject,
             workload: self.workload,
+            payloads: self.payloads.clone(),
+            newest_version: self.newest_version,
             server: self.server,
             follows_membership: self.follows_membership,
             needs_every_voter: self.needs_every_voter,
@@ -123,8 +131,8 @@ impl RunConfig {
         voters.is_none_or(|voters| voters.contains(&node))
     }
 
-    pub fn newest_version(&self) -> u32 {
-        *self.subject.versions().end()
+    pub const fn newest_version(&self) -> u32 {
+        self.newest_version
     }
 
     /// Returns the version of the software with which `node` starts the run.

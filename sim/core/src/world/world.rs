@@ -371,6 +371,10 @@ impl<O: Observer> World<O> {
         self.sim.cluster.instrumentation.logs.low_next_indexes
     }
 
+    pub(crate) fn permanent_refusals(&self) -> u64 {
+        self.sim.cluster.clients.permanent_refusals()
+    }
+
     /// Returns how often each `always` assertion of the engine has held.
     pub(crate) const fn always(&self) -> &BTreeMap<&'static str, u64> {
         &self.sim.cluster.trackers.sometimes.always_counts

@@ -19,6 +19,8 @@ pub(super) const ERA_ROUNDS: u64 = 10_000_000_000;
 const EPOCH: usize = 1;
 const VERSION: usize = 9;
 const VOTERS: usize = 27;
+/// The bit of the version that is set if the value ends with a machine version (u16).
+const HAS_MACHINE_VERSION: u16 = 1 << 15;
 /// The size of a member in a list: node (u8) and generation (u32).
 const MEMBER_BYTES: usize = 5;
 /// The bit of a disk's tag that is set unless the disk belongs to a founder.
@@ -50,9 +52,14 @@ pub(super) fn decode_stop(value: &[u8]) -> Option<Stop> {
     }
     let epoch = u64_at(value, EPOCH)?;
     let version = u16::from_le_bytes(*value.get(VERSION..)?.first_chunk()?);
+    let machine_raises = match version & HAS_MACHINE_VERSION {
+        0 => 0,
+        _ => u16::from_le_bytes(*value.last_chunk()?).checked_sub(1)?,
+    };
+    let version = u32::from(version & !HAS_MACHINE_VERSION) + u32::from(machine_raises);
     let (voters, rest) = decode_members(value.get(VOTERS..)?)?;
     let (learners, _) = decode_members(rest)?;
-    let next = Configuration::new(epoch, version.into(), voters, learners);
+    let next = Configuration::new(epoch, version, voters, learners);
     (ballot_epoch(&next) > 0).then(|| Stop::new(value_hash(value), next))
 }
 

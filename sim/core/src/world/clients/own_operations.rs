@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synod_adapter::ids::Client;
 use synod_adapter::process::MISUSE_PREFIX;
-use synod_adapter::workload::{DynWorkload, OpaqueCall, OperationKind, OperationSource};
+use synod_adapter::workload::{DynWorkload, OpaqueCall, OperationKind, OperationSource, Payloads};
 use synod_check::trace::event::Outcome;
 use synod_linearizability::history::operation::{Call, Return, Text};
 use synod_scenario::choices::{DecisionSource, StreamKey, Topic};
@@ -13,17 +13,21 @@ use synod_scenario::choices::{DecisionSource, StreamKey, Topic};
 #[derive(Clone)]
 pub(super) struct OwnOperations {
     workload: &'static dyn DynWorkload,
+    payloads: Option<Payloads>,
     /// The number of operations so far.
     count: u32,
+    pub permanent_refusals: u64,
     /// The last acknowledged write of each client, and its result.
     last_writes: BTreeMap<Client, (Text, Text)>,
 }
 
 impl OwnOperations {
-    pub const fn new(workload: &'static dyn DynWorkload) -> Self {
+    pub const fn new(workload: &'static dyn DynWorkload, payloads: Option<Payloads>) -> Self {
         Self {
             workload,
+            payloads,
             count: 0,
+            permanent_refusals: 0,
             last_writes: BTreeMap::new(),
         }
     }
@@ -56,16 +60,23 @@ impl OwnOperations {
 
     fn call(&mut self, kind: OperationKind, bytes: &[u8]) -> Call {
         self.count += 1;
+        let bytes = &self.shorten(bytes);
         match kind {
             OperationKind::Write => OpaqueCall::Write(self.count, bytes).to_call(),
             OperationKind::Read => OpaqueCall::Read(bytes).to_call(),
         }
     }
 
+    fn shorten(&self, bytes: &[u8]) -> Text {
+        self.payloads
+            .iter()
+            .fold(bytes.into(), |bytes, it| it.shorten(bytes))
+    }
+
     /// Returns the keys of the gets that carry the audit reads.
     pub fn audit_keys(&self) -> Vec<Text> {
         let reads = BTreeSet::from_iter(self.workload.audit_reads());
-        let key = |read: &Vec<u8>| OpaqueCall::Read(read).to_call().key;
+        let key = |read: &Vec<u8>| OpaqueCall::Read(&self.shorten(read)).to_call().key;
         reads.iter().map(key).collect()
     }
 
@@ -75,7 +86,7 @@ impl OwnOperations {
             (OpaqueCall::of(call), result)
         {
             self.last_writes
-                .insert(client, (bytes.into(), result.clone()));
+                .insert(client, (Payloads::expand(bytes), Payloads::expand(result)));
         }
     }
 
@@ -87,7 +98,7 @@ impl OwnOperations {
                 ..
             } = outcome
         {
-            let text = self.workload.describe_result(call.operation(), result);
+            let text = self.workload.whole_result(call.operation(), result);
             *result = text.as_bytes().into();
         }
     }

@@ -342,6 +342,9 @@ impl Clients {
         let state = &mut self.each[usize::from(client)];
         let request = &mut state.requests[index];
         let is_permanent = refusal == Refusal::Never;
+        if let Some(own) = &mut self.own {
+            own.permanent_refusals += u64::from(is_permanent);
+        }
         if request.was_sent_once() && (is_permanent || request.on_refusal == OnRefusal::Fail) {
             ctx.count_milestone(Milestone::DefiniteRefusal);
             if request.weak_mode().is_none() {

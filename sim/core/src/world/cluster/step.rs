@@ -135,6 +135,10 @@ impl DynCluster<'_> {
         collector::begin_step();
         if let Some(own) = self.config.workload {
             workload::begin_step(own);
+            self.config
+                .payloads
+                .iter()
+                .for_each(workload::Payloads::enter);
         }
         let result = catch_unwind(AssertUnwindSafe(|| process.step(now, input, outputs)));
         for evaluation in &collector::end_step() {
