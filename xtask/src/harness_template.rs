@@ -4,8 +4,8 @@
 //! The package's engine is then replaced with a copy of the built-in `abd` adapter, which must give
 //! the same digests as the original. This shows that the public API is enough to write an adapter.
 //!
-//! The package of `--state-machine` must pass its test, run on a real cluster, and fail with the bug that
-//! its README suggests.
+//! The package of `--state-machine` must pass its test, run on a real cluster, follow the upgrade in the
+//! manual, and fail with the bug that its README suggests.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -68,6 +68,14 @@ fn check_state_machine(root: &Path) -> Result<()> {
         "after a restart, the bank answers {balance:?}"
     );
 
+    package.upgrade(root)?;
+    process::stdout(&mut package.cargo("test"))?;
+    let answers = serve(&["deposit ann 5", "raise-version 2", "deposit ann 5"])?;
+    ensure!(
+        answers.ends_with("balance 14"),
+        "after an upgrade, the bank answers {answers:?}"
+    );
+
     let file = package.folder.join("src/lib.rs");
     write(
         &file,
@@ -110,6 +118,40 @@ impl Package {
             .current_dir(&self.folder)
             .env("CARGO_TARGET_DIR", &self.build);
         cargo
+    }
+
+    /// Applies the two `diff` blocks of the manual, in which each hunk adds lines after its context.
+    fn upgrade(&self, root: &Path) -> Result<()> {
+        std::fs::create_dir_all(self.folder.join("examples/previous"))?;
+        write(
+            &self.folder.join("examples/previous/mod.rs"),
+            read(&self.folder.join("src/lib.rs"))?,
+        )?;
+        let manual = read(&root.join("engine/docs/embedding.md"))?;
+        let blocks = manual
+            .split("   ```")
+            .filter_map(|it| it.strip_prefix("diff\n"));
+        for (file, block) in ["examples/simulate.rs", "src/lib.rs"]
+            .into_iter()
+            .zip(blocks)
+        {
+            let mut text = read(&self.folder.join(file))?;
+            for hunk in block.split("   @@\n") {
+                let lines = |mark| -> String {
+                    hunk.split_inclusive('\n')
+                        .filter_map(|it| it.strip_prefix(mark))
+                        .collect()
+                };
+                let context = lines("    ");
+                ensure!(
+                    text.contains(&context),
+                    "{file} lacks the manual's lines:\n{context}"
+                );
+                text = text.replace(&context, &(context.clone() + &lines("   +")));
+            }
+            write(&self.folder.join(file), text)?;
+        }
+        Ok(())
     }
 
     /// Replaces the engine with `abd`, written against the public paths of `synod_sim`. Removes the

@@ -1,15 +1,27 @@
-//! Runs the bank on a real cluster of three nodes in this process, with its data in `data/`. Each
-//! argument is an operation.
+//! Runs the bank on a real cluster of three nodes, with its data in `data/`.
+//!
+//! `serve r1` runs one node until it is killed. Otherwise each argument is an operation or
+//! `'raise-version N'`. If no node is running, this process runs all three.
 
 use std::error::Error;
+use std::net::TcpStream;
 use std::path::Path;
+use std::process::ExitCode;
 
 use machine::Bank;
-use synod_host::{Client, ClientSettings, Cluster, Host};
+use synod_engine::membership::MachineVersion;
+use synod_host::{Admin, AdminSettings, Client, ClientSettings, Cluster, Host};
 
 const ADDRESSES: [&str; 3] = ["127.0.0.1:19301", "127.0.0.1:19302", "127.0.0.1:19303"];
 
-fn main() -> Result<(), Box<dyn Error>> {
+fn main() -> ExitCode {
+    let result = run(&Vec::from_iter(std::env::args().skip(1)));
+    result
+        .inspect_err(|error| eprintln!("error: {error}"))
+        .map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
+}
+
+fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
     let (root, file) = (Path::new("data"), Path::new("data/cluster.toml"));
     if !file.exists() {
         let cluster = Cluster::generate(ADDRESSES)?;
@@ -18,14 +30,28 @@ fn main() -> Result<(), Box<dyn Error>> {
         }
         cluster.save(file)?;
     }
+    if let [command, node] = arguments
+        && command == "serve"
+    {
+        Host::start(root.join(node), Bank::default())?.wait()?;
+        return Ok(());
+    }
     let cluster = Cluster::load(file)?;
     let mut hosts = Vec::new();
-    for node in cluster.founder_names() {
-        hosts.push(Host::start(root.join(node.to_string()), Bank::default())?);
+    if ADDRESSES.iter().all(|it| TcpStream::connect(it).is_err()) {
+        for node in cluster.founder_names() {
+            hosts.push(Host::start(root.join(node.to_string()), Bank::default())?);
+        }
     }
 
     let client = Client::connect_blocking(ClientSettings::of(&cluster))?;
-    for operation in std::env::args().skip(1) {
+    for operation in arguments {
+        if let Some(version) = operation.strip_prefix("raise-version ") {
+            let mut admin = Admin::new(AdminSettings::of(&cluster))?;
+            let status = admin.raise_machine_version(MachineVersion(version.parse()?))?;
+            println!("machine version: {}", status.machine_version);
+            continue;
+        }
         let call = match operation.split_whitespace().next() {
             Some("balance" | "accounts") => client.read(operation.clone().into_bytes()),
             _ => client.write(operation.clone().into_bytes()),
