@@ -13,7 +13,7 @@ mod metadata;
 mod operation;
 mod queries;
 mod response;
-mod script;
+mod legacy_script;
 mod script_cache;
 mod snapshot;
 pub(crate) mod syntax;

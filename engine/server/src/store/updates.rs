@@ -5,7 +5,7 @@ use super::keyspace::Keyspace;
 use super::limits::{Allowance, SCRIPT_WORK, check_room};
 use super::queries::query;
 use super::response::{CommandError, Response};
-use super::script::CompiledScript;
+use super::legacy_script::CompiledScript;
 use super::script_cache::ScriptCache;
 use super::{MAX_KEY_BYTES, MAX_VALUE_BYTES, Store, parse_integer};
 

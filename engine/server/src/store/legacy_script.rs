@@ -36,7 +36,7 @@ const OUT_OF_MEMORY: &str = "ERR the script exceeded its limit of 16 MiB of memo
 /// The bytecode of the sandbox.
 static SANDBOX: LazyLock<Vec<u8>> = LazyLock::new(|| {
     let lua = Lua::new();
-    let chunk = lua.load(include_str!("script/sandbox.lua")).into_function();
+    let chunk = lua.load(include_str!("legacy_script/sandbox.lua")).into_function();
     chunk.expect("the sandbox compiles").dump(true)
 });
 
