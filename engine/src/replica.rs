@@ -22,6 +22,7 @@ mod leadership;
 mod membership;
 mod paxos;
 mod prelude;
+mod preparation;
 mod reads;
 mod replication;
 mod shortage;

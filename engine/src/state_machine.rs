@@ -2,6 +2,8 @@
 
 use std::ops::RangeInclusive;
 
+use synod_port::files::Bytes;
+
 use crate::ids::CommandPosition;
 use crate::membership::{ClusterVersion, MachineVersion};
 
@@ -108,6 +110,27 @@ pub trait StateMachine: Clone {
     /// It must also ignore version 2, which some builds apply without this call.
     fn raise_version(&mut self, version: ClusterVersion) {
         let _ = version;
+    }
+
+    /// Whether the leader must [`prepare`](Self::prepare_batch) `operation` before it enters the log.
+    #[doc(hidden)]
+    fn needs_preparation(&self, operation: &[u8]) -> bool {
+        let _ = operation;
+        false
+    }
+
+    /// Returns what the log gets in place of the first of `operations`: at least one of them, with at
+    /// most 16 MiB in total. `None` refuses an operation that would grow the state, unless it `may_grow`.
+    ///
+    /// Only the leader calls this, once it has applied all earlier slots, so the method need not be
+    /// deterministic. It must leave the state as it was. The results are applied to this state, in order,
+    /// or not at all, except that a session may skip its command if its client has broken the rules.
+    ///
+    /// The method is for `synod-kv`. The simulation of a `Workload` does not call it.
+    #[doc(hidden)]
+    fn prepare_batch(&mut self, operations: &[Bytes], may_grow: bool) -> Vec<Option<Bytes>> {
+        let _ = may_grow;
+        operations.iter().cloned().map(Some).collect()
     }
 
     /// Whether `operation` cannot grow the state, like a deletion. A cluster that is low on disk

@@ -2,6 +2,8 @@
 
 use std::ops::RangeInclusive;
 
+use synod_port::files::Bytes;
+
 use crate::ids::CommandPosition;
 use crate::membership::{ClusterVersion, MachineVersion};
 use crate::state_machine::StateMachine;
@@ -131,6 +133,18 @@ pub trait StreamingStateMachine: Sized {
         let _ = version;
     }
 
+    /// See [`StateMachine::needs_preparation`].
+    #[doc(hidden)]
+    fn needs_preparation(&self, _operation: &[u8]) -> bool {
+        false
+    }
+
+    /// See [`StateMachine::prepare_batch`].
+    #[doc(hidden)]
+    fn prepare_batch(&mut self, operations: &[Bytes], _may_grow: bool) -> Vec<Option<Bytes>> {
+        operations.iter().cloned().map(Some).collect()
+    }
+
     /// Whether `operation` cannot grow the state. See [`StateMachine::frees_space`].
     fn frees_space(&self, operation: &[u8]) -> bool {
         let _ = operation;
@@ -188,6 +202,15 @@ impl<M: StateMachine> StreamingStateMachine for M {
 
     fn raise_version(&mut self, version: ClusterVersion) {
         StateMachine::raise_version(self, version);
+    }
+
+    #[inline]
+    fn needs_preparation(&self, operation: &[u8]) -> bool {
+        StateMachine::needs_preparation(self, operation)
+    }
+
+    fn prepare_batch(&mut self, operations: &[Bytes], may_grow: bool) -> Vec<Option<Bytes>> {
+        StateMachine::prepare_batch(self, operations, may_grow)
     }
 
     #[inline]

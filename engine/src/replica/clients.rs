@@ -4,6 +4,7 @@ pub(super) mod commands;
 
 use super::Replica;
 use super::prelude::*;
+use super::preparation::needs_preparation;
 use crate::ids::SessionId;
 use crate::leadership::Placement;
 use crate::message::Request;
@@ -75,7 +76,9 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             return fx.reply(from, id, Outcome::Busy);
         }
         let (executor, core) = (&mut self.executor, &mut self.core);
+        let is_unprepared = needs_preparation(&command, executor.machine());
         if self.commands.admit(command, ballot, executor, core, fx) {
+            self.core.proposer.has_unprepared |= is_unprepared;
             self.fill_window(now, fx);
         }
     }

@@ -28,6 +28,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
                 // Catch-up may have learned the slot without phase 1 reporting it as chosen.
                 Some((slot, _)) if self.core.learner.is_chosen(slot) => continue,
                 Some(recovered) => recovered,
+                None if proposer.has_unprepared => match self.prepared_batch(now, fx) {
+                    Some(batch) => batch,
+                    None => return,
+                },
                 None => match proposer.batch(now, probe) {
                     Some(batch) => batch,
                     None => return,

@@ -8,6 +8,7 @@
 
 use super::Replica;
 use super::prelude::*;
+use super::preparation::needs_preparation;
 use super::storage::peer_space::{Shortage, SpaceReport};
 use crate::codec::command::commands;
 use crate::command::Command;
@@ -36,9 +37,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
             let proposer = &self.core.proposer;
             let is_idle = proposer.queued() == 0 && proposer.next() == Some(self.applied());
             if is_idle && !self.is_log_paused() {
-                if command.operation.is_some() {
-                    self.peer_space
-                        .on_deletion(now + self.core.config.election_max.times(CATCH_UP_TIMEOUTS));
+                if command.operation.is_some()
+                    && !needs_preparation(command, self.executor.machine())
+                {
+                    self.on_deletion(now);
                 }
                 return false;
             }
@@ -51,6 +53,11 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
         }
         fx.reply(command.from, command.id, Outcome::Busy);
         true
+    }
+
+    pub(super) fn on_deletion(&mut self, now: Mono) {
+        self.peer_space
+            .on_deletion(now + self.core.config.election_max.times(CATCH_UP_TIMEOUTS));
     }
 
     /// Whether this follower, which is low on space, accepts `value` in a slot above its others.
@@ -139,7 +146,7 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
 
     /// The shortage that keeps this leader from committing new commands.
     #[inline]
-    fn cluster_shortage(&self, now: Mono) -> Shortage {
+    pub(super) fn cluster_shortage(&self, now: Mono) -> Shortage {
         if !self.log.is_low_on_space() && self.peer_space.is_empty() {
             return Shortage::None;
         }
@@ -191,8 +198,10 @@ impl<M: StreamingStateMachine, P: Probe> Replica<M, P, M::Checkpoint> {
     }
 }
 
-/// Whether `command` frees space, or opens the session that a client needs for such a command.
+/// Whether `command` frees space, or opens the session that a client needs for such a command. One
+/// that needs preparation is judged afterwards.
 fn is_admissible(command: &QueuedCommand, machine: &impl StreamingStateMachine) -> bool {
     let operation = command.operation.as_ref();
     operation.is_none_or(|(_, operation)| machine.frees_space(operation))
+        || needs_preparation(command, machine)
 }

@@ -346,6 +346,12 @@ impl<M: StreamingStateMachine> Executor<M> {
         self.sessions.contains_key(&session)
     }
 
+    /// Whether `session` is open, and has neither executed nor acknowledged the request `sequence`.
+    pub(crate) fn is_new(&self, session: SessionId, sequence: Sequence) -> bool {
+        (self.sessions.get(&session))
+            .is_some_and(|it| sequence >= it.answered_below && it.replies.get(sequence).is_none())
+    }
+
     /// Predicts whether the registration `asked` would evict an unused session, if `ahead` other
     /// registrations are applied first. Returns the slot in which that session was opened, or the
     /// applied index if it is yet to be opened. The `busy` sessions have a command pending, so they

@@ -51,6 +51,8 @@ pub struct Proposer {
     queued_bytes: usize,
     /// The queued commands that share their slot with no other.
     alone: Vec<(ClientAddr, RequestId)>,
+    /// Whether the state machine must prepare a queued command. A batch then waits for all earlier slots.
+    pub(crate) has_unprepared: bool,
     /// Scratch buffer, empty between batches.
     builder: BatchBuilder,
     injected: ProposerBugState,
@@ -78,6 +80,7 @@ impl Proposer {
             queue: VecDeque::new(),
             queued_bytes: 0,
             alone: Vec::new(),
+            has_unprepared: false,
             builder: BatchBuilder::new(),
             injected: ProposerBugState::default(),
         }
@@ -95,7 +98,7 @@ impl Proposer {
         self.bug_window_slot_leak(probe);
         self.phase = Phase::Idle;
         let unproposed: Vec<_> = self.queue.drain(..).collect();
-        self.queued_bytes = 0;
+        (self.queued_bytes, self.has_unprepared) = (0, false);
         self.bug_refused_command_stays_queued(&unproposed, probe);
         unproposed
     }
@@ -116,6 +119,7 @@ impl Proposer {
                 let resend = (!lead.in_flight.is_empty()).then_some(lead.resend_at);
                 let room =
                     lead.recovered.is_empty() && lead.has_room_for(lead.next, self.window_size());
+                let room = room && (!self.has_unprepared || lead.in_flight.is_empty());
                 let batch = self
                     .queue
                     .front()

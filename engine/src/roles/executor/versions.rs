@@ -23,8 +23,9 @@ impl<M> Executor<M> {
         &self,
         machine: &impl StreamingStateMachine,
     ) -> Option<Unsupported> {
-        Unsupported::of_machine_version(self.machine_version(), machine.machine_versions())
-            .filter(|it| matches!(it, Unsupported::NewerMachine { .. }) || self.sessions.len() > 0)
+        Unsupported::of_machine_version(self.machine_version(), machine.machine_versions()).filter(
+            |it| matches!(it, Unsupported::NewerMachine { .. }) || !self.sessions.is_empty(),
+        )
     }
 }
 

@@ -3,9 +3,10 @@
 
 use super::Proposer;
 use super::state::{Phase, QueuedCommand};
+use crate::codec::command::BatchBuilder;
 use crate::command::Value;
 use crate::contract;
-use crate::ids::{ClientAddr, Origin, Slot};
+use crate::ids::{ClientAddr, Incarnation, NodeId, Origin, Slot};
 use crate::message::RequestId;
 use crate::probe::Probe;
 use crate::time::Mono;
@@ -77,22 +78,7 @@ impl Proposer {
                 self.bug_batch_drops_overflow(count, probe);
                 break;
             }
-            match (&command.id, &command.operation) {
-                (RequestId::Numbered(session, sequence), Some((answered_below, operation))) => {
-                    self.builder
-                        .push_apply(*session, *sequence, *answered_below, operation);
-                }
-                (RequestId::Nonce(nonce), _) => {
-                    let (node, incarnation) = self.me;
-                    let origin = Origin {
-                        node,
-                        incarnation,
-                        client: command.from,
-                    };
-                    self.builder.push_register(*nonce, origin);
-                }
-                (RequestId::Numbered(..), None) => {}
-            }
+            encode(command, self.me, &mut self.builder);
             count += 1;
             self.dequeue();
         }
@@ -105,6 +91,44 @@ impl Proposer {
             self.builder.len()
         );
         Some((slot, self.builder.finish()))
+    }
+
+    /// Returns the commands of the next batch, if it is due and its slot is `slot`.
+    pub(crate) fn due_for(
+        &mut self,
+        slot: Slot,
+        now: Mono,
+    ) -> impl Iterator<Item = &QueuedCommand> {
+        let is_next = matches!(&self.phase, Phase::Leading(lead)
+            if lead.next == slot && lead.recovered.is_empty() && lead.has_room_for(slot, self.window_size()));
+        let most = if is_next && self.batch_is_due(now) {
+            self.next_batch_limit()
+        } else {
+            0
+        };
+        let (mut bytes, most_bytes) = (0, self.batch.1);
+        self.queue.iter().take(most).take_while(move |command| {
+            bytes += command.size();
+            bytes <= most_bytes
+        })
+    }
+
+    pub(crate) fn commands(&self) -> impl Iterator<Item = &QueuedCommand> {
+        self.queue.iter()
+    }
+
+    /// Dequeues the first `count` commands.
+    pub(crate) fn take(&mut self, count: usize) -> Vec<QueuedCommand> {
+        let taken: Vec<_> = self.queue.drain(..count).collect();
+        self.queued_bytes -= taken.iter().map(QueuedCommand::size).sum::<usize>();
+        taken
+    }
+
+    pub(crate) fn batch_of(&mut self, commands: &[QueuedCommand]) -> Value {
+        commands
+            .iter()
+            .for_each(|it| encode(it, self.me, &mut self.builder));
+        self.builder.finish()
     }
 
     #[inline]
@@ -144,5 +168,30 @@ impl Proposer {
         };
         let full = self.queue.len() >= self.batch.0;
         full || now >= first.since + self.delay || self.queued_bytes >= self.batch.1
+    }
+}
+
+#[inline]
+fn encode(
+    command: &QueuedCommand,
+    (node, incarnation): (NodeId, Incarnation),
+    builder: &mut BatchBuilder,
+) {
+    match (&command.id, &command.operation) {
+        (RequestId::Numbered(session, sequence), Some((answered_below, operation))) => {
+            builder.push_apply(*session, *sequence, *answered_below, operation);
+        }
+        (RequestId::Nonce(nonce), _) => {
+            let client = command.from;
+            builder.push_register(
+                *nonce,
+                Origin {
+                    node,
+                    incarnation,
+                    client,
+                },
+            );
+        }
+        (RequestId::Numbered(..), None) => {}
     }
 }
