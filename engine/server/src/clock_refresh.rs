@@ -15,6 +15,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 ///
 /// A write runs as of the last tick, which may be arbitrarily old. That matters if it has an `Eval`, a
 /// `TimeToLive`, or an `Expire` that compares times to live. For any other operation, this returns at once.
+/// From machine version 2 on, an operation with an `Eval` does not need the call.
 ///
 /// # Errors
 /// If the tick cannot be committed. The error is always [`CallError::Failed`].

@@ -116,6 +116,11 @@ fn render(status: &NodeStatus, usage: &Usage, resp: &RespServer) -> String {
             "The cluster version",
             status.version.into(),
         ),
+        (
+            "machine_version",
+            "The machine version",
+            status.machine_version.into(),
+        ),
         ("keys", "The number of keys", usage.keys),
         (
             "expiring_keys",

@@ -5,6 +5,7 @@
 //! operation to the leader.
 
 mod commands;
+mod discovery;
 mod error;
 mod intake;
 mod reply;
@@ -14,4 +15,5 @@ mod session;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use discovery::Discovery;
 pub(crate) use server::RespServer;

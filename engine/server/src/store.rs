@@ -1,19 +1,22 @@
 //! The state machine: string keys and values, with the semantics of the Redis commands.
 //!
-//! All replicas must compute the same results. A change to a command's behaviour, including its limits and its
-//! syntax in a script, therefore needs a new cluster version.
+//! All replicas must compute the same results. A change to a command's behaviour, including its limits,
+//! therefore needs a new machine version. Scripts are exempt from version 2 on, because only the leader runs them.
 
 mod clock;
 mod command;
+mod effects;
 mod glob;
 mod keyspace;
+mod legacy_script;
 mod limits;
 mod merger;
 mod metadata;
 mod operation;
+mod preparation;
 mod queries;
 mod response;
-mod legacy_script;
+mod script;
 mod script_cache;
 mod snapshot;
 pub(crate) mod syntax;
@@ -22,19 +25,25 @@ mod tests;
 mod timed;
 mod updates;
 
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
 pub use clock::{ClockState, Tick, Timekeeper};
 use command::Effect;
+pub(crate) use command::FeatureLevel;
 pub use command::{Command, Condition, ExpiryCondition, Lifetime, Script};
+use effects::Effects;
 use keyspace::Keyspace;
 use limits::Allowance;
 pub use merger::CommandMerger;
 pub use operation::Operation;
+pub(crate) use operation::has_script;
 use operation::{Mode, Parsed};
 pub use response::{CommandError, Response};
 use script_cache::ScriptCache;
 use synod_engine::ids::CommandPosition;
 use synod_engine::key_value::{KEY_MAX, KeyValue};
-use synod_engine::membership::ClusterVersion;
+use synod_engine::membership::{ClusterVersion, MachineVersion};
 use synod_engine::state_machine::StateMachine;
 use synod_host::Call;
 pub(crate) use timed::{TICK_REQUEST, TimedStore};
@@ -43,6 +52,9 @@ pub(crate) use timed::{TICK_REQUEST, TimedStore};
 pub const MAX_KEY_BYTES: usize = KEY_MAX;
 /// The longest value, in bytes.
 pub const MAX_VALUE_BYTES: usize = 1 << 20;
+
+/// The newest machine version. Version 2 replicates the effects of scripts.
+pub(crate) const MACHINE_VERSION: MachineVersion = MachineVersion(2);
 
 /// The replicated state. Its operations are [`Operation`]s, and its results are [`Response`]s.
 ///
@@ -53,6 +65,8 @@ pub struct Store {
     scripts: ScriptCache,
     /// 0 if there is none.
     quota_bytes: u64,
+    /// Whether the machine version is 2.
+    has_effects: bool,
 }
 
 impl Store {
@@ -89,8 +103,22 @@ impl Store {
 
     /// Decodes an operation. Returns `None` if any command is malformed, or needs a higher version.
     fn decode<'a>(&self, operation: &'a [u8]) -> Option<Parsed<'a>> {
-        let is_raised = self.keyspace.counters.is_some();
-        Parsed::decode(operation).filter(|it| is_raised || !it.needs_version_3())
+        Parsed::decode(operation).filter(|it| self.has_effects || it.level() <= self.level())
+    }
+
+    pub(crate) const fn level(&self) -> FeatureLevel {
+        match (&self.keyspace.counters, self.has_effects) {
+            (None, _) => FeatureLevel::Initial,
+            (Some(_), false) => FeatureLevel::ClusterVersion3,
+            (Some(_), true) => FeatureLevel::MachineVersion2,
+        }
+    }
+
+    /// Adds a script that the leader has compiled to the cache.
+    fn cache_script(&mut self, source: &[u8]) {
+        if source.len() <= script::MAX_SOURCE_BYTES {
+            self.scripts.insert(source, self.keyspace.revision());
+        }
     }
 
     /// Runs a read as of the clock reading that `clock_millis` returns, or else as of the last tick.
@@ -135,6 +163,9 @@ impl Store {
 
 impl StateMachine for Store {
     fn apply(&mut self, _: CommandPosition, operation: &[u8], result: &mut Vec<u8>) {
+        if let Some(effects) = Effects::decode(operation).filter(|_| self.has_effects) {
+            return effects.apply(self, result);
+        }
         let (parsed, was_full) = (self.decode(operation), self.is_full());
         if let Some(refused) = parsed
             .as_ref()
@@ -168,9 +199,11 @@ impl StateMachine for Store {
                 self.scripts.digest(),
             ]
         });
-        others.fold(self.entries().digest(), |digest, word| {
-            (digest.rotate_left(23) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15)
-        })
+        others
+            .chain(self.has_effects.then_some(2))
+            .fold(self.entries().digest(), |digest, word| {
+                (digest.rotate_left(23) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15)
+            })
     }
 
     fn save(&self, piece: u64, out: &mut Vec<u8>) -> bool {
@@ -193,7 +226,31 @@ impl StateMachine for Store {
         }
     }
 
+    fn machine_versions(&self) -> RangeInclusive<MachineVersion> {
+        MachineVersion::FIRST..=MACHINE_VERSION
+    }
+
+    fn raise_machine_version(&mut self, _: MachineVersion) {
+        self.keyspace.counters.get_or_insert_default();
+        self.has_effects = true;
+    }
+
+    fn needs_preparation(&self, operation: &[u8]) -> bool {
+        self.has_effects && has_script(operation)
+    }
+
+    fn prepare_batch(
+        &mut self,
+        operations: &[Arc<[u8]>],
+        may_grow: bool,
+    ) -> Vec<Option<Arc<[u8]>>> {
+        preparation::prepare(self, None, operations, may_grow)
+    }
+
     fn frees_space(&self, operation: &[u8]) -> bool {
+        if let Some(effects) = Effects::decode(operation) {
+            return effects.frees_space();
+        }
         let commands = self
             .decode(operation)
             .into_iter()
@@ -209,12 +266,17 @@ impl StateMachine for Store {
     }
 }
 
-/// Whether a call has a command that is malformed until the cluster has version 3.
-pub(crate) fn needs_version_3(call: &Call) -> bool {
-    let (Call::Write(operation) | Call::Read(operation)) = call else {
-        return false;
-    };
-    Parsed::decode(operation).is_some_and(|it| it.needs_version_3())
+/// Returns the level below which a call is malformed.
+pub(crate) fn level_of(call: &Call) -> FeatureLevel {
+    Parsed::decode(call.operation())
+        .map(|it| it.level())
+        .unwrap_or_default()
+}
+
+/// Whether the `response` to `command` ends its operation.
+fn is_failed_condition(command: &Command<'_>, response: &[u8]) -> bool {
+    matches!(command, Command::RequireUnchanged { .. })
+        && Response::first(response) != Some(Response::Ok)
 }
 
 /// Runs the commands of an operation. If the operation is malformed, none runs.
@@ -237,9 +299,9 @@ fn run(
         if let Err(error) = execute(mode, command, &mut allowance, result) {
             Response::Error(error).encode(result);
         }
-        let is_aborted = matches!(command, Command::RequireUnchanged { .. })
-            && Response::first(&result[start..]) != Some(Response::Ok);
-        if is_aborted || (mode == Mode::Pipeline && allowance.ends_pipeline(result)) {
+        if is_failed_condition(command, &result[start..])
+            || (mode == Mode::Pipeline && allowance.ends_pipeline(result))
+        {
             break;
         }
     }

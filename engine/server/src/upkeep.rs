@@ -1,7 +1,6 @@
 //! The writes that a leader sends by itself: the ticks that expire keys, and its quota.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use synod_host::HostHandle;
@@ -18,15 +17,25 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 pub(crate) async fn run(host: HostHandle, resp: Arc<RespServer>, quota_bytes: u64) {
     let mut warned_at: Option<Instant> = None;
     loop {
-        let is_leader = host.status().await.is_some_and(|it| it.is_leader());
+        let status = host.status().await;
+        let is_leader = status.as_ref().is_some_and(|it| it.is_leader());
+        if status.is_some_and(|it| it.leader.is_some()) {
+            resp.discovery.on_leader_known();
+        }
         let read = |timed: &TimedStore| {
             let store = &timed.store;
-            store
-                .clock()
-                .map(|_| (timed.poll(), store.quota_bytes(), store.is_full()))
+            store.clock().map(|_| {
+                (
+                    timed.poll(),
+                    store.quota_bytes(),
+                    store.is_full(),
+                    store.level(),
+                )
+            })
         };
-        if let Some((tick, current_quota, is_full)) = host.read_state(read).await.flatten() {
-            resp.has_version_3.store(true, Relaxed);
+        if let Some((tick, current_quota, is_full, level)) = host.read_state(read).await.flatten() {
+            resp.level
+                .send_if_modified(|known| std::mem::replace(known, level) != level);
             if is_full && warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
                 warned_at = Some(Instant::now());
                 tracing::warn!(

@@ -93,10 +93,15 @@ fn describe(status: &NodeStatus) -> [String; 5] {
     let reason = status.not_ready_reason.as_deref();
     let not_ready = reason.map_or_else(|| "not ready".to_owned(), |it| format!("not ready: {it}"));
     let raisable = format!("supports version {}", status.max_version);
+    let raisable_machine = format!("supports machine version {}", status.max_machine_version);
     let notes = [
         (status.repairing, "repairing"),
         (status.low_on_space, "low on space"),
         (status.version < status.max_version, raisable.as_str()),
+        (
+            status.machine_version < status.max_machine_version,
+            raisable_machine.as_str(),
+        ),
         (!status.ready, not_ready.as_str()),
     ];
     let notes: Vec<_> = notes
@@ -280,10 +285,14 @@ impl Snapshot {
 }
 
 pub(super) fn raise_version(target: &Target, output: Output) -> Result {
-    let version = target.admin()?.raise_version()?.version;
+    let mut admin = target.admin()?;
+    let version = admin.raise_version()?.version;
+    let machine_version = admin
+        .raise_machine_version(crate::store::MACHINE_VERSION)?
+        .machine_version;
     output.print(
-        &format!("the cluster version is {version}"),
-        &json!({ "version": version }),
+        &format!("the cluster version is {version}, and the machine version {machine_version}"),
+        &json!({ "version": version, "machine_version": machine_version }),
     );
     Ok(())
 }

@@ -232,7 +232,10 @@ fn wait_until_ready(mut admin: Admin) -> Result {
             .into_iter()
             .filter_map(|(_, status)| status.ok());
         if nodes.all(|it| {
-            it.standing == "joining" || (it.ready && it.version == ClusterVersion::LATEST.0)
+            it.standing == "joining"
+                || (it.ready
+                    && (it.version, it.machine_version)
+                        == (ClusterVersion::LATEST.0, it.max_machine_version))
         }) {
             break;
         }

@@ -1,6 +1,6 @@
 //! `start`: runs one node with its RESP and HTTP ports, until a signal or a halt.
 
-use std::net::ToSocketAddrs;
+use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +25,7 @@ use tokio::sync::Notify;
 use super::Result;
 use super::output::Output;
 use super::target::warn_if_public;
-use crate::resp::RespServer;
+use crate::resp::{Discovery, RespServer};
 use crate::store::{Store, TimedStore};
 use crate::{memory, metrics, upkeep};
 
@@ -49,6 +49,18 @@ pub(super) struct Arguments {
         value_name = "HOST:PORT"
     )]
     resp: Address,
+    /// The RESP address that clients get through Sentinel discovery [default: that of --resp, with
+    /// the host of the node's own address in place of 0.0.0.0]
+    #[arg(long, env = "SYNOD_KV_ADVERTISE_RESP", value_parser = reachable, value_name = "HOST:PORT")]
+    advertise_resp: Option<Address>,
+    /// The name for which clients ask in Sentinel discovery
+    #[arg(
+        long,
+        env = "SYNOD_KV_SENTINEL_NAME",
+        default_value = "mymaster",
+        value_name = "NAME"
+    )]
+    sentinel_name: String,
     /// The address for peers, native clients and operators [default: the node's own address]
     #[arg(long, env = "SYNOD_KV_LISTEN", value_name = "HOST:PORT")]
     listen: Option<Address>,
@@ -162,6 +174,7 @@ impl Arguments {
         );
         builder.max_clients = max_connections as usize;
         builder.stops_when_removed = false;
+        let own_address = builder.manifest().address.clone();
 
         let host = builder.start_with(|config, options| {
             Node::with_options(config, options, TimedStore::default(), probe)
@@ -177,7 +190,11 @@ impl Arguments {
             resp_listener.address(),
             http_listener.as_ref().map(|it| it.address()),
         );
-        let resp = RespServer::new(handle.clone(), password, max_connections);
+        let advertised = self
+            .advertise_resp
+            .map_or_else(|| advertised(&self.resp, &resp_address, &own_address), Ok)?;
+        let discovery = Discovery::new(self.sentinel_name, advertised);
+        let resp = RespServer::new(handle.clone(), password, max_connections, discovery);
         handle.runtime().spawn(resp.clone().accept(resp_listener));
         let quota = self
             .quota
@@ -272,6 +289,29 @@ impl Tuning {
         builder.options.lease = self.lease;
         builder.options.max_drift = self.lease.and(DriftBound::from_ppm(self.max_drift_ppm));
     }
+}
+
+/// Returns the port that is `bound`, with the host that was `asked` for unless that is a wildcard.
+fn advertised(asked: &Address, bound: &Address, own: &Address) -> Result<Address> {
+    let bound: SocketAddr = bound.as_str().parse()?;
+    let named = if bound.ip().is_unspecified() {
+        own
+    } else {
+        asked
+    };
+    let (host, _) = named.as_str().rsplit_once(':').unwrap_or_default();
+    Ok(format!("{host}:{}", bound.port()).parse()?)
+}
+
+fn reachable(text: &str) -> Result<Address> {
+    if text.ends_with(":0")
+        || text
+            .parse()
+            .is_ok_and(|it: SocketAddr| it.ip().is_unspecified())
+    {
+        return Err("clients cannot connect to a wildcard address or to port 0".into());
+    }
+    Ok(text.parse()?)
 }
 
 fn span(text: &str) -> Result<Span> {

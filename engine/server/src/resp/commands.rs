@@ -1,5 +1,6 @@
 //! The names and the arguments of the RESP commands that concern the connection or the node.
 
+use super::discovery::Question;
 use super::error::RequestError;
 use crate::store::Command;
 use crate::store::syntax::{
@@ -11,7 +12,14 @@ pub(super) enum Request<'a> {
     Store(Command<'a>),
     Ping(Option<&'a [u8]>),
     Echo(&'a [u8]),
-    Info,
+    Time,
+    Role,
+    Info {
+        has_sections: bool,
+    },
+    Sentinel(Question),
+    /// A subscription to the events of a Sentinel, of which a node has none.
+    Subscribe(Vec<&'a [u8]>),
     Auth(Login<'a>),
     Hello {
         version: Option<&'a [u8]>,
@@ -57,7 +65,10 @@ const COMMANDS: &[CommandInfo] = &[
     CommandInfo::new("multi", 1, CONNECTION, NO_KEYS),
     CommandInfo::new("ping", -1, &[], NO_KEYS),
     CommandInfo::new("quit", -1, &["noscript", "no_auth"], NO_KEYS),
+    CommandInfo::new("role", 1, CONNECTION, NO_KEYS),
     CommandInfo::new("select", 2, &[], NO_KEYS),
+    CommandInfo::new("sentinel", -2, CONNECTION, NO_KEYS),
+    CommandInfo::new("time", 1, &[], NO_KEYS),
     CommandInfo::new("unwatch", 1, CONNECTION, NO_KEYS),
     CommandInfo::new("watch", -2, CONNECTION, ALL_KEYS),
 ];
@@ -80,7 +91,17 @@ pub(super) fn interpret<'a>(
         match (uppercase(name, &mut Default::default()), arguments) {
             (b"PING", [] | [_]) => Request::Ping(arguments.first().copied()),
             (b"ECHO", &[text]) => Request::Echo(text),
-            (b"INFO", _) => Request::Info,
+            (b"INFO", _) => Request::Info {
+                has_sections: !arguments.is_empty(),
+            },
+            (b"TIME", []) => Request::Time,
+            (b"ROLE", []) => Request::Role,
+            (b"SENTINEL", [action, rest @ ..]) => Request::Sentinel(Question::parse(action, rest)?),
+            (b"SUBSCRIBE", [_, ..])
+                if arguments.iter().all(|it| matches!(it, [b'+' | b'-', ..])) =>
+            {
+                Request::Subscribe(arguments.to_vec())
+            }
             (b"AUTH", &[password]) => Request::Auth(Login {
                 user: DEFAULT_USER,
                 password,

@@ -74,6 +74,15 @@ impl Replies {
         }
     }
 
+    /// Confirms a connection's `count`th subscription.
+    pub(super) fn subscribed(&mut self, channel: &[u8], count: i64) {
+        self.bytes
+            .extend(if self.is_resp3 { b">3\r\n" } else { b"*3\r\n" });
+        self.bulk(b"subscribe");
+        self.bulk(channel);
+        self.frame(&BorrowedFrame::Integer(count));
+    }
+
     /// The reply to an `EXEC` whose watched keys have changed.
     pub(super) fn null_array(&mut self) {
         let null: &[u8] = if self.is_resp3 { b"_\r\n" } else { b"*-1\r\n" };

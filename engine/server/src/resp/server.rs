@@ -7,16 +7,17 @@ use std::time::Duration;
 
 use bytes::Buf;
 use synod_host::net::{Incoming, Listener, Outbox, OutputBudget, Stream, accept_forever};
-use synod_host::{HostHandle, NodeStatus, Secret};
+use synod_host::{Answer, Call, CallError, HostHandle, NodeStatus, Secret};
 use tokio::io::{AsyncRead, AsyncWriteExt};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use super::discovery::Discovery;
 use super::intake::{ConnectionReader, READ_BYTES};
 use super::session::{Session, Step};
 use crate::clock_refresh::SharedClockRefresh;
 use crate::memory::Usage;
-use crate::store::needs_version_3;
+use crate::store::{FeatureLevel, Operation, has_script, level_of};
 
 /// The connections beyond the limit that can be refused at the same time.
 const REFUSING: usize = 64;
@@ -50,8 +51,9 @@ pub(crate) struct RespServer {
     clock_refresh: SharedClockRefresh,
     draining: watch::Sender<bool>,
     pub counters: RespCounters,
-    /// Whether the node has applied the raise to cluster version 3.
-    pub has_version_3: AtomicBool,
+    /// The level that the node has applied.
+    pub level: watch::Sender<FeatureLevel>,
+    pub discovery: Discovery,
 }
 
 impl RespServer {
@@ -59,6 +61,7 @@ impl RespServer {
         host: HostHandle,
         password: Option<Secret>,
         max_connections: u32,
+        discovery: Discovery,
     ) -> Arc<Self> {
         Arc::new(Self {
             host,
@@ -69,7 +72,8 @@ impl RespServer {
             clock_refresh: SharedClockRefresh::default(),
             draining: watch::Sender::new(false),
             counters: RespCounters::default(),
-            has_version_3: AtomicBool::new(false),
+            level: watch::Sender::default(),
+            discovery,
         })
     }
 
@@ -136,7 +140,7 @@ impl RespServer {
         let (received, is_refused) = (AtomicU64::new(0), AtomicBool::new(false));
         let answer = async {
             let mut input = ConnectionReader::new(&mut reader, &outbox, &received);
-            if let Some(reason) = self.answer(&mut input, &outbox).await {
+            if let Some(reason) = self.answer(&mut input, &outbox, remote).await {
                 is_refused.store(true, Relaxed);
                 self.report(remote, &reason);
             }
@@ -170,6 +174,7 @@ impl RespServer {
         &self,
         input: &mut ConnectionReader<'_, impl AsyncRead + Unpin>,
         outbox: &Outbox,
+        remote: &str,
     ) -> Option<String> {
         let id = self.counters.connections.fetch_add(1, Relaxed) + 1;
         let mut session = Session::new(id.cast_signed(), self.password.clone());
@@ -177,7 +182,9 @@ impl RespServer {
         let login_by = Instant::now() + LOGIN;
         loop {
             let mut rest = &input.bytes[..];
-            session.has_version_3 = self.has_version_3.load(Relaxed);
+            if session.level < FeatureLevel::MachineVersion2 {
+                session.level = *self.level.borrow();
+            }
             let step = session.advance(&mut rest);
             input.bytes.advance(input.bytes.len() - rest.len());
             self.counters
@@ -194,22 +201,26 @@ impl RespServer {
             match step {
                 Step::Flush => tokio::task::yield_now().await,
                 Step::Call(call) => {
-                    if !session.has_version_3 && needs_version_3(&call) {
-                        self.wait_for_version_3().await;
-                    }
-                    let (client, commands) = (self.host.client(), session.commands_in_flight());
-                    let result = match self.clock_refresh.run(client, commands).await {
-                        Ok(()) => client.call(call).await.map(|answer| answer.result),
-                        Err(error) => Err(error),
-                    };
+                    let result = self
+                        .call(call, session.commands_in_flight())
+                        .await
+                        .map(|it| it.result);
                     if let Err(error) = session.complete(result.as_deref().map_err(|error| *error))
                     {
                         self.counters.unknown_outcomes.fetch_add(1, Relaxed);
                         return Some(error.to_string());
                     }
                 }
-                Step::Info => {
-                    let (status, usage) = (self.host.status().await?, Usage::of(&self.host).await?);
+                Step::Sentinel(question) => {
+                    self.discovery
+                        .answer(&question, remote, &mut session.replies)
+                }
+                Step::Info { has_sections } => {
+                    let (mut status, usage) =
+                        (self.host.status().await?, Usage::of(&self.host).await?);
+                    if !has_sections && self.discovery.has_directed(remote) {
+                        "master".clone_into(&mut status.role);
+                    }
                     session.replies.bulk(self.info(&status, &usage).as_bytes());
                 }
                 Step::Close(reason) => return reason,
@@ -232,12 +243,21 @@ impl RespServer {
         }
     }
 
-    /// A new cluster raises its version just after it has become ready.
-    async fn wait_for_version_3(&self) {
-        let until = Instant::now() + RAISE;
-        while !self.has_version_3.load(Relaxed) && Instant::now() < until {
-            sleep(Duration::from_millis(10)).await;
+    /// Sends the operation of `call`, which has `commands`, through the node's client.
+    async fn call(&self, call: Call, commands: &Operation) -> Result<Answer, CallError> {
+        let mut level = *self.level.borrow();
+        if level < FeatureLevel::MachineVersion2 {
+            // A new cluster raises its versions just after it has become ready.
+            let needed = level_of(&call);
+            _ = timeout(RAISE, self.level.subscribe().wait_for(|it| *it >= needed)).await;
+            level = *self.level.borrow();
         }
+        if commands.needs_tick()
+            && !(level == FeatureLevel::MachineVersion2 && has_script(commands.as_bytes()))
+        {
+            self.clock_refresh.run(self.host.client(), commands).await?;
+        }
+        self.host.client().call(call).await
     }
 
     fn info(&self, status: &NodeStatus, usage: &Usage) -> String {

@@ -4,10 +4,11 @@ use redis_protocol::resp2::types::BorrowedFrame::{Array, BulkString, Integer};
 use synod_host::{Call, CallError, Secret};
 
 use super::commands::{DEFAULT_USER, Login, Request, all_commands, interpret};
+use super::discovery::Question;
 use super::error::RequestError;
 use super::reply::Replies;
 use super::request::parse;
-use crate::store::{Command, CommandError, Operation, Response};
+use crate::store::{Command, CommandError, FeatureLevel, Operation, Response, syntax};
 
 /// The longest command or transaction. A slot holds one of these and a pipeline before it.
 pub(super) const MAX_COMMAND_BYTES: usize = 3 << 19;
@@ -27,7 +28,9 @@ pub(super) enum Step {
     /// The result of this call, through [`Session::complete`].
     Call(Call),
     /// The text of `INFO`, as a bulk string in the replies.
-    Info,
+    Info { has_sections: bool },
+    /// The answer to this question, in the replies.
+    Sentinel(Question),
     /// The end of the connection. A refusal has a reason.
     Close(Option<String>),
 }
@@ -37,6 +40,9 @@ struct Transaction {
     /// The conditions of the watched keys, and then the commands.
     operation: Operation,
     conditions: usize,
+    /// The replies of the commands that the node answers itself, each after that many of `operation`.
+    own_replies: Vec<(usize, Vec<u8>)>,
+    own_bytes: usize,
     is_aborted: bool,
 }
 
@@ -61,9 +67,9 @@ pub(super) struct Session {
     /// A condition for each watched key.
     watches: Operation,
     in_flight: InFlight,
-    /// Whether the cluster is known to have version 3. Until then, a command that needs it is sent alone,
+    /// The level that the cluster is known to have. A command that needs a higher one is sent alone,
     /// because it would make a whole pipeline malformed.
-    pub has_version_3: bool,
+    pub level: FeatureLevel,
     /// The number of commands that the client has sent.
     pub commands: u64,
 }
@@ -79,7 +85,7 @@ impl Session {
             transaction: None,
             watches: Operation::transaction(),
             in_flight: InFlight::Pipeline,
-            has_version_3: false,
+            level: FeatureLevel::Initial,
             commands: 0,
         }
     }
@@ -111,7 +117,7 @@ impl Session {
                 Some(Ok(Request::Store(command)))
                     if self.is_authenticated && self.transaction.is_none() =>
                 {
-                    let is_alone = !self.has_version_3 && command.needs_version_3();
+                    let is_alone = command.level() > self.level;
                     if is_alone && !self.pipeline.is_empty() {
                         break;
                     }
@@ -195,15 +201,32 @@ impl Session {
             return self.replies.response(error);
         }
         let (mut responses, conditions) = (Response::all(result), transaction.conditions);
-        if !responses
+        match responses
             .by_ref()
             .take(conditions)
-            .all(|it| it == Response::Ok)
+            .find(|it| *it != Response::Ok)
         {
-            return self.replies.null_array();
+            Some(Response::Nil) => return self.replies.null_array(),
+            Some(failure) => return self.replies.response(failure),
+            None => {}
         }
-        self.replies.array(transaction.operation.len() - conditions);
-        responses.for_each(|response| self.replies.response(response));
+        let (mut own, end) = (
+            transaction.own_replies.iter().peekable(),
+            transaction.operation.len(),
+        );
+        self.replies.array(end - conditions + own.len());
+        for position in conditions..=end {
+            while let Some((_, reply)) = own.next_if(|it| it.0 == position) {
+                self.replies.bytes.extend(reply);
+            }
+            if position < end {
+                self.replies.response(
+                    responses
+                        .next()
+                        .unwrap_or(Response::Error(CommandError::ReplyTooLarge)),
+                );
+            }
+        }
     }
 
     fn answer(&mut self, request: Result<Request<'_>, RequestError>) -> Option<Step> {
@@ -212,6 +235,7 @@ impl Session {
             Request::Auth(_) | Request::Hello { .. } if !self.is_authenticated => Ok(request),
             _ if !self.is_authenticated => Err(RequestError::Anonymous),
             Request::Store(_) | Request::Exec | Request::Discard => Ok(request),
+            Request::Ping(_) | Request::Echo(_) | Request::Time => Ok(request),
             _ if self.transaction.is_some() => Err(RequestError::InTransaction),
             _ => Ok(request),
         });
@@ -245,6 +269,8 @@ impl Session {
                 self.transaction = Some(Transaction {
                     conditions: self.watches.len(),
                     operation: std::mem::replace(&mut self.watches, Operation::transaction()),
+                    own_replies: Vec::new(),
+                    own_bytes: 0,
                     is_aborted: false,
                 });
                 self.replies.simple("OK");
@@ -291,8 +317,19 @@ impl Session {
                     .ok_or(RequestError::WithoutMulti("DISCARD"))?;
                 self.replies.simple("OK");
             }
-            Request::Ping(None) => self.replies.simple("PONG"),
-            Request::Ping(Some(text)) | Request::Echo(text) => self.replies.bulk(text),
+            Request::Ping(None) => self.reply_or_queue(Response::Status(b"PONG"))?,
+            Request::Ping(Some(text)) | Request::Echo(text) => {
+                self.reply_or_queue(Response::Value(text))?
+            }
+            Request::Time => self.reply_or_queue(Response::Array(&syntax::time()))?,
+            Request::Role => {
+                self.replies
+                    .frame(&Array(&[BulkString(b"master"), Integer(0), Array(&[])]))
+            }
+            Request::Sentinel(question) => return Ok(Some(Step::Sentinel(question))),
+            Request::Subscribe(channels) => (1..)
+                .zip(channels)
+                .for_each(|(count, it)| self.replies.subscribed(it, count)),
             Request::Auth(login) => {
                 self.log_in(&login)?;
                 self.replies.simple("OK");
@@ -305,7 +342,7 @@ impl Session {
                 self.replies.map(&[("appendonly", BulkString(b"yes"))])
             }
             Request::ConfigGet(_) => self.replies.map(&[]),
-            Request::Info => return Ok(Some(Step::Info)),
+            Request::Info { has_sections } => return Ok(Some(Step::Info { has_sections })),
             Request::Quit => {
                 self.replies.simple("OK");
                 return Ok(Some(Step::Close(None)));
@@ -313,6 +350,24 @@ impl Session {
             Request::Http => return Ok(Some(self.refuse("this port speaks RESP, and not HTTP"))),
         }
         Ok(None)
+    }
+
+    /// Sends a reply of the node itself, or keeps it for the `EXEC` of the open transaction.
+    fn reply_or_queue(&mut self, response: Response<'_>) -> Result<(), RequestError> {
+        let start = self.replies.bytes.len();
+        self.replies.response(response);
+        if let Some(transaction) = &mut self.transaction {
+            let reply = self.replies.bytes.drain(start..).as_slice().to_vec();
+            transaction.own_bytes += reply.len() + size_of::<(usize, Vec<u8>)>();
+            if transaction.own_bytes > MAX_COMMAND_BYTES {
+                return Err(RequestError::TransactionTooLong);
+            }
+            transaction
+                .own_replies
+                .push((transaction.operation.len(), reply));
+            self.replies.simple("QUEUED");
+        }
+        Ok(())
     }
 
     fn log_in(&mut self, login: &Login<'_>) -> Result<(), RequestError> {

@@ -33,7 +33,7 @@ fn converse_with(mut store: Store, mut session: Session, input: &[u8], piece: us
                 None => return output,
             },
             Step::Flush => {}
-            Step::Info => session.replies.bulk(b"info"),
+            Step::Info { .. } | Step::Sentinel(_) => session.replies.bulk(b"info"),
             Step::Close(_) => return [output, b"<closed>".to_vec()].concat(),
             Step::Call(call) => {
                 match call {

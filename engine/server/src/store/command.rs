@@ -6,8 +6,8 @@ use super::clock::Tick;
 
 /// A command, with the [`Response`](super::Response) that it gets.
 ///
-/// The commands after `Append` need cluster version 3. Until then, an operation that has one of them
-/// is [malformed](super::CommandError::Malformed).
+/// The commands after `Append` need cluster version 3, and those after `Tick` machine version 2. Until
+/// then, an operation that has one of them is [malformed](super::CommandError::Malformed).
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Command<'a> {
@@ -139,7 +139,8 @@ pub enum Command<'a> {
         /// The response of a `Revision`.
         since: u64,
     },
-    /// Runs a Lua script, and returns its result. A `Failure` does not undo the script's writes.
+    /// Runs a Lua script, and returns its result. A `Failure` does not undo the script's writes, unless
+    /// the script has exceeded a limit at machine version 2.
     Eval {
         /// The script.
         script: Script<'a>,
@@ -168,20 +169,81 @@ pub enum Command<'a> {
     /// Advances the store's clock, and removes expired keys. The leader sends this. Returns `Nil` if
     /// another tick came first. Otherwise it returns 1 if work remains for the next tick, or 0.
     Tick(Tick),
+    /// Sets all keys and returns 1 if all are absent. Otherwise it returns 0.
+    SetManyIfAbsent {
+        /// The keys and their values.
+        pairs: Vec<[&'a [u8]; 2]>,
+    },
+    /// Returns a part of a value. A negative offset counts from the end, and an absent value is empty.
+    GetRange {
+        /// The key.
+        key: &'a [u8],
+        /// The offset of the first byte.
+        first: i64,
+        /// The offset of the last byte.
+        last: i64,
+    },
+    /// Returns the length of a value, or 0 if the key is absent.
+    Length {
+        /// The key.
+        key: &'a [u8],
+    },
+    /// Like `Get`, and removes the key.
+    GetAndDelete {
+        /// The key.
+        key: &'a [u8],
+    },
+    /// Moves a value and its time to live to another key, and returns `Ok`.
+    Rename {
+        /// The key, which must be present.
+        key: &'a [u8],
+        /// The key to set or overwrite.
+        new_key: &'a [u8],
+    },
+    /// Removes all keys, and returns `Ok`.
+    DeleteAll,
 }
 
 impl Command<'_> {
-    /// Whether the command is malformed until the cluster has version 3.
-    pub(crate) const fn needs_version_3(&self) -> bool {
-        !matches!(
-            self,
-            Self::Get { .. }
-                | Self::Exists { .. }
-                | Self::Set { .. }
-                | Self::Delete { .. }
-                | Self::Increment { .. }
-                | Self::Append { .. }
-        )
+    /// Returns the level below which the command is malformed, and the most that it can do to the state.
+    const fn properties(&self) -> (FeatureLevel, Effect) {
+        use Effect::{Reads, Removes, Writes};
+        use FeatureLevel::{ClusterVersion3, Initial, MachineVersion2};
+        match self {
+            Self::Get { .. } | Self::Exists { .. } => (Initial, Reads),
+            Self::Delete { .. } => (Initial, Removes),
+            Self::Set { .. } | Self::Increment { .. } | Self::Append { .. } => (Initial, Writes),
+
+            Self::GetMany { .. }
+            | Self::TimeToLive { .. }
+            | Self::Type { .. }
+            | Self::CountKeys
+            | Self::Keys { .. }
+            | Self::Scan { .. }
+            | Self::Revision
+            | Self::RequireUnchanged { .. }
+            | Self::HasScripts { .. } => (ClusterVersion3, Reads),
+            Self::DeleteIfEqual { .. }
+            | Self::Expire { millis: 0, .. }
+            | Self::FlushScripts
+            | Self::Tick(_) => (ClusterVersion3, Removes),
+            Self::SetWithLifetime { .. }
+            | Self::SetIfAbsent { .. }
+            | Self::SetMany { .. }
+            | Self::Expire { .. }
+            | Self::Persist { .. }
+            | Self::Eval { .. }
+            | Self::LoadScript { .. }
+            | Self::SetQuota { .. } => (ClusterVersion3, Writes),
+
+            Self::GetRange { .. } | Self::Length { .. } => (MachineVersion2, Reads),
+            Self::GetAndDelete { .. } | Self::DeleteAll => (MachineVersion2, Removes),
+            Self::SetManyIfAbsent { .. } | Self::Rename { .. } => (MachineVersion2, Writes),
+        }
+    }
+
+    pub(crate) const fn level(&self) -> FeatureLevel {
+        self.properties().0
     }
 
     /// Whether the quota can refuse the command, or a part of it.
@@ -195,6 +257,8 @@ impl Command<'_> {
                 | Self::Increment { .. }
                 | Self::Append { .. }
                 | Self::Eval { .. }
+                | Self::SetManyIfAbsent { .. }
+                | Self::Rename { .. }
         )
     }
 
@@ -211,26 +275,17 @@ impl Command<'_> {
     }
 
     pub(super) const fn effect(&self) -> Effect {
-        match self {
-            Self::Get { .. }
-            | Self::Exists { .. }
-            | Self::GetMany { .. }
-            | Self::TimeToLive { .. }
-            | Self::Type { .. }
-            | Self::CountKeys
-            | Self::Keys { .. }
-            | Self::Scan { .. }
-            | Self::Revision
-            | Self::RequireUnchanged { .. }
-            | Self::HasScripts { .. } => Effect::Reads,
-            Self::Delete { .. }
-            | Self::DeleteIfEqual { .. }
-            | Self::Expire { millis: 0, .. }
-            | Self::FlushScripts
-            | Self::Tick(_) => Effect::Removes,
-            _ => Effect::Writes,
-        }
+        self.properties().1
     }
+}
+
+/// The raises that have added commands to the store, in their order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub(crate) enum FeatureLevel {
+    #[default]
+    Initial,
+    ClusterVersion3,
+    MachineVersion2,
 }
 
 /// The most that a command can do to the state.

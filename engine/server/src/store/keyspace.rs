@@ -1,10 +1,14 @@
 //! The keys and values, with their revisions, their expiry and their total size.
 
+mod journal;
+
 use std::sync::Arc;
 
 use immutable_chunkmap::set::SetS;
 use synod_engine::key_value::{Entry, KeyValue};
 
+use self::journal::Journal;
+pub(super) use self::journal::Mark;
 use super::clock::{ClockState, Tick};
 use super::command::Lifetime;
 use super::metadata::{Expiry, Metadata};
@@ -55,6 +59,8 @@ pub(super) struct Keyspace {
     unstarted: ExpiryIndex,
     /// The keys with [`Expiry::At`], by its deadline.
     deadlines: ExpiryIndex,
+    /// Set while the leader tries operations that it will undo.
+    journal: Option<Journal>,
 }
 
 /// A key's share of the size and of the indexes.
@@ -125,6 +131,7 @@ impl Keyspace {
     }
 
     pub(super) fn put(&mut self, key: &[u8], value: &[u8], lifetime: Lifetime) {
+        self.note_change(key);
         let (revision, mut buffer) = (self.next_revision(), Default::default());
         let (mut old, mut expiry) = (None, None);
         self.entries.put_with(key, value, |entry| {
@@ -145,6 +152,7 @@ impl Keyspace {
 
     /// Appends to the value of `key`. With an empty suffix, this changes only the lifetime.
     pub(super) fn append(&mut self, key: &[u8], suffix: &[u8], lifetime: Lifetime) {
+        self.note_change(key);
         let (revision, old) = (
             self.next_revision(),
             self.entries.entry(key).map(Footprint::of),
@@ -168,12 +176,61 @@ impl Keyspace {
         let Some(old) = self.entries.entry(key).map(Footprint::of) else {
             return false;
         };
+        self.note_change(key);
         self.account(key, Some(old), None);
         if let Some(counters) = &mut self.counters {
             counters.revision += 1;
             counters.removals[group_of(key)] = counters.revision;
         }
         self.entries.delete(key)
+    }
+
+    /// Moves the value of `key` with its expiry, so that it expires neither sooner nor later.
+    pub(super) fn rename(&mut self, key: &[u8], new_key: &[u8]) {
+        let Some(entry) = self.entries.entry(key).filter(|_| key != new_key) else {
+            return;
+        };
+        let (value, expiry) = (entry.value.to_vec(), Footprint::of(entry).expiry);
+        self.remove(key);
+        self.note_change(new_key);
+        let revision = self.next_revision();
+        self.replace(new_key, Some((&value, Metadata { revision, expiry })));
+    }
+
+    /// Removes all keys.
+    pub(super) fn clear(&mut self) {
+        if self.entries.count_keys() == 0 {
+            return;
+        }
+        self.note_all();
+        let revision = self.next_revision();
+        let (mut counters, journal) = (self.counters.take(), self.journal.take());
+        if let Some(counters) = &mut counters {
+            for (position, _) in self.entries.entries_from(0) {
+                counters.removals[position as usize % REMOVAL_GROUPS] = revision;
+            }
+        }
+        *self = Self {
+            counters,
+            journal,
+            ..Self::default()
+        };
+    }
+
+    /// Sets or removes an entry, without a revision.
+    fn replace(&mut self, key: &[u8], new: Option<(&[u8], Metadata)>) {
+        let footprint = new.map(|(value, it)| Footprint {
+            value_bytes: value.len(),
+            expiry: it.expiry,
+        });
+        self.account(key, self.entries.entry(key).map(Footprint::of), footprint);
+        match new {
+            Some((value, metadata)) => {
+                self.entries
+                    .put_with_metadata(key, value, metadata.encode(&mut Default::default()))
+            }
+            None => _ = self.entries.delete(key),
+        }
     }
 
     /// Accounts for an entry that a snapshot has put into `entries`.
@@ -225,6 +282,7 @@ impl Keyspace {
 
     /// Gives a key its deadline. This is no change that a `WATCH` sees.
     fn start_time_to_live(&mut self, key: &[u8], now: u64) {
+        self.note_change(key);
         let Some(entry) = self.entries.entry(key) else {
             return;
         };

@@ -1,7 +1,8 @@
-//! Runs Lua scripts inside the state machine.
+//! Runs Lua scripts inside the state machine, as machine version 1 does. Logs of release 0.1.2 must replay
+//! to the same state, so no behaviour of this module may change, down to the line numbers of `sandbox.lua`.
 //!
-//! Every replica runs a script, so its result must depend only on its input. Each run gets a new interpreter
-//! without a garbage collector, and `sandbox.lua` admits only functions that are deterministic and bounded.
+//! Every replica runs such a script. Each run gets a new interpreter without a garbage collector, and the
+//! sandbox admits only functions that are meant to be deterministic and bounded.
 
 mod values;
 
@@ -12,10 +13,12 @@ use std::sync::LazyLock;
 use mlua::chunk::ChunkMode;
 use mlua::{Function, HookTriggers, Lua, LuaOptions, LuaString, StdLib, Value, Variadic, VmState};
 
-use super::command::Command;
+use super::command::{Command, Script};
+use super::limits::{Allowance, check_room};
 use super::response::{CommandError, Response};
 use super::script_cache::sha1_hex;
-use super::syntax;
+use super::syntax::{self, SyntaxError};
+use super::{Store, updates};
 
 /// The longest script.
 const MAX_SOURCE_BYTES: usize = 64 << 10;
@@ -33,15 +36,67 @@ const INSTRUCTIONS_PER_CHECK: u32 = 16;
 const OUT_OF_WORK: &str = "ERR the script exceeded its limit of steps";
 const OUT_OF_MEMORY: &str = "ERR the script exceeded its limit of 16 MiB of memory";
 
+/// The work of a script. It is fixed, so that the end of a pipeline does not depend on Lua's internals.
+const SCRIPT_WORK: u64 = 64 << 10;
+/// The name that release 0.1.2 gave the sandbox. It is part of error texts, which a script can store.
+const SANDBOX_NAME: &str = "@engine/server/src/store/script.rs:39";
+/// The commands that release 0.1.2 knows in a script.
+const COMMANDS: &str = "get set append dbsize decr decrby del delifeq eval evalsha exists expire expireat \
+    incr incrby keys mget mset persist pexpire pexpireat psetex pttl scan script setex setnx ttl type unlink";
+
 /// The bytecode of the sandbox.
 static SANDBOX: LazyLock<Vec<u8>> = LazyLock::new(|| {
     let lua = Lua::new();
-    let chunk = lua.load(include_str!("legacy_script/sandbox.lua")).into_function();
+    let chunk = lua
+        .load(include_str!("legacy_script/sandbox.lua"))
+        .set_name(SANDBOX_NAME)
+        .into_function();
     chunk.expect("the sandbox compiles").dump(true)
 });
 
+/// Runs an `Eval`.
+pub(super) fn eval(
+    store: &mut Store,
+    (script, keys, arguments): (Script<'_>, &[&[u8]], &[&[u8]]),
+    allowance: &mut Allowance,
+    result: &mut Vec<u8>,
+) -> Result<(), CommandError> {
+    check_room(result.len())?;
+    let source = store.scripts.source_of(script)?.to_vec();
+    allowance.spend(SCRIPT_WORK)?;
+    if let Some(script) = CompiledScript::new(&source, result) {
+        let start = store.keyspace.revision();
+        store.scripts.insert(&source, start);
+        script.run(keys, arguments, result, |command, result| {
+            // The quota stops a script only before its first change, so its first write must be
+            // one that cannot grow the state.
+            allowance.is_full &= store.keyspace.revision() == start;
+            if allowance.is_full && command.may_grow() {
+                return Err(CommandError::QuotaReached);
+            }
+            updates::execute(store, command, allowance, result)
+        });
+    }
+    Ok(())
+}
+
+/// Runs a `LoadScript`.
+pub(super) fn load(
+    store: &mut Store,
+    source: &[u8],
+    allowance: &mut Allowance,
+    result: &mut Vec<u8>,
+) -> Result<(), CommandError> {
+    allowance.spend(SCRIPT_WORK)?;
+    if CompiledScript::new(source, result).is_some() {
+        let digest = store.scripts.insert(source, store.keyspace.revision());
+        Response::Value(digest.as_bytes()).encode(result);
+    }
+    Ok(())
+}
+
 /// A script in an interpreter of its own.
-pub(super) struct CompiledScript {
+struct CompiledScript {
     lua: Lua,
     function: Function,
     meter: Rc<WorkMeter>,
@@ -49,7 +104,7 @@ pub(super) struct CompiledScript {
 
 impl CompiledScript {
     /// Compiles a script. If it is invalid, appends the failure to `result`.
-    pub(super) fn new(source: &[u8], result: &mut Vec<u8>) -> Option<Self> {
+    fn new(source: &[u8], result: &mut Vec<u8>) -> Option<Self> {
         let failure = match source.len() {
             ..=MAX_SOURCE_BYTES => match Self::compile(source) {
                 Ok(script) => return Some(script),
@@ -79,7 +134,7 @@ impl CompiledScript {
     }
 
     /// Runs the script, and appends its response to `result`. `execute` runs the commands that it calls.
-    pub(super) fn run(
+    fn run(
         self,
         keys: &[&[u8]],
         arguments: &[&[u8]],
@@ -110,7 +165,10 @@ impl CompiledScript {
             let spent = hooked.spend(lua, INSTRUCTIONS_PER_CHECK.into(), 0);
             spent.map(|()| VmState::Continue)
         })?;
-        let sandbox = lua.load(&SANDBOX[..]).set_mode(ChunkMode::Binary);
+        let sandbox = lua
+            .load(&SANDBOX[..])
+            .set_name(SANDBOX_NAME)
+            .set_mode(ChunkMode::Binary);
         let (keys, arguments) = (
             values::strings(lua, keys)?,
             values::strings(lua, arguments)?,
@@ -145,6 +203,9 @@ fn call_command(
 ) -> Result<(), String> {
     let words: Vec<_> = words.iter().map(Vec::as_slice).collect();
     let (name, arguments) = words.split_first().ok_or("ERR a call needs a command")?;
+    if !COMMANDS.split(' ').any(|known| syntax::is(name, known)) {
+        return Err(SyntaxError::UnknownCommand(syntax::shown(name)).to_string());
+    }
     match syntax::parse(name, arguments).map_err(|error| error.to_string())? {
         Command::Eval { .. }
         | Command::LoadScript { .. }

@@ -8,8 +8,7 @@ const OPERATION_WORK: u64 = 18 << 20;
 const PIPELINE_WORK: u64 = 2 << 20;
 /// The work of examining a key.
 pub(super) const KEY_WORK: u64 = 16;
-/// The work of a script. It is fixed, so that the end of a pipeline does not depend on Lua's internals.
-pub(super) const SCRIPT_WORK: u64 = 64 << 10;
+pub(super) const COPIED_BYTES_PER_WORK: u64 = 8;
 
 /// The bytes of responses after which a pipeline stops.
 const PIPELINE_RESULT_BYTES: usize = 256 << 10;
@@ -23,6 +22,8 @@ pub(super) struct Allowance {
     /// Whether the state had reached its quota when the transaction or the pipeline's command started.
     /// Otherwise that runs whole, and may exceed the quota.
     pub is_full: bool,
+    /// A later reading of the store's clock than its last tick. Only the leader has one, while it prepares.
+    pub clock_millis: Option<u64>,
 }
 
 impl Allowance {

@@ -3,12 +3,12 @@
 //! An operation is a mode (0 pipeline, 1 transaction) and then its commands. A command is a kind and
 //! its fields. A field is a length and that many bytes, and a list of keys starts with its count.
 //! Lengths and counts are LEB128 numbers. From kind 10 on, a command is always a list of fields, and a
-//! field that holds a number has 8 little-endian bytes.
+//! field that holds a number has 8 little-endian bytes. Mode 2 belongs to [`effects`](super::effects).
 
 use synod_host::Call;
 
 use super::clock::Tick;
-use super::command::{Command, Condition, Effect, ExpiryCondition, Lifetime, Script};
+use super::command::{Command, Condition, Effect, ExpiryCondition, FeatureLevel, Lifetime, Script};
 
 const GET: u8 = 1;
 const EXISTS: u8 = 2;
@@ -40,6 +40,12 @@ const HAS_SCRIPTS: u8 = 27;
 const FLUSH_SCRIPTS: u8 = 28;
 const SET_QUOTA: u8 = 29;
 const TICK: u8 = 30;
+const SET_MANY_IF_ABSENT: u8 = 31;
+const GET_RANGE: u8 = 32;
+const LENGTH: u8 = 33;
+const GET_AND_DELETE: u8 = 34;
+const RENAME: u8 = 35;
+const DELETE_ALL: u8 = 36;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Mode {
@@ -192,6 +198,16 @@ impl Operation {
                 let [after, millis, revision] = [after, millis, revision].map(u64::to_le_bytes);
                 self.put_list(TICK, &[&after, &millis, &revision]);
             }
+            Command::SetManyIfAbsent { ref pairs } => {
+                self.put_list(SET_MANY_IF_ABSENT, pairs.as_flattened())
+            }
+            Command::GetRange { key, first, last } => {
+                self.put_list(GET_RANGE, &[key, &first.to_le_bytes(), &last.to_le_bytes()])
+            }
+            Command::Length { key } => self.put_list(LENGTH, &[key]),
+            Command::GetAndDelete { key } => self.put_list(GET_AND_DELETE, &[key]),
+            Command::Rename { key, new_key } => self.put_list(RENAME, &[key, new_key]),
+            Command::DeleteAll => self.put_list(DELETE_ALL, &[]),
         }
         if command.effect() != Effect::Reads {
             self.writes_below = self.starts.len();
@@ -259,6 +275,15 @@ impl Operation {
         self.clock_reads_below = self.clock_reads_below.saturating_sub(count);
     }
 
+    /// Keeps only the first `count` commands.
+    pub(super) fn truncate(&mut self, count: usize) {
+        self.bytes
+            .truncate(self.starts.get(count).copied().unwrap_or(usize::MAX));
+        self.starts.truncate(count);
+        self.writes_below = self.writes_below.min(count);
+        self.clock_reads_below = self.clock_reads_below.min(count);
+    }
+
     fn put_list(&mut self, kind: u8, fields: &[&[u8]]) {
         self.put(kind, Some(fields.len()), fields);
     }
@@ -291,8 +316,12 @@ impl<'a> Parsed<'a> {
         self.mode == Mode::Transaction && writes().count() > 1 && writes().any(Command::may_grow)
     }
 
-    pub(super) fn needs_version_3(&self) -> bool {
-        self.commands.iter().any(Command::needs_version_3)
+    pub(super) fn level(&self) -> FeatureLevel {
+        self.commands
+            .iter()
+            .map(Command::level)
+            .max()
+            .unwrap_or_default()
     }
 
     pub(super) fn decode(operation: &'a [u8]) -> Option<Self> {
@@ -307,6 +336,15 @@ impl<'a> Parsed<'a> {
         }
         Some(Self { mode, commands })
     }
+}
+
+/// Whether a pipeline or a transaction has a command that needs Lua.
+pub(crate) fn has_script(operation: &[u8]) -> bool {
+    let Some((0 | 1, mut rest)) = operation.split_first() else {
+        return false;
+    };
+    let mut commands = std::iter::from_fn(|| take_command(*rest.split_off_first()?, &mut rest));
+    commands.any(|it| matches!(it, Command::Eval { .. } | Command::LoadScript { .. }))
 }
 
 fn take_command<'a>(kind: u8, rest: &mut &'a [u8]) -> Option<Command<'a>> {
@@ -419,6 +457,20 @@ fn from_list(kind: u8, fields: Vec<&[u8]>) -> Option<Command<'_>> {
             millis: number(millis)?,
             revision: number(revision)?,
         }),
+        (SET_MANY_IF_ABSENT, fields) if fields.len().is_multiple_of(2) => {
+            Command::SetManyIfAbsent {
+                pairs: fields.as_chunks().0.to_vec(),
+            }
+        }
+        (GET_RANGE, &[key, first, last]) => Command::GetRange {
+            key,
+            first: number(first)?.cast_signed(),
+            last: number(last)?.cast_signed(),
+        },
+        (LENGTH, &[key]) => Command::Length { key },
+        (GET_AND_DELETE, &[key]) => Command::GetAndDelete { key },
+        (RENAME, &[key, new_key]) => Command::Rename { key, new_key },
+        (DELETE_ALL, []) => Command::DeleteAll,
         _ => return None,
     })
 }

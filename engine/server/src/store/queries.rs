@@ -47,6 +47,11 @@ pub(super) fn query(
             }
         }
         Command::Type { key } => Response::Status(entries.get(key).map_or(b"none", |_| b"string")),
+        Command::Length { key } => Response::count(entries.get(key).map_or(0, <[u8]>::len)),
+        Command::GetRange { key, first, last } => {
+            check_room(result.len())?;
+            Response::Value(range_of(entries.get(key).unwrap_or_default(), first, last))
+        }
         Command::CountKeys => Response::count(entries.count_keys()),
         Command::Keys { pattern } => {
             allowance.spend(entries.count_keys() as u64 * KEY_WORK)?;
@@ -85,6 +90,15 @@ pub(super) fn query(
     };
     response.encode(result);
     Ok(())
+}
+
+fn range_of(value: &[u8], first: i64, last: i64) -> &[u8] {
+    let length = value.len() as i64;
+    let [start, end] = [first, last].map(|at| if at < 0 { (length + at).max(0) } else { at });
+    let range = value.get(start as usize..(end.min(length - 1) + 1) as usize);
+    range
+        .filter(|_| first >= 0 || first <= last)
+        .unwrap_or_default()
 }
 
 /// Returns the next cursor and the encoded keys. A cursor is a position in the order of the keys, so it is

@@ -29,7 +29,7 @@ pub enum Response<'a> {
 #[non_exhaustive]
 pub enum CommandError {
     /// The operation does not decode, a read has a command that writes, or a command needs a higher
-    /// cluster version.
+    /// version.
     #[error("the operation is malformed")]
     Malformed,
     /// The value to increment is not a 64-bit decimal integer.
@@ -58,11 +58,14 @@ pub enum CommandError {
         "this examines too many keys or runs too many scripts; use SCAN, or a shorter transaction"
     )]
     TooMuchWork,
+    /// The key to rename is absent.
+    #[error("no such key")]
+    NoSuchKey,
 }
 
 impl CommandError {
     /// All errors, by their code. Sessions store the codes, so the order must not change.
-    const ALL: [Self; 9] = [
+    const ALL: [Self; 10] = [
         Self::Malformed,
         Self::NotAnInteger,
         Self::Overflow,
@@ -72,6 +75,7 @@ impl CommandError {
         Self::QuotaReached,
         Self::UnknownScript,
         Self::TooMuchWork,
+        Self::NoSuchKey,
     ];
 
     /// Returns the error's text in RESP. Clients parse its first word.

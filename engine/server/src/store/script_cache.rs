@@ -5,6 +5,8 @@ use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use synod_engine::key_value::{Entry, KeyValue};
 use synod_engine::state_machine::StateMachine;
 
+use super::{CommandError, Script};
+
 /// The most bytes of scripts. The least recently used ones make room for a new one.
 pub(super) const CAPACITY_BYTES: usize = 1 << 20;
 /// The bytes that a script counts besides its text.
@@ -21,6 +23,20 @@ impl ScriptCache {
 
     pub(super) fn get(&self, digest: &[u8]) -> Option<&[u8]> {
         self.0.get(&digest.to_ascii_lowercase())
+    }
+
+    pub(super) fn source_of<'a>(&'a self, script: Script<'a>) -> Result<&'a [u8], CommandError> {
+        match script {
+            Script::Source(source) => Ok(source),
+            Script::Digest(digest) => self.get(digest).ok_or(CommandError::UnknownScript),
+        }
+    }
+
+    /// Returns the revision that the last [`insert`](Self::insert) of a script has noted.
+    pub(super) fn last_use(&self, digest: &[u8]) -> Option<u64> {
+        Some(u64::from_be_bytes(
+            self.0.entry(digest)?.metadata.try_into().ok()?,
+        ))
     }
 
     /// Adds a script or notes its use, and returns its digest.

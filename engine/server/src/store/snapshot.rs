@@ -5,7 +5,7 @@
 //!
 //! | field | bytes |
 //! |---|---|
-//! | [`MAGIC`] | 8 |
+//! | [`MARKER`], and the format: 3, or 4 at machine version 2 | 6 and 2 |
 //! | the revision, the number of ticks, the clock and the quota | 8 each |
 //! | the number of groups with a removal, and the length of the scripts | 8 each |
 //! | for each such group, its number and the removal's revision | 16 |
@@ -18,10 +18,8 @@ use super::Store;
 use super::keyspace::{Counters, REMOVAL_GROUPS};
 use super::script_cache::{self, ScriptCache};
 
-/// The start of an entry with a value of 4 GiB, which no store has, and the format's version.
-const MAGIC: &[u8; 8] = b"\0\0\xff\xff\xff\xff\x03\0";
-/// The length of the part of [`MAGIC`] that every later format will share.
-const MARKER_BYTES: usize = 6;
+/// The start of an entry with a value of 4 GiB, which no store has.
+const MARKER: &[u8; 6] = b"\0\0\xff\xff\xff\xff";
 
 pub(super) fn save(store: &Store, piece: u64, out: &mut Vec<u8>) -> bool {
     if let Some(counters) = store.keyspace.counters.as_ref().filter(|_| piece == 0) {
@@ -37,7 +35,8 @@ pub(super) fn save(store: &Store, piece: u64, out: &mut Vec<u8>) -> bool {
             scripts.len() as u64,
         ];
         let removals = removals.into_iter().flat_map(<[u64; 2]>::from);
-        out.extend(MAGIC);
+        out.extend(MARKER);
+        out.extend([3 + u8::from(store.has_effects), 0]);
         out.extend(
             numbers
                 .into_iter()
@@ -83,11 +82,11 @@ enum HeaderError {
 /// Takes the header, if there is one, and returns the store without its entries.
 fn take_header(rest: &mut &[u8], is_last: bool) -> Result<Store, HeaderError> {
     use HeaderError::{Incomplete, Invalid};
-    if rest.len() < MARKER_BYTES && !is_last {
+    if rest.len() < MARKER.len() && !is_last {
         return Err(Incomplete);
     }
     let mut store = Store::default();
-    if !rest.starts_with(&MAGIC[..MARKER_BYTES]) {
+    if !rest.starts_with(MARKER) {
         return Ok(store);
     }
     let mut number = || {
@@ -95,9 +94,10 @@ fn take_header(rest: &mut &[u8], is_last: bool) -> Result<Store, HeaderError> {
         *rest = after;
         Ok(u64::from_le_bytes(*bytes))
     };
-    if number()? != u64::from_le_bytes(*MAGIC) {
-        return Err(Invalid);
-    }
+    store.has_effects = match number()?.to_le_bytes() {
+        [.., format @ (3 | 4), 0] => format == 4,
+        _ => return Err(Invalid),
+    };
     let mut counters = Counters {
         revision: number()?,
         ticks: number()?,

@@ -3,7 +3,7 @@
 use std::num::NonZeroU64;
 
 use super::command::{Command, Condition, ExpiryCondition, Lifetime, Script};
-use super::{CommandError, parse_integer};
+use super::{CommandError, Response, parse_integer};
 
 const MILLISECOND: NonZeroU64 = NonZeroU64::MIN;
 const SECOND: NonZeroU64 = NonZeroU64::new(1000).expect("it is not 0");
@@ -80,21 +80,28 @@ pub(crate) const COMMANDS: &[CommandInfo] = &[
     CommandInfo::new("evalsha", -3, &["noscript", "movablekeys"], NO_KEYS),
     CommandInfo::new("exists", -2, READS, ALL_KEYS),
     CommandInfo::new("expire", -3, REMOVES, ONE_KEY),
+    CommandInfo::new("flushall", -1, REMOVES, NO_KEYS),
+    CommandInfo::new("flushdb", -1, REMOVES, NO_KEYS),
     CommandInfo::new("get", 2, READS, ONE_KEY),
+    CommandInfo::new("getdel", 2, REMOVES, ONE_KEY),
+    CommandInfo::new("getrange", 4, READS, ONE_KEY),
     CommandInfo::new("incr", 2, GROWS, ONE_KEY),
     CommandInfo::new("incrby", 3, GROWS, ONE_KEY),
     CommandInfo::new("keys", 2, READS, NO_KEYS),
     CommandInfo::new("mget", -2, READS, ALL_KEYS),
     CommandInfo::new("mset", -3, GROWS, [1, -1, 2]),
+    CommandInfo::new("msetnx", -3, GROWS, [1, -1, 2]),
     CommandInfo::new("persist", 2, REMOVES, ONE_KEY),
     CommandInfo::new("pexpire", -3, REMOVES, ONE_KEY),
     CommandInfo::new("psetex", 4, GROWS, ONE_KEY),
     CommandInfo::new("pttl", 2, READS, ONE_KEY),
+    CommandInfo::new("rename", 3, REMOVES, [1, 2, 1]),
     CommandInfo::new("scan", -2, READS, NO_KEYS),
     CommandInfo::new("script", -2, &[], NO_KEYS),
     CommandInfo::new("set", -3, GROWS, ONE_KEY),
     CommandInfo::new("setex", 4, GROWS, ONE_KEY),
     CommandInfo::new("setnx", 3, GROWS, ONE_KEY),
+    CommandInfo::new("strlen", 2, READS, ONE_KEY),
     CommandInfo::new("ttl", 2, READS, ONE_KEY),
     CommandInfo::new("type", 2, READS, ONE_KEY),
     CommandInfo::new("unlink", -2, REMOVES, ALL_KEYS),
@@ -120,6 +127,18 @@ pub(crate) fn parse<'a>(name: &[u8], arguments: &[&'a [u8]]) -> Result<Command<'
             (b"DEL" | b"UNLINK", [_, ..]) => Command::Delete {
                 keys: arguments.to_vec(),
             },
+            (b"MSETNX", [_, ..]) if arguments.len().is_multiple_of(2) => Command::SetManyIfAbsent {
+                pairs: arguments.as_chunks().0.to_vec(),
+            },
+            (b"GETRANGE", &[key, first, last]) => Command::GetRange {
+                key,
+                first: integer(first)?,
+                last: integer(last)?,
+            },
+            (b"STRLEN", &[key]) => Command::Length { key },
+            (b"GETDEL", &[key]) => Command::GetAndDelete { key },
+            (b"RENAME", &[key, new_key]) => Command::Rename { key, new_key },
+            (b"FLUSHDB" | b"FLUSHALL", _) => flush_mode(arguments).map(|()| Command::DeleteAll)?,
             (b"DELIFEQ", &[key, value]) => Command::DeleteIfEqual { key, value },
             (b"EXISTS", [_, ..]) => Command::Exists {
                 keys: arguments.to_vec(),
@@ -294,12 +313,30 @@ fn script<'a>(action: &[u8], arguments: &[&'a [u8]]) -> Result<Command<'a>, Synt
         (b"EXISTS", [_, ..]) => Ok(Command::HasScripts {
             digests: arguments.to_vec(),
         }),
-        (b"FLUSH", []) => Ok(Command::FlushScripts),
-        (b"FLUSH", [mode]) if is(mode, "SYNC") || is(mode, "ASYNC") => Ok(Command::FlushScripts),
-        (b"FLUSH", _) => Err(SyntaxError::Options),
+        (b"FLUSH", _) => flush_mode(arguments).map(|()| Command::FlushScripts),
         (b"LOAD" | b"EXISTS", _) => Err(arity(&[b"script|", action].concat())),
         _ => Err(SyntaxError::UnknownSubcommand(shown(action))),
     }
+}
+
+fn flush_mode(arguments: &[&[u8]]) -> Result<(), SyntaxError> {
+    match arguments {
+        [] => Ok(()),
+        [mode] if is(mode, "SYNC") || is(mode, "ASYNC") => Ok(()),
+        _ => Err(SyntaxError::Options),
+    }
+}
+
+/// Returns the reply to `TIME`: the seconds and microseconds of this node's wall clock.
+pub(crate) fn time() -> Vec<u8> {
+    let (now, mut items) = (
+        std::time::UNIX_EPOCH.elapsed().unwrap_or_default(),
+        Vec::new(),
+    );
+    for number in [now.as_secs(), now.subsec_micros().into()] {
+        Response::Value(number.to_string().as_bytes()).encode(&mut items);
+    }
+    items
 }
 
 fn integer(text: &[u8]) -> Result<i64, CommandError> {

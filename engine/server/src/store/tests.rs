@@ -1,6 +1,8 @@
 //! The store, driven through its operations.
 
+mod effects;
 mod expiry;
+mod sandbox;
 mod scripts;
 mod stale_ticks;
 
@@ -8,7 +10,12 @@ use proptest::prelude::*;
 
 use super::*;
 
+/// Applies an operation as a cluster does, after the leader has prepared it.
 fn apply(store: &mut Store, operation: &[u8]) -> Vec<u8> {
+    if store.needs_preparation(operation) {
+        let effects = store.prepare_batch(&[operation.into()], true).remove(0);
+        return apply(store, &effects.unwrap());
+    }
     let mut result = Vec::new();
     store.apply(CommandPosition::default(), operation, &mut result);
     result
@@ -18,6 +25,20 @@ fn raised() -> Store {
     let mut store = Store::default();
     store.raise_version(ClusterVersion::THIRD);
     store
+}
+
+fn newest() -> Store {
+    let mut store = raised();
+    store.raise_machine_version(MACHINE_VERSION);
+    store
+}
+
+fn eval(store: &mut Store, source: &str) -> String {
+    let operation = operation_of(
+        Operation::transaction(),
+        &[&["EVAL", source, "1", "k", "7"]],
+    );
+    show(&apply(store, operation.as_bytes()))
 }
 
 fn operation_of(mut operation: Operation, commands: &[&[&str]]) -> Operation {
@@ -43,9 +64,13 @@ fn show(result: &[u8]) -> String {
 
 /// Runs the commands that `;` separates, in one operation.
 fn run_in(operation: Operation, store: &mut Store, line: &str) -> String {
+    show(&apply(store, &encode(operation, line)))
+}
+
+fn encode(operation: Operation, line: &str) -> Arc<[u8]> {
     let commands: Vec<Vec<_>> = line.split(';').map(|it| it.split(' ').collect()).collect();
     let commands: Vec<_> = commands.iter().map(Vec::as_slice).collect();
-    show(&apply(store, operation_of(operation, &commands).as_bytes()))
+    operation_of(operation, &commands).as_bytes().into()
 }
 
 fn run(store: &mut Store, line: &str) -> String {
@@ -361,7 +386,7 @@ proptest! {
 
     #[test]
     fn any_list_of_fields_gets_one_response(
-        kind in 10u8..32,
+        kind in 10u8..38,
         fields in prop::collection::vec(
             prop_oneof![Just(8), 0usize..4].prop_flat_map(|length| {
                 prop::collection::vec(prop::sample::select(&[0, 0, 0, 1, 2, 3, 255][..]), length)
@@ -371,7 +396,9 @@ proptest! {
     ) {
         let mut operation = vec![0, kind, fields.len() as u8];
         fields.iter().for_each(|field| operation::put_field(&mut operation, field));
-        prop_assert_eq!(Response::all(&apply(&mut raised(), &operation)).count(), 1);
+        for mut store in [raised(), newest()] {
+            prop_assert_eq!(Response::all(&apply(&mut store, &operation)).count(), 1);
+        }
     }
 }
 

@@ -1,18 +1,19 @@
 //! A [`Store`] together with its node's [`Timekeeper`].
 //!
 //! The store's clock stands still between ticks, and there are none without a quorum or on a full disk.
-//! Reads are not replicated, so they add the time since the last tick. A write cannot, so its sender
+//! Reads and scripts run only on the leader, so they add the time since the last tick. Any other write cannot, so its sender
 //! first [commits a tick](crate::refresh_clock) that it gets from the leader with [`TICK_REQUEST`].
 
 use std::hash::{BuildHasher, RandomState};
+use std::ops::RangeInclusive;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use synod_engine::ids::CommandPosition;
-use synod_engine::membership::ClusterVersion;
+use synod_engine::membership::{ClusterVersion, MachineVersion};
 use synod_engine::state_machine::StateMachine;
 
-use super::{Command, Operation, Response, Store, Tick, Timekeeper};
+use super::{Command, Operation, Response, Store, Tick, Timekeeper, preparation};
 
 /// A read whose `Value` is an operation that ends with a tick for the present time. It returns `Nil` if
 /// no key has a time to live. For a plain [`Store`], and so for release 0.1.2, it is malformed.
@@ -131,6 +132,27 @@ impl StateMachine for TimedStore {
 
     fn raise_version(&mut self, version: ClusterVersion) {
         self.store.raise_version(version);
+    }
+
+    fn machine_versions(&self) -> RangeInclusive<MachineVersion> {
+        self.store.machine_versions()
+    }
+
+    fn raise_machine_version(&mut self, version: MachineVersion) {
+        self.store.raise_machine_version(version);
+    }
+
+    fn needs_preparation(&self, operation: &[u8]) -> bool {
+        self.store.needs_preparation(operation)
+    }
+
+    fn prepare_batch(
+        &mut self,
+        operations: &[Arc<[u8]>],
+        may_grow: bool,
+    ) -> Vec<Option<Arc<[u8]>>> {
+        let clock_millis = self.measure().map(|tick| tick.millis);
+        preparation::prepare(&mut self.store, clock_millis, operations, may_grow)
     }
 
     fn frees_space(&self, operation: &[u8]) -> bool {

@@ -1,13 +1,12 @@
 //! The commands that may change the state.
 
-use super::command::{Command, Condition, Lifetime, Script};
+use super::command::{Command, Condition, Lifetime};
 use super::keyspace::Keyspace;
-use super::limits::{Allowance, SCRIPT_WORK, check_room};
+use super::limits::{Allowance, COPIED_BYTES_PER_WORK, check_room};
 use super::queries::query;
 use super::response::{CommandError, Response};
-use super::legacy_script::CompiledScript;
 use super::script_cache::ScriptCache;
-use super::{MAX_KEY_BYTES, MAX_VALUE_BYTES, Store, parse_integer};
+use super::{MAX_KEY_BYTES, MAX_VALUE_BYTES, Store, legacy_script, parse_integer};
 
 /// Runs any command, and appends its response unless it fails. A command that fails has no effect.
 pub(super) fn execute(
@@ -50,11 +49,7 @@ pub(super) fn execute(
             Response::count(holds)
         }
         Command::SetMany { ref pairs } => {
-            let writes = pairs.iter().map(|[key, value]| (*key, value.len()));
-            check_writes(keyspace, writes, allowance)?;
-            for [key, value] in pairs {
-                keyspace.put(key, value, Lifetime::Unlimited);
-            }
+            set_many(keyspace, pairs, allowance)?;
             Response::Ok
         }
         Command::Delete { ref keys } => {
@@ -84,7 +79,9 @@ pub(super) fn execute(
             condition,
         } => {
             let entry = keyspace.entries.entry(key);
-            let holds = entry.is_some_and(|it| condition.holds(keyspace.time_to_live(it), millis));
+            let holds = entry.is_some_and(|it| {
+                condition.holds(keyspace.time_to_live_at(it, allowance.clock_millis), millis)
+            });
             match millis {
                 _ if !holds => {}
                 0 => _ = keyspace.remove(key),
@@ -102,39 +99,44 @@ pub(super) fn execute(
             script,
             ref keys,
             ref arguments,
-        } => {
-            check_room(result.len())?;
-            let source = match script {
-                Script::Source(source) => source,
-                Script::Digest(digest) => store
-                    .scripts
-                    .get(digest)
-                    .ok_or(CommandError::UnknownScript)?,
-            };
-            let source = source.to_vec();
-            allowance.spend(SCRIPT_WORK)?;
-            if let Some(script) = CompiledScript::new(&source, result) {
-                let start = keyspace.revision();
-                store.scripts.insert(&source, start);
-                script.run(keys, arguments, result, |command, result| {
-                    // The quota stops a script only before its first change, so its first write must be
-                    // one that cannot grow the state.
-                    allowance.is_full &= store.keyspace.revision() == start;
-                    if allowance.is_full && command.may_grow() {
-                        return Err(CommandError::QuotaReached);
-                    }
-                    execute(store, command, allowance, result)
-                });
-            }
+        } => return legacy_script::eval(store, (script, keys, arguments), allowance, result),
+        Command::LoadScript { source } => {
+            return legacy_script::load(store, source, allowance, result);
+        }
+        Command::SetManyIfAbsent { ref pairs } => {
+            let holds = pairs
+                .iter()
+                .all(|[key, _]| keyspace.entries.get(key).is_none());
+            holds
+                .then(|| set_many(keyspace, pairs, allowance))
+                .transpose()?;
+            Response::count(holds)
+        }
+        Command::GetAndDelete { key } => {
+            query(store, None, &Command::Get { key }, allowance, result)?;
+            store.keyspace.remove(key);
             return Ok(());
         }
-        Command::LoadScript { source } => {
-            allowance.spend(SCRIPT_WORK)?;
-            if CompiledScript::new(source, result).is_some() {
-                let digest = store.scripts.insert(source, keyspace.revision());
-                Response::Value(digest.as_bytes()).encode(result);
+        Command::Rename { key, new_key } => {
+            let length = keyspace
+                .entries
+                .get(key)
+                .ok_or(CommandError::NoSuchKey)?
+                .len();
+            check_lengths(new_key, length)?;
+            if allowance.is_full
+                && new_key.len() > key.len()
+                && keyspace.entries.get(new_key).is_none()
+            {
+                return Err(CommandError::QuotaReached);
             }
-            return Ok(());
+            allowance.spend(length as u64 / COPIED_BYTES_PER_WORK)?;
+            keyspace.rename(key, new_key);
+            Response::Ok
+        }
+        Command::DeleteAll => {
+            keyspace.clear();
+            Response::Ok
         }
         Command::FlushScripts => {
             store.scripts = ScriptCache::default();
@@ -145,9 +147,25 @@ pub(super) fn execute(
             Response::Ok
         }
         Command::Tick(tick) => keyspace.tick(tick).map_or(Response::Nil, Response::count),
-        _ => return query(store, None, command, allowance, result),
+        _ => return query(store, allowance.clock_millis, command, allowance, result),
     };
     response.encode(result);
+    Ok(())
+}
+
+fn set_many(
+    keyspace: &mut Keyspace,
+    pairs: &[[&[u8]; 2]],
+    allowance: &Allowance,
+) -> Result<(), CommandError> {
+    check_writes(
+        keyspace,
+        pairs.iter().map(|[key, value]| (*key, value.len())),
+        allowance,
+    )?;
+    for [key, value] in pairs {
+        keyspace.put(key, value, Lifetime::Unlimited);
+    }
     Ok(())
 }
 

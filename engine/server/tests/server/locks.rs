@@ -94,3 +94,30 @@ fn every_node_counts_the_time_since_the_last_tick() {
         }
     }
 }
+
+#[test]
+fn random_scripts_on_one_key_run_once_and_replay_to_their_replies() {
+    let root = format_cluster(3);
+    let start = || ["r1", "r2", "r3"].map(|it| Server::start(root.path(), it, ""));
+    let nodes = start();
+    eventually("the version is raised", || {
+        resp(&nodes[0].report, "STRLEN n") == ":0"
+    });
+    let add = "EVAL return(function(n)redis.call(ARGV[1],KEYS[1],n)return(n)end)(math.random(1e6)) 1 n incrby";
+    let sum_at = |node: &Server| -> u64 {
+        let replies = (0..20).map(|_| resp(&node.report, &[add; 5].join(";")));
+        let replies = Vec::from_iter(replies).join(" ");
+        replies
+            .split(' ')
+            .map(|it| it[1..].parse::<u64>().expect(&replies))
+            .sum()
+    };
+    let sum: u64 = std::thread::scope(|scope| {
+        let clients = nodes.each_ref().map(|node| scope.spawn(|| sum_at(node)));
+        clients.map(|it| it.join().unwrap()).iter().sum()
+    });
+    drop(nodes);
+    let nodes = start();
+    status_with_leader(root.path(), "--cluster cluster.toml");
+    assert_eq!(resp(&nodes[2].report, "INCRBY n 0"), format!(":{sum}"));
+}

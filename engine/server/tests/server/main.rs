@@ -4,6 +4,7 @@
 mod copies;
 mod dev;
 mod directories;
+mod discovery;
 mod draining;
 mod harness;
 mod locks;

@@ -40,6 +40,13 @@ const SCRIPTS: &[&str] = &[
     "return {string.format('%05.1f %s', 2.25, 10 / 2), (ARGV[1]:gsub('%d', '<%0>')), ARGV[1]:find('e', 1, true)}",
     "local t = {3, 1, 2} table.sort(t) table.insert(t, 1, 9) table.remove(t) return table.concat(t, ',')",
     "local t = {} for w in ('a b'):gmatch('%a') do t[#t + 1] = w end return {select('#', unpack(t)), unpack(t)}",
+    "return cjson.encode({ARGV[1], 1.5, {k = cjson.null}, {}, 'a/\\n', cjson.decode('[1, {\"x\": false}]')})",
+    "return {pcall(cjson.decode, '{') or false, #redis.call('time'), redis.call('ping'), pcall(redis.sha1hex) or false}",
+    "return {bit.band(-1, 77), bit.bxor(5, 3, -8), bit.lshift(3, 31), bit.arshift(-9, 1), bit.ror(5, 2), bit.tohex(bit.bswap(258), -6)}",
+    "return {('2026-12-31T10:00'):match('^(%d+)-(%d+)-(%d+)T(%d+):(%d+)$')}",
+    "return {setmetatable({}, {__index = function(_, k) return k end}).x, xpcall(error, function() return 'h' end)}",
+    "return {redis.call('getdel', KEYS[1]), redis.call('flushdb'), redis.call('msetnx', 'a', ARGV[1])}",
+    "string.upper = nil",
     "return missing",
     "created = 1",
     "return (",
@@ -58,6 +65,13 @@ const FORMS: &[&str] = &[
     "MGET <key> <key> <key>",
     "MSET <key> <value> <key> <value>",
     "DEL <key> <key>",
+    "MSETNX <key> <value> <key> <value>",
+    "GETRANGE <key> <number> <number>",
+    "STRLEN <key>",
+    "GETDEL <key>",
+    "RENAME <key> <key>",
+    "FLUSHDB",
+    "FLUSHALL ASYNC",
     "UNLINK <key>",
     "DELIFEQ <key> <value>",
     "EXISTS <key> <key>",
@@ -91,14 +105,16 @@ const FORMS: &[&str] = &[
     "EXEC",
     "EXEC",
     "DISCARD",
+    "PING",
+    "PING <value>",
+    "ECHO <value>",
+    "TIME",
 ];
 
 /// The commands that only Valkey takes in a transaction, so they are left out there.
 const CONNECTION_FORMS: &[&str] = &[
     "UNWATCH",
-    "PING",
-    "PING <value>",
-    "ECHO <value>",
+    "ROLE",
     "HELLO <protocol>",
     "SELECT 0",
     "AUTH wrong",
@@ -251,6 +267,7 @@ fn normalize(words: &[String], reply: &mut Value) {
         ("SCAN", Value::Array(_)) => sort(&mut reply[1]),
         ("TTL", Value::Number(left)) => *reply = round(left.as_i64().unwrap(), 1000),
         ("PTTL", Value::Number(left)) => *reply = round(left.as_i64().unwrap(), 1_000_000),
+        ("TIME", Value::Array(parts)) => *reply = json!(parts.len()),
         ("INFO", Value::String(text)) => *reply = json!(text.contains("redis_version:")),
         ("HELLO", Value::Array(fields)) => *reply = json!(fields[4..6]),
         ("HELLO", Value::Object(_)) => *reply = json!([reply["map"][5]]),
@@ -314,7 +331,7 @@ fn every_command_answers_as_valkey_does() {
     let root = format_cluster(1);
     let synod = Server::start(root.path(), "r1", "");
     eventually("the version is raised", || {
-        resp(&synod.report, "DBSIZE") == ":0"
+        resp(&synod.report, "STRLEN k") == ":0"
     });
     let port = free_port().to_string();
     let process = Command::new("valkey-server")
@@ -334,6 +351,8 @@ fn every_command_answers_as_valkey_does() {
     let listed = listed.as_array().unwrap().iter();
     let listed: BTreeSet<_> = listed
         .map(|name| name.as_str().unwrap()[1..].to_owned())
+        // Only a Sentinel has this one.
+        .filter(|name| name != "sentinel")
         .collect();
     assert_eq!(listed, names(), "every command must be compared");
 

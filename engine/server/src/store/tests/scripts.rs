@@ -1,14 +1,6 @@
-//! The limits and the determinism of scripts. `tests/server/valkey.rs` compares their results with Valkey's.
+//! The limits and the determinism of scripts at machine version 1.
 
 use super::*;
-
-fn eval(store: &mut Store, source: &str) -> String {
-    let operation = operation_of(
-        Operation::transaction(),
-        &[&["EVAL", source, "1", "k", "7"]],
-    );
-    show(&apply(store, operation.as_bytes()))
-}
 
 #[test]
 fn a_script_cannot_reach_the_system_or_a_source_of_variation() {
@@ -155,37 +147,6 @@ fn a_script_can_handle_a_thousand_keys_or_a_large_value() {
     );
     let large = "return redis.call('set', KEYS[1], redis.call('get', KEYS[1]) .. ARGV[1])";
     assert_eq!(eval(&mut store, large), "OK");
-}
-
-#[test]
-fn the_documented_lock_hands_out_rising_tokens_and_fences_a_former_holder() {
-    let mut blocks = include_str!("../../../../docs/locks.md")
-        .split("```lua")
-        .skip(1);
-    let [acquire, write] = [(); 2].map(|()| blocks.next().unwrap().split("```").next().unwrap());
-    let mut store = raised();
-    let mut call = |words: &[&str]| {
-        show(&apply(
-            &mut store,
-            operation_of(Operation::pipeline(), &[words]).as_bytes(),
-        ))
-    };
-    assert_eq!(call(&["EVAL", acquire, "2", "lock", "token", "10000"]), "1");
-    assert_eq!(
-        call(&["EVAL", acquire, "2", "lock", "token", "10000"]),
-        "Nil"
-    );
-    assert_eq!(call(&["DELIFEQ", "lock", "1"]), "1");
-    assert_eq!(call(&["EVAL", acquire, "2", "lock", "token", "10000"]), "2");
-    assert_eq!(
-        call(&["EVAL", write, "2", "lock", "config", "1", "stale"]),
-        "Nil"
-    );
-    assert_eq!(
-        call(&["EVAL", write, "2", "lock", "config", "2", "current"]),
-        "OK"
-    );
-    assert_eq!(call(&["MGET", "config", "lock"]), "[current 2]");
 }
 
 #[test]
