@@ -3,9 +3,10 @@
 The arguments are the ports of the nodes on this machine. A hold starts when `acquire` returns. It
 ends before `release` is called, or a timeout after the request that last set the timeout was made.
 Only the machine's clock measures this, so the check for overlaps does not rely on the server.
+After each attempt that got a reply, it prints the port of its node.
 """
 
-import itertools
+import contextlib
 import json
 import random
 import sys
@@ -13,6 +14,7 @@ import time
 
 import redis
 from redis.exceptions import LockNotOwnedError, TryAgainError
+from redis.sentinel import Sentinel
 
 TIMEOUT_SECONDS = 1
 TIMEOUT_NANOS = TIMEOUT_SECONDS * 10**9
@@ -56,14 +58,16 @@ def contend(client: redis.Redis) -> None:
 
 
 def main() -> None:
-    for port in itertools.cycle(sys.argv[1:]):
-        with redis.Redis(host="127.0.0.1", port=int(port), socket_timeout=20) as client:
-            try:
-                while True:
-                    contend(client)
-                    time.sleep(random.uniform(0, 0.02))
-            except UNAVAILABLE:
-                continue
+    nodes = [("127.0.0.1", int(port)) for port in sys.argv[1:]]
+    sentinel = Sentinel(
+        nodes, sentinel_kwargs={"socket_timeout": 0.5, "retry": None}, socket_timeout=15
+    )
+    client = sentinel.master_for("mymaster")
+    while True:
+        with contextlib.suppress(*UNAVAILABLE):
+            contend(client)
+            print(client.connection_pool.master_address[1], flush=True)
+        time.sleep(random.uniform(0, 0.02))
 
 
 if __name__ == "__main__":

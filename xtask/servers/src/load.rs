@@ -1,5 +1,5 @@
 //! A background load whose writes are all accounted for: a native client that merges its calls,
-//! and a pipelining RESP client at each node.
+//! and a pipelining RESP client at each node, which makes some of its writes in scripts.
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -19,6 +19,10 @@ use crate::synod::{Cluster, NODES};
 const BURST: usize = 32;
 /// The pause between two bursts of a client. It bounds the growth of the state.
 const PAUSE: Duration = Duration::from_millis(5);
+
+/// Every this many writes, a RESP client uses this script in place of `APPEND`.
+const SCRIPT_EVERY: usize = 8;
+const SCRIPT: &str = "EVAL return(redis.call([[append]],KEYS[1],ARGV[1])) 1";
 
 #[derive(Default)]
 struct Shared {
@@ -50,9 +54,10 @@ impl Load {
         };
         let client = load.client.clone();
         load.spawn(move |shared| native_burst(shared, &client));
+        let has_scripts = Connection::open(cluster.resp_port(0))?.call("EVAL return(1) 0")? == ":1";
         for node in 0..NODES {
             let (port, mut connection) = (cluster.resp_port(node), None);
-            load.spawn(move |shared| resp_burst(shared, port, &mut connection));
+            load.spawn(move |shared| resp_burst(shared, port, has_scripts, &mut connection));
         }
         Ok(load)
     }
@@ -127,15 +132,24 @@ fn native_burst(shared: &Shared, client: &Client) -> Result {
 }
 
 /// Leaves `kept` empty if the connection breaks. The outcomes without a reply then stay unknown.
-fn resp_burst(shared: &Shared, port: u16, kept: &mut Option<Connection>) -> Result {
+fn resp_burst(
+    shared: &Shared,
+    port: u16,
+    has_scripts: bool,
+    kept: &mut Option<Connection>,
+) -> Result {
     let Some(mut connection) = kept.take().or_else(|| Connection::open(port).ok()) else {
         return Ok(());
     };
     let numbers = shared.ledger().start(BURST);
-    let commands = numbers
-        .clone()
-        .map(write_of)
-        .map(|(key, entry)| format!("APPEND {key} {entry}\r\n"));
+    let commands = numbers.clone().map(|number| {
+        let ((key, entry), is_script) =
+            (write_of(number), has_scripts && number % SCRIPT_EVERY == 0);
+        format!(
+            "{} {key} {entry}\r\n",
+            if is_script { SCRIPT } else { "APPEND" }
+        )
+    });
     if connection.send(&commands.collect::<String>()).is_err() {
         return Ok(());
     }

@@ -10,6 +10,7 @@ mod load;
 mod lock;
 mod process;
 mod resp;
+mod scripts;
 mod soak;
 mod synod;
 mod upgrade;
@@ -65,7 +66,7 @@ enum Task {
     },
     /// Check that a rolling upgrade under load, with a rollback, loses and repeats no write
     Upgrade {
-        /// The build that creates the cluster. It must have no expiry
+        /// The build that creates the cluster. It must be of an older version
         #[arg(long, value_name = "PATH")]
         old: PathBuf,
     },
@@ -75,11 +76,23 @@ enum Task {
         #[arg(long, default_value = "200")]
         cycles: NonZeroUsize,
     },
-    /// Check that redis-py's Lock stays exclusive through leader kills. python3 needs redis-py
+    /// Check that Sentinel clients fail over, and that their lock stays exclusive. python3 needs redis-py
     Lock {
         /// The number of kills
         #[arg(long, default_value = "50")]
         kills: NonZeroUsize,
+        /// Use ioredis, which `npm install --prefix DIR ioredis` has installed, in place of redis-py
+        #[arg(long, value_name = "DIR")]
+        ioredis: Option<PathBuf>,
+    },
+    /// Compare the cost of scripts with another build, in alternating runs. It needs Linux
+    Scripts {
+        /// The other build
+        #[arg(long, value_name = "PATH")]
+        old: PathBuf,
+        /// The number of times that each build is measured
+        #[arg(long, default_value = "3")]
+        rounds: NonZeroUsize,
     },
 }
 
@@ -109,7 +122,14 @@ impl Arguments {
             Task::Kills { cycles } => {
                 kills::run(&mut start(server, FREQUENT_SNAPSHOTS)?, cycles.get())
             }
-            Task::Lock { kills } => lock::run(&mut start(server, FREQUENT_SNAPSHOTS)?, kills.get()),
+            Task::Lock { kills, ioredis } => lock::run(
+                &mut start(server, FREQUENT_SNAPSHOTS)?,
+                kills.get(),
+                ioredis.as_deref(),
+            ),
+            Task::Scripts { old, rounds } => {
+                scripts::run([old, server], folder, self.port, rounds.get())
+            }
         }
     }
 }

@@ -37,6 +37,13 @@ impl Connection {
         self.reply()
     }
 
+    pub fn expect(&mut self, command: &str, prefix: &str) -> crate::Result {
+        match self.call(command)? {
+            reply if reply.starts_with(prefix) => Ok(()),
+            reply => Err(format!("{command} returned {reply}, and not {prefix}").into()),
+        }
+    }
+
     fn line(&mut self) -> io::Result<String> {
         let mut line = String::new();
         self.0.read_line(&mut line)?;

@@ -1,6 +1,8 @@
-//! A rolling upgrade under load, with a rollback, and then the raise of the cluster version.
+//! A rolling upgrade under load, with a rollback, and then the raise of the versions.
 
 use std::path::Path;
+
+use serde_json::Value;
 
 use crate::Result;
 use crate::load::Load;
@@ -15,7 +17,7 @@ pub fn run(cluster: &mut Cluster, new: &Path) -> Result {
     await_snapshots(cluster)?;
     for node in 0..NODES {
         restart(cluster, &load, node, &new)?;
-        expect_no_expiry(cluster)?;
+        expect_old_commands(cluster)?;
     }
 
     restart(cluster, &load, 0, &old)?;
@@ -29,7 +31,7 @@ pub fn run(cluster: &mut Cluster, new: &Path) -> Result {
         );
     }
     restart(cluster, &load, 0, &new)?;
-    expect_no_expiry(cluster)?;
+    expect_old_commands(cluster)?;
     if version(cluster)? != before {
         return Err("the version rose before all nodes were upgraded".into());
     }
@@ -37,19 +39,20 @@ pub fn run(cluster: &mut Cluster, new: &Path) -> Result {
     cluster.run("raise-version")?;
     let after = retry(|| match version(cluster)? {
         after if after > before => Ok(after),
-        _ => Err(format!("the version stays at {before}").into()),
+        _ => Err(format!("the version stays at {before:?}").into()),
     })?;
-    println!("raised the version from {before} to {after}");
+    println!("raised the cluster and machine versions from {before:?} to {after:?}");
     let mut connection = Connection::open(cluster.resp_port(0))?;
-    expect(&mut connection, "SET lasting value PX 3600000", "+OK")?;
-    expect(&mut connection, "SET brief value PX 500", "+OK")?;
-    retry(|| expect(&mut connection, "EXISTS brief", ":0"))?;
+    connection.expect("SET lasting value PX 3600000", "+OK")?;
+    connection.expect("MSETNX early value", ":1")?;
+    connection.expect("SET brief value PX 500", "+OK")?;
+    retry(|| connection.expect("EXISTS brief", ":0"))?;
     for node in 0..NODES {
         restart(cluster, &load, node, &new)?;
     }
     let mut connection = Connection::open(cluster.resp_port(0))?;
-    expect(&mut connection, "GET lasting", "value")?;
-    expect(&mut connection, "PERSIST lasting", ":1")?;
+    connection.expect("GET lasting", "value")?;
+    connection.expect("PERSIST lasting", ":1")?;
     load.check()?;
     cluster.compare_digests()
 }
@@ -88,31 +91,26 @@ fn await_snapshots(cluster: &Cluster) -> Result {
     })
 }
 
-/// Returns the cluster version, once all nodes have the same.
-fn version(cluster: &Cluster) -> Result<u64> {
+/// Returns the cluster version and the machine version, once all nodes have the same.
+fn version(cluster: &Cluster) -> Result<[u64; 2]> {
     retry(|| {
-        let statuses = cluster.statuses()?;
-        let version = &statuses[0]["version"];
-        let is_shared = statuses.iter().all(|it| it["version"] == *version);
-        Ok(version
-            .as_u64()
-            .filter(|_| is_shared)
-            .ok_or("the nodes differ in their version")?)
+        let of = |status: &Value| {
+            Some([
+                status["version"].as_u64()?,
+                status["machine_version"].as_u64().unwrap_or(1),
+            ])
+        };
+        let versions: Vec<_> = cluster.statuses()?.iter().map(of).collect();
+        let shared = versions[0].filter(|_| versions.iter().all(|it| *it == versions[0]));
+        Ok(shared.ok_or("the nodes differ in their version")?)
     })
 }
 
-/// Checks that every node refuses an expiry with an error, writes nothing, and keeps serving.
-fn expect_no_expiry(cluster: &Cluster) -> Result {
+/// Checks that every node refuses a command of the new version with an error, writes nothing, and keeps serving.
+fn expect_old_commands(cluster: &Cluster) -> Result {
     (0..NODES).try_for_each(|node| {
         let mut connection = Connection::open(cluster.resp_port(node))?;
-        expect(&mut connection, "SET early value PX 3600000", "-ERR")?;
-        expect(&mut connection, "EXISTS early", ":0")
+        connection.expect("MSETNX early value", "-ERR")?;
+        connection.expect("EXISTS early", ":0")
     })
-}
-
-fn expect(connection: &mut Connection, command: &str, prefix: &str) -> Result {
-    match connection.call(command)? {
-        reply if reply.starts_with(prefix) => Ok(()),
-        reply => Err(format!("{command} returned {reply}, and not {prefix}").into()),
-    }
 }
