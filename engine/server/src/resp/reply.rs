@@ -55,7 +55,7 @@ impl Replies {
 
     pub(super) fn response(&mut self, response: Response<'_>) {
         match response {
-            Response::Ok => self.simple("OK"),
+            Response::Ok => self.bytes.extend(b"+OK\r\n"),
             Response::Nil if self.is_resp3 => self.bytes.extend(b"_\r\n"),
             Response::Nil => self.frame(&BorrowedFrame::Null),
             Response::Integer(number) => self.frame(&BorrowedFrame::Integer(number)),

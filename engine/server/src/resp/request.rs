@@ -1,17 +1,10 @@
 //! Splits a client's bytes into commands.
 //!
-//! `redis-protocol` decodes the bulk strings. It does not get whole arrays, because it would recurse
-//! into nested ones without a limit, and wait for a string of any length.
-
-use redis_protocol::resp2::decode::decode_range;
-use redis_protocol::resp2::types::RangeFrame;
-
-use crate::store::parse_integer;
+//! The decoder of `redis-protocol` would recurse into nested arrays without a limit, and wait for a string
+//! of any length. Once the lengths are checked here, nothing is left for it to decode.
 
 /// The longest inline command.
 const MAX_INLINE_BYTES: usize = 16 << 10;
-/// The longest line that announces an array or a string.
-const MAX_HEADER_BYTES: usize = 24;
 /// The shortest encoding of an argument.
 const MIN_ARGUMENT_BYTES: usize = 6;
 
@@ -60,39 +53,37 @@ fn parse_array<'a>(
         if length.saturating_add(at + header_bytes + 2) > limit {
             return Err(ProtocolError::TooLarge(limit));
         }
-        match decode_range(rest) {
-            Ok(Some((RangeFrame::BulkString((start, end)), used)))
-                if &rest[end..used] == b"\r\n" =>
-            {
-                words.push(&rest[start..end]);
-                at += used;
-            }
-            Ok(None) => return Ok(None),
-            _ => return Err(ProtocolError::NotAnArray),
+        match rest[header_bytes..].split_at_checked(length) {
+            Some((word, [b'\r', b'\n', ..])) => words.push(word),
+            None | Some((_, [] | [_])) => return Ok(None),
+            Some(_) => return Err(ProtocolError::NotAnArray),
         }
+        at += header_bytes + length + 2;
     }
     Ok(Some(at))
 }
 
 /// Parses a line such as `$5`. Returns its number and its length.
+#[inline]
 fn header(input: &[u8], kind: u8) -> Result<Option<(usize, usize)>, ProtocolError> {
     if input.first().is_some_and(|first| *first != kind) {
         return Err(ProtocolError::NotAnArray);
     }
-    let Some(end) = input
-        .iter()
-        .take(MAX_HEADER_BYTES)
-        .position(|byte| *byte == b'\n')
-    else {
-        return if input.len() < MAX_HEADER_BYTES {
-            Ok(None)
-        } else {
-            Err(ProtocolError::NotAnArray)
-        };
-    };
-    let number = input[1..end].strip_suffix(b"\r").and_then(parse_integer);
-    let number = number.and_then(|number| usize::try_from(number).ok());
-    Ok(Some((number.ok_or(ProtocolError::NotAnArray)?, end + 1)))
+    let mut number = 0_usize;
+    for at in 1..input.len() {
+        match input[at..] {
+            [digit @ b'0'..=b'9', ..] if at == 1 || number > 0 => {
+                let next = number
+                    .checked_mul(10)
+                    .and_then(|it| it.checked_add((digit - b'0').into()));
+                number = next.ok_or(ProtocolError::NotAnArray)?;
+            }
+            [b'\r', b'\n', ..] if at > 1 => return Ok(Some((number, at + 2))),
+            [b'\r'] => {}
+            _ => return Err(ProtocolError::NotAnArray),
+        }
+    }
+    Ok(None)
 }
 
 fn parse_inline<'a>(
