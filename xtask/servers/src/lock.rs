@@ -87,11 +87,12 @@ pub fn run(cluster: &mut Cluster, kills: usize, ioredis: Option<&Path>) -> Resul
 }
 
 struct Contenders {
+    /// They are dropped first, so that none writes to a closed pipe.
+    _processes: Vec<Daemon>,
     /// The lines of each contender by its index. `None` is its end.
     lines: Receiver<(usize, Option<String>)>,
     holds: Vec<Hold>,
     ports: [u16; CONTENDERS],
-    _processes: Vec<Daemon>,
 }
 
 impl Contenders {

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::time::Instant;
 
 use crate::Result;
-use crate::process::retry;
 use crate::resp::Connection;
 use crate::synod::{Cluster, NODES};
 
@@ -37,7 +36,9 @@ pub fn run(builds: [&Path; 2], folder: &Path, port: u16, rounds: usize) -> Resul
 
         cluster.kill(&[0, 1, 2])?;
         (0..NODES).try_for_each(|node| cluster.start_node(node))?;
-        let port = cluster.resp_port(retry(|| cluster.leader())?);
+        // The replay of an old build can outlast several waits.
+        let leader = (0..10).find_map(|_| cluster.leader().ok());
+        let port = cluster.resp_port(leader.ok_or("the cluster does not restart")?);
         let (replay, start) = (cpu_seconds(&cluster)? / NODES as f64, Instant::now());
         repeat(
             port,
