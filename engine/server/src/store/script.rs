@@ -93,7 +93,11 @@ impl Interpreter {
         let sandbox = lua
             .load(include_str!("script/sandbox.lua"))
             .set_name("=library");
-        let (run, environment) = sandbox.call(library::functions(&lua, &limits)?)?;
+        let ordered: Table = lua
+            .load(include_str!("script/ordered.lua"))
+            .set_name("=library")
+            .call(())?;
+        let (run, environment) = sandbox.call((library::functions(&lua, &limits)?, ordered))?;
         lua.set_memory_limit(MAX_MEMORY_BYTES)?;
         let (triggers, hooked) = (
             HookTriggers::new().every_nth_instruction(INSTRUCTIONS_PER_CHECK),

@@ -46,7 +46,6 @@ const SCRIPTS: &[&str] = &[
     "return {('2026-12-31T10:00'):match('^(%d+)-(%d+)-(%d+)T(%d+):(%d+)$')}",
     "return {setmetatable({}, {__index = function(_, k) return k end}).x, xpcall(error, function() return 'h' end)}",
     "return {redis.call('getdel', KEYS[1]), redis.call('flushdb'), redis.call('msetnx', 'a', ARGV[1])}",
-    "string.upper = nil",
     "return missing",
     "created = 1",
     "return (",

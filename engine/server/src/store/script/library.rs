@@ -7,7 +7,7 @@ use std::rc::Rc;
 use mlua::{Lua, LuaString, Table, Value};
 
 use super::pattern::{self, Search};
-use super::{Abort, Limits, json};
+use super::{Abort, INTERPRETER, Limits, json};
 use crate::store::script_cache::sha1_hex;
 
 pub(super) fn functions(lua: &Lua, limits: &Rc<Limits>) -> mlua::Result<Table> {
@@ -47,6 +47,10 @@ pub(super) fn functions(lua: &Lua, limits: &Rc<Limits>) -> mlua::Result<Table> {
     table.set(
         "decode_json",
         lua.create_function(|lua, text: LuaString| json::decode(lua, &text.as_bytes()))?,
+    )?;
+    table.set(
+        "discard_interpreter",
+        lua.create_function(|_, ()| Ok(INTERPRETER.take().is_some()))?,
     )?;
     table.set("null", Value::NULL)?;
     table.set(

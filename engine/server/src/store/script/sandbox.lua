@@ -1,8 +1,8 @@
 -- Builds the global variables of all scripts. Returns the function that runs a script, and those variables.
 --
--- Scripts share the interpreter, so every table that outlives a script is read-only. The time limit is checked
+-- Scripts share the interpreter, unless one changes a table that outlives it. The time limit is checked
 -- between instructions, so a function in C is wrapped unless the size of its arguments bounds its time.
-local rust = ...
+local rust, ordered = ...
 local error, pcall, select, tonumber, tostring, type = error, pcall, select, tonumber, tostring, type
 local floor, find, gsub = math.floor, string.find, string.gsub
 
@@ -17,16 +17,20 @@ local function copy(source)
   return result
 end
 
-local is_read_only = {}
-local function read_only(content)
+local contents = {}
+local function guarded(content)
   local view = setmetatable({}, {
     __index = content,
-    __newindex = function(_, name)
-      error("Attempt to modify a readonly table or a global variable: '" .. tostring(name) .. "'", 2)
+    __newindex = function(view, name, value)
+      if view == rawget(content, "_G") and rawget(content, name) == nil then
+        error("Script attempted to create global variable '" .. tostring(name) .. "'", 2)
+      end
+      rust.discard_interpreter()
+      content[name] = value
     end,
     __metatable = false,
   })
-  is_read_only[view] = true
+  contents[view] = content
   return view
 end
 
@@ -142,7 +146,7 @@ local string_metatable = getmetatable("")
 string_metatable.__index, string_metatable.__metatable = strings, false
 
 local function writable(list)
-  if is_read_only[list] then
+  if contents[list] then
     error("Attempt to modify a readonly table")
   elseif type(list) == "table" then
     integer(#list, nil, MAX_INDEX)
@@ -250,7 +254,7 @@ local function execute(...)
   return call_store(...)
 end
 
-local server = read_only(export({
+local server = guarded(export({
   call = function(...)
     local reply = execute(...)
     if type(reply) == "table" and reply.err then
@@ -291,9 +295,9 @@ local function describe(problem)
 end
 
 local globals = export({
-  redis = server, server = server, string = read_only(strings), table = read_only(tables), math = read_only(maths),
-  bit = read_only(bit), cjson = read_only(cjson), _VERSION = _VERSION,
-  assert = assert, error = error, getmetatable = getmetatable, ipairs = ipairs, next = next, pairs = pairs,
+  redis = server, server = server, string = guarded(strings), table = guarded(tables), math = guarded(maths),
+  bit = guarded(bit), cjson = guarded(cjson), _VERSION = _VERSION,
+  assert = assert, error = error, getmetatable = getmetatable, ipairs = ipairs,
   rawequal = rawequal, rawget = rawget, select = select, setmetatable = setmetatable, tonumber = tonumber,
   tostring = tostring, type = type,
   pcall = function(...)
@@ -304,6 +308,12 @@ local globals = export({
     return after_pcall(handler, pcall(call))
   end,
 }, {
+  next = function(map, previous)
+    return ordered.next(contents[map] or map, previous)
+  end,
+  pairs = function(map)
+    return ordered.pairs(contents[map] or map)
+  end,
   rawset = function(list, ...)
     return rawset(writable(list), ...)
   end,
@@ -311,7 +321,7 @@ local globals = export({
     return unpack(list, integer(first, 1, MAX_INDEX), integer(last, type(list) == "table" and #list or 0, MAX_INDEX))
   end,
 })
-globals._G = read_only(setmetatable(globals, {
+globals._G = guarded(setmetatable(globals, {
   __index = function(_, name)
     error("Script attempted to access nonexistent global variable '" .. tostring(name) .. "'", 2)
   end,

@@ -14,7 +14,6 @@ fn a_script_reaches_neither_the_system_nor_a_later_script() {
         "_G.left = 1",
         "rawset(_G, 'left', 1)",
         "table.insert(redis, 1)",
-        "cjson.encode = nil",
         "setmetatable(math, {})",
         "getmetatable('').__index.upper = nil",
         "\x1bLuaQ",
@@ -27,6 +26,24 @@ fn a_script_reaches_neither_the_system_nor_a_later_script() {
         eval(store, "return math.random(2e9)")
     });
     assert_ne!(draws[0], draws[1]);
+}
+
+#[test]
+fn scripts_for_machine_version_1_give_the_same_results() {
+    let map = "local t, s = {b = 1, a = 2, 5, [true] = 3, [false] = 4, [-1] = 6}, ''";
+    for source in [
+        &format!("{map} for k, v in pairs(t) do t.b = nil s = s .. tostring(k) .. v end return s"),
+        &format!(
+            "{map} for k in next, t do for _, v in next, t do s = s .. v end t[k] = nil end return s"
+        ),
+        &format!("{map} return {{next(t, 'a'), next(t, 0), select('#', next(t, 'b'))}}"),
+        "function string.twice(s) return s .. s end string.upper = nil type = 5 return ('a'):twice() .. type",
+        "return ('a'):upper() .. type(string.twice)",
+    ] {
+        let expected = eval(&mut raised(), source);
+        assert!(!expected.starts_with("ERR"), "{expected}");
+        assert_eq!(eval(&mut newest(), source), expected);
+    }
 }
 
 #[test]
