@@ -12,7 +12,8 @@ const ABANDONED_PERCENT = 3;
 const IF_OWNED = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call(unpack(ARGV, 2))";
 
 const sentinels = process.argv.slice(1).map((port) => ({ host: "127.0.0.1", port: Number(port) }));
-const client = new Redis({ sentinels, name: "mymaster" });
+const timeouts = { sentinelCommandTimeout: 500, socketTimeout: 15000 };
+const client = new Redis({ sentinels, name: "mymaster", ...timeouts });
 // The client reconnects by itself.
 client.on("error", () => {});
 

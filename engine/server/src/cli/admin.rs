@@ -73,14 +73,16 @@ pub(super) fn status(target: &Target, output: Output) -> Result {
     }
     let leader = best.is_leader().then(|| best.member.node());
     let head = format!(
-        "cluster {}, epoch {}, version {}, {}",
+        "cluster {}, epoch {}, version {}, machine version {}, {}",
         best.cluster,
         best.epoch,
         best.version,
+        best.machine_version,
         members(&best)
     );
     let json = json!({
-        "cluster": best.cluster, "epoch": best.epoch, "version": best.version, "leader": leader,
+        "cluster": best.cluster, "epoch": best.epoch, "version": best.version,
+        "machine_version": best.machine_version, "leader": leader,
         "members": best.members, "nodes": nodes,
     });
     output.print(&format!("{head}\n{}", table(&rows)), &json);

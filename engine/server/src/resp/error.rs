@@ -9,7 +9,7 @@ pub(super) enum RequestError {
     #[error(transparent)]
     Syntax(#[from] SyntaxError),
     #[error(
-        "ERR this command needs cluster version 3 or machine version 2; upgrade all nodes, and run `synod-kv raise-version`"
+        "ERR this command needs cluster version 3, and a newer command also machine version 2; upgrade all nodes, and run `synod-kv raise-version`"
     )]
     ClusterVersion,
     #[error("ERR DB index is out of range")]
@@ -28,7 +28,9 @@ pub(super) enum RequestError {
     NoTransaction,
     #[error("ERR {0} without MULTI")]
     WithoutMulti(&'static str),
-    #[error("ERR only commands on keys, PING, ECHO and TIME are allowed in a transaction")]
+    #[error(
+        "ERR only commands on keys, scripts, UNWATCH, PING, ECHO and TIME are allowed in a transaction"
+    )]
     InTransaction,
     #[error(
         "ERR a transaction, with its watched keys, exceeds the limit of {MAX_COMMAND_BYTES} bytes"

@@ -235,7 +235,7 @@ impl Session {
             Request::Auth(_) | Request::Hello { .. } if !self.is_authenticated => Ok(request),
             _ if !self.is_authenticated => Err(RequestError::Anonymous),
             Request::Store(_) | Request::Exec | Request::Discard => Ok(request),
-            Request::Ping(_) | Request::Echo(_) | Request::Time => Ok(request),
+            Request::Ping(_) | Request::Echo(_) | Request::Time | Request::Unwatch => Ok(request),
             _ if self.transaction.is_some() => Err(RequestError::InTransaction),
             _ => Ok(request),
         });
@@ -295,7 +295,7 @@ impl Session {
             }
             Request::Unwatch => {
                 self.watches = Operation::transaction();
-                self.replies.simple("OK");
+                self.reply_or_queue(Response::Ok)?;
             }
             Request::CommandInfo(commands) => {
                 self.replies.array(commands.len());

@@ -55,6 +55,8 @@ pub(super) struct Keyspace {
     /// `None` until cluster version 3. Until then, no entry has metadata.
     pub counters: Option<Counters>,
     size_bytes: u64,
+    /// The part of `size_bytes` that the times to live take.
+    expiry_bytes: u64,
     /// The keys with [`Expiry::Unstarted`], by its revision.
     unstarted: ExpiryIndex,
     /// The keys with [`Expiry::At`], by its deadline.
@@ -90,6 +92,11 @@ impl Keyspace {
     /// Returns the size that counts towards the quota. Replicas must agree on it, so it is not measured.
     pub(super) const fn size_bytes(&self) -> u64 {
         self.size_bytes
+    }
+
+    /// Returns the size without the times to live, which the quota never refuses.
+    pub(super) const fn data_bytes(&self) -> u64 {
+        self.size_bytes - self.expiry_bytes
     }
 
     pub(super) fn count_expiring(&self) -> usize {
@@ -310,6 +317,8 @@ impl Keyspace {
         if old == new {
             return;
         }
+        let size = |it: Option<Expiry>| it.map_or(0, |_| key.len() as u64 + EXPIRY_OVERHEAD_BYTES);
+        self.expiry_bytes = self.expiry_bytes + size(new) - size(old);
         let key = Arc::<[u8]>::from(key);
         if let Some((index, number)) = old.map(|expiry| self.index_of(expiry)) {
             index.remove_cow(&(number, key.clone()));

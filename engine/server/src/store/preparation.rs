@@ -143,10 +143,10 @@ impl<'a> Trial<'a> {
         let (start, lengths) = (Savepoint::of(self.store), (self.writes.len(), result.len()));
         let is_plain = matches!(commands, [only] if !matches!(only, Command::Eval { .. }));
         self.allowance.is_full = is_plain && self.store.is_full();
-        let largest = (self.store.is_full() && !is_plain).then(|| self.store.size_bytes());
+        let largest = (self.store.is_full() && !is_plain).then(|| self.store.keyspace.data_bytes());
         let text;
         let error = match self.run_commands(commands, result) {
-            Ok(_) if largest.is_some_and(|it| self.store.size_bytes() > it) => {
+            Ok(_) if largest.is_some_and(|it| self.store.keyspace.data_bytes() > it) => {
                 Response::Error(CommandError::QuotaReached)
             }
             Ok(continues) => return continues,

@@ -46,6 +46,7 @@ const SCRIPTS: &[&str] = &[
     "return {('2026-12-31T10:00'):match('^(%d+)-(%d+)-(%d+)T(%d+):(%d+)$')}",
     "return {setmetatable({}, {__index = function(_, k) return k end}).x, xpcall(error, function() return 'h' end)}",
     "return {redis.call('getdel', KEYS[1]), redis.call('flushdb'), redis.call('msetnx', 'a', ARGV[1])}",
+    "local step = ('a=1'):gmatch('(%w)=(%w)') return {{step()}, select('#', step()), select('#', step())}",
     "return missing",
     "created = 1",
     "return (",
@@ -104,6 +105,7 @@ const FORMS: &[&str] = &[
     "EXEC",
     "EXEC",
     "DISCARD",
+    "UNWATCH",
     "PING",
     "PING <value>",
     "ECHO <value>",
@@ -112,7 +114,6 @@ const FORMS: &[&str] = &[
 
 /// The commands that only Valkey takes in a transaction, so they are left out there.
 const CONNECTION_FORMS: &[&str] = &[
-    "UNWATCH",
     "ROLE",
     "HELLO <protocol>",
     "SELECT 0",

@@ -118,7 +118,9 @@ local strings = export(copy(string), {
       return ...
     end
     return function()
-      return unless_done(step and step())
+      if step then
+        return unless_done(step())
+      end
     end
   end,
   gsub = function(text, pattern, replacement, most)

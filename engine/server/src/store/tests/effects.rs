@@ -65,7 +65,7 @@ fn the_quota_and_a_full_disk_judge_the_actual_writes() {
         newest(),
         "EVAL redis.call('del','k')redis.call('mset','a',1,'b',2,'c',3,'d',4) 0",
     );
-    run(&mut store, "SET k mine EX 9");
+    run(&mut store, "SET k mine");
     assert_eq!(prepare(&mut store, grow, false), None);
     assert!(
         store
