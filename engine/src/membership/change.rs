@@ -172,8 +172,8 @@ pub enum ChangeError {
     NotUpgraded(NodeSet),
     /// These members have not advertised the machine version that the request needs.
     #[error(
-        "{0:?} are down or run a build without machine version {1}; start or upgrade them, or \
-         leave them out of the cluster"
+        "each of the members {0:?} is down or runs a build without machine version {1}; start or \
+         upgrade it, or leave it out of the cluster"
     )]
     MachineNotUpgraded(NodeSet, MachineVersion),
 }

@@ -1,9 +1,7 @@
 //! Runs the bank on a real cluster of three nodes, with its data in `data/`.
-//!
-//! `serve r1` runs one node until it is killed. Otherwise each argument is an operation or
-//! `'raise-version N'`. If no node is running, this process runs all three.
 
 use std::error::Error;
+use std::fs::File;
 use std::net::TcpStream;
 use std::path::Path;
 use std::process::ExitCode;
@@ -13,6 +11,9 @@ use synod_engine::membership::MachineVersion;
 use synod_host::{Admin, AdminSettings, Client, ClientSettings, Cluster, Host};
 
 const ADDRESSES: [&str; 3] = ["127.0.0.1:19301", "127.0.0.1:19302", "127.0.0.1:19303"];
+const USAGE: &str = "the arguments are `serve NODE`, which runs r1, r2 or r3 until it is killed, \
+    or any of `status`, 'raise-version N' and operations such as 'open ann'. If no node is \
+    running, this process runs all three for those";
 
 fn main() -> ExitCode {
     let result = run(&Vec::from_iter(std::env::args().skip(1)));
@@ -23,6 +24,13 @@ fn main() -> ExitCode {
 
 fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
     let (root, file) = (Path::new("data"), Path::new("data/cluster.toml"));
+    if arguments.is_empty() || arguments == ["serve"] || arguments[0].starts_with('-') {
+        return Err(USAGE.into());
+    }
+    // A real deployment formats each node once, in a separate command.
+    std::fs::create_dir_all(root)?;
+    let formatting = File::create(root.join("format.lock"))?;
+    formatting.lock()?;
     if !file.exists() {
         let cluster = Cluster::generate(ADDRESSES)?;
         for node in cluster.founder_names() {
@@ -30,10 +38,13 @@ fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
         }
         cluster.save(file)?;
     }
+    drop(formatting);
     if let [command, node] = arguments
         && command == "serve"
     {
-        Host::start(root.join(node), Bank::default())?.wait()?;
+        let host = Host::start(root.join(node), Bank::default())?;
+        println!("{node} is running");
+        host.wait()?;
         return Ok(());
     }
     let cluster = Cluster::load(file)?;
@@ -45,9 +56,21 @@ fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
     }
 
     let client = Client::connect_blocking(ClientSettings::of(&cluster))?;
+    let mut admin = Admin::new(AdminSettings::of(&cluster))?;
     for operation in arguments {
+        if operation == "status" {
+            for (address, status) in admin.survey() {
+                let text = status.map(|it| {
+                    format!(
+                        "{}, ready: {}, machine version: {}",
+                        it.role, it.ready, it.machine_version
+                    )
+                });
+                println!("{address}: {}", text.unwrap_or_else(|it| it.to_string()));
+            }
+            continue;
+        }
         if let Some(version) = operation.strip_prefix("raise-version ") {
-            let mut admin = Admin::new(AdminSettings::of(&cluster))?;
             let status = admin.raise_machine_version(MachineVersion(version.parse()?))?;
             println!("machine version: {}", status.machine_version);
             continue;
