@@ -74,7 +74,7 @@ pub(super) struct Search {
     pub present: BTreeSet<Signature>,
     /// The failures of the bugs that the release fixes.
     pub fixed: BTreeSet<Signature>,
-    /// Whether the release has a bug without a signature, whose failure someone may yet trace.
+    /// Whether the release has or fixes a bug without a signature, whose failure someone may yet trace.
     pub has_untraced_bug: bool,
 }
 
@@ -131,7 +131,7 @@ impl BugTable {
         Ok(Self { library, bugs })
     }
 
-    /// Returns the releases to sweep. The fix of an untraced bug needs no sweep.
+    /// Returns the releases to sweep.
     pub fn searches(&self) -> BTreeMap<Release, Search> {
         let mut searches = BTreeMap::<Release, Search>::new();
         for bug in &self.bugs {
@@ -143,7 +143,11 @@ impl BugTable {
                     let of_fixed = searches.entry(fixed).or_default();
                     of_fixed.fixed.insert(signature.clone());
                 }
-                Detection::Untraced => searches.entry(buggy).or_default().has_untraced_bug = true,
+                Detection::Untraced => {
+                    for release in [buggy, fixed] {
+                        searches.entry(release).or_default().has_untraced_bug = true;
+                    }
+                }
                 Detection::Unmeasured(_) => {}
             }
         }
@@ -277,7 +281,7 @@ pub(super) mod tests {
             let complete = searches.iter().filter(|it| it.1.is_complete(is_seen));
             complete.map(|it| it.0.version.as_str()).collect()
         };
-        assert_eq!(searches.len(), 4);
+        assert_eq!(searches.len(), 5);
         assert_eq!(complete_after(&["terms"]), [""; 0]);
         assert_eq!(complete_after(&["terms", "votes"]), ["1"]);
         assert_eq!(complete_after(&["panic"]), ["3"]);

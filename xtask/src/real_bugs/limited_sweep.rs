@@ -9,6 +9,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
+use synod_reports::fingerprint::{normalise, split_site, untagged};
 use synod_reports::line::ResultLine;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::table;
@@ -45,6 +46,9 @@ pub(super) struct SweepResult {
     pub failing_runs: u64,
     pub cpu_time: Duration,
     pub sightings: BTreeMap<Signature, Sighting>,
+    /// The failures that match no signature, without their numbers and source positions, which differ
+    /// between releases.
+    pub others: BTreeMap<Signature, Sighting>,
 }
 
 impl SweepResult {
@@ -53,6 +57,16 @@ impl SweepResult {
         self.runs += 1;
         self.failing_runs += u64::from(run.verdict.is_failure());
         let (seed, cpu_time) = (run.seed, self.cpu_time);
+        if run.verdict.is_failure() && !search.signatures().any(|it| it.matches(run)) {
+            let message = untagged(run.message.as_deref().unwrap_or_default());
+            let signature = Signature {
+                check: run.check.clone().unwrap_or_default(),
+                message: normalise(split_site(&message).0.lines().next().unwrap_or_default()),
+            };
+            self.others
+                .entry(signature)
+                .or_insert(Sighting { seed, cpu_time });
+        }
         for signature in search.signatures().filter(|it| it.matches(run)) {
             let first = self.sightings.entry(signature.clone());
             first.or_insert(Sighting { seed, cpu_time });

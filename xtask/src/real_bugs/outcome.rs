@@ -21,6 +21,8 @@ pub(super) struct Row {
     library: String,
     outcome: Outcome,
     cells: Vec<String>,
+    /// A line for each failure that may be due to an untraced bug.
+    candidates: Vec<String>,
 }
 
 impl Row {
@@ -62,11 +64,32 @@ impl Row {
         ];
         let cells = facts.into_iter().cloned().chain(results).collect();
         Self {
+            candidates: candidates(&library, bug, sweeps),
             library,
             outcome,
             cells,
         }
     }
+}
+
+fn candidates(library: &str, bug: &Bug, sweeps: &BTreeMap<Release, SweepResult>) -> Vec<String> {
+    if bug.detection != Detection::Untraced {
+        return Vec::new();
+    }
+    let Bug { buggy, fixed, .. } = bug;
+    let own = sweeps[buggy]
+        .others
+        .iter()
+        .filter(|(it, _)| !sweeps[fixed].others.contains_key(it));
+    own.map(|(it, first)| {
+        format!(
+            "- Untraced, in {library} {buggy} ({}) but not in {fixed}: `{}`: {}\n",
+            describe(first),
+            it.check,
+            it.message
+        )
+    })
+    .collect()
 }
 
 fn describe(sighting: &Sighting) -> String {
@@ -87,12 +110,14 @@ pub(super) fn markdown(rows: &[Row], limits: Limits) -> String {
         "in the fixed release",
     ];
     let cells: Vec<_> = rows.iter().map(|row| row.cells.clone()).collect();
+    let candidates: BTreeSet<_> = rows.iter().flat_map(|row| row.candidates.clone()).collect();
     format!(
-        "{}\n{}\nEach release was swept with the default suite from seed {}, for at most {} CPU s.\n",
+        "{}\n{}\nEach release was swept with the default suite from seed {}, for at most {} CPU s.\n{}",
         table::markdown(&heading, &cells),
         totals(rows),
         limits.first_seed,
-        limits.cpu_time.as_secs()
+        limits.cpu_time.as_secs(),
+        String::from_iter(candidates)
     )
 }
 
@@ -152,6 +177,22 @@ mod tests {
         assert_eq!(row.outcome, Outcome::Found);
         let expected = ["2.0 CPU s, seed 1", "`terms`", "not in 3 runs"];
         assert_eq!(row.cells[5..], expected);
+    }
+
+    #[test]
+    fn an_untraced_bug_lists_the_failures_that_only_its_release_has() {
+        let row = row(
+            "",
+            &OTHERS,
+            &[["safety", "terms", "r2 went back to term 7"]],
+        );
+        let [line] = &row.candidates[..] else {
+            panic!("{:?}", row.candidates)
+        };
+        assert!(
+            line.contains("lib 1 (2.0 CPU s, seed 1) but not in 2: `votes`"),
+            "{line}"
+        );
     }
 
     #[test]
