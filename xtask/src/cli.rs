@@ -7,8 +7,9 @@ use clap::{Args, Parser};
 
 use crate::cargo::DevBuild;
 use crate::{
-    bench_server, browser, check_api, check_install, ci, compare_profiles, harness_template,
-    mutants, pgo, real_bugs, run_in_workspace, subjects, suite_weights, textbook_bugs, tidy,
+    bench_server, browser, check_api, check_install, ci, compare_profiles, coverage,
+    harness_template, mutants, pgo, real_bugs, run_in_workspace, subjects, suite_weights,
+    textbook_bugs, tidy,
 };
 
 /// Development commands.
@@ -45,6 +46,8 @@ enum Task {
     ModelCheck(Forwarded),
     /// Measure how many mutants of the engine a short sweep or the engine's tests detect
     Mutants(mutants::Arguments),
+    /// List the code of the engine that the default sweep never reaches
+    Coverage(coverage::Arguments),
     /// Suggest scenario weights for the default suite from the results of `synod hunt`
     #[command(alias = "portfolio")]
     SuiteWeights(suite_weights::Arguments),
@@ -88,6 +91,7 @@ pub fn main() -> ExitCode {
         Task::SuiteWeights(arguments) => suite_weights::run(&arguments),
         Task::Subjects(arguments) => subjects::run(root, &arguments),
         Task::TextbookBugs(arguments) => textbook_bugs::run(root, &arguments),
+        Task::Coverage(arguments) => coverage::run(root, &arguments),
         Task::RealBugs(arguments) => real_bugs::run(root, &arguments),
         Task::BenchServer(forwarded) => bench_server::run(&forwarded.arguments),
         Task::Dist => pgo::build().map(|folder| println!("{}", folder.display())),

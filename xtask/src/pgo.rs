@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::SystemTime;
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 
 use crate::process::stdout;
-use crate::{cargo, workspace};
+use crate::{cargo, llvm, workspace};
 
 /// The folder of both builds, inside `target/`.
 const FOLDER: &str = "guided";
@@ -33,7 +33,7 @@ const LAYOUT_FLAGS: &[&str] = if cfg!(all(target_os = "linux", target_arch = "x8
 /// # Errors
 /// A build or the training run failed, or the toolchain has no `llvm-profdata`.
 pub fn build() -> Result<PathBuf> {
-    let profdata = find_llvm_profdata()?;
+    let profdata = llvm::tool("llvm-profdata")?;
     let folder = workspace::root().join("target").join(FOLDER);
     let (counts, profile) = (folder.join("counts"), folder.join("profile"));
     eprintln!("building the instrumented program");
@@ -80,27 +80,6 @@ fn compile(target_dir: &Path, programs: &[&str], flags: &[&str]) -> Result<PathB
             .env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")),
     )?;
     Ok(target_dir.join(host).join("release"))
-}
-
-/// Returns the path of the tool that merges raw counts into a profile: `LLVM_PROFDATA` if set, or
-/// else the toolchain's own. The tool must come from the same LLVM version as the compiler.
-fn find_llvm_profdata() -> Result<PathBuf> {
-    if let Some(path) = std::env::var_os("LLVM_PROFDATA") {
-        return Ok(path.into());
-    }
-    let library = stdout(Command::new("rustc").args(["--print", "target-libdir"]))?;
-    let tool = Path::new(&library)
-        .with_file_name("bin")
-        .join("llvm-profdata");
-    if tool.exists() {
-        Ok(tool)
-    } else {
-        bail!(
-            "{} does not exist; run `rustup component add llvm-tools`, or set LLVM_PROFDATA to the \
-             tool of the LLVM version that `rustc -vV` shows",
-            tool.display()
-        )
-    }
 }
 
 /// Returns the modification time of `file`. A missing file gives `None`, which sorts first.
