@@ -5,6 +5,7 @@
 //! - `repro_file` writes a plan as minimal TOML and reads it back, so that only plans that can be
 //!   written are tried.
 //! - [`edits`] and `faults` derive smaller plans, and `amounts` derives rounder numbers.
+//! - `large_cuts` comes first, and removes whole kinds of fault and whole periods.
 //! - `merge_faults` replaces several faults by one, and `reseed` tries smaller plans under other seeds.
 //! - `decisions` replaces background faults by the few random decisions that matter.
 //! - `labels` marks each remaining line as needed or not.
@@ -17,6 +18,7 @@ pub(crate) mod decisions;
 pub mod edits;
 pub(crate) mod faults;
 pub(crate) mod labels;
+mod large_cuts;
 mod merge_faults;
 pub(crate) mod repro_file;
 mod reseed;

@@ -200,6 +200,8 @@ impl ShrinkSearch<'_> {
     /// Applies all passes until none makes progress. Returns `false` if the budget ran out first.
     pub fn run_passes(&mut self) -> bool {
         self.take(&[edits::move_faults_to_nemesis(&self.best).into()]);
+        self.large_cuts();
+        self.log_pass("large cuts");
         let is_done = loop {
             let before = self.best.clone();
             self.structure();
@@ -263,7 +265,7 @@ impl ShrinkSearch<'_> {
     }
 
     /// Logs the progress after a pass, for `-vv`.
-    fn log_pass(&self, pass: &str) {
+    pub(super) fn log_pass(&self, pass: &str) {
         tracing::debug!(target: LOG_TARGET,
             "{pass}: {} runs, {} events so far, {} entries, {} operations",
             self.case.spent.runs,
@@ -315,6 +317,10 @@ impl ShrinkSearch<'_> {
             let early = parts.map(|(part, of)| Instant(at / of * part));
             early.map(|at| edits::healed_at(plan, at)).into()
         });
+        self.heal_after_failure();
+    }
+
+    pub(super) fn heal_after_failure(&mut self) {
         let failed = just_after(&self.record);
         if failed < self.best.heal.at {
             let healed = edits::healed_at(&self.best, failed);
