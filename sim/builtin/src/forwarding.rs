@@ -16,6 +16,7 @@
 mod health;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 
 use synod_adapter::assumptions::Links;
 use synod_adapter::fact::value_hash;
@@ -25,6 +26,7 @@ use synod_adapter::process::{
     BugInfo, ClientCodec, ClientReply, Input, Now, Output, ProbeLevel, Process, Refusal, Session,
     Setup, Subject,
 };
+use synod_adapter::settings::SubjectOption;
 use synod_engine::client::{
     Answer, Call, CallError, Cause, ClientAction, ClientCore, ClientOptions,
 };
@@ -36,8 +38,9 @@ use synod_linearizability::history::operation::Action;
 use synod_port::files::{Bytes, FileName};
 
 use self::health::HealthMonitor;
-use crate::paxos::Synod;
 use crate::paxos::client_codec::{decode, encode};
+use crate::paxos::merged::OperationMerger;
+use crate::paxos::{Synod, policies};
 
 // The first byte of a message between replicas.
 const ENGINE: u8 = 0;
@@ -48,6 +51,12 @@ const REPLY: u8 = 2;
 const CALL_TIMEOUTS: u64 = 3;
 /// The engine's connection from the replica's own client.
 const LOCAL: Client = Client(0);
+
+const MERGE: SubjectOption = SubjectOption {
+    name: "merge-ms",
+    values: &["none", "2", "30"],
+    doc: "The milliseconds for which a replica collects calls, so that its client can merge them.",
+};
 
 /// The Paxos engine and its client library as a system under test.
 pub struct Forwarding;
@@ -70,10 +79,17 @@ impl Subject for Forwarding {
         options.attempt_timeout = Span(setup.knobs.election_timeout.1.0);
         options.timeout = Span(CALL_TIMEOUTS * options.attempt_timeout.0);
         let members = (0..setup.replicas).map(NodeId).collect();
+        let merge_delay = setup
+            .option(MERGE.name)
+            .and_then(|it| it.parse().ok())
+            .map(Span::from_millis);
+        let merger = merge_delay.map(|_| Arc::new(OperationMerger) as _);
         let front = FrontEnd {
             node,
             cluster: ClusterId(setup.cluster),
-            client: ClientCore::new(options, members, NodeId(node.0)),
+            client: ClientCore::with_merger(options, members, NodeId(node.0), merger),
+            merge_delay: merge_delay.unwrap_or(Span(0)),
+            collected: None,
             health: HealthMonitor::new(options.timeout),
             checks_timeouts: setup.probe == ProbeLevel::Full,
             boot: 0,
@@ -88,6 +104,15 @@ impl Subject for Forwarding {
             engine: Synod.make(setup, node),
             front,
         })
+    }
+
+    fn settings(&self) -> &'static [SubjectOption] {
+        &[
+            MERGE,
+            policies::PRIORITIES,
+            policies::VETO,
+            policies::PEER_WINDOW,
+        ]
     }
 
     fn bugs(&self) -> Vec<BugInfo> {
@@ -131,6 +156,9 @@ struct FrontEnd {
     node: Node,
     cluster: ClusterId,
     client: ClientCore<Tag>,
+    merge_delay: Span,
+    /// The calls that the client gets at this time.
+    collected: Option<(Mono, Vec<(Call, Tag)>)>,
     health: HealthMonitor,
     checks_timeouts: bool,
     /// A random number that identifies this boot.
@@ -243,7 +271,12 @@ impl Process for Replica {
 
     fn deadline(&self) -> Option<u64> {
         let client = self.front.client.deadline().map(|mono| mono.0);
-        client.into_iter().chain(self.engine.deadline()).min()
+        let collected = self.front.collected.as_ref().map(|(due, _)| due.0);
+        client
+            .into_iter()
+            .chain(collected)
+            .chain(self.engine.deadline())
+            .min()
     }
 
     fn fork(&self) -> Option<Box<dyn Process>> {
@@ -299,7 +332,11 @@ impl FrontEnd {
             },
             _ => Call::Write(operation),
         };
-        self.client.submit(Mono(now.mono), call, tag);
+        let due = Mono(now.mono) + self.merge_delay;
+        self.collected
+            .get_or_insert((due, Vec::new()))
+            .1
+            .push((call, tag));
     }
 
     fn on_reply(&mut self, now: Now, from: Node, bytes: &[u8]) {
@@ -319,6 +356,10 @@ impl FrontEnd {
     }
 
     fn poll(&mut self, now: Now, out: &mut Vec<Output>) {
+        let due = self.collected.take_if(|(due, _)| due.0 <= now.mono);
+        for (call, tag) in due.into_iter().flat_map(|it| it.1) {
+            self.client.submit(Mono(now.mono), call, tag);
+        }
         while let Some(action) = self.client.poll(Mono(now.mono)) {
             match action {
                 // The simulator opens connections by itself, so this one cannot be opened now.

@@ -12,6 +12,7 @@ use synod_engine::persistent::PersistentStateMachine;
 use synod_engine::streaming::StreamingStateMachine;
 use synod_port::files::Bytes;
 
+use super::merged::{self, is_merged};
 use super::versions::UPGRADED_MACHINE;
 
 /// The number of slots between two commits. It is small, so that crashes often hit a commit.
@@ -84,6 +85,11 @@ impl StreamingStateMachine for SimMachine {
     #[inline]
     fn apply(&mut self, place: CommandPosition, operation: &[u8], result: &mut Vec<u8>) {
         match opaque(operation) {
+            None if is_merged(operation) => {
+                merged::run(operation, usize::MAX, result, &mut |part, result| {
+                    self.store.apply(place, part, result)
+                })
+            }
             None => self.store.apply(place, operation, result),
             Some(OpaqueCall::Write(id, operation)) => {
                 let position = (place.slot.0, place.index);
@@ -99,6 +105,11 @@ impl StreamingStateMachine for SimMachine {
         match opaque(operation) {
             Some(OpaqueCall::Read(operation)) => {
                 OperationResult::Value(Some(&self.machine.read(operation))).encode(result);
+            }
+            None if is_merged(operation) => {
+                merged::run(operation, merged::READS_MAX, result, &mut |part, result| {
+                    self.store.read(part, result)
+                })
             }
             _ => self.store.read(operation, result),
         }

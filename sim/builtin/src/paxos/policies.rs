@@ -5,20 +5,20 @@ use synod_adapter::process::Setup;
 use synod_adapter::settings::SubjectOption;
 use synod_engine::options::Options;
 
-pub(super) const PRIORITIES: SubjectOption = SubjectOption {
+pub(crate) const PRIORITIES: SubjectOption = SubjectOption {
     name: "priorities",
     values: &["none", "ascending", "equal"],
     doc: "The replicas' priorities for leading. With `ascending`, each replica is preferred to \
           those with lower numbers.",
 };
 
-pub(super) const VETO: SubjectOption = SubjectOption {
+pub(crate) const VETO: SubjectOption = SubjectOption {
     name: "veto",
     values: &["none", "r1"],
     doc: "The replica whose application does not allow it to lead.",
 };
 
-pub(super) const PEER_WINDOW: SubjectOption = SubjectOption {
+pub(crate) const PEER_WINDOW: SubjectOption = SubjectOption {
     name: "peer-window",
     values: &["none", "1", "4", "32"],
     doc: "The most accepts that a leader sends to one peer without an answer.",
