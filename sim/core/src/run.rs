@@ -55,6 +55,7 @@ mod fault_phase;
 mod fencing;
 mod final_checks;
 pub mod final_verdict;
+mod idle_catch_up;
 mod milestones;
 mod precedence;
 mod recovery;

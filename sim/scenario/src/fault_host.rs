@@ -95,6 +95,8 @@ pub enum Operation {
     TrackCopy,
     /// Starts a contest for a lock with this time to live.
     Lock(Span),
+    /// Ends the workload, and delays the writes after the heal.
+    Quiesce,
 }
 
 /// A lasting change to a disk's operations. Probabilities are in parts per million.

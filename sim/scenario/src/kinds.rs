@@ -67,6 +67,7 @@ register! {
     clocks,
     burst,
     lock,
+    quiesce,
     invoke_at,
     initial_learners,
     initial_version,

@@ -41,7 +41,7 @@ fn slowest(waits: &[u64]) -> Span {
 }
 
 impl<J: TestOracle> Run<J> {
-    /// Heals the core and starts the first round of writes.
+    /// Heals the core and starts the next phase.
     pub(super) fn heal(&mut self) {
         self.fault_phase_deliveries = self.world.delivered();
         self.fault_phase_events = self.world.events();
@@ -49,6 +49,14 @@ impl<J: TestOracle> Run<J> {
         self.healed = self.world.choose_core();
         self.lacks_intact_quorum = !self.world.has_intact_quorums(&self.healed);
         self.world.heal_core(&self.healed);
+        if self.world.is_quiesced() {
+            self.start_idle_catch_up();
+        } else {
+            self.start_writes();
+        }
+    }
+
+    pub(super) fn start_writes(&mut self) {
         let end = self.world.now() + self.plan.heal.progress_within;
         self.world.wait_until(end + Span(1));
         self.begin_round(0, end);
@@ -193,7 +201,9 @@ impl<J: TestOracle> Run<J> {
         let is_before = |phase| {
             matches!(
                 phase,
-                Phase::Chaos | Phase::Recovery(WriteRound { number: 0, .. })
+                Phase::Chaos
+                    | Phase::IdleCatchUp(_)
+                    | Phase::Recovery(WriteRound { number: 0, .. })
             )
         };
         while is_before(self.phase) {

@@ -28,6 +28,7 @@ use synod_scenario::choices::crash_point::{CrashKind, CrashPoint};
 use synod_scenario::fault::FaultBudget;
 use synod_scenario::plan::{Plan, run_length};
 
+use super::idle_catch_up::IdlePeriod;
 use super::milestones::MilestoneCounts;
 use crate::world::world::{UnexplainedHalt, World};
 
@@ -79,6 +80,8 @@ pub(super) struct WriteLatencies {
 pub(super) enum Phase {
     /// The fault phase: the workload, the script and the nemesis are active.
     Chaos,
+    /// The core is healed, and no client writes yet. Only a run with a `quiesce` fault has this phase.
+    IdleCatchUp(IdlePeriod),
     /// The core is healed, and each client performs one write per round.
     Recovery(WriteRound),
     /// Clients are idle until the given time, so that followers can catch up.
@@ -390,6 +393,7 @@ impl<J: TestOracle> Run<J> {
     fn advance_phase(&mut self) -> StepResult {
         match self.phase {
             Phase::Chaos => self.advance_fault_phase(),
+            Phase::IdleCatchUp(period) => self.advance_idle_catch_up(period),
             Phase::Recovery(round) => self.advance_write_round(round),
             Phase::Idle(until) => self.advance_idle(until),
             Phase::FinalReads { asked, end } => self.advance_final_reads(asked, end),

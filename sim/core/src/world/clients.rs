@@ -63,6 +63,8 @@ pub(super) struct Clients {
     each: Vec<ClientState>,
     /// Whether the workload may start requests.
     working: bool,
+    /// Whether a fault has asked for an idle period after the heal.
+    pub(super) is_quiesced: bool,
     retry_order: RetryOrder,
     /// One bit for each machine that is missing from the clients' address list. A client still uses
     /// such a machine if it was redirected there or has been served there.
@@ -106,6 +108,7 @@ impl Clients {
                 .workload
                 .map(|it| OwnOperations::new(it, config.payloads.clone())),
             working: false,
+            is_quiesced: false,
             retry_order: RetryOrder::Random,
             unlisted: 0,
             route: None,

@@ -109,6 +109,7 @@ impl FaultInjector<'_, '_> {
                 | Operation::Transfer
                 | Operation::Burst(_)
                 | Operation::Lock(_)
+                | Operation::Quiesce
                 | Operation::Route(..) => return true,
                 Operation::WriteDisk(node, ..) => vec![*node],
                 _ => fault.nodes.clone(),
@@ -131,6 +132,7 @@ impl FaultInjector<'_, '_> {
                     clients.start_burst(ctx, &mut cluster.network, number, burst)
                 }
                 Operation::Lock(ttl) => locks::start(cluster, number, ttl),
+                Operation::Quiesce => clients.quiesce(ctx, number),
                 Operation::Route(node, mode) => clients.route = Some((node, mode)),
                 request => self.operator.start_fault(cluster, number, &request, nodes),
             }

@@ -613,6 +613,19 @@ impl<O: Observer> World<O> {
         self.cluster().budget().must_converge(node)
     }
 
+    pub(crate) const fn is_quiesced(&self) -> bool {
+        self.sim.cluster.clients.is_quiesced
+    }
+
+    /// Returns the leader, and the number of committed slots that it has reported as applied.
+    pub(crate) fn leader_progress(&self) -> Option<(Node, u64)> {
+        let (leader, reports) = (
+            self.cluster().current_leader()?,
+            &self.sim.cluster.instrumentation,
+        );
+        Some((leader, reports.applied(leader).min(reports.committed)))
+    }
+
     /// Returns whether every quorum has a replica whose state has diverged.
     pub(crate) fn needs_diverged_voter(&self) -> bool {
         self.cluster().budget().needs_diverged_voter()

@@ -76,7 +76,9 @@ fn copy_continues_like_the_original() {
                 Phase::Idle(_) => "idle",
                 Phase::FinalReads { .. } => "final reads",
                 Phase::CatchUp { .. } => "catch-up",
-                Phase::AwaitStableLeader { .. } | Phase::Finished => "other",
+                Phase::IdleCatchUp(_) | Phase::AwaitStableLeader { .. } | Phase::Finished => {
+                    "other"
+                }
             };
             if phases.insert(phase) || run.world.events().is_multiple_of(EVERY) {
                 let copy = run.fork().expect("the engine can be copied");

@@ -1,6 +1,6 @@
 //! The pacing of the workload: when each client starts its next request.
 
-use synod_adapter::ids::Client;
+use synod_adapter::ids::{Client, FaultNumber};
 use synod_adapter::time::Span;
 use synod_adapter::workload::OperationKind;
 use synod_scenario::choices::{DecisionTarget, StreamKey, Topic};
@@ -42,6 +42,12 @@ impl Clients {
     /// Keeps the workload from starting more requests. Open requests continue.
     pub const fn stop(&mut self) {
         self.working = false;
+    }
+
+    pub(in crate::world) fn quiesce(&mut self, ctx: &mut Context<'_>, fault: FaultNumber) {
+        (self.working, self.is_quiesced) = (false, true);
+        ctx.fault_counts.credit(fault);
+        *ctx.counters.named.entry("quiesce").or_default() += 1;
     }
 
     pub(super) const fn has_work_left(&self) -> bool {

@@ -1,0 +1,24 @@
+//! The end of the workload, and an idle period after the heal.
+
+use super::*;
+
+kinds! {
+    /// Ends the workload, and keeps the clients idle for `heal.progress-within` after the heal. Instantaneous.
+    ///
+    /// A new write often rescues a replica that is stuck. Without one, each healed replica must still apply
+    /// what the leader had applied after a quarter of that time,
+    /// or the `progress` check fails. That needs an engine that reports its
+    /// applied entries. Open requests continue.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// quiesce = {}
+    /// ```
+    "quiesce": ValueKind::Table(&TABLE), action(&["stop-workload"]) => {
+        traits: &[Instantaneous],
+        start: |_, host| host.apply(Operation::Quiesce),
+    }
+}
+
+static TABLE: Table = Table::new("a key of `quiesce`", CLUSTER_TRIGGER);
