@@ -166,8 +166,12 @@ mod tests {
     use super::*;
     use crate::test_names::names;
 
-    static SUITE: LazyLock<DefaultSuite> =
-        LazyLock::new(|| DefaultSuite::of(&Library::open(None, &names()).unwrap(), &[]).unwrap());
+    static SUITE: LazyLock<DefaultSuite> = LazyLock::new(|| {
+        let mut suite = DefaultSuite::of(&Library::open(None, &names()).unwrap(), &[]).unwrap();
+        // A sweep drops this one, unless its workload has machine versions.
+        suite.retain(|it| it.name != "upgrade/machine-version");
+        suite
+    });
 
     #[test]
     fn negative_and_regression_scenarios_are_excluded() {

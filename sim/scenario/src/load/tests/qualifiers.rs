@@ -23,8 +23,9 @@ fn every_fault_with_a_table_takes_a_trigger_and_keeps_it_in_a_reproducer() {
         if line.contains("when = ") {
             continue;
         }
-        let open = line.strip_suffix(" }").unwrap();
-        let triggered = format!("{open}, when = {{ disk = \"rename\" }} }}");
+        let open = line.strip_suffix('}').unwrap().trim_end();
+        let comma = if open.ends_with('{') { "" } else { "," };
+        let triggered = format!("{open}{comma} when = {{ disk = \"rename\" }} }}");
         let load = |text: &str| {
             let scenario = parse("x", text, &[], &names());
             draw(&scenario.unwrap_or_else(|error| panic!("{error}")), 0)
