@@ -119,7 +119,7 @@ pub trait StateMachine: Clone {
         false
     }
 
-    /// Returns what the log gets in place of the first of `operations`: at least one of them, with at
+    /// Returns the replacements for a non-empty prefix of `operations`, which enter the log. They have at
     /// most 16 MiB in total. `None` refuses an operation that would grow the state, unless it `may_grow`.
     ///
     /// Only the leader calls this, once it has applied all earlier slots, so the method need not be

@@ -1,4 +1,4 @@
-//! Lets a host keep a node's place in the cluster while a slow state machine blocks its step.
+//! Keepalives, which prevent an election while a slow state machine blocks a node's step.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -90,7 +90,7 @@ impl<M: StreamingStateMachine, P: Probe> Node<M, P> {
         Some(counter.get_or_insert_default().clone())
     }
 
-    /// Tells the node that its own steps have kept all inputs from it for the last `pause`. It does not
+    /// Tells the node that a long step has blocked its inputs for the last `pause`. The node does not
     /// count that time as silence of its peers or of its disk.
     pub fn resume_after(&mut self, pause: Span, now: Now) {
         if let Some(replica) = &mut self.replica {

@@ -157,7 +157,7 @@ struct FrontEnd {
     cluster: ClusterId,
     client: ClientCore<Tag>,
     merge_delay: Span,
-    /// The calls that the client gets at this time.
+    /// The calls that wait to be merged, and the time at which they are submitted.
     collected: Option<(Mono, Vec<(Call, Tag)>)>,
     health: HealthMonitor,
     checks_timeouts: bool,

@@ -66,7 +66,7 @@ pub(super) struct Operator {
     own_version: ClusterVersion,
     /// The machine version to which this node raises the cluster by itself.
     own_machine_version: MachineVersion,
-    /// Set while clients wait for that raise. The wait gets an end once a leader is known.
+    /// Set while clients wait for that raise. Its deadline is set once a leader is known.
     client_delay: Option<Mono>,
     is_resigned: bool,
     was_removed: bool,

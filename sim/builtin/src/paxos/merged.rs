@@ -12,7 +12,7 @@ pub(super) const READS_MAX: usize = 2;
 pub(crate) struct OperationMerger;
 
 impl Merger for OperationMerger {
-    /// The groups are arbitrary, so that a client has several, and also calls without one.
+    /// Assigns arbitrary groups, so that a run has several groups and some calls that are sent alone.
     fn group(&self, call: &Call) -> Option<u8> {
         Some(call.operation().last()? % 8)
             .filter(|it| *it != 2)
